@@ -93,7 +93,8 @@ async def apply(session: Session) -> None:
     applied = []
     if not infos and not session.failures:
         raise KubectlError("no objects passed to apply")
-    session.failures[:] = [(0, error) for _, error in session.failures]  # Those of reading are printed first.
+    # Errors from reading the files are printed first.
+    session.failures[:] = [(0, error) for _, error in session.failures]
     for info in infos:
         with continue_on_error(session, info):
             obj, outcome = await apply_one(session, info)
@@ -175,7 +176,7 @@ async def apply_one(session: Session, info: Info) -> tuple[Object, str]:
         ) from None
     if obj["metadata"].get("deletionTimestamp"):
         session.warn(f"Detected changes to resource {info.name} which is currently being deleted.")
-    # A manifest with `cpu: 0.5` or a null always gives a patch. A step tells whether that has changed anything.
+    # A manifest with `cpu: 0.5` or a null always produces a patch. A step reports whether the object really changed.
     return obj, "configured" if patch and not (session.is_step and obj == live) else "unchanged"
 
 
@@ -216,7 +217,7 @@ def _patch_for(session: Session, modified: Object, live: Object) -> Object:
 
 
 async def _send_patch(session: Session, live: Info, patch: Object, modified: Object) -> Object:
-    """With --force, an object that cannot be patched is made anew; if that fails, the old one is put back."""
+    """Sends the patch. With --force, recreates an object that cannot be patched, or restores it if that fails."""
     patch_type = patches.patch_type_of(live.resource)
     if session.dry_run == "client":
         return patches.patched(live.object, patch, patch_type)
@@ -234,7 +235,7 @@ async def _send_patch(session: Session, live: Info, patch: Object, modified: Obj
 
 
 async def _delete(session: Session, info: Info, *, waits: bool) -> None:
-    from kubesim.kubectl.delete import delete_one, delete_options, wait_for_deletion  # Few runs need it.
+    from kubesim.kubectl.delete import delete_one, delete_options, wait_for_deletion  # Imported lazily: rarely needed.
 
     options = delete_options(session, int(session.command.flag("grace-period")))
     deleted = await delete_one(session, info, options, is_quiet=True)
@@ -277,7 +278,7 @@ async def _send_manifest(session: Session, info: Info, manager: str) -> Object:
 
 
 async def _take_over(session: Session, info: Info, obj: Object) -> Object:
-    """Takes the fields of client-side apply. While it owns them, a field taken out of the manifest would stay."""
+    """Takes over the fields owned by client-side apply. Otherwise a field removed from the manifest would remain."""
     manager = _manager(session)
     if manager == SERVER_SIDE_MANAGER and not _annotation_owners(obj, "Apply"):
         metadata = {"namespace": info.namespace, "annotations": {LAST_APPLIED: annotations_of(obj)[LAST_APPLIED]}}
@@ -321,7 +322,7 @@ def _annotation_owners(obj: Object, operation: str) -> list[Object]:
 
 
 async def _prunable(session: Session) -> list[Resource]:
-    """The resources that --prune looks through."""
+    """The resources that --prune considers."""
     if not session.command.switch("prune"):
         return []
     found = []
@@ -339,7 +340,7 @@ async def _prunable(session: Session) -> list[Resource]:
 
 
 async def _left_over(session: Session, resources: list[Resource], applied: list[Object]) -> list[Info]:
-    """What was applied earlier and is in no file now, in the namespaces that were applied to."""
+    """Previously applied objects that are no longer in any file, in the namespaces that were applied to."""
     uids = {obj["metadata"].get("uid") for obj in applied}
     namespaces = {session.command.flag("namespace"), *(obj["metadata"].get("namespace", "") for obj in applied)}
     found: list[Info] = []
@@ -369,7 +370,7 @@ async def view_last_applied(session: Session) -> None:
 
 
 async def set_last_applied(session: Session) -> None:
-    """Writes files into the annotation, and changes nothing else."""
+    """Updates the last-applied-configuration annotation from files, and changes nothing else."""
     printer = Printer(session)
     for info in await select(session, (), latest=False):
         live = (await read(session, info)).object
@@ -387,7 +388,7 @@ async def set_last_applied(session: Session) -> None:
 
 
 async def write_last_applied(session: Session, info: Info) -> Object:
-    """Makes `info.object` the last applied manifest of the live object."""
+    """Sets `info.object` as the last applied manifest of the live object."""
     patch = annotated({}, LAST_APPLIED, to_json(info.object) + "\n")
     return await session.send("patch", *info[:3], patch, patch_type=MERGE_PATCH)
 
@@ -415,7 +416,7 @@ async def diff(session: Session) -> int:
 
 
 async def _before_and_after(session: Session, info: Info) -> tuple[Object, Object]:
-    """The live object, and what apply would make of it."""
+    """The live object, and the object as it would be after apply."""
     for _ in range(TRIES_ON_CONFLICT):
         with suppress(ConflictError):
             return await _dry_run(session, info, locks=True)
@@ -426,12 +427,12 @@ async def _before_and_after(session: Session, info: Info) -> tuple[Object, Objec
 
 async def _dry_run(session: Session, info: Info, *, locks: bool) -> tuple[Object, Object]:
     live = await _live(session, info)
-    if session.command.switch("server-side"):  # Upstream has no lock here either.
+    if session.command.switch("server-side"):  # Upstream uses no optimistic locking here either.
         return live, await _send_manifest(session, info, _manager(session))
     if not live:
         return live, await post(session, info, info.object)
     patch = patches.three_way(last_applied(live), annotated(info.object, LAST_APPLIED, None), live)
-    if locks:  # Else the status that a controller has written since the read would be a difference.
+    if locks:  # Otherwise a status update by a controller since the read would appear in the diff.
         patch = with_fields(patch, {"resourceVersion": live["metadata"]["resourceVersion"]}, "metadata")
     return live, await session.send("patch", *info[:3], patch, patch_type=patches.patch_type_of(info.resource))
 
@@ -446,14 +447,14 @@ def _difference(session: Session, info: Info, before: Object, after: Object) -> 
     shown = [obj if command.switch("show-managed-fields") else without_managers(obj) for obj in (before, after)]
     old, now = (to_yaml(obj).splitlines(keepends=True) if obj else [] for obj in shown)
     name = f"{row.group}.{row.version}.{row.kind}.{info.namespace}.{info.name}".removeprefix(".")
-    paths = f"/tmp/LIVE-1/{name}", f"/tmp/MERGED-1/{name}"  # The real one runs `diff` on two temporary folders.
+    paths = f"/tmp/LIVE-1/{name}", f"/tmp/MERGED-1/{name}"  # The real kubectl runs `diff` on two temporary directories.
     date = f"{date_of(session.now_ns()):%Y-%m-%d %H:%M:%S.%f}000 +0000"
     lines = "".join(unified_diff(old, now, *paths, date, date))
     return lines and f"diff -u -N {' '.join(paths)}\n{lines}"
 
 
 def _masked(secret: Object, other: Object, when: str) -> Object:
-    """A Secret that shows which of its values differ from the other's, and not what they are."""
+    """A Secret with masked values, which only show whether they differ from those of the other Secret."""
     data = {
         key: "***" if other.get("data", {}).get(key, value) == value else f"*** ({when})"
         for key, value in secret.get("data", {}).items()

@@ -34,7 +34,7 @@ async def _review(session: Session, row: kinds.Resource, **fields: Object) -> Ob
 
 
 async def whoami(session: Session) -> None:
-    """The user and the groups that the server sees."""
+    """Prints the user and groups that the server has authenticated."""
     printer = Printer(session, is_typed=True)
     review = await _review(session, kinds.SELF_SUBJECT_REVIEWS)
     if printer.format:
@@ -47,7 +47,7 @@ async def whoami(session: Session) -> None:
 
 
 async def can_i(session: Session) -> int:
-    """`yes`, or `no` and exit code 1."""
+    """Prints `yes`, or prints `no` and exits with code 1."""
     command = session.command
     if command.switch("list"):
         await _list_rules(session)
@@ -77,7 +77,10 @@ async def can_i(session: Session) -> int:
 
 
 async def _attributes(session: Session, what: str) -> Object:
-    """`pods/log` is the Pod called log, not a subresource. A kind that the server does not have can be asked for."""
+    """The resource attributes to check.
+
+    `pods/log` is the Pod named log, not a subresource. A resource that the server does not have is allowed.
+    """
     word, _, name = what.partition("/")
     namespace = "" if session.command.switch("all-namespaces") else session.namespace
     row = matching(await discover(session), word)
@@ -178,9 +181,9 @@ async def _write(session: Session, info: Info, how: str, obj: Object) -> Object:
 
 
 def _beyond(have: list[Object], wanted: list[Object], part: str) -> list[Object]:
-    """The subjects, or the single permissions, of `wanted` that `have` lacks."""
+    """The subjects or individual permissions that are in `wanted` but not in `have`."""
     if part == "subjects":
-        known = [each | {"apiGroup": ""} for each in have]  # The server fills that in.
+        known = [each | {"apiGroup": ""} for each in have]  # The server sets this default.
         return [each for each in wanted if each | {"apiGroup": ""} not in known]
     return [single for rule in wanted for single in _singles(rule) if not any(_covers(each, single) for each in have)]
 

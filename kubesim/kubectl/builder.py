@@ -27,7 +27,7 @@ from kubesim.kubectl.session import Session
 from kubesim.kubectl.verbs import function_of
 
 AGGREGATED = "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList"
-# The apiserver names the field of an object that it cannot even read only in its words.
+# If the API server cannot decode an object, it names the invalid field only in the message text.
 FIELD_IN_MESSAGE = re.compile(r'(?:(?:unknown|duplicate) field "|Go struct field \w+\.)([\w.\[\]]+)')
 EXAMPLES = "Example resource specifications include:\n   '-f rsrc.yaml'\n   '--filename=rsrc.json'"
 NOTHING_NAMED = (
@@ -41,19 +41,19 @@ MIXED_FORMS = (
 
 
 class Info(NamedTuple):
-    """One object that a command is about. `object` is empty until it is read; `source` is its file."""
+    """One object that a command operates on. `object` is empty until it is read; `source` is its file."""
 
     resource: Resource
     namespace: str
     name: str
     object: Object = {}  # noqa: RUF012 (objects are never changed in place)
     source: str = ""
-    place: int = 0  # Among all that the command names.
-    manifest: Manifest | None = None  # For a step: where its fields stand in the file.
+    place: int = 0  # The index among all objects that the command names.
+    manifest: Manifest | None = None  # For a step: the locations of its fields in the file.
 
     @property
     def is_collection(self) -> bool:
-        """Whether it stands for all objects of its resource that the selectors choose."""
+        """Whether this refers to all objects of its resource that match the selectors."""
         return not self.name and not self.source
 
     @property
@@ -243,7 +243,7 @@ async def from_files(session: Session) -> list[Info]:
 
 
 def _kustomized(session: Session) -> list[Document]:
-    """`-k` runs the verb `kustomize`, which like every verb is imported by its name."""
+    """Builds -k with the `kustomize` verb, which is imported by name like every verb."""
     command = session.command
     folder = session.command.flag("kustomize")
     if command.values("filename"):
@@ -293,7 +293,7 @@ async def info_of(session: Session, document: Document, earlier: Sequence[Info] 
 
 
 async def resource_for(session: Session, word: str) -> Resource:
-    """The resource behind `deploy`, `Deployment`, `deployments.apps` or `deployments.v1.apps`."""
+    """The resource for a name such as `deploy`, `Deployment`, `deployments.apps` or `deployments.v1.apps`."""
     return (await resources_for(session, word))[0]
 
 
@@ -309,7 +309,7 @@ async def resources_for(session: Session, word: str) -> list[Resource]:
     if members:
         return list(members.values())
     if session.is_step:
-        return [resource_named(word)]  # Raises, with the nearest word.
+        return [resource_named(word)]  # Raises an error that suggests the closest name.
     raise KubectlError(f"the server doesn't have a resource type {quoted(word.partition('.')[0])}")
 
 

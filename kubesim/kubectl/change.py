@@ -40,7 +40,7 @@ POLL_SECONDS = 1
 
 
 async def patch(session: Session) -> None:
-    """Sends the patch of the command line."""
+    """Sends the patch that is given on the command line."""
     command = session.command
     printer = Printer(session, tells_dry_run=False)
     patch_type = PATCH_TYPES.get(command.flag("type").lower())
@@ -77,7 +77,7 @@ def _patch_of(session: Session, patch_type: str) -> Any:
     try:
         return orjson.loads(text)
     except ValueError as error:
-        if text.lstrip().startswith("{") and not session.is_step:  # The real one takes it for JSON and sends it.
+        if text.lstrip().startswith("{") and not session.is_step:  # The real kubectl treats it as JSON and sends it.
             words = syntax_error(text) or str(error)
             raise BadRequestError(
                 words if patch_type == STRATEGIC_MERGE_PATCH else f"error decoding patch: {words}"
@@ -102,7 +102,7 @@ async def annotate(session: Session) -> None:
 
 
 def _labeled(session: Session, info: Info, changes: Changes) -> str:
-    """What is said of a change of labels."""
+    """The word to print for a change of labels."""
     present = field(info.object, "metadata.labels") or {}
     if taken := _taken(session, present, changes):
         raise KubectlError(aggregate(f"{words}, and --overwrite is false" for words in taken))
@@ -216,7 +216,7 @@ async def scale(session: Session) -> None:
 
 
 async def _precondition(session: Session, info: Info) -> Object:
-    """Checks --current-replicas and --resource-version; returns what makes a patch fail if they no longer hold."""
+    """Checks --current-replicas and --resource-version, and returns the precondition to add to the patch."""
     count = int(session.command.flag("current-replicas"))
     version = session.command.flag("resource-version")
     if count < 0 and not version:

@@ -22,7 +22,7 @@ BOOLEANS = {
     **dict.fromkeys(("1", "t", "T", "true", "True", "TRUE"), True),
     **dict.fromkeys(("0", "f", "F", "false", "False", "FALSE"), False),
 }
-MEANT = {"list": "get", "ps": "get", "rm": "delete"}  # The words of other tools.
+MEANT = {"list": "get", "ps": "get", "rm": "delete"}  # Suggestions for verbs from other tools.
 NOT_BUILT = ("alpha", "kuberc", "plugin", "proxy")
 SPACED_VALUES = ("background", "foreground", "orphan", "strict", "warn", "ignore")
 TYPOS_MAX = 2
@@ -43,7 +43,7 @@ class Command(msgspec.Struct, frozen=True):
         return self.words[len(self.verb.path) :]
 
     def flag(self, name: str, default: str = "") -> str:
-        """The last value given for a flag, else its default in the table, else `default`."""
+        """The last value given for a flag, else its default from the verb table, else `default`."""
         if name in self.flags:
             return self.flags[name][-1]
         flag = self.verb.flags.get(name)
@@ -57,11 +57,11 @@ class Command(msgspec.Struct, frozen=True):
         return given
 
     def switch(self, name: str) -> bool:
-        """Whether a yes-or-no flag is on."""
+        """Whether a boolean flag is set."""
         return BOOLEANS.get(self.flag(name), False)
 
     def number(self, name: str) -> int | None:
-        """A flag's value as a whole number; None if it has none."""
+        """A flag's value as an integer; None if it has none."""
         return int(text) if (text := self.flag(name)) else None
 
     def seconds(self, name: str) -> float:
@@ -78,7 +78,8 @@ def parse_command(line: str) -> Command:
     words = split(line)
     if not words:
         raise KubectlError("the command is empty; for example: kubectl scale deployment/web --replicas=3")
-    for at in reversed(range([*words, "--"].index("--") - 1)):  # Unlike at a terminal, `--cascade orphan` is one flag.
+    # Unlike in the real kubectl, `--cascade orphan` is one flag.
+    for at in reversed(range([*words, "--"].index("--") - 1)):
         if words[at] in ("--cascade", "--validate", "--wait") and words[at + 1] in (*BOOLEANS, *SPACED_VALUES):
             words[at : at + 2] = ["=".join(words[at : at + 2])]
     verb, _, stranger = find_verb(words)
@@ -114,7 +115,7 @@ def split(line: str) -> list[str]:
 
 def parse_words(parts: Sequence[str], tolerated: dict[str, Flag] | None = None) -> Command:
     """Parses the words after `kubectl`. `tolerated` flags are accepted even if the verb does not have them."""
-    # A byte that is not UTF-8 reaches Python as half a character. Only the value of a key can hold it.
+    # Python represents an invalid UTF-8 byte as a lone surrogate. It is kept only in a --from-literal value.
     parts = [
         part if part.startswith("--from-literal=") else re.sub("[\ud800-\udfff]", "\ufffd", part) for part in parts
     ]
@@ -184,7 +185,7 @@ def _long(verb: Verb, known: dict[str, Flag], part: str, queue: Iterator[str]) -
 
 
 def _short(known: dict[str, Flag], part: str, queue: Iterator[str]) -> Iterator[tuple[Flag, str]]:
-    """`-it`, `-owide`, `-o=wide`, `-o wide`."""
+    """Parses short flags: `-it`, `-owide`, `-o=wide`, `-o wide`."""
     letters = part[1:]
     while letters:
         flag = _by_letter(known, letters[0])
@@ -219,7 +220,7 @@ def _checked(flag: Flag, value: str) -> str:
 
 
 def is_number(text: str) -> bool:
-    """Whether a text is a whole number that Go can hold."""
+    """Whether a text is an integer within Go's range."""
     return re.fullmatch(r"[-+]?[0-9]{1,18}", text) is not None
 
 
@@ -227,7 +228,8 @@ def seconds_of(text: str) -> float:
     """Parses `90s` or `1m30s`. Raises ValueError with Go's message."""
     if text == "0":
         return 0
-    from kubesim.api.cron import duration_seconds  # With time zones, which few commands need.
+    # Imported lazily: it loads time zone support, which few commands need.
+    from kubesim.api.cron import duration_seconds
 
     return float(duration_seconds(text))
 
@@ -244,7 +246,7 @@ def suggestions(verb: Verb, word: str) -> str:
 
 
 def _typos(word: str, name: str) -> int:
-    """Levenshtein's distance."""
+    """The Levenshtein distance."""
     row = list(range(len(name) + 1))
     for letter in word:
         above = row
@@ -254,11 +256,11 @@ def _typos(word: str, name: str) -> int:
     return row[-1]
 
 
-# For those who check a command before there is a cluster: the built-in kinds.
+# Lookups among the built-in kinds, for validating a command before a cluster exists.
 
 
 def resource_named(name: str) -> Resource:
-    """The kind behind `deploy`, `deployment`, `Deployments` or `deployments.apps`."""
+    """The resource for a name such as `deploy`, `deployment`, `Deployments` or `deployments.apps`."""
     wanted = name.lower()
     for row in RESOURCES:
         if wanted in (row.plural, row.singular, row.qualified, *row.short_names):
@@ -268,7 +270,7 @@ def resource_named(name: str) -> Resource:
 
 
 def targets(words: tuple[str, ...]) -> list[tuple[Resource, str]]:
-    """What `deployment/web`, `pod a b` or `deploy,rs` name; a name of "" stands for the whole kind."""
+    """The targets of `deployment/web`, `pod a b` or `deploy,rs`. An empty name means all objects of the kind."""
     found: list[tuple[Resource, str]] = []
     if not words:
         raise KubectlError("a resource is missing; for example: deployment/web")

@@ -97,7 +97,8 @@ async def completions(program: Program, words: Sequence[str], terminal: Terminal
     if "--" in before or (flag.name in FILE_FLAGS or flag.name.endswith("file") if flag else verb.name == "cp"):
         return None
     try:
-        session = Session(program, parse_words([*before, "--help"]), terminal, is_step=True)  # Needs no flag, is quiet.
+        # Needs no flags and prints nothing.
+        session = Session(program, parse_words([*before, "--help"]), terminal, is_step=True)
         try:
             async with asyncio.timeout(PATIENCE_SECONDS):
                 found = await (_values(session, flag) if flag else _arguments(session, last))

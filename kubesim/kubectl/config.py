@@ -50,7 +50,7 @@ async def view(session: Session) -> None:
         raise command.misused(f"unexpected arguments: [{' '.join(command.arguments)}]")
     if command.switch("minify"):
         config = _minified(config, command.flag("context") or config[CURRENT])
-    # Extensions come with their name first, and with their other keys sorted.
+    # In extensions, the name comes first and the other keys are sorted.
     config = _tidy(json.loads(to_json(config), object_hook=lambda part: dict.fromkeys({"name"} & {*part}) | part))
     for section in ("cluster", "user"):
         for entry in config[f"{section}s"] or ():
@@ -91,7 +91,7 @@ async def get_names(session: Session) -> None:
 
 
 async def get_contexts(session: Session) -> None:
-    """A table of contexts; the current one has a star."""
+    """Prints a table of contexts, with the current one marked by `*`."""
     command = session.command
     config = session.config
     output = session.command.flag("output")
@@ -164,7 +164,7 @@ async def set_credentials(session: Session) -> None:
 
 
 def _given(session: Session, section: str, name: str) -> Object:
-    """The fields that flags set. A file is embedded, or named as seen from the kubeconfig."""
+    """The fields set by flags. A file is embedded, or referenced by its path relative to the kubeconfig."""
     command = session.command
     absolute = session.terminal.absolute
     keys = [key for key in FIELDS[section] if key in command.flags]
@@ -266,7 +266,7 @@ def _where(session: Session) -> str:
 
 
 def _file_with(session: Session, section: str, name: str) -> tuple[str, Object]:
-    """The path and the content of the file that has an entry, else of the first; "" is the one in memory."""
+    """The path and content of the file that has an entry, else of the first file. "" is the in-memory kubeconfig."""
     files = [(path, read_config(session.terminal, [path])) for path in session.config_paths]
     files = files or [("", session.program.config)]
     return next((file for file in files if entry_of(file[1], section, name) is not None), files[0])
@@ -294,7 +294,7 @@ def _save(session: Session, path: str, config: Object) -> None:
 
 
 def _tidy(config: Object) -> Object:
-    """A copy as kubectl writes it: entries by name, fields in their order, null for a list without entries."""
+    """A copy as kubectl writes it: entries sorted by name, fields in upstream's order, and null for empty lists."""
     tidy: Object = {"kind": "Config", "apiVersion": "v1"}
     for section, order in FIELDS.items():
         entries = {name: ALWAYS[section] | (entry_of(config, section, name) or {}) for name in _names(config, section)}

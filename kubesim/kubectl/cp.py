@@ -22,7 +22,7 @@ PLACE = re.compile(r"(?:([^/:]*)/)?([^/:]+):(.*)|([^:]*)", re.DOTALL)
 
 
 async def cp(session: Session) -> None:
-    """Copies a file or a folder into a container, or out of it."""
+    """Copies a file or a directory to or from a container."""
     if len(session.command.arguments) != 2:
         raise KubectlError("source and destination are required")
     source, target = map(PLACE.fullmatch, session.command.arguments)
@@ -78,7 +78,7 @@ async def _fetch(session: Session, pod: Object, there: str, here: str) -> None:
     try:
         await run_in(session, pod, ["tar", "cf", "-", there], pipe)
     finally:
-        session.out(pipe.printed[STDERR].decode(errors="replace"))  # Upstream prints tar's complaints there.
+        session.out(pipe.printed[STDERR].decode(errors="replace"))  # Upstream prints tar's errors on standard output.
     unpack(session, bytes(pipe.printed[STDOUT]), there, here)
 
 

@@ -62,12 +62,12 @@ async def create(session: Session) -> None:
 
 
 def creates(failure: str = "") -> Callable[[Form], Callable[[Session], Awaitable[None]]]:
-    """Turns a form into a verb. `failure` is inserted between "failed to create" and the server's error."""
+    """Turns an object generator into a verb. `failure` goes between "failed to create" and the server's error."""
     return lambda form: lambda session: create_one(session, form(session, name_of(session.command)), failure)
 
 
 def name_of(command: Command) -> str:
-    """The one argument of a form."""
+    """The NAME argument of a `create` subcommand."""
     if len(command.arguments) != 1:
         raise command.misused(f"exactly one NAME is required, got {len(command.arguments)}")
     if not command.arguments[0]:
@@ -76,14 +76,14 @@ def name_of(command: Command) -> str:
 
 
 async def create_one(session: Session, obj: Object, failure: str = "", done: str = "created") -> None:
-    """Creates an object that was made from flags, and prints it."""
+    """Creates an object that was generated from flags, and prints it."""
     printer = Printer(session, is_typed=True)
     with error_prefix(session, failure and f"failed to create {failure}"):
         printer.print(await send_new(session, obj), done)
 
 
 async def send_new(session: Session, obj: Object) -> Object:
-    """Creates an object that was made from flags."""
+    """Creates an object that was generated from flags."""
     resource = resources.resource_of(obj)
     obj = with_cause(session, obj)
     if resource.namespaced and not session.is_step:
@@ -134,7 +134,7 @@ def deployment(session: Session, name: str) -> Object:
 
 
 async def job(session: Session) -> None:
-    """A Job of an image, or one run of a CronJob."""
+    """A Job that runs an image, or one created from a CronJob."""
     command = session.command
     name = name_of(session.command)
     if bool(command.flag("image")) == bool(command.flag("from")):

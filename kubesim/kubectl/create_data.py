@@ -26,19 +26,19 @@ DOCKER_KEY = ".dockerconfigjson"
 
 @creates("configmap:")
 def config_map(session: Session, name: str) -> Object:
-    """A ConfigMap of literals and files."""
+    """A ConfigMap from literals and files."""
     return _named(session, config_map_of(name, _entries_of_flags(session)))
 
 
 @creates("secret")
 def generic_secret(session: Session, name: str) -> Object:
-    """A Secret of literals and files."""
+    """A Secret from literals and files."""
     return _named(session, secret_of(name, _entries_of_flags(session), session.command.flag("type")))
 
 
 @creates("secret")
 def registry_secret(session: Session, name: str) -> Object:
-    """A Secret with which a kubelet logs in to a registry."""
+    """An image pull Secret, which the kubelet uses to log in to a registry."""
     command = session.command
     user, password, email, server = (
         command.flag(f"docker-{word}") for word in ("username", "password", "email", "server")
@@ -84,7 +84,7 @@ def _check_pair(certificate: bytes, key: bytes) -> None:
 
 
 def config_map_of(name: str, given: Entries) -> Object:
-    """A ConfigMap; what is not UTF-8 goes to binaryData."""
+    """A ConfigMap. Values that are not UTF-8 go into binaryData."""
     data: dict[str, str] = {}
     binary: dict[str, str] = {}
     for key, value in given:
@@ -101,7 +101,7 @@ def config_map_of(name: str, given: Entries) -> Object:
 
 
 def secret_of(name: str, given: Entries, kind: str) -> Object:
-    """A Secret of a type."""
+    """A Secret of the given type."""
     data: dict[str, str] = {}
     for key, value in given:
         if problems := config_key(key):
@@ -136,7 +136,7 @@ def _entries_of_flags(session: Session) -> Entries:
 def entries(
     session: Session, files: Iterable[str], literals: Iterable[str], env_files: Iterable[str], folder: str = ""
 ) -> Iterator[tuple[str, bytes]]:
-    """The keys and values of `[KEY=]PATH`s, of `KEY=VALUE`s, and of files with such lines; paths are below `folder`."""
+    """The keys and values from `[KEY=]PATH` and `KEY=VALUE` arguments and env files. Paths are relative to `folder`."""
     for source in files:
         yield from _of_file(session, source, folder)
     for literal in literals:

@@ -16,7 +16,7 @@ from kubesim.kubectl.writing import error_prefix, labels_in, new, omit_empty, su
 
 VERBS = ("*", "get", "delete", "list", "create", "update", "patch", "watch", "proxy", "deletecollection")
 URL_VERBS = ("*", "get", "post", "put", "delete", "patch", "head", "options")
-# Verbs that only authorization knows, and the resources that they go with.
+# Verbs that exist only for authorization, and the resources that they apply to.
 SPECIAL_VERBS = {
     "use": ("podsecuritypolicies.policy", "podsecuritypolicies.extensions"),
     "bind": (ROLES.qualified, CLUSTER_ROLES.qualified),

@@ -94,7 +94,7 @@ def _check(command: Command, *, has_target: bool) -> None:
 
 
 async def _in_pod(session: Session, info: Info) -> tuple[str, str]:
-    """An ephemeral container: the one thing that can be added to a Pod that runs, and never be taken out."""
+    """Adds an ephemeral container: the only kind that can be added to a running Pod. It cannot be removed."""
     container = _container(session, {"name": _new_name(session, info)}, info)
     container = with_fields(container, {"targetContainerName": session.command.flag("target") or None})
     spec = info.object["spec"]
@@ -131,7 +131,7 @@ async def _in_copy(session: Session, info: Info) -> tuple[str, str]:
 
 
 def _left_alone(pod: Object, command: Command) -> Object:
-    """Without labels no Service sends to the copy and no ReplicaSet counts it; without probes it is not restarted."""
+    """Removes labels, so that no Service or ReplicaSet selects the copy, and probes, so that it is not restarted."""
     if command.flag("profile") == "legacy":
         return with_fields(pod, {"labels": None}, "metadata")
     marks = {key: None for key in ("labels", "annotations") if not command.switch(f"keep-{key}")}
@@ -168,7 +168,7 @@ async def _on_node(session: Session, info: Info) -> tuple[str, str]:
 
 
 def _container(session: Session, before: Object, target: Info) -> Object:
-    """A container with what the flags and the profile say."""
+    """Builds the container from the flags and the profile."""
     command = session.command
     profile = session.command.flag("profile")
     security = {} if (profile, target.resource) == ("general", NODES) else PROFILES[profile]
@@ -224,7 +224,7 @@ def _new_name(session: Session, info: Info) -> str:
 
 
 def _suffix(info: Info, number: int) -> str:
-    """Five letters that look drawn, and are the same in every run with the same seed."""
+    """A random-looking five-character suffix that is the same in every run with the same seed."""
     digest = sha256(f"{info.object['metadata']['uid']}/{number}".encode()).digest()
     return "".join(LETTERS[byte % len(LETTERS)] for byte in digest[:5])
 

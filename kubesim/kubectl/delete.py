@@ -42,7 +42,7 @@ async def delete(session: Session) -> None:
         session.warn("deleting cluster-scoped resources, not scoped to the provided namespace")
     deleted = []
     for info in infos:
-        was_listed = bool(info.object) and not info.source  # Then its owner's deletion may have taken it meanwhile.
+        was_listed = bool(info.object) and not info.source  # If so, it may since have been deleted with its owner.
         with continue_on_error(session, info, "deleting"), suppress(*[NotFoundError] * was_listed):
             deleted.append(await delete_one(session, info, options))
     if command.switch("wait") and not (session.is_step or session.dry_run or session.failures):
@@ -50,7 +50,7 @@ async def delete(session: Session) -> None:
 
 
 def _grace(session: Session) -> int:
-    """The grace period; negative for the object's own."""
+    """The grace period; negative to use the object's default."""
     command = session.command
     grace = int(command.flag("grace-period"))
     is_forced = command.switch("force")
@@ -90,7 +90,7 @@ def delete_options(session: Session, grace: int) -> Object:
 
 
 async def delete_one(session: Session, info: Info, options: Object, *, is_quiet: bool = False) -> Info:
-    """Deletes an object and prints that. Returns it with the server's response."""
+    """Deletes an object, prints the result, and returns the object with the server's response."""
     if not info.name:
         raise KubectlError("resource name may not be empty")
     answer = {} if session.dry_run == "client" else await session.send("delete", *info[:3], options)
@@ -112,7 +112,7 @@ async def wait_for_deletion(session: Session, deleted: list[Info], seconds: floa
 
 
 async def _gone(session: Session, info: Info) -> None:
-    """A StatefulSet's Pod comes back under its name, so it is the uid that must be gone."""
+    """Waits until an object is gone. It compares UIDs, because a StatefulSet recreates its Pod with the same name."""
     if uid := field(info.object, "metadata.uid"):
         await until(session, info, lambda obj: bool(field(obj, "metadata.uid") != uid))
 
@@ -134,7 +134,7 @@ async def replace(session: Session) -> None:
             obj = with_saved_config(session, info.object)
             if session.dry_run != "client":
                 if not obj["metadata"].get("resourceVersion"):
-                    with suppress(ApiError):  # The update will say what is wrong.
+                    with suppress(ApiError):  # The update will report the error.
                         version = (await read(session, info)).object["metadata"]["resourceVersion"]
                         obj = with_fields(obj, {"resourceVersion": version}, "metadata")
                 obj = await session.send("update", *info[:3], obj, subresource=command.flag("subresource"))

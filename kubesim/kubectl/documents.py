@@ -43,7 +43,7 @@ class Document(NamedTuple):
 
 
 async def documents(session: Session) -> list[Document]:
-    """The objects of -f. What cannot be read is noted with `session.fail`."""
+    """The objects of -f. Read errors are recorded with `session.fail`."""
     if isinstance(session.terminal, StepTerminal):
         manifests = step_manifests(session.command, session.terminal)
         return [Document(each.object, each.source, manifest=each) for each in manifests]
@@ -75,7 +75,7 @@ def _read(session: Session, path: str) -> bytes:
 
 
 def _sorted(obj: Object) -> Object:
-    """Go sends keys in order, and the server complains of fields in the order in which they come."""
+    """Sorts the keys as Go does, because the server reports field errors in the order of the request."""
     return dict(json.loads(json.dumps(obj, sort_keys=True)))
 
 
@@ -96,7 +96,7 @@ def _paths(command: Command, terminal: Terminal) -> list[str]:
 
 
 def _files(command: Command, terminal: Terminal, name: str) -> Iterator[str]:
-    """The files that one -f stands for: itself, those of a folder, or those that match a pattern."""
+    """The files for one -f argument: a single file, the files of a directory, or those that match a pattern."""
     if name.startswith(URLS):
         yield name
         return
@@ -121,7 +121,7 @@ def _files(command: Command, terminal: Terminal, name: str) -> Iterator[str]:
 
 
 def contents(text: str, source: str) -> Iterator[Any]:
-    """The documents of a text that are not empty, one by one, until one is not YAML."""
+    """Yields the non-empty documents of a text, up to the first that is not valid YAML."""
     for piece in json_pieces(text):
         for part in SEPARATOR.split(piece):
             try:
@@ -134,7 +134,7 @@ def contents(text: str, source: str) -> Iterator[Any]:
 
 
 def _no_json(text: str) -> str:
-    """What is wrong with a text that begins like JSON."""
+    """The syntax error in a text that starts like JSON."""
     try:
         if text.lstrip().startswith("{"):
             json.loads(text)
@@ -199,7 +199,7 @@ def _undecodable(content: Any) -> str:
 
 
 def _typed_fields(content: Object) -> Iterator[tuple[Any, type, str, str]]:
-    """What kubectl itself reads of an object; a field comes after the one that holds it."""
+    """The fields that kubectl itself decodes, each after its parent."""
     yield content.get("apiVersion"), str, "metadataOnlyObject.TypeMeta.apiVersion", "string"
     yield content.get("metadata"), dict, "metadataOnlyObject.metadata", "v1.ObjectMeta"
     metadata = content.get("metadata") or {}

@@ -33,7 +33,7 @@ HEAD_OF_ANNOTATIONS = """# Please edit the 'last-applied-configuration' annotati
 #
 """
 SOURCE = "edited-file"
-ROUNDS_MAX = 100  # An editor that is a script may change the text for ever.
+ROUNDS_MAX = 100  # A scripted editor could keep changing the text forever.
 Save = Callable[[Object], Awaitable[None]]
 
 
@@ -62,7 +62,7 @@ async def edit(session: Session) -> None:
 
 
 async def edit_last_applied(session: Session) -> None:
-    """Edits the annotation that apply keeps."""
+    """Edits the last-applied-configuration annotation."""
     printer = Printer(session)
     found = await select(session, session.command.arguments, all_by_default=True)
     infos = [info._replace(object=manifest) for info in found if (manifest := last_applied(info.object))]
@@ -121,7 +121,7 @@ async def _converse(session: Session, infos: list[Info], head: str, save: Save) 
 
 
 async def _save_all(session: Session, text: str, infos: list[Info], save: Save) -> str:
-    """Saves what the editor returned. Returns the comment lines that say why it must be opened again, if it must."""
+    """Saves the edited objects. If the editor must be reopened, returns the comment lines that explain why."""
     try:
         objects = [obj for content in contents(text, SOURCE) for obj in objects_in(content, SOURCE)]
         validate(objects[0] if objects else None, SOURCE)

@@ -54,7 +54,7 @@ def _ordered(value: Any, go_type: str) -> Any:
 def to_yaml(value: Any, width: int = 80) -> str:
     """One YAML document; a long text is folded at `width`."""
     events = [yaml.StreamStartEvent(), yaml.DocumentStartEvent(), *_events(value), yaml.DocumentEndEvent()]
-    dumper = getattr(yaml, "CSafeDumper", yaml.SafeDumper)  # A browser has no libyaml.
+    dumper = getattr(yaml, "CSafeDumper", yaml.SafeDumper)  # The browser version has no libyaml.
     text: str = yaml.emit(events, Dumper=dumper, allow_unicode=True, width=width)
     return text
 
@@ -79,7 +79,7 @@ def _events(value: Any) -> Iterator[yaml.Event]:
 
 
 def _compare_keys(left: str, right: str) -> int:
-    """Signs come before letters, and `a2` before `a10`."""
+    """Compares keys: symbols sort before letters, and `a2` before `a10`."""
     at = next((at for at, pair in enumerate(zip(left, right, strict=False)) if pair[0] != pair[1]), None)
     if at is None:
         return len(left) - len(right)
@@ -114,7 +114,7 @@ def _kyaml(value: Any, indent: str) -> str:
 
 
 def _kyaml_text(value: Any) -> str:
-    """As in JSON, but a tab stands for itself, and escape has a letter."""
+    """Quotes a string as in JSON, except that a tab is kept and the escape character has a short escape sequence."""
     own = {"\\t": "\t", "\\u001b": "\\e"}
     return re.sub(r"\\(u001b|.)", lambda found: own.get(found[0], found[0]), json.dumps(value, ensure_ascii=False))
 

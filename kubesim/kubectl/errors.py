@@ -18,7 +18,7 @@ from kubesim.api.errors import ApiError, InvalidError, TransportError, Unauthori
 
 
 class KubectlError(Exception):
-    """The command cannot be carried out. `code` is the exit code."""
+    """The command failed. `code` is the exit code."""
 
     def __init__(self, message: str = "", code: int = 1) -> None:
         super().__init__(message)
@@ -30,7 +30,7 @@ class PlainError(KubectlError):
 
 
 class RefusedError(KubectlError):
-    """The apiserver refused an object of a manifest; the message says which file and line."""
+    """The API server rejected an object of a manifest; the message names the file and line."""
 
 
 FAILURES = (KubectlError, ApiError, TransportError)
@@ -83,7 +83,7 @@ def with_source(error: Exception, doing: str, source: str) -> Exception:
 
 
 def aggregate(problems: Iterable[object]) -> str:
-    """Several problems in one sentence, as Go's clients join them: `[a, b]`."""
+    """Joins several errors as Go clients do: `[a, b]`."""
     texts = list(dict.fromkeys(map(str, problems)))
     return texts[0] if len(texts) == 1 else f"[{', '.join(texts)}]"
 

@@ -76,7 +76,7 @@ class Explainer:
         return f"{head}DESCRIPTION:\n{_block(about or '<empty>')}\n" + (f"FIELDS:\n{fields}" if fields else "")
 
     def _parts(self, schema: Object) -> Iterator[Object]:
-        """A schema, and those that it is a reference to, a list of or a map of."""
+        """A schema, and the schemas that it references or has as list items or map values."""
         schema = self._schemas[schema["$ref"].rpartition("/")[2]] if "$ref" in schema else schema
         yield schema
         for inner in (*schema.get("allOf", ()), schema.get("items"), schema.get("additionalProperties")):
@@ -89,7 +89,7 @@ class Explainer:
     def _fields(self, schema: Object, above: tuple[Object, ...]) -> Iterator[str]:
         holder = self._holder(schema)
         indent = "  " * (len(above) + 1)
-        if any(holder is each for each in above):  # The schema of a schema has itself in it.
+        if any(holder is each for each in above):  # JSONSchemaProps is recursive.
             return
         for name, field in sorted(holder.get("properties", {}).items()):
             yield f"{indent}{name}\t<{self._type(field)}>{' -required-' * (name in holder.get('required', ()))}\n"
@@ -119,10 +119,10 @@ def _block(text: str) -> str:
 
 
 def _wrapped(paragraph: str) -> Iterator[str]:
-    """Breaks at blanks, which otherwise stay as they are; only the blanks at the very end may overflow, and go."""
+    """Wraps a text at spaces and otherwise preserves them. Only trailing spaces may overflow, and are dropped."""
     line = ""
     for blanks, word in re.findall(r"(\s*)(\S*)", paragraph, re.ASCII):
-        # A word that is too long for any line moves to a new one unless it has overflown only at that length.
+        # Only the first WIDTH - 1 characters of a very long word count when deciding whether to start a new line.
         if word and len(line + blanks + word[: WIDTH - 1]) > WIDTH:
             yield line
             line = word

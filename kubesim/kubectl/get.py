@@ -148,7 +148,7 @@ async def _print_tables(session: Session, infos: list[Info]) -> None:
 
 
 def _sorted(table: Object, path: str) -> Object:
-    """A Table that cannot be sorted has no rows, as upstream: the user reads "No resources found"."""
+    """Sorts a Table. As upstream, one that cannot be sorted loses its rows, and "No resources found" is printed."""
     rows = table["rows"] or []
     try:
         return {
@@ -160,7 +160,7 @@ def _sorted(table: Object, path: str) -> Object:
 
 
 async def _watch(session: Session, info: Info, show: Callable[[Object], None] | None) -> None:
-    """Prints what there is and then every change, until the server ends the watch; without `show` as a table."""
+    """Prints the current objects and then every change until the watch ends; as a table if there is no `show`."""
     command = session.command
     rows = Rows(session, info, with_kind=command.switch("show-kind"))
     columns = Columns()
@@ -182,7 +182,7 @@ async def _watch(session: Session, info: Info, show: Callable[[Object], None] | 
         print_event(ADDED, first, _items(info, first), command.flag("sort-by"))
     version = first["metadata"].get("resourceVersion", "")
     options = replace(builder.selectors(session), resource_version=version)
-    # The revision of one object may be compacted away. A watch from 0 begins with the object as it is.
+    # A single object's revision may have been compacted. A watch from 0 starts with the object's current state.
     skips = not info.is_collection
     if skips:
         options = Options(field_selector=f"metadata.name={info.name}", resource_version="0")
@@ -203,7 +203,7 @@ async def _watch(session: Session, info: Info, show: Callable[[Object], None] | 
 
 
 async def _fetch(session: Session, info: Info, *, as_table: bool) -> Object:
-    """An object, a list or a Table; the pages of a long list as one."""
+    """Fetches an object, a list or a Table, and joins the pages of a paginated list."""
     if session.program.make_front is None:
         if info.is_collection:
             return list_of([each.object for each in await builder.list_objects(session, info)])
@@ -242,7 +242,7 @@ async def _open(session: Session, verb: str, info: Info, options: Options, *, as
 
 
 def _items(info: Info, answer: Object) -> list[Object]:
-    """The objects of an answer, with the kind that a list leaves out."""
+    """The objects of a response, with the kind that list items omit."""
     known = {"apiVersion": info.resource.api_version, "kind": info.resource.kind}
     return [known | item for item in answer.get("items") or ()] if info.is_collection else [answer]
 
@@ -255,7 +255,7 @@ def _as_table(session: Session, info: Info, answer: Object) -> Object:
 
 
 def _plain_table(session: Session, objects: Sequence[Object]) -> Object:
-    """Name and age: what kubectl can say of any object."""
+    """A table with name and age, which kubectl can print for any object."""
     rows = []
     for obj in objects:
         created = obj["metadata"].get("creationTimestamp")

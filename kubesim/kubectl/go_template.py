@@ -191,7 +191,7 @@ class Template:
     # -- running --------------------------------------------------------------------------------------
 
     def _run(self, nodes: Sequence[Node], dot: Any, variables: Variables, write: Callable[[str], object]) -> str:
-        """Returns `break` or `continue` if one of them ended it."""
+        """Executes nodes. Returns `break` or `continue` if one of them ended the execution."""
         for node in nodes:
             self._work.spend(1 + len(variables.maps) // 16)
             value = self._value(node.pipeline, dot, variables)
@@ -241,7 +241,7 @@ class Template:
         arguments = (self._command([term], [], dot, variables) for term in command[1:])
         if name in ("and", "or"):
             value = None
-            for value in arguments:  # No further than it takes.
+            for value in arguments:  # Short-circuit evaluation.
                 if bool(value) == (name == "or"):
                     return value
             return piped[0] if piped else value
@@ -257,7 +257,7 @@ class Template:
             raise self._failed(command, f"wrong number or type of args for {name}") from None
 
     def _call(self, name: str, arguments: Sequence[Any]) -> Any:
-        """Pays for the size of the arguments first, so that no result can be much larger than the limit."""
+        """Calls a function. The size of its arguments is charged first, so that no result can far exceed the limit."""
         for argument in arguments:
             if name not in ("exists", "index", "not") and (name != "len" or isinstance(argument, str)):
                 self._work.spend(size_of(argument) - 1)
@@ -321,7 +321,7 @@ def _compare(holds: Callable[[Any, Any], bool], left: Any, *rights: Any) -> bool
 
 
 def _print(*values: Any) -> str:
-    """A space stands between two values of which neither is a text."""
+    """Joins values, with a space between two values if neither is a string."""
     pairs = zip(("", *values), values, strict=False)
     return "".join(("" if str in (type(before), type(value)) else " ") + go_text(value) for before, value in pairs)
 

@@ -103,7 +103,7 @@ class Kubectl:
 
     async def main(self, words: Sequence[str], terminal: Terminal, objects: list[Object] | None = None) -> int:
         """Runs the words after `kubectl`, prints errors, and returns the exit code. Fills `objects`, if given."""
-        if words and words[0] == "__complete":  # Its words are half typed: they cannot be parsed as a command.
+        if words and words[0] == "__complete":  # Its words are incomplete and cannot be parsed as a command.
             from kubesim.kubectl.completion import for_scripts
 
             terminal.write(STDOUT, await for_scripts(self, words[1:], terminal))
@@ -135,7 +135,7 @@ class Kubectl:
     async def execute(self, command: Command, tell: Callable[[str], object] | None = None) -> list[str]:
         """Carries out a parsed step."""
         self.check(command)
-        # The lines of a write stay together: told one by one, they would mix with what the controllers do meanwhile.
+        # Print the lines of a write command together, or they would be interleaved with the controllers' activity.
         is_write = command.verb.name != "drain" and bool({"dry-run", "field-manager"} & command.verb.flags.keys())
         terminal = StepTerminal(self.folder, None if is_write else tell, self._consent)
         try:

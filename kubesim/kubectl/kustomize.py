@@ -44,7 +44,7 @@ FIELDS = (
     "commonAnnotations", "images", "replicas", "configMapGenerator", "secretGenerator", "generatorOptions", "patches",
     *DEPRECATED,
 )  # fmt: skip
-# What others need comes first, webhooks last; "" stands for all other kinds.
+# Dependencies come first and webhooks last; "" marks the position of all other kinds.
 ORDER = (
     "Namespace", "ResourceQuota", "StorageClass", "CustomResourceDefinition", "ServiceAccount", "Role", "ClusterRole",
     "RoleBinding", "ClusterRoleBinding", "ConfigMap", "Secret", "Endpoints", "Service", "LimitRange", "PriorityClass",
@@ -60,7 +60,7 @@ SELECTORS = {
     **dict.fromkeys(WORKLOADS, "spec.selector.matchLabels"),
     **dict.fromkeys(("Service", "ReplicationController"), "spec.selector"),
 }
-# The kind that a field names: by the field's own name, or for a `name` by that of the field around it.
+# The kind that a field refers to, by the field's name or, for a `name` field, by the name of its parent.
 NAMING = {
     "secretName": "Secret", "serviceAccountName": "ServiceAccount", "claimName": "PersistentVolumeClaim",
     "serviceName": "Service", "storageClassName": "StorageClass", "volumeName": "PersistentVolume",
@@ -73,8 +73,8 @@ AROUND_NAME = {
 }
 WITH_KIND = ("roleRef", "subjects", "scaleTargetRef")
 NEVER_RENAMED = ("Namespace", "CustomResourceDefinition", "APIService")
-DEPTH_MAX = 50  # Links may make a circle that no name shows.
-KUSTOMIZATIONS_MAX = 200  # In one build. Bases that each use the next one twice multiply without a cycle.
+DEPTH_MAX = 50  # Symbolic links can form a cycle that the path names do not reveal.
+KUSTOMIZATIONS_MAX = 200  # Per build. Bases that each use the next one twice grow exponentially without a cycle.
 
 
 @dataclass
@@ -96,7 +96,7 @@ class Item:
         return [*self.former, self.name]
 
     def rename(self, name: str) -> None:
-        """Gives it another name."""
+        """Renames the object."""
         self.former.append(self.name)
         self.object = with_fields(self.object, {"name": name}, "metadata")
 
@@ -132,7 +132,7 @@ def build(session: Session, folder: str) -> list[Object]:
 def _gather(
     session: Session, folder: str, items: list[Item], above: tuple[str, ...], loaded: Iterator[int]
 ) -> list[Item]:
-    """What one kustomization makes. A component is given the `items` of the one that uses it."""
+    """The objects that one kustomization produces. A component receives the `items` of its parent."""
     if folder in above or len(above) > DEPTH_MAX:
         raise KubectlError(f"cycle detected: '{folder}' is a resource of itself")
     if next(loaded) > KUSTOMIZATIONS_MAX:
@@ -194,7 +194,7 @@ def _load(session: Session, folder: str, name: str) -> Iterator[Any]:
 
 
 def _below(folder: str, name: str) -> str:
-    """A kustomization may name other kustomizations anywhere, but files only in its own folder."""
+    """A kustomization may refer to other kustomizations anywhere, but only to files in its own directory."""
     if "://" in name or name.startswith("github.com/"):
         raise KubectlError(f"the built-in kustomize does not support URLs; download {name} and use the local directory")
     if posixpath.normpath(name.rpartition("=")[2]).partition("/")[0] in ("", ".."):
@@ -244,7 +244,7 @@ def _patches(session: Session, folder: str, plan: Object) -> Iterator[tuple[Any,
 
 
 def _patch(items: list[Item], patch: Any, target: Object | None) -> list[Item]:
-    """A patch without a target is for the object whose kind and name it has."""
+    """Applies a patch. Without a target, it applies to the object with the patch's kind and name."""
     if target is None and isinstance(patch, list):
         raise KubectlError("must specify a target for JSON patch")
     wanted = target if target is not None else {"kind": patch["kind"], "name": quote_meta(patch["metadata"]["name"])}
@@ -338,7 +338,7 @@ def _with_image(wish: Object, key: str, value: Object) -> Object:
 
 
 def _follow_names(items: list[Item]) -> None:
-    """Makes every reference use the present name of its object; one in the same namespace is preferred."""
+    """Updates each reference to the current name of its object, preferring one in the same namespace."""
     for item in (item for item in items if (item.object["apiVersion"], item.object["kind"]) in BY_KIND):
         home = item.object["metadata"].get("namespace")
         others = sorted(items, key=lambda other: other.object["metadata"].get("namespace") != home)
@@ -360,7 +360,7 @@ def _with_present_names(items: list[Item], key: str, value: Object) -> Object:
 
 
 def _walk(obj: Object, change: Callable[[str, Object], Object], key: str = "") -> Object:
-    """Lets `change` replace every map in an object; it gets the name of the field that holds the map or its list."""
+    """Calls `change` to replace every map in an object, with the name of the field that holds the map or its list."""
 
     def below(name: str, value: Any) -> Any:
         if isinstance(value, list):

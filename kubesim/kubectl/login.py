@@ -69,7 +69,7 @@ def context_of(config: Object, command: Command) -> Object:
 
 
 def login_of(config: Object, folder: str, command: Command, terminal: Terminal) -> Login:
-    """The cluster and the user of a command. Files that the kubeconfig names are below `folder`."""
+    """The cluster and user of a command. File paths in the kubeconfig are relative to `folder`."""
     context = context_of(config, command)
     given = {name: values[-1] for name, values in command.flags.items() if name not in command.verb.local_flags}
     entries = []

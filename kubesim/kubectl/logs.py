@@ -115,7 +115,7 @@ def _containers(session: Session, pod: Object, name: str) -> list[str]:
 
 
 async def _follow(session: Session, pod: Object, container: str, options: Object) -> None:
-    """A container that has not started yet is asked for again every second."""
+    """Follows a log, and retries every second while the container has not started."""
     for _ in range(max(1, round(session.command.seconds("pod-running-timeout")))):
         try:
             return await _show(session, pod, container, options)
@@ -140,7 +140,7 @@ async def _show(session: Session, pod: Object, container: str, options: Object) 
 async def read_log(
     session: Session, pod: Object, options: Object, write: Callable[[bytes], None] | None = None, prefix: bytes = b""
 ) -> None:
-    """Hands a log to `write`, or prints it: whole lines only, so that those of several logs do not mix."""
+    """Passes a log to `write` or prints it, in whole lines so that several logs do not interleave within a line."""
     write = write or partial(session.terminal.write, STDOUT)
     metadata = pod["metadata"]
     rest = b""

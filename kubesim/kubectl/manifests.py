@@ -35,7 +35,7 @@ HINTED_LENGTH_MAX = 1000  # Those patterns take quadratic time on a long line.
 QUESTION_MARK = "an unquoted ? is not allowed inside { } or [ ]; put the value in quotes"
 NO_BREAK_SPACE = re.compile(r"^[ -]*([\w./-]+:)?\xa0", re.MULTILINE)
 JSON = json.JSONDecoder()
-# JSON writes a character beyond the first 65,536 as two escapes, YAML as one.
+# JSON writes a character above U+FFFF as two escapes (a surrogate pair), and YAML as one.
 ESCAPE = re.compile(r"\\(?:u([dD][89abAB]\w\w)\\u([dD][c-fC-F]\w\w)|.)", re.DOTALL)
 WORDS = {str: "text", list: "a list", dict: "an object", bool: "a boolean"}
 
@@ -65,12 +65,12 @@ class Manifest(NamedTuple):
         return self.line_at(PATH_PART.findall(field))
 
     def line_at(self, path: Iterable[str]) -> int:
-        """The line of what these keys lead to, or of its nearest parent; a key may have dots in it."""
+        """The line of the value at these keys, or of its nearest parent. A key may contain dots."""
         node: yaml.Node = self.node
         line = self.line
         for part in path:
             if isinstance(node, yaml.SequenceNode) and len(node.value) == 1 and not part.isdigit():
-                node = node.value[0]  # Some messages leave out the place in the list; here it can only be this one.
+                node = node.value[0]  # Some messages omit the list index; here only one item is possible.
             child = _child(node, part)
             if child is None:
                 break
@@ -79,7 +79,7 @@ class Manifest(NamedTuple):
 
 
 def read_manifests(path: Path, consent: Consent = TRUSTED) -> list[Manifest]:
-    """All objects in a file, or in every .yaml, .yml and .json file of a folder in order of name."""
+    """All objects in a file, or in every .yaml, .yml and .json file of a directory, sorted by file name."""
     consent.check_read(path)
     files = [path]
     if path.is_dir():
@@ -120,7 +120,7 @@ def parse_manifests(text: str, source: str = "manifest") -> list[Manifest]:
 
 
 def compose(text: str, source: str, loader: type[Loader] = StrictLoader) -> tuple[list[yaml.Node], list[Any]]:
-    """The documents of a YAML or JSON text as nodes (which know their lines) and as data."""
+    """The documents of a YAML or JSON text, as nodes with line numbers and as data."""
     nodes: list[yaml.Node] = []
     contents: list[Any] = []
     try:
@@ -154,7 +154,7 @@ def json_pieces(text: str) -> Iterator[str]:
         begin = found.start()
         try:
             _, end = JSON.raw_decode(text, begin)
-        except (ValueError, RecursionError):  # YAML has braces, too.
+        except (ValueError, RecursionError):  # YAML can also start with a brace.
             break
         yield "\n" * text.count("\n", 0, begin) + ESCAPE.sub(_one_escape, text[begin:end])
     yield "\n" * text.count("\n", 0, end) + text[end:]
@@ -166,7 +166,7 @@ def _one_escape(found: re.Match[str]) -> str:
 
 
 def _objects(node: yaml.Node, content: Any, source: str, known: Object | None = None) -> Iterator[Manifest]:
-    """The object of a node, or those of a list; `known` is what the list says of its items."""
+    """The object of a node, or the items of a list. `known` has the fields that the list implies for its items."""
     where = f"{source}, line {node.start_mark.line + 1}"
     if not isinstance(content, dict) or not isinstance(node, yaml.MappingNode):
         raise ManifestError(f"{where}: expected a Kubernetes object, found {WORDS.get(type(content), 'a number')}")

@@ -30,7 +30,7 @@ from kubesim.sim.clock import parse_timestamp_ns
 EFFECTS = ("NoSchedule", "PreferNoSchedule", "NoExecute")
 RETRY_SECONDS = 5.0
 POLL_SECONDS = 1.0
-# By the flag that lets a drain go on: the Pods that stop it.
+# The Pods that block a drain, by the flag that allows it to continue.
 OBSTACLES = {
     "ignore-daemonsets": "DaemonSet-managed Pods",
     "delete-emptydir-data": "Pods with local storage",
@@ -166,7 +166,7 @@ async def drain(session: Session) -> None:
 
 
 async def _leaving(session: Session, node: str) -> tuple[list[Stored], list[str]]:
-    """The Pods to evict, and what forbids it."""
+    """The Pods to evict, and the errors that block the drain."""
     command = session.command
     options = Options(field_selector=f"spec.nodeName={node}", label_selector=command.flag("pod-selector"))
     leaving = []
@@ -209,7 +209,7 @@ def _is_overdue(session: Session, pod: Stored) -> bool:
 
 
 async def _evict_all(session: Session, node: str, pods: list[Stored]) -> list[str]:
-    """Returns what went wrong."""
+    """Evicts the Pods and returns the errors."""
     async with Tasks("drain") as tasks:
         problems = [await leaving for leaving in [tasks.spawn(_evict(session, pod), pod.name) for pod in pods]]
     for error in (problem for problem in problems if isinstance(problem, Exception)):
@@ -222,7 +222,7 @@ async def _evict_all(session: Session, node: str, pods: list[Stored]) -> list[st
 
 
 async def _evict(session: Session, pod: Stored) -> str | Exception:
-    """Returns when the Pod is gone, or with a problem, or with the error that ends the drain: a task must not fail."""
+    """Evicts a Pod and waits until it is gone. Errors, even fatal ones, are returned because a task must not fail."""
     seconds = session.command.seconds("timeout")
     doing = f'evicting pods/"{pod.name}" -n "{pod.namespace}"'
     late = f"global timeout reached: {go_duration(seconds)}"
@@ -237,7 +237,7 @@ async def _evict(session: Session, pod: Stored) -> str | Exception:
         return ""
     except TimeoutError:
         if doing.startswith("evicting") and not session.is_step:
-            session.say(f"evicting pod {pod.key}")  # The real one announces an attempt before it looks at the time.
+            session.say(f"evicting pod {pod.key}")  # The real kubectl prints this before it checks the timeout.
         return f"error when {doing}: {late}"
     except ApiError as error:
         return error if session.is_step else f"error when {doing}: {error}"

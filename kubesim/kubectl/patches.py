@@ -53,12 +53,13 @@ def _of_maps(original: Any, modified: Object, current: Object, node: Node | None
             patch[name] = value
     kept = sorted(name for name, value in modified.items() if value is not None)
     if retains and kept and (patch or any(name not in modified for name in current)):
-        patch[RETAIN_KEYS] = kept  # Only one of its fields may be set, so those that the server has defaulted must go.
+        # Only one of its fields may be set, so the fields that the server defaulted must be removed.
+        patch[RETAIN_KEYS] = kept
     return patch
 
 
 def _of_lists(name: str, original: list[Any], modified: list[Any], current: list[Any], node: Node) -> Object:
-    """The fields of a patch for one list whose items merge."""
+    """The patch fields for one list whose items are merged."""
     key = node.merge_key
     if not key:
         patch = {
@@ -82,7 +83,7 @@ def _of_lists(name: str, original: list[Any], modified: list[Any], current: list
 
 
 def _by_key(items: list[Any], key: str) -> dict[tuple[str, int], Object]:
-    """Items by their merge key, and by how many before them have the same: port 53 may be there for TCP and UDP."""
+    """Indexes items by merge key and occurrence, since keys can repeat: port 53 may exist for both TCP and UDP."""
     found: dict[tuple[str, int], Object] = {}
     for item in items:
         if not isinstance(item, dict) or key not in item:

@@ -25,7 +25,7 @@ WORKLOADS = ("DaemonSet", "Deployment", "Job", "ReplicaSet", "StatefulSet")
 
 
 async def targets(session: Session, words: Sequence[str]) -> list[Info]:
-    """The objects behind NAME, which is a Pod's, TYPE/NAME or -f."""
+    """The objects selected by a Pod's NAME, by TYPE/NAME or by -f."""
     found = await named(session, [word if "/" in word else f"pods/{word}" for word in words])
     if not found:
         raise session.failures.pop()[1] if session.failures else KubectlError("no objects passed")
@@ -84,12 +84,12 @@ async def first_pod(session: Session, namespace: str, options: Options, holds: C
 
 
 def containers_of(pod: Object) -> dict[str, Object]:
-    """All its containers, by name."""
+    """All containers of a Pod, by name."""
     return {each["name"]: each for field in CONTAINER_LISTS for each in pod["spec"].get(field, ())}
 
 
 def container_of(session: Session, pod: Object, name: str, terminal: Terminal | None = None) -> Object:
-    """The container of that name; without one that of the Pod's annotation, else the first."""
+    """The container with that name. The default is the one in the Pod's annotation, or else the first."""
     known = containers_of(pod)
     names = ", ".join(
         each["name"] + mark for field, mark in CONTAINER_LISTS.items() for each in pod["spec"].get(field, ())

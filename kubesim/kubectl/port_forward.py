@@ -22,7 +22,7 @@ PORT_MAX = 65535
 
 
 async def port_forward(session: Session) -> None:
-    """Forwards until it is interrupted, or a connection cannot be made."""
+    """Forwards ports until it is interrupted or a connection fails."""
     command = session.command
     if len(command.arguments) < 2:
         raise command.misused("TYPE/NAME and list of ports are required for port-forward")
@@ -42,7 +42,7 @@ async def port_forward(session: Session) -> None:
 
 
 def ports_of(word: str, target: Object, pod: Object) -> tuple[int, int]:
-    """The local port and the container's, of `80`, `8080:80`, `:80` or `8080:http`."""
+    """Parses `80`, `8080:80`, `:80` or `8080:http` into the local port and the container port."""
     local, colon, remote = word.rpartition(":")
     if not remote:
         raise KubectlError("remote port cannot be empty")
@@ -63,7 +63,7 @@ def ports_of(word: str, target: Object, pod: Object) -> tuple[int, int]:
 
 
 def _port(obj: Object, word: str) -> Object:
-    """A port of a Service or Pod, by name or number. A container may listen at one that it does not declare."""
+    """Resolves a Service or Pod port by name or number. A container may listen on a port that it does not declare."""
     kind = obj["kind"]
     name = obj["metadata"]["name"]
     ports = [port for holder in (obj["spec"], *containers_of(obj).values()) for port in holder.get("ports", ())]
@@ -90,7 +90,7 @@ class Forward:
         self._connect = partial(session.client.connect, name, "portforward", namespace, port=remote)
 
     async def open(self, ports: AsyncExitStack) -> bool:
-        """Listens at every address of --address; whether one could be had."""
+        """Listens on every address of --address. Returns whether at least one succeeded."""
         session = self._session
         problems = []
         addresses = ",".join(session.command.values("address")).replace("localhost", "127.0.0.1,::1").split(",")

@@ -96,7 +96,7 @@ def name_of(obj: Object) -> str:
 
 
 def list_of(objects: Sequence[Object]) -> Object:
-    """Several objects as one."""
+    """Wraps several objects in a List."""
     return {"apiVersion": "v1", "items": list(objects), "kind": "List", "metadata": {"resourceVersion": ""}}
 
 
@@ -115,7 +115,8 @@ class Columns:
 
     def text(self, rows: Sequence[Sequence[str]]) -> str:
         """The lines of some rows."""
-        if any("\t" in cells or "\n" in cells for cells in map("".join, rows)):  # These end a cell, and a line.
+        # A tab ends a cell, and a newline ends a line.
+        if any("\t" in cells or "\n" in cells for cells in map("".join, rows)):
             return aligned("\n".join(map("\t".join, rows)), PADDING, self._widths)
         widths = [max(map(len, column)) + PADDING for column in zip_longest(*(row[:-1] for row in rows), fillvalue="")]
         self._widths = [max(*pair, CELL_WIDTH_MIN) for pair in zip_longest(widths, self._widths, fillvalue=0)]
@@ -123,9 +124,10 @@ class Columns:
 
 
 def aligned(text: str, padding: int = 2, remembered: list[int] | None = None) -> str:
-    """Go's tabwriter: a tab ends a cell, and a column is as wide as its widest cell in neighbouring lines that have it.
+    """Aligns text like Go's tabwriter.
 
-    With `remembered`, the widths so far, no column gets narrower.
+    A tab ends a cell, and a column is as wide as its widest cell in the adjacent lines that have it. `remembered` holds
+    the widths so far, and no column gets narrower than those.
     """
     rows = [line.split("\t") for line in text.split("\n")]
     for place in range(max(map(len, rows)) - 1):

@@ -22,7 +22,7 @@ from kubesim.kubectl.remote import RemoteFront
 from kubesim.kubectl.terminal import Serve, Terminal
 from kubesim.sim import Tasks
 
-BROKEN_PIPE = 141  # What a shell reports of a program that SIGPIPE has ended.
+BROKEN_PIPE = 141  # The exit code that a shell reports for a process killed by SIGPIPE.
 DOWNLOAD_SECONDS = 30
 DOWNLOAD_BYTES_MAX = 64 << 20
 PIECE_BYTES = 1 << 16
@@ -30,7 +30,8 @@ PIECE_BYTES = 1 << 16
 
 def main(words: Sequence[str], environment: Mapping[str, str]) -> int:
     """Runs one command on the cluster of the environment's KUBECONFIG."""
-    kubectl = Kubectl(Client(cast("Transport", None), "kubectl"))  # Every request goes through a front.
+    # Never used directly: every request goes through a `Front`.
+    kubectl = Kubectl(Client(cast("Transport", None), "kubectl"))
     kubectl.make_front = RemoteFront
     try:
         with asyncio.Runner() as runner:
@@ -51,7 +52,7 @@ class ProcessTerminal(Terminal):
         self.is_tty = os.isatty(0)
 
     def write(self, channel: int, data: bytes) -> None:
-        """Prints at once."""
+        """Prints without buffering."""
         stream = sys.stderr if channel == STDERR else sys.stdout
         stream.buffer.write(data)
         stream.flush()
@@ -60,7 +61,7 @@ class ProcessTerminal(Terminal):
         """Waits for some bytes of standard input."""
         loop = asyncio.get_running_loop()
         is_readable = asyncio.Event()
-        with suppress(OSError):  # A plain file cannot be waited for, and need not be.
+        with suppress(OSError):  # A regular file cannot be polled, and is always readable.
             loop.add_reader(0, is_readable.set)
             try:
                 await is_readable.wait()
@@ -69,12 +70,12 @@ class ProcessTerminal(Terminal):
         return os.read(0, PIECE_BYTES)
 
     def raw(self) -> AbstractContextManager[None]:
-        """Every key goes to the container."""
+        """Enables raw mode, in which every key is sent to the container."""
         return raw_terminal(is_terminal=self.is_tty)
 
     @asynccontextmanager
     async def listen(self, address: str, port: int, serve: Serve) -> AsyncIterator[int]:
-        """Opens a port of this machine."""
+        """Listens on a local port."""
 
         async def carry(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
             ours, theirs = session_pair()
@@ -106,7 +107,7 @@ class ProcessTerminal(Terminal):
         return edited
 
     def download(self, url: str) -> bytes:
-        """The content behind a URL."""
+        """Downloads the content of a URL."""
         from http.client import HTTPException
         from urllib.error import HTTPError
         from urllib.request import urlopen

@@ -41,7 +41,7 @@ CONNECT_SECONDS = 30
 
 
 class RemoteFront:
-    """Reaches the server of `login`, or that of `own`, the access that OWN_CERTIFICATE stands for."""
+    """Connects to the server of `login`, or uses the settings in `own` if the credential is OWN_CERTIFICATE."""
 
     def __init__(self, login: Login, own: Access | None = None) -> None:
         self._access = access_of(login, own)
@@ -51,21 +51,21 @@ class RemoteFront:
         self._transport: HttpTransport | None = None
 
     def now_ns(self) -> int:
-        """The time of this machine, as for the real kubectl."""
+        """The local system time, as the real kubectl uses."""
         return int(wall_now().timestamp() * 1e9)
 
     async def close(self) -> None:
-        """Hangs up."""
+        """Closes the connection."""
         if self._transport is not None:
             await self._transport.close()
 
     async def request(self, request: Request) -> Response:
-        """Any verb but watch."""
+        """Sends any request except a watch."""
         reply = await self.open(http_request(request))
         return response_of(request, reply.code, await reply.body(), reply.warnings)
 
     async def watch(self, request: Request) -> WatchStream:
-        """Begins a watch."""
+        """Starts a watch."""
         return RemoteWatch(await self.open(http_request(request)), request.resource)
 
     async def connect(self, request: Request) -> Session:
@@ -73,7 +73,7 @@ class RemoteFront:
         return await self._full().connect(request)
 
     async def open(self, http: HttpRequest) -> Reply:
-        """Asks for any path."""
+        """Sends a request for any path."""
         http = http._replace(headers={**http.headers, "Kubectl-Command": self._command})
         try:
             if proxy_of(self._access, os.environ):
@@ -116,7 +116,7 @@ class RemoteFront:
             except OSError as error:
                 raise self._lost(error) from None
 
-        def close() -> None:  # Keeps the writer alive: one that is collected closes its connection.
+        def close() -> None:  # Keeps the writer alive: garbage-collecting it would close the connection.
             writer.transport.abort()
 
         try:
@@ -141,7 +141,7 @@ class RemoteFront:
 
 
 def _refusal(code: int, body: bytes) -> ApiError:
-    """The error of an answer. Unlike other clients, kubectl shows whether a Status has a reason."""
+    """The error for a failed response. Unlike other clients, kubectl shows whether a Status has a reason."""
     if not body.startswith(b"{") and code in BY_CODE:
         return error_of(code, b"")
     error = error_of(code, body)

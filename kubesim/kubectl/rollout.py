@@ -27,7 +27,7 @@ from kubesim.kubectl.writing import CHANGE_CAUSE, annotated, annotations_of, err
 from kubesim.sim.clock import format_seconds
 
 ROLLED_OUT = (DEPLOYMENTS, DAEMON_SETS, STATEFUL_SETS)
-# What a Deployment keeps when it gets the annotations of an old ReplicaSet back.
+# The annotations that a Deployment keeps when a rollback restores those of an old ReplicaSet.
 KEPT = (LAST_APPLIED, "deployment.kubernetes.io/")
 WAS_APPLIED = (
     f"resource {{}} was previously managed with 'kubectl apply'. Rolling back will not update the {LAST_APPLIED} "
@@ -44,7 +44,7 @@ async def _workloads(session: Session, *, reads: bool = True) -> list[Info]:
         raise KubectlError(f"revision must be a positive integer: {command.flag('revision')}")
     infos = await select(session, command.arguments, all_by_default=True, reads=reads)
     for info in (info for info in infos if info.resource.custom):
-        typed(info.resource, info.object)  # Refuses it.
+        typed(info.resource, info.object)  # Raises an error for this kind.
     if not (infos or session.failures or session.is_step or command.words[1] in ("history", "undo")):
         session.err(f"No resources found in {session.namespace} namespace.\n")
     return infos
@@ -55,7 +55,7 @@ def _kind(info: Info) -> str:
 
 
 async def status(session: Session) -> None:
-    """Prints what a rollout waits for, at every change, until it is done."""
+    """Prints the progress of a rollout at every change, until it is complete."""
     command = session.command
     if session.is_step and not {"watch", "timeout"} & command.flags.keys():
         return
@@ -252,7 +252,7 @@ async def _roll_back(session: Session, info: Info, wanted: int) -> str:
 
 
 async def _revisions(session: Session, info: Info, tool: str) -> dict[int, Object]:
-    """The ReplicaSets or ControllerRevisions of a workload by their numbers, the oldest first."""
+    """The ReplicaSets or ControllerRevisions of a workload by revision number, oldest first."""
     row = info.resource
     if row.kind in ("Pod", "ReplicaSet", "ReplicationController", "Job", "CronJob"):
         raise KubectlError(f'no {tool} has been implemented for "{_kind(info)}"')

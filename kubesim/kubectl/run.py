@@ -27,7 +27,7 @@ from kubesim.kubectl.session import Session
 from kubesim.kubectl.wait import deadline, has_condition, in_time, until
 from kubesim.kubectl.writing import is_local_only, labels_in, new, omit_empty, pairs, typed
 
-# What can be exposed: where its selector stands, and what is said if it has none.
+# The kinds that can be exposed: the path of the selector, and the error message if there is none.
 SELECTORS = {
     "Pod": ("metadata.labels", "the pod has no labels and cannot be exposed"),
     "Service": ("spec.selector", "the service has no pod selector set"),
@@ -199,7 +199,7 @@ def _service(command: Command, info: Info) -> Object:
 
 
 def _ports(command: Command, obj: Object) -> list[Object]:
-    """The ports of --port, else all that the object declares, each with the protocols that it is declared with."""
+    """The ports of --port, or else all that the object declares, each with its declared protocols."""
     containers = field(obj, "spec.template.spec.containers") or field(obj, "spec.containers") or [obj.get("spec", {})]
     declared: dict[int, list[str]] = {}
     for port in (port for container in containers for port in container.get("ports", ())):
@@ -247,7 +247,7 @@ async def autoscale(session: Session) -> None:
 
 
 def _target(name: str, text: str) -> Object:
-    """`70%` of the request, or an amount; a bare number counts millicores or mebibytes."""
+    """Parses a target: `70%` of the request, or a quantity. A bare number is in millicores or mebibytes."""
     if text.endswith("%"):
         if not text[:-1].isdecimal():
             raise KubectlError(f"invalid percentage value: {text[:-1]}")

@@ -20,7 +20,7 @@ from kubesim.kubectl.printing import Columns, Printer, without_managers
 from kubesim.kubectl.session import Session
 
 CLIENT = {"major": "1", "minor": "36", "gitVersion": "v1.36.2", "compiler": "python", "platform": "kubesim"}
-KUSTOMIZE = "v5.8.1"  # The one in the kubectl whose words these are.
+KUSTOMIZE = "v5.8.1"  # The version in the kubectl release that this one emulates.
 RESOURCE_COLUMNS = ["NAME", "SHORTNAMES", "APIVERSION", "NAMESPACED", "KIND", "VERBS", "CATEGORIES"]
 DUMPED = (
     kinds.EVENTS,
@@ -34,7 +34,7 @@ DUMPED = (
 
 
 async def version(session: Session) -> None:
-    """The client's version is printed also if the server cannot be reached."""
+    """Prints the versions. The client version is printed even if the server is unreachable."""
     command = session.command
     output = session.command.flag("output")
     if command.arguments:
@@ -54,7 +54,7 @@ async def version(session: Session) -> None:
 
 
 async def _versions(session: Session) -> list[tuple[str, Object]]:
-    """Every version of every group; of a group the preferred one first."""
+    """Every version of every API group, with each group's preferred version first."""
     if words := session.command.arguments:
         raise session.command.misused(f"unexpected arguments: [{' '.join(words)}]")
     groups = [group for path in ("/api", "/apis") for group in (await session.page(path, AGGREGATED))["items"]]
@@ -123,7 +123,7 @@ def _resource_row(each: Object) -> list[str]:
 
 
 async def cluster_info(session: Session) -> None:
-    """The addresses of the control plane and of the Services that are labelled as the cluster's."""
+    """Prints the addresses of the control plane and of the Services that are labelled as cluster services."""
     server = session.login.cluster["server"]
     namespace = session.command.flag("namespace") or "kube-system"
     try:
@@ -147,7 +147,7 @@ def _link(server: str, service: Object) -> str:
 
 
 async def dump(session: Session) -> None:
-    """Nodes, workloads, events and logs: on standard output, or as files in a folder."""
+    """Dumps nodes, workloads, events and logs to standard output, or to files in a directory."""
     command = session.command
     output = session.command.flag("output")
     folder = "" if command.flag("output-directory") == "-" else command.flag("output-directory")

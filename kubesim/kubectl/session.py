@@ -46,7 +46,7 @@ class Program(Protocol):
 
 
 class Session:
-    """`is_step`: the command is a step of a scenario or test, as `Kubectl.run` describes it."""
+    """The state of one command. `is_step` means that it is a step of a scenario or test; see `Kubectl.run`."""
 
     def __init__(self, program: Program, command: Command, terminal: Terminal, *, is_step: bool = False) -> None:
         self.program = program
@@ -106,7 +106,7 @@ class Session:
             raise KubectlError(problem + open_error(path, error)) from None
 
     def write_file(self, path: str, data: bytes) -> None:
-        """Writes a file; else a KubectlError."""
+        """Writes a file. Raises KubectlError if that fails."""
         try:
             self.terminal.write_file(path, data)
         except OSError as error:
@@ -145,11 +145,11 @@ class Session:
     # -- the server -----------------------------------------------------------------------------------
 
     def now_ns(self) -> int:
-        """The time to count ages from, in nanoseconds since 1970."""
+        """The current time for computing ages, as Unix time in nanoseconds."""
         return self.way.front().now_ns() if self.program.make_front else int(wall_now().timestamp() * 1e9)
 
     async def open(self, url: str, accept: str = JSON_TYPE, method: str = "GET", body: bytes | None = None) -> Reply:
-        """Asks for a path, which may have a query."""
+        """Sends a request for a path, which may include a query."""
         path, _, query = url.partition("?")
         headers = {"Accept": accept, "User-Agent": self.client.name}
         pairs = parse_qsl(query, keep_blank_values=True)
@@ -183,7 +183,7 @@ class Session:
 
     @cached_property
     def dry_run(self) -> str:
-        """`client`, `server`, or "" if the command is meant."""
+        """`client` or `server`; "" if this is not a dry run."""
         word = self.command.flag("dry-run", "none")
         if word == "unchanged":
             self.log("W", "helpers.go:731", "--dry-run is deprecated and can be replaced with --dry-run=client.")
@@ -222,18 +222,18 @@ class SessionTransport:
         return self._front
 
     async def close(self) -> None:
-        """Hangs up."""
+        """Closes the connection."""
         if self._front is not None:
             await self._front.close()
 
     async def request(self, request: Request) -> Response:
-        """Any verb but watch."""
+        """Sends any request except a watch."""
         response = await self._answer(request, self._transport(request).request(request))
         self._warn(response.warnings)
         return response
 
     async def watch(self, request: Request) -> WatchStream:
-        """Begins a watch."""
+        """Starts a watch."""
         return await self._answer(request, self._transport(request).watch(request))
 
     async def connect(self, request: Request) -> streams.Session:
@@ -241,13 +241,13 @@ class SessionTransport:
         return await self._answer(request, self._transport(request).connect(request))
 
     async def open(self, http: HttpRequest) -> Reply:
-        """Asks for any path, in any form."""
+        """Sends a request for any path, in any format."""
         reply = await self._answer(http, self.front().open(http))
         self._warn(reply.warnings)
         return reply
 
     def _transport(self, request: Request) -> Transport:
-        """A step that needs nothing of the front goes past it, so that a plain run does not import it."""
+        """Selects the transport. A step bypasses the `Front` if it can, so that a simple run need not import it."""
         session = self._session
         resource = request.resource
         is_plain = session.is_step and "watch" in resource.verbs and not resource.stored_as
@@ -294,7 +294,7 @@ class Lines:
         self._rest = b""
 
     async def next(self) -> bytes:
-        """Waits for the next line that is not empty; none at the end."""
+        """Waits for the next non-empty line. Returns no data at the end of the body."""
         while not self._lines:
             piece = await self._reply.read()
             if not piece:

@@ -44,7 +44,7 @@ REFERENCES = {"configMapKeyRef": CONFIG_MAPS, "secretKeyRef": SECRETS}
 async def _update(
     session: Session, names: Sequence[str], change: Callable[[Info], Object], what: str, failure: str
 ) -> None:
-    """Changes every object. Of one that stays as it is, most forms say nothing."""
+    """Updates every object. Most subcommands print nothing for an unchanged object."""
     printer = Printer(session, is_typed=True)
     for info in await objects_to_change(session, names):
         with continue_on_error(session, info):

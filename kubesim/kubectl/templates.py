@@ -49,7 +49,7 @@ def json_path_printer(session: Session, text: str, *, as_json: bool) -> Callable
 
 
 def _go_source(value: Any) -> str:
-    """Go's `%#v`."""
+    """Formats a value like Go's `%#v`."""
     if isinstance(value, dict):
         return f"{GO_TYPES[dict]}{{{', '.join(f'{quoted(key)}:{_go_source(value[key])}' for key in sorted(value))}}}"
     if isinstance(value, list):
@@ -88,7 +88,7 @@ def relaxed(path: str) -> str:
 
 
 def values_at(obj: Object, path: str) -> list[Any]:
-    """What a path of the command line leads to."""
+    """The values that a JSONPath from the command line selects."""
     try:
         return jsonpath.find(obj, path)
     except JsonPathError as error:

@@ -23,10 +23,10 @@ Serve = Callable[[Session], Coroutine[Any, Any, None]]  # Serves one connection,
 
 
 class Terminal:
-    """Files are below `folder`. `editor` is a function from text to text, for `kubectl edit`."""
+    """kubectl's I/O. File paths are relative to `folder`; `editor` maps text to text, for `kubectl edit`."""
 
-    is_tty = False  # Whether a person types at standard input.
-    zone: tzinfo | None = UTC  # In which dates are printed; None: that of the machine.
+    is_tty = False  # Whether standard input is an interactive terminal.
+    zone: tzinfo | None = UTC  # The time zone for printing dates; None means the local one.
 
     def __init__(
         self, folder: Path | None = None, stdin: bytes = b"", editor: Callable[[str], str] | None = None
@@ -38,25 +38,25 @@ class Terminal:
         self._editor = editor
 
     def write(self, channel: int, data: bytes) -> None:
-        """Prints on STDOUT or STDERR. What it raises, such as BrokenPipeError, ends the command and is passed on."""
+        """Prints on STDOUT or STDERR. An exception such as BrokenPipeError ends the command and is propagated."""
         self.printed[channel] += data
 
     async def read(self) -> bytes:
-        """Waits for some bytes of standard input; none at its end."""
+        """Waits for data on standard input. Returns no bytes at its end."""
         data = self._stdin
         self._stdin = b""
         return data
 
     def raw(self) -> AbstractContextManager[None]:
-        """Meanwhile every key is read as it is pressed, ^C too, and none is echoed."""
+        """A context manager for raw mode: every key, including ^C, is read immediately and is not echoed."""
         return nullcontext()
 
     def listen(self, address: str, port: int, serve: Serve) -> AbstractAsyncContextManager[int]:  # noqa: ARG002
-        """Meanwhile a port is open, with 0 any; gives its number, or raises OSError."""
+        """A context manager that listens on a port (any free one for 0) and yields its number, or raises OSError."""
         raise KubectlError("cannot listen on a port here; use `kubesim kubectl` or `kubesim shell`")
 
     def absolute(self, path: str) -> str:
-        """A path from the root."""
+        """The absolute form of a path."""
         return str((self.folder / path).absolute())
 
     def make_folder(self, path: str) -> None:
@@ -73,7 +73,7 @@ class Terminal:
         (self.folder / path).write_bytes(data)
 
     def download(self, url: str) -> bytes:
-        """The content behind `-f URL`. A simulation reaches no network."""
+        """Downloads the content for `-f URL`. A simulation has no network access."""
         raise KubectlError(f"URLs cannot be fetched here; download {url} and pass the file")
 
     def list_folder(self, path: str) -> list[str] | None:
@@ -116,7 +116,7 @@ class StepTerminal(Terminal):
                 self._tell(self.lines[-1])
 
     def flush(self) -> None:
-        """Ends a line that has no end."""
+        """Flushes an unterminated last line."""
         for channel in [channel for channel, rest in self.printed.items() if rest]:
             self.write(channel, b"\n")
 
@@ -133,9 +133,9 @@ class StepTerminal(Terminal):
         return super().list_folder(path)
 
     def write_file(self, path: str, data: bytes) -> None:  # noqa: ARG002
-        """Refuses."""
+        """Raises an error: a step cannot write files."""
         raise KubectlError(f"a step cannot write files: {path}")
 
     def make_folder(self, path: str) -> None:
-        """Refuses."""
+        """Raises an error: a step cannot create directories."""
         self.write_file(path, b"")

@@ -30,7 +30,7 @@ class Usage(NamedTuple):
 
     @property
     def milli_cores(self) -> int:
-        """Rounded up: who computes at all has 1m."""
+        """The CPU usage in millicores, rounded up so that any usage shows as at least 1m."""
         return -(-self.cpu * 1000 // NANO)
 
     def cells(self) -> list[str]:
@@ -47,7 +47,7 @@ def usage_of(measured: Iterable[Object]) -> Usage:
 
 
 async def nodes(session: Session) -> None:
-    """Nodes, with their share of what can be allocated. One that was not measured is `<unknown>`."""
+    """Prints the usage of nodes and its share of their allocatable resources; `<unknown>` without metrics."""
     command = session.command
     measured = await _measured(session, "nodes", "--selector")
     if not measured:
@@ -68,7 +68,7 @@ async def nodes(session: Session) -> None:
 
 
 async def pods(session: Session) -> None:
-    """Pods, or with --containers each of their containers."""
+    """Prints the usage of Pods, or with --containers of each of their containers."""
     command = session.command
     everywhere = command.switch("all-namespaces")
     apart = command.switch("containers")

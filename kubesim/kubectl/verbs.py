@@ -46,7 +46,7 @@ class Verb:
 
     @cached_property
     def function(self) -> str:
-        """MODULE:FUNCTION; "" for a verb that only has verbs below it."""
+        """MODULE:FUNCTION; "" for a verb that only has subcommands."""
         return "".join(self.lines("="))
 
     @property
@@ -56,7 +56,7 @@ class Verb:
 
     @property
     def shares(self) -> list[str]:
-        """The names of the groups whose flags it has."""
+        """The names of the flag groups that the verb uses."""
         return " ".join(self.lines("+")).split()
 
     @cached_property
@@ -76,21 +76,21 @@ class Verb:
 
     @cached_property
     def flags(self) -> dict[str, Flag]:
-        """All flags that it takes; a local one hides the global one of its name."""
+        """All flags of the verb. A local flag overrides a global flag with the same name."""
         return self.groups["global"].own_flags | self.local_flags
 
     @property
     def left_out(self) -> list[str]:
-        """The local flags of the real verb that are not built."""
+        """The local flags of the real verb that are not implemented."""
         shared = [name for group in self.shares for name in self.groups[group].left_out]
         return [*shared, *" ".join(self.lines("!")).split()]
 
     def child(self, word: str) -> Verb | None:
-        """The verb below this one that has this name or alias."""
+        """The subcommand with this name or alias."""
         return self.children.get(word) or next((each for each in self.children.values() if word in each.names), None)
 
     def walk(self) -> Iterator[Verb]:
-        """All verbs below this one, in the order of the table."""
+        """All subcommands, recursively, in the order of the table."""
         for child in self.children.values():
             yield child
             yield from child.walk()

@@ -24,7 +24,7 @@ from kubesim.kubectl.printing import Printer
 from kubesim.kubectl.session import Session
 from kubesim.kubectl.templates import relaxed, values_at
 
-Holds = Callable[[Object], bool]  # Asked with {} for an object that is not there.
+Holds = Callable[[Object], bool]  # Called with {} for an object that does not exist.
 TIMED_OUT = "timed out waiting for the condition"
 POLL_SECONDS = 0.5
 RETRY_SECONDS = 1.0
@@ -61,7 +61,7 @@ async def wait(session: Session) -> None:
 
 
 async def _existing(session: Session, end: float | None, *, waits: bool) -> list[Info]:
-    """Those of the named objects that exist; with `waits`, once they all do."""
+    """The named objects that exist. With `waits`, waits until all of them do."""
     wanted = await named(session, session.command.arguments)
     async with in_time(end):
         while True:
@@ -140,7 +140,7 @@ async def until(session: Session, info: Info, holds: Holds) -> Object:
 
 
 def deadline(seconds: float) -> float | None:
-    """The loop's time after a timeout; None for one that is not positive."""
+    """The event loop time at which a timeout expires; None if the timeout is not positive."""
     return asyncio.get_running_loop().time() + seconds if seconds > 0 else None
 
 

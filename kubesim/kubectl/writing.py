@@ -89,7 +89,7 @@ def annotations_of(obj: Object) -> dict[str, str]:
 
 
 def annotated(obj: Object, key: str, value: str | None) -> Object:
-    """The object with one more annotation, or for None without it."""
+    """The object with an annotation set, or removed if the value is None."""
     return with_fields(obj, {key: value}, "metadata", "annotations")
 
 
@@ -106,7 +106,7 @@ def with_saved_config(session: Session, obj: Object) -> Object:
 
 
 def with_cause(session: Session, obj: Object) -> Object:
-    """With --record, the command line is noted in the object, where `rollout history` finds it."""
+    """With --record, stores the command line in the object as the change cause for `rollout history`."""
     command = session.command
     if not command.switch("record"):
         return obj
@@ -115,7 +115,7 @@ def with_cause(session: Session, obj: Object) -> Object:
 
 
 async def record(session: Session, info: Info) -> None:
-    """--record for a verb whose own patch has no room for it."""
+    """Implements --record for a verb whose patch cannot include the annotation."""
     if patch := with_cause(session, {}):
         await session.send("patch", *info[:3], patch, patch_type=MERGE_PATCH)
 
@@ -165,7 +165,7 @@ def names_and_changes(words: Sequence[str], what: str, signs: str = "=") -> tupl
 
 
 def pairs(words: Iterable[str], complaint: str) -> dict[str, str]:
-    """`a=1`, `b=2` as a dict; `complaint` has `{}` for a word that is no pair."""
+    """Parses `a=1`, `b=2` into a dict. `complaint` is the error message, with `{}` for the invalid word."""
     found = {}
     for word in words:
         key, equals, value = word.partition("=")
@@ -215,7 +215,7 @@ def selector_in(text: str) -> Object:
 
 
 def subjects_of(session: Session, namespace: str = "") -> list[Object]:
-    """The subjects of --user, --group and --serviceaccount; `namespace` is that of an account that names none."""
+    """The subjects of --user, --group and --serviceaccount. `namespace` is the default for ServiceAccounts."""
     command = session.command
     found = [
         {"kind": kind, "apiGroup": ROLES.group, "name": name}

@@ -55,7 +55,7 @@ def namespace(obj: Fields, context: Context) -> Lines:
 
 
 def resource_quota(obj: Fields, _: Context) -> Lines:
-    """A ResourceQuota; what is used is written in the units of its limit."""
+    """A ResourceQuota. Usage is printed in the units of its limit."""
     yield from names(obj)
     yield from _scopes(obj, " *")
     yield from heading("Resource", "Used", "Hard")
@@ -83,7 +83,7 @@ def _limits(ranges: list[Fields]) -> Lines:
     yield from heading("Type", "Resource", "Min", "Max", "Default Request", "Default Limit", "Max Limit/Request Ratio")
     for limit in (limit for each in ranges for limit in each.spec.limits):
         bounds = (limit.min, limit.max, limit.defaultRequest, limit.default, limit.maxLimitRequestRatio)
-        for resource in sorted({name for bound in bounds for name in bound}):  # Upstream's order is by chance.
+        for resource in sorted({name for bound in bounds for name in bound}):  # Upstream's order is random.
             yield "\t".join((limit.type, resource, *(str(bound.get(resource, "-")) for bound in bounds)))
 
 
@@ -136,7 +136,7 @@ def _content(fields: Object) -> Lines:
 
 
 def _title(name: str) -> str:
-    """`apiVersion` is "API Version"; a name with digits or signs in it stays."""
+    """The title of a field: `apiVersion` becomes "API Version". A name with digits or symbols is unchanged."""
     if not name.replace("-", "").isalpha():
         return name
     words = WORD.findall(name)

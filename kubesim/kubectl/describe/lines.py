@@ -27,9 +27,9 @@ ANNOTATION_BYTES_MAX = 140
 
 
 class Fields:
-    """An object whose fields are attributes, with their wire names: `pod.spec.nodeName`.
+    """An object whose fields are attributes, with their JSON names: `pod.spec.nodeName`.
 
-    What is missing is Go's zero value: it is false, has no items, and prints as "", or with `:d` as 0.
+    A missing field acts like Go's zero value: it is false, has no items, and prints as "", or as 0 with `:d`.
     """
 
     __slots__ = ("plain",)
@@ -44,11 +44,11 @@ class Fields:
         return Fields(value or {}) if value is None or isinstance(value, dict) else value
 
     def get(self, name: str, otherwise: Any = UNSET) -> Any:
-        """A field for which being missing is not the same as being zero."""
+        """Reads a field for which missing and zero mean different things."""
         return self.__getattr__(name) if name in self else otherwise
 
     def pairs(self) -> list[tuple[str, Any]]:
-        """The entries of a map, by key."""
+        """The entries of a map, sorted by key."""
         return sorted(self.plain.items())
 
     def __contains__(self, name: str) -> bool:
@@ -73,7 +73,7 @@ class Context(msgspec.Struct, frozen=True):
     now_ns: int
     related: Mapping[str, list[Fields]] = {}  # By plural: the Pods of a node, the slices of a Service, …
     refused: Mapping[str, str] = {}  # By plural: why they could not be read.
-    zone: tzinfo | None = UTC  # None: that of the machine.
+    zone: tzinfo | None = UTC  # None means the local time zone.
 
     def age(self, timestamp: str) -> str:
         """`5m3s`"""
@@ -99,7 +99,7 @@ def labels_and_annotations(obj: Fields) -> Lines:
 
 
 def head(obj: Fields) -> Lines:
-    """How most descriptions begin."""
+    """The first lines of most descriptions."""
     yield from names(obj)
     yield from labels_and_annotations(obj)
 
@@ -126,18 +126,18 @@ def section(title: str, lines: Iterable[str]) -> Lines:
 
 
 def column(title: str, values: Iterable[str], below: str = "") -> str:
-    """A title with values beside it, one below the other."""
+    """A title followed by its values, one per line."""
     return f"{title}:\t" + f"\n{below}\t".join(list(values) or [NONE])
 
 
 def heading(*titles: str) -> Lines:
-    """The head of a table, underlined."""
+    """The underlined header of a table."""
     yield "\t".join(titles)
     yield "\t".join("-" * len(title) for title in titles)
 
 
 def labels(title: str, pairs: Fields) -> str:
-    """`key=value`, one below the other."""
+    """Labels as `key=value`, one per line."""
     return column(title, (f"{key}={value}" for key, value in pairs.pairs()))
 
 
@@ -175,7 +175,7 @@ def selector(of: Fields, empty: str = NONE) -> str:
 
 
 def controller(obj: Fields) -> Fields:
-    """The reference to the owner that controls it."""
+    """The owner reference of the object's controller."""
     return next((owner for owner in obj.metadata.ownerReferences if owner.controller), Fields({}))
 
 
@@ -210,12 +210,12 @@ def probed_conditions(obj: Fields, context: Context, probe: str) -> Lines:
 
 
 def typed_reference(title: str, reference: Fields) -> Lines:
-    """An object of any group."""
+    """A reference to an object of any API group."""
     return section(title, given(reference, apiGroup="APIGroup", kind="Kind", name="Name"))
 
 
 def amounts(title: str, quantities: Fields) -> Lines:
-    """Requests, limits, capacity."""
+    """A resource list, such as requests, limits or capacity."""
     return section(title, (f"{name}:\t{quantity}" for name, quantity in quantities.pairs()))
 
 

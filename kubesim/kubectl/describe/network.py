@@ -74,7 +74,8 @@ def _ready_endpoints(slices: list[Fields], port_name: str) -> str:
     for each in slices:
         for port in [port.port for port in each.ports if str(port.name) == port_name] if each.ports else [None]:
             for endpoint in each.endpoints:
-                has_more |= len(ready) >= ENDPOINTS_SHOWN  # Also for one that is not ready: "+ 0 more...".
+                # Also set by an endpoint that is not ready, which prints "+ 0 more...".
+                has_more |= len(ready) >= ENDPOINTS_SHOWN
                 if endpoint.conditions.get("ready", True):
                     address = next(iter(endpoint.addresses), "")
                     ready.append(address if port is None else host_and_port(address, port))
@@ -200,7 +201,7 @@ def _rule(rule: Fields, side: str, end: str) -> Lines:
 
 
 def service_cidr(obj: Fields, context: Context) -> Lines:
-    """A range from which Services get addresses."""
+    """A ServiceCIDR, the range from which Services get their IPs."""
     yield from head(obj)
     yield f"CIDRs:\t{', '.join(obj.spec.cidrs)}"
     if obj.status.conditions:
@@ -209,7 +210,7 @@ def service_cidr(obj: Fields, context: Context) -> Lines:
 
 
 def ip_address(obj: Fields, _: Context) -> Lines:
-    """An address, and who has it."""
+    """An IPAddress and the object that it is allocated to."""
     yield from head(obj)
     parts = ("group", "resource", "namespace", "name")
     yield from section("Parent Reference", (f"{part.title()}:\t{getattr(obj.spec.parentRef, part)}" for part in parts))

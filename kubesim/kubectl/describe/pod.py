@@ -71,7 +71,7 @@ def pod(obj: Fields, context: Context) -> Lines:
 
 
 def pod_template(template: Fields, context: Context) -> Lines:
-    """What the Pods of a workload look like."""
+    """The Pod template of a workload."""
     spec = template.spec
     yield "Pod Template:"
     yield labels("  Labels", template.metadata.labels)
@@ -249,6 +249,6 @@ def _mounts(container: Fields) -> Lines:
         part = f",path={quoted(mount.subPath)}" if mount.subPath else ""
         yield f"  {mount.mountPath} from {mount.name} ({'ro' if mount.readOnly else 'rw'}{part})"
     if container.volumeDevices:
-        yield f"Devices:{none}"  # Upstream repeats what it said of the mounts.
+        yield f"Devices:{none}"  # Upstream repeats the text that it printed for the mounts.
     for device in sorted(container.volumeDevices, key=lambda each: each.devicePath):
         yield f"  {device.devicePath} from {device.name}"

@@ -30,8 +30,8 @@ from kubesim.kubectl.describe.lines import (
 MOUNT = "mount on the host that shares a pod's lifetime)"
 AZURE = "mount on the host and bind mount to the pod)"
 DISK = "(a Persistent Disk resource in"
-# For each source: its type in words, and the fields that are shown. The title of a field is its name with a capital
-# unless it is given (`Title=field`, `_` for a blank); a field with `+` is shown only of a PersistentVolume.
+# For each volume source: its description, and the fields to show. A field's title is its capitalized name unless one is
+# given (`Title=field`, with `_` for a space). A field with `+` is shown only for a PersistentVolume.
 SOURCES = {
     "awsElasticBlockStore": (f"AWSElasticBlockStore {DISK} AWS)", "volumeID fsType partition readOnly"),
     "azureDisk": (f"AzureDisk (an Azure Data Disk {AZURE}", "diskName diskURI kind fsType cachingMode readOnly"),
@@ -190,7 +190,7 @@ def persistent_volume(obj: Fields, context: Context) -> Lines:
 
 
 def persistent_volume_claim(obj: Fields, context: Context) -> Lines:
-    """A claim, and the Pods that use it: by its name, or as the owner of an ephemeral volume."""
+    """A PersistentVolumeClaim and the Pods that use it, by name or as an ephemeral volume."""
     yield from names(obj)
     yield f"StorageClass:\t{_class_of(obj)}"
     yield f"Status:\t{phase(obj, context)}"
@@ -253,7 +253,7 @@ def volume_attributes_class(obj: Fields, _: Context) -> Lines:
 
 
 def csi_node(obj: Fields, context: Context) -> Lines:
-    """The storage drivers of a node."""
+    """A CSINode: the CSI drivers of a node."""
     yield from head(obj)
     yield f"CreationTimestamp:\t{context.date(obj.metadata.creationTimestamp)}"
     yield "Spec:\n  Drivers:" if obj.spec.drivers else "Spec:"

@@ -163,7 +163,10 @@ async def _ask(session: Session, query: Query) -> list[Fields]:
 
 
 async def _events_of(session: Session, info: Info) -> list[Fields]:
-    """By uid, so not those of an earlier object of that name. A kubelet has uids of its own for two kinds."""
+    """The Events of an object, selected by UID to exclude earlier objects with the same name.
+
+    The kubelet uses different UIDs for mirror Pods and Nodes.
+    """
     metadata = Fields(info.object).metadata
     uids = [metadata.annotations.get("kubernetes.io/config.mirror", metadata.uid)]
     uids += [info.name] if info.resource == kinds.NODES else []
@@ -175,4 +178,4 @@ async def _events_of(session: Session, info: Info) -> list[Fields]:
             for each in await _ask(session, Query(kinds.EVENTS, info.namespace, "", f"{about}{uid}"))
         ]
     except ApiError:
-        return []  # Who may not read events still gets the rest.
+        return []  # A user who cannot read Events still gets the rest of the description.

@@ -30,7 +30,7 @@ from kubesim.kubectl.describe.storage import claim_templates
 from kubesim.kubectl.errors import quoted
 from kubesim.sim.clock import parse_timestamp_ns
 
-INDEXES_SHOWN = 50  # Characters, and then up to the next comma.
+INDEXES_SHOWN = 50  # In characters, extended to the next comma.
 PHASES = {"Running": "Running", "Pending": "Waiting", "Succeeded": "Succeeded", "Failed": "Failed"}
 UNKNOWN = "<unknown>"
 
@@ -71,7 +71,7 @@ def _replica_sets(sets: list[Fields]) -> str:
 
 
 def replica_set(obj: Fields, context: Context) -> Lines:
-    """A ReplicaSet, or its forerunner, the ReplicationController."""
+    """A ReplicaSet or a ReplicationController."""
     is_set = obj.kind == "ReplicaSet"
     yield from names(obj)
     yield f"Selector:\t{selector(obj.spec.selector) if is_set else labels_in_line(obj.spec.selector)}"

@@ -24,10 +24,10 @@ from kubesim.kubectl.errors import KubectlError
 from kubesim.kubectl.shell.localhost import Localhost
 from kubesim.kubectl.terminal import Serve, Terminal
 
-LINGER_SECONDS = 1.0  # A program that is about to end by itself may do so.
+LINGER_SECONDS = 1.0  # Gives a program that is about to exit time to do so.
 Result = TypeVar("Result")
 Main = Callable[[Sequence[str], "Console"], Coroutine[Any, Any, int]]
-Keys = list[asyncio.Queue[bytes]]  # Of the programs that want every key as it is pressed; the last one gets them.
+Keys = list[asyncio.Queue[bytes]]  # One queue per program in raw mode; the last one receives the keys.
 
 
 class Console(Terminal):
@@ -69,14 +69,17 @@ class Console(Terminal):
                 helper.end(0)
 
     def _heed(self, pipe: Pipe) -> Program:
-        """The real kubectl learns with its next line that `head` is gone. In a quiet cluster that line never comes."""
+        """Ends the program once its pipe has no reader.
+
+        The real kubectl only notices that `head` has exited at its next write, which never happens in an idle cluster.
+        """
         yield Until(lambda: not pipe.readers and self._has_printed)
         yield Sleep(LINGER_SECONDS)
         self.write(OUT, b"")
         return 0
 
     def _aside(self, work: Generator[Effect, bytes | None, Result], streams: Streams) -> Awaitable[Result]:
-        """Has something done by a process of its own, so that the program can print meanwhile."""
+        """Runs `work` in a separate process, so that the program can keep printing."""
         done: asyncio.Future[Result] = asyncio.get_running_loop().create_future()
 
         def program() -> Program:
@@ -100,19 +103,19 @@ class Console(Terminal):
         self.write(ERR, text.encode())
 
     def write(self, channel: int, data: bytes) -> None:
-        """Prints. The terminal of a container has ended its lines already, and the student's would do so again."""
+        """Prints. In raw mode, CRLF from the container becomes LF, since the student's terminal converts it again."""
         self._wishes.append(Write(channel, data.replace(b"\r\n", b"\n") if self._pressed in self._keys else data))
         self._has_news.set()
 
     async def read(self) -> bytes:
-        """Some bytes of standard input; none at its end."""
+        """Reads from standard input. Returns no bytes at its end."""
         if self._pressed in self._keys:
             return await self._pressed.get()
         return await self._aside(_reading(), {0: self._shell.streams.get(0, 0)})
 
     @contextmanager
     def raw(self) -> Iterator[None]:
-        """Every key goes to this program, ^C too."""
+        """Enables raw mode, in which every key, including ^C, is sent to this program."""
         self._keys.append(self._pressed)
         try:
             yield
@@ -120,13 +123,13 @@ class Console(Terminal):
             self._keys.remove(self._pressed)
 
     def listen(self, address: str, port: int, serve: Serve) -> AbstractAsyncContextManager[int]:
-        """Opens a port of the shell's own localhost."""
+        """Listens on a port of the shell's simulated localhost."""
         return self._localhost.listen(address, port, serve)
 
     # -- files ----------------------------------------------------------------------------------------
 
     def absolute(self, path: str) -> str:
-        """A path from the root."""
+        """The absolute form of a path."""
         return self._shell.path(path)
 
     def read_file(self, path: str) -> bytes:

@@ -29,7 +29,7 @@ class Localhost:
 
     @asynccontextmanager
     async def listen(self, address: str, port: int, serve: Serve) -> AsyncIterator[int]:
-        """Opens a port, with 0 any; OSError if it cannot."""
+        """Listens on a port, or on any free port for 0. Raises OSError if that fails."""
         if port in self._open or ":" in address:
             raise OSError("cannot assign requested address" if ":" in address else "address already in use")
         port = port or next(each for each in count(FIRST_FREE_PORT) if each not in self._open)
@@ -40,7 +40,7 @@ class Localhost:
             del self._open[port]
 
     async def perform(self, wanted: Dial | Lookup) -> None:
-        """Does what curl, wget or nc want."""
+        """Performs a network request for curl, wget or nc."""
         if isinstance(wanted, Dial) and wanted.address.startswith("127."):
             try:
                 async with asyncio.timeout(wanted.seconds or CONNECT_SECONDS):
@@ -50,7 +50,7 @@ class Localhost:
         elif self._beyond is not None:
             await self._beyond.perform(wanted)
         elif isinstance(wanted, Lookup):
-            wanted.found = Addresses(reason="NXDOMAIN")  # As on a laptop: only Pods know the names of Services.
+            wanted.found = Addresses(reason="NXDOMAIN")  # As on a laptop: only Pods can resolve Service names.
 
     async def _dial(self, wanted: Dial) -> Reply:
         call = wanted.data

@@ -31,7 +31,7 @@ from kubesim.kubectl.shell.localhost import Localhost
 from kubesim.sim import Tasks
 from kubesim.sim.clock import VIRTUAL_EPOCH
 
-Editor = Callable[[str, str], Awaitable[str | None]]  # From a path and its text to the new text; None: not saved.
+Editor = Callable[[str, str], Awaitable[str | None]]  # (path, text) → the new text, or None if it was not saved.
 HOME = "/home/student"
 VARIABLES = {"HOME": HOME, "USER": "student", "PATH": "/usr/local/bin:/usr/bin:/bin", "PS1": r"\w $ "}
 EDITORS = ("edit", "nano", "vi", "vim")
@@ -71,7 +71,7 @@ class StudentShell:
             self.write(path, content)
 
     async def run(self, script: str, stdin: str = "") -> Ended:
-        """Runs commands to their end, which ends their background jobs too. Directory and variables stay."""
+        """Runs commands to completion, then ends their background jobs. The directory and variables persist."""
         shell = self._scripts
         printed = {OUT: bytearray(), ERR: bytearray()}
 
@@ -90,9 +90,9 @@ class StudentShell:
         return Ended(printed[OUT].decode(errors="replace"), printed[ERR].decode(errors="replace"), code)
 
     async def attach(self, session: Session, script: str | None = None, *, tty: bool = True) -> int:
-        """Serves a terminal until `exit`, or until the other end hangs up; with a `script`, only that. The exit code.
+        """Serves a terminal until `exit` or a disconnect, or only runs `script` if given. Returns the exit code.
 
-        Keys come on STDIN, and all that is to be seen goes to STDOUT.
+        Keys arrive on STDIN, and all output goes to STDOUT.
         """
         keys: Keys = []
         shell = self._new_shell(keys, is_terminal=tty)
@@ -123,7 +123,7 @@ class StudentShell:
         return shell
 
     async def _edit(self, words: Sequence[str], console: Console) -> int:
-        """`vi FILE`, and every other editor: the one that the shell was given."""
+        """Implements `vi FILE` and all other editors with the editor that was passed to the shell."""
         paths = [console.absolute(word) for word in words if not word.startswith(("-", "+"))]
         if self._editor is None or not paths:
             console.err(
@@ -198,7 +198,7 @@ class Bash(Interpreter):
 
     @property
     def base(self) -> str:
-        """Whose tools it has."""
+        """The base system whose tools the shell provides."""
         return "debian"
 
 
@@ -220,7 +220,7 @@ class Keyboard:
         shell.programs = shell.programs._replace(complete=self._complete)
 
     async def carry(self, session: Session) -> None:
-        """Until the other end hangs up."""
+        """Forwards keys until the other end disconnects."""
         while (frame := await session.receive()) is not None:
             if self._keys and frame.channel == STDIN:
                 self._keys[-1].put_nowait(frame.data)
@@ -255,11 +255,11 @@ async def _to_its_end(runner: Runner, program: Program) -> int:
     try:
         return await runner.run(program)
     finally:
-        program.close()  # Who is cancelled takes its kubectls along.
+        program.close()  # Cancelling the shell also ends its kubectl commands.
 
 
 def _enclosed(make_front: MakeFront, login: Login) -> Front:
-    """A kubeconfig in the shell cannot have a program of the real machine run, or one of its files read."""
+    """Prevents a kubeconfig in the shell from running programs or reading files on the real machine."""
     for field in OF_THE_MACHINE:
         if login.user.get(field):
             raise KubectlError(f'in this shell a user cannot have "{field}"; give it a token or a certificate')
