@@ -63,7 +63,7 @@ def _plain(name: str, variables: Variables, unset: Callable[[str], object]) -> s
 
 
 def _closing(text: str, opening: int) -> int:
-    """Where the brace ends that opens there; every brace inside counts, and one left open takes the last."""
+    """The position of the matching closing brace. Nested braces count; if one is unclosed, the last brace is used."""
     depth = 0
     for place in range(opening, len(text)):
         if text[place] == "{":
@@ -78,7 +78,7 @@ def _closing(text: str, opening: int) -> int:
 
 
 def _braced(inside: str, variables: Variables, unset: Callable[[str], object]) -> str:
-    """What `${inside}` stands for."""
+    """The value of `${inside}`."""
     found = NAME.match(inside)
     if found is None:
         raise InterpolationError(f'"${{{inside}}}" has no variable name')
@@ -105,11 +105,10 @@ def _braced(inside: str, variables: Variables, unset: Callable[[str], object]) -
 
 
 # -- env file ------------------------------------------------------------------------------------------
-# Files with environment variables: `.env` and what `env_file` names.
+# Env files: `.env` and the files in `env_file`.
 #
-# A line is `NAME=value`. Double quotes allow escapes and several lines, single quotes take everything literally;
-# elsewhere ` #` begins a comment. Unquoted and double-quoted values may use variables of the lines before.
-#
+# A line is `NAME=value`. Double quotes allow escapes and multiple lines, and single quotes are literal. Outside quotes,
+# ` #` starts a comment. Unquoted and double-quoted values may use variables from earlier lines.
 # Upstream: compose-spec/compose-go, dotenv/parser.go.
 
 LINE = re.compile(

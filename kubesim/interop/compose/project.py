@@ -21,7 +21,7 @@ from kubesim.interop.compose.short_forms import WINDOWS_PATH
 from kubesim.kubectl.manifests import Manifest, ManifestError, compose, read_text
 from kubesim.lessons.scenario.problems import problems_of
 
-# One Compose file: its variables replaced, its fields checked and in their long form, its paths absolute.
+# Reading one Compose file: interpolate variables, validate fields, expand short forms, and make paths absolute.
 
 FieldPath = tuple[str | int, ...]
 RESET = "!reset"
@@ -59,7 +59,7 @@ def read_compose_file(
 
 
 def _documents(path: Path) -> list[Manifest]:
-    """The documents of a file; they are merged as several files are."""
+    """The documents of a file, which are merged like separate files."""
     try:
         nodes, contents = compose(read_text(path), str(path), Loader)
     except ManifestError as error:
@@ -75,7 +75,7 @@ def _documents(path: Path) -> list[Manifest]:
 
 
 def _tags(node: yaml.Node, path: FieldPath) -> list[tuple[FieldPath, str]]:
-    """Where a field is marked with one of Compose's own tags."""
+    """The paths of the fields that have a Compose-specific YAML tag."""
     if node.tag in (RESET, OVERRIDE):
         return [(path, node.tag)]
     if isinstance(node, yaml.MappingNode):
@@ -95,7 +95,7 @@ def _without(value: Any, tags: dict[FieldPath, str], path: FieldPath = ()) -> An
 
 
 def _interpolated(data: Any, document: Manifest, variables: Variables, unset: Callable[[str], object]) -> Any:
-    """The data with its variables replaced, all mistakes at once."""
+    """Interpolates the variables in the data, and reports all errors together."""
     problems: list[str] = []
 
     def walk(value: Any, path: FieldPath) -> Any:
@@ -151,7 +151,7 @@ class ComposeProject(msgspec.Struct, frozen=True):
     name: str
     folder: Path
     project: Project
-    services: dict[str, Service]  # Those of the chosen profiles.
+    services: dict[str, Service]  # The services of the selected profiles.
     variables: Mapping[str, str]  # `.env` and the environment.
     unset: list[str]  # Variables that the files use and that nothing sets.
 
@@ -193,7 +193,7 @@ def load_project(
 
 
 def _name_in(files: Sequence[Path], variables: Variables) -> str:
-    """The last `name` of the files. It is read before all else, since all else may use it."""
+    """The last `name` in the files. It is read first, because any other field may refer to it."""
     named = [
         document for path in files if path.is_file() for document in _documents(path) if document.object.get("name")
     ]
@@ -207,7 +207,7 @@ def _dot_env(folder: Path) -> list[Path]:
 
 
 def _variables(files: Sequence[Path], environment: Mapping[str, str]) -> dict[str, str]:
-    """What the files may use: the environment wins over a `.env`."""
+    """The variables available to the files. The environment overrides `.env`."""
     found: dict[str, str] = {}
     for path in files:
         found |= read_env_file(path, {**found, **environment})
@@ -223,7 +223,7 @@ class ProjectReader:
         self.unset: set[str] = set()
 
     def read(self, paths: Sequence[Path], folder: Path, reading: tuple[Path, ...] = ()) -> dict[str, Any]:
-        """The files merged, in the long form; `reading` are those that include these."""
+        """Merges the files in long form. `reading` has the files that include them."""
         data: dict[str, Any] = {}
         for path, document in ((each, found) for each in paths for found in _documents(each)):
             if path.resolve() in reading:
@@ -254,7 +254,7 @@ class ProjectReader:
         return {**file.data, "services": services}
 
     def _service(self, file: ComposeFile, folder: Path, name: str, following: tuple[object, ...]) -> dict[str, Any]:
-        """A service with all that it extends."""
+        """A service, merged with the services that it extends."""
         service: dict[str, Any] = file.data["services"][name]
         base = service.get("extends")
         if base is None:
@@ -279,7 +279,7 @@ class ProjectReader:
         return {field: value for field, value in result.items() if field != "extends"}
 
 
-# What no single field shows: whether everything that a service names is there, and whether services wait in a ring.
+# Cross-field validation: everything that a service refers to must exist, and dependencies must not form a cycle.
 
 Problem = tuple[FieldPath, str]
 
@@ -326,7 +326,7 @@ def _of_service(project: Project, services: Mapping[str, Service], name: str) ->
 
 
 def _of_files(project: Project, services: Mapping[str, Service]) -> Iterator[Problem]:
-    """The configs and secrets that services use have a content."""
+    """Checks that the configs and secrets used by services have content."""
     for kind in ("configs", "secrets"):
         used = {mount.source for service in services.values() for mount in getattr(service, kind)}
         for name, file in getattr(project, kind).items():
@@ -339,7 +339,7 @@ def _of_files(project: Project, services: Mapping[str, Service]) -> Iterator[Pro
 
 
 def _rings(services: Mapping[str, Service]) -> Iterator[Problem]:
-    """The first ring of services that wait for each other."""
+    """The first dependency cycle among the services."""
     done: set[str] = set()
 
     def walk(name: str, waiting: tuple[str, ...]) -> tuple[str, ...]:
@@ -363,7 +363,7 @@ def _rings(services: Mapping[str, Service]) -> Iterator[Problem]:
 
 
 def _locate(path: FieldPath, files: Sequence[ComposeFile]) -> str:
-    """Where a field stands: in the last file that has it, or the nearest part of it."""
+    """The location of a field, or of its nearest parent, in the last file that has it."""
 
     def depth(file: ComposeFile) -> int:
         value: Any = file.document.object
@@ -379,11 +379,12 @@ def _locate(path: FieldPath, files: Sequence[ComposeFile]) -> str:
     return best.document.locate(".".join(map(str, path)))
 
 
-# Several Compose files as one, and a service that extends another.
+# Merging Compose files, and services that extend others.
 #
-# Mappings are merged field by field; lists are joined; a later port, volume, config or secret replaces an earlier one
-# of the same place; a later command replaces the earlier one as a whole, and so does any other value. The tag
-# `!override` replaces a field, `!reset` removes it. Upstream: compose-spec/compose-go, override/merge.go and uncity.go.
+# Mappings are merged field by field, and lists are concatenated. A later port, volume, config or secret replaces an
+# earlier one with the same target. A later command, like any other value, replaces the earlier one entirely. The tag
+# `!override` replaces a field, and `!reset` removes it.
+# Upstream: compose-spec/compose-go, override/merge.go and uncity.go.
 
 REPLACED = ("command", "entrypoint", "test")
 PORT_FIELDS = ("host_ip", "target", "published", "protocol")
@@ -409,7 +410,7 @@ def merged(base: Any, later: Any, tags: Mapping[FieldPath, str], path: FieldPath
 
 
 def _place(field: str | int, item: Any, place: int) -> object:
-    """Two items with the same are one."""
+    """The merge key of a list item: items with the same key are duplicates."""
     if not isinstance(item, dict):
         return item
     if field in ("ports", "expose"):

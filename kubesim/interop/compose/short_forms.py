@@ -74,7 +74,7 @@ def words(value: Any) -> Any:
 
 
 def test(value: Any) -> Any:
-    """A health check's command line as the words of `test`."""
+    """Expands a health check's command line to the list form of `test`."""
     return ["CMD-SHELL", value] if isinstance(value, str) else value
 
 
@@ -104,7 +104,7 @@ def _ports(text: str) -> list[dict[str, Any]]:
     if published and len(targets) != len(published) and len(targets) > 1:
         raise ValueError(f'the two ranges in "{text}" differ in length')
     if published and len(targets) == 1:
-        published = published[:1]  # Compose takes any that is free.
+        published = published[:1]  # Compose picks any free port of the range.
     long: dict[str, Any] = {"mode": "ingress", "protocol": found["protocol"] or "tcp"}
     if found["ip"]:
         long["host_ip"] = found["ip"].strip("[]")

@@ -46,7 +46,7 @@ async def fetch(client: Client, namespace: str, tell: Callable[[str], None]) -> 
 
 
 def read_objects(paths: Sequence[Path]) -> list[Object]:
-    """All objects of these files (`-` is standard input), in their order; ImportingError names file and line."""
+    """Reads all objects of these files in order (`-` is standard input). An ImportingError names file and line."""
     try:
         manifests = [manifest for path in paths for manifest in read_manifests(path)]
     except ManifestError as error:
@@ -60,10 +60,10 @@ def read_objects(paths: Sequence[Path]) -> list[Object]:
 
 
 # -- kinds ---------------------------------------------------------------------------------------------
-# Which kinds are taken over, in which order they are created, and why the others are not.
+# The kinds that are imported, their creation order, and why the others are skipped.
 #
-# Who owns what is told by labels, not by uids: uids are new in the simulated cluster. So Pods come first, as if nobody
-# owned them; then the ReplicaSets and revisions, which adopt what their selectors match; then what owns those.
+# UIDs change in the simulated cluster, so ownership is restored through labels. Pods are created first, without owners;
+# then ReplicaSets and ControllerRevisions, which adopt what their selectors match; then their owners.
 
 # File name -> kinds, in the order of creation.
 STAGES: dict[str, tuple[str, ...]] = {
@@ -79,7 +79,7 @@ STAGES: dict[str, tuple[str, ...]] = {
     ),
 }  # fmt: skip
 KINDS = {kind for kinds in STAGES.values() for kind in kinds}
-# What the control plane of the simulated cluster makes itself, or what nothing there would read.
+# Kinds that the simulated control plane creates itself, or that no simulated component reads.
 MADE_ANEW = {"Event", "Endpoints", "EndpointSlice", "Lease", "CSINode", "VolumeAttachment", "ComponentStatus"}
 SYSTEM_NAMESPACES = {"default", "kube-system", "kube-public", "kube-node-lease"}
 

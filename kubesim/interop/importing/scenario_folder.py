@@ -17,7 +17,7 @@ from kubesim.interop.importing.world import World
 
 MANIFESTS = "manifests"
 STATIC = "static-pods"
-# Accounts and claims first; then a stage after another.
+# ServiceAccounts and PVCs come first, then one stage after another.
 FIRST_SECONDS = 0
 STAGE_SECONDS = 5
 REST_SECONDS = 60
@@ -74,7 +74,7 @@ def static_files(world: World) -> dict[str, Object]:
 
 
 def with_static_pods(node: dict[str, Any], world: World) -> dict[str, Any]:
-    """A node of the scenario file with the files of its static Pods."""
+    """Adds the manifest files of its static Pods to a node of the scenario file."""
     files = [
         f"{STATIC}/{node['name']}-{pod['metadata']['name']}.yaml" for pod in world.static_pods.get(node["name"], ())
     ]

@@ -110,7 +110,7 @@ def is_imported(obj: Object, by_key: dict[Key, Object], left_out: Counter[str]) 
         return False
     owner = controller_of(obj)
     if kind == "PersistentVolumeClaim" and owner is not None and owner["kind"] == "Pod":
-        return False  # Of an ephemeral volume: it is made for its Pod.
+        return False  # It belongs to an ephemeral volume, and is recreated for its Pod.
     why = {"Pod": pod_skip_reason, "Job": job_skip_reason, "ReplicaSet": replica_set_skip_reason}.get(kind)
     reason = why(obj) if why is not None else ""
     if reason:
@@ -276,7 +276,7 @@ def secret_references(spec: dict[str, Any]) -> Iterator[tuple[str, str]]:
 
 
 # -- nodes ---------------------------------------------------------------------------------------------
-# Nodes: what the machine is (capacity, labels, taints, images), not how it is at the moment.
+# Nodes: their configuration (capacity, labels, taints, images) is imported, but not their current state.
 
 PLAIN = {"cpu": "cpu", "memory": "memory", "pods": "pods", "ephemeral-storage": "disk"}
 OF_EVERY_KUBELET = {
@@ -284,7 +284,7 @@ OF_EVERY_KUBELET = {
     "kubernetes.io/arch": "amd64", "beta.kubernetes.io/arch": "amd64",
 }  # fmt: skip
 RUNTIMES = ("containerd", "docker", "cri-o")
-SET_BY_CONTROLLERS = "node.kubernetes.io/"  # Taints that say how a node is at the moment.
+SET_BY_CONTROLLERS = "node.kubernetes.io/"  # Taints that reflect a node's current state.
 IMAGES_MAX = 50  # A kubelet lists no more by default.
 
 
@@ -302,7 +302,7 @@ def scenario_node(node: Object) -> dict[str, Any]:
     allocatable = {key: str(value) for key, value in sorted((status.get("allocatable") or {}).items())}
     if less := {key: value for key, value in allocatable.items() if milli(value) != milli(capacity.get(key, "0"))}:
         found["allocatable"] = less
-    elif "memory" in allocatable:  # As on minikube: it keeps nothing back, where a kubelet does by default.
+    elif "memory" in allocatable:  # As on minikube: no memory is reserved, unlike the kubelet's default.
         found["allocatable"] = {"memory": allocatable["memory"]}
     own = OF_EVERY_KUBELET | {"kubernetes.io/hostname": name}
     labels = node["metadata"].get("labels") or {}
@@ -340,10 +340,11 @@ def is_ready(node: Object) -> bool:
 
 
 # -- static pods ---------------------------------------------------------------------------------------
-# Static Pods: what the API shows of them is a mirror, so the copy gets their manifests in the folders of its nodes.
+# Static Pods: the API only has their mirror Pods, so their manifests go into the static Pod directories of the
+# simulated nodes.
 #
-# A drain leaves them where they are, and they end with their node. On a cluster made by kubeadm or minikube the control
-# plane consists of them.
+# A drain does not evict them, and they stop with their node. In a kubeadm or minikube cluster, the control plane runs
+# as static Pods.
 
 TOLERATES_ALL = {"operator": "Exists", "effect": "NoExecute"}  # Every kubelet adds it.
 

@@ -30,7 +30,7 @@ async def adopt_cluster_time(sim: Simulation, transport: HttpTransport) -> float
         clock = orjson.loads(await transport.read(CLOCK))
         speed, date = float(clock["speed"]), datetime.fromisoformat(clock["date"])
     except (ApiError, TransportError, ValueError, KeyError):
-        return 1.0  # Whatever serves this context now, it is none of ours.
+        return 1.0  # The server for this context is not a kubesim cluster.
     if clock.get("mode") == "paused":
         raise RealClusterError("the cluster's clock is paused; `kubesim resume` resumes it")
     sim.loop.pace(speed)
@@ -41,13 +41,14 @@ async def adopt_cluster_time(sim: Simulation, transport: HttpTransport) -> float
     return speed
 
 
-# Checks a cluster first: whether it answers, accepts our credentials and has a supported version.
+# Preflight checks: the cluster must respond, accept the credentials and have a supported version.
 #
-# kubesim emulates one minor release. A component or a scenario mostly works one release away as well, as Kubernetes'
-# own do, so a neighbour is warned of and everything else is refused. Upstream: the version skew policy of Kubernetes.
+# kubesim emulates one minor release. Like Kubernetes' own components, a component or scenario usually also works with
+# an adjacent release, so that causes a warning, and any other release an error.
+# Upstream: the Kubernetes version skew policy.
 
 OURS = (1, 36)
-SKEW_MAX = 1  # A neighbour is warned of.
+SKEW_MAX = 1  # An adjacent minor release only causes a warning.
 
 
 class ServerVersion(msgspec.Struct, frozen=True):
@@ -58,7 +59,7 @@ class ServerVersion(msgspec.Struct, frozen=True):
     minor: int
 
     def skew(self) -> int:
-        """How many minor releases it is ahead of us; negative: behind."""
+        """How many minor releases the server is ahead of kubesim; negative if it is behind."""
         return (self.major - OURS[0]) * 1000 + self.minor - OURS[1]
 
 
@@ -68,7 +69,7 @@ async def get_server_version(transport: HttpTransport) -> ServerVersion:
     where = f'the cluster of context "{access.context}" ({access.server})'
     try:
         answer = orjson.loads(await transport.read("/version"))
-        await transport.read("/api")  # A page that needs authorization.
+        await transport.read("/api")  # A path that requires authorization.
     except TransportError as error:
         raise RealClusterError(f"{where} cannot be reached: {error}") from None
     except ApiError as error:
@@ -92,7 +93,7 @@ def version_of(answer: object, where: str) -> ServerVersion:
 
 
 def skew_warning(version: ServerVersion, *, any_version: bool = False) -> str:
-    """The warning about a server's version; "" for none. RealClusterError if it is too far from ours."""
+    """The warning about a server's version, or "". Raises RealClusterError if the version skew is too large."""
     skew = version.skew()
     ours = "v{}.{}".format(*OURS)
     if skew == 0:

@@ -42,8 +42,8 @@ SCHEDULER = "kube-scheduler"
 CONTROLLER_MANAGER = "kube-controller-manager"
 KUBELET = "kubelet"
 PROXY = "kube-proxy"
-SIMULATED_KERNEL = "-kubesim"  # How the kernel version of a simulated machine ends.
-# Other names of controllers: upstream's own where ours is its service account's, and those that it had before 1.28.
+SIMULATED_KERNEL = "-kubesim"  # The suffix of a simulated node's kernel version.
+# Aliases of controllers: upstream's name where kubesim uses the ServiceAccount's name, and the names before 1.28.
 ALIASES = {
     "daemonset-controller": "daemon-set-controller",
     "endpoints-controller": "endpoint-controller",
@@ -82,11 +82,11 @@ class Component(Protocol):
     """A component that runs until it is cancelled."""
 
     async def run(self) -> None:
-        """Works."""
+        """Runs until cancelled."""
         ...
 
 
-Make = Callable[[], Component]  # A fresh one at every start.
+Make = Callable[[], Component]  # Creates a new instance for every start.
 
 
 def scheduler(
@@ -123,7 +123,7 @@ def controller_manager(
 
 
 class Node:
-    """Kubelet and container runtime of one simulated machine; the runtime outlives its kubelet."""
+    """The kubelet and container runtime of one simulated node. The runtime survives kubelet restarts."""
 
     def __init__(self, sim: Simulation, transport: Transport, node: NodeConfig, behavior: str) -> None:
         self.runtime = make_runtime(sim, node, behavior)
@@ -133,18 +133,18 @@ class Node:
         self._kubelet: Kubelet | None = None
 
     async def run_kubelet(self) -> None:
-        """A fresh kubelet, which finds its containers as they are."""
+        """Runs a new kubelet, which takes over the existing containers."""
         self._kubelet = Kubelet(self._sim, self._client, self._node, runtime=self.runtime)
         await self._kubelet.run()
 
     async def shutdown(self) -> None:
-        """The kubelet may write the events that it still has."""
+        """Lets the kubelet send its pending Events."""
         if self._kubelet is not None:
             await self._kubelet.shutdown()
 
 
 class Proxy:
-    """kube-proxy of one simulated machine. Its rules are logged, and written to a file if one is given."""
+    """The kube-proxy of one simulated node. Its rules are logged, and written to a file if one is given."""
 
     def __init__(
         self,
@@ -164,7 +164,7 @@ class Proxy:
         self._file = file
 
     async def run(self) -> None:
-        """Watches, and keeps the machine's rules up to date."""
+        """Watches the API server and keeps the node's rules up to date."""
         if self._network.config.mode == IPVS:
             self._tell("ipvs_deprecated", message=IPVS_DEPRECATION)
         async with Tasks(PROXY) as tasks:

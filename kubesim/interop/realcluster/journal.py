@@ -20,7 +20,7 @@ from kubesim.interop.realcluster.drivers import Operation
 from kubesim.interop.realcluster.drivers.driver import NODE
 from kubesim.interop.realcluster.safety import UNDO_ANNOTATION
 
-OF_KUBERNETES = "node.kubernetes.io/"  # Taints that the control plane sets and takes away by itself.
+OF_KUBERNETES = "node.kubernetes.io/"  # Taints that the control plane adds and removes automatically.
 
 
 class NodeBefore(msgspec.Struct, frozen=True):
@@ -57,7 +57,7 @@ class Journal:
         await self._write()
 
     async def about_to_write(self, request: Request) -> None:
-        """A request is about to change something that belongs to the whole cluster; its names are the cluster's."""
+        """Records a cluster-wide change before it is sent. The request uses the real cluster's names."""
         resource = request.resource
         if resource == NODES:
             if request.name not in self.undo.nodes:
@@ -73,7 +73,7 @@ class Journal:
         try:
             return node_before((await self._client.get(NODES, name)).object)
         except ApiError:
-            return NodeBefore()  # There is none: the request itself will say so.
+            return NodeBefore()  # The node does not exist; the request itself will report that.
 
     async def _write(self) -> None:
         text = msgspec.json.encode(self.undo).decode()

@@ -26,7 +26,7 @@ from kubesim.interop.realcluster.safety import LOOKING, check
 from kubesim.interop.realcluster.stage import USER_AGENT, RealStage
 from kubesim.sim import Simulation, Tasks
 
-NODE_NAME = re.compile(r"[a-z0-9]([-a-z0-9]*[a-z0-9])?")  # What a scenario can call a node.
+NODE_NAME = re.compile(r"[a-z0-9]([-a-z0-9]*[a-z0-9])?")  # A valid node name in a scenario.
 
 Tell = Callable[[str], None]
 
@@ -90,7 +90,7 @@ async def record(
         async with asyncio.timeout(seconds):
             await asyncio.shield(ending)
     except TimeoutError:
-        pass  # The time that was asked for is over.
+        pass  # The requested duration has passed.
     finally:
         unsubscribe()
     stage.observer.flush()

@@ -45,7 +45,7 @@ class PlannedStep(msgspec.Struct, frozen=True):
     kubectl: list[str]
     acts: list[PlannedFault]
     impossible: list[str]
-    disrupts: list[str]  # Why it concerns the whole cluster.
+    disrupts: list[str]  # Why it affects the whole cluster.
 
 
 class Plan(msgspec.Struct, frozen=True):
@@ -148,7 +148,7 @@ def written_resources(loaded: Loaded, command: Command) -> list[tuple[Resource, 
         if "/" in "".join(words[:1])
         else "".join(words[:1]).split(",")
     )
-    # What is not built in may belong to the whole cluster.
+    # A kind that is not built in may be cluster-scoped.
     return [
         (find_resource(kind) or Resource("", "", kind, kind, kind in ("all", "token")), "") for kind in kinds if kind
     ]

@@ -25,7 +25,7 @@ from kubesim.interop.realcluster.safety import RUN_LABEL
 DEFAULT = "default"
 NODE_LEASES = "kube-node-lease"
 WRITES = ("create", "update", "patch", "delete", "deletecollection")
-QUESTIONS = "authorization.k8s.io"  # Reviews are posted, and change nothing.
+QUESTIONS = "authorization.k8s.io"  # Reviews are POST requests, but change nothing.
 
 
 class Renaming:
@@ -34,18 +34,18 @@ class Renaming:
     def __init__(self, names: Mapping[str, str]) -> None:
         self._names = {old: new for old, new in names.items() if old != new}
         words = "|".join(sorted(map(re.escape, self._names), key=len, reverse=True))
-        # A namespace also stands in the kubelet's `web_NAMESPACE(uid)`, and in `web.NAMESPACE.svc`.
+        # A namespace also appears in the kubelet's `web_NAMESPACE(uid)` and in `web.NAMESPACE.svc`.
         places = rf"(?<![\w.-])(?:{words})(?![\w-])|(?<=_)(?:{words})(?=\()|(?<=\.)(?:{words})(?=\.svc)"
         self._pattern = re.compile(places) if words else None
 
     def text(self, text: str) -> str:
-        """A text with the other names."""
+        """Replaces the names in a string."""
         if self._pattern is None:
             return text
         return self._pattern.sub(lambda match: self._names[match[0]], text)
 
     def json(self, value: Any) -> Any:
-        """Any JSON value with the other names; the same one if there are none in it."""
+        """Replaces the names in a JSON value. Returns the same object if it contains none."""
         if self._pattern is None:
             return value
         text = orjson.dumps(value).decode()
@@ -73,7 +73,7 @@ class RenamedTransport:
         self._back = Renaming({**back, namespace: DEFAULT} if namespace else back)
 
     async def request(self, request: Request) -> Response:
-        """Any verb but watch."""
+        """Sends any request except a watch."""
         self._guard(request)
         outward = self._outward(request)
         if self._journal is not None and is_cluster_wide(request):
@@ -87,7 +87,7 @@ class RenamedTransport:
         )
 
     async def watch(self, request: Request) -> WatchStream:
-        """Begins a watch."""
+        """Starts a watch."""
         return RenamedWatch(await self._inner.watch(self._outward(request)), self)
 
     async def connect(self, request: Request) -> Session:
@@ -128,13 +128,13 @@ class RenamedTransport:
         )
 
     def _selector_of(self, request: Request) -> str:
-        """Of all namespaces a scenario sees its own."""
+        """The translated field selector. A scenario that lists or watches namespaces sees only its own."""
         if request.resource == NAMESPACES and request.verb in ("list", "watch") and self._namespace:
             return f"metadata.name={self._namespace}"
         return self._out.text(request.options.field_selector)
 
     def _namespace_of(self, request: Request) -> str:
-        """The scenario's `default` is the run's namespace, and nothing beyond it is looked at."""
+        """Maps the scenario's `default` to the replay's namespace. No other namespace is read."""
         resource = request.resource
         given = request.namespace
         if not resource.namespaced or not self._namespace or given == NODE_LEASES:
@@ -144,7 +144,7 @@ class RenamedTransport:
         return self._namespace if given in ("", DEFAULT) else given
 
     def _in_our_namespace(self, value: Any, key: str = "") -> Any:
-        """A body in which every namespace that is called default is ours."""
+        """Replaces the namespace `default` in a body with the replay's namespace."""
         if isinstance(value, dict):
             return {name: self._in_our_namespace(part, name) for name, part in value.items()}
         if isinstance(value, list):

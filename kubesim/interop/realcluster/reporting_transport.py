@@ -18,7 +18,7 @@ SILENT = (EVENTS, EVENTS_V1, LEASES)
 WRITES = ("create", "update", "patch", "delete", "deletecollection")
 COLLECTIONS = ("list", "deletecollection")
 
-Tell = Callable[..., Any]  # As `Log.write`: an event, and its fields.
+Tell = Callable[..., Any]  # Called like `Log.write`, with an event and its fields.
 
 
 class ReportingTransport:
@@ -29,7 +29,7 @@ class ReportingTransport:
         self._tell = tell
 
     async def request(self, request: Request) -> Response:
-        """Any verb but watch."""
+        """Sends any request except a watch."""
         try:
             response = await self._inner.request(request)
         except NotFoundError as error:
@@ -44,7 +44,7 @@ class ReportingTransport:
         return response
 
     async def watch(self, request: Request) -> WatchStream:
-        """Begins a watch."""
+        """Starts a watch."""
         try:
             return await self._inner.watch(request)
         except (ForbiddenError, UnauthorizedError) as error:

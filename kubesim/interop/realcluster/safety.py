@@ -34,7 +34,7 @@ from kubesim.interop.realcluster.errors import RealClusterError
 
 RUN_LABEL = "kubesim.dev/run"
 UNDO_ANNOTATION = "kubesim.dev/undo"
-OWNER_ANNOTATION = "kubesim.dev/owner"  # HOST/PID of the process that plays the run.
+OWNER_ANNOTATION = "kubesim.dev/owner"  # HOST/PID of the process that runs the replay.
 MINIKUBE = "minikube"
 KIND = "kind"
 K3D = "k3d"
@@ -57,7 +57,7 @@ def kind_of(access: Access) -> str:
 
 
 def check_context(access: Access, allowed: Collection[str]) -> None:
-    """RealClusterError if the cluster may not be used."""
+    """Raises RealClusterError if the cluster must not be used."""
     if access.context in allowed:
         return
     hint = f"if it is a test cluster, allow it explicitly: --allow-context {access.context}"
@@ -89,10 +89,11 @@ def run_namespace(scenario: str, suffix: str) -> str:
     return f"kubesim-{short}-{suffix}"
 
 
-# What the user of a context must be allowed to do, asked before anything is done.
+# The permissions that the context's user needs.
 #
-# Every user may create SelfSubjectAccessReviews, so a missing permission is an error at the beginning and not a failure
-# in the middle. Upstream: `kubectl auth can-i`.
+# Every user may create SelfSubjectAccessReviews, so a missing permission is reported before the replay starts instead
+# of failing it halfway.
+# Upstream: `kubectl auth can-i`.
 
 
 class Permission(msgspec.Struct, frozen=True):

@@ -31,7 +31,7 @@ from kubesim.history.scenario_writer import (
     write_files,
 )
 
-TOGETHER_SECONDS = 2.0  # Deeds so close together are one step.
+TOGETHER_SECONDS = 2.0  # Actions within this interval form one step.
 AFTERWARDS_SECONDS = 60
 
 ROOTS = (
@@ -49,7 +49,7 @@ class Draft(msgspec.Struct, frozen=True):
     lines: list[Object]
 
     def write(self, folder: Path) -> Path:
-        """Writes scenario.yaml and manifests/; where the scenario is."""
+        """Writes scenario.yaml and manifests/, and returns the path of the scenario."""
         return write_files(files_of(self.scenario, self.manifests), folder)
 
 

@@ -41,7 +41,7 @@ from kubesim.lessons.scenario.schema import Fault
 from kubesim.sim import Simulation, Tasks
 
 ACCOUNT_SECONDS_MAX = 60.0
-LOST_SECONDS_MAX = 30.0  # Real seconds without an apiserver: then a run is over.
+LOST_SECONDS_MAX = 30.0  # A run is aborted after this many real seconds without an API server.
 SUFFIX_DIGITS = 5
 POLL_SECONDS = 0.2
 
@@ -54,7 +54,7 @@ class Options(msgspec.Struct, frozen=True, kw_only=True):
     allow_disruption: bool = False
     skip_impossible: bool = False
     any_version: bool = False
-    slack_seconds: float = 0.0  # How much later everything that is expected may come.
+    slack_seconds: float = 0.0  # The extra time allowed for each expectation.
 
 
 class Session:
@@ -73,7 +73,7 @@ class Session:
         self.client = Client(self._transport, USER_AGENT)
         self._namespace = ""
         self._journal: Journal | None = None
-        self._stopped: dict[str, NodeBefore] = {}  # The nodes that are off, as they were.
+        self._stopped: dict[str, NodeBefore] = {}  # The powered-off nodes, with their earlier state.
         self._lost: asyncio.Future[None] = sim.loop.create_future()
         self._watchdog: asyncio.TimerHandle | None = None
 
@@ -111,7 +111,7 @@ class Session:
         return make_plan(loaded, self.driver, node_map(node_names(loaded.scenario), nodes), len(nodes))
 
     async def check(self, plan: Plan) -> None:
-        """RealClusterError if the plan cannot be carried out, or must not."""
+        """Raises RealClusterError if the plan is impossible or not allowed."""
         if plan.impossible and not self.options.skip_impossible:
             raise RealClusterError(
                 "this scenario cannot be replayed on this cluster: " + "; ".join(plan.impossible)
@@ -155,7 +155,7 @@ class Session:
             return await self._until_lost(tasks.spawn(played.play(), "play"))
 
     async def _until_lost(self, playing: asyncio.Task[RunResult]) -> RunResult:
-        """The result, unless the cluster goes away before."""
+        """Waits for the result, unless the cluster becomes unreachable first."""
         self._lost.add_done_callback(lambda _: playing.cancel())
         try:
             return await playing
@@ -168,7 +168,7 @@ class Session:
             ) from None
 
     async def _inject(self, plan: Plan, fault: Fault) -> None:
-        """Makes a fault with the driver's commands; what it cannot do was said before."""
+        """Injects a fault with the driver's commands. Unsupported faults were reported earlier."""
         for operation in operations(fault) or ():
             node = plan.nodes.get(operation.node, "")
             commands = self.driver.commands(operation, node) if node else None
@@ -191,7 +191,7 @@ class Session:
                 await self._welcome(node, self._stopped.pop(node))
 
     async def _welcome(self, name: str, before: NodeBefore) -> None:
-        """A machine is on again. minikube's VMs join as new Nodes, without what users had given to the old ones."""
+        """Restores a restarted node: minikube's VMs rejoin as new Nodes, without the changes users made to the old."""
         try:
             node = await cleaning.wait_for_node(self.client, name)
         except TimeoutError:
@@ -221,7 +221,7 @@ class Session:
             raise RealClusterError(f"the namespace {name} cannot be created: {error}") from None
 
     async def _account_of(self, namespace: str) -> None:
-        """Returns once Pods can be created there: they need the ServiceAccount `default`."""
+        """Waits for the `default` ServiceAccount, without which Pods cannot be created in the namespace."""
         while True:
             try:
                 await self.client.get(SERVICE_ACCOUNTS, "default", namespace)

@@ -21,7 +21,7 @@ from kubesim.interop.realcluster.renaming import DEFAULT, RenamedTransport
 from kubesim.sim import Simulation, Tasks
 
 USER_AGENT = "kubesim"
-# A run's namespace carries its journal, which is no part of the scenario.
+# The replay's namespace holds its journal, which is not part of the scenario.
 OBSERVED = tuple(resource for resource in RECORDED if resource != NAMESPACES)
 
 
@@ -32,16 +32,16 @@ class NamespaceObserver(Observer):
         self, sim: Simulation, client: Client, whole: Client, *, is_default: bool,
         resources: Iterable[Resource] = OBSERVED,
     ) -> None:  # fmt: skip
-        self._beside = Informers(sim, whole)  # In the cluster's own namespace default.
+        self._beside = Informers(sim, whole)  # For the real cluster's `default` namespace.
         super().__init__(sim, client, resources)
         if is_default:
-            return  # There they are anyway.
+            return  # These objects are already watched.
         self._follow_beside(EVENTS, "involvedObject.kind=Node")
         for resource in (SERVICES, ENDPOINTS, ENDPOINT_SLICES):
             self._follow_beside(resource, "metadata.name=kubernetes")
 
     def _follow_beside(self, resource: Resource, field_selector: str) -> None:
-        """What a scenario finds in its namespace, though it lies in none of the run's."""
+        """Watches objects that a scenario expects in its namespace, but that are in the real `default` namespace."""
         self._beside.of(resource, namespace="default", field_selector=field_selector).add_handler(
             on_add=lambda new: self._add(ADDED, resource, None, new),
             on_update=lambda old, new: self._add(MODIFIED, resource, old, new),

@@ -13,13 +13,13 @@ class Move(msgspec.Struct, frozen=True):
     node: str = ""  # Where it ran before.
     successor: str = ""
     to_node: str = ""
-    state: str = ""  # Of the successor: Ready, Running, Pending; without one: gone, Terminating, Unknown.
-    seconds: float | None = None  # From the question to Ready.
+    state: str = ""  # The replacement's state (Ready, Running, Pending), or without one: gone, Terminating, Unknown.
+    seconds: float | None = None  # The time from the change until Ready.
     why: str = ""
 
     @property
     def is_good(self) -> bool:
-        """Whether nothing is left to be wished."""
+        """Whether the Pod ended up Ready, gone or Succeeded."""
         return self.state in ("Ready", "gone", "Succeeded")
 
 
@@ -52,7 +52,7 @@ class Answer(msgspec.Struct, frozen=True):
 
     @property
     def seconds(self) -> float:
-        """How long it took until the last of them was Ready."""
+        """How long it took until the last affected Pod was Ready."""
         return max((move.seconds for move in self.moves if move.seconds is not None), default=0.0)
 
     @property

@@ -29,7 +29,7 @@ INSTANCES_MAX = 20_000
 BATCH = 50
 BATCH_SECONDS = 600.0
 LABEL = "kubesim.dev/what-if"
-USER_PRIORITY_MAX = 1_000_000_000  # Higher ones are the system's.
+USER_PRIORITY_MAX = 1_000_000_000  # Higher values are reserved for system PriorityClasses.
 DECIDED_HERE = ("nodeName", "priority", "priorityClassName", "preemptionPolicy")
 
 

@@ -19,7 +19,7 @@ from kubesim.lessons.scenario import Loaded
 from kubesim.lessons.scenario.nodes import cluster_of
 from kubesim.lessons.scenario.runner import ScenarioRun
 
-RETRY_SECONDS = 5.0  # As kubectl drain.
+RETRY_SECONDS = 5.0  # The same as in kubectl drain.
 SCALABLE = {"deployment": DEPLOYMENTS, "statefulset": STATEFUL_SETS, "replicaset": REPLICA_SETS}
 SHORT = {"deploy": "deployment", "deployments": "deployment", "sts": "statefulset", "statefulsets": "statefulset",
          "rs": "replicaset", "replicasets": "replicaset"}  # fmt: skip
@@ -124,14 +124,14 @@ async def scale(cluster: SimCluster, target: str, replicas: int, namespace: str,
 
 
 def check_nodes(cluster: SimCluster, nodes: tuple[str, ...]) -> None:
-    """WhatIfError if there is no such node."""
+    """Raises WhatIfError if a node does not exist."""
     for name in nodes:
         if cluster.get(NODES, name) is None:
             there = ", ".join(node.name for node in cluster.all(NODES))
             raise WhatIfError(f'nodes "{name}" not found; available nodes: {there}')
 
 
-# What makes a question senseless, in one sentence.
+# The error for an invalid question.
 
 
 class WhatIfError(Exception):
@@ -139,10 +139,10 @@ class WhatIfError(Exception):
 
 
 # -- cluster copy --------------------------------------------------------------------------------------
-# A copy of a cluster, made from its scenario and played to the end, and a question put to it.
+# Builds a copy of a cluster by running its scenario to the end, and answers a question on that copy.
 #
-# The copy lives in virtual time and in this process: ten minutes pass in a second, and the cluster itself is not
-# touched.
+# The copy runs in virtual time in this process: ten minutes take about a second, and the original cluster is not
+# changed.
 
 T = TypeVar("T")
 Question = Callable[[SimCluster], Awaitable[T]]
@@ -156,7 +156,7 @@ async def ask(loaded: Loaded, question: Question[T], seed: int | None = None) ->
     async with cluster_of(loaded.scenario, seed, loaded.folder) as cluster:
         await ScenarioRun(loaded, lambda _: None, cluster=cluster).play()
         await wait_until_settled(cluster)
-        if has_starting_pods(cluster):  # A cluster is also quiet while a slow application waits for its first probe.
+        if has_starting_pods(cluster):  # A cluster is also idle while a slow application waits for its first probe.
             with suppress(NotReachedError):
                 await cluster.run_until(lambda: not has_starting_pods(cluster), timeout_seconds=CALM_SECONDS_MAX)
             await wait_until_settled(cluster)

@@ -57,7 +57,7 @@ class Tracker:
 
     @property
     def seconds(self) -> float:
-        """Since its making."""
+        """The seconds since the tracker was created."""
         return self._cluster.sim.clock.now() - self._began
 
     def _left(self, was: PodSnapshot, now: PodSnapshot) -> bool:
@@ -66,7 +66,7 @@ class Tracker:
     def _matched(
         self, gone: list[PodSnapshot], came: list[PodSnapshot], after: dict[str, PodSnapshot]
     ) -> Iterator[Move]:
-        """Per owner, the first that came stands in for the first that went; of one name, for that one."""
+        """Pairs each removed Pod with a new Pod of the same owner: one with the same name, or else the first."""
         free = list(came)
         for pod in gone:
             same = [each for each in free if each.owner == pod.owner]
@@ -92,7 +92,7 @@ class Tracker:
                     "force-deleted"
                 )
                 return msgspec.structs.replace(begun, state="Terminating", why=why)
-            successor = now  # It was pending, and found a node.
+            successor = now  # It was pending and has been scheduled.
         ready = self._ready.get(successor.uid)
         state, why = state_of(successor.object)
         return msgspec.structs.replace(

@@ -35,7 +35,7 @@ class Context:
         self.notes: dict[str, list[str]] = {}  # By service; "" for the whole project.
 
     def say(self, service: str, words: str) -> None:
-        """Something that the user has to know, once."""
+        """Adds a note for the user, unless it is a duplicate."""
         notes = self.notes.setdefault(service, [])
         if words not in notes:
             notes.append(words)
@@ -55,7 +55,7 @@ class Context:
 
     @cached_property
     def run_first(self) -> frozenset[str]:
-        """Services that others wait for until they have completed: they become init containers."""
+        """The services that others wait for to complete. They become init containers."""
         return frozenset(
             other
             for service in self.services.values()
@@ -64,11 +64,11 @@ class Context:
         )
 
     def image(self, name: str) -> str:
-        """The image of a service; one that Compose would build is called as Compose calls it."""
+        """The image of a service. An image that Compose would build gets the name that Compose would give it."""
         return self.services[name].image or f"{dns_name(self.found.name) or 'project'}-{self.names[name]}"
 
     def ports(self, name: str) -> dict[tuple[int, str], str]:
-        """Port and protocol → name, of all ports at which a service is reached."""
+        """Maps (port, protocol) to a name for every port of a service."""
         service = self.services[name]
         found = {(port.target, port.protocol.upper()): dns_name(port.name) for port in service.ports}
         for port in service.expose or ([] if found else self._ports_of_image(name)):
@@ -76,7 +76,7 @@ class Context:
         return found
 
     def _ports_of_image(self, name: str) -> list[Port]:
-        """What the image's own EXPOSE says."""
+        """The ports that the image declares with EXPOSE."""
         build = self.services[name].build
         if build is None:
             known = known_image(self.image(name))

@@ -22,7 +22,7 @@ from kubesim.interop.compose.objects.port_forwards import LOOPBACK, port_forward
 from kubesim.interop.compose.project import ComposeProject
 from kubesim.interop.compose.schema import Service
 
-FLOW_LENGTH_MAX = 90  # A list of words that is not longer stands on one line.
+FLOW_LENGTH_MAX = 90  # A list of strings up to this length is written on one line.
 
 
 class Conversion(msgspec.Struct, frozen=True):
@@ -43,7 +43,7 @@ class ManifestDumper(Dumper):
     """Writes multi-line strings as blocks, and never uses anchors."""
 
     def ignore_aliases(self, data: object) -> bool:  # noqa: ARG002
-        """No anchors."""
+        """Disables anchors."""
         return True
 
 
@@ -104,18 +104,19 @@ def _report_build(context: Context, name: str) -> None:
     context.say(name, f"its image is not built here: `{command}`{stdin}")
 
 
-# What runs a service: a Deployment, a DaemonSet for one on every node, a Job for a task that ends.
+# Workloads: a service becomes a Deployment, a DaemonSet if it runs on every node, or a Job if it runs to completion.
 
 ANNOTATION = re.compile(r"([a-z0-9.-]{1,253}/)?[A-Za-z0-9]([\w.-]{0,61}[A-Za-z0-9])?", re.ASCII)
 NEVER = ("no", "none", "false")
 
 
 def workload(context: Context, name: str, objects: list[Object]) -> Object:
-    """The workload of a service; what its Pods refer to is added to `objects`."""
+    """The workload of a service. The objects that its Pods refer to are added to `objects`."""
     service = context.services[name]
     own = context.names[name]
     pod = pod_spec(context, name, objects)
-    # Compose sets no REDIS_PORT=tcp://… for a service called redis, and programs take such variables for their own.
+    # Compose does not set REDIS_PORT=tcp://… for a service named redis, and programs mistake such variables for their
+    # own settings.
     pod["enableServiceLinks"] = False
     labels = {"app": own, **network_labels(context, name)}
     template = {"metadata": {"labels": labels, **non_empty({"annotations": _annotations(context, name)})}, "spec": pod}
@@ -141,7 +142,7 @@ def workload(context: Context, name: str, objects: list[Object]) -> Object:
 
 
 def _kind(context: Context, name: str) -> str:
-    """What a service becomes."""
+    """The workload kind for a service."""
     service = context.services[name]
     if name in context.run_first:
         return INIT_CONTAINER
@@ -151,14 +152,14 @@ def _kind(context: Context, name: str) -> str:
 
 
 def _runs_once(service: Service) -> bool:
-    """Whether a service is a task that ends, not a server."""
+    """Whether a service is a task that runs to completion rather than a server."""
     if service.deploy.mode in ("replicated-job", "global-job"):
         return True
     return _restart(service)[0] in (*NEVER, "on-failure") and not service.ports and not service.expose
 
 
 def _restart(service: Service) -> tuple[str, int | None]:
-    """When a service is started again, and how often at most."""
+    """The restart condition of a service, and the maximum number of attempts."""
     policy = service.deploy.restart_policy
     if policy is not None:
         return policy.condition, policy.max_attempts
@@ -167,7 +168,7 @@ def _restart(service: Service) -> tuple[str, int | None]:
 
 
 def _attempts(service: Service, pod: Object) -> Object:
-    """The fields of a Job for that; the Pod gets its restart policy."""
+    """The Job fields for the restart settings. Also sets the Pod's restart policy."""
     condition, times = _restart(service)
     pod["restartPolicy"] = "Never" if condition in NEVER else "OnFailure"
     limit = 0 if condition in NEVER else times
@@ -175,7 +176,7 @@ def _attempts(service: Service, pod: Object) -> Object:
 
 
 def _annotations(context: Context, name: str) -> dict[str, str]:
-    """Compose's labels: their values are too free for labels of Kubernetes."""
+    """Converts Compose labels to annotations, because their values need not be valid Kubernetes label values."""
     service = context.services[name]
     files = [read_env_file(Path(path), context.found.variables) for path in service.label_file]
     given: dict[str, str | None] = {key: value for file in files for key, value in file.items()}
@@ -186,7 +187,7 @@ def _annotations(context: Context, name: str) -> dict[str, str]:
     return {key: value or "" for key, value in given.items() if ANNOTATION.fullmatch(key)}
 
 
-# How services reach each other: a Service for each, and NetworkPolicies where Compose's networks keep them apart.
+# Networking: a Service for each service, and NetworkPolicies where Compose networks isolate services.
 
 NETWORK_LABEL = "network/"
 

@@ -80,7 +80,7 @@ PULL_POLICIES = {"always": "Always", "never": "Never", "missing": "IfNotPresent"
 
 
 def report_project_losses(context: Context) -> None:
-    """Reports what is lost of the top-level sections."""
+    """Reports the top-level settings that are not converted."""
     project = context.found.project
     if project.models:
         context.say("", "models is lost")
@@ -92,7 +92,7 @@ def report_project_losses(context: Context) -> None:
 
 
 def report_service_losses(context: Context, name: str, kind: str) -> None:
-    """Reports what is lost of a service that becomes `kind`, a key of CONVERTED."""
+    """Reports the unconverted settings of a service that becomes `kind`, a key of CONVERTED."""
     service = context.services[name]
     for key in unconverted_keys(service, CONVERTED[kind]):
         context.say(name, f"{key} is lost: {ADVICE[key]}" if key in ADVICE else f"{key} is lost")

@@ -85,7 +85,7 @@ def placement_of(context: Context, name: str) -> dict[str, Any]:
 
 
 def _label(field: str, value: str) -> tuple[str, str, bool] | None:
-    """The node label that a constraint means, its value, and whether `==` means that it is there."""
+    """The node label for a constraint, its value, and whether `==` requires the label to be present."""
     if field == "node.hostname":
         return HOSTNAME, value, True
     if field == "node.role":

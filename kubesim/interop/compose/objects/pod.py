@@ -28,7 +28,7 @@ SYSTEM_USERS = {"root": 0, "nobody": 65534}
 
 
 def pod_spec(context: Context, name: str, objects: list[Object]) -> Object:
-    """The Pod's spec; the configuration and the claims that it refers to are added to `objects`."""
+    """The Pod spec. The ConfigMaps, Secrets and PVCs that it refers to are added to `objects`."""
     service = context.services[name]
     first = _init_containers(context, name, objects)
     mounts = mounts_of(context, name, objects)
@@ -98,7 +98,7 @@ def _container(context: Context, name: str, mounts: Mounts, objects: list[Object
 
 
 def _init_containers(context: Context, name: str, objects: list[Object]) -> list[tuple[Object, Mounts]]:
-    """What runs before a service's container, in order, and the volumes that it needs."""
+    """The init containers of a service, in order, and the volumes that they need."""
     service = context.services[name]
     found = []
     for other, dependency in service.depends_on.items():
@@ -115,7 +115,7 @@ def _init_containers(context: Context, name: str, objects: list[Object]) -> list
 
 
 def _waiting(context: Context, name: str) -> Object:
-    """Ends when a service is ready: only then does its name lead to a Pod."""
+    """An init container that waits until a service is ready: only then does its name resolve to a Pod."""
     own = context.names[name]
     ports = [port for port, protocol in context.ports(name) if protocol == "TCP"]
     line = WAIT_FOR_PORT.format(name=own, port=ports[0]) if ports else ""
@@ -124,7 +124,7 @@ def _waiting(context: Context, name: str) -> Object:
 
 
 def _hook_container(context: Context, name: str, number: int, mounts: Mounts) -> Object:
-    """A command of `pre_start`, which finds the volumes of its service."""
+    """The container for a `pre_start` command, with the volumes of its service."""
     hook = context.services[name].pre_start[number]
     environment = [{"name": key, "value": value or ""} for key, value in hook.environment.items()]
     return non_empty(
@@ -140,7 +140,7 @@ def _hook_container(context: Context, name: str, number: int, mounts: Mounts) ->
 
 
 def _hooks(context: Context, name: str) -> Object:
-    """`post_start` and `pre_stop`; Kubernetes has one command of each."""
+    """Converts `post_start` and `pre_stop`. Kubernetes allows one command for each."""
     service = context.services[name]
     found = {}
     for field, key in (("post_start", "postStart"), ("pre_stop", "preStop")):
@@ -199,7 +199,7 @@ ADDRESS_NAME = re.compile(r"HOST|URL|URI|ADDR|SERVER|ENDPOINT|BROKER|NODES?$", r
 
 
 def environment_of(context: Context, name: str, objects: list[Object]) -> dict[str, Any]:
-    """The fields `envFrom` and `env` of a container; what they refer to is added to `objects`."""
+    """The `envFrom` and `env` fields of a container. The objects that they refer to are added to `objects`."""
     return {"envFrom": _files(context, name, objects), "env": _variables(context, name, objects)}
 
 
@@ -256,7 +256,7 @@ def _files(context: Context, name: str, objects: list[Object]) -> list[Object]:
 
 
 def _with_new_names(context: Context, service: str, key: str, value: str) -> str:
-    """The value with the new names of services whose old ones Kubernetes does not take, where they are addresses."""
+    """Updates addresses in a value for services that were renamed because their names are invalid in Kubernetes."""
     for old, new in context.names.items():
         if old == new or old not in value:
             continue
@@ -269,10 +269,10 @@ def _with_new_names(context: Context, service: str, key: str, value: str) -> str
     return value
 
 
-# A health check as a readiness probe.
+# A health check becomes a readiness probe.
 #
-# Docker does not restart an unhealthy container: others only wait for it (`service_healthy`). That is what readiness
-# does: a Service has an endpoint as soon as its Pod is ready.
+# Docker does not restart an unhealthy container; other services only wait for it (`service_healthy`). Readiness works
+# the same way: a Service has an endpoint as soon as its Pod is ready.
 
 REQUEST = re.compile(
     r"""(?:curl|wget)(?:\s+-\S+)*\s+["']?(?P<url>(?:http://)?(?:localhost|127\.0\.0\.1)[^\s"']*)["']?"""
@@ -291,14 +291,14 @@ def readiness_probe(service: Service) -> Object | None:
     return {
         **action,
         **({"periodSeconds": max(1, round(check.interval))} if "interval" in given else {}),
-        # Kubernetes gives a probe one second, which is little for a command.
+        # The default probe timeout in Kubernetes is one second, which is short for a command.
         **({"timeoutSeconds": max(1, round(check.timeout))} if "timeout" in given or "exec" in action else {}),
         **({"failureThreshold": max(1, check.retries)} if "retries" in given else {}),
     }
 
 
 def _action(check: Healthcheck, service: Service) -> Object:
-    """A request to the container itself is one of the kubelet's; anything else runs in the container."""
+    """The probe action. The kubelet itself sends a request to the container; any other check runs as a command."""
     how, *words = check.test
     line = words[0] if how == "CMD-SHELL" and words else " ".join(words)
     if found := REQUEST.fullmatch(line):
@@ -309,10 +309,11 @@ def _action(check: Healthcheck, service: Service) -> Object:
     return {"exec": {"command": [literal(word, service.environment) for word in command]}}
 
 
-# What is mounted into a container: claims, files of the project, configs, secrets and memory.
+# Mounts: PVCs, project files, configs, secrets and in-memory volumes.
 #
-# A named volume becomes a PersistentVolumeClaim. A folder of the user's machine is not on any node: its text files
-# become a ConfigMap, an empty or missing one a claim, and the code that an image is built from stays in the image.
+# A named volume becomes a PersistentVolumeClaim. A directory on the user's machine does not exist on the nodes, so its
+# text files become a ConfigMap, an empty or missing directory becomes a PVC, and the code that an image is built from
+# stays in the image.
 
 CLAIM_SIZE = "1Gi"
 CONFIG_MAP_BYTES_MAX = 1 << 20
@@ -327,7 +328,7 @@ class Mounts(msgspec.Struct, frozen=True):
     mounts: list[Object]
 
     def add(self, name: str, volume: Object, target: str, **options: Any) -> None:
-        """Mounts a volume; one of another kind that is called so gets its place as a suffix."""
+        """Mounts a volume. If a different volume has the same name, a number is appended to the name."""
         if self.volumes.get(name, {"name": name, **volume}) != {"name": name, **volume}:
             name = f"{name}-{len(self.volumes) + 1}"
         self.volumes[name] = {"name": name, **volume}
@@ -341,7 +342,7 @@ def mounts_of(context: Context, name: str, objects: list[Object]) -> Mounts:
     skipped = set[str]()
     for mount in service.volumes:
         if any(mount.target.startswith(f"{folder}/") for folder in skipped) and not mount.source:
-            continue  # It kept a folder of the image free from a folder of the user's machine.
+            continue  # It only kept a bind mount from hiding a directory of the image.
         if not _mount(context, name, mount, found, objects):
             skipped.add(mount.target)
     for text in service.tmpfs:
@@ -405,7 +406,7 @@ def _claim(context: Context, name: str, objects: list[Object]) -> None:
 
 
 def _bind(context: Context, service: str, mount: Mount, found: Mounts, objects: list[Object]) -> bool:
-    """Mounts what Compose takes from the user's machine."""
+    """Converts a bind mount from the user's machine."""
     path = Path(mount.source)
     build = context.services[service].build
     if build is not None and (path == Path(build.context) or path.is_relative_to(build.context)) and path.is_dir():
@@ -434,7 +435,7 @@ def _bind(context: Context, service: str, mount: Mount, found: Mounts, objects: 
 
 
 def _claim_of_folder(context: Context, service: str, mount: Mount) -> tuple[str, str]:
-    """The name of the claim that stands for a folder, one for all services that mount it; and the first of them."""
+    """The name of the PVC that replaces a directory for all services that mount it, and the first such service."""
     path = Path(mount.source)
     users = [name for name, each in context.services.items() if any(Path(one.source) == path for one in each.volumes)]
     if len(users) == 1:
@@ -446,7 +447,7 @@ def _claim_of_folder(context: Context, service: str, mount: Mount) -> tuple[str,
 
 
 def _text_files(path: Path) -> dict[str, str] | None:
-    """The files of a folder, or the file, by name; None if a ConfigMap cannot hold them."""
+    """The files of a directory, or the single file, by name; None if a ConfigMap cannot hold them."""
     try:
         files = sorted(path.iterdir()) if path.is_dir() else [path] if path.exists() else []
     except OSError:
@@ -466,7 +467,7 @@ def _volume_name(target: str) -> str:
 
 
 def _mount_file(context: Context, kind: str, file: FileMount, found: Mounts, objects: list[Object]) -> None:
-    """Mounts a config or a secret as the one file that it is."""
+    """Mounts a config or a secret as a single file."""
     shared = getattr(context.found.project, kind)[file.source]
     name = dns_name(shared.name or file.source)
     target = file.target or file.source

@@ -31,4 +31,4 @@ Pairs = Annotated[dict[str, Scalar | None], BeforeValidator(short.mapping)]
 Seconds = Annotated[float, BeforeValidator(short.seconds), Field(ge=0)]
 Size = Annotated[int, BeforeValidator(short.size)]
 Mode = Annotated[int, BeforeValidator(short.mode)]
-Anything = dict[str, Any]  # Checked no further: nothing of it reaches Kubernetes.
+Anything = dict[str, Any]  # Not validated further, because none of it is converted.

@@ -208,7 +208,7 @@ class Hook(Part):
     """A command that runs before a container starts, after it starts, or before it stops."""
 
     command: Words
-    image: str = ""  # Of `pre_start`, which has a container of its own.
+    image: str = ""  # For `pre_start`, which runs in a separate container.
     user: str = ""
     privileged: bool = False
     working_dir: str = ""

@@ -45,11 +45,12 @@ def choose(wanted: str, access: Access) -> Driver:
     raise RealClusterError(f'there is no driver "{wanted}"; available drivers: {", ".join(DRIVERS)}')
 
 
-# The drivers for clusters that kind, k3d and `kubesim start` made, in their documented commands.
+# The drivers for clusters created by kind, k3d and `kubesim start`, using their documented commands.
 #
-# A crash and a stop look the same from outside once the machine is silent; where a program has but one way to switch a
-# node off, both are that. Containers of kind and k3d bear the names of their nodes. One that was cut off from its
-# network may come back with another address. Upstream: `docker pause`, `docker stop`, `docker network`.
+# A crash and a stop look the same once the node stops sending heartbeats, so a tool with only one way to power off a
+# node uses it for both. kind and k3d name containers after their nodes. A container that was disconnected from its
+# network may get a different address when it reconnects.
+# Upstream: `docker pause`, `docker stop`, `docker network`.
 
 CONTAINERS: Templates = {
     (NODE, "crash"): ("docker stop -t 0 {node}",),

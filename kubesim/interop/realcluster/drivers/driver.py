@@ -20,14 +20,14 @@ CONTROL_PLANE = "control-plane"
 NODE = "node"
 KUBELET = "kubelet"
 LINK = "link"
-# What makes a fault undone at the end of a run.
+# The action that undoes each fault at the end of a run.
 UNDOES = {"crash": "restart", "stop": "restart", "pause": "resume", "partition": "repair"}
 
 Templates = Mapping[tuple[str, str], Sequence[str]]  # (NODE, "crash") → command lines with {node}, {profile}, …
 
 
 class Operation(NamedTuple):
-    """One fault at one node."""
+    """One fault on one node."""
 
     what: str  # NODE, KUBELET or LINK: between a node and the control plane.
     verb: str
@@ -50,7 +50,7 @@ class Driver(msgspec.Struct, frozen=True):
     name: str
     templates: Templates
     fields: dict[str, str]
-    limit: str = ""  # Why it can do less than usual.
+    limit: str = ""  # Why the driver supports fewer faults than usual.
 
     def commands(self, operation: Operation, node: str) -> list[list[str]] | None:
         """The commands for an operation on the cluster's `node`; None if this driver cannot do it."""

@@ -27,7 +27,7 @@ MINIKUBE: Templates = {
     (KUBELET, "restart"): (f"{_SSH} start kubelet",),
 }
 LIMITS = {"none": "with --driver=none its only node is this machine, and it has neither `node stop` nor `ssh`"}
-# minikube runs Podman as root, unless it is told otherwise.
+# minikube runs Podman as root by default.
 ENGINES = {"docker": "docker", "podman": "sudo -n podman"}
 
 
