@@ -44,8 +44,8 @@ class Addon(msgspec.Struct, frozen=True):
     name: str
     purpose: str
     objects: tuple[Object, ...]
-    make: Callable[[SimCluster], Component] | None = None  # None: its objects are all there is.
-    switch: Callable[[SimCluster, bool], None] | None = None  # What else changes when it goes on or off.
+    make: Callable[[SimCluster], Component] | None = None  # None: the addon has only API objects.
+    switch: Callable[[SimCluster, bool], None] | None = None  # Called when it is enabled or disabled.
 
 
 def _machine(cluster: SimCluster) -> Simulation:
@@ -86,7 +86,7 @@ def _ingress(cluster: SimCluster) -> Component:
 
 
 def _resolve_by_dns(cluster: SimCluster, on: bool) -> None:
-    """Containers ask kube-dns; without it their names are looked up in their node's rules."""
+    """Switches name resolution between CoreDNS and the fallback, which looks names up in each node's rules."""
 
     def running() -> CoreDns | None:
         component = cluster.running("dns")
@@ -158,9 +158,9 @@ class Addons:
         self._enabled = cluster.enabled_addons
 
     async def restore(self, names: tuple[str, ...], *, as_they_are: bool = False) -> None:
-        """Those that were on when the cluster was stopped; a name that is not known any more is forgotten.
+        """Starts the addons that were enabled when the cluster was stopped. Unknown names are ignored.
 
-        `as_they_are`: their objects are not put right, since an exercise may have broken them on purpose.
+        With `as_they_are`, their objects are not reapplied, since an exercise may have broken them on purpose.
         """
         for name in names:
             if name in ADDONS and as_they_are:
@@ -169,14 +169,14 @@ class Addons:
                 await self.enable(name)
 
     def all(self) -> list[Object]:
-        """Every addon, and whether it is on."""
+        """Lists all addons and whether each is enabled."""
         return [
             {"name": addon.name, "enabled": addon.name in self._enabled, "purpose": addon.purpose}
             for addon in ADDONS.values()
         ]
 
     async def enable(self, name: str) -> Object:
-        """Creates its objects, or puts them right, and starts it."""
+        """Applies the addon's objects and starts its component."""
         addon = self._known(name)
         for obj in addon.objects:
             placed = on_first_node(self._cluster, obj) if obj["kind"] == "Pod" else obj
@@ -187,7 +187,7 @@ class Addons:
         return {"name": name, "enabled": True}
 
     async def disable(self, name: str) -> Object:
-        """Stops it and deletes its objects, last created first; those that are gone already are not missed."""
+        """Stops the addon and deletes its objects in reverse order, ignoring those that are already deleted."""
         addon = self._known(name)
         if name in self._enabled:
             self._enabled.remove(name)

@@ -26,7 +26,7 @@ class SimCloud:
 
     def __init__(self, cluster: SimCluster) -> None:
         self._cluster = cluster
-        known = [node for node in cluster.nodes if GROUP_LABEL in node.labels]  # Of the cluster's life before this one.
+        known = [node for node in cluster.nodes if GROUP_LABEL in node.labels]  # Added before a cluster restart.
         self._machines = dict.fromkeys(node.name for node in known)
         self._number = max((node.number for node in known), default=0)
         self._tasks = Tasks("cloud")
@@ -37,7 +37,7 @@ class SimCloud:
         return list(self._machines)
 
     def template(self, group: NodeGroup) -> Stored:
-        """The Node that a fresh machine will be."""
+        """The Node object that a new machine would register."""
         config = self._config(group, f"{group.name}-new")
         return Stored(0, {
             "apiVersion": "v1", "kind": "Node",
@@ -46,14 +46,14 @@ class SimCloud:
         })  # fmt: skip
 
     def add(self, group: NodeGroup) -> None:
-        """One more machine; it boots."""
+        """Requests a new machine, which joins the cluster after it has booted."""
         self._number += 1
         name = f"{group.name}-{self._number}"
         self._machines[name] = None
         self._tasks.spawn(self._boot(self._config(group, name), group.boot_seconds), name)
 
     async def remove(self, name: str) -> None:
-        """Gives a machine back, and its Node with it."""
+        """Deletes a machine and its Node object."""
         self._machines.pop(name, None)
         if name in self._cluster.faults.hosts:
             await self._cluster.remove_node(name)

@@ -33,11 +33,11 @@ DELETE_SECONDS = 3.0
 NETWORK = "203.0.113"
 SIZE = 254
 
-Host = tuple[str, str]  # A node's name, and what the cloud calls it.
+Host = tuple[str, str]  # A node's name and its provider ID.
 
 
 def make_program(sim: Simulation, client: Client, trust: Trust) -> Program:
-    """The controller."""
+    """Creates the service controller."""
     return Program(sim, client, trust, [(ServiceController, "service-controller")])
 
 
@@ -50,16 +50,16 @@ class ServiceController(Controller):
         super().__init__(context)
         self._services = self.informers.of(SERVICES)
         self._nodes = self.informers.of(NODES)
-        self._hosts: dict[str, tuple[Host, ...]] = {}  # By Service: the nodes that its balancer sends to.
+        self._hosts: dict[str, tuple[Host, ...]] = {}  # The backend nodes of each Service's load balancer.
         self._services.add_handler(on_add=self._seen, on_update=self._updated, on_delete=self._gone)
         self._nodes.add_handler(on_add=self._node_seen, on_update=self._node_updated, on_delete=self._node_seen)
 
     async def reconcile(self, key: str) -> None:
-        """Makes, changes or removes the balancer of one Service."""
+        """Creates, updates or deletes the load balancer of one Service."""
         service = self._services.get(key)
         if service is None:
             return
-        service = await self.client.get(SERVICES, service.name, service.namespace)  # The cache may be behind.
+        service = await self.client.get(SERVICES, service.name, service.namespace)  # The cache may be stale.
         if wants_load_balancer(service.object):
             await self._ensure(service)
         elif FINALIZER in finalizers_of(service.object):
@@ -111,10 +111,10 @@ class ServiceController(Controller):
         return next(address for address in numbers if address not in taken)
 
     def _usable(self) -> tuple[Host, ...]:
-        """The nodes that a balancer may send to."""
+        """The nodes that can be load balancer backends."""
         return tuple(sorted(host_of(node.object) for node in self._nodes.list() if is_usable(node.object)))
 
-    # -- what the caches tell -------------------------------------------------------------------------
+    # -- informer event handlers ----------------------------------------------------------------------
 
     def _seen(self, service: Stored) -> None:
         if wants_load_balancer(service.object) or FINALIZER in finalizers_of(service.object):

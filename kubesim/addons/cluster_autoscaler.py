@@ -33,13 +33,13 @@ from kubesim.history.recording.facts import condition
 from kubesim.scheduler.pod_info import amounts, pod_requests
 from kubesim.sim import Simulation, Tasks, because
 
-# -- cluster autoscaler plan ---------------------------------------------------------------------------
-# How many machines are missing, and which are not needed: the autoscaler's sums. Pure.
+# -- scaling decisions ---------------------------------------------------------------------------------
+# Pure functions that compute how many nodes are missing and which nodes are unneeded.
 #
-# Scale-up: every Pod that the scheduler gave up on is put on a machine that is on its way, else on a fresh one of the
-# group (first fit); as many fresh ones as that takes are asked for. Scale-down: a node that is used by less than half,
-# whose Pods can all go elsewhere. Upstream: cluster-autoscaler/{estimator,simulator,core/scaledown}. Left out: ports,
-# volumes, spreading and Pod affinity in the simulated placement; several groups and so the choice between them.
+# Scale-up: each unschedulable Pod is placed on a node that is still booting, or else on a new node of the group
+# (first fit), and that many new nodes are requested. Scale-down: a node is unneeded if its utilization is below 50%
+# and all its Pods fit elsewhere. Upstream: cluster-autoscaler/{estimator,simulator,core/scaledown}. Left out: ports,
+# volumes, topology spread and Pod affinity in the simulated placement; choosing between multiple node groups.
 
 UTILIZATION_MAX = 0.5  # --scale-down-utilization-threshold
 SAFE_TO_EVICT = "cluster-autoscaler.kubernetes.io/safe-to-evict"
@@ -80,7 +80,7 @@ class FreeCapacity:
         return ""
 
     def take(self, pod: Stored) -> None:
-        """Puts the Pod there."""
+        """Reserves the Pod's requests on this node."""
         for name, wanted in requests_of(pod).items():
             self.free[name] = self.free.get(name, 0) - wanted
 
@@ -112,7 +112,7 @@ def plan_scale_up(pending: Sequence[Stored], template: Stored, upcoming: int, si
 
 
 def utilization(node: Stored, pods: Sequence[Stored]) -> dict[str, float]:
-    """The share of cpu and of memory that the Pods of a node request."""
+    """The fraction of a node's allocatable CPU and memory that its Pods request."""
     allocatable: Mapping[str, str] = (node.object.get("status") or {}).get("allocatable") or {}
     shares = {}
     for name in ("cpu", "memory"):
@@ -170,7 +170,7 @@ SCAN_SECONDS = 10.0  # --scan-interval
 GROUP_LABEL = "cloud.kubesim.dev/node-group"
 TO_BE_DELETED, CANDIDATE = OWN_TAINTS
 DRAIN_SECONDS_MAX = 600.0
-REMOVALS_MAX = 10  # At once, of empty machines.
+REMOVALS_MAX = 10  # The maximum number of empty nodes that are removed at once.
 DEFAULTS = {
     "name": "pool", "min": "0", "max": "5", "cpu": "2", "memory": "4Gi", "pods": "110", "bootTime": "45s",
     "unneededTime": "10m", "delayAfterAdd": "10m",
@@ -187,22 +187,22 @@ OBJECTS: tuple[Object, ...] = (
 
 
 class Cloud(Protocol):
-    """The cloud that has the machines of the group."""
+    """The cloud provider that manages the machines of the node group."""
 
     def machines(self) -> Sequence[str]:
         """The names of the machines that were requested and not yet deleted, including those that are still booting."""
         ...
 
     def template(self, group: NodeGroup) -> Stored:
-        """The Node that a fresh machine will be."""
+        """The Node object that a new machine would register."""
         ...
 
     def add(self, group: NodeGroup) -> None:
-        """One more machine; it boots."""
+        """Requests a new machine, which joins the cluster after it has booted."""
         ...
 
     async def remove(self, name: str) -> None:
-        """Gives a machine back, and its Node with it."""
+        """Deletes a machine and its Node object."""
         ...
 
 
@@ -258,7 +258,7 @@ class ClusterAutoscaler:
         self._status: Object = {}
 
     async def run(self) -> None:
-        """Works until cancelled."""
+        """Runs until it is cancelled."""
         async with self._tasks as tasks:
             tasks.spawn(self.informers.run(), "informers")
             tasks.spawn(self._recorder.run(), "events")
@@ -278,10 +278,10 @@ class ClusterAutoscaler:
         if not self._scale_up(group):
             await self._scale_down(group)
 
-    # -- more machines --------------------------------------------------------------------------------
+    # -- scale-up -------------------------------------------------------------------------------------
 
     def _scale_up(self, group: NodeGroup) -> bool:
-        """Asks for machines; returns whether any were asked for."""
+        """Requests nodes for unschedulable Pods; returns whether a scale-up is in progress."""
         pending = [pod for pod in self._pods.by_index(NODE_INDEX, "") if is_unschedulable(pod.object)]
         if not pending:
             return False
@@ -303,13 +303,11 @@ class ClusterAutoscaler:
             change = f"[{{{group.name} {size}->{wanted} (max: {group.size_max})}}]"
             for pod in found.helped:
                 self._recorder.event(pod, "Normal", "TriggeredScaleUp", f"pod triggered scale-up: {change}")
-        for pod, why in (
-            () if found.machines else found.refused
-        ):  # They are looked at again once the machines are there.
+        for pod, why in () if found.machines else found.refused:  # They are evaluated again in a later scan.
             self._recorder.event(pod, "Normal", "NotTriggerScaleUp", f"pod didn't trigger scale-up: 1 {why}")
         return bool(found.machines) or upcoming > 0
 
-    # -- fewer machines -------------------------------------------------------------------------------
+    # -- scale-down -----------------------------------------------------------------------------------
 
     async def _scale_down(self, group: NodeGroup) -> None:
         machines = self._cloud.machines()
@@ -336,7 +334,7 @@ class ClusterAutoscaler:
                 self._tasks.spawn(self._remove(node), f"remove {name}")
                 rooms.pop(name, None)
                 if pods_to_move(self._pods_of(name)) or len(self._removing) == REMOVALS_MAX:
-                    return  # Pods that move take room on the others, which has to be looked at again.
+                    return  # Rescheduled Pods use capacity on other nodes, so wait for the next scan.
 
     def _is_unneeded(self, node: Stored, rooms: dict[str, FreeCapacity]) -> bool:
         if node.name not in rooms:
@@ -357,7 +355,7 @@ class ClusterAutoscaler:
         return sorted(alive, key=lambda pod: pod.key)
 
     async def _remove(self, node: Stored) -> None:
-        """Taints, drains, gives the machine back."""
+        """Taints and drains a node, and deletes its machine."""
         name = node.name
         pods = self._pods_of(node.name)
         moving = pods_to_move(pods) or []
@@ -390,7 +388,7 @@ class ClusterAutoscaler:
             self._unneeded_since.pop(name, None)
 
     async def _drain(self, pods: Sequence[Stored]) -> None:
-        """Evicts Pods, again and again where a budget refuses, and waits until they are gone."""
+        """Evicts Pods, retrying while a PodDisruptionBudget blocks the eviction, and waits until they are deleted."""
         async with asyncio.timeout(DRAIN_SECONDS_MAX):
             for pod in pods:
                 self._recorder.event(pod, "Normal", "ScaleDown", "deleting pod for node scale down")
@@ -407,7 +405,7 @@ class ClusterAutoscaler:
                 await self._gone(pod)
 
     async def _gone(self, pod: Stored) -> None:
-        """Waits until the cache has forgotten a Pod; looks each second, as the real one asks."""
+        """Waits until a Pod has left the cache. Polls every second, like the real autoscaler."""
         for _ in range(round(DRAIN_SECONDS_MAX)):
             found = self._pods.get(pod.key)
             if found is None or found.uid != pod.uid:
@@ -415,7 +413,7 @@ class ClusterAutoscaler:
             await asyncio.sleep(1)
 
     async def _taint(self, name: str, key: str) -> None:
-        """Puts one of the autoscaler's taints on a node in place of the others; "" takes them off."""
+        """Replaces the autoscaler's taints on a node with the taint `key`; "" removes them."""
         node = self._nodes.get(name)
         if node is None:
             return
@@ -430,7 +428,7 @@ class ClusterAutoscaler:
             live = await self._client.get(NODES, name)
             await self._client.update(NODES, with_fields(live.object, {"taints": wanted or None}, "spec"))
 
-    # -- what it says ---------------------------------------------------------------------------------
+    # -- status and events ----------------------------------------------------------------------------
 
     async def _make_status(self) -> None:
         metadata = {"name": STATUS, "namespace": NAMESPACE}

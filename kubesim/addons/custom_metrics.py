@@ -82,7 +82,7 @@ OBJECTS: tuple[Object, ...] = (
 
 
 class CustomMetricsAdapter:
-    """Serves the metrics APIs from an endpoint on the machine `host`, and reads objects through `client`."""
+    """Serves the metrics APIs from an endpoint on the node `host`, and reads objects through `client`."""
 
     def __init__(self, sim: Simulation, client: Client, host: str) -> None:
         self._sim = sim
@@ -93,7 +93,7 @@ class CustomMetricsAdapter:
         self._pods = self.informers.of(PODS)
 
     async def run(self) -> None:
-        """Works until cancelled."""
+        """Runs until it is cancelled."""
         try:
             self._tasks.spawn(self.informers.run(), "informers")
             await self._pods.wait_synced()

@@ -69,7 +69,7 @@ LABELS = {
 }
 TRIES = 3
 CONNECT_SECONDS = 5.0
-PREFIX = "nginx.ingress.kubernetes.io/"  # Of its annotations.
+PREFIX = "nginx.ingress.kubernetes.io/"  # The prefix of ingress-nginx annotations.
 GROUP = re.compile(r"\$(\d)")
 HTTPS_PORT = 443
 HSTS = {"strict-transport-security": "max-age=31536000; includeSubDomains"}
@@ -157,7 +157,7 @@ class IngressController(Controller):
         )
 
     async def reconcile(self, key: str) -> None:
-        """Tells in an Ingress's status where it can be reached."""
+        """Writes the controller's address to the status of an Ingress."""
         stored = self._ingresses.get(key)
         address = self._address()
         if stored is None or not address or not matches_class(stored.object, CLASS, by_default=self._is_default()):
@@ -216,7 +216,7 @@ class IngressController(Controller):
     async def _pass_on(
         self, pod: Stored, connection: Connection, route: Route, call: HttpCall, endpoint: tuple[str, int]
     ) -> Reply:
-        """Asks one endpoint after another, until one takes the connection."""
+        """Proxies a request, trying up to `TRIES` endpoints until one accepts the connection."""
         node = pod.object["spec"]["nodeName"]
         source = pod.object["status"]["podIP"]
         hops: tuple[Hop, ...] = ()
@@ -239,7 +239,7 @@ class IngressController(Controller):
         return self._page(pod, connection, 504 if reply.outcome == LOST else 502, why, (*hops, *reply.hops))
 
     def _page(self, pod: Stored, connection: Connection, code: int, why: str, hops: tuple[Hop, ...] = ()) -> Reply:
-        """An answer of its own."""
+        """A response that the controller generates itself: an error page or a redirect."""
         headers = {"content-type": "text/html"}
         if code == 308 and isinstance(connection.data, HttpCall):
             host = connection.data.headers.get("host", "").partition(":")[0]
@@ -262,7 +262,7 @@ class IngressController(Controller):
         return self._routes
 
     def _endpoint(self, route: Route) -> tuple[str, int] | None:
-        """The next ready endpoint of a route's Service, one after another."""
+        """The next ready endpoint of a route's Service, in round-robin order."""
         key = f"{route.namespace}/{route.service}"
         service = self._services.get(key)
         if service is None:
@@ -285,7 +285,7 @@ class IngressController(Controller):
         return found[(self._turns[key] - 1) % len(found)]
 
     def _certificate_for(self, host: str) -> str | None:
-        """The certificate of a host; "" if it is the controller's own, None if no Ingress has TLS for it."""
+        """The certificate for a host; "" means the default certificate, None that no Ingress has TLS for it."""
         mine = [each.object for each in self._ingresses.list()
                 if matches_class(each.object, CLASS, by_default=self._is_default())]  # fmt: skip
         servers = ((rule.get("host", ""), obj) for obj in sorted(mine, key=_age) if obj["spec"].get("tls")
@@ -298,7 +298,7 @@ class IngressController(Controller):
         named = [entry for entry in entries if name in (entry.get("hosts") or ())]
         for entry in named[:1] or entries:
             pem = self._secret(f"{obj['metadata']['namespace']}/{entry.get('secretName', '')}")
-            if pem and not curl_name_problem(pem, name):  # It takes a common name, too.
+            if pem and not curl_name_problem(pem, name):  # A matching common name is accepted too.
                 return pem
         return ""
 
@@ -310,13 +310,13 @@ class IngressController(Controller):
         return pem if loaded(pem) else ""
 
     def _default_certificate(self) -> str:
-        if not self._own_certificate and not IS_IN_BROWSER:  # There none can be made; "" counts as self-signed.
+        if not self._own_certificate and not IS_IN_BROWSER:  # A browser cannot create one; "" is self-signed.
             now = date_of(self.sim.clock.unix_ns())
             made = make_certificate("ingress", FAKE_NAME, ["ingress.local"], now=now, organization="Acme Co")
             self._own_certificate = made.certificate
         return self._own_certificate
 
-    # -- what it knows --------------------------------------------------------------------------------
+    # -- caches and event handlers --------------------------------------------------------------------
 
     def _is_default(self) -> bool:
         stored = self._classes.get(CLASS)
@@ -324,7 +324,7 @@ class IngressController(Controller):
         return bool(annotations.get(DEFAULT_CLASS) == "true")
 
     def _address(self) -> str:
-        """The address of the node on which its first Pod runs."""
+        """The IP address of the node that runs the controller's first Pod."""
         for key in sorted(self._pods):
             node = self._nodes.get(self._pods[key].object["spec"]["nodeName"])
             for entry in (node.object.get("status") or {}).get("addresses") or () if node is not None else ():
@@ -342,7 +342,7 @@ class IngressController(Controller):
         self._routes = None
 
     def _pod_seen(self, pod: Stored) -> None:
-        """A Pod of ours that has an address answers by this program."""
+        """Registers the request handler for a controller Pod once it has an IP address."""
         labels = pod.object["metadata"].get("labels") or {}
         if labels.get("app.kubernetes.io/name") != LABELS["app.kubernetes.io/name"]:
             return
@@ -365,11 +365,11 @@ class IngressController(Controller):
 
 
 def make_program(sim: Simulation, client: Client, trust: Trust) -> Program:
-    """The controller as a component."""
+    """Creates the Ingress controller component."""
     return Program(sim, client, trust, [(IngressController, "nginx-ingress-controller")])
 
 
-# -- which Service a request belongs to -----------------------------------------------------------------------
+# -- routing --------------------------------------------------------------------------------------------------
 
 
 class Route(msgspec.Struct, frozen=True):
@@ -380,12 +380,12 @@ class Route(msgspec.Struct, frozen=True):
     exact: bool
     namespace: str
     service: str
-    port: int | str  # Its number or its name.
+    port: int | str  # The Service port's number or name.
     ingress: str  # namespace/name
-    rewrite: str = ""  # The path that the backend sees, with $1 for a group of `path`; "" for the request's own.
-    redirects: str = "true"  # To https: "true" where there is a certificate, "force" always, "false" never.
+    rewrite: str = ""  # The path sent to the backend, with $1 for a group of `path`; "" keeps the request's path.
+    redirects: str = "true"  # Redirect to HTTPS: "true" if there is a certificate, "force" always, "false" never.
     backend_tls: bool = False
-    is_pattern: bool = False  # Then all paths of its host are regular expressions.
+    is_pattern: bool = False  # If set, all paths of its host are regular expressions.
 
     def path_inside(self, path: str) -> str:
         """The path that the backend sees."""
@@ -451,7 +451,7 @@ def _routes(obj: Object) -> list[Route]:
 
 
 def _defaults(obj: Object, hosts: dict[str, None]) -> list[Route]:
-    """Where its default backend counts; `hosts` are those that older Ingresses have."""
+    """The routes to an Ingress's default backend. `hosts` are those already claimed by older Ingresses."""
     metadata = obj["metadata"]
     spec = obj.get("spec") or {}
     rules = [rule.get("host", "") for rule in spec.get("rules") or ()]
@@ -467,7 +467,7 @@ def _defaults(obj: Object, hosts: dict[str, None]) -> list[Route]:
 def _backend(backend: Object) -> tuple[str, int | str] | None:
     service = backend.get("service")
     if not service:
-        return None  # A resource as backend is not supported.
+        return None  # Resource backends are not supported.
     port = service.get("port") or {}
     return service["name"], port.get("name") or port.get("number", 0)
 

@@ -62,7 +62,7 @@ class Allocator(Controller):
         self._config.add_handler(on_add=self._enqueue_all, on_update=lambda _, new: self._enqueue_all(new))
 
     async def reconcile(self, key: str) -> None:
-        """Gives a Service an address, if it needs one."""
+        """Assigns an address to a Service that needs one."""
         service = self._services.get(key)
         if service is None or not needs_address(service.object):
             return
@@ -77,7 +77,7 @@ class Allocator(Controller):
         await self.client.update_status(SERVICES, with_fields(service.object, {"loadBalancer": balancer}, "status"))
 
     def _choose(self, service: Object) -> str:
-        """The address that the Service asks for, else the first that is free; "" if there is none."""
+        """The requested `loadBalancerIP`, or else the first free address; "" if none is available."""
         taken = {address for other in self._services.list() for address in balancer_addresses(other.object)}
         free = (address for address in pool(self._text()) if address not in taken)
         wanted = service["spec"].get("loadBalancerIP", "")
@@ -88,7 +88,7 @@ class Allocator(Controller):
         return str((config.object.get("data") or {}).get("config", "")) if config is not None else ""
 
     def _enqueue_all(self, _: Stored) -> None:
-        """Looks at all Services again: an address may be free now."""
+        """Requeues all Services that need an address, since one may have become available."""
         for service in self._services.list():
             if needs_address(service.object):
                 self.enqueue(service)
@@ -102,7 +102,7 @@ def needs_address(service: Object) -> bool:
 
 
 def pool(text: str) -> Iterator[str]:
-    """The addresses of a configuration, in order: of ranges such as 10.0.0.1-10.0.0.9, and of CIDRs."""
+    """The addresses in a configuration, in order, from ranges such as 10.0.0.1-10.0.0.9 and from CIDRs."""
     for match in ADDRESS_RANGE.finditer(text):
         try:
             if match["bits"]:
@@ -115,5 +115,5 @@ def pool(text: str) -> Iterator[str]:
                     last_text = f"{match['first'].rpartition('.')[0]}.{last_text}"
                 first, last = IPv4Address(match["first"]), IPv4Address(last_text)
         except ValueError:
-            continue  # MetalLB would refuse the whole configuration.
+            continue  # The real MetalLB would reject the whole configuration.
         yield from (str(IPv4Address(number)) for number in range(int(first), int(last) + 1))

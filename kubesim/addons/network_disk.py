@@ -72,7 +72,7 @@ def make_program(sim: Simulation, client: Client, trust: Trust) -> Program:
 
 
 def disk_of(claim: Object) -> Object:
-    """The source of the volume for a claim."""
+    """The CSI volume source for a PersistentVolumeClaim."""
     handle = f"disk-{claim['metadata']['uid']}"
     return {"csi": {"driver": DRIVER, "volumeHandle": handle, "fsType": "ext4"}}
 
@@ -89,7 +89,7 @@ class Attacher(Controller):
         self._attachments.add_handler(on_add=self._seen, on_update=lambda _, new: self._seen(new))
 
     async def reconcile(self, key: str) -> None:
-        """Attaches, or detaches."""
+        """Attaches the disk of a VolumeAttachment, or detaches it if the object is being deleted."""
         attachment = self._attachments.get(key)
         if attachment is None:
             return
@@ -128,11 +128,11 @@ class Resizer(Controller):
         self._claims.add_handler(on_add=self._seen, on_update=lambda _, new: self._seen(new))
 
     async def reconcile(self, key: str) -> None:
-        """Says that it does, does it, and writes the new size into volume and claim."""
+        """Sets the Resizing condition, expands the disk, and writes the new size to the PV and the PVC."""
         claim = self._claims.get(key)
         if claim is None:
             return
-        claim = await self.client.get(PERSISTENT_VOLUME_CLAIMS, claim.name, claim.namespace)  # The cache may be behind.
+        claim = await self.client.get(PERSISTENT_VOLUME_CLAIMS, claim.name, claim.namespace)  # The cache may be stale.
         if not is_growing(claim):
             return
         volume = self._volumes.get(claim.object["spec"]["volumeName"])
@@ -172,7 +172,7 @@ class NodeRegistrar(Controller):
         self._nodes.add_handler(on_add=self.enqueue)
 
     async def reconcile(self, key: str) -> None:
-        """Adds the driver to the node's list."""
+        """Adds the driver to the node's CSINode, creating it if necessary."""
         node = self._nodes.get(key)
         if node is None:
             return

@@ -33,7 +33,7 @@ class Program:
             self._working.append((make(context), recorder))
 
     async def run(self) -> None:
-        """Works until cancelled."""
+        """Runs until it is cancelled."""
         async with Tasks("program") as tasks:
             tasks.spawn(self.informers.run(), "informers")
             for controller, recorder in self._working:

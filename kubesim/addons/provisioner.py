@@ -40,7 +40,7 @@ class VolumeType(msgspec.Struct, frozen=True):
 
 
 class Provisioner(Controller):
-    """Keys are "claim/NAMESPACE/NAME" and "volume/NAME"."""
+    """Provisions and deletes PersistentVolumes. Queue keys are "claim/NAMESPACE/NAME" and "volume/NAME"."""
 
     name = "provisioner"
     workers = 4
@@ -55,7 +55,7 @@ class Provisioner(Controller):
         self._volumes.add_handler(on_add=self._volume_seen, on_update=lambda _, new: self._volume_seen(new))
 
     async def reconcile(self, key: str) -> None:
-        """Makes the volume of one claim, or takes one volume away."""
+        """Provisions the volume for one PersistentVolumeClaim, or deletes one PersistentVolume."""
         kind, name = key.split("/", 1)
         if kind == "claim":
             claim = self._claims.get(name)
@@ -120,7 +120,7 @@ class Provisioner(Controller):
             return
 
     def _is_asked(self, claim: Stored) -> bool:
-        """Whether the binder asks for a volume, and with WaitForFirstConsumer the scheduler has chosen a node."""
+        """Whether the binder has requested a volume and, for WaitForFirstConsumer, a node has been selected."""
         annotations = annotations_of(claim.object)
         if claim.object["spec"].get("volumeName") or "deletionTimestamp" in claim.object["metadata"]:
             return False

@@ -36,7 +36,7 @@ ANSWERING = frozenset(
     ("auto", "azure", "clouddns", "erratic", "etcd", "file", "grpc", "k8s_external", "nomad", "on", "route53",
      "secondary", "template", "whoami")
 )  # fmt: skip
-KINDS = ("exact", "prefix", "suffix", "substring", "regex")  # Of a rule about names.
+KINDS = ("exact", "prefix", "suffix", "substring", "regex")  # The match types of `rewrite name`.
 NAME_LENGTH_MAX = 255
 GROUP = re.compile(r"\{(\d+)\}")
 
@@ -47,11 +47,11 @@ class CorefileError(ValueError):
 
 @dataclass
 class Hosts:
-    """The plugin `hosts`: without `fallthrough` it also answers for names that it does not have, with SERVFAIL."""
+    """The plugin `hosts`. Without `fallthrough`, it returns SERVFAIL for unknown names."""
 
     addresses: dict[str, str] = field(default_factory=dict)
-    zones: tuple[str, ...] = ("",)  # For which names it is asked.
-    falls_through: tuple[str, ...] = ()  # Below which names it passes on; "" is everything.
+    zones: tuple[str, ...] = ("",)  # The zones that it handles.
+    falls_through: tuple[str, ...] = ()  # The zones that fall through to the next plugin; "" means all.
 
     def answers(self, name: str) -> bool:
         """Whether an unknown name gets SERVFAIL instead of going on to the next plugin."""
@@ -69,7 +69,7 @@ class Rewrite(msgspec.Struct, frozen=True):
     continues: bool = False
 
     def apply(self, name: str, matcher: LimitedMatcher) -> str | None:
-        """Another name, None if the rule does not fit."""
+        """The rewritten name; None if the rule does not match."""
         if self.kind == "exact":
             return self.new if name == self.old else None
         if self.kind == "prefix":
@@ -89,11 +89,11 @@ class Rewrite(msgspec.Struct, frozen=True):
 class Corefile:
     """The simulated settings of the server block for `.`."""
 
-    domain: str = ""  # Of the plugin `kubernetes`, without the last dot; "" without that plugin.
+    domain: str = ""  # The zone of the plugin `kubernetes`, without the trailing dot; "" if it is absent.
     hosts: Hosts | None = None
     rewrites: list[Rewrite] = field(default_factory=list)
     forwards: bool = False
-    ignored: list[str] = field(default_factory=list)  # Plugins that would answer, and are not simulated.
+    ignored: list[str] = field(default_factory=list)  # Plugins that would affect answers but are not simulated.
 
 
 def parse(text: str) -> Corefile:
@@ -140,7 +140,7 @@ def _plugin(found: Corefile, words: Sequence[str]) -> None:
 
 
 def _option(found: Corefile, plugin: str, words: Sequence[str]) -> None:
-    """A line in the block of a plugin."""
+    """Parses one line in a plugin's block."""
     name, *arguments = plugin.split()
     if name == "hosts" and found.hosts is not None:
         if words[0] == "fallthrough":

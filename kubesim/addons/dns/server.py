@@ -39,19 +39,19 @@ from kubesim.proxy.kernel import Kernel
 from kubesim.sim import NANOSECONDS_PER_SECOND, Clock, Simulation
 
 # -- zone ----------------------------------------------------------------------------------------------
-# Which records a name of the cluster's domain has, from what the DNS server knows of the cluster.
+# The records in the cluster domain, computed from the DNS server's informer caches.
 #
-#     SERVICE.NAMESPACE.svc.DOMAIN                    A      the cluster IP; of a headless Service all ready endpoints
-#                                                     SRV    every port; of a headless Service those of each endpoint
+#     SERVICE.NAMESPACE.svc.DOMAIN                    A      the cluster IP; if headless, all ready endpoints
+#                                                     SRV    every port; if headless, the ports of each endpoint
 #     _PORT._PROTOCOL.SERVICE.NAMESPACE.svc.DOMAIN    SRV    the ports with this name
-#     HOSTNAME.SERVICE.NAMESPACE.svc.DOMAIN           A      one endpoint, by its host name or 10-244-1-5
-#     10-244-1-5.NAMESPACE.pod.DOMAIN                 A      that address, whether a Pod has it or not ("pods insecure")
-#     1.0.96.10.in-addr.arpa                          PTR    whose address that is: a Service's, or an endpoint's
+#     HOSTNAME.SERVICE.NAMESPACE.svc.DOMAIN           A      one endpoint, by its hostname or as 10-244-1-5
+#     10-244-1-5.NAMESPACE.pod.DOMAIN                 A      that address, even if no Pod has it ("pods insecure")
+#     1.0.96.10.in-addr.arpa                          PTR    the Service or endpoint with that address
 #
-# A name that exists without a record of the type asked for gets NOERROR and no answer (NODATA), and like NXDOMAIN the
-# zone's SOA record. The specification is github.com/kubernetes/dns (docs/specification.md); upstream: CoreDNS
-# plugin/kubernetes (parse.go, kubernetes.go) and plugin/backend_lookup.go. Left out: IPv6, zone transfers, pods
-# verified.
+# A name that exists but has no record of the requested type gets NOERROR without an answer (NODATA). Like NXDOMAIN,
+# that response includes the zone's SOA record. The specification is github.com/kubernetes/dns (docs/specification.md).
+# Upstream: CoreDNS plugin/kubernetes (parse.go, kubernetes.go) and plugin/backend_lookup.go. Left out: IPv6, zone
+# transfers, `pods verified`.
 
 A = "A"
 CNAME = "CNAME"
@@ -66,9 +66,9 @@ SERVFAIL = "SERVFAIL"
 REFUSED = "REFUSED"
 SCHEMA_VERSION = "1.1.0"
 SCHEMA_TTL_SECONDS = 28800
-TTL_SECONDS = 30  # `ttl 30` of the Corefile.
-WEIGHT = 100  # Of a Service's SRV records together.
-NO_PORT = -1  # Of a Service or an endpoint without ports: it has addresses, but no SRV record.
+TTL_SECONDS = 30  # `ttl 30` in the Corefile.
+WEIGHT = 100  # The total weight of a Service's SRV records.
+NO_PORT = -1  # Marks a Service or an endpoint without ports, which has addresses but no SRV record.
 REVERSE = ".in-addr.arpa"
 OWN_SERVICE = ("kube-system", "kube-dns")
 
@@ -80,7 +80,7 @@ class Answer(NamedTuple):
     records: tuple[Record, ...] = ()
     additional: tuple[Record, ...] = ()
     authority: tuple[Record, ...] = ()
-    is_authoritative: bool = True  # False: another server was asked.
+    is_authoritative: bool = True  # False: the query was forwarded to an upstream server.
 
 
 class Target(NamedTuple):
@@ -97,7 +97,7 @@ class Zone:
 
     def __init__(self, informers: Informers, clock: Clock) -> None:
         self._clock = clock
-        self._serial = 0  # When a record changed last, in seconds since 1970.
+        self._serial = 0  # The Unix time of the last change to a record.
         self._services = informers.of(SERVICES)
         self._services.add_index("cluster-ip", _by_cluster_ip)
         self._slices = informers.of(ENDPOINT_SLICES)
@@ -126,14 +126,14 @@ class Zone:
         return Answer(NOERROR, records, additional, () if records else (soa,))
 
     def _find(self, domain: str, labels: Sequence[str]) -> list[Target] | None:
-        """Everything that a name stands for; [] if it exists and has nothing, None if there is no such name."""
+        """The targets of a name; [] if it exists without records, None if it does not exist."""
         if labels in ([""], ["svc"], ["pod"]):
             return []
         *rest, kind = labels
         if kind not in ("svc", "pod") or len(rest) > 4 or self._namespaces.get(rest[-1]) is None:
             return None
         if len(rest) == 1:
-            return []  # The namespace is a name, too.
+            return []  # The name of a namespace exists too.
         if kind == "pod":
             address = rest[-2].replace("-", ".")
             return [Target("", address)] if is_address(address) else None
@@ -143,7 +143,7 @@ class Zone:
         return self._targets(service.view(Service), f"{rest[-2]}.{rest[-1]}.svc.{domain}", rest[:-2]) or None
 
     def _targets(self, service: Service, full: str, before: Sequence[str]) -> list[Target]:
-        """What a Service has of `_PORT._PROTOCOL`, or of the host name, that stands before its own name."""
+        """The targets of a Service that match the labels before its name: `_PORT._PROTOCOL` or a hostname."""
         port, protocol = (label.removeprefix("_") for label in before) if len(before) == 2 else ("", "")
         spec = service.spec
         if spec.type == "ExternalName":
@@ -183,7 +183,7 @@ class Zone:
         return Answer(NOERROR if found else NXDOMAIN, found if type_ == PTR else ())
 
     def _name_server(self, domain: str, name: str, type_: str) -> Answer:
-        """The server itself, by the Service in front of it."""
+        """The records of the DNS server itself, taken from the Service kube-dns."""
         service = self._services.get("/".join(OWN_SERVICE))
         address = service.view(Service).spec.cluster_ip if service is not None else ""
         if not address or type_ not in (A, NS):
@@ -211,12 +211,12 @@ def _addresses_of(stored: Stored) -> tuple[str, ...]:
 
 
 def _chosen(ports: Iterable[tuple[str, str, int]], name: str, protocol: str) -> list[int]:
-    """The ports that a question wants: all, or those with a name and a protocol."""
+    """The ports that match a query: all of them, or those with the given name and protocol."""
     return [number for its, kind, number in ports if name in ("", its.lower()) and protocol in ("", kind.lower())]
 
 
 def _ready(endpoints: Iterable[Endpoint]) -> list[Endpoint]:
-    """Those that are ready; a Service may publish all of them, and then says that all are."""
+    """The ready endpoints. With `publishNotReadyAddresses`, all endpoints are marked ready."""
     return [each for each in endpoints if each.conditions is None or each.conditions.ready is not False]
 
 
@@ -226,13 +226,13 @@ def names_of(endpoint: Endpoint) -> list[tuple[str, str]]:
 
 
 def is_address(name: str) -> bool:
-    """Whether it is an IPv4 address already."""
+    """Whether a name is a literal IPv4 address."""
     parts = name.split(".")
     return len(parts) == 4 and all(part.isdigit() and int(part) < 256 for part in parts)
 
 
 def _records(name: str, type_: str, found: Sequence[Target]) -> tuple[tuple[Record, ...], tuple[Record, ...]]:
-    """The records of a type, and for SRV the addresses of the names in them."""
+    """The records of a type and, for SRV, the A records of their targets."""
     if found and found[0].is_external:
         return (() if type_ == SRV else (Record(name, CNAME, f"{found[0].host}."),)), ()
     if type_ == A:
@@ -249,11 +249,11 @@ def _records(name: str, type_: str, found: Sequence[Target]) -> tuple[tuple[Reco
 # -- server --------------------------------------------------------------------------------------------
 
 RELOAD_SECONDS = 30.0
-CHAIN_MAX = 7  # CNAMEs that are followed.
-OUTSIDE = "203.0.113.80"  # The address of most names outside the cluster; nothing answers there.
+CHAIN_MAX = 7  # The maximum length of a CNAME chain.
+OUTSIDE = "203.0.113.80"  # The address of most external names; nothing responds there.
 OUTSIDE_DOMAINS = ("com", "org", "net", "io", "dev", "local.test", "example")
 DOMAIN = "cluster.local"
-# Of a resolver, for each question.
+# The resolver's timeout and attempts for each query.
 TIMEOUT_SECONDS = 5.0
 ATTEMPTS = 2
 PORT = 53
@@ -263,7 +263,7 @@ class CoreDns:
     """The component of the addon `dns`."""
 
     def __init__(self, sim: Simulation, client: Client, print_: Callable[[str], None] = lambda _: None) -> None:
-        self._print = print_  # Into the logs of its Pods.
+        self._print = print_  # Writes a line to the logs of the CoreDNS Pods.
         self.informers = Informers(sim, client)
         self._zone = Zone(self.informers, sim.clock)
         self._loop = sim.loop
@@ -272,7 +272,7 @@ class CoreDns:
         maps.add_handler(on_add=self._first, on_update=lambda _, new: self._later(new))
 
     async def run(self) -> None:
-        """Works until cancelled."""
+        """Runs until it is cancelled."""
         watching = asyncio.get_running_loop().create_task(self.informers.run(), name="coredns/informers")
         try:
             await self._loop.create_future()
@@ -286,7 +286,7 @@ class CoreDns:
         found: tuple[Record, ...] = ()
         for _ in range(CHAIN_MAX):
             answer = self._one(name, type_)
-            is_dead_end = found and not answer.records and answer.authority  # An ExternalName to a name of ours.
+            is_dead_end = found and not answer.records and answer.authority  # An ExternalName in our zone.
             found = () if is_dead_end else (*found, *answer.records)
             if is_dead_end:
                 return Answer(NOERROR, authority=answer.authority)
@@ -309,7 +309,7 @@ class CoreDns:
             return Answer(REFUSED)
         return outside(name, type_)
 
-    # -- its configuration ------------------------------------------------------------------------------
+    # -- configuration ----------------------------------------------------------------------------------
 
     def _first(self, stored: Stored) -> None:
         if stored.name == NAME:
@@ -376,10 +376,10 @@ class ClusterResolver:
         return Addresses((), "", reason, *exists[1:], hops)
 
     async def _ask(self, full: str, question: Name, kernel: Kernel) -> tuple[str, Answer, tuple[Hop, ...]]:
-        """One question; a failure in words, or the answer, and the stations of the way."""
+        """Sends one query; returns a failure reason ("" on success), the answer, and the traced hops."""
         server = question.server or (ADDRESS if question.asks_cluster else "")
         if not server or not (kernel.table.has_address(server) or kernel.routes.node_of(server)):
-            return "", outside(full, question.type), ()  # The server of the node, or one on the internet.
+            return "", outside(full, question.type), ()  # The node's DNS server, or a public one.
         packet = Connection(
             question.source, server, PORT, UDP, full.encode(), trace=question.trace, probing=question.trace
         )
