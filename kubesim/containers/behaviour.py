@@ -41,7 +41,7 @@ class Answer(msgspec.Struct, frozen=True, rename="camel", forbid_unknown_fields=
     content_type: str = "text/plain; charset=utf-8"
     after_seconds: float = 0.0  # Since the start of the container.
     until_seconds: float | None = None
-    port: int | None = None  # None: at every port of the container.
+    port: int | None = None  # None: on every port of the container.
     every: int = 1  # Applies to every nth request, for intermittent errors.
 
 
@@ -72,7 +72,7 @@ class ImageConfig(msgspec.Struct, frozen=True, rename="camel", forbid_unknown_fi
 class Behaviour(msgspec.Struct, frozen=True, rename="camel", forbid_unknown_fields=True):
     """What one container does. Times are seconds since its start unless stated otherwise."""
 
-    start_seconds: float = 0.2  # From "start" until the process runs.
+    start_seconds: float = 0.2  # The delay between StartContainer and the start of the process.
     start_jitter_seconds: float = 0.0  # The maximum random delay that is added.
     start_error: str = ""  # Why the program cannot be started at all: `exec: "x": executable file not found …`.
     run_seconds: float | None = None  # When it exits by itself; None: it runs until it is stopped.
@@ -80,19 +80,19 @@ class Behaviour(msgspec.Struct, frozen=True, rename="camel", forbid_unknown_fiel
     exit_code: int = 0
     reason: str = ""  # The termination reason; "" means Completed for exit code 0 and Error otherwise.
     message: str = ""  # The termination message.
-    failures: int | None = None  # Only this many starts exit by themselves; None: all do.
-    ready_after_seconds: float = 0.0  # Startup and readiness probes fail before.
+    failures: int | None = None  # Only this many instances exit by themselves; None: all do.
+    ready_after_seconds: float = 0.0  # Startup and readiness probes fail until then.
     ready_for_seconds: float | None = None  # Readiness probes fail again from here on; None: never.
     live_for_seconds: float | None = None  # Liveness probes fail from here on; None: never.
-    answer_seconds: float = 0.0  # How long it takes to answer a probe; longer than its timeout is a failure.
-    stop_seconds: float | None = 0.1  # From SIGTERM until it ends; None: ignores SIGTERM and waits for SIGKILL.
+    answer_seconds: float = 0.0  # The response latency. A probe fails if it exceeds the probe's timeout.
+    stop_seconds: float | None = 0.1  # The time from SIGTERM to exit; None: it ignores SIGTERM until SIGKILL.
     stop_jitter_seconds: float = 0.0  # The maximum random delay that is added.
     stop_exit_code: int = 0
     cpu_milli: int = 10
     memory_bytes: int = 20 << 20
     usage: tuple[Usage, ...] = ()  # Changes of the usage over time, in order.
     leak_bytes_per_second: int = 0  # Memory that is never freed.
-    request_cpu_milliseconds: float = 0.0  # What one request costs.
+    request_cpu_milliseconds: float = 0.0  # The CPU time of one request.
     request_leak_bytes: int = 0
     disk_bytes: int = 0  # Written at the start, to the writable layer or to the emptyDir `disk_volume`.
     disk_bytes_per_second: int = 0  # Written continuously.
@@ -114,7 +114,7 @@ class Behaviour(msgspec.Struct, frozen=True, rename="camel", forbid_unknown_fiel
             raise ValueError("an exit code must be between 0 and 255")
 
     def exits_by_itself(self, attempt: int) -> bool:
-        """Whether start number `attempt` (from 0) exits without being stopped."""
+        """Whether instance number `attempt` (from 0) exits without being stopped."""
         return self.run_seconds is not None and (self.failures is None or attempt < self.failures)
 
     def usage_at(self, seconds: float) -> tuple[int, int]:

@@ -22,7 +22,7 @@ SHARES_OF_A_CORE = 1024
 
 
 def cgroup_files(container: Container) -> dict[str, File]:
-    """The limits and the weight of a container, by path."""
+    """The cgroup files with a container's limits and CPU weight, by path."""
     cpu = container.limit("cpu")
     memory = container.limit("memory")
     resources = container.spec.resources if container.spec is not None else None

@@ -28,7 +28,7 @@ STRESS_NAMES = ("stress", "stress-ng")
 STRESS_UNITS = {"": 1, "b": 1, "k": 1 << 10, "m": 1 << 20, "g": 1 << 30}
 STRESS_OWN_BYTES = 1 << 20
 KEY_SECONDS = 3.0  # For one RSA key of 4096 bits.
-STRESS_FILL_SECONDS = 0.5  # Until the memory is touched.
+STRESS_FILL_SECONDS = 0.5  # The time until all its memory is in use.
 
 
 class CommandOutcome(msgspec.Struct, frozen=True):
@@ -117,7 +117,10 @@ def with_stress(image: str, words: tuple[str, ...], behaviour: Behaviour) -> Beh
 
 
 def with_keygen(image: str, words: tuple[str, ...], behaviour: Behaviour) -> Behaviour:
-    """kuard's batch mode, `--keygen-exit-on-complete`: it generates its keys and exits. Otherwise `behaviour`."""
+    """Applies kuard's batch mode, `--keygen-exit-on-complete`, in which it generates keys and exits.
+
+    Returns `behaviour` unchanged for other programs.
+    """
     if not image.startswith("kuard") or "--keygen-exit-on-complete" not in words:
         return behaviour
     options = stress_options(words)
@@ -129,7 +132,7 @@ def with_keygen(image: str, words: tuple[str, ...], behaviour: Behaviour) -> Beh
 
 
 def stress_options(words: tuple[str, ...]) -> dict[str, str]:
-    """`--vm 1`, `--vm-bytes=250M`, `-cpus 2`: names without dashes, with their values."""
+    """Parses options such as `--vm 1`, `--vm-bytes=250M` and `-cpus 2` into values by name, without dashes."""
     found: dict[str, str] = {}
     rest = list(words)
     while rest:
@@ -143,7 +146,7 @@ def stress_options(words: tuple[str, ...]) -> dict[str, str]:
 
 
 def size_of(text: str) -> int:
-    """`250M`, `150Mi`, `1g` in bytes; stress counts in powers of two."""
+    """Converts `250M`, `150Mi` or `1g` to bytes. stress uses binary units."""
     match = re.fullmatch(r"([\d.]+)([bkmg]?)i?b?", text.lower())
     return round(float(match[1]) * STRESS_UNITS[match[2]]) if match else 0
 

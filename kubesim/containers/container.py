@@ -54,7 +54,7 @@ class Container:
     name: str
     pod_uid: str
     sandbox_id: str
-    attempt: int  # 0 for the first; the restart count.
+    attempt: int  # The restart count; 0 for the first instance.
     image: str  # As the runtime names it.
     image_ref: str  # With the digest.
     behaviour: Behaviour
@@ -79,7 +79,7 @@ class Container:
     workload: PythonWorkload | None = None  # Its program, if it is written in Python.
     is_live: bool = False  # Process 1 runs step by step, because its exit cannot be predicted.
     ends: bool = False  # Whether it is expected to exit: in a Job, an init container or a hook.
-    explains_empty_log: bool = False  # Whether its log says so if its program is not simulated.
+    explains_empty_log: bool = False  # Whether to log a notice if its program is not simulated.
     lacks: str = ""  # The Service that it needs and cannot reach.
     pod_limits: Mapping[str, str | float] = field(default_factory=dict)  # These apply where the container has no limit.
 

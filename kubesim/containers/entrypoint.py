@@ -21,7 +21,7 @@ Words = tuple[str, ...]
 TERMINATION_LOG = "/dev/termination-log"
 FALLBACK = "FallbackToLogsOnError"
 PLAYED = ("/agnhost", "/sample-apiserver", "kube-webhook-certgen", "nnp", "/bin/sh")  # Entrypoints that are simulated.
-PASSES_ON = re.compile(r"entrypoint|jenkins\.sh|(?:tini|dumb-init|--)$")  # The last word of such a script's line.
+PASSES_ON = re.compile(r"entrypoint|jenkins\.sh|(?:tini|dumb-init|--)$")  # Ends an entrypoint that execs its arguments.
 UNMISTAKABLE = (*SHELLS, *INSTANT, *NETWORK_TOOLS, "cat", "ls", "sleep")  # No server has a subcommand of this name.
 SERVING_SUBCOMMANDS = ("agent", "daemon", "run", "serve", "server", "start", "start-dev")
 
@@ -76,9 +76,9 @@ def _with_program(known: KnownImage, program: Words, arguments: Words) -> MainPr
 
 
 def is_long_running(known: KnownImage | None, arguments: Sequence[str]) -> bool:
-    """Whether an image's own program is known to keep running with these arguments, in a Job as anywhere else.
+    """Whether an image's default program is known to keep running with these arguments, even in a Job.
 
-    A subcommand such as `migrate` is taken to finish, except in official images of servers.
+    A subcommand such as `migrate` is assumed to finish, except in official server images.
     """
     if known is None or not known.name or known.is_base or known.one_shot:
         return False

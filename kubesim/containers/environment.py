@@ -23,11 +23,11 @@ class File(NamedTuple):
 class GeneratedFile(File):
     """A file whose content is generated on every read, such as a growing log."""
 
-    make: Callable[[], bytes] | None = None  # None once something else was written to it.
+    make: Callable[[], bytes] | None = None  # None after the file has been overwritten.
 
     @property
     def data(self) -> bytes:
-        """The content now."""
+        """The current content."""
         return self.make() if self.make is not None else self[0]
 
 
@@ -92,31 +92,31 @@ class ContainerEnvironment:
     hostname: str = ""
     pod_ip: str = ""
     variables: dict[str, str] = field(default_factory=dict)
-    files: dict[str, File] = field(default_factory=dict)  # What volumes show, by absolute path.
-    mounts: tuple[str, ...] = ()  # Where volumes are mounted, empty ones too.
-    file_systems: dict[str, str] = field(default_factory=dict)  # Of mounts that are no part of the node's disk.
+    files: dict[str, File] = field(default_factory=dict)  # The content of volumes, by absolute path.
+    mounts: tuple[str, ...] = ()  # The mount paths of all volumes, including empty ones.
+    file_systems: dict[str, str] = field(default_factory=dict)  # For mounts that are not on the node's disk.
     is_changing: bool = True  # Whether the content of volumes may change later.
-    read_only: tuple[str, ...] = ()  # Mounts below which nothing can be written; "/" is the image.
+    read_only: tuple[str, ...] = ()  # The read-only mount paths; "/" is the root file system.
     working_dir: str = "/"
     user_id: int = 0
     group_id: int = 0
     groups: tuple[int, ...] = ()  # Supplementary groups.
-    host_network: bool = False  # Whether it shares the addresses of its machine, 127.0.0.1 too.
-    is_net_admin: bool = False  # Whether it may change the network.
+    host_network: bool = False  # Whether it shares the node's addresses, including 127.0.0.1.
+    is_net_admin: bool = False  # Whether it may change the network configuration (NET_ADMIN).
     is_privileged: bool = False
-    may_become_root: bool = True  # By a program with the set-user-id bit: `allowPrivilegeEscalation`.
-    main_command: str = ""  # Of process 1, for `ps`.
-    explains_empty_log: bool = False  # Whether a script's last program says so if it is not simulated.
-    namespace: str = ""  # Of the Pod.
+    may_become_root: bool = True  # Whether setuid programs work (`allowPrivilegeEscalation`).
+    main_command: str = ""  # The command line of process 1, for `ps`.
+    explains_empty_log: bool = False  # Whether to log a notice if a script's last program is not simulated.
+    namespace: str = ""  # The Pod's namespace.
     image: str = ""
-    domain: str = ""  # Of its full host name, if it has one.
-    host_aliases: tuple[tuple[str, ...], ...] = ()  # More lines of /etc/hosts: an address and its names.
+    domain: str = ""  # The domain of its fully qualified hostname, if it has one.
+    host_aliases: tuple[tuple[str, ...], ...] = ()  # Extra lines of /etc/hosts: an address and its names.
     resolver: Resolver = CLUSTER_FIRST
-    # By path: the programs that only a machine has, wherever its root is mounted.
+    # The programs that exist only on a node, by path, wherever the node's root file system is mounted.
     programs: Programs = field(default_factory=dict)
-    row: KnownImage | None = None  # Of its image, which may be one that the user has written.
+    row: KnownImage | None = None  # The configuration of its image, which may be a custom image.
     sizes: dict[str, int] = field(default_factory=dict)  # The capacity in bytes of each tmpfs mount.
-    target_ports: tuple[int, ...] = ()  # Of the Services that select its Pod.
+    target_ports: tuple[int, ...] = ()  # The target ports of the Services that select its Pod.
     running: Callable[[], Sequence[ProcessInfo]] = tuple  # The visible processes of this container and others.
 
     @property
@@ -126,7 +126,7 @@ class ContainerEnvironment:
 
     @property
     def asks_cluster(self) -> bool:
-        """Whether names are looked up at kube-dns."""
+        """Whether DNS queries are sent to kube-dns."""
         return any(server in CLUSTER_FIRST.servers for server in self.resolver.servers)
 
     @property

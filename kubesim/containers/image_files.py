@@ -29,7 +29,7 @@ OS_RELEASES = {
     "debian": b'PRETTY_NAME="Debian GNU/Linux 12 (bookworm)"\nNAME="Debian GNU/Linux"\nVERSION_ID="12"\nID=debian\n',
     "ubuntu": b'PRETTY_NAME="Ubuntu {version}"\nNAME="Ubuntu"\nVERSION_ID="{version}"\nID=ubuntu\nID_LIKE=debian\n',
 }
-# What only one image has. Programs are empty files.
+# Files that are specific to one image. Programs are empty files.
 TEST_SERVER = {
     "/agnhost": b"",
     "/agnhost-2": b"",
@@ -58,7 +58,7 @@ def with_directories(files: Mapping[str, File]) -> dict[str, File]:
 
 @lru_cache(maxsize=256)
 def files_of(known: KnownImage | None) -> Mapping[str, File]:
-    """The files of an image by path; None stands for an unknown image."""
+    """The files of an image by path; `known` is None for an unknown image."""
     files = {f"{path}/": File(mode=MODES.get(path, DIRECTORY.mode)) for path in FOLDERS}
     users = "root:x:0:0:root:/root:/bin/sh\nnobody:x:65534:65534:nobody:/home:/bin/false\n"
     release = OS_RELEASES[""]
@@ -83,12 +83,12 @@ def files_of(known: KnownImage | None) -> Mapping[str, File]:
 
 
 def _file(path: str, data: bytes) -> File:
-    """A directory, a program or a file."""
+    """Creates an image file: a directory if the path ends with a slash, an executable if it is empty."""
     return DIRECTORY if path.endswith("/") else File(data, 0o644 if data else 0o755)
 
 
 def _own_files(known: KnownImage) -> Mapping[str, bytes]:
-    """What only this image has."""
+    """The files that are specific to this image."""
     if known.serves == "nginx":
         from kubesim.containers.nginx import files_of_image
 

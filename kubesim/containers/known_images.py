@@ -24,11 +24,11 @@ from kubesim.containers.behaviour import Answer, Behaviour, Dependency, LogLine,
 FOLDER = Path(__file__).parent / "images"
 MB = 1_000_000
 ALPINE_BYTES = 3_600_000
-ALPINE_SHARE = 0.35  # Of the size of the same program on Debian.
+ALPINE_SHARE = 0.35  # The size of an Alpine variant relative to the Debian image.
 COMPLAINT_SECONDS = 0.2
 LIBRARY = ("docker.io/library/", "mirror.gcr.io/library/", "public.ecr.aws/docker/library/")
 OFFICIAL = (*LIBRARY, "registry.k8s.io/")
-# What the full image of a language has, and its tags `slim` and `alpine` have not.
+# The programs that a full language image has, but its `slim` and `alpine` variants lack.
 BUILD_TOOLS = "curl wget git ssh hg svn ps top free pgrep pkill gcc g++ make unzip"
 USERS = {"": 0, "root": 0, "curl_user": 100, "nginx": 101, "nonroot": 65532, "nobody": 65534}
 FIRST_USER = 1000
@@ -37,7 +37,7 @@ FIRST_USER = 1000
 class Requirement(msgspec.Struct, frozen=True, rename="camel", forbid_unknown_fields=True):
     """A writable directory or a capability that a server needs to start. Otherwise it logs `says` and exits."""
 
-    says: str  # With {number} and {error} of the system call.
+    says: str  # Formatted with the {number} and {error} of the failed system call.
     folder: str = ""
     is_open: bool = False  # Whether every user may write there.
     capability: str = ""
@@ -61,31 +61,31 @@ class KnownImage(
     program_names: str = msgspec.field(default="", name="programs")  # Additional programs, separated by spaces.
     entrypoint: tuple[str, ...] = ()
     cmd: tuple[str, ...] = ()
-    server: tuple[str, ...] = ()  # What its entrypoint script gives arguments to that begin with a dash.
+    server: tuple[str, ...] = ()  # The program to which its entrypoint script passes arguments that start with a dash.
     user: str = ""  # The default user; "" is root.
     working_dir: str = "/"
-    ports: tuple[int, ...] = ()  # Where it listens.
-    port_from: str = ""  # The option or the variable that names another port: `--port`, `PORT`.
+    ports: tuple[int, ...] = ()  # The ports that it listens on.
+    port_from: str = ""  # The option or variable that overrides the port: `--port`, `PORT`.
     http: tuple[Answer, ...] = ()  # Static HTTP responses.
     serves: str = ""  # The name of a server in `web_servers.py`.
     logs_requests: bool = False  # Whether it logs a line per request.
     log: tuple[str | LogLine, ...] = ()  # Startup log; plain strings may contain strftime directives.
     behaviour: Behaviour = msgspec.field(default=Behaviour(), name="behavior")
-    version: str = ""  # Of `latest`, and then the last ones of other series: `1.29.3 1.28.0`.
-    versions: str = ""  # Which exist (`well_known_tags.py`): `1.7-45`.
-    needs: tuple[str, ...] = ()  # One of these variables must be set, or it ends with `complaint`.
+    version: str = ""  # The version of `latest`, then the latest of each other series: `1.29.3 1.28.0`.
+    versions: str = ""  # The versions that exist (see `well_known_tags.py`): `1.7-45`.
+    needs: tuple[str, ...] = ()  # One of these variables must be set, or it logs `complaint` and exits.
     complaint: tuple[str | LogLine, ...] = ()
-    heap: tuple[str, ...] = ()  # The variables that say how large its Java heap is; without them it follows its limit.
+    heap: tuple[str, ...] = ()  # The variables that set its Java heap size, which otherwise depends on its limit.
     needs_memory: bool = False  # A limit below its memory usage kills it; other programs adapt to the limit.
-    one_shot: bool = False  # Its server is also used for a single pass, in Jobs and init containers.
+    one_shot: bool = False  # Its server is also used for one-off runs, in Jobs and init containers.
     like: str = ""  # The row from which unset fields are inherited.
     demands: tuple[Requirement, ...] = ()
     env: tuple[str, ...] = ()  # Variables that it sets: `NGINX_VERSION={version}`.
-    files: tuple[tuple[str, str], ...] = ()  # Paths and contents; a folder ends with a slash, a program is empty.
+    files: tuple[tuple[str, str], ...] = ()  # Paths and contents; a directory ends with "/", a program is empty.
     replies: tuple[tuple[str, str], ...] = ()  # Replies to non-HTTP lines on its first port.
-    # Not in the table, but from the name by which a row was found:
+    # These fields are not in the table; they are derived from the image name that was looked up.
     name: str = ""  # The last part of the repository.
-    is_complete: bool = False  # Whether it has no other programs and files than the known ones.
+    is_complete: bool = False  # Whether all its programs and files are known.
 
     @property
     def is_base(self) -> bool:
@@ -104,7 +104,7 @@ class KnownImage(
 
     @property
     def shell(self) -> bool:
-        """Whether there is a shell in it."""
+        """Whether the image contains a shell."""
         return bool(self.base)
 
     @property
@@ -113,7 +113,7 @@ class KnownImage(
         return tuple(self.program_names.split())
 
     def lines(self, hostname: str = "") -> tuple[LogLine, ...]:
-        """What it prints when it starts."""
+        """The lines that it logs at startup."""
         return tuple(self._line(line, 0.0, 1, hostname) for line in self.log)
 
     def complaints(self) -> tuple[LogLine, ...]:
@@ -143,7 +143,7 @@ def fields_of(key: str) -> dict[str, Any]:
 
 @lru_cache(maxsize=1024)
 def row(key: str) -> KnownImage:
-    """A row of the table. Its fields are not checked: a test does that, and msgspec takes 10 ms to learn the types."""
+    """Loads a row without validating it. A test does that, because msgspec needs 10 ms to analyze the types."""
     found: KnownImage = _made(KnownImage, fields_of(key))
     return found
 
@@ -177,7 +177,7 @@ def known_image(image: str) -> KnownImage | None:
         if not slash:
             return None
     found = _variant(row(path), tag)
-    is_that = "/" in path or repository.startswith(LIBRARY)  # Others of this name are built otherwise.
+    is_that = "/" in path or repository.startswith(LIBRARY)  # Other images of this name may differ.
     return msgspec.structs.replace(
         found, version=version_of(tag, found.version), name=path.rpartition("/")[2],
         is_complete=repository.startswith(OFFICIAL), demands=found.demands if is_that else (),
@@ -208,7 +208,7 @@ def custom_image(behaviour: Behaviour) -> KnownImage | None:
     said = {name: value for name, value in msgspec.structs.asdict(config).items() if value is not None}
     programs = (*like.programs, *said.pop("programs"), *(config.entrypoint or config.cmd or ())[:1])
     does = msgspec.structs.replace(behaviour, image=None, http=(), log=())
-    if config.entrypoint or config.cmd or behaviour.http:  # Its program is another one than that of `like`.
+    if config.entrypoint or config.cmd or behaviour.http:  # It runs a different program than `like`.
         like = KnownImage(size_mb=like.size_mb, base=like.base, user=like.user, working_dir=like.working_dir)
     if config.needs:
         said["complaint"] = (f"error: {' or '.join(config.needs)} is not set",)

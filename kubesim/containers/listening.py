@@ -23,15 +23,15 @@ from kubesim.containers.web_servers import options_of
 
 Words = tuple[str, ...]
 NUMBER = re.compile(r"(?<![\d.])(\d{2,5})(?![\d.])")
-# Servers by the program that starts them, where that is called otherwise than their image.
+# Maps a server's command to its image, where the two names differ.
 IMAGE_OF = {
     "apache2-foreground": "httpd", "catalina.sh": "tomcat", "httpd-foreground": "httpd", "mariadbd": "mariadb",
     "mongod": "mongo", "mysqld": "mysql", "redis-server": "redis", "valkey-server": "valkey",
 }  # fmt: skip
 DATABASES = ("mysql", "postgres", "redis")
-READERS = ("httpd", "nginx", *DATABASES)  # Servers that answer from their files.
+READERS = ("httpd", "nginx", *DATABASES)  # Servers whose responses depend on their files.
 CONFIGURED = ("caddy", "coredns", "etcd", "haproxy", "httpd", "nats", "prometheus", "tomcat", "traefik")
-OF_PORT = re.compile(r"port|addr|listen|bind|url|^p$", re.IGNORECASE)  # In the name of an option or a variable.
+OF_PORT = re.compile(r"port|addr|listen|bind|url|^p$", re.IGNORECASE)  # Matches option and variable names.
 
 
 class Listener(NamedTuple):
@@ -55,7 +55,7 @@ def listener_of(main: MainProcess) -> Listener | None:
 
 
 def _started(known: KnownImage | None, words: Words) -> Listener | None:
-    """The listener among the programs that these words start."""
+    """The listener among the programs that this command starts."""
     from kubesim.containers.python.command import NAMES as PYTHONS
     from kubesim.containers.python.command import reads_file
     from kubesim.containers.shell.programs import STARTERS, is_simulated, is_tool
@@ -69,7 +69,7 @@ def _started(known: KnownImage | None, words: Words) -> Listener | None:
         return _started(known, words[2:])
     if len(words) == 2 and words[1] in ASKED_ONLY:
         return None
-    is_script = name.endswith(".sh")  # In the image of a server it most likely starts that.
+    is_script = name.endswith(".sh")  # In a server's image, a script most likely starts the server.
     if (
         known is not None
         and not known.is_base
@@ -81,7 +81,7 @@ def _started(known: KnownImage | None, words: Words) -> Listener | None:
         listens = name == "httpd" or any("l" in word for word in words if word[:1] == "-")
         return Listener(None, words) if listens else None
     if name in PYTHONS and reads_file(words[1:]):
-        return Listener(None)  # It may open a port when it runs, and is assumed to if it cannot be run.
+        return Listener(None)  # It may open a port at run time. If it cannot be run, it is assumed to.
     if _is_builtin(name) or is_simulated(known, words) or is_tool(known, name):
         return None
     server = known_image(IMAGE_OF.get(name, name))
@@ -89,14 +89,14 @@ def _started(known: KnownImage | None, words: Words) -> Listener | None:
 
 
 def _of_script(known: KnownImage | None, words: Words) -> Listener | None:
-    """The last server that a shell starts, or else the last program that may be one."""
+    """The last server that a shell script starts, or else the last program that may be a server."""
     from kubesim.containers.shell.errors import ScriptError
     from kubesim.containers.shell.parse import parse
     from kubesim.containers.shell.script_analysis import simple_commands
 
     scripts = [word for word in words if not word.startswith("-")]
     if not scripts or not any(word.startswith("-") and "c" in word for word in words):
-        return _started(known, (f"{scripts[0]}.sh",)) if scripts else None  # A file with a script.
+        return _started(known, (f"{scripts[0]}.sh",)) if scripts else None  # A script file.
     try:
         found = [one for each in simple_commands(parse(scripts[0])) if each and (one := _started(known, each))]
     except ScriptError:
@@ -111,7 +111,7 @@ def _is_builtin(name: str) -> bool:
 
 
 def listens_at(container: Container, port: int, protocol: str = "TCP") -> bool:
-    """Whether the program of a container listens at a port, as far as its Pod and its row say."""
+    """Whether a container's program listens on a port, according to its Pod spec and its image's row."""
     listener = listener_of(container.main)
     spec = container.spec
     if listener is None or spec is None:
@@ -153,7 +153,7 @@ def is_unknown_without_ports(container: Container) -> bool:
 
 
 def serves_files(container: Container) -> bool:
-    """Whether a server's pages or configuration may be mounted, so that what it answers depends on volumes."""
+    """Whether a server's pages or configuration may be mounted, so that its responses depend on volumes."""
     if container.spec is None or not _mounts_volumes(container.spec):
         return False
     listener = listener_of(container.main)

@@ -22,11 +22,11 @@ from kubesim.sim.clock import date_of
 FILE_BYTES_MAX = 10 << 20
 FOR_EVER_NS = 1 << 62
 STEPS_PER_READ = 256  # Enough for a typical script, and about 20 ms of a shell loop.
-STEPS_PER_TURN = 16  # Of a backlog: about a millisecond, or one time slice. An HTTPS request needs some twenty turns.
+STEPS_PER_TURN = 16  # For a backlog: about a millisecond, or one time slice. An HTTPS request needs about 20 turns.
 PENDING_MAX = 100_000  # Older appended lines are dropped, as log rotation would drop them.
 ENTRY_BYTES_MAX = 16 << 10  # containerd also splits a longer line that arrives in pieces.
 
-# What is printed, each with when (nanoseconds since the start): stream and bytes, or nothing but passing time.
+# Yields output as (nanoseconds since the start, stream, bytes). Empty bytes only advance the time.
 Source = Iterator[tuple[int, int, bytes]]
 
 
@@ -39,22 +39,22 @@ class Entry(NamedTuple):
 
 
 class ContainerLog:
-    """The log of one start of a container, which began at `started_unix_ns`."""
+    """The log of one container instance, which started at `started_unix_ns`."""
 
     def __init__(self, source: Source, started_unix_ns: int) -> None:
         self.entries: list[Entry] = []
-        self.dropped = 0  # How many lines went with files that were rotated away.
+        self.dropped = 0  # The number of lines lost to log rotation.
         self.listeners: dict[Callable[[], None], None] = {}  # Followers, notified of appended output.
         self.requested_ns = started_unix_ns  # The latest time up to which it was read.
         self.is_behind = False  # Whether `entries`, and the files of process 1, have not reached that time yet.
-        self._pending: deque[Entry] = deque(maxlen=PENDING_MAX)  # Appended, but later than the source has come.
+        self._pending: deque[Entry] = deque(maxlen=PENDING_MAX)  # Appended output that is ahead of the source.
         self._source = source
         self._started_ns = started_unix_ns
         self._size = 0
         self._ahead: tuple[int, int, bytes] | None = None
 
     def read_to(self, unix_ns: int) -> None:
-        """Adds what was printed until then to `entries`, or sets `is_behind` if that takes too many steps."""
+        """Adds the output up to `unix_ns` to `entries`, or sets `is_behind` if that takes too many steps."""
         self.requested_ns = max(self.requested_ns, unix_ns)
         if not self.is_behind:
             self.advance(unix_ns, STEPS_PER_READ)

@@ -52,7 +52,7 @@ INCLUDES_MAX = 20
 FILLED_LENGTH_MAX = 1 << 20
 SERVER = "nginx"
 LOGS = "/var/log/nginx"
-TEMPLATES = "/etc/nginx/templates"  # Its entrypoint fills in variables and puts them into FOLDER.
+TEMPLATES = "/etc/nginx/templates"  # The entrypoint substitutes variables in these and writes them to FOLDER.
 
 
 class ConfigurationError(Exception):
@@ -60,18 +60,18 @@ class ConfigurationError(Exception):
 
 
 class Directive(NamedTuple):
-    """`root /www;`, or with a block `location / { … }`."""
+    """A simple directive (`root /www;`) or a block directive (`location / { … }`)."""
 
     words: tuple[str, ...]
     block: tuple[Directive, ...] = ()
-    place: str = ""  # Of a block: FILE:LINE.
+    place: str = ""  # FILE:LINE, for a block.
 
     def all(self, name: str) -> list[Directive]:
         """The child directives with this name."""
         return [each for each in self.block if each.words[0] == name]
 
     def value(self, name: str, otherwise: str = "") -> str:
-        """The first word of a directive of its block."""
+        """The first argument of the last child directive with this name, or `otherwise`."""
         found = self.all(name)
         return found[-1].words[1] if found and len(found[-1].words) > 1 else otherwise
 
@@ -79,7 +79,7 @@ class Directive(NamedTuple):
 @lru_cache(maxsize=256)
 def parse(text: str, path: str) -> tuple[Directive, ...]:
     """Parses a configuration file; raises ConfigurationError if it is invalid."""
-    tokens: list[tuple[str, bool, int]] = []  # Text, whether it is a sign, line.
+    tokens: list[tuple[str, bool, int]] = []  # (text, whether it is punctuation, line)
     place = 0
     line = 1
     while place < len(text):
@@ -164,7 +164,7 @@ class Nginx:
     """One configuration, as read when nginx started."""
 
     def __init__(self, files: Readable, version: str = "", path: str = MAIN) -> None:
-        self.texts: dict[str, str] = {}  # Of the files that it has read.
+        self.texts: dict[str, str] = {}  # The content of each configuration file that was read.
         self._name = f"nginx/{version}" if version else SERVER
         self._files = files
         self._included = 0
@@ -182,7 +182,7 @@ class Nginx:
 
     @property
     def ports(self) -> tuple[int, ...]:
-        """Where it listens."""
+        """The ports that it listens on."""
         return tuple(dict.fromkeys(port for site in self.sites for port in site.ports))
 
     def _read(self, text: str, path: str) -> tuple[Directive, ...]:
@@ -234,7 +234,7 @@ class Nginx:
             raise ConfigurationError(f'cannot load certificate "{path}": {words}:Expecting: TRUSTED CERTIFICATE)')
 
     def _site(self, host: str, port: int) -> Site | None:
-        """The server with this name, else the first at the port."""
+        """The server block with this name, or else the first one on the port."""
         sites = [site for site in self.sites if port in site.ports]
         named = [site for site in sites if any(host in each.words[1:] for each in site.server.all("server_name"))]
         return next(iter(named or sites), None)
@@ -347,7 +347,7 @@ class _RequestHandler:
         return f"{scheme}://{host}{wanted}{query[1]}{query[2]}"
 
     def _filled(self, text: str) -> str:
-        """A text with its variables replaced. Their total length is limited, since `try_files` can multiply it."""
+        """Substitutes the variables in a text. Their total length is limited, since `try_files` can multiply it."""
         value_length = FILLED_LENGTH_MAX // max(1, text.count("$"))
         return re.sub(r"\$\{?(\w+)\}?", lambda match: self._values.get(match[1], "")[:value_length], text)
 
@@ -378,7 +378,7 @@ def _matches_path(matcher: LimitedMatcher, location: Directive, path: str) -> bo
 
 
 def _ports(server: Directive, parameter: str = "") -> Iterator[int]:
-    """Where it listens; only the ports that have a parameter, if one is given."""
+    """The ports of a server's `listen` directives; with `parameter`, only of those that have it."""
     for each in server.all("listen"):
         if parameter and parameter not in each.words:
             continue

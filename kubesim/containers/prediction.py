@@ -59,7 +59,7 @@ class StartContext(NamedTuple):
     is_read_only: bool = False  # Whether it can write only to volumes.
     user: int = 0
     working_dir: str = "/"
-    mounted: Mapping[str, File] = MappingProxyType({})  # What the kubelet has written, where the start depends on it.
+    mounted: Mapping[str, File] = MappingProxyType({})  # The files that the kubelet wrote, if startup depends on them.
     pod_uid: str = ""
     # The kubelet's volume plugin for each volume that has a directory.
     plugins: Mapping[str, str] = MappingProxyType({})

@@ -37,7 +37,7 @@ from kubesim.containers.start_errors import start_error, unmet_requirement
 from kubesim.containers.workload import Workload
 
 BEHAVIOUR_ANNOTATION = "kubesim.dev/behavior"
-JAVA_OWN_BYTES = 120 << 20  # What a Java server takes beside its heap.
+JAVA_OWN_BYTES = 120 << 20  # The non-heap memory of a Java server.
 JAVA_LIMIT_MIN = 256 << 20  # The JVM does not start with a lower limit.
 TOOL_BYTES = 10 << 20
 SHARE_OF_LIMIT = 0.6  # The share of its limit that a program uses unless it is known to need more.
@@ -51,26 +51,26 @@ class Profile(msgspec.Struct, frozen=True):
     """How the runtimes of a cluster behave: delays, which images exist, and what containers do."""
 
     name: str
-    sandbox_seconds: tuple[float, float] = (0.4, 0.6)  # From, to: a seeded draw for each sandbox.
+    sandbox_seconds: tuple[float, float] = (0.4, 0.6)  # The range of each sandbox's random startup time.
     create_seconds: float = 0.05
     cleanup_seconds: float = 0.1  # Unmounting volumes and removing cgroups once all containers are gone.
     pulls_images: bool = True  # False: every image is on every node.
     # As in kubemark: containers are only reported as running, without events, hooks or evictions.
     is_hollow: bool = False
-    reports_creating: bool = True  # False: a Pod's first status is the one in which it runs.
-    always_ready: bool = False  # True: a container is ready unless it has ended, also while it is started again.
+    reports_creating: bool = True  # False: the first status reported for a Pod is already Running.
+    always_ready: bool = False  # True: a container is ready unless it has exited, even while it restarts.
     interprets_commands: bool = True
-    forgets_on_crash: bool = False  # A fake runtime dies with its host; a real one finds its records on disk.
+    forgets_on_crash: bool = False  # A fake runtime loses its state in a crash; a real one stores it on disk.
     default: Behaviour = Behaviour()
     missing_images: tuple[str, ...] = ()  # Registries, repositories or images that cannot be pulled.
-    # By image or repository, as the manifest writes it.
+    # By image or repository, as written in the manifest.
     behaviours: Mapping[str, Behaviour | type[Workload]] = MappingProxyType({})
     emits_events: bool = True  # False is an alias for `is_hollow=True`.
 
     def behaviour(
         self, image: str, command: tuple[str, ...], arguments: tuple[str, ...], context: StartContext = EMPTY_CONTEXT
     ) -> Behaviour:
-        """What a container of `image` does when started with `command` and `arguments`."""
+        """The behaviour of a container of `image` that is started with `command` and `arguments`."""
         told = self.told(image)
         if told is not None:
             return told if isinstance(told, Behaviour) else told.behaviour
@@ -89,7 +89,8 @@ class Profile(msgspec.Struct, frozen=True):
             own = msgspec.structs.replace(own, run_seconds=MOMENT_SECONDS) if ends else own
             return with_keygen(name, words, own)
         is_base = own.run_seconds is not None
-        if known is not None and not is_base and listener_of(main) is None:  # Only a tool of a server's image.
+        # It runs only a tool from a server's image.
+        if known is not None and not is_base and listener_of(main) is None:
             own = Behaviour(start_seconds=own.start_seconds, memory_bytes=min(own.memory_bytes, TOOL_BYTES))
         prediction = predict_exit(words, known, context)
         cpu_milli = 1000 * prediction.cores or own.cpu_milli

@@ -33,14 +33,14 @@ class LineEditing(NamedTuple):
 
     prompt: str
     history: Sequence[str]
-    complete: Callable[[str], list[str]]  # From a line up to the cursor to what its last word may become.
+    complete: Callable[[str], list[str]]  # Maps the line up to the cursor to the completions of its last word.
 
 
 class Read(NamedTuple):
     """Reads a line of standard input, including its newline. The result is empty at the end of input."""
 
     whole: bool = False  # Accept all available data, not only a line.
-    editing: LineEditing | None = None  # Of a line that is typed at a prompt.
+    editing: LineEditing | None = None  # Set for a line that is typed at a prompt.
 
 
 class Signal(NamedTuple):
@@ -67,8 +67,8 @@ class Lookup:
     seconds: float = 0.0  # The timeout; 0 means the resolver's default.
     found: Addresses | None = None
     type: str = "A"
-    asks_cluster: bool = True  # Whether its resolver asks kube-dns.
-    server: str = ""  # Asked instead of those in /etc/resolv.conf.
+    asks_cluster: bool = True  # Whether the resolver queries kube-dns.
+    server: str = ""  # Overrides the servers in /etc/resolv.conf.
     searches: tuple[str, ...] | None = None  # The search path; None: that of the Pod's namespace.
     dots: int = 5
 
@@ -111,7 +111,7 @@ class ServeHttp:
     port: int
     answer: Callable[[HttpRequest], HttpHandling]
     tls: bool = False
-    certificates: str = ""  # As PEM, if it is known which it has.
+    certificates: str = ""  # Its certificates as PEM, if they are known.
 
 
 @dataclass(slots=True, frozen=True)

@@ -32,7 +32,7 @@ ADDING = re.compile(r"[hm]?set(ex|nx)?|(in|de)cr(by)?|[lr]push|sadd")
 READING = re.compile(r"[hm]?get|hgetall|exists|keys|dbsize|lrange|llen|smembers|scard|ttl|type")
 TYPES = {"s": "set", "h": "hash", "l": "list", "r": "list"}  # By the first letter of a command.
 LINE_LENGTH_MAX = 132 << 10  # A little more than Linux allows for one argument of redis-cli.
-DUMP_BYTES_MAX = 4 << 20  # Every write saves all keys.
+DUMP_BYTES_MAX = 4 << 20  # Limited because every write saves all keys.
 TOO_LARGE = "ERR the reply is too large for kubesim's Redis; ask for fewer values"
 
 
@@ -101,7 +101,7 @@ class Redis:
         self._dump_bytes = 0  # As of the last write.
         self._dump = f"{self.settings['dir'].rstrip('/')}/dump.rdb"
         try:
-            self._keys: dict[str, list[Any]] = dict(json.loads(files.read(self._dump) or b"{}"))  # Type, value, end.
+            self._keys: dict[str, list[Any]] = dict(json.loads(files.read(self._dump) or b"{}"))  # Type, value, expiry.
         except (ValueError, TypeError):
             self._keys = {}
 
@@ -112,7 +112,7 @@ class Redis:
         )
 
     def answer(self, data: bytes, _client: str) -> Generator[Effect, bytes | None, bytes]:
-        """The answers to the lines of one connection."""
+        """Executes the command lines of one connection and returns the replies."""
         said = bytearray()
         password = self.settings["requirepass"]
         is_known = not password
@@ -140,7 +140,7 @@ class Redis:
         return bytes(said)
 
     def _of_master(self, line: str) -> Generator[Effect, bytes | None, bytes]:
-        """What its master answers. The tab at the end keeps replicas of each other from asking in a circle."""
+        """Forwards a command to the master. A trailing tab prevents forwarding loops between replicas."""
         host, _, port = self.settings["replicaof"].partition(" ")
         wanted = Lookup(host, self._environment.pod_ip, self._environment.namespace, 1.0)
         yield wanted

@@ -53,10 +53,10 @@ if TYPE_CHECKING:
 
 HTDOCS = "/usr/local/apache2/htdocs"
 PAUSE = ProcessInfo(1, "65535", "/pause")
-# How many nginx has, and how far their numbers are from that of their master.
+# The number of nginx workers, and the offset of their PIDs from the master's.
 WORKERS = 2
 WORKER_PIDS = 28
-TLS_PORT = 443  # Known servers speak TLS there, and at 8443 and the like.
+TLS_PORT = 443  # Known servers use TLS on this port, and on 8443 and similar ports.
 KUBELET_PORT = 10250
 ANY = (80, 8080)  # The default ports of a program for which only responses are configured.
 PLAIN = {"Content-Type": "text/plain; charset=utf-8"}
@@ -87,7 +87,7 @@ class RuntimeCallbacks(Protocol):
         ...
 
     def sizes_changed(self, container: Container) -> None:
-        """It has written or removed a large file."""
+        """Updates memory and disk accounting after the container has written or removed a large file."""
         ...
 
     def first_processes(self, container: Container) -> dict[int, RunningContainer]:
@@ -119,13 +119,13 @@ class RunningContainer:
             if each.mount_path != TOKEN_FOLDER
         )
         self.files = Files(tuple(volumes), lambda: runtime.sizes_changed(container))
-        self.target_ports: tuple[int, ...] = ()  # Of its Services, if only they say where it listens.
-        self.forwarded_ports: set[int] = set()  # Where `kubectl port-forward` has expected an unknown program.
+        self.target_ports: tuple[int, ...] = ()  # Its Services' target ports, if its ports are otherwise unknown.
+        self.forwarded_ports: set[int] = set()  # The ports of an unknown program that `kubectl port-forward` used.
         self.refreshed_ns = -(10**18)  # When the content of volumes was last read.
         self.bare = bare_environment(container)
         self.files.show(self.bare)
         self._nginx: Nginx | None = None
-        self.environment: ContainerEnvironment | None = None  # As it was found when everything was read.
+        self.environment: ContainerEnvironment | None = None  # The full environment, once it has been loaded.
         self._log: ContainerLog | None = None
         self._servers: dict[tuple[str, int], ServeHttp | ServeBytes] = {}  # By protocol and port.
         self._programs = 0
@@ -134,7 +134,7 @@ class RunningContainer:
         self._reloads = 0
 
     def log(self, environment: ContainerEnvironment) -> ContainerLog:
-        """What it has printed, up to now or to its end. Callers that need all of it wait while it `is_behind`."""
+        """The log up to now, or up to the container's exit. Callers that need all of it wait while it `is_behind`."""
         if not environment.hostname:
             environment = self.environment or self.bare
         if self._log is None:
@@ -147,7 +147,7 @@ class RunningContainer:
         return self._log
 
     def backlog(self) -> ContainerLog | None:
-        """Its log, if an earlier read has left process 1 behind."""
+        """The log, if an earlier read left process 1 with a backlog."""
         return self._log if self._log is not None and self._log.is_behind else None
 
     def simulates_entrypoint(self) -> bool:
@@ -161,7 +161,7 @@ class RunningContainer:
         return is_simulated(main.known, main.words) or bool(missing_program_error(main.known, main.words[0]))
 
     def termination_message(self, environment: ContainerEnvironment, code: int) -> str:
-        """Its termination message: a file, or for a failure the end of its log."""
+        """The termination message: the content of a file or, after a failure, the end of the log."""
         spec = self.container.spec
         assert spec is not None, "a started container has a specification"
         log = self.log(environment)
@@ -190,7 +190,7 @@ class RunningContainer:
         return self._main_shell.command(self.container.main.words)
 
     def trap(self) -> Program | None:
-        """What the script that is process 1 does at SIGTERM; the log must have been read."""
+        """The SIGTERM trap of the script that is process 1. The log must have been read first."""
         if self._main_shell is None:
             return None
         return self._main_shell.trapped("TERM", 15)
@@ -203,14 +203,14 @@ class RunningContainer:
         return operator(self._interpreter(environment, self._clock.unix_ns))
 
     def log_request(self, line: bytes) -> None:
-        """nginx's access.log is a link to its output, unless a volume covers that."""
+        """Writes an access log line. nginx's access.log links to stdout, unless a volume is mounted over it."""
         if self._nginx is not None and LOGS in (self.environment or self.bare).mounts:
             self.files.write(f"{LOGS}/access.log", line, append=True)
         else:
             self.log(self.bare).append(self._clock.unix_ns(), OUT, line)
 
     def reload(self) -> None:
-        """SIGHUP: nginx reads its configuration again and has new workers, unless that has an error."""
+        """Handles SIGHUP: nginx reloads its configuration and replaces its workers, unless it is invalid."""
         before = self._nginx
         self._nginx = None
         try:
@@ -225,7 +225,7 @@ class RunningContainer:
         self.log(self.bare).append(now_ns, ERR, f"{date_of(now_ns):%Y/%m/%d %H:%M:%S} {said}\n".encode())
 
     def _running(self) -> list[ProcessInfo]:
-        """The processes that it sees beside those of a session."""
+        """The visible processes, other than those of an exec session."""
         first = self._runtime.first_processes(self.container)
         found = [] if 1 in first else [PAUSE]
         for pid, inside in first.items():
@@ -240,7 +240,7 @@ class RunningContainer:
         return found
 
     def _files_of_others(self) -> dict[str, File]:
-        """/proc/PID of the other containers that it sees, with their files as they are now."""
+        """The /proc/PID entries of the other visible containers, with their current files."""
         found = {}
         for pid, inside in self._runtime.first_processes(self.container).items():
             if inside is not self:
@@ -252,7 +252,7 @@ class RunningContainer:
         return found
 
     def main_shell(self, environment: ContainerEnvironment) -> Program:
-        """The shell that is process 1 and reads what is typed."""
+        """The interactive shell that is process 1."""
         assert self.container.spec is not None, "a started container has a specification"
         shell = self._interpreter(environment, self._clock.unix_ns, tty=self.container.spec.tty)
         return shell.command(interactive_command(self.container.main))
@@ -272,7 +272,7 @@ class RunningContainer:
         return self._database if self._start_database() and self.listens(port, protocol) else None
 
     def _start_database(self) -> ServeBytes | None:
-        """Its database, if it runs one; that reads its configuration once."""
+        """The container's database server, if it runs one. The server reads its configuration only once."""
         listener = listener_of(self.container.main)
         if self._database is None and listener is not None and listener.serves in DATABASES:
             if serves_files(self.container) and self.environment is None:
@@ -326,7 +326,7 @@ class RunningContainer:
         return ""
 
     def _site(self) -> Nginx | None:
-        """The configuration with which nginx runs, if it does; ConfigurationError if it cannot."""
+        """The active nginx configuration; None if nginx does not run. Raises ConfigurationError if it is invalid."""
         listener = listener_of(self.container.main)
         if self._nginx is None and listener is not None and listener.known is not None and listener.serves == "nginx":
             if not self.container.main.is_own:
@@ -354,7 +354,7 @@ class RunningContainer:
         return Page(answer, combined, tls=site.tls(port)) if port in site.ports else None
 
     def _own_page(self, listener: Listener, port: int) -> Page | None:
-        """What a program answers whose behaviour is not set."""
+        """The HTTP handler of a program that has no configured behaviour."""
         if serves_files(self.container) and self.environment is None:
             return None
         if not self.container.main.is_own:
@@ -377,7 +377,7 @@ class RunningContainer:
         return found._replace(tls=self._unknown_page().tls) if found is not None and is_configured else found
 
     def _unknown_page(self) -> Page:
-        """A program of which nothing is known answers with and without TLS, with a certificate that is mounted."""
+        """The handler of an unknown program. It serves HTTP and HTTPS, with a mounted certificate if there is one."""
         mounts = self.container.spec.volume_mounts if self.container.spec is not None else ()
 
         def certificates(_: str) -> str:
@@ -396,7 +396,7 @@ class RunningContainer:
         if self.container.behaviour.http and (port, protocol) in declared_ports(spec):
             return True
         if serves_files(self.container) and self.environment is None:
-            return True  # What it was told is read in this very moment.
+            return True  # Its mounted configuration is still being loaded.
         if (site := self._working_site()) is not None:
             return port in site.ports and protocol == "TCP"
         listener = listener_of(self.container.main)
@@ -451,7 +451,7 @@ class RunningContainer:
         return Interpreter(environment, self.files, unix_ns, is_terminal=tty, unknown=unknown)
 
     def _as_main(self) -> str:
-        """What an unknown program does as process 1."""
+        """The assumed behaviour of an unknown program that runs as process 1."""
         return ENDS if self.container.ends else SERVES
 
     def _source(self, environment: ContainerEnvironment) -> Source:
@@ -498,7 +498,7 @@ def bare_environment(container: Container) -> ContainerEnvironment:
 
 
 def empty_log_notice(container: Container) -> tuple[LogLine, ...]:
-    """The one line in the log of a program that is not simulated; none if the real program is silent, too."""
+    """The notice logged for a program that is not simulated; empty if the real program logs nothing either."""
     main = container.main
     known = main.known
     image = container.spec.image if container.spec is not None else container.image

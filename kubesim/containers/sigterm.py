@@ -21,7 +21,7 @@ from kubesim.containers.commands import SHELLS, simple_commands, simple_words, s
 
 Words = tuple[str, ...]
 
-HANDLERS = {  # Programs that end on SIGTERM whatever image they are in, and their exit codes.
+HANDLERS = {  # Programs that exit on SIGTERM in any image, and their exit codes.
     "caddy": 0, "catalina.sh": 143, "dumb-init": 143, "gunicorn": 0, "haproxy": 0, "httpd": 0, "java": 143,
     "memcached": 0, "mongod": 0, "mysqld": 0, "nginx": 0, "postgres": 0, "redis-server": 0, "sample-apiserver": 0,
     "stress-ng": 0, "tini": 143, "uvicorn": 0, "valkey-server": 0,
@@ -35,7 +35,7 @@ STOP_SECONDS = 0.1
 
 def with_sigterm_handling(words: Words, behaviour: Behaviour, *, is_base: bool) -> Behaviour:
     """Adds the SIGTERM handling of the command `words` to a behaviour. `is_base`: it runs in a base image."""
-    if not words or words[0].startswith("-"):  # Options of the image's own program.
+    if not words or words[0].startswith("-"):  # Options for the image's default program.
         return behaviour
     name = words[0].rsplit("/", 1)[-1]
     if name in SHELLS:
@@ -44,13 +44,13 @@ def with_sigterm_handling(words: Words, behaviour: Behaviour, *, is_base: bool) 
     if name in ("agnhost", "agnhost-2"):
         seconds, code = _agnhost_stopped(words[1:])
         return msgspec.structs.replace(behaviour, stop_seconds=STOP_SECONDS + seconds, stop_exit_code=code)
-    if name in HANDLERS and not (is_base and name == "httpd"):  # That of busybox is not Apache's, and has none.
+    if name in HANDLERS and not (is_base and name == "httpd"):  # busybox httpd has no SIGTERM handler.
         return _ending(behaviour, HANDLERS[name])
     return _ignoring(behaviour) if is_base or WITHOUT_HANDLER.fullmatch(name) else behaviour
 
 
 def _of_script(script: str, behaviour: Behaviour, *, is_base: bool) -> Behaviour:
-    """What a shell does, or the program that it becomes."""
+    """The SIGTERM handling of a shell script, or of the program that it execs."""
     texts = [text for _, text in simple_commands(script) if text]
     traps = [_quoted_words(text) for text in texts if text.startswith("trap ")]
     handlers = [words[1] for words in traps if len(words) > 2 and any(name in TERM for name in words[2:])]
@@ -70,7 +70,7 @@ def _quoted_words(text: str) -> list[str]:
 
 
 def _trapped(script: str, handler: str, behaviour: Behaviour) -> Behaviour:
-    """A shell with a trap for SIGTERM: it ends if the handler does, once the command before it is through."""
+    """A shell with a SIGTERM trap. It exits if the handler does, after the current command has finished."""
     function = re.search(rf"\b{re.escape(handler)}\s*\(\)\s*\{{([^}}]*)\}}", script) if handler.isidentifier() else None
     body = function[1] if function else handler
     end = re.search(r"\bexit\b\s*(\d*)", body)
@@ -102,12 +102,12 @@ def _ending(behaviour: Behaviour, code: int, *, jitter_seconds: float = 0.0) -> 
 
 
 def _agnhost_stopped(words: Sequence[str]) -> tuple[float, int]:
-    """After how many seconds a subcommand of agnhost ends, and with which code."""
+    """How many seconds after SIGTERM a subcommand of agnhost exits, and its exit code."""
     verb = words[0] if words else ""
     if verb == "serve-hostname":
         return 60.0, 0  # It waits for its Pod to be deleted.
     if verb != "netexec":
-        return 0.0, 2  # Go's runtime has a handler for every signal, so it ends even as process 1.
+        return 0.0, 2  # The Go runtime handles every signal, so it exits even as process 1.
     delays = [words[place + 1] for place, word in enumerate(words[:-1]) if word == "--delay-shutdown"]
     delays += [word.partition("=")[2] for word in words if word.startswith("--delay-shutdown=")]
     return float(delays[-1]) if delays and delays[-1].isdigit() else 0.0, 0

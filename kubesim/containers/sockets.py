@@ -13,7 +13,7 @@ from kubesim.api.traffic import LOST, Addresses, Connection, Name, Reply, contai
 from kubesim.containers.program import Dial, Lookup
 from kubesim.sim import Network
 
-# A resolver asks a server that does not answer once more after 5 s, then gives up; a connection after 127 s of SYNs.
+# A resolver retries an unresponsive server once after 5 s, then fails. A connection fails after 127 s of SYN retries.
 RESOLVER_SECONDS = 10.0
 CONNECT_SECONDS = 127.0
 
@@ -27,7 +27,7 @@ class ProgramNetwork(Protocol):
 
 
 class Sockets:
-    """The network of the machine `node`."""
+    """The network access of the programs on `node`."""
 
     def __init__(self, network: Network, node: str) -> None:
         self._network = network
@@ -64,7 +64,7 @@ class Sockets:
             async with asyncio.timeout(limit):
                 reply: Reply = await self._network.request(self._node, kernel_of(self._node), connection)
                 if reply.outcome == LOST:
-                    await asyncio.sleep(limit)  # A packet that is lost is not reported.
+                    await asyncio.sleep(limit)  # The sender is not notified of a lost packet.
                 return reply
         except TimeoutError:
             return Reply(LOST, reason="timeout", address=wanted.address, port=wanted.port)

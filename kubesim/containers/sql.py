@@ -31,7 +31,7 @@ SYSTEM = {
     "mysql": ("information_schema", "mysql", "performance_schema", "sys"),
     "postgres": ("postgres", "template0", "template1"),
 }
-ERRORS = {  # In MySQL's words, and in PostgreSQL's.
+ERRORS = {  # The error messages of MySQL and of PostgreSQL.
     "password": (
         "ERROR 1045 (28000): Access denied for user {}",
         'FATAL:  password authentication failed for user "{}"',
@@ -55,18 +55,18 @@ FUNCTIONS = "abs avg coalesce count group_concat length like lower max min print
 FIRST_SCRIPTS = "/docker-entrypoint-initdb.d"
 PENDING_FILE = "initdb.pending"  # The statements of those scripts that have not run yet.
 STATEMENTS_AT_START = 20
-BYTES_MAX = 1 << 16  # Of one value.
-# The longest value of a statement, and the steps that it may then take. Their product bounds its time and memory.
+BYTES_MAX = 1 << 16  # The maximum size of one value.
+# Pairs of a statement's maximum value size and maximum steps. Their product bounds its time and memory.
 LIMITS = ((1 << 10, 1_000_000), (1 << 13, 125_000), (BYTES_MAX, 16_000))
 ROWS_MAX = 1000
 COLUMNS_MAX = 200
 RESULT_BYTES_MAX = 4 << 20
 TOO_EXPENSIVE = "it exceeds the limit on work; simplify it, or select fewer rows"
-PAGES_MAX = 256  # Of 4 KiB, in one database.
+PAGES_MAX = 256  # The maximum number of 4 KiB pages in one database.
 
 
 class Query(msgspec.Struct, frozen=True):
-    """What a client sends; without a statement it only logs in."""
+    """A client's request. Without a statement, it only logs in."""
 
     user: str = ""
     password: str = ""
@@ -120,7 +120,7 @@ class SqlServer:
             self._initialize()
 
     def _initialize(self) -> None:
-        """What the image's entrypoint does with an empty folder."""
+        """Initializes an empty data directory, as the image's entrypoint does."""
         first = self._settings.get("_DATABASE") or self._settings.get(
             "_DB", self._user if self._dialect == "postgres" else ""
         )
@@ -137,7 +137,7 @@ class SqlServer:
             self._files.keep(self._pending_path, msgspec.json.encode(list(self._pending)))
 
     def answer(self, data: bytes, client: str) -> Generator[Effect, bytes | None, bytes]:
-        """The answer to one query."""
+        """Executes one query and returns the encoded result."""
         while self._pending:
             self._run(*self._pending.popleft())
             if not self._pending:
@@ -275,12 +275,12 @@ def _fetch_rows(cursor: sqlite3.Cursor) -> tuple[Any, ...]:
         rows.append(row)
         size += sum(len(value) for value in row if isinstance(value, str | bytes))
         if size > RESULT_BYTES_MAX:
-            raise ValueError("interrupted")  # SQLite's own word for too many steps.
+            raise ValueError("interrupted")  # SQLite's error message for too many steps.
     return tuple(rows)
 
 
 def _like(matcher: LimitedMatcher, pattern: object, text: object, escape: object = "") -> bool | None:
-    """SQL's LIKE. SQLite's own counts as one step, however long it takes."""
+    """Implements SQL's LIKE, because SQLite's built-in version counts as one step however long it takes."""
     if pattern is None or text is None:
         return None
     return matcher.contains(_like_as_regexp(str(pattern), str(escape)), str(text), flags="is")

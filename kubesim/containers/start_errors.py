@@ -21,7 +21,7 @@ from kubesim.containers.image_programs import missing_program_error
 from kubesim.containers.known_images import KnownImage, Requirement
 from kubesim.containers.prediction import StartContext
 
-RUNC_BYTES = 3 << 20  # What runc itself needs in a container's cgroup.
+RUNC_BYTES = 3 << 20  # The memory that runc itself needs in a container's cgroup.
 INIT_KILLED = "container init was OOM-killed (memory limit too low?)"
 READ_ONLY = (30, "Read-only file system")
 DENIED = (13, "Permission denied")
@@ -52,7 +52,7 @@ def start_error(spec: ContainerSpec, main: MainProcess, context: StartContext) -
 
 
 def _mount_error(spec: ContainerSpec, files: Mapping[str, File], context: StartContext) -> str:
-    """A file cannot cover a folder, and a folder can neither cover a file nor lie below one."""
+    """The error for an invalid mount: a file over a directory, or a directory over or below a file."""
     for number, mount in enumerate(spec.volume_mounts):
         if mount.name not in context.plugins:
             continue
@@ -99,7 +99,7 @@ def _not_executable(spec: ContainerSpec, main: MainProcess, files: Mapping[str, 
 
 
 def app_armor_profiles(machine: Folder) -> list[bytes]:
-    """The texts in a machine's /etc/apparmor.d."""
+    """The content of the files in a node's /etc/apparmor.d."""
     return [file.data for path, file in machine.items() if file and file.data and path.startswith("etc/apparmor.d/")]
 
 

@@ -38,7 +38,7 @@ from kubesim.sim import next_turn
 HUNG_UP = 129
 INTERRUPTED = 130
 STEPS_PER_TURN = 200
-STEPS_ALONE_MAX = 1000  # What a program may still do once its client has hung up.
+STEPS_ALONE_MAX = 1000  # The steps that a program may still run after its client has disconnected.
 Result = TypeVar("Result")
 
 
@@ -53,7 +53,7 @@ class Runner:
         self._control = control
         self._write = write
         self._waiters: list[asyncio.Future[bool]] = []
-        self._begun: dict[int, tuple[Effect, asyncio.Task[bytes | None]]] = {}  # What is waited for beside others.
+        self._begun: dict[int, tuple[Effect, asyncio.Task[bytes | None]]] = {}  # The pending effects of a `WaitAny`.
 
     async def run(self, program: Generator[Effect, bytes | None, Result]) -> Result:
         """Runs a program to completion and returns its result."""
@@ -99,7 +99,7 @@ class Runner:
         self._write(effect)
 
     async def read(self, _: Read) -> bytes:
-        """A line of input; nothing at its end."""
+        """Reads a line of input; empty at the end of input."""
         return b""
 
     async def wait(self, effect: Effect) -> bytes | None:
@@ -159,7 +159,7 @@ class Runner:
                 either.answers[len(either.effects) - 1] = None
 
     def _has_come(self, task: asyncio.Task[bytes | None]) -> None:
-        if any(task is each for _, each in self._begun.values()):  # One that was dropped must not end a later sleep.
+        if any(task is each for _, each in self._begun.values()):  # A cancelled effect must not end a later sleep.
             self.wake()
 
     def drop(self) -> None:
@@ -179,12 +179,12 @@ class Terminal(Runner):
     ) -> None:  # fmt: skip
         super().__init__(sockets, control)
         self.is_hung_up = False
-        self._steps_left: int | None = None  # None while the client is there.
+        self._steps_left: int | None = None  # None while the client is connected.
         self._session = session
         self._tty = tty
         self._log = log  # Process 1 writes to the log of its container too.
         self._unix_ns = unix_ns
-        self._buffer = b""  # Of a pipe: what is not a whole line yet.
+        self._buffer = b""  # An incomplete line from a pipe.
         self._lines: list[bytes] = []
         self._editor = LineEditor(lambda text: session.send(STDOUT, text.encode()))
         self._ended = not stdin
@@ -208,7 +208,7 @@ class Terminal(Runner):
             raise StopIteration(INTERRUPTED) from None
 
     async def write(self, effect: Write) -> None:
-        """To the client, and into the log of process 1."""
+        """Sends output to the client and, for process 1, to the container's log."""
         data = effect.data.replace(b"\n", b"\r\n") if self._tty else effect.data
         stream = STDOUT if self._tty else effect.stream
         self._session.send(stream, data)
@@ -225,8 +225,8 @@ class Terminal(Runner):
             left = effect.seconds
             due = now() + (left or 0)
             while self._steps_left is None and not self.is_stopped() and not await self.woken(left):
-                left = None if left is None else max(0.0, due - now())  # What is typed meanwhile does not end it.
-            self.is_hung_up = self.is_hung_up or self._steps_left is not None  # Its client is gone.
+                left = None if left is None else max(0.0, due - now())  # Typed input does not end the sleep.
+            self.is_hung_up = self.is_hung_up or self._steps_left is not None  # The client has disconnected.
             return None
         task = asyncio.get_running_loop().create_task(super().wait(effect))
         task.add_done_callback(lambda _: self.wake())
@@ -238,11 +238,11 @@ class Terminal(Runner):
             task.cancel()
 
     def is_stopped(self) -> bool:
-        """Whether ^C was pressed or the client is gone."""
+        """Whether Ctrl-C was pressed or the client has disconnected."""
         return self._interrupted or self.is_hung_up
 
     async def read(self, effect: Read) -> bytes:
-        """A line that was typed or sent."""
+        """Reads a line that the client typed or sent."""
         self._editor.begin(effect.editing)
         while not (self._lines or self._ended or self.is_stopped()):
             await self.woken(None)
@@ -254,7 +254,7 @@ class Terminal(Runner):
         return rest
 
     def hang_up(self) -> None:
-        """The container ends, or the client is gone."""
+        """Ends the input because the container has exited or the client has disconnected."""
         self._ended = self.is_hung_up = True
         self.wake()
 
@@ -280,12 +280,12 @@ class Terminal(Runner):
             self.wake()
 
 
-# -- what is typed ----------------------------------------------------------------------------------------
+# -- line editing -----------------------------------------------------------------------------------------
 
 INTERRUPT = b"\x03"
 END = b"\x04"
 KEY = re.compile(r"\033(?:\[[0-9;]*[A-Za-z~]|O[A-Z]|.)|\r\n?|.", re.DOTALL)
-KEYS = {  # Of terminals, as the letter that does the same with Ctrl.
+KEYS = {  # Maps terminal escape sequences to the equivalent Ctrl keys.
     "\033[A": "\x10", "\033[B": "\x0e", "\033[C": "\x06", "\033[D": "\x02", "\033[H": "\x01", "\033[F": "\x05",
     "\033[1~": "\x01", "\033[4~": "\x05", "\033[3~": "\x04", "\033OA": "\x10", "\033OB": "\x0e", "\033OC": "\x06",
     "\033OD": "\x02", "\033OH": "\x01", "\033OF": "\x05", "\x08": "\x7f",
@@ -293,16 +293,16 @@ KEYS = {  # Of terminals, as the letter that does the same with Ctrl.
 
 
 class LineEditor:
-    """One line that is typed, and what the terminal shows of it. `show` prints."""
+    """Edits one line of input and echoes it to the terminal through `show`."""
 
     def __init__(self, show: Callable[[str], None]) -> None:
         self._show = show
         self._decoder = getincrementaldecoder("utf-8")("replace")
-        self._key = ""  # The beginning of one that is not whole yet.
+        self._key = ""  # An incomplete escape sequence.
         self._text = ""
-        self._place = 0  # Of the cursor.
+        self._place = 0  # The cursor position.
         self._editing: LineEditing | None = None
-        self._back = 0  # How far back in the history it is.
+        self._back = 0  # The position in the history, counted from its end.
 
     def begin(self, editing: LineEditing | None) -> None:
         """Starts a new line. Without `editing`, only the kernel's editing keys work."""
@@ -310,9 +310,9 @@ class LineEditor:
         self._back = 0
 
     def type(self, data: bytes) -> list[bytes]:
-        """Takes keys; returns the lines that were ended, and `INTERRUPT` and `END`."""
+        """Processes keystrokes; returns the completed lines, and `INTERRUPT` and `END` events."""
         text = self._decoder.decode(data)
-        if match := re.search(r"\033(?:O|\[[0-9;]*)?$", self._key + text):  # The rest of a key is still to come.
+        if match := re.search(r"\033(?:O|\[[0-9;]*)?$", self._key + text):  # The escape sequence is incomplete.
             text = (self._key + text)[: match.start()]
             self._key = match[0]
         else:
@@ -348,7 +348,7 @@ class LineEditor:
         return None
 
     def _edit(self, key: str, editing: LineEditing) -> None:
-        """The keys that only a prompt has."""
+        """Handles the editing keys that work only at a prompt."""
         if key in "\x01\x02\x05\x06":  # ^A, ^B, ^E, ^F and the cursor keys.
             place = {"\x01": 0, "\x02": self._place - 1, "\x05": len(self._text)}.get(key, self._place + 1)
             self._change(self._text, min(max(place, 0), len(self._text)))
@@ -366,7 +366,7 @@ class LineEditor:
             self._complete(editing)
 
     def _complete(self, editing: LineEditing) -> None:
-        """Adds what all possible words have in common, or shows them."""
+        """Inserts the common prefix of all completions, or lists them."""
         before = self._text[: self._place]
         word = before.rpartition(" ")[2]
         found = editing.complete(before)
@@ -380,7 +380,7 @@ class LineEditor:
             self._show(f"\r\n{names}\r\n{editing.prompt}{self._text}" + "\b" * (len(self._text) - self._place))
 
     def _change(self, text: str, place: int) -> None:
-        """Shows a changed line: only what differs is written anew."""
+        """Updates the line, redrawing only the part that has changed."""
         same = len(common_prefix((text, self._text)))
         if text != self._text:
             end = " " * max(0, len(self._text) - len(text))
@@ -393,7 +393,7 @@ class LineEditor:
         self._place = place
 
     def _move(self, begin: int, end: int, text: str = "") -> None:
-        """Moves the cursor, by writing again what is to its right."""
+        """Moves the cursor: left with backspaces, right by rewriting the text."""
         if end != begin:
             self._show("\b" * (begin - end) if end < begin else (text or self._text)[begin:end])
 

@@ -27,9 +27,9 @@ def not_simulated(subject: str) -> str:
 
 
 def answer(request: HttpRequest, hostname: str) -> HttpAnswer:
-    """The answer to any request."""
+    """The response of an unknown program to any request."""
     if group := re.fullmatch(r"/apis/([\w.-]+\.[\w.-]+/v\w+)(\?.*)?", request.path):
-        # Behind an APIService. kubectl complains of a group without resources at every command.
+        # Discovery for an APIService. If a group has no resources, kubectl prints an error on every command.
         only = {"name": "metrics", "singularName": "", "namespaced": True, "kind": "MetricValueList", "verbs": ["get"]}
         listed = {"kind": "APIResourceList", "apiVersion": "v1", "groupVersion": group[1], "resources": [only]}
         return HttpAnswer(200, {"Content-Type": "application/json"}, orjson.dumps(listed))

@@ -62,7 +62,7 @@ Answerer = Callable[[HttpRequest, str], HttpAnswer]
 
 
 class Readable(Protocol):
-    """The files of its container."""
+    """Read access to the files of a server's container."""
 
     def read(self, path: str) -> bytes | None:
         """The content; None if there is no such file."""
@@ -73,7 +73,7 @@ class Readable(Protocol):
         ...
 
     def is_directory(self, path: str) -> bool:
-        """Whether it is one."""
+        """Whether the path is a directory."""
         ...
 
 
@@ -81,7 +81,7 @@ class Tls(NamedTuple):
     """The TLS settings of a port: certificates (PEM) by server name, and the response to plain HTTP."""
 
     certificates: Callable[[str], str]
-    to_plain: HttpAnswer | None = None  # None: it answers both.
+    to_plain: HttpAnswer | None = None  # None: it serves both HTTP and HTTPS.
 
 
 class Page(NamedTuple):
@@ -91,7 +91,7 @@ class Page(NamedTuple):
     log_line: Callable[[HttpRequest, HttpAnswer, int], str]
     answered: Callable[[], None] = lambda: None  # Called for every request that is not a probe.
     program: Callable[[HttpRequest], HttpHandling] | None = None  # A handler that may take virtual time.
-    tls: Tls | None = None  # None: it speaks no TLS.
+    tls: Tls | None = None  # None: it does not serve TLS.
 
 
 def whoami(request: HttpRequest, hostname: str) -> HttpAnswer:
@@ -138,7 +138,7 @@ def echo(request: HttpRequest, hostname: str) -> HttpAnswer:
 
 
 def httpbin(request: HttpRequest, _: str) -> HttpAnswer:
-    """/status/N answers with that code, everything else with what was asked, in JSON."""
+    """httpbin: /status/N returns that status code, and any other path echoes the request as JSON."""
     path = request.path.partition("?")[0]
     status = path.removeprefix("/status/")
     if status != path and status.isdigit():
@@ -148,14 +148,14 @@ def httpbin(request: HttpRequest, _: str) -> HttpAnswer:
 
 
 def registry(request: HttpRequest, _: str) -> HttpAnswer:
-    """An empty registry."""
+    """Responds like an empty image registry."""
     if request.path.startswith("/v2/_catalog"):
         return HttpAnswer(200, {"Content-Type": "application/json; charset=utf-8"}, b'{"repositories":[]}\n')
     found = request.path.rstrip("/") == "/v2"
     return HttpAnswer(200 if found else 404, {"Content-Type": "application/json; charset=utf-8"}, b"{}")
 
 
-# Servers that are more than pages, by the name that a row of the table gives in `serves`.
+# Servers with dynamic responses, by the name in the `serves` field of an image's row.
 SERVERS: dict[str, Page] = {
     "echoserver": Page(echo, combined),
     "httpbin": Page(httpbin, combined),
@@ -165,7 +165,7 @@ SERVERS: dict[str, Page] = {
 
 
 def page_of_image(known: KnownImage, variables: Mapping[str, str], port: int, seconds: float) -> Page | None:
-    """What the program of an image answers; None if it does not speak HTTP."""
+    """The HTTP handler of an image's program; None if it does not serve HTTP."""
     if known.serves in SERVERS:
         return SERVERS[known.serves]
     if not known.http:
@@ -191,7 +191,7 @@ def page_of_image(known: KnownImage, variables: Mapping[str, str], port: int, se
 def answer_of(
     answers: Sequence[Answer], path: str, port: int = 0, seconds: float = 0.0, number: int = 1
 ) -> Answer | None:
-    """The answer to the request `number` for `path`: the longest path counts, then the first."""
+    """The response to request `number` for `path`. The longest path wins, then the first in the list."""
     fitting = [
         each
         for each in answers
@@ -205,9 +205,9 @@ def answer_of(
 
 
 def page_in_arguments(name: str, words: Sequence[str], files: Readable, folder: str) -> tuple[Page, int] | None:
-    """The page and the port that the words of a program ask for; None if they do not speak of any.
+    """The HTTP handler and port that a program's arguments specify; None if they specify none.
 
-    `name` is that of its row, if it has one; `folder` is where it runs.
+    `name` is the name of the image's row, if it has one; `folder` is the working directory.
     """
     options = options_of(words)
     program = name or "".join(words[:1]).rpartition("/")[2]
@@ -220,7 +220,7 @@ def page_in_arguments(name: str, words: Sequence[str], files: Readable, folder: 
         return Page(file_server(files, root, "SimpleHTTP/0.6", lists=True), combined), port_of(number, 8000)
     if program == "nc":
         return Page(text_page(""), quiet), port_of(options.get("p", number), 31337)
-    if program == "httpd" and not name:  # Of busybox.
+    if program == "httpd" and not name:  # busybox httpd.
         root = posixpath.join(folder, options.get("h", ""))
         return Page(file_server(files, root, "busybox httpd"), quiet), port_of(options.get("p", number), 80)
     return None
@@ -251,7 +251,7 @@ def file_server(files: Readable, root: str, server: str, *, lists: bool = False)
 
 
 def options_of(words: Sequence[str]) -> dict[str, str]:
-    """`-text=a`, `--port 80`, `-p 80` by name."""
+    """Parses options such as `-text=a`, `--port 80` and `-p 80` into values by name."""
     found: dict[str, str] = {}
     for place, word in enumerate(words):
         if word.startswith("-") and len(word) > 1:
@@ -262,6 +262,6 @@ def options_of(words: Sequence[str]) -> dict[str, str]:
 
 
 def port_of(text: str, otherwise: int) -> int:
-    """`:5678`, `0.0.0.0:5678` or `5678`."""
+    """Parses the port in `:5678`, `0.0.0.0:5678` or `5678`."""
     number = text.rpartition(":")[2]
     return int(number) if number.isdigit() else otherwise

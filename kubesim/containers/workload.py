@@ -42,7 +42,7 @@ class Workload:
 
     @property
     def attempt(self) -> int:
-        """0 for the first start."""
+        """The restart count; 0 for the first instance."""
         return self.container.attempt
 
     @property

@@ -25,7 +25,7 @@ INSTALL_SECONDS = 1.5
 
 
 def code_in(words: Sequence[str]) -> str | None:
-    """The program behind `-c`; None if there is none."""
+    """The code passed with `-c`; None if there is none."""
     rest = list(words)
     while rest and rest[0].startswith("-") and not rest[0].startswith("--"):
         if rest[0].endswith("c"):
@@ -48,9 +48,9 @@ def reads_file(words: Sequence[str]) -> bool:
 
 
 def _lacks(known: KnownImage | None, code: str, files: Files | None = None) -> str:
-    """A module that the container has and the interpreter has not; "" if there is none.
+    """An imported module that the container has but the simulated interpreter lacks; "" if there is none.
 
-    An official image has only the standard library and what `pip` has installed: a program that needs more fails.
+    An official image has only the standard library and what `pip` has installed, so other imports fail.
     """
     module = missing_module(code)
     is_there = not _is_known(known) or module.partition(".")[0] in sys.stdlib_module_names
@@ -96,7 +96,7 @@ def python(shell: Shell, words: Sequence[str]) -> Program:
     if code is None:
         files = [word for word in words if not word.startswith("-")]
         if not files:
-            return 0  # A prompt that finds no input.
+            return 0  # An interactive interpreter without input exits.
         name = files[0]
         data, problem = input_of(shell, name)
         if problem and _is_known(shell.environment.known):

@@ -56,19 +56,19 @@ class ContainerOS(AbstractOS):
     # -- files ----------------------------------------------------------------------------------------
 
     def path_exists(self, path: PurePosixPath) -> bool:
-        """Whether anything is there."""
+        """Whether the path exists."""
         return self._shell.files.exists(self._path(path))
 
     def path_is_file(self, path: PurePosixPath) -> bool:
-        """Whether it is a file."""
+        """Whether the path is a file."""
         return self._shell.files.read(self._path(path)) is not None
 
     def path_is_dir(self, path: PurePosixPath) -> bool:
-        """Whether it is a directory."""
+        """Whether the path is a directory."""
         return self._shell.files.is_directory(self._path(path))
 
     def path_is_symlink(self, _: PurePosixPath) -> bool:
-        """There are no links."""
+        """Always False: symbolic links are not reported."""
         return False
 
     def path_open(self, path: PurePosixPath, mode: str) -> MontyFileHandle:
@@ -80,29 +80,29 @@ class ContainerOS(AbstractOS):
         return MontyFileHandle(str(path), mode)
 
     def path_read_text(self, path: Where) -> str:
-        """The content."""
+        """Reads a file as text."""
         return self._read(path).decode()
 
     def path_read_bytes(self, path: Where) -> bytes:
-        """The content."""
+        """Reads a file as bytes."""
         return self._read(path)
 
     def path_write_text(self, path: Where, data: str) -> int:
-        """Replaces the content."""
+        """Overwrites a file with text."""
         self._write(path, data.encode())
         return len(data)
 
     def path_write_bytes(self, path: Where, data: bytes) -> int:
-        """Replaces the content."""
+        """Overwrites a file with bytes."""
         return self._write(path, data)
 
     def path_append_text(self, path: Where, data: str) -> int:
-        """Adds to the content."""
+        """Appends text to a file."""
         self._write(path, data.encode(), append=True)
         return len(data)
 
     def path_append_bytes(self, path: Where, data: bytes) -> int:
-        """Adds to the content."""
+        """Appends bytes to a file."""
         return self._write(path, data, append=True)
 
     def path_mkdir(self, path: PurePosixPath, parents: bool, exist_ok: bool) -> None:
@@ -126,7 +126,7 @@ class ContainerOS(AbstractOS):
             raise self._fail(problem, str(path))
 
     def path_iterdir(self, path: PurePosixPath) -> list[PurePosixPath]:
-        """What is in a directory."""
+        """Lists the entries of a directory."""
         if not self.path_is_dir(path):
             raise self._fail("No such file or directory", str(path))
         return [path / name for name in self._shell.files.entries(self._path(path))]
@@ -156,14 +156,14 @@ class ContainerOS(AbstractOS):
         """The absolute path."""
         return self._path(path)
 
-    # -- the rest -------------------------------------------------------------------------------------
+    # -- environment, time and randomness -------------------------------------------------------------
 
     def getenv(self, key: str, default: str | None = None) -> str | None:
-        """One variable."""
+        """Looks up an environment variable."""
         return self.get_environ().get(key, default)
 
     def get_environ(self) -> dict[str, str]:
-        """All variables."""
+        """All exported environment variables."""
         return {name: self._shell.variables[name] for name in self._shell.exported if name in self._shell.variables}
 
     def time(self, _caller: TimeCaller = "time.time") -> float:

@@ -28,16 +28,16 @@ if TYPE_CHECKING:
     Answer = ExternalReturnValue | ExternalExceptionData
 
 MEMORY_LIMIT = "/sys/fs/cgroup/memory.max"
-MEMORY_BYTES_MAX = 256 << 20  # What the interpreter may really take, whatever the container may.
-OWN_BYTES = 10 << 20  # What an interpreter takes itself.
+MEMORY_BYTES_MAX = 256 << 20  # The limit on the interpreter's real memory, whatever the container's limit.
+OWN_BYTES = 10 << 20  # The interpreter's memory overhead.
 KILLED = 137
 OOM_KILLED = "OOMKilled"
-# A loop of a million turns without a pause is taken for an endless one.
+# A loop of a million iterations without a pause is treated as infinite.
 TURNS = 50_000
 BREATHS_MAX = 20
-SLICE_ITERATIONS = 10_000  # Of loops and calls, after which the program is preempted.
+SLICE_ITERATIONS = 10_000  # The loop iterations and calls after which the program is preempted.
 STATE_BYTES_PER_ITERATION = 16  # Each preemption saves the state, so a program with a large one gets longer slices.
-COMPUTING_SECONDS_MAX = 2.0  # Real ones, for what counts no steps: one call of a built-in function.
+COMPUTING_SECONDS_MAX = 2.0  # The real-time limit for work that counts no steps, such as one built-in call.
 BUSY_SECONDS = 0.01
 CALL_STEPS = 200  # The work of one call to the container, so that a loop of them takes time.
 IDLE_SECONDS_MIN = 0.001  # A shorter sleep counts as such a call.
@@ -109,7 +109,7 @@ class PythonProcess:
         return 0
 
     def _answer(self, request: HttpRequest) -> HttpHandling:
-        """Lets the program answer a request, one after another."""
+        """Passes a request to the program. Requests are handled one at a time."""
         while self._is_busy:
             yield Sleep(BUSY_SECONDS)
         self._is_busy = True
@@ -138,7 +138,7 @@ class PythonProcess:
                 return "exit", ((yield from self._left(turn.arguments)),)
             answer = yield from self._do(turn.effect, turn.arguments)
 
-    # -- computing ------------------------------------------------------------------------------------
+    # -- execution ------------------------------------------------------------------------------------
 
     def _turn(self, answer: Answer) -> StepResult:
         """Runs until the program makes a call that has to wait."""
@@ -197,7 +197,7 @@ class PythonProcess:
         limit = (self._shell.files.read(MEMORY_LIMIT) or b"").decode().strip()
         return min(max(int(limit) - OWN_BYTES, 1 << 20), MEMORY_BYTES_MAX) if limit.isdigit() else MEMORY_BYTES_MAX
 
-    # -- what it wants --------------------------------------------------------------------------------
+    # -- calls from the program -----------------------------------------------------------------------
 
     def _do(self, effect: str, arguments: tuple[Any, ...]) -> Generator[Effect, bytes | None, Answer]:
         """Performs a call for the program; returns the result or the exception to raise in it."""
@@ -252,7 +252,7 @@ class PythonProcess:
             return {"exc_type": "TimeoutError", "message": "timed out"}
         return {"return_value": (reply.code, dict(reply.headers), reply.body) if effect == "fetch" else None}
 
-    # -- its end --------------------------------------------------------------------------------------
+    # -- termination ----------------------------------------------------------------------------------
 
     def _left(self, arguments: tuple[Any, ...]) -> Program:
         """Handles `sys.exit(…)` with a number, None or a message."""
@@ -295,4 +295,4 @@ def _printed(output: list[tuple[Any, str]]) -> tuple[tuple[int, bytes], ...]:
 
 
 def _unanswered(*_: Any) -> None:
-    """Never called: the program is stopped at the call, and answered by `PythonProcess`."""
+    """Never called: the program is suspended at the call, and `PythonProcess` provides the result."""

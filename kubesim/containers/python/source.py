@@ -21,7 +21,7 @@ CALLS = {
     "sys.stdout.write": "write", "sys.stderr.write": "complain", "sys.stdout.flush": "flush",
     "sys.stderr.flush": "flush",
 }  # fmt: skip
-UNPARSABLE = (SyntaxError, ValueError, RecursionError, MemoryError)  # The last two: it is nested too deeply.
+UNPARSABLE = (SyntaxError, ValueError, RecursionError, MemoryError)  # The last two mean too deep nesting.
 
 
 class Edit(NamedTuple):
@@ -39,7 +39,7 @@ def missing_module(code: str) -> str:
     try:
         nodes = list(ast.walk(ast.parse(code)))
     except UNPARSABLE:
-        return ""  # It says so itself when it is run.
+        return ""  # The error is reported when the program runs.
     names = [each.name for node in nodes if isinstance(node, ast.Import) for each in node.names]
     names += [node.module or "." for node in nodes if isinstance(node, ast.ImportFrom)]
     return next((name for name in names if name.partition(".")[0] not in BUNDLED and name not in LIBRARY), "")
@@ -109,7 +109,7 @@ def _wrap(node: ast.expr, counter: str) -> list[Edit]:
 
 
 def _dotted(node: ast.expr) -> str:
-    """`sys.stdout.write`"""
+    """The dotted name of an expression, such as `sys.stdout.write`."""
     if isinstance(node, ast.Attribute):
         return f"{_dotted(node.value)}.{node.attr}"
     return node.id if isinstance(node, ast.Name) else "?"

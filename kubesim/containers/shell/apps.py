@@ -24,12 +24,12 @@ VERSION_OPTIONS = ("-v", "-V", "--version", "-version", "version")
 PI = re.compile(r"\bbpi\((\d{1,6})\)")
 PI_DIGITS_MAX = 4000
 PRINT = re.compile(r"""\s*console\.log\((?:'([^']*)'|"([^"]*)"|process\.env\.(\w+)|(\d+(?: *[-+*] *\d+)*))\)[;\s]*""")
-SCRIPT_LENGTH_MAX = 4096  # Of JavaScript.
+SCRIPT_LENGTH_MAX = 4096  # The limit for JavaScript source.
 NGINX_SIGNALS = {"reload": "HUP", "quit": "QUIT", "stop": "TERM"}
 
 
 def version_in(shell: Shell, image: str) -> str:
-    """The version of a program: that of this container's tag if it is the program's `image`, else the latest."""
+    """A program's version: from the container's tag if it runs the program's `image`, else the latest."""
     own = shell.environment.known
     known = own if own is not None and own.version and image in ("", own.name, own.serves) else known_image(image)
     return known.version if known is not None else ""
@@ -77,7 +77,7 @@ def is_simulated_script(known: KnownImage | None, words: Sequence[str]) -> bool:
 
 
 def perl(shell: Shell, words: Sequence[str]) -> Result:
-    """The version, and `print bpi(2000)` of the Job in Kubernetes' documentation."""
+    """Simulates `perl`: its version, and `print bpi(2000)` from the Job in the Kubernetes documentation."""
     if match := PI.search(" ".join(words)):
         digits = int(match[1])
         if digits > PI_DIGITS_MAX:
@@ -107,7 +107,7 @@ def pi(digits: int) -> str:
 
 
 def node(shell: Shell, words: Sequence[str]) -> Result:
-    """--version, and -e with `console.log` of texts, variables and sums."""
+    """Simulates `node`: --version, and -e with `console.log` of strings, variables and arithmetic."""
     script = _value(words, "-e")
     if not script:
         return Result(f"v{version_in(shell, 'node')}\n" if set(words) & set(VERSION_OPTIONS) else "")
@@ -125,7 +125,7 @@ def node(shell: Shell, words: Sequence[str]) -> Result:
 
 
 def _value(words: Sequence[str], option: str) -> str:
-    """What stands behind an option, apart or joined."""
+    """The value of an option, given as the next word or attached to it."""
     for place, word in enumerate(words):
         if word == option:
             return words[place + 1] if place + 1 < len(words) else ""

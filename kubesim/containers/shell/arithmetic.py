@@ -54,7 +54,7 @@ def _tokens(text: str) -> tuple[Token, ...]:
 
 
 class _Reader:
-    """Recursive descent that computes as it reads. Both sides of `&&`, `||` and `?:` are read."""
+    """A recursive descent parser that evaluates as it parses. Both sides of `&&`, `||` and `?:` are parsed."""
 
     def __init__(self, tokens: tuple[Token, ...], lookup: Lookup, assign: Assign) -> None:
         self.place = 0
@@ -150,7 +150,7 @@ class _Reader:
 
 
 def number_of(text: str) -> int:
-    """`10`, `010` (eight) or `0x10`."""
+    """Parses a decimal (`10`), octal (`010`) or hexadecimal (`0x10`) number."""
     try:
         base = 8 if text[0] == "0" else 10
         return wrap_int64(int(text, 16 if text[:2].lower() == "0x" else base))

@@ -41,8 +41,8 @@ REPLACEMENT = re.compile(r"\\&|\\\\|&|[^\\&]+|\\")
 FIELDS_MAX = 100_000
 NODE_STEPS = 2
 TEXT_BYTES_PER_STEP = 256
-OUTPUT_BYTES = 1 << 15  # It prints when it has so much, or before it waits for input.
-Value = Any  # A number (float) or a text; a `Field` is either.
+OUTPUT_BYTES = 1 << 15  # Output is flushed at this size, or before waiting for input.
+Value = Any  # A number (float) or a string; a `Field` can be either.
 
 
 class Field(str):
@@ -111,7 +111,7 @@ class Awk:
             yield Write(OUT, text.encode())
 
     def join(self, between: Value, texts: Sequence[str]) -> Working[str]:
-        """Joins texts, or runs out of memory."""
+        """Joins strings; runs out of memory if the result is too large."""
         separator = text_of(between)
         size = sum(map(len, texts)) + len(separator) * len(texts)
         if size > KEPT_BYTES:
@@ -164,7 +164,7 @@ class Awk:
         self.variables["NF"] = float(len(self._fields) - 1)
 
     def pieces(self, text: str, between: Value) -> Working[list[str]]:
-        """The fields of a text."""
+        """Splits a string into fields."""
         separator = text_of(between)
         if separator == " ":
             found = text.split(None, FIELDS_MAX)
@@ -260,7 +260,7 @@ class Awk:
     # -- values ---------------------------------------------------------------------------------------
 
     def text(self, node: Node) -> Working[str]:
-        """A value as a text."""
+        """Evaluates an expression as a string."""
         return text_of((yield from self.value(node)))
 
     def values(self, nodes: Sequence[Node]) -> Working[list[Value]]:
@@ -275,7 +275,7 @@ class Awk:
         return found
 
     def number(self, node: Node) -> Working[float]:
-        """A value as a number."""
+        """Evaluates an expression as a number."""
         return number_of((yield from self.value(node)))
 
     def _is_true(self, node: Node) -> Working[bool]:
@@ -333,7 +333,7 @@ class Awk:
         return (yield from _call(self, node[1], node[2]))
 
     def set(self, target: Node, value: Value) -> Working[Value]:
-        """Gives a variable, an item of an array or a field a value."""
+        """Assigns a value to a variable, an array element or a field."""
         if target[0] == "name":
             self.variables[target[1]] = value
             if target[1] == "NF":
@@ -376,7 +376,7 @@ class Awk:
         return ARITHMETIC[sign](a, b)
 
     def pattern(self, node: Node) -> Working[Regex]:
-        """A regular expression, written as one or as a text."""
+        """Compiles a regular expression that is given as a literal or as a string."""
         return self.compile(node[1] if node[0] == "regex" else (yield from self.text(node)))
 
     def compile(self, pattern: str) -> Regex:
@@ -410,7 +410,7 @@ ARITHMETIC: dict[str, Callable[[float, float], float]] = {
 
 
 def _comparable(left: Value, right: Value) -> tuple[Value, Value]:
-    """Both as numbers if both look like such, else as texts."""
+    """Converts both operands to numbers if both look numeric, or else to strings."""
     numbers = [
         isinstance(each, float) or (isinstance(each, Field) and NUMERIC.fullmatch(each)) for each in (left, right)
     ]

@@ -209,7 +209,7 @@ class _Reader:
         return (word, values, target)
 
     def _closes(self) -> bool:
-        """Whether the bracket that is opened here closes the whole list of `print (…)`."""
+        """Whether the parenthesis at this position encloses the whole argument list of `print (…)`."""
         depth = 0
         for place in range(self._place, len(self._tokens)):
             kind, text = self._tokens[place]

@@ -20,7 +20,7 @@ SIGNALS = {
     "HUP": 1, "INT": 2, "QUIT": 3, "ABRT": 6, "KILL": 9, "USR1": 10, "SEGV": 11, "USR2": 12, "PIPE": 13, "ALRM": 14,
     "TERM": 15, "CHLD": 17, "CONT": 18, "STOP": 19, "TSTP": 20, "WINCH": 28,
 }  # fmt: skip
-ENDING = (1, 2, 3, 6, 9, 10, 12, 13, 14, 15)  # Those that end a process without a handler.
+ENDING = (1, 2, 3, 6, 9, 10, 12, 13, 14, 15)  # Signals that terminate a process that has no handler.
 
 
 def cd(shell: Shell, words: Sequence[str]) -> Program:
@@ -46,13 +46,13 @@ def leave(kind: type[Exit | Return], shell: Shell, words: Sequence[str]) -> Prog
 
 
 def skip(_shell: Shell, words: Sequence[str], *, continues: bool) -> Program:
-    """`break N`, `continue N`: leaves a loop, or several, or only this round."""
+    """`break N` leaves N loops; `continue N` starts the next iteration of the Nth enclosing loop."""
     yield from ()
     raise LoopControl(depth=int(words[0]) if words and words[0].isdigit() else 1, continues=continues)
 
 
 def export(shell: Shell, words: Sequence[str]) -> Program:
-    """Variables for the programs that are started."""
+    """Exports variables to child processes, or lists the exported ones."""
     if not words or list(words) == ["-p"]:
         for name in sorted(shell.exported):
             yield Write(OUT, f"export {name}='{shell.variables.get(name, '')}'\n".encode())
@@ -73,7 +73,7 @@ def export(shell: Shell, words: Sequence[str]) -> Program:
 
 
 def local(shell: Shell, words: Sequence[str]) -> Program:
-    """`local a=1`, `declare`, `readonly`: variables."""
+    """`local a=1`, `declare` and `readonly`: sets variables."""
     yield from ()
     for word in words:
         name, sign, value = word.partition("=")
@@ -99,7 +99,7 @@ def unset(shell: Shell, words: Sequence[str]) -> Program:
 
 
 def read(shell: Shell, words: Sequence[str]) -> Program:
-    """A line of input into variables, split at blanks or at $IFS; `-p PROMPT`, `-r`, `-a ARRAY`."""
+    """Reads a line into variables, splitting it at whitespace or $IFS; supports `-p PROMPT`, `-r` and `-a ARRAY`."""
     names = list[str]()
     queue = list(words)
     is_raw = False
@@ -136,7 +136,7 @@ def read(shell: Shell, words: Sequence[str]) -> Program:
 
 
 def set_(shell: Shell, words: Sequence[str]) -> Program:
-    """`set -euo pipefail`, `set -- a b`; without words the variables."""
+    """`set -euo pipefail`, `set -- a b`. Without arguments, lists the variables."""
     if not words:
         for name, value in sorted(shell.variables.items()):
             yield Write(OUT, f"{name}='{value}'\n".encode())
@@ -169,18 +169,18 @@ def let(shell: Shell, words: Sequence[str]) -> Program:
 
 
 def trap(shell: Shell, words: Sequence[str]) -> Program:
-    """`trap 'echo bye' EXIT`: what is done at the end. How signals end process 1 is in `sigterm.py`."""
+    """`trap 'echo bye' EXIT`: registers a handler. See `sigterm.py` for how signals terminate process 1."""
     yield from ()
     for signal in words[1:]:
         shell.traps["EXIT" if signal in ("0", "EXIT") else signal] = "" if words[0] == "-" else words[0]
     return 0
 
 
-# -- the background -------------------------------------------------------------------------------------
+# -- background jobs ------------------------------------------------------------------------------------
 
 
 def job_of(shell: Shell, word: str) -> Process | None:
-    """What `%1`, `%%` or a process id names."""
+    """Resolves `%1`, `%%` or a PID to a job's process."""
     if word in ("%%", "%+", "%"):
         return shell.jobs[-1].process if shell.jobs else None
     number = word.removeprefix("%")
@@ -194,7 +194,7 @@ def _lookup_steps(shell: Shell) -> int:
 
 
 def wait(shell: Shell, words: Sequence[str]) -> Program:
-    """Until everything in the background has ended, or only what is named; `-n`: until the next one has."""
+    """Waits for all background jobs, or for the given ones. With `-n`, waits for the next one to exit."""
     named = [word for word in words if not word.startswith("-")]
     processes = yield from shell.work.map(partial(job_of, shell), named, _lookup_steps(shell))
     found = dict(zip(named, processes, strict=True))
@@ -222,7 +222,7 @@ def jobs(shell: Shell, words: Sequence[str]) -> Program:
 
 
 def fg(shell: Shell, words: Sequence[str]) -> Program:
-    """Waits for what was in the background; ^C ends it."""
+    """Waits for a background job in the foreground, where Ctrl-C terminates it."""
     process = job_of(shell, words[0] if words else "%%")
     if process is None:
         yield shell.complaint(f"fg: {words[0] if words else 'current'}: no such job")
@@ -275,15 +275,15 @@ def _signal(shell: Shell, word: str, number: int) -> Program:
     return 0
 
 
-# -- other words ----------------------------------------------------------------------------------------
+# -- other built-ins ------------------------------------------------------------------------------------
 
 
 def source(shell: Shell, words: Sequence[str]) -> Program:
-    """`. FILE`: a script in this shell."""
+    """`. FILE`: runs a script in the current shell."""
     data = shell.files.read(shell.path(words[0])) if words else None
     if data is None:
         if words and shell.unknown and shell.files.may_be_there(path := shell.path(words[0])):
-            # Without its library nobody can say what the script does: all of it is an unknown program.
+            # Without the sourced file the script cannot be simulated, so it is treated as an unknown program.
             raise Exit((yield from shell.run_words([path], is_last=True)))
         name = words[0] if words else ""
         yield shell.complaint(f"can't open '{name}': No such file or directory")
@@ -301,7 +301,7 @@ def source(shell: Shell, words: Sequence[str]) -> Program:
 
 
 def type_(shell: Shell, words: Sequence[str]) -> Program:
-    """What a word would run."""
+    """Prints what each command name resolves to."""
     code = 0
     for word in words:
         yield from shell.visit_file()
@@ -321,7 +321,7 @@ def type_(shell: Shell, words: Sequence[str]) -> Program:
 
 
 def command(shell: Shell, words: Sequence[str]) -> Program:
-    """`command -v NAME`: where a program is; `command NAME …` runs it."""
+    """`command -v NAME` prints a program's path; `command NAME …` runs it."""
     if words and not words[0].startswith("-"):
         return (yield from shell.run_words(words))
     rest = [word for word in words if not word.startswith("-")]
@@ -349,7 +349,7 @@ def eval_(shell: Shell, words: Sequence[str]) -> Program:
 
 
 def alias(shell: Shell, words: Sequence[str]) -> Program:
-    """`alias k=kubectl`; without words those that there are."""
+    """Defines aliases (`alias k=kubectl`). Without arguments, lists them."""
     for word in words or shell.aliases:
         name, sign, value = word.partition("=")
         if sign:
@@ -383,13 +383,13 @@ def pwd(shell: Shell, _: Sequence[str]) -> Program:
 
 
 def nothing(_shell: Shell, _words: Sequence[str]) -> Program:
-    """`:`, `umask` and the like: accepted."""
+    """A no-op for `:`, `umask` and similar built-ins."""
     yield from ()
     return 0
 
 
 def false(_shell: Shell, _words: Sequence[str]) -> Program:
-    """Fails."""
+    """Exits with code 1."""
     yield from ()
     return 1
 
@@ -404,7 +404,7 @@ def shift(shell: Shell, words: Sequence[str]) -> Program:
 
 
 def test(shell: Shell, words: Sequence[str]) -> Program:
-    """A condition."""
+    """Evaluates a condition."""
     try:
         return int(not evaluate_test(words, shell))
     except BadTestError as error:

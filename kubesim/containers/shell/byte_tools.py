@@ -115,7 +115,7 @@ def dd(shell: Shell, words: Sequence[str]) -> Program:
 
 
 def _copy_input(shell: Shell, source: str, target: str, skipped: int, limit: int | None) -> Working[int]:
-    """Copies a file or standard input for `dd`; the number of bytes, or -1 if the file cannot be read."""
+    """Copies a file or standard input for `dd`; returns the number of bytes, or -1 if the file cannot be read."""
     reading = Input(shell, "dd", [source] if source else [])
     file = shell.files.status(shell.path(source)) if source else None
     if target and isinstance(file, LargeFile) and not skipped:
@@ -139,7 +139,7 @@ def _copy_input(shell: Shell, source: str, target: str, skipped: int, limit: int
 
 
 def dump(name: str, shell: Shell, words: Sequence[str]) -> Program:
-    """`hexdump -C`, `xxd`, `od -c`: sixteen bytes a line."""
+    """`hexdump -C`, `xxd`, `od -c`: prints 16 bytes per line."""
     options = options_of(words, "Cn:s:cAt:vpxob")
     source = Input(shell, name, options.words)
     limit = number_of(options.get("n"), str(DISK_BYTES))
@@ -178,7 +178,7 @@ def _row(name: str, offset: int, row: bytes, *, as_characters: bool) -> str:
 
 
 def cmp(shell: Shell, words: Sequence[str]) -> Result:
-    """Where two files differ first."""
+    """Prints the position of the first difference between two files."""
     letters, paths = flags_of(words)
     if len(paths) != 2:
         raise ToolError("missing operand", 2)
@@ -236,7 +236,7 @@ def tar(shell: Shell, words: Sequence[str]) -> Program:
 
 
 def _pack(shell: Shell, where: str, paths: Sequence[str]) -> Working[tuple[bytes, str]]:
-    """The archive, and what was wrong."""
+    """Creates an archive; returns it and any error messages."""
     import tarfile
 
     err = ""
@@ -271,7 +271,7 @@ def _pack(shell: Shell, where: str, paths: Sequence[str]) -> Working[tuple[bytes
 def _unpack(
     shell: Shell, where: str, data: bytes, wanted: Sequence[str], *, writes: bool
 ) -> Working[tuple[list[str], str]]:
-    """The names in an archive, and what was wrong."""
+    """Lists an archive and, with `writes`, extracts it; returns the names and any error messages."""
     import tarfile
 
     names = list[str]()

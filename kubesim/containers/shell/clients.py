@@ -21,19 +21,19 @@ from kubesim.containers.shell.net_tools import dial, look_up
 from kubesim.containers.shell.tools import Shell, Tool, input_of
 from kubesim.containers.sql import Query, Table, statements_of
 
-# Of a client, and of pg_isready.
+# The connection timeouts of a client and of pg_isready.
 PATIENCE_SECONDS = 30.0
 READY_SECONDS = 3.0
 ADDRESS = re.compile(r"[a-z+]+://(?:([^:@/]*)(?::([^@/]*))?@)?([^:/?,]*)(?::(\d+))?[^/]*(?:/([\w-]*))?.*", re.DOTALL)
-Arguments = dict[str, str]  # By long name; "" has the words that are no options, as a shell would quote them.
+Arguments = dict[str, str]  # By long option name; "" holds the positional arguments, shell-quoted.
 
 
 class Client(NamedTuple):
     """The connection options and errors of one client. Messages contain {host}, {port} and {why}."""
 
     port: int
-    letters: str  # Of options with a value, each before its long name.
-    variables: str  # That stand for options.
+    letters: str  # The options that take a value, as `letter:long-name` pairs.
+    variables: str  # Environment variables that set options, as `VARIABLE:long-name` pairs.
     no_host: str
     no_server: str
     code: int = 1
@@ -66,7 +66,7 @@ MONGO = Client(
 
 
 def arguments_of(client: Client, words: Sequence[str]) -> Arguments:
-    """`-h db`, `-hdb`, `-tAc TEXT`, `--host=db`, `--host db`, or a URL."""
+    """Parses a client's arguments: `-h db`, `-hdb`, `-tAc TEXT`, `--host=db`, `--host db`, or a URL."""
     pairs = [each.split(":") for each in client.letters.split()]
     names = dict(pairs)
     rest = list(words)
@@ -114,25 +114,25 @@ class Session:
         self.is_local = host in ("", "localhost", "127.0.0.1") or host.startswith("/")
         self.host, port = "127.0.0.1" if self.is_local else host, self.given.get("port", port)
         self.port = int(port) if port.isdecimal() else client.port
-        self.shows = shell.is_terminal and isinstance(shell.streams.get(OUT, OUT), int)  # To a person.
+        self.shows = shell.is_terminal and isinstance(shell.streams.get(OUT, OUT), int)  # Output goes to a terminal.
         self.is_typed = shell.is_terminal and isinstance(shell.streams.get(0, 0), int)
 
     def send(self, data: bytes | None, seconds: float = PATIENCE_SECONDS) -> Generator[Effect, bytes | None, bytes]:
-        """What the server answers; NotConnectedError if there is none."""
+        """Sends data and returns the server's response; raises NotConnectedError if it is unreachable."""
         addresses = (self.host,) if self.is_local else (yield from look_up(self.shell, self.host)).addresses
         if not addresses:
             raise NotConnectedError(self.client.no_host.format(host=self.host, port=self.port))
         reply = yield from dial(self.shell, addresses[0], self.port, data=data, seconds=seconds)
         if reply.outcome not in (ANSWERED, CONNECTED):
             raise self.failure("Connection timed out" if reply.outcome == LOST else "Connection refused")
-        return b"" if reply.body.startswith(b"HTTP/") else reply.body  # So answers a program that is not known.
+        return b"" if reply.body.startswith(b"HTTP/") else reply.body  # An unknown program responds with HTTP.
 
     def failure(self, why: str) -> NotConnectedError:
         """The client's error message."""
         return NotConnectedError(self.client.no_server.format(host=self.host, port=self.port, why=why))
 
     def line(self, prompt: str) -> Generator[Effect, bytes | None, str]:
-        """The next line of input; "" at its end, or after a word that leaves."""
+        """The next line of input; "" at the end of input or after a quit command."""
         if self.is_typed:
             yield Write(OUT, prompt.encode())
         line = (yield from self.shell.read_line()).decode(errors="replace")
@@ -140,7 +140,7 @@ class Session:
 
 
 def redis_cli(session: Session) -> Program:
-    """One command, or those of its input."""
+    """Runs the command in the arguments, or the commands on standard input."""
     password = session.given.get("pass", session.given.get("password", ""))
     command = session.given[""]
     yield from session.send(None)
@@ -172,7 +172,7 @@ def _redis_text(reply: Reply, *, is_raw: bool) -> str:
 
 
 def sql(session: Session) -> Program:
-    """mysql and psql: the statements of an option, of a file or of the input."""
+    """mysql and psql: runs the statements from an option, a file or standard input."""
     given = session.given
     is_mysql = session.client is MYSQL
     user = given.get("user") or given.get("username") or ("root" if is_mysql else "postgres")
@@ -210,7 +210,7 @@ def sql(session: Session) -> Program:
 
 
 def _statements(session: Session, prompt: str) -> Generator[Effect, bytes | None, str]:
-    """Lines, up to one that ends a statement."""
+    """Reads lines until one completes a statement."""
     text = ""
     while line := (yield from session.line("    -> " if text.strip() else prompt)):
         text += line
@@ -227,7 +227,7 @@ def _ask(session: Session, query: Query) -> Generator[Effect, bytes | None, Tabl
 
 
 def _aligned(table: Table, null: str) -> tuple[list[int], list[str]]:
-    """The widths of the columns, and the rows with numbers to the right."""
+    """The column widths and the formatted rows, with numbers right-aligned."""
     rows = [[null if cell is None else cell for cell in row] for row in table.rows]
     widths = [max(len(str(cell)) for cell in column) for column in zip(table.columns, *rows, strict=True)]
     return widths, [" | ".join(f"{cell:{width}}" for cell, width in zip(row, widths, strict=True)) for row in rows]
@@ -269,7 +269,7 @@ def _psql_text(session: Session, statement: str, table: Table) -> str:
 
 
 def mongosh(session: Session) -> Program:
-    """Connects; of commands it knows `ping` and `show dbs`."""
+    """Connects to the server. Only the commands `ping` and `show dbs` are supported."""
     yield from session.send(None)
     script = session.given.get("eval", "")
     while line := script or (yield from session.line("test> ")):
@@ -287,7 +287,7 @@ def mongosh(session: Session) -> Program:
 
 
 def mysqladmin(session: Session) -> Program:
-    """`ping`, and whatever else: whether the server listens."""
+    """Checks whether the server is listening. Every subcommand is treated as `ping`."""
     try:
         yield from session.send(None)
     except NotConnectedError:
@@ -297,7 +297,7 @@ def mysqladmin(session: Session) -> Program:
 
 
 def pg_isready(session: Session) -> Program:
-    """Whether the server listens."""
+    """Checks whether the server is listening."""
     code = 0
     try:
         yield from session.send(None, READY_SECONDS)
@@ -310,7 +310,7 @@ def pg_isready(session: Session) -> Program:
 
 
 MYSQL_VERSION = "{name}  Ver {version} for Linux on x86_64 (MySQL Community Server - GPL)"
-KINDS = {  # By name: how it connects, what it does then, how it tells its version.
+KINDS = {  # By name: the client's options, its implementation and its version format.
     **dict.fromkeys(("redis-cli", "valkey-cli"), (REDIS, redis_cli, "{name} {version}")),
     "mysql": (MYSQL, sql, MYSQL_VERSION),
     "mysqladmin": (MYSQL, mysqladmin, MYSQL_VERSION),
@@ -323,7 +323,7 @@ KINDS = {  # By name: how it connects, what it does then, how it tells its versi
 
 
 def is_interactive(name: str, words: Sequence[str]) -> bool:
-    """Whether a program is a client that reads its commands."""
+    """Whether a program is a client that reads commands from standard input."""
     if name not in KINDS or KINDS[name][1] in (mysqladmin, pg_isready):
         return False
     given = arguments_of(KINDS[name][0], words)

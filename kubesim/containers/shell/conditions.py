@@ -19,7 +19,7 @@ NUMBERS: dict[str, Callable[[int, int], bool]] = {
 }  # fmt: skip
 WORDS_MAX = 200
 MODES = {"-r": READ, "-w": WRITE, "-x": EXECUTE}
-OTHER_KINDS = ("-S", "-p", "-b", "-k", "-u", "-g")  # Sockets and the like, of which there are none.
+OTHER_KINDS = ("-S", "-p", "-b", "-k", "-u", "-g")  # Sockets and other kinds of files that are not simulated.
 
 
 class BadTestError(Exception):
@@ -107,12 +107,12 @@ class DoubleBracket:
     """`[[ … ]]` with its words already expanded: right sides of `==` are patterns unless they were quoted."""
 
     def __init__(self, words: Sequence[tuple[str, str]], shell: Variables) -> None:
-        self._words = words  # As they were written, and what they mean.
+        self._words = words  # Each word as written and as expanded.
         self._place = 0
         self._shell = shell
 
     def value(self) -> Working[bool]:
-        """Whether it holds."""
+        """Evaluates the condition."""
         found = yield from self._any()
         if self._place != len(self._words):
             raise ScriptError("syntax error in conditional expression")

@@ -170,7 +170,7 @@ def _limit(options: Options) -> float:
 
 
 def _given(options: Options, url: Url) -> Addresses | None:
-    """What --resolve says of a host and a port."""
+    """The addresses that --resolve specifies for a URL's host and port."""
     for each in reversed(options.resolve):
         host, port, addresses = (*each.lstrip("+").split(":", 2), "", "")[:3]
         if host.lower() in (url.host.lower(), "*") and port == str(url.port):
@@ -227,7 +227,7 @@ def _judge(transfer: Transfer, options: Options, milliseconds: int, limit: float
         )
 
 
-# -- what is shown ----------------------------------------------------------------------------------------
+# -- output -----------------------------------------------------------------------------------------------
 
 
 def _show(shell: Shell, options: Options, transfer: Transfer) -> Program:
@@ -263,7 +263,7 @@ def _show(shell: Shell, options: Options, transfer: Transfer) -> Program:
 
 
 def _verbose(shell: Shell, transfer: Transfer) -> Program:
-    """-v: how the connection came about, the certificate, and both heads."""
+    """Prints the output of -v: the connection, the certificate, and the request and response headers."""
     url = transfer.url
     call = transfer.call
     reply = transfer.reply
@@ -313,7 +313,7 @@ def _now(shell: Shell) -> datetime:
 
 
 def _hides(options: Options, transfer: Transfer) -> bool:
-    """Whether there is nothing to be shown of an answer: -f hides errors, and without trust nothing is read."""
+    """Whether the response is suppressed: -f hides HTTP errors, and nothing is read from an untrusted server."""
     return bool(transfer.code) and not (transfer.code == 22 and "fail-with-body" in options.flags)
 
 
@@ -357,7 +357,7 @@ def _write_out(text: str, transfer: Transfer) -> str:
     return text.replace("\\n", "\n").replace("\\t", "\t").replace("\\r", "\r")
 
 
-# -- its options ------------------------------------------------------------------------------------------
+# -- options ----------------------------------------------------------------------------------------------
 
 FLAGS = {
     "s": "silent", "S": "show-error", "k": "insecure", "f": "fail", "i": "include", "I": "head", "L": "location",

@@ -46,7 +46,7 @@ BASH = Dialect(
         (r"(.*): bad number", r"[: \1: integer expression expected"),
     ),
 )
-PROMPTS = {"alpine": r"\s-\v\$ ", "redhat": r"[\u@\h \W]\$ "}  # Of bash, where it is not Debian's.
+PROMPTS = {"alpine": r"\s-\v\$ ", "redhat": r"[\u@\h \W]\$ "}  # The bash prompts that differ from Debian's.
 PROMPT_LENGTH_MAX = 1024
 VERSION = "5.2"
 
@@ -70,7 +70,7 @@ def format_error(dialect: Dialect, name: str, line: int, text: str) -> bytes:
 
 
 def expand_prompt(template: str, name: str, user: str, host: str, directory: str, home: str) -> str:
-    r"""PS1 with its signs replaced: `\u@\h:\w\$ `."""
+    r"""Expands the escape sequences in PS1: `\u@\h:\w\$ `."""
     is_at_home = home not in ("", "/") and f"{directory}/".startswith(f"{home}/")
     short = f"~{directory[len(home) :]}" if is_at_home else directory
     signs = {

@@ -28,7 +28,7 @@ BUSYBOX_USAGE = (
     "Query DNS about HOST\n"
 )
 SILENCE = ";; connection timed out; no servers could be reached\n"
-LAST_OF_LIBC = (1, 28)  # Up to this version busybox asks by getaddrinfo.
+LAST_OF_LIBC = (1, 28)  # Up to this version, busybox nslookup uses getaddrinfo.
 COLUMNS = (24, 32, 40, 48)  # Where dig prints the TTL, the class, the type and the data.
 HEADER_BYTES = 12
 RECORD_BYTES = 12
@@ -69,13 +69,13 @@ class Question(NamedTuple):
     """The query that the arguments of dig or host describe."""
 
     name: str
-    type: str  # "": not said.
+    type: str  # "" if it is not specified.
     server: str
     options: frozenset[str]
 
 
 def question_of(words: Sequence[str]) -> Question:
-    """`@SERVER`, `-t TYPE`, `-x ADDRESS`, a type, a name and `+options`, in any order."""
+    """Parses `@SERVER`, `-t TYPE`, `-x ADDRESS`, a type, a name and `+options`, in any order."""
     name = ""
     type_ = ""
     server = ""
@@ -98,7 +98,7 @@ def question_of(words: Sequence[str]) -> Question:
 
 
 def dig(shell: Shell, words: Sequence[str]) -> Program:
-    """Asks one question."""
+    """Sends one DNS query and prints the response."""
     question = question_of(words)
     type_ = question.type or "A"
     options = question.options
@@ -152,7 +152,7 @@ def _line(record: Record) -> str:
 
 
 def _columns(*texts: str) -> str:
-    """Texts at dig's columns, with tabs; one blank after a text that is too long."""
+    """Aligns fields to dig's columns with tabs. A field that is too long is followed by one space."""
     line = texts[0]
     place = len(texts[0])
     for column, text in zip(COLUMNS, texts[1:], strict=False):
@@ -165,7 +165,7 @@ def _columns(*texts: str) -> str:
 
 
 def _address_of(shell: Shell, server: str) -> Generator[Effect, bytes | None, tuple[str, bool]]:
-    """The address of a server that may be named, and whether that name is not known."""
+    """Resolves a DNS server given by name or address; also returns whether the lookup failed."""
     if not server or is_address(server):
         return server, False
     found = yield from look_up(shell, server)
@@ -204,7 +204,7 @@ def host(shell: Shell, words: Sequence[str]) -> Program:
 
 
 def nslookup(shell: Shell, words: Sequence[str]) -> Program:
-    """The one that is in the container's image."""
+    """Runs the variant of nslookup that the container's image has: busybox or BIND."""
     options = [word for word in words if word.startswith("-")]
     others = [word for word in words if not word.startswith("-")]
     type_ = next((value.upper() for name, _, value in (each.partition("=") for each in options)
@@ -234,7 +234,7 @@ def _busybox_version(image: str) -> tuple[int, int] | None:
 
 def _bind_nslookup(shell: Shell, others: Sequence[str], type_: str) -> Program:
     if not others:
-        return 0  # It reads questions from its terminal.
+        return 0  # Interactive mode is not simulated.
     name = others[0]
     server = others[1] if len(others) > 1 else ""
     if is_address(name):
@@ -256,7 +256,7 @@ def _bind_nslookup(shell: Shell, others: Sequence[str], type_: str) -> Program:
 
 
 def _said(record: Record, *, dot: str = ".") -> str:
-    """A record as both programs print it; busybox leaves the last dot of a name away."""
+    """Formats a record for nslookup. busybox omits the trailing dot of a name."""
     if record.type in ("A", "AAAA"):
         return f"Name:\t{record.name}\nAddress: {record.data}\n"
     data = record.data if dot or record.type == "TXT" else record.data.rstrip(".")
@@ -296,7 +296,7 @@ def _busybox_nslookup(shell: Shell, type_: str, name: str, server: str = "") -> 
 
 
 def _old_busybox_nslookup(shell: Shell, name: str, server: str = "") -> Program:
-    """Up to 1.28: it asks as all other programs do, and shows the name behind each address."""
+    """nslookup of busybox up to 1.28, which uses the system resolver and reverse-resolves each address."""
     server = server or server_of(shell.environment)
     text = f"Server:    {server}\nAddress 1: {(yield from _with_name(shell, server))}\n\n"
     found = yield from look_up(shell, name)
@@ -317,7 +317,7 @@ def _with_name(shell: Shell, address: str) -> Generator[Effect, bytes | None, st
 
 
 def getent(shell: Shell, words: Sequence[str]) -> Program:
-    """`getent hosts NAME`, as programs that ask the C library would see it."""
+    """`getent hosts NAME`: resolves a name as programs that use the C library do."""
     if len(words) != 2 or words[0] not in ("hosts", "ahosts", "ahostsv4"):
         yield Write(ERR, b"Usage: getent hosts NAME\n")
         return 1

@@ -31,10 +31,11 @@ TEXT = re.compile(r"""[^"'\\$`*?\[]+|.""", re.DOTALL)
 BRACES = re.compile(r"(?<!\$)\{(?:(-?\d{1,18})\.\.(-?\d{1,18})|([^{}\s,'\"]*,[^{}\s'\"]*))\}")
 BLANKS = " \t\n"
 DECLARING = ("declare", "export", "local", "readonly")
-WORDS_MAX = 500_000  # Of a command, a loop or an array.
-PATHS_MAX = 20_000  # That match a pattern.
+WORDS_MAX = 500_000  # The limit for one command, loop or array.
+PATHS_MAX = 20_000  # The limit on matches of one glob pattern.
 SPLIT_LENGTH = 1 << 14  # A longer text is split piece by piece.
-# The value of `$(…)` that printed more than is kept. A variable may hold it, to fill memory, but it cannot be read.
+# The value of a `$(…)` whose output was too large to store. A variable can hold it, to use up memory, but reading it
+# fails.
 NOT_KEPT = "\0kubesim: not kept\0"
 NOT_KEPT_ERROR = f"the output of a command substitution is larger than {KEPT_BYTES >> 20} MiB; use a pipe instead"
 BREAK = "\0"  # Between the words of a quoted "$@".
@@ -57,20 +58,20 @@ class Variables:
         self.arguments = list(arguments)
         self.output = output
         self.processes = processes
-        self.streams: Streams = {}  # Those of the process that the shell runs in.
-        self._line = 1  # Of the command that runs; 0: it was typed.
+        self.streams: Streams = {}  # The streams of the process that the shell runs in.
+        self._line = 1  # The line of the current command; 0 for interactive input.
         self.variables = dict(environment.variables)
         self.arrays: dict[str, list[str]] = {}  # Child shells share the lists, so they are replaced and not changed.
-        self.hidden: dict[str, str | None] = {}  # What the local variables of the running function cover.
+        self.hidden: dict[str, str | None] = {}  # The values that the current function's locals shadow.
         self.exported = dict.fromkeys(environment.variables)
-        self.options: dict[str, None] = {}  # Of `set`: e, u, x, pipefail.
+        self.options: dict[str, None] = {}  # Options of `set`: e, u, x, pipefail.
         self.directory = environment.working_dir
         self.code = 0
         self.pid = 1
         self.last_job = ""  # `$!`
         self.is_terminal = False
         self._started_ns = unix_ns()
-        self._numbers = 0  # How many `$RANDOM` there were.
+        self._numbers = 0  # How many times `$RANDOM` was read.
 
     @property
     def work(self) -> Work:
@@ -83,7 +84,7 @@ class Variables:
 
     @property
     def base(self) -> str:
-        """Whose tools its image has: "debian", "alpine" …; "" if that is not known."""
+        """The base of the container's image, such as "debian" or "alpine"; "" if it is unknown."""
         known = self.environment.known
         return known.base if known is not None else ""
 
@@ -91,7 +92,7 @@ class Variables:
         return dialect_of(self.name, self.base)
 
     def prompt(self) -> str:
-        """What an interactive shell shows before a line."""
+        """The prompt of an interactive shell."""
         template = self.variables.get("PS1") or self._dialect().prompt
         name = self.name.rpartition("/")[2]
         user = "root" if self.environment.user_id == 0 else str(self.environment.user_id)
@@ -136,7 +137,7 @@ class Variables:
         return special or ""
 
     def _special(self, name: str) -> str | None:
-        """The value of what no assignment has made."""
+        """The value of a special parameter such as `$?` or `$#`; None for other names."""
         match name:
             case "?":
                 return str(self.code)
@@ -167,14 +168,14 @@ class Variables:
         return None
 
     def _random(self) -> int:
-        """A number below 32768 that depends on the Pod, the moment and how many there were before."""
+        """`$RANDOM`: a number below 32768, derived from the Pod, the virtual time and a counter."""
         self._numbers += 1
         self.files.saw_volume = True  # The script's result cannot be predicted.
         seed = f"{self.environment.hostname}/{self.unix_ns()}/{self._numbers}"
         return int.from_bytes(sha256(seed.encode()).digest()[:2], "big") >> 1
 
     def is_set(self, name: str) -> bool:
-        """Whether a variable has a value, be it empty."""
+        """Whether a variable is set, even to an empty value."""
         if name.isdigit():
             return int(name) <= len(self.arguments)
         return name in self.variables or name in self.arrays or self._special(name) is not None
@@ -186,7 +187,7 @@ class Variables:
         return self.arrays.get(name, [self.variables[name]] if name in self.variables else [])
 
     def assign(self, name: str, value: str) -> None:
-        """Gives a variable a value."""
+        """Assigns a value to a variable."""
         if name in self.arrays:
             self.arrays[name] = [value, *self.arrays[name][1:]]
             self.work.add(len(self.arrays[name]) // 64)
@@ -194,7 +195,7 @@ class Variables:
             self.variables[name] = value
 
     def declared(self, verb: str, raw: str) -> Generator[Effect, bytes | None, list[str]]:
-        """A word of `local` or `export`: an assignment is made at once, without splitting, and its name is left."""
+        """Expands an argument of `local` or `export`. An assignment is applied unsplit, and its name is returned."""
         name, sign, value = raw.partition("=")
         if not name.isidentifier():
             return (yield from self.words(raw))
@@ -214,7 +215,7 @@ class Variables:
         self.hidden = outer
 
     def set(self, name: str, raw: str) -> Expanded:
-        """An assignment as it is written: `a=1`, `a+=1`, `a=(1 2)`, `a[3]=x`; returns the value."""
+        """Performs an unexpanded assignment (`a=1`, `a+=1`, `a=(1 2)`, `a[3]=x`) and returns the value."""
         adds = name.endswith("+")
         name = name.rstrip("+")
         if self.variables.get(name) is NOT_KEPT and (adds or f"${name}" in raw):
@@ -281,18 +282,18 @@ class Variables:
         return {name: self.variables[name] for name in self.exported if name in self.variables}
 
     def home(self) -> str:
-        """Where `cd` goes."""
+        """The home directory."""
         return self.variables.get("HOME", "/root" if self.environment.user_id == 0 else "/")
 
 
-# -- from a word as it is written to the words that it means -------------------------------------------------
+# -- word expansion ------------------------------------------------------------------------------------------
 
 
 def expand(raw: str, scope: Variables) -> Generator[Effect, bytes | None, Pieces]:
-    """The pieces of a word, each with whether it was quoted: unquoted output is split and matched by the caller."""
+    """Expands a word into pieces, each marked as quoted or not. The caller splits and globs unquoted pieces."""
     if PLAIN.fullmatch(raw):
         return [(raw, True)]
-    if raw.startswith("<("):  # A file with what a command prints.
+    if raw.startswith("<("):  # Process substitution.
         printed = yield from scope.output(raw[2:-1])
         return [(scope.files.stream(f"{_readable(printed)}\n".encode() if printed else b""), True)]
     if match := VARIABLE.fullmatch(raw):
@@ -369,7 +370,7 @@ def text_of(raw: str, scope: Variables, *, is_assigned: bool = False) -> Expande
 def _dollar(
     raw: str, place: int, scope: Variables, *, quoted: bool
 ) -> Generator[Effect, bytes | None, tuple[str, int]]:
-    """What `$…` means, and where it ends."""
+    """Expands the `$…` at `place`; returns its value and its end position."""
     if raw.startswith("$((", place):
         end = bracket_end(raw, place + 1)
         if raw[end - 2] == ")":
@@ -394,7 +395,7 @@ def _listed(values: list[str], sign: str, *, quoted: bool) -> str:
 
 
 def _braced(inside: str, scope: Variables, *, quoted: bool) -> Expanded:
-    """`${…}`."""
+    """Expands `${…}`."""
     counts = inside.startswith("#") and len(inside) > 1
     match = BRACED.fullmatch(inside[1:] if counts else inside)
     if match is None or (counts and match[4]):
@@ -423,7 +424,7 @@ def _braced(inside: str, scope: Variables, *, quoted: bool) -> Expanded:
 
 
 def _changed(name: str, value: str, rest: str, scope: Variables) -> Expanded:
-    """What an operator behind the name makes of its value."""
+    """Applies the operator that follows the name in `${…}` to the variable's value."""
     if match := re.fullmatch(r"(:?)([-=?+])(.*)", rest, re.DOTALL):
         is_there = bool(value) if match[1] else scope.is_set(name)
         if match[2] == "+":
@@ -453,7 +454,7 @@ def _changed(name: str, value: str, rest: str, scope: Variables) -> Expanded:
 
 
 def _trimmed(value: str, sign: str, pattern: str, scope: Variables) -> Expanded:
-    """`${name##*/}` and the like."""
+    """Removes a prefix or a suffix, as in `${name##*/}`."""
     glob = glob_regex(pattern, is_lazy=sign == "#")
     regex = {"#": glob, "##": glob, "%": rf"(.*){glob}\z", "%%": rf"(.*?){glob}\z"}[sign]
     found = yield from scope.processes.patterns.glob(regex).search(value, anchored=True)
@@ -471,7 +472,7 @@ def _replaced(value: str, pattern: str, other: str, scope: Variables, *, everywh
 
 
 def fields(pieces: Pieces, scope: Variables) -> Working[list[str]]:
-    """Splits what is not quoted at the characters of $IFS, and replaces patterns by the names that match."""
+    """Splits unquoted pieces at the characters of $IFS, and expands glob patterns."""
     whole = "".join([text for text, _ in pieces])
     if pieces and BREAK not in whole and all(quoted for _, quoted in pieces):
         return [whole]

@@ -35,8 +35,8 @@ from kubesim.containers.shell.work import BYTES_PER_STEP, Working
 FOLDER_BYTES = 4096
 ENTRY_STEPS = 30
 NAME_LENGTH_MAX = 255
-TABLE_BYTES_MAX = 1 << 15  # Of /etc/passwd and /etc/group.
-PATHS_MAX = 50_000  # Below all arguments of `chmod -R`.
+TABLE_BYTES_MAX = 1 << 15  # The limit for /etc/passwd and /etc/group.
+PATHS_MAX = 50_000  # The limit for all arguments of `chmod -R` together.
 CLAUSE = re.compile(r"([ugoa]*)([-+=])([rwxXst]*)")
 SHIFTS = {"u": 6, "g": 3, "o": 0}
 BITS = {"r": 4, "w": 2, "x": 1}
@@ -44,7 +44,7 @@ LETTERS = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
 
 
 def name_of(shell: Shell, number: int, table: str = "passwd", otherwise: str = "") -> str:
-    """The name of a user, or with "group" of a group, as /etc/passwd has it; else its number."""
+    """Looks up a user name in /etc/passwd, or with "group" a group name. Falls back to the numeric ID."""
     lines = (shell.files.read(f"/etc/{table}") or b"")[:TABLE_BYTES_MAX].decode(errors="replace").splitlines()
     shell.work.add(len(lines) // 4)
     for line in lines:
@@ -63,11 +63,11 @@ def format_size(size: float) -> str:
     return ""
 
 
-# -- looking --------------------------------------------------------------------------------------------
+# -- inspecting files -----------------------------------------------------------------------------------
 
 
 def ls(shell: Shell, words: Sequence[str]) -> Program:
-    """Names, one a line; with -l mode, owner and size, with -n numbers for names, with -R all below."""
+    """Lists names, one per line. -l adds mode, owner and size, -n shows numeric IDs, and -R recurses."""
     letters, paths = flags_of([word for word in words if not word.startswith("--")])
     out = []
     err = []
@@ -115,7 +115,7 @@ def _list_directories(
 
 
 def _inside(shell: Shell, path: str, letters: str) -> Working[list[str]]:
-    """The names that `ls` shows of a directory."""
+    """The entries of a directory that `ls` shows."""
     names = shell.files.entries(shell.path(path))
     if "a" not in letters and "A" not in letters:
         names = [name for name in names if not name.startswith(".")]
@@ -156,7 +156,7 @@ DEVICES = ("/dev/null", "/dev/zero", "/dev/random", "/dev/urandom", "/dev/full",
 
 
 def status_of(shell: Shell, path: str) -> tuple[File, bool]:
-    """What is known of a path where something is, and whether it is a directory; of a link itself."""
+    """The metadata of an existing path, and whether it is a directory. Links are not followed."""
     file = shell.files.status(path, follows=False) or DIRECTORY
     return file, not is_link(file) and shell.files.is_directory(path)
 
@@ -228,7 +228,7 @@ def walk_tree(shell: Shell, path: str, *, follows: bool = False) -> Working[list
 
 
 def du(shell: Shell, words: Sequence[str]) -> Program:
-    """How much files take, in blocks of 4 KiB."""
+    """Prints disk usage, counted in blocks of 4 KiB."""
     options = options_of(words, "shakmd:cx", "summarize human-readable max-depth=")
     out = ""
     depth = number_of(
@@ -296,7 +296,7 @@ def dirname(_shell: Shell, words: Sequence[str]) -> Result:
     return Result("".join(f"{posixpath.dirname(word.rstrip('/')) or '.'}\n" for word in words))
 
 
-# -- changing -------------------------------------------------------------------------------------------
+# -- modifying files ------------------------------------------------------------------------------------
 
 
 def report_errors(name: str, problems: Sequence[tuple[str, str]]) -> Result:
@@ -305,7 +305,7 @@ def report_errors(name: str, problems: Sequence[tuple[str, str]]) -> Result:
 
 
 def rm(shell: Shell, words: Sequence[str]) -> Program:
-    """Removes."""
+    """Removes files and directories."""
     letters, paths = flags_of(words)
     problems = []
     for path in paths:
@@ -411,7 +411,7 @@ def copy(name: str, shell: Shell, words: Sequence[str]) -> Program:
 
 
 def _copy(shell: Shell, source: str, target: str) -> Working[str]:
-    """Copies a file or a directory with all that is in it; returns what is wrong, "" if nothing is."""
+    """Copies a file or a directory recursively; returns an error message, or ""."""
     for each in (yield from walk_tree(shell, source)):
         file, folder = status_of(shell, shell.path(each))
         yield from shell.work.spend(shell.files.access_steps() + len(file.data) // BYTES_PER_STEP)
@@ -447,7 +447,7 @@ def chmod(shell: Shell, words: Sequence[str]) -> Program:
 
 
 def changed_mode(text: str, mode: int, *, folder: bool) -> int | None:
-    """A mode after `640` or `u+x,go-w`; None if that is neither."""
+    """Applies `640` or `u+x,go-w` to a mode; None if the text is invalid."""
     if re.fullmatch(r"[0-7]{1,4}", text):
         return int(text, 8)
     if len(text) > NAME_LENGTH_MAX:
@@ -491,7 +491,7 @@ def chown(name: str, shell: Shell, words: Sequence[str]) -> Program:
 
 
 def _named(shell: Shell, paths: Sequence[str], *, recursive: bool) -> Working[list[str]]:
-    """Paths, and with -R all that is in them."""
+    """The given paths and, with -R, everything below them."""
     found: list[str] = []
     for path in paths:
         found += (yield from walk_tree(shell, path)) if recursive else [path]
@@ -501,7 +501,7 @@ def _named(shell: Shell, paths: Sequence[str], *, recursive: bool) -> Working[li
 
 
 def mktemp(shell: Shell, words: Sequence[str]) -> Result:
-    """An empty file (`-d`: a directory) with a name of its own."""
+    """Creates an empty file, or with `-d` a directory, with a unique name."""
     options = options_of(words, "dqtp:u", "directory tmpdir=")
     template = options.words[0] if options.words else "tmp." + "X" * (10 if is_gnu(shell) else 6)
     folder = (

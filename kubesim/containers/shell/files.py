@@ -31,22 +31,22 @@ LIMITS = (
     "/proc/1/status",
     "/proc/self/status",
     "/sys/fs/cgroup",
-)  # Mounted for one container alone.
+)  # Mounted separately for each container.
 SETTINGS = "/proc/sys/"
 DISK = "ext4"
 LAYERS = "overlay"
-SET_GROUP = 0o2000  # In such a directory new files have its group.
+SET_GROUP = 0o2000  # The setgid bit: new files in such a directory inherit its group.
 NEW_FILE = 0o644
 NEW_FOLDER = 0o755
 # Bits of a mode.
 READ = 4
 WRITE = 2
 EXECUTE = 1
-KIND = 0o170000  # The bits of a mode that say what it is.
+KIND = 0o170000  # The file type bits of a mode.
 LINKS_MAX = 40
 NO_SUCH = "No such file or directory"
 NO_SPACE = "No space left on device"
-# What fits into one file, and into /dev/shm.
+# The maximum size of one file, and of /dev/shm.
 DISK_BYTES = 58 << 30
 SHARED_BYTES = 64 << 20
 CUT_BYTES = 1 << 20  # What is kept of a file whose content is too large; see `is_truncated`.
@@ -55,11 +55,11 @@ NAME_TOO_LONG = "File name too long"
 PATH_LENGTH_MAX = 4096
 PATH_DEPTH_MAX = 64
 LISTING_STEPS = 200  # The work of `entries` for the files of the image.
-STREAMS_MAX = 16  # Of `<(…)`; then the oldest descriptor is reused.
-INODES_MAX = 5000  # Of a container or a volume.
-CONTENT_BYTES_MAX = 32 << 20  # Of all files of a container or a volume: this is memory of the simulator.
+STREAMS_MAX = 16  # The limit for `<(…)`; beyond it, the oldest descriptor is reused.
+INODES_MAX = 5000  # Per container or volume.
+CONTENT_BYTES_MAX = 32 << 20  # Per container or volume, since the content uses the simulator's memory.
 NOTABLE_BYTES = 1 << 16  # From this size on, a file counts for limits and evictions.
-BLOCK_BYTES = 4096  # What an endless device gives at once.
+BLOCK_BYTES = 4096  # The size of one read from an endless device.
 DEVICES = ("/dev/full", "/dev/random", "/dev/tty", "/dev/urandom", "/dev/zero")
 
 
@@ -74,12 +74,12 @@ def is_link(file: File | None) -> bool:
 
 
 def is_truncated(file: File | None) -> bool:
-    """Whether a part of its content is lost. Any other `LargeFile` is sparse: what is not stored are zeros."""
+    """Whether part of a file's content was dropped. Any other `LargeFile` is sparse: the rest is zeros."""
     return isinstance(file, LargeFile) and len(file.data) >= CUT_BYTES
 
 
 def _appended(old: File, data: bytes, room_bytes: int) -> bytes:
-    """What is stored of a file after an append."""
+    """The stored content of a file after an append."""
     if is_truncated(old):
         return old.data
     size = size_of(old) + len(data)
@@ -96,7 +96,7 @@ def _is_too_long(path: str) -> bool:
 
 
 def mount_table(environment: ContainerEnvironment) -> list[tuple[str, str, str, str]]:
-    """Source, place, type and options of what is mounted."""
+    """The source, mount point, type and options of each mount."""
     found = [
         (LAYERS, "/", LAYERS, "ro" if "/" in environment.read_only else "rw"),
         ("proc", "/proc", "proc", "rw,nosuid,nodev,noexec"),
@@ -117,13 +117,13 @@ class Volume(NamedTuple):
     sub_path: str = ""
 
     def inside(self, path: str) -> str | None:
-        """The path in the volume; None if it is elsewhere."""
+        """Converts a container path to a path in the volume; None if it is outside the mount."""
         if path != self.mount and not path.startswith(f"{self.mount}/"):
             return None
         return posixpath.join(self.sub_path, path[len(self.mount) + 1 :]).rstrip("/")
 
     def shown(self) -> Iterable[str]:
-        """The paths of what is in it, as the container has them."""
+        """The paths of the volume's files, as seen from the container."""
         prefix = f"{self.sub_path}/" if self.sub_path else ""
         for name, file in self.folder.items():
             if file is not None and name.startswith(prefix):
@@ -144,12 +144,12 @@ class Files:
         self.saw_volume = False  # Whether a mounted volume was read …
         self.misses = 0  # … and how often a file was not found.
         self.has_unknown_writer = False  # Whether a program that is not simulated has run.
-        self._blocks = 0  # How many were read from a device.
-        self._streams = 0  # How many `stream` has created.
+        self._blocks = 0  # How many blocks were read from devices.
+        self._streams = 0  # How many descriptors `stream` has created.
         self.process_count = 0  # In all sessions of the container, which share nothing but its files.
 
     def access_steps(self) -> int:
-        """The work of one operation (see `work.py`), most of which look at every entry."""
+        """The cost of one file operation in steps (see `work.py`). Most operations scan every entry."""
         return 20 + len(self._written) // 4 + sum(len(volume.folder) for volume in self._volumes)
 
     def show(self, environment: ContainerEnvironment) -> None:
@@ -180,7 +180,7 @@ class Files:
         }  # fmt: skip
 
     def below(self, root: str) -> tuple[Files, dict[str, File]]:
-        """The files for a process whose root is the directory `root`, and what is shown there."""
+        """The file system of a process whose root directory is `root`, and the provided files below it."""
         folder, inside = self._place(root)
         nested = (
             each._replace(mount=each.mount[len(root) :]) for each in self._volumes if each.mount.startswith(f"{root}/")
@@ -188,7 +188,7 @@ class Files:
         shown = {path[len(root) :]: file for path, file in self._shown.items() if path.startswith(f"{root}/")}
         return Files((Volume("", folder, inside), *nested)), shown
 
-    # -- looking --------------------------------------------------------------------------------------
+    # -- reading --------------------------------------------------------------------------------------
 
     def read(self, path: str) -> bytes | None:
         """The content; None if there is no such file."""
@@ -199,7 +199,7 @@ class Files:
         return found.data if found is not None else None
 
     def open(self, path: str) -> tuple[bytes, str]:
-        """The whole content as the container's user may see it, or what is wrong."""
+        """Reads a whole file with the permissions of the container's user; returns the content and an error."""
         data, problem = self.open_stored(path)
         file = None if problem else self.status(path)
         if not isinstance(file, LargeFile):
@@ -207,14 +207,14 @@ class Files:
         return (b"", NOT_KEPT) if is_truncated(file) or file.size > KEPT_BYTES else (data.ljust(file.size, b"\0"), "")
 
     def open_stored(self, path: str) -> tuple[bytes, str]:
-        """Like `open`, but of a `LargeFile` only the part that is stored."""
+        """Like `open`, but returns only the stored part of a `LargeFile`."""
         data = self.read(path)
         if data is None:
             return b"", "Is a directory" if self.is_directory(path) else NO_SUCH
         return (data, "") if self.may(path, READ) else (b"", "Permission denied")
 
     def device(self, path: str) -> Callable[[], bytes] | None:
-        """What gives the next bytes of a device that never ends; None if it is none."""
+        """A function that returns the next bytes of an endless device; None if the path is not such a device."""
         if path not in ("/dev/zero", "/dev/urandom", "/dev/random"):
             return None
 
@@ -233,19 +233,19 @@ class Files:
         return path
 
     def status(self, path: str, *, follows: bool = True) -> File | None:
-        """The mode and the owner of a file or directory; None if nothing is there. `follows`: of what a link names."""
+        """The mode and owner of a file or directory; None if it does not exist. `follows` resolves a final link."""
         path = self.real(path, follows=follows)
         self._look(path)
         return self._at(path) or self._at(f"{path.rstrip('/')}/")
 
     def is_directory(self, path: str) -> bool:
-        """Whether it is one."""
+        """Whether the path is a directory."""
         path = self.real(path)
         self._look(path)
         return path == "/" or self._at(f"{path}/") is not None
 
     def exists(self, path: str) -> bool:
-        """Whether anything is there."""
+        """Whether the path exists."""
         return self.read(path) is not None or self.is_directory(path)
 
     def real(self, path: str, *, follows: bool = True) -> str:
@@ -261,7 +261,7 @@ class Files:
         return path
 
     def _link_in(self, path: str, *, follows: bool) -> int:
-        """Where the first part of a path ends that is a link; 0 if none is."""
+        """The end position of the first path component that is a symbolic link; 0 if there is none."""
         if (found := self._at(path)) is not None:
             return len(path) if follows and is_link(found) else 0
         end = 0
@@ -271,7 +271,7 @@ class Files:
         return 0
 
     def may(self, path: str, way: int) -> bool:
-        """Whether the container's user may `READ`, `WRITE` or `EXECUTE` it; in an unknown image / is that user's."""
+        """Whether the container's user may `READ`, `WRITE` or `EXECUTE` a path. In an unknown image, it owns /."""
         who = self._environment
         found = self.status(path) or (DIRECTORY if path == "/" and who.known is not None else None)
         if who.user_id == 0 or found is None:
@@ -296,7 +296,7 @@ class Files:
         return sorted({name.partition("/")[0] for name in inside if name})
 
     def file_system(self, path: str) -> str:
-        """Of what kind the file system is in which a path lies."""
+        """The type of the file system that contains a path."""
         self._look(path)
         mounts = sorted(self._mounts(path), key=len)
         if mounts:
@@ -308,11 +308,11 @@ class Files:
         return {name: file for name in self._names() if not name.startswith(KERNEL) and (file := self._at(name))}
 
     def layer_bytes(self) -> int:
-        """What was written to the container's own layer on the node's disk."""
+        """The bytes in the container's writable layer on the node's disk."""
         return sum(size_of(file) for name, file in self._written.items() if file and not name.startswith("/dev/"))
 
     def memory_bytes(self) -> int:
-        """What was written to file systems in memory."""
+        """The bytes written to in-memory file systems (tmpfs)."""
         return sum(map(self._bytes_below, ("/dev/shm", *self._environment.file_systems.keys() - {"/dev/shm"})))
 
     def _bytes_below(self, mount: str) -> int:
@@ -320,17 +320,17 @@ class Files:
         return sum(size_of(file) for name, file in folder.items() if file and name.startswith(inside))
 
     def _room(self, path: str, has_bytes: int) -> int:
-        """How large a file can become."""
+        """The maximum size to which a file can grow."""
         sizes = self._environment.sizes if self._mounts(path) else {"/dev/shm": SHARED_BYTES}
         mount = next((each for each in sizes if path.startswith(f"{each}/")), None)
         return DISK_BYTES - 1 if mount is None else sizes[mount] - self._bytes_below(mount) + has_bytes
 
-    # -- changing -------------------------------------------------------------------------------------
+    # -- writing --------------------------------------------------------------------------------------
 
     def write(self, path: str, data: bytes, *, append: bool = False, mode: int = NEW_FILE, size: int = 0) -> str:
-        """Writes; returns what is wrong, "" if nothing is.
+        """Writes a file; returns an error message, or "".
 
-        `mode` is that of a new file. `size`: the file has so many bytes, of which `data` are the first.
+        `mode` applies to a new file. If `size` is given, it is the total size, and `data` is only the beginning.
         """
         if path == "/dev/null":
             return ""
@@ -353,7 +353,7 @@ class Files:
         total = min(wanted, self._room(path, size_of(before or File())))
         folder[inside] = made if total == len(content) else large_file(total, made, content[:total])
         if total >= NOTABLE_BYTES:
-            self.saw_volume = True  # What comes of it depends on the node.
+            self.saw_volume = True  # The outcome depends on the node.
             self._on_size()
         return NO_SPACE if total < wanted else ""
 
@@ -365,7 +365,7 @@ class Files:
                 folder[inside + "/" * name.endswith("/")] = file
 
     def link(self, path: str, target: str) -> str:
-        """A symbolic link at `path`; returns what is wrong, "" if nothing is."""
+        """Creates a symbolic link at `path`; returns an error message, or ""."""
         if self.status(path, follows=False) is not None:
             return "File exists"
         if not self.is_directory(posixpath.dirname(path)):
@@ -390,7 +390,7 @@ class Files:
         return ""
 
     def change(self, path: str, mode: int | None = None, user: int | None = None, group: int | None = None) -> str:
-        """Gives what is there another mode or owner; returns what is wrong, "" if nothing is."""
+        """Changes the mode or owner of a path; returns an error message, or ""."""
         path = self.real(path)
         found = self.status(path)
         if found is None:
@@ -430,7 +430,7 @@ class Files:
             self._on_size()
         return ""
 
-    # -- inside ---------------------------------------------------------------------------------------
+    # -- internals ------------------------------------------------------------------------------------
 
     def _at(self, name: str) -> File | None:
         folder, inside = self._place(name.rstrip("/"))
@@ -441,21 +441,21 @@ class Files:
         return folder[inside] if inside in folder else self._shown.get(name)
 
     def _place(self, path: str) -> tuple[Folder, str]:
-        """What is written below the mount that a path is in, and where there."""
+        """The store of written files for the mount that contains a path, and the path within that store."""
         for volume in self._volumes:
             if (inside := volume.inside(path)) is not None:
                 return volume.folder, inside
         return self._written, path
 
     def _new(self, path: str, data: bytes, mode: int) -> File:
-        """A new file of the container's user; a directory may hand on its group."""
+        """A new file owned by the container's user. In a setgid directory, it inherits the directory's group."""
         above = self._at(f"{posixpath.dirname(path).rstrip('/')}/")
         if above is not None and above.mode & SET_GROUP:
             return File(data, mode, self._environment.user_id, above.group)
         return File(data, mode, self._environment.user_id, self._environment.group_id)
 
     def _cannot_create(self, path: str) -> str:
-        """Why no file can be created there; "" if one can."""
+        """The error for creating a file at a path; "" if it is allowed."""
         if _is_too_long(path):
             return NAME_TOO_LONG
         if len(self._place(path)[0]) >= INODES_MAX:
@@ -463,7 +463,7 @@ class Files:
         return self._closed(path, posixpath.dirname(path))
 
     def _closed(self, path: str, changed: str = "") -> str:
-        """Why nothing can be changed there; "" if something can. `changed`: the file or directory that is written."""
+        """The error for modifying a path; "" if it is allowed. `changed` is the file or directory that is written."""
         mounts = self._mounts(path)
         if max(mounts, key=len, default="/") in self._environment.read_only and not path.startswith("/dev/"):
             return "Read-only file system"
@@ -472,7 +472,7 @@ class Files:
         return "" if not changed or self.may(changed, WRITE) else "Permission denied"
 
     def _mounts(self, path: str) -> list[str]:
-        """The mounts in which a path lies."""
+        """The mounts that contain a path."""
         mounts = (*self._environment.mounts, *(volume.mount for volume in self._volumes))
         return [mount for mount in mounts if path == mount or path.startswith(f"{mount}/")]
 
@@ -482,7 +482,7 @@ class Files:
             self.saw_volume = any(path == mount or path.startswith(f"{mount}/") for mount in mounts)
 
     def _names(self) -> Iterable[str]:
-        """The paths of all that is there."""
+        """The paths of all existing files and directories."""
         yield from (name for name in self._shown if self._at(name) is not None)
         yield from (name for name, file in self._written.items() if file is not None and name not in self._shown)
         for volume in self._volumes:

@@ -32,11 +32,11 @@ from kubesim.containers.shell.work import Working
 
 NAME_TESTS = ("-name", "-iname", "-path")
 EXPRESSION_WORDS_MAX = 200
-WORD = re.compile(r"""(?:'[^']*'|"[^"]*"|[^\s'"]+|\S)+""")  # Of the input of xargs.
+WORD = re.compile(r"""(?:'[^']*'|"[^"]*"|[^\s'"]+|\S)+""")  # A word in the input of xargs.
 
 
 class Finder:
-    """`find PATH -name '*.log' -size +1M -exec rm {} \\;`: the tests of an expression, and what is done."""
+    """The tests and actions of an expression such as `find PATH -name '*.log' -size +1M -exec rm {} \\;`."""
 
     def __init__(self, shell: Shell, words: Sequence[str]) -> None:
         self.shell = shell
@@ -47,7 +47,7 @@ class Finder:
         if len(self._words) > EXPRESSION_WORDS_MAX:
             raise ToolError("the expression is too long")
         self.depths = [0, PATH_LENGTH_MAX]
-        self.acts = False  # Whether something else is done than printing.
+        self.acts = False  # Whether the expression has an action other than printing.
         self.together: list[tuple[list[str], list[str]]] = []  # Commands of `-exec … +`, and their paths.
         self.test = self._any() if self._words else None
 
@@ -180,7 +180,7 @@ def _act(shell: Shell, word: str, path: str, *_: object) -> Generator[Effect, by
 
 
 def _sized(size: int, value: str) -> bool:
-    """`+1M`, `-10k`, `0`: more, less or as many blocks."""
+    """Evaluates `-size`: `+1M`, `-10k` and `0` mean more than, fewer than and exactly that many blocks."""
     match = re.fullmatch(r"([-+]?)(\d+)([bcwkMG]?)", value)
     if match is None:
         raise ToolError(f"invalid number '{value}'")
@@ -206,7 +206,7 @@ TESTS: dict[str, Callable[[Shell, str, File, bool, str], bool]] = {
 
 
 def find(shell: Shell, words: Sequence[str]) -> Program:
-    """The files below directories that fit an expression."""
+    """Searches directories for files that match an expression."""
     finder = Finder(shell, words)
     code = 0
     for root in finder.roots or ["."]:
@@ -232,7 +232,7 @@ def find(shell: Shell, words: Sequence[str]) -> Program:
 
 
 def xargs(shell: Shell, words: Sequence[str]) -> Program:
-    """The words of standard input as arguments; `-n N` at a time, `-I {}` one line in its place."""
+    """Runs a command with arguments from standard input: N at a time with `-n N`, or per line with `-I {}`."""
     options = options_of(words, "n:I:L:P:0rtd:a:", "null no-run-if-empty max-args= max-procs= delimiter=", leading=True)
     data = (yield from Input(shell, "xargs", options.all("a")).all()).decode(errors="replace")
     command = options.words or ["echo"]

@@ -15,7 +15,7 @@ from kubesim.containers.shell.tools import Input, Options, Shell, Tool, ToolErro
 from kubesim.containers.shell.work import ITEM_BYTES, Working
 
 PATTERNS_MAX = 10_000
-INSTRUCTIONS_MAX = 500_000  # Of all patterns.
+INSTRUCTIONS_MAX = 500_000  # The limit for all compiled patterns together.
 OUTPUT_BYTES = 1 << 16
 GREP_NAMES = (
     "regexp= file= ignore-case invert-match count line-number files-with-matches files-without-match only-matching "
@@ -33,7 +33,7 @@ LONG = {
 
 
 class Grep:
-    """One search: its options, and the pattern that they make."""
+    """One search, with its options and patterns."""
 
     def __init__(self, shell: Shell, words: Sequence[str], kind: str) -> None:
         spelt = [re.sub(r"^-(\d+)$", r"-C\1", word) for word in words if not re.fullmatch(r"--colou?r", word)]
@@ -120,7 +120,7 @@ class Grep:
         return False
 
     def _search(self, source: Input, path: str) -> Working[int]:
-        """How many lines of one file match; prints them."""
+        """Prints the matching lines of one file and returns their number."""
         before = number_of(self.options.get("B", self.options.get("C", "0")))
         earlier: deque[str] = deque(maxlen=before)
         with self._shell.work.holding(lambda: self._held_bytes(earlier)):
@@ -209,7 +209,7 @@ class Grep:
 
 
 def grep(shell: Shell, words: Sequence[str], *, kind: str = "G") -> Program:
-    """The lines that match."""
+    """Prints the lines that match a pattern."""
     return (yield from Grep(shell, words, kind).run())
 
 

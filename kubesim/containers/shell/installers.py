@@ -30,8 +30,8 @@ TRUSTING = (  # Groups and resources that have a caBundle.
     ("apiregistration.k8s.io", "apiservices"),
     ("apiextensions.k8s.io", "customresourcedefinitions"),
 )
-OF_CERTIFICATE = re.compile(r"cert|tls|webhook")  # In the name of a Secret.
-# Between the looks of an operator, which really watches.
+OF_CERTIFICATE = re.compile(r"cert|tls|webhook")  # Matches the names of certificate Secrets.
+# The polling intervals of a simulated operator. A real one uses watches.
 FIRST_PAUSES = (1.0, 4.0, 10.0, 15.0)
 LATER_PAUSE = 60.0
 
@@ -63,7 +63,7 @@ def _options(words: Sequence[str]) -> dict[str, str]:
 
 
 def _write_secret(shell: Shell, namespace: str, name: str, data: dict[str, str]) -> Program:
-    """Makes a Secret unless it is there; 1 if that is refused."""
+    """Creates a Secret unless it exists; returns 1 if the request is rejected."""
     path = f"/api/v1/namespaces/{namespace}/secrets"
     code, said = yield from call_api_server(shell, "GET", f"{path}/{name}")
     if code == 404:
@@ -132,15 +132,15 @@ def operator(shell: Shell) -> Program:
         may = number < len(FIRST_PAUSES) and (yield from _write_certificates(shell, namespace, authority))
         for path in paths if number < len(FIRST_PAUSES) else paths[: len(WEBHOOKS)]:
             may |= yield from _write_authority(shell, path, namespace, authority)
-        if number and not may:  # At the first look its roles may not be there yet.
+        if number and not may:  # On the first attempt, its RBAC roles may not exist yet.
             break
     return 0
 
 
 def _write_certificates(shell: Shell, namespace: str, authority: str) -> Generator[Effect, bytes | None, bool]:
-    """Fills the Secrets for certificates that are empty, or that Pods mount and that are missing.
+    """Fills empty certificate Secrets, and creates the missing ones that Pods mount.
 
-    Returns whether it may look at Secrets.
+    Returns whether the operator has permission to read Secrets.
     """
     path = f"/api/v1/namespaces/{namespace}"
     data = {"ca.crt": authority} | {
@@ -164,7 +164,7 @@ def _write_certificates(shell: Shell, namespace: str, authority: str) -> Generat
 
 
 def _write_authority(shell: Shell, path: str, namespace: str, authority: str) -> Generator[Effect, bytes | None, bool]:
-    """Fills the empty caBundles of the objects at `path`; returns whether it may look at them."""
+    """Fills the empty caBundles of the objects at `path`; returns whether it has permission to read them."""
     code, listed = yield from call_api_server(shell, "GET", path)
     kind = {"apiVersion": listed.get("apiVersion"), "kind": listed.get("kind", "").removesuffix("List")}
     objects = [kind | each for each in listed.get("items", ())]
@@ -178,7 +178,7 @@ def _write_authority(shell: Shell, path: str, namespace: str, authority: str) ->
             config
             for config in (spec, *(each.get("clientConfig") or {} for each in callers))
             if (config.get("service") or {}).get("namespace") == namespace
-            and config.get("caBundle", "") in ("", "Cg==")  # A newline: what charts write until then.
+            and config.get("caBundle", "") in ("", "Cg==")  # A newline, the placeholder in Helm charts.
             and not config.get("insecureSkipTLSVerify")
         ]
         for config in waiting:
@@ -190,7 +190,7 @@ def _write_authority(shell: Shell, path: str, namespace: str, authority: str) ->
 
 
 def _usual_names(shell: Shell, plural: str) -> list[str]:
-    """An operator that may not list webhooks knows the names of its own: that of its Service, or kubebuilder's."""
+    """The likely webhook names of an operator that may not list them: its Service's name, or kubebuilder's."""
     hosts = [name.lower().replace("_", "-") for name in shell.environment.variables if "WEBHOOK" in name]
     services = [name.removesuffix("-service-host") for name in hosts if name.endswith("-service-host")]
     ending = plural.replace("webhookconfigurations", "-webhook-configuration")

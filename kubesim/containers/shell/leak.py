@@ -23,7 +23,7 @@ class LeakDetector:
     def __init__(self, unix_ns: Callable[[], int], held_bytes: Callable[[], int]) -> None:
         self._unix_ns = unix_ns
         self._held_bytes = held_bytes
-        self._started_ns = 0  # Of the current interval.
+        self._started_ns = 0  # The start of the current interval.
         self._cpu_seconds = 0.0
         self._peak_bytes = 0
         self._growing_intervals = 0

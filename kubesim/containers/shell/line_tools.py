@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 
 LONG_SORT = {"numeric-sort": "n", "reverse": "r", "unique": "u", "human-numeric-sort": "h"}
 NUMBER = re.compile(r"\s*([-+]?(?:\d+(?:\.\d+)?|\.\d+))([kKMGTP]?)")
-RUN_LENGTH = 4096  # So many lines are sorted in one call, and then merged.
+RUN_LENGTH = 4096  # This many lines are sorted in one call, and the runs are then merged.
 KEY_STEPS = 3
 SHUFFLED_AT_ONCE_MAX = 2048
 DIFF_LINES_MAX = 5000
@@ -47,7 +47,7 @@ def _holding(shell: Shell, lines: Sequence[str]) -> AbstractContextManager[None]
 
 
 def sort(shell: Shell, words: Sequence[str]) -> Program:
-    """The lines in order: `-n`, `-r`, `-u`, `-k 2`, `-t ,`, `-h`."""
+    """Sorts lines; supports `-n`, `-r`, `-u`, `-k 2`, `-t ,` and `-h`."""
     options = options_of(
         words, "nrufbhVk:t:o:cdis", "numeric-sort reverse unique key= field-separator= human-numeric-sort"
     )
@@ -113,7 +113,7 @@ def _sorted(shell: Shell, lines: list[str], keys: list[Key] | list[str], *, is_r
 
 
 def tac(shell: Shell, words: Sequence[str]) -> Program:
-    """The last line first."""
+    """Prints lines in reverse order."""
     source = Input(shell, "tac", flags_of(words)[1])
     lines = yield from source.texts()
     with _holding(shell, lines):
@@ -122,7 +122,7 @@ def tac(shell: Shell, words: Sequence[str]) -> Program:
 
 
 def shuf(shell: Shell, words: Sequence[str]) -> Program:
-    """Lines in a random order that depends on the Pod and the moment; `-n 1`, `-i 1-10`, `-e a b`."""
+    """Shuffles lines, seeded by the Pod and the virtual time; supports `-n 1`, `-i 1-10` and `-e a b`."""
     options = options_of(words, "n:i:er")
     lines: list[str] = []
     if "i" not in options:
@@ -140,7 +140,7 @@ def shuf(shell: Shell, words: Sequence[str]) -> Program:
 
 
 def _shuffled(count: int, chance: Random) -> Iterator[int]:
-    """The numbers below `count` in a random order. Of many, only those that are used are drawn."""
+    """The numbers below `count` in random order. For a large count, they are drawn lazily."""
     if count <= SHUFFLED_AT_ONCE_MAX:
         places = list(range(count))
         chance.shuffle(places)
@@ -154,7 +154,7 @@ def _shuffled(count: int, chance: Random) -> Iterator[int]:
 
 
 def paste(shell: Shell, words: Sequence[str]) -> Program:
-    """Lines side by side; `-s`: the lines of a file in one, `-d,`: with that between them."""
+    """Merges lines side by side. `-s` joins the lines of each file, and `-d,` sets the delimiter."""
     options = options_of(words, "d:s")
     between = options.get("d", "\t").replace("\\n", "\n")
     columns = list[list[str]]()
@@ -170,7 +170,7 @@ def paste(shell: Shell, words: Sequence[str]) -> Program:
 
 
 def diff(shell: Shell, words: Sequence[str]) -> Program:
-    """What differs between two files, as busybox shows it: `-u`."""
+    """Compares two files and prints a unified diff, like busybox."""
     letters, paths = flags_of(words)
     if len(paths) != 2:
         raise ToolError("missing operand", 2)

@@ -35,7 +35,7 @@ class Url(NamedTuple):
 
     @property
     def authority(self) -> str:
-        """host, or host:port if it is not the scheme's own port."""
+        """The host, or host:port if the port is not the scheme's default."""
         usual = 443 if self.scheme == "https" else 80
         return self.host if self.port == usual else f"{self.host}:{self.port}"
 
@@ -52,7 +52,7 @@ def parse_url(text: str) -> Url | None:
 
 
 def look_up(shell: Shell, name: str, seconds: float = 0.0) -> Generator[Effect, bytes | None, Addresses]:
-    """The addresses of a name, by /etc/hosts or by DNS; none if this container has no network."""
+    """Resolves a name through /etc/hosts or DNS. A container without a network gets no addresses."""
     for line in (shell.files.read("/etc/hosts") or b"").decode(errors="replace").splitlines():
         address, *names = line.partition("#")[0].split() or [""]
         if name in names and ":" not in address:
@@ -70,7 +70,7 @@ def dial(
     shell: Shell, address: str, port: int, *, data: HttpCall | bytes | None = None, seconds: float = 0.0,
     protocol: str = TCP,
 ) -> Generator[Effect, bytes | None, Reply]:  # fmt: skip
-    """Opens a connection; `seconds` 0 means as long as the kernel tries."""
+    """Opens a connection. If `seconds` is 0, the kernel's default timeout applies."""
     environment = shell.environment
     source = environment.pod_ip
     if address.startswith("127."):
@@ -91,5 +91,5 @@ def seconds_of(text: str) -> float | None:
 
 
 def is_address(name: str) -> bool:
-    """Whether it is an IPv4 address."""
+    """Whether a name is a literal IPv4 address."""
     return re.fullmatch(r"\d{1,3}(\.\d{1,3}){3}", name) is not None

@@ -56,11 +56,11 @@ LOOPBACK = (
 DEVICE = "2: eth0@if7: <BROADCAST,MULTICAST,UP,LOWER_UP,M-DOWN> mtu 1500 qdisc noqueue qlen 1000\n"
 
 
-# -- asking others --------------------------------------------------------------------------------------
+# -- connecting to other hosts --------------------------------------------------------------------------
 
 
 def ping(shell: Shell, words: Sequence[str]) -> Program:
-    """Whether a Pod or a node is there: `-c 3`; without it until ^C."""
+    """Checks whether a Pod or a node is reachable. Without `-c COUNT`, runs until Ctrl-C."""
     options = options_of(words, "c:i:w:W:s:I:t:qn46vA")
     if not options.words:
         raise ToolError("usage error: Destination address required" if is_gnu(shell) else "missing operand")
@@ -112,7 +112,7 @@ def _statistics(shell: Shell, name: str, sent: int, got: int, milliseconds: int)
 
 
 def traceroute(shell: Shell, words: Sequence[str]) -> Program:
-    """The way to a Pod or a node: one hop, or the node between."""
+    """Prints the route to a Pod or a node: directly, or through a node."""
     options = options_of(words, "nIT46m:w:q:p:U")
     if not options.words:
         raise ToolError("missing operand")
@@ -185,7 +185,7 @@ def nc(shell: Shell, words: Sequence[str]) -> Program:
 
 
 def _listen(shell: Shell, port: str, protocol: str) -> Program:
-    """`echo TEXT | nc -l -p 8080` answers all who ask with its input, as it does in the usual loop."""
+    """`echo TEXT | nc -l -p 8080`: responds to every client with its input, as if it ran in the usual loop."""
     said = b"" if isinstance(shell.streams.get(0, 0), int) else (yield from Input(shell, "nc", ()).all())
 
     def page(_: HttpRequest) -> HttpHandling:
@@ -241,7 +241,7 @@ def _connect(shell: Shell, host: str, address: str, port: int, protocol: str, se
 
 
 def _typed(shell: Shell, address: str, port: int) -> Program:
-    """A connection into which is typed: each line is sent, but a request of HTTP only once it is whole."""
+    """An interactive connection. Each typed line is sent, but an HTTP request only once it is complete."""
     data = b""
     while line := (yield from shell.read_line()):
         data += line.replace(b"\n", b"\r\n")
@@ -257,7 +257,7 @@ def _typed(shell: Shell, address: str, port: int) -> Program:
 
 
 def telnet(shell: Shell, words: Sequence[str]) -> Program:
-    """`telnet web 80`: whether a server listens, and what it says to what is typed."""
+    """`telnet web 80`: connects to a server, sends the typed input and prints the responses."""
     host, *ports = [word for word in words if not word.startswith("-")] or [""]
     if not host:
         raise ToolError("missing operand")
@@ -284,7 +284,7 @@ def telnet(shell: Shell, words: Sequence[str]) -> Program:
     return (yield from _typed(shell, address, port))
 
 
-# -- its own network ------------------------------------------------------------------------------------
+# -- the container's network configuration --------------------------------------------------------------
 
 
 def mac_address(address: str) -> str:
@@ -293,7 +293,7 @@ def mac_address(address: str) -> str:
 
 
 def ip(shell: Shell, words: Sequence[str]) -> Result:
-    """`ip addr`, `ip link`, `ip route`; a change needs NET_ADMIN, and is then forgotten."""
+    """`ip addr`, `ip link`, `ip route`. A change requires NET_ADMIN, and has no effect."""
     rest = [word for word in words if not word.startswith("-")]
     what, verb = (*rest, "", "")[:2]
     if not what or not any(name.startswith(what) for name in ("address", "link", "route", "neigh")):
@@ -358,7 +358,7 @@ def arp(shell: Shell, _: Sequence[str]) -> Result:
 
 
 def open_ports(shell: Shell) -> Generator[Effect, bytes | None, list[int]]:
-    """The ports at which something listens in the Pod, among those that its image, variables and words name."""
+    """The Pod's open ports, among common ports and those named by its image, variables and command."""
     environment = shell.environment
     known = environment.known
     named = re.findall(r"\b\d{2,5}\b", " ".join([environment.main_command, *environment.variables.values()]))

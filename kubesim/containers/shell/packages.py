@@ -27,7 +27,7 @@ PROGRAMS_OF = {  # By a part of a package's name.
 
 
 def apt_get(shell: Shell, words: Sequence[str]) -> Program:
-    """`update`, `install -y NAME`; all else does nothing."""
+    """Simulates `update` and `install -y NAME`. Other subcommands do nothing."""
     verb, *names = [word for word in words if not word.startswith("-")] or [""]
     if verb == "update":
         yield Sleep(UPDATE_SECONDS)
@@ -46,7 +46,7 @@ def apt_get(shell: Shell, words: Sequence[str]) -> Program:
 
 
 def apk(shell: Shell, words: Sequence[str]) -> Program:
-    """`update`, `add NAME`; all else does nothing."""
+    """Simulates `update` and `add NAME`. Other subcommands do nothing."""
     verb, *names = [word for word in words if not word.startswith("-")] or [""]
     if shell.environment.user_id:
         yield Write(OUT, b"ERROR: Unable to lock database: Permission denied\n")
@@ -60,7 +60,7 @@ def apk(shell: Shell, words: Sequence[str]) -> Program:
 
 
 def yum(shell: Shell, words: Sequence[str]) -> Program:
-    """`install -y NAME`; all else does nothing."""
+    """Simulates `install -y NAME`. Other subcommands do nothing."""
     verb, *names = [word for word in words if not word.startswith("-")] or [""]
     if shell.environment.user_id:
         yield Write(ERR, b"Error: This command has to be run with superuser privileges.\n")
@@ -73,7 +73,7 @@ def yum(shell: Shell, words: Sequence[str]) -> Program:
 
 
 def _install(shell: Shell, packages: Sequence[str]) -> None:
-    """An empty file that may be executed stands for a program (`find` in `programs.py`)."""
+    """Installs each program as an empty executable file (see `find` in `programs.py`)."""
     for package in packages:
         names = next((names for part, names in PROGRAMS_OF.items() if part in package), package.partition("=")[0])
         for name in names.split():
@@ -82,7 +82,7 @@ def _install(shell: Shell, packages: Sequence[str]) -> None:
 
 
 def _of(base: str, name: str, tool: Tool) -> Tool:
-    """The program of images that are built on `base`, or whose base is unknown."""
+    """Restricts a program to images that are built on `base`, or whose base is unknown."""
 
     def run(shell: Shell, words: Sequence[str]) -> Program:
         known = shell.environment.known

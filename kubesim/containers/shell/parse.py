@@ -20,11 +20,11 @@ BRANCH_ENDS = (";;", "esac")
 CACHED_LENGTH_MAX = 4096
 
 
-# -- what a script is made of ------------------------------------------------------------------------------
+# -- syntax tree -------------------------------------------------------------------------------------------
 
 
 class Redirect(NamedTuple):
-    """`2>>file`: the descriptor, `<`, `>`, `>>` or `<<`, and a word; or the descriptor that it joins (`2>&1`)."""
+    """A redirection: a descriptor, `<`, `>`, `>>` or `<<`, and a word (`2>>file`) or a descriptor (`2>&1`)."""
 
     descriptor: int
     sign: str
@@ -32,27 +32,27 @@ class Redirect(NamedTuple):
 
 
 class Simple(NamedTuple):
-    """Assignments, words, redirections."""
+    """A simple command: assignments, words and redirections."""
 
     assignments: tuple[tuple[str, str], ...]
     words: tuple[str, ...]
     redirects: tuple[Redirect, ...]
-    line: int = 1  # Where it stands.
+    line: int = 1  # Its line in the script.
 
 
 class Pipeline(NamedTuple):
-    """Commands, each with the output of the one before as its input."""
+    """A pipeline: each command reads the output of the previous one."""
 
     commands: tuple[Command, ...]
     negated: bool
 
 
 class Joined(NamedTuple):
-    """A pipeline and what joins it to the one before: `;`, `&&` or `||`."""
+    """A pipeline and the operator that joins it to the previous one: `;`, `&&` or `||`."""
 
     joint: str
     pipeline: Pipeline
-    background: str = ""  # The text of a command that ends with `&`: the shell goes on meanwhile.
+    background: str = ""  # The text of a command that ends with `&` and runs in the background.
 
 
 Body = tuple[Joined, ...]
@@ -89,7 +89,7 @@ class Case(NamedTuple):
 
 
 class Group(NamedTuple):
-    """`{ … }` or, in a shell of its own, `( … )`."""
+    """A command group: `{ … }`, or `( … )` in a subshell."""
 
     body: Body
     subshell: bool
@@ -179,7 +179,7 @@ class _Parser:
             self._place += 1
 
     def body(self, ends: tuple[str, ...]) -> Body:
-        """Commands up to one of the words that end it, which stays."""
+        """Parses commands up to one of the terminating words, which is not consumed."""
         found: list[Joined] = []
         joint = ";"
         begin = self._place
@@ -201,7 +201,7 @@ class _Parser:
             sign = self.peek()
             found.append(Joined(joint, pipeline))
             joint = ";"
-            if sign == "&":  # All that `&&` and `||` join goes to the background.
+            if sign == "&":  # The whole `&&` and `||` list runs in the background.
                 whole = pipeline if len(found) == first + 1 else _in_subshell(tuple(found[first:]))
                 found[first:] = [Joined(joint, whole, " ".join(self._tokens[begin : self._place]))]
             if sign in ("&&", "||"):
@@ -288,7 +288,7 @@ class _Parser:
         return For(name, tuple(words), self.do())
 
     def counting(self, text: str) -> Command:
-        """`for ((i = 0; i < 3; i++))` as what it stands for."""
+        """Parses `for ((i = 0; i < 3; i++))` into an equivalent `while` loop."""
         first, _, rest = text[2:-2].partition(";")
         condition, _, step = rest.partition(";")
         self.skip((";", "\n"))
@@ -388,7 +388,7 @@ class _Parser:
         return Simple(tuple(assignments), tuple(words), redirects, line)
 
     def line(self) -> int:
-        """The line on which the next token stands."""
+        """The line number of the next token."""
         passed = self._tokens[self._counted : self._place]
         self._line += sum(
             token.count("\n") + (before.lstrip("0") in ("<<", "<<-"))

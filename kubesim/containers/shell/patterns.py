@@ -15,7 +15,7 @@ from kubesim.api.regexp.syntax import POSIX
 from kubesim.containers.program import KEPT_BYTES, Effect
 from kubesim.containers.shell.work import BYTES_PER_STEP, Work, Working
 
-SPECIAL = "(){}|+?"  # What means something bare in extended expressions, and behind a backslash in basic ones.
+SPECIAL = "(){}|+?"  # Special when unescaped in extended expressions, and when escaped in basic ones.
 ESCAPES = {"<": r"\b\<", ">": r"\b\>", "`": r"\A", "'": r"\z"} | {sign: f"\\{sign}" for sign in "wWsSbBntrdD"}
 GLOB_BRACKET = re.compile(r"\[([!^]?)(\]?(?:\[:[a-z]{1,6}:\]|(?!\[:[a-z]{1,6}:\])[^]]){0,255})\]")
 GLOB_MEMBER = re.compile(r"\[:([a-z]+):\]|(.)-(.)|(.)", re.DOTALL)
@@ -170,7 +170,7 @@ def glob_regex(pattern: str, *, is_lazy: bool = False) -> str:
 
 
 def _glob_bracket(members: str, *, is_negated: bool) -> str:
-    """A range in the wrong order is empty."""
+    """Translates the bracket expression of a glob pattern. A reversed range matches nothing."""
     parts = []
     for name, low, high, single in GLOB_MEMBER.findall(members):
         if name in POSIX:

@@ -41,9 +41,9 @@ from kubesim.containers.shell.patterns import Patterns
 from kubesim.containers.shell.work import BYTES_PER_STEP, MEMORY_BYTES_MAX, OutOfMemoryError, Work, Working
 from kubesim.sim import NANOSECONDS_PER_SECOND
 
-PIPE_BYTES = 1 << 16  # A writer waits once so much is in a pipe.
+PIPE_BYTES = 1 << 16  # A writer blocks once a pipe holds this much.
 FIRST_PID = 7
-PREDICTION_ROUNDS = 30  # Of a busy loop: enough to see that it doubles a text each time.
+PREDICTION_ROUNDS = 30  # Iterations of a busy loop: enough to detect that it doubles a string each time.
 PREDICTION_GROWTH_BYTES = 20  # More than the digits that counters gain in those rounds.
 FREE_ROUNDS = 1000
 ROUND_SECONDS = 0.1
@@ -51,13 +51,13 @@ REQUEST_SECONDS = 0.01
 INTERRUPT_SIGNAL = 2
 KILL_SIGNAL = 9
 PIPE_SIGNAL = 13
-OF_SIGNAL = 128  # The exit code of a process that a signal has ended, less the signal's number.
+OF_SIGNAL = 128  # A process killed by a signal exits with this code plus the signal's number.
 NEVER = float("inf")
 TOO_DEEP = "nesting is too deep"
-PIDS_MAX = 1024  # Of a container.
+PIDS_MAX = 1024  # Per container.
 EFFECT_STEPS = 4
 FORK_STEPS = 40
-# More lines than this leave the session in pieces.
+# Output with more lines than this is written in chunks.
 OUTPUT_LINES_MAX = 2048
 OUTPUT_PIECE_BYTES = 2048
 OUTSIDE = (Read, Lookup, Dial, Await, WaitAny)  # Effects whose duration is not known in advance.
@@ -105,20 +105,20 @@ class LoopControl(ControlFlowExit):
 
 
 class Pipe:
-    """What one process writes and another reads; also a file or a text that is read, and output that is kept."""
+    """A pipe between two processes. Also used to read a file or a string, and to capture output."""
 
     def __init__(
         self, data: bytes = b"", *, limit: float = PIPE_BYTES, make: Callable[[], bytes] | None = None
     ) -> None:
         self.readers = self.writers = 0
         self._data = bytearray(data)
-        self._start = 0  # What is before it was read.
+        self._start = 0  # The data before this offset has been read.
         self._limit = limit
-        self._make = make  # Of a device that never ends.
-        self.held_bytes = 0  # Of output that is kept: all that was written.
+        self._make = make  # Generates the data of an endless device.
+        self.held_bytes = 0  # For captured output: the total bytes written.
 
     def write(self, data: bytes) -> None:
-        """Adds to its end. Of output that is kept, only the count grows beyond `KEPT_BYTES`."""
+        """Appends data. Captured output beyond `KEPT_BYTES` is only counted."""
         if self.held_bytes <= KEPT_BYTES:
             self._data += data
         if self._limit == NEVER:
@@ -129,19 +129,19 @@ class Pipe:
         return len(self._data)
 
     def has_room(self) -> bool:
-        """Whether a writer may go on."""
+        """Whether a writer can continue without blocking."""
         return len(self._data) - self._start < self._limit or not self.readers
 
     def has_data(self, *, whole: bool) -> bool:
-        """Whether a reader gets a line (`whole`: anything at all), or the end."""
+        """Whether a read would not block: a line (with `whole`, any data) or the end of input is available."""
         if not self.writers or self._make is not None:
             return True
-        if not whole and self.has_room():  # A full pipe gives a part of its line, or both ends would wait.
+        if not whole and self.has_room():  # A full pipe returns a partial line, to avoid a deadlock.
             return self._data.find(b"\n", self._start) >= 0
         return len(self._data) > self._start
 
     def take(self, *, whole: bool) -> bytes:
-        """A line, or with `whole` all that is there; nothing at the end."""
+        """Reads a line, or with `whole` all buffered data; empty at the end of input."""
         if self._make is not None and len(self._data) == self._start:
             self._data = bytearray(self._make())
             self._start = 0
@@ -167,11 +167,11 @@ class OutputFile:
         return self._files.access_steps() + len(self._files.read(self._path) or b"") // BYTES_PER_STEP // 8
 
     def write(self, data: bytes) -> str:
-        """Adds to its end; returns what is wrong, "" if nothing is."""
+        """Appends data; returns an error message, or ""."""
         return self._files.write(self._path, data, append=True)
 
 
-# By descriptor. A number is a stream of whoever runs the session, None an input without anything in it.
+# By file descriptor. A number is a stream of the session's runner, and None is empty input.
 Streams = dict[int, "int | Pipe | OutputFile | None"]
 
 
@@ -184,7 +184,7 @@ class Process:
         self.code: int | None = None  # None while it runs.
         self.streams = streams
         self.program = program
-        self.pending: Effect | None = None  # What it waits for.
+        self.pending: Effect | None = None  # The effect that it is blocked on.
         self.due = 0.0
         self.answer: bytes | None = None
         self.thrown: Exception | None = None
@@ -193,7 +193,7 @@ class Process:
         self._hold(1)
 
     def is_runnable(self) -> bool:
-        """Whether it neither waits nor has ended."""
+        """Whether the process is neither blocked nor terminated."""
         return self.pending is None and self.code is None
 
     def held_bytes(self) -> int:
@@ -209,7 +209,7 @@ class Process:
                 pipe.writers += change
 
     def end(self, code: int) -> None:
-        """It has ended, or is ended now."""
+        """Terminates the process with an exit code, unless it has already exited."""
         if self.code is None:
             self.code = code
             self._hold(-1)
@@ -235,7 +235,7 @@ def format_job(job: Job, *, is_current: bool) -> str:
 
 
 class Processes:
-    """All that run in one session, in the order in which they were started."""
+    """The processes of one session, in the order in which they were started."""
 
     def __init__(self, unix_ns: Callable[[], int], files: Files, *, has_oom_killer: bool) -> None:
         self.running: list[Process] = []
@@ -245,9 +245,9 @@ class Processes:
         self._first_round_bytes = 0  # The memory after the first iteration of an infinite loop.
         self._files = files
         self._busy_until = 0.0  # Processes that compute share one core.
-        self._pauses = self._requests = self._reads = 0  # How often one has waited, asked the network, read a pipe.
+        self._pauses = self._requests = self._reads = 0  # Counts of sleeps, network requests and pipe reads.
         self._unix_ns = unix_ns
-        self._now = 0.0  # Seconds since the session began, as far as somebody waits for time.
+        self._now = 0.0  # Seconds since the session began; advances only while a process waits.
         self._last_pid = FIRST_PID
 
     def start(self, program: Program, streams: Streams, text: str = "") -> Process:
@@ -259,12 +259,12 @@ class Processes:
         return process
 
     def check_fork(self, count: int) -> None:
-        """Raises ScriptError if the container cannot have so many more processes."""
+        """Raises ScriptError if `count` more processes would exceed the container's limit."""
         if self._files.process_count + count > PIDS_MAX:
             raise ScriptError("can't fork: Resource temporarily unavailable")
 
     def find(self, pid: int) -> Process | None:
-        """The process with a number, if it runs."""
+        """The running process with this PID, if any."""
         return next((process for process in self.running[1:] if process.pid == pid and process.code is None), None)
 
     def waited(self) -> tuple[int, int, int]:
@@ -300,7 +300,7 @@ class Processes:
         return rounds > PREDICTION_ROUNDS and self.work.held_bytes() > self._first_round_bytes + PREDICTION_GROWTH_BYTES
 
     def run(self, program: Program, streams: Streams) -> Program:
-        """Runs a program and all that it starts, until it ends itself; the others are ended then."""
+        """Runs a program and its child processes. When the program exits, the others are terminated."""
         main = Process(1, program, streams, "", self._files)
         self.work.reset()
         self._leak.reset()
@@ -347,7 +347,7 @@ class Processes:
         yield PREEMPT
 
     def _run_out_of_memory(self) -> Working[None]:
-        """The kernel kills the container. Without one, all processes but the first end, and that one gets an error."""
+        """OOM-kills the container. Without an OOM killer, the first process gets an error and the others exit."""
         try:
             yield from self.work.run_out_of_memory()
         except OutOfMemoryError as error:
@@ -395,7 +395,7 @@ class Processes:
         return None
 
     def _perform(self, process: Process, effect: Effect) -> Working[None]:
-        """Sets the answer to an effect, or what the process waits for."""
+        """Performs an effect: sets its result, or records that the process is blocked on it."""
         if isinstance(effect, Write):
             yield from self._write(process, effect)
         elif isinstance(effect, Until):

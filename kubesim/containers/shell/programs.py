@@ -69,10 +69,10 @@ SERVERS = words_of(
     """apache2-foreground caddy cassandra catalina.sh docker-entrypoint.sh etcd haproxy httpd-foreground java mariadbd
     memcached mongod mysqld nginx postgres redis-server redis-sentinel traefik valkey-server"""
 )
-FOREGROUND = re.compile(r"-\w*f|-D")  # Otherwise httpd goes to the background, and its container ends.
+FOREGROUND = re.compile(r"-\w*f|-D")  # Otherwise httpd daemonizes, and its container exits.
 LANGUAGES = frozenset(("go", "java", "node", "npm", "perl", "php", "python", "python3", "ruby"))
-STARTERS = ("busybox", "docker-entrypoint.sh", "dumb-init", "tini")  # They run the rest of their words.
-ENDING = words_of(  # Of the programs that rows name, these do something and end.
+STARTERS = ("busybox", "docker-entrypoint.sh", "dumb-init", "tini")  # They run their arguments as a command.
+ENDING = words_of(  # The programs of well-known images that run to completion.
     """ab aws az createdb createuser dropdb gcc gcloud git gsutil helm hey htpasswd initdb jq k6 kube-bench kubectl make
     mc mongodump mongoimport mongorestore mysqldump openssl pg_dump pg_dumpall pg_restore pgbench redis-benchmark
     terraform trivy wrk yq"""
@@ -82,7 +82,7 @@ ENDING = words_of(  # Of the programs that rows name, these do something and end
 class Interpreter(Shell):
     """A shell with the programs of its container.
 
-    `clock` gives Unix nanoseconds. Programs of your own are `programs` of the environment, by path: /usr/bin/kubectl.
+    `clock` returns Unix nanoseconds. Custom programs are in the environment's `programs`, by path: /usr/bin/kubectl.
     """
 
     def __init__(
@@ -97,7 +97,7 @@ class Interpreter(Shell):
 
 
 def find(shell: Shell, word: str) -> Tool | None:
-    """The program that a word means in a container; None if there is none."""
+    """Resolves a command name to a program in the container; None if there is none."""
     name = word.rpartition("/")[2]
     environment = shell.environment
     path = shell.path(word) if "/" in word else f"/usr/bin/{name}"
@@ -153,7 +153,7 @@ def _is_unknown_main(shell: Shell, word: str) -> bool:
 
 
 def program_path(shell: Shell, word: str) -> str:
-    """The path of a program that is known to be there; "" if it is not."""
+    """The path of a program that is known to exist; "" otherwise."""
     folder, _, name = word.rpartition("/")
     known = shell.environment.known
     is_played = (known is not None and has_program(known, name)) or (
@@ -167,7 +167,7 @@ def program_path(shell: Shell, word: str) -> str:
 
 
 def complete(shell: Shell, line: str) -> list[str]:
-    """What the last word of a line may become: a command, or a path."""
+    """The completions for the last word of a line: commands or paths."""
     command = re.split(r"[;|&(]", line)[-1].lstrip()
     word = line.rpartition(" ")[2]
     if " " not in command and "/" not in word:
@@ -187,7 +187,7 @@ def is_shell(word: str) -> bool:
 
 
 def find_program(word: str) -> str | None:
-    """The name of the program that a command means; None if there is none."""
+    """The name of the simulated program that a command resolves to; None if there is none."""
     folder, _, name = word.rpartition("/")
     if folder and folder not in PATH_FOLDERS:
         return None
@@ -196,7 +196,7 @@ def find_program(word: str) -> str | None:
 
 @lru_cache(maxsize=256)
 def apps_of(known: KnownImage | None) -> Mapping[str, Tool]:
-    """The client programs of an image: those that the library says, or for an unknown one all."""
+    """The client programs that an image's row lists; all of them for an unknown image."""
     return APPS if known is None else {name: app for name, app in APPS.items() if name in known.programs}
 
 
@@ -221,7 +221,7 @@ def unknown_program(known: KnownImage | None, words: Sequence[str], how: str, *,
 
 
 def _is_known_server(known: KnownImage | None, words: Sequence[str]) -> bool:
-    """Whether a command starts a program that is known to keep running, in a Job as anywhere else."""
+    """Whether a command starts a program that is known to keep running, even in a Job."""
     name = words[0].rpartition("/")[2]
     if known is not None and tuple(words) == (*known.entrypoint, *known.cmd):
         return is_long_running(known, ())

@@ -13,7 +13,7 @@ STREAMS = {"/dev/stdin": 0, "/dev/stdout": OUT, "/dev/stderr": ERR, "/proc/1/fd/
 
 
 def redirected(shell: Variables, program: Program, redirects: Sequence[Redirect]) -> Program:
-    """Runs a program with its streams as `redirects` say."""
+    """Runs a program with `redirects` applied to its streams."""
     if not redirects:
         return (yield from program)
     before = dict(shell.streams)
@@ -28,7 +28,7 @@ def redirected(shell: Variables, program: Program, redirects: Sequence[Redirect]
 
 
 def redirect(shell: Variables, redirects: Sequence[Redirect]) -> Program:
-    """Changes the streams from now on; 1 if a file cannot be opened."""
+    """Applies redirections to the shell's streams; returns 1 if a file cannot be opened."""
     for number, sign, raw in redirects:
         if sign == "&":
             shell.streams[number] = shell.streams.get(int(raw), int(raw)) if raw.isdigit() else None

@@ -66,7 +66,7 @@ def is_infinite(loop: While) -> bool:
 
 
 def simple_commands(body: Body) -> Iterator[tuple[str, ...]]:
-    """The words of all simple commands of a script, wherever they stand."""
+    """The words of all simple commands of a script, including nested ones."""
     for joined in body:
         for command in joined.pipeline.commands:
             yield from _inside(command)

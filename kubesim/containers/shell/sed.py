@@ -29,18 +29,18 @@ from kubesim.containers.shell.tools import (
 from kubesim.containers.shell.work import BYTES_PER_STEP, ITEM_BYTES, SCANNED_BYTES_PER_STEP, Work, Working
 
 REPLACEMENT = re.compile(r"\\.|&|[^\\&]+", re.DOTALL)
-OUTPUT_BYTES = 1 << 16  # It prints when it has so much, or before it waits for input.
+OUTPUT_BYTES = 1 << 16  # Output is flushed at this size, or before waiting for input.
 # How a cycle ends.
 NEXT_LINE = "next line"
 RESTART = "restart"
 QUIT = "quit"
 COMMAND_STEPS = 3
 PARSE_STEPS = 20
-INSTRUCTIONS_MAX = 100_000  # Of all patterns of a script.
+INSTRUCTIONS_MAX = 100_000  # The limit for all compiled patterns of a script.
 
 
 class Address(NamedTuple):
-    """`3`, `$`, `/text/`, `1~2`, or what a range ends with: `+3`."""
+    """A line address: `3`, `$`, `/text/`, `1~2`, or `+3` at the end of a range."""
 
     number: int = 0
     pattern: Regex | None = None
@@ -55,14 +55,14 @@ class SedCommand(NamedTuple):
     name: str
     addresses: tuple[Address, ...]
     is_negated: bool
-    text: str = ""  # Of `a`, `i` and `c`, a label, a file, or the flags of `s`.
+    text: str = ""  # The text of `a`, `i` or `c`, a label, a file name, or the flags of `s`.
     pattern: Regex | None = None
     new: str = ""
-    end: int = 0  # Where the block ends that `{` begins.
+    end: int = 0  # For `{`: the index at which its block ends.
 
 
 class _Script:
-    """Reads the commands of a script."""
+    """Parses the commands of a script."""
 
     def __init__(self, text: str, patterns: Patterns, *, extended: bool) -> None:
         self._patterns = patterns
@@ -110,7 +110,7 @@ class _Script:
         return match[0]
 
     def _until(self, sign: str) -> str:
-        """Up to a sign that is not behind a backslash and not in brackets."""
+        """Reads up to the next unescaped occurrence of the delimiter `sign`."""
         begin = self._place
         place = self._place
         while place < len(self._text) and self._text[place] != sign:
@@ -183,7 +183,7 @@ class _Script:
 
 
 class _Run:
-    """One script on the lines of its input. With `is_in_place` the output stays in `out`."""
+    """Runs one script on its input. With `is_in_place`, the output is collected in `out`."""
 
     def __init__(
         self, shell: Shell, edits: Sequence[SedCommand], source: Input, *, quiet: bool, is_in_place: bool
@@ -197,12 +197,12 @@ class _Run:
         self._quiet = quiet
         self._is_in_place = is_in_place
         self._labels = {edit.text: place for place, edit in enumerate(edits) if edit.name == ":"}
-        self._within: dict[int, int] = {}  # Ranges that have begun, and the line after which they end (0: not known).
+        self._within: dict[int, int] = {}  # Active ranges, and the line after which each ends (0: unknown).
         self._lines: deque[bytes] = deque()
         self._number = 0
         self._space = ""
         self._hold = ""
-        self._appended: list[str] = []  # By `a`, for the end of the cycle.
+        self._appended: list[str] = []  # Text queued by `a` for the end of the cycle.
         self._out_bytes = 0
         self._lacks_newline = False  # The last line of standard input has none, so the output gets none.
 
@@ -381,7 +381,7 @@ class _Run:
 
 
 def _inserted(parts: Sequence[str], work: Work, match: Submatches) -> str:
-    """The replacement of `s`, with `&` and `\\1` in it, and GNU's `\\U`, `\\L` and `\\E`."""
+    """Expands the replacement of `s`, including `&`, `\\1`, and GNU's `\\U`, `\\L` and `\\E`."""
     out = ""
     case = ""
     for part in parts:
@@ -426,7 +426,7 @@ def sed(shell: Shell, words: Sequence[str]) -> Program:
 
 
 def _in_place(shell: Shell, options: Options, edits: Sequence[SedCommand], *, quiet: bool) -> Program:
-    """Each file for itself, and then written; `-i.bak` keeps the old one."""
+    """Edits each file separately and writes it back; `-i.bak` keeps a backup."""
     code = 0
     for path in options.words:
         source = Input(shell, "sed", [path])

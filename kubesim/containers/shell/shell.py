@@ -81,7 +81,7 @@ SHELLS = ("sh", "bash", "ash", "dash", "zsh")
 COMMAND_STEPS = 12
 FUNCTION_BYTES = 4096
 HISTORY_MAX = 1000
-DEPTH_MAX = 64  # Of subshells, and of commands that run commands: functions, `eval`, `sh -c` and others.
+DEPTH_MAX = 64  # The nesting limit for subshells, functions, `eval`, `sh -c` and similar commands.
 ARGUMENTS_MAX, ARGUMENT_BYTES_MAX = 5000, 2 << 20
 WITHOUT_ARGUMENT_LIMIT = (":", "echo", "printf", "set", "true")
 INTERRUPTED = OF_SIGNAL + INTERRUPT_SIGNAL
@@ -94,7 +94,7 @@ class Programs(NamedTuple):
     builtins: Mapping[str, Tool]
     find: Callable[[Shell, str], Tool | None]
     where: Callable[[Shell, str], str]  # The path of a program; "" if there is none.
-    complete: Callable[[Shell, str], list[str]]  # What the last word of a line that is typed may become.
+    complete: Callable[[Shell, str], list[str]]  # The completions for the last word of a typed line.
 
 
 class Shell(Variables):
@@ -119,16 +119,16 @@ class Shell(Variables):
         self.aliases: dict[str, str] = {}
         self.traps: dict[str, str] = {}
         self.jobs: list[Job] = []
-        self.history: list[str] = []  # Of an interactive shell.
+        self.history: list[str] = []  # The command history of an interactive shell.
         self.is_last = False  # Whether the program that is started is the last one of the script.
         self._depth = 0
-        self._tails: tuple[Simple, ...] = ()  # The commands that are the last ones of the script.
-        self._tested = 0  # Inside of conditions `set -e` does not hold.
+        self._tails: tuple[Simple, ...] = ()  # The commands that may run last in the script.
+        self._tested = 0  # `set -e` does not apply inside conditions.
 
-    # -- entering -------------------------------------------------------------------------------------
+    # -- entry points ---------------------------------------------------------------------------------
 
     def command(self, words: Sequence[str]) -> Program:
-        """Runs one command with its words as they are, without a shell in between, and all that it starts."""
+        """Runs one command and its child processes directly, without shell expansion."""
         return self.processes.run(self._alone(words), self.streams)
 
     def _alone(self, words: Sequence[str]) -> Program:
@@ -151,7 +151,7 @@ class Shell(Variables):
         return Processes(self.unix_ns, self.files, has_oom_killer=self.work.has_oom_killer)
 
     def run_in(self, environment: ContainerEnvironment, files: Files, words: Sequence[str]) -> Program:
-        """A command that finds another environment and other files."""
+        """Runs a command with a different environment and file system."""
         inside = Shell(environment, files, self.unix_ns, self.programs, is_terminal=self.is_terminal)
         inside.processes, inside.streams = self.processes, self.streams
         inside._depth = self._depth
@@ -160,7 +160,7 @@ class Shell(Variables):
     def output_of(
         self, words: Sequence[str], *, with_errors: bool = False
     ) -> Generator[Effect, bytes | None, tuple[bytes, int]]:
-        """Runs a command by itself; what it printed (`with_errors`: on both streams), and its exit code."""
+        """Runs a command in a new session; returns its output (`with_errors`: both streams) and exit code."""
         kept, child = Pipe(limit=NEVER), self._child()
         kept.readers, child.processes = 1, self._new_session()
         child.streams = {0: None, OUT: kept, ERR: kept if with_errors else ERR}
@@ -196,7 +196,7 @@ class Shell(Variables):
         return (yield from self.interactive(prompt=self.is_terminal or "i" in flags))
 
     def script(self, text: str) -> Program:
-        """A whole script, to its end or to `exit`."""
+        """Runs a whole script, to its end or to `exit`."""
         try:
             body = yield from self.parse(text)
             if self.unknown:
@@ -273,7 +273,7 @@ class Shell(Variables):
     # -- commands -------------------------------------------------------------------------------------
 
     def body(self, body: Body) -> Program:
-        """Pipelines one after another."""
+        """Runs a list of pipelines in order."""
         for index, joined in enumerate(body):
             if (joined.joint == "&&" and self.code) or (joined.joint == "||" and not self.code):
                 continue
@@ -292,7 +292,7 @@ class Shell(Variables):
         return self.code
 
     def _send_aside(self, joined: Joined) -> Program:
-        """`command &`"""
+        """Starts a background job: `command &`."""
         self.processes.check_fork(1)
         yield from self.work.spend(COMMAND_STEPS)
         if len(self.jobs) > 2 * PIDS_MAX:
@@ -308,13 +308,13 @@ class Shell(Variables):
         return 0
 
     def _start(self, body: Body, streams: Streams, text: str = "") -> Process:
-        """A part of a script as a process of its own."""
+        """Starts part of a script as a separate process."""
         child = self._child()
         child.streams = streams
         return self.processes.start(child.subshell(body), streams, text)
 
     def _finished_jobs(self) -> bytes:
-        """What an interactive shell says of jobs that have ended, and then forgets."""
+        """Reports the finished jobs, as an interactive shell does, and removes them from the job list."""
         ended = [job for job in self.jobs if job.process.code is not None]
         self.jobs = [job for job in self.jobs if job.process.code is None]
         return "".join(format_job(job, is_current=job is ended[-1]) for job in ended).encode()
@@ -327,7 +327,7 @@ class Shell(Variables):
             self._tested -= 1
 
     def _pipeline(self, pipeline: Pipeline) -> Program:
-        """Its commands side by side, each with the output of the one before as its input."""
+        """Runs the commands of a pipeline concurrently, each reading the output of the previous one."""
         if len(pipeline.commands) == 1:
             code = yield from self._command(pipeline.commands[0])
             return int(not code) if pipeline.negated else code
@@ -421,7 +421,7 @@ class Shell(Variables):
         return 0
 
     def subshell(self, body: Body) -> Program:
-        """A part of a script in this shell, which is one of its own: `exit` ends only it."""
+        """Runs part of a script with this shell as a subshell, so `exit` ends only the subshell."""
         before = dict(self.streams)
         try:
             with self.work.holding(self.held_bytes):
@@ -440,7 +440,7 @@ class Shell(Variables):
             self.streams.update(before)
 
     def _child(self) -> Shell:
-        """A shell that begins as this one is, and whose changes stay its own."""
+        """A copy of this shell whose changes do not affect the parent."""
         child = copy(self)
         child.output = child.output_of_script
         child.variables, child.exported = dict(self.variables), dict(self.exported)
@@ -457,10 +457,10 @@ class Shell(Variables):
             raws = (*tokens_of(self.aliases[raws[0]]), *raws[1:])
         words = yield from self.all_words(raws, is_command=True)
         if not words or words == ["exec"]:
-            self.code = 0  # Of a command whose output is assigned, that command's stays.
+            self.code = 0  # A command substitution in an assignment overwrites it.
             for name, raw in command.assignments:
                 yield from self.set(name, raw)
-            if words:  # `exec > FILE` holds from now on.
+            if words:  # `exec > FILE` redirects permanently.
                 return (yield from redirect(self, command.redirects))
             return (yield from redirected(self, _nothing(self.code), command.redirects))
         before = {name: (self.variables.get(name), name in self.exported) for name, _ in command.assignments}
@@ -483,7 +483,7 @@ class Shell(Variables):
                     self.exported.pop(name, None)
 
     def run_words(self, words: Sequence[str], *, is_last: bool = False) -> Program:
-        """One command: a function, a built-in one or a program. `is_last`: the script ends with it."""
+        """Runs one command: a function, a built-in or a program. `is_last`: the script ends with it."""
         self._descend()
         try:
             if (function := self.functions.get(words[0])) is not None:
@@ -549,7 +549,7 @@ class Shell(Variables):
         return self.processes.start(child.run_program(words), child.streams, " ".join(words))
 
     def start_shell(self, name: str, words: Sequence[str]) -> Program:
-        """Another shell as a program of this one: it finds only what is exported."""
+        """Runs another shell as a child process, which inherits only exported variables."""
         child = self._child()
         child.name, child.functions, child.aliases, child.arrays, child.options = name, {}, {}, {}, {}
         child.variables, child.code = self.environment_variables(), 0
@@ -569,7 +569,7 @@ class Shell(Variables):
     # -- streams --------------------------------------------------------------------------------------
 
     def read_line(self) -> Generator[Effect, bytes | None, bytes]:
-        """A line of standard input or of what was piped; nothing at its end."""
+        """Reads a line from standard input or a pipe; empty at the end of input."""
         line = b""
         while part := (yield Read()):
             line += part

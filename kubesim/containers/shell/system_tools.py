@@ -38,16 +38,16 @@ from kubesim.containers.shell.tools import (
 MEMORY_KIB = 4028492
 DISK_KIB = 61255492
 DISK_USED_KIB = 9188324
-MACHINE_IMAGE = "kicbase"  # What a machine has beside its own programs.
+MACHINE_IMAGE = "kicbase"  # The image that provides a node's general-purpose programs.
 SETTINGS = "/proc/sys/"
 TIMED_OUT = 124
 
 
-# -- other programs -------------------------------------------------------------------------------------
+# -- running other programs -----------------------------------------------------------------------------
 
 
 def env(shell: Shell, words: Sequence[str]) -> Program:
-    """The environment, or a command with a changed one: `env A=b CMD`, `env -i CMD`, `env -u A CMD`."""
+    """Prints the environment, or runs a command in a modified one: `env A=b CMD`, `env -i CMD`, `env -u A CMD`."""
     options = options_of(
         [word if word != "-" else "-i" for word in words], "iu:0", "ignore-environment unset=", leading=True
     )
@@ -75,7 +75,7 @@ def env(shell: Shell, words: Sequence[str]) -> Program:
 
 
 def getconf(_: Shell, words: Sequence[str]) -> Result:
-    """A figure of the machine, as `nproc` and /proc/meminfo have it."""
+    """Prints a system configuration value, consistent with `nproc` and /proc/meminfo."""
     known = {"PAGE_SIZE": 4096, "PAGESIZE": 4096, "_PHYS_PAGES": 1007123, "_AVPHYS_PAGES": 402849, "LONG_BIT": 64}
     known |= {"_NPROCESSORS_ONLN": 2, "_NPROCESSORS_CONF": 2, "CLK_TCK": 100}
     name = " ".join(words)
@@ -93,7 +93,7 @@ def printenv(shell: Shell, words: Sequence[str]) -> Result:
 
 
 def timeout(shell: Shell, words: Sequence[str]) -> Program:
-    """`timeout 5 CMD`, `timeout -s KILL 5 CMD`: ends a command that takes longer."""
+    """`timeout 5 CMD`, `timeout -s KILL 5 CMD`: terminates a command that exceeds the time limit."""
     options = options_of(words, "s:k:t:v", "signal= kill-after= preserve-status foreground", leading=True)
     limit, *command = [options.get("t")] * ("t" in options) + options.words or [""]
     seconds = seconds_of(limit)
@@ -140,7 +140,7 @@ def su(name: str, shell: Shell, words: Sequence[str]) -> Program:
 
 
 def time(shell: Shell, words: Sequence[str]) -> Program:
-    """How long a command takes."""
+    """Runs a command and prints how long it took."""
     began = shell.unix_ns()
     code = yield from shell.run_words([word for word in words if word != "-p"] or ["true"])
     seconds = (shell.unix_ns() - began) / 1e9
@@ -155,7 +155,7 @@ def time(shell: Shell, words: Sequence[str]) -> Program:
 
 
 def watch(shell: Shell, words: Sequence[str]) -> Program:
-    """A command again and again: `watch -n 1 CMD`."""
+    """Runs a command repeatedly: `watch -n 1 CMD`."""
     options = options_of(words, "n:dtgx", "interval= differences no-title", leading=True)
     seconds = seconds_of(options.get("n", options.get("interval", "2"))) or 2.0
     command = " ".join(options.words)
@@ -167,7 +167,7 @@ def watch(shell: Shell, words: Sequence[str]) -> Program:
 
 
 def chroot(shell: Shell, words: Sequence[str]) -> Program:
-    """`chroot DIRECTORY [PROGRAM…]`, as `kubectl debug node/NODE` is used with /host; without a program a shell."""
+    """`chroot DIRECTORY [PROGRAM…]`, as used with /host in `kubectl debug node/NODE`. Runs a shell by default."""
     if not words:
         raise ToolError("Usage: chroot NEWROOT [PROG ARGS]")
     root = shell.path(words[0]).rstrip("/")
@@ -193,7 +193,7 @@ def chroot(shell: Shell, words: Sequence[str]) -> Program:
 
 
 def sleep(_shell: Shell, words: Sequence[str]) -> Program:
-    """Waits, on virtual time."""
+    """Sleeps in virtual time."""
     if any(word in ("infinity", "inf") for word in words):
         yield Sleep(None)
     total = 0.0
@@ -223,7 +223,7 @@ def stress(shell: Shell, words: Sequence[str]) -> Program:
 
 
 def envsubst(shell: Shell, words: Sequence[str]) -> Program:
-    """Its input with the values of variables: all, or those that its argument names."""
+    """Substitutes variables in standard input: all of them, or those named in the argument."""
     source = Input(shell, "envsubst", ())
     known = shell.environment_variables()
     named = {braced or bare for braced, bare in VARIABLE.findall(words[0])} if words else None
@@ -239,11 +239,11 @@ def envsubst(shell: Shell, words: Sequence[str]) -> Program:
     return 0
 
 
-# -- who and where --------------------------------------------------------------------------------------
+# -- host and user identity -----------------------------------------------------------------------------
 
 
 def hostname(shell: Shell, words: Sequence[str]) -> Result:
-    """The name of the Pod, with -f the full one that its Service gives it, with -i its address."""
+    """Prints the Pod's hostname; with -f its fully qualified name under its Service, with -i its IP address."""
     environment = shell.environment
     letters = flags_of(words)[0]
     if "i" in letters.lower():
@@ -255,7 +255,7 @@ def hostname(shell: Shell, words: Sequence[str]) -> Result:
 
 
 def id_(shell: Shell, words: Sequence[str]) -> Result:
-    """The user who runs this."""
+    """Prints the current user and groups."""
     letters, others = flags_of(words)
     user = shell.environment.user_id
     group = shell.environment.group_id
@@ -283,7 +283,7 @@ def whoami(shell: Shell, _: Sequence[str]) -> Result:
 
 
 def uname(shell: Shell, words: Sequence[str]) -> Result:
-    """The kernel."""
+    """Prints information about the kernel."""
     parts = {
         "s": "Linux",
         "n": shell.environment.hostname,
@@ -316,7 +316,7 @@ def processes_of(shell: Shell, own: str) -> list[ProcessInfo]:
 
 
 def ps(shell: Shell, words: Sequence[str]) -> Result:
-    """Process 1 and those of this session."""
+    """Lists the visible processes, including process 1 and those of this session."""
     letters = "".join(words).replace("-", "")
     rows = processes_of(shell, " ".join(["ps", *words]))
     if not is_gnu(shell):
@@ -347,7 +347,7 @@ def ps(shell: Shell, words: Sequence[str]) -> Result:
 
 
 def top(shell: Shell, words: Sequence[str]) -> Program:
-    """What runs; again and again unless with -n or -b."""
+    """Lists the running processes, repeatedly unless -n or -b is given."""
     rounds = number_of(options_of(words, "bn:d:p:H").get("n"), "0")
     number = 0
     while True:
@@ -392,11 +392,11 @@ def by_name(name: str, shell: Shell, words: Sequence[str]) -> Program:
     )
 
 
-# -- the machine ----------------------------------------------------------------------------------------
+# -- the node -------------------------------------------------------------------------------------------
 
 
 def df(shell: Shell, words: Sequence[str]) -> Result:
-    """The node's disk, and what is mounted."""
+    """Prints the disk usage of the node and of the mounted file systems."""
     letters, paths = flags_of(words)
     rows = [("overlay", DISK_KIB, DISK_USED_KIB, "/"), ("tmpfs", 65536, 0, "/dev"), ("shm", 65536, 0, "/dev/shm")]
     for place in shell.environment.mounts:
@@ -435,12 +435,12 @@ def free(_shell: Shell, words: Sequence[str]) -> Result:
 
 
 def uptime(shell: Shell, _: Sequence[str]) -> Result:
-    """Since when the machine runs, more or less."""
+    """Prints a fixed uptime for the node."""
     return Result(f" {now(shell):%H:%M:%S} up 1 day,  0 users,  load average: 0.10, 0.08, 0.05\n")
 
 
 def mount(shell: Shell, words: Sequence[str]) -> Result:
-    """What is mounted; with `-t` only file systems of that type."""
+    """Lists the mounts; with `-t`, only file systems of that type."""
     options = options_of(words, "t:o:r", leading=False)
     if options.words and not shell.environment.is_privileged:
         raise ToolError("permission denied (are you root?)")
@@ -482,7 +482,7 @@ def sysctl(shell: Shell, words: Sequence[str]) -> Program:
 
 
 def which(shell: Shell, words: Sequence[str]) -> Program:
-    """Where programs are."""
+    """Prints the paths of programs."""
     names = [word for word in words if not word.startswith("-")]
     found = yield from shell.work.map(partial(shell.programs.where, shell), names, shell.files.access_steps())
     return (yield from print_result(Result("".join(f"{path}\n" for path in found if path), code=int(not all(found)))))

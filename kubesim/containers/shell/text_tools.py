@@ -40,11 +40,11 @@ YES_LINES = 1024
 FREE_BLOCKS = 64
 CONTINUATION_BYTES = bytes(range(0x80, 0xC0))  # Of UTF-8.
 BASE64_BLOCK_BYTES = 1 << 14
-SET_LENGTH_MAX = 1024  # Of an argument of `tr`, and of the list of `cut`.
+SET_LENGTH_MAX = 1024  # The limit for an argument of `tr` and for the list of `cut`.
 
 
 def cat(shell: Shell, words: Sequence[str]) -> Program:
-    """What is in files; standard input as it comes."""
+    """Prints files. Standard input is streamed as it arrives."""
     options = options_of(words, "nbvetAsETu", "number show-all")
     source = Input(shell, "cat", options.words)
     number = 0
@@ -66,11 +66,11 @@ def cat(shell: Shell, words: Sequence[str]) -> Program:
     return source.code
 
 
-# -- the beginning and the end --------------------------------------------------------------------------
+# -- head and tail --------------------------------------------------------------------------------------
 
 
 def _counted(name: str, words: Sequence[str]) -> tuple[str, str, Options]:
-    """The unit (lines or bytes) and how many: `-n 3`, `-n3`, `-3`, `-c 10`, `+2`."""
+    """Parses the unit (lines or bytes) and the count: `-n 3`, `-n3`, `-3`, `-c 10`, `+2`."""
     spelt = [
         word if before in ("-n", "-c") else re.sub(r"^-(\d+)$", r"-n\1", word)
         for before, word in pairwise(["", *words])
@@ -117,7 +117,7 @@ def _title(options: Options, path: str, place: int) -> bytes:
 
 
 def tail(shell: Shell, words: Sequence[str]) -> Program:
-    """The last lines or bytes; `-n +2`: from the second on; -f goes on with what is added."""
+    """Prints the last lines or bytes. `-n +2` starts at the second line, and -f follows appended data."""
     unit, text, options = _counted("tail", words)
     count = number_of(text)
     code = 0
@@ -179,7 +179,7 @@ def _start_of_last(shell: Shell, data: bytes | bytearray, count: int, unit: str)
 
 
 def _follow(shell: Shell, options: Options, seen: dict[str, int]) -> Program:
-    """Looks every second what was added to files since."""
+    """Polls the files every second and prints appended data."""
     last = list(seen)[-1]
     if all(path in ("-", "/dev/null") for path in seen):
         yield Sleep(None)
@@ -191,7 +191,7 @@ def _follow(shell: Shell, options: Options, seen: dict[str, int]) -> Program:
                 raise ToolError(f"{path}: {NOT_KEPT}")
             data = shell.files.read(shell.path(path)) or b""
             if len(data) < size:
-                size = 0  # It was begun anew.
+                size = 0  # The file was truncated.
             if len(data) > size:
                 yield Write(OUT, _title(options, path, 1) if path != last else b"")
                 yield Write(OUT, data[size:])
@@ -199,7 +199,7 @@ def _follow(shell: Shell, options: Options, seen: dict[str, int]) -> Program:
             seen[path] = len(data)
 
 
-# -- columns and signs ----------------------------------------------------------------------------------
+# -- columns and characters -----------------------------------------------------------------------------
 
 
 def map_lines(
@@ -304,7 +304,7 @@ def _squeeze(shell: Shell, data: bytes, codes: Sequence[int]) -> Working[bytes]:
 
 
 def _signs(text: str) -> str:
-    """`a-z`, `[:upper:]` and `\\n` as the signs that they mean."""
+    """Expands `a-z`, `[:upper:]` and `\\n` to the characters that they represent."""
     if len(text) > SET_LENGTH_MAX:
         raise ToolError("the set is too long")
     text = text.encode().decode("latin-1")
@@ -318,11 +318,11 @@ def _signs(text: str) -> str:
     )
 
 
-# -- counting and encoding-------------------------------------------------------------------------------
+# -- counting and encoding ------------------------------------------------------------------------------
 
 
 def wc(shell: Shell, words: Sequence[str]) -> Program:
-    """How many lines, words and bytes."""
+    """Counts lines, words and bytes."""
     options = options_of(words, "lwcmL", "lines words bytes chars")
     letters = [letter for letter in "lwcmL" if letter in options] or ["l", "w", "c"]
     letters += [name[0] for name, _ in options.pairs if len(name) > 1]
@@ -370,7 +370,7 @@ def _count(shell: Shell, source: Input, letters: Sequence[str]) -> Working[dict[
 
 
 def uniq(shell: Shell, words: Sequence[str]) -> Program:
-    """Lines without those that repeat the one before; -c counts, -d shows only repeated ones, -u only single ones."""
+    """Drops adjacent duplicate lines; -c counts them, -d prints only repeated lines, -u only unique ones."""
     options = options_of(words, "cduif:", "count repeated unique")
     letters = {name[0] for name, _ in options.pairs}
     source = Input(shell, "uniq", options.words[:1])
@@ -397,7 +397,7 @@ def uniq(shell: Shell, words: Sequence[str]) -> Program:
 
 
 def tee(shell: Shell, words: Sequence[str]) -> Program:
-    """Standard input into files, and on."""
+    """Copies standard input to files and to standard output."""
     letters, paths = flags_of(words)
     code = 0
     for path in list(paths):
@@ -450,12 +450,12 @@ def nl(shell: Shell, words: Sequence[str]) -> Program:
 
 
 def rev(shell: Shell, words: Sequence[str]) -> Program:
-    """Each line backwards."""
+    """Reverses the characters of each line."""
     return map_lines(shell, "rev", flags_of(words)[1], lambda line: line[::-1])
 
 
 def yes(shell: Shell, words: Sequence[str]) -> Program:
-    """The same line again and again."""
+    """Prints the same line repeatedly."""
     line = f"{' '.join(words) or 'y'}\n".encode()
     count = 0
     block = line * min(YES_LINES, 1 + LINE_BLOCK_BYTES * 8 // len(line))

@@ -10,7 +10,7 @@ OPERATORS = ("&&", "||", "|&", ";;", ">>", ";", "&", "|", "(", ")", "<", ">", "\
 REDIRECTION = re.compile(r"(\d?)(?:([<>]&)(\d|-)|(&?>>|&>|<<<|<<-?|<|>\|?))")
 CONDITION_SIGNS = ("&&", "||", "(", ")", "<", ">")
 BLANKS = " \t\r"
-ORDINARY = re.compile(r"""[^ \t\r\n;&|<>()\\'"$`]+""")  # Runs of characters that need no decision: in a word,
+ORDINARY = re.compile(r"""[^ \t\r\n;&|<>()\\'"$`]+""")  # Runs of ordinary characters: in a word,
 QUOTED = re.compile(r'[^\\"$]+')  # between double quotes,
 BRACKETED = re.compile(r"""[^\\'"(){}]+""")  # and between brackets.
 SPACES = re.compile(f"[{BLANKS}]+")
@@ -21,17 +21,17 @@ BRACKETS_MAX = 60
 
 
 class _Here:
-    """A here-document whose text is still to come."""
+    """A here-document whose body has not been read yet."""
 
     def __init__(self, place: int, sign: str, word: str) -> None:
-        self.place = place  # Of its token.
+        self.place = place  # The index of its token.
         self.strips_tabs = sign.endswith("-")
         self.is_quoted = any(mark in word for mark in "'\"\\")
         self.end = re.sub(r"['\"\\]", "", word)
 
 
 def tokens_of(script: str, *, is_partial: bool = False) -> list[str]:
-    """Words and operators."""
+    """Splits a script into words and operators."""
     tokens: list[str] = []
     awaited: list[_Here] = []
     place = 0
@@ -77,7 +77,7 @@ def tokens_of(script: str, *, is_partial: bool = False) -> list[str]:
 
 
 def _read_documents(script: str, place: int, awaited: list[_Here], tokens: list[str], *, is_partial: bool) -> int:
-    """The texts of all here-documents of a line; returns where the script goes on."""
+    """Reads the bodies of a line's here-documents; returns the position at which the script continues."""
     for here in awaited:
         lines = []
         while place < len(script):
@@ -99,7 +99,7 @@ def _read_documents(script: str, place: int, awaited: list[_Here], tokens: list[
 
 
 def _read_condition(script: str, place: int, tokens: list[str]) -> int:
-    """The tokens of `[[ … ]]`: there `<` compares, and what follows `=~` is a pattern with brackets in it."""
+    """Tokenizes `[[ … ]]`, where `<` is a comparison and the pattern after `=~` may contain brackets."""
     while place < len(script):
         if script[place] in " \t\n":
             place += 1
@@ -172,7 +172,7 @@ def _quote_end(script: str, place: int) -> int:
 
 
 def bracket_end(script: str, place: int) -> int:
-    """Behind the bracket that closes the one at `place`."""
+    """The position after the bracket that closes the one at `place`."""
     opening = script[place]
     closing = {"(": ")", "{": "}"}[opening]
     depth = 0

@@ -39,13 +39,13 @@ GNU = ("debian", "redhat")  # Images whose tools are GNU's and not busybox's.
 # Reading an endless device takes virtual time.
 FREE_BLOCKS = 64
 BLOCK_SECONDS = 0.01
-LARGE_BLOCKS = 256  # After the first ones, a device gives so many at once: 100 MB a second …
-FAST_BLOCKS = 2048  # … for so many times.
-# The most that a program gets at once.
+LARGE_BLOCKS = 256  # After the free blocks, a device returns this many at once (100 MB/s) …
+FAST_BLOCKS = 2048  # … for this many reads.
+# The maximum size of one read.
 BLOCK_BYTES = 1 << 20
 LINE_BLOCK_BYTES = 1 << 15
 LINES_MAX = 500_000  # For a program that needs all lines at once.
-PROGRAM_LENGTH_MAX = 1 << 15  # Of sed and awk, whose parsers are not preempted.
+PROGRAM_LENGTH_MAX = 1 << 15  # For sed and awk, whose parsers are not preempted.
 FLAGS_MAX = 1000
 STANDARD_INPUT = ("-", "/dev/stdin")
 SECONDS_MAX = 1e10
@@ -86,7 +86,7 @@ def all_plain(functions: Mapping[str, Callable[[Shell, Sequence[str]], Result]])
 
 
 class Options:
-    """The options of a command by letter or long name, and its other words."""
+    """The options of a command by letter or long name, and its positional arguments."""
 
     def __init__(self, pairs: Iterable[tuple[str, str]], words: list[str]) -> None:
         self.pairs = tuple(pairs)
@@ -106,9 +106,9 @@ class Options:
 
 
 def options_of(words: Sequence[str], letters: str, names: str = "", *, leading: bool = False) -> Options:
-    """Reads options as getopt does: `letters` "ab:", `names` "quiet count="; ToolError if one is not known.
+    """Parses options like getopt (`letters` "ab:", `names` "quiet count="); raises ToolError on an unknown one.
 
-    `leading`: the options end with the first other word, since what follows is a command of its own.
+    With `leading`, options end at the first positional argument, since the rest is another command.
     """
     if sum(len(word) for word in words if word[:1] == "-" and set(word[1:FLAGS_MAX]) <= set(letters)) > FLAGS_MAX:
         raise ToolError("too many options")
@@ -137,7 +137,7 @@ def seconds_of(text: str) -> float | None:
 
 
 def flags_of(words: Sequence[str]) -> tuple[str, list[str]]:
-    """The letters of all options, and the other words."""
+    """The letters of all options, and the positional arguments."""
     letters = "".join(dict.fromkeys("".join(word[1:] for word in words if word.startswith("-") and len(word) > 1)))
     return letters, [word for word in words if not (word.startswith("-") and len(word) > 1)]
 
@@ -148,14 +148,14 @@ def is_gnu(shell: Shell) -> bool:
 
 
 def cannot_open(shell: Shell, path: str, problem: str) -> str:
-    """What a program says of a file that it cannot read."""
+    """The error message for a file that cannot be read."""
     if problem == "Is a directory":
         return f"{path}: {problem}" if is_gnu(shell) else f"read error: {problem}"
     return f"{path}: {problem}" if is_gnu(shell) else f"can't open '{path}': {problem}"
 
 
 def input_of(shell: Shell, path: str) -> tuple[bytes, str]:
-    """What is in a file, or what is wrong with it."""
+    """Reads a file; returns its content and an error message."""
     return shell.files.open(shell.path(path))
 
 
@@ -186,23 +186,23 @@ def width_of(conversion: str) -> int:
 
 
 class Input:
-    """What is in files, one after another, or on standard input: block by block, as it comes."""
+    """Reads files in order, or standard input, block by block as the data arrives."""
 
     def __init__(self, shell: Shell, name: str, paths: Sequence[str]) -> None:
         self.code = 0  # 1 once a file could not be read.
-        self.path = ""  # Of the last block.
+        self.path = ""  # The file that the last block came from.
         self._shell = shell
         self._name = name
         self._paths = deque(paths or ["-"])
-        self._data = b""  # Read from the file or the pipe; the program has got what is before `_place`.
+        self._data = b""  # Read from the file or pipe; the data before `_place` has been consumed.
         self._place = 0
         self._unstored_bytes = 0  # The rest of a `LargeFile`.
         self._lines: deque[bytes] = deque()
-        self._rest = bytearray()  # A line that has no end yet.
+        self._rest = bytearray()  # An incomplete line.
         self._blocks = 0
 
     def block(self, limit: int = BLOCK_BYTES) -> Reading:
-        """The next bytes; nothing at the end."""
+        """Reads the next block; empty at the end of input."""
         if self._place >= len(self._data):
             self._data = yield from self._read()
             self._place = 0
@@ -255,7 +255,7 @@ class Input:
         return not is_stream and self._place >= len(self._data) and not self._unstored_bytes
 
     def lines(self) -> Working[list[bytes]]:
-        """The next few lines with their ends; none at the end."""
+        """Reads the next batch of lines, with their newlines; empty at the end of input."""
         if not self._lines:
             with self._shell.work.holding(self._held_bytes):
                 self._lines.extend((yield from self._read_lines()))
@@ -297,7 +297,7 @@ class Input:
             yield from self._shell.work.run_out_of_memory()
 
     def all(self, limit: int = KEPT_BYTES) -> Reading:
-        """Everything; ToolError if that is too much."""
+        """Reads all input; raises ToolError if it is too large."""
         yield from self.check_is_finite()
         found = bytearray()
         with self._shell.work.holding(found.__len__):
@@ -309,7 +309,7 @@ class Input:
         return bytes(found)
 
     def texts(self) -> Working[list[str]]:
-        """All lines as text, without their ends; ToolError if they are too many."""
+        """Reads all lines as text, without newlines; raises ToolError if there are too many."""
         data = yield from self.all()
         count = data.count(b"\n")
         if count > LINES_MAX:
@@ -348,7 +348,7 @@ def use_cpu_forever(shell: Shell) -> Generator[Effect, bytes | None, NoReturn]:
 
 
 def lines_of(data: bytes) -> list[bytes]:
-    """Lines with their ends, which are \\n only, whatever `splitlines` takes for one."""
+    """Splits data into lines with their newlines. Unlike `splitlines`, it splits only at \\n."""
     return BytesIO(data).readlines()
 
 

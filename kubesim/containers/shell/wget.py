@@ -19,7 +19,7 @@ from kubesim.sim.clock import date_of
 
 REDIRECTS_MAX = 5
 RESET_WORDS = "wget: error getting response: Connection reset by peer\n"
-BAD_RECORD = (  # It shows what came instead of the server's part of the handshake.
+BAD_RECORD = (  # wget prints the bytes that it received instead of the server's handshake.
     f"wget: got bad TLS record (len:24) while expecting handshake record\n {b'HTTP/1.1 400 Bad Request'.hex(' ')}\n"
     "wget: error getting response\n"
 )
@@ -185,7 +185,7 @@ def _trouble(options: WgetOptions, call: HttpCall, reply: Reply, address: str) -
 
 
 def _save(shell: Shell, options: WgetOptions, name: str, body: bytes) -> Program:
-    """The page, and what wget says of it."""
+    """Writes the response body and prints wget's progress messages."""
     if options.spider:
         if not options.quiet:
             yield Write(ERR, b"remote file exists\n")

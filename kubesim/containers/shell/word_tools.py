@@ -47,7 +47,7 @@ ESCAPES = {
 CONVERSION = re.compile(r"(%[-+ 0#]{0,8}(?:\d{1,12}|\*)?(?:\.(?:\d{1,12}|\*))?[sdiuqbxXofFgeEGc%])")
 NUMBER = re.compile(r"\s*[-+]?(?:0[xX][0-9a-fA-F]+|\d*(?:\.\d*)?(?:[eE][-+]?\d+)?)")
 CONVERSION_STEPS = 4
-CONVERSIONS_MAX = 100_000  # Of one format.
+CONVERSIONS_MAX = 100_000  # Per format string.
 FORMAT_GROWTH = 256  # The most by which `strftime` lengthens a format.
 DIGITS_MAX = 40
 OUTPUT_LENGTH = 1 << 15
@@ -88,14 +88,14 @@ def _unescaped(code: str) -> str:
 
 
 def printf(shell: Shell, words: Sequence[str]) -> Program:
-    """A format with its words."""
+    """Formats and prints its arguments."""
     rest = deque(words[1:] if words[:1] == ["--"] else words)
     if not rest:
         raise ToolError("usage: printf FORMAT [ARG]...")
     template = yield from expand_escapes(shell, rest.popleft())
     if template.count("%") > CONVERSIONS_MAX:
         raise ToolError(f"the format has more than {CONVERSIONS_MAX} conversions")
-    parts = CONVERSION.split(template)  # Text and conversions in turn.
+    parts = CONVERSION.split(template)  # Alternating literal text and conversions.
     out = ""
     code = 0
     while True:

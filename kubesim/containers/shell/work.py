@@ -19,7 +19,7 @@ SLICE_STEPS = 3000
 FREE_STEPS = 2_000_000  # The work that takes no virtual time.
 RECOVERED_STEPS_PER_SECOND = 20_000  # While the session is idle.
 SECONDS_PER_STEP = 1e-6
-DOUBLING_STEPS = 1_500_000  # Beyond the free steps, the pause after a slice doubles each time so many are used,
+DOUBLING_STEPS = 1_500_000  # Beyond the free steps, the pause after a slice doubles every this many steps,
 DOUBLINGS_MAX = 9  # up to 1.5 seconds. So a process that never ends costs the simulator little.
 BYTES_PER_STEP = 1024  # For copying.
 SCANNED_BYTES_PER_STEP = 32  # For splitting, translating and the like.
@@ -40,13 +40,13 @@ class OutOfMemoryError(ScriptError):
 
 
 class Work:
-    """What one session has used. `has_oom_killer`: it runs in a container, which ends when its memory is full."""
+    """The CPU and memory usage of one session. `has_oom_killer`: it runs in a container that can be OOMKilled."""
 
     def __init__(self, unix_ns: Callable[[], int], *, has_oom_killer: bool) -> None:
         self.has_oom_killer = has_oom_killer
         self._unix_ns = unix_ns
-        self._steps = 0  # Of the current slice.
-        self._used_steps = 0.0  # Of earlier slices, less what idle time has recovered.
+        self._steps = 0  # The steps of the current slice.
+        self._used_steps = 0.0  # The steps of earlier slices, minus those recovered while idle.
         self._busy_until_ns = 0
         self._holders: list[Callable[[], int]] = []
 
@@ -70,7 +70,7 @@ class Work:
         return results
 
     def end_slice(self) -> float:
-        """Starts the next time slice; returns the virtual seconds that the one before takes."""
+        """Starts the next time slice; returns the virtual seconds that the previous one took."""
         now_ns = self._unix_ns()
         idle_seconds = max(0, now_ns - self._busy_until_ns) / NANOSECONDS_PER_SECOND
         used_steps = max(0.0, self._used_steps - idle_seconds * RECOVERED_STEPS_PER_SECOND) + self._steps
@@ -82,7 +82,7 @@ class Work:
         return seconds
 
     def reset(self) -> None:
-        """A user has entered a command, which gets all free steps even if the clock is paused."""
+        """Restores all free steps when a user enters a command, even if the clock is paused."""
         self._used_steps = 0.0
 
     @contextmanager
