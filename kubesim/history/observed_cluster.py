@@ -1,4 +1,4 @@
-"""What the history reads of a running cluster. `SimCluster` provides it, and is built on top of this package."""
+"""The interface through which this package reads a running cluster. `SimCluster` implements it."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 
 class ObservedCluster(Protocol):
-    """A simulated cluster, as far as explanations and packet traces need it."""
+    """The parts of a simulated cluster that explanations and packet traces need."""
 
     sim: Simulation
     etcd: Etcd

@@ -48,11 +48,11 @@ TARGET = re.compile(
 
 
 class TraceError(ValueError):
-    """What was asked cannot be traced; the text says why."""
+    """The source or target cannot be traced. The message says why."""
 
 
 class PacketTrace(msgspec.Struct, frozen=True):
-    """The whole way. `verdict` is one sentence."""
+    """The full path of a request. `verdict` summarizes it in one sentence."""
 
     source: str
     target: str
@@ -63,12 +63,12 @@ class PacketTrace(msgspec.Struct, frozen=True):
 
     @property
     def arrived(self) -> bool:
-        """Whether there was an answer."""
+        """Whether the target responded or accepted the connection."""
         return self.outcome in (ANSWERED, CONNECTED)
 
 
 class Sender(NamedTuple):
-    """Who sends: its machine ("outside": none), its address, its namespace, and how it is called."""
+    """The source of a request: its node (or "outside"), address, namespace and description."""
 
     node: str
     address: str
@@ -77,7 +77,7 @@ class Sender(NamedTuple):
 
 
 class Target(NamedTuple):
-    """What was asked for: a name or an address, a port and a path, and whether it speaks TLS."""
+    """The destination of a request: a name or address, a port, a path, and whether to use TLS."""
 
     host: str
     port: int
@@ -86,7 +86,10 @@ class Target(NamedTuple):
 
 
 async def trace_packet(cluster: ObservedCluster, source: str, target: str, namespace: str = "default") -> PacketTrace:
-    """Sends one request from `source` (a Pod, a node, "outside") to `target`; TraceError if there is no such thing."""
+    """Sends one request from `source` (a Pod, a node or "outside") to `target`.
+
+    Raises TraceError if either is invalid or does not exist.
+    """
     sender = sender_of(cluster, source, namespace)
     wanted = target_of(cluster, target, namespace)
     hops: tuple[Hop, ...] = (Hop("source", sender.node, sender.text),)
@@ -136,7 +139,7 @@ def _kernel(cluster: ObservedCluster, node: str) -> Kernel:
 
 
 def _with_age(cluster: ObservedCluster, hop: Hop) -> Hop:
-    """Says how old the rules are, if kube-proxy no longer updates them."""
+    """Adds the age of the rules to a hop if kube-proxy no longer updates them."""
     kernel = cluster.pod_network.kernels.get(hop.at)
     if hop.kind != "rules" or kernel is None or kernel.frozen_seconds is None:
         return hop
@@ -146,7 +149,7 @@ def _with_age(cluster: ObservedCluster, hop: Hop) -> Hop:
 
 
 def _certificate(cluster: ObservedCluster, reply: Reply, host: str) -> tuple[Hop, ...]:
-    """Whose certificate a server with TLS has shown, and what a client says that was given no authority."""
+    """Describes a TLS server's certificate, and the errors that a client without a CA certificate reports."""
     if not (presented := loaded(reply.certificates)):
         return ()
     names, now = (
@@ -171,11 +174,11 @@ def _verdict(reply: Reply, why: str) -> str:
     return f"no response: {why or reply.reason}"
 
 
-# -- what the words mean ----------------------------------------------------------------------------------
+# -- parsing the source and the target --------------------------------------------------------------------
 
 
 def sender_of(cluster: ObservedCluster, source: str, namespace: str) -> Sender:
-    """The Pod, the node or "outside"."""
+    """Resolves the source: a Pod, a node or "outside"."""
     if source == OUTSIDE:
         return Sender(OUTSIDE, OUTSIDE_ADDRESS, namespace, f"a client outside the cluster ({OUTSIDE_ADDRESS})")
     kind, slash, name = source.rpartition("/")
@@ -196,7 +199,7 @@ def sender_of(cluster: ObservedCluster, source: str, namespace: str) -> Sender:
 
 
 def target_of(cluster: ObservedCluster, target: str, namespace: str) -> Target:
-    """An address or a name, from SERVICE, svc/NAME, pod/NAME, a node, an IP or a URL."""
+    """Parses the target: SERVICE, svc/NAME, pod/NAME, a node, an IP address or a URL."""
     match = TARGET.fullmatch(target)
     if match is None or int(match["port"] or 0) > 65535:
         raise TraceError(
@@ -235,7 +238,7 @@ def _pod_target(cluster: ObservedCluster, key: str, port: int, path: str) -> Tar
 
 
 def _port_of(cluster: ObservedCluster, host: str, namespace: str) -> int:
-    """The first port of the Service that a name or an address means; 0 if it means none."""
+    """The first port of the Service with this name or address; 0 if there is none."""
     labels = host.split(".")
     service = cluster.get(SERVICES, f"{(*labels, namespace)[1]}/{labels[0]}")
     found: list[Any] = [service] if service is not None else []
@@ -249,11 +252,11 @@ def _addresses(service: Object) -> list[str]:
     return [spec.get("clusterIP", ""), *(spec.get("externalIPs") or ()), *balancer_addresses(service)]
 
 
-# -- why there is no answer -------------------------------------------------------------------------------
+# -- explaining failures ----------------------------------------------------------------------------------
 
 
 async def explain_failure(cluster: ObservedCluster, reply: Reply) -> str:
-    """Why a connection to `reply.address` failed, in a sentence; "" if there is no more to say than its reason."""
+    """Explains why a connection to `reply.address` failed; "" if there is nothing to add to its reason."""
     present = next((pod for pod in cluster.all(PODS) if _ip(pod) == reply.address and not _is_host(pod)), None)
     if present is not None:
         return _of_pod(present, reply) if reply.outcome == REFUSED else _of_node(cluster, present)
@@ -264,7 +267,7 @@ async def explain_failure(cluster: ObservedCluster, reply: Reply) -> str:
 
 
 def _of_pod(pod: Stored, reply: Reply) -> str:
-    """A Pod that refuses."""
+    """Explains why a Pod refused the connection."""
     states = [
         (each["name"], next(iter(each.get("state") or {"waiting": {}}), "waiting"), each.get("restartCount", 0))
         for each in (pod.object.get("status") or {}).get("containerStatuses") or ()
@@ -276,7 +279,7 @@ def _of_pod(pod: Stored, reply: Reply) -> str:
 
 
 def _of_node(cluster: ObservedCluster, pod: Stored) -> str:
-    """A Pod that does not answer although it is there: its machine may be dead."""
+    """Explains why an existing Pod does not respond, if its node is down."""
     name = pod.object["spec"].get("nodeName", "")
     network = cluster.sim.network
     if name and network.is_down(name):
@@ -287,7 +290,7 @@ def _of_node(cluster: ObservedCluster, pod: Stored) -> str:
 
 
 def _known_as(kernel: Kernel, reply: Reply) -> tuple[str, Endpoint, int] | None:
-    """The namespace and the endpoint that a node's rules know by this address, and the revision that they are of."""
+    """Finds the address in a node's rules. Returns its namespace and endpoint, and the revision of the rules."""
     table = kernel.table
     for entry in table.entries():
         for port in entry.ports:
@@ -300,7 +303,7 @@ def _known_as(kernel: Kernel, reply: Reply) -> tuple[str, Endpoint, int] | None:
 async def _of_the_dead(
     cluster: ObservedCluster, kernel: Kernel, namespace: str, endpoint: Endpoint, revision: int
 ) -> str:
-    """A Pod that is gone and still in a node's rules."""
+    """Explains a stale rule that still points to a deleted or terminated Pod."""
     knows = f"{kernel.name}'s kube-proxy still has a rule for {endpoint.ip}"
     name = endpoint.pod
     if not name:
@@ -314,7 +317,7 @@ async def _of_the_dead(
 
 
 async def _deleted_for(cluster: ObservedCluster, namespace: str, name: str, revision: int) -> float | None:
-    """How long ago a Pod was deleted, if the history since `revision` tells."""
+    """How long ago a Pod was deleted; None if the history since `revision` does not show it."""
     options = Options(resource_version=str(revision), field_selector=f"metadata.name={name}")
     try:
         stream = await cluster.client.watch(PODS, namespace, options)

@@ -30,16 +30,16 @@ TROUBLE = re.compile(r"BackOff|^Err|Error$")
 SCALED = ("Deployment", "StatefulSet")
 WORKLOADS = (*SCALED, "DaemonSet", "Job", "CronJob", "ReplicaSet")
 APISERVER = "Service default/kubernetes"
-WHOLE = "Cluster"  # The name of the entry about all of it.
-POWER = {"crash": False, "stop": False, "restart": True, "start": True}  # What a fault leaves of it.
+WHOLE = "Cluster"  # The key of the cluster's summary entry.
+POWER = {"crash": False, "stop": False, "restart": True, "start": True}  # Whether the target runs after the fault.
 LINK = {"partition": False, "repair": True}
 NODE_STATES = {"True": ("running", "Ready"), "False": ("failed", "NotReady")}
-ASIDE = ("say", "ask", "met", "failed", "before")  # Styles of lines that are no news.
+ASIDE = ("say", "ask", "met", "failed", "before")  # Styles of lines that do not report a change.
 HEARTBEATS = (What.HEARTBEAT_MISSED, What.HEARTBEAT_RESUMED)
-AMOUNT_MAX = 2**53  # A Pod may ask for more than JSON has a number for.
+AMOUNT_MAX = 2**53  # A Pod can request more than a JSON number represents exactly.
 DETAILS = {"ending": "Terminating", "ended": "Completed", "unknown": "Unknown"}
 ALIKE_SECONDS = 5.0
-BROKEN_MAX = 3  # So many broken things are named.
+BROKEN_MAX = 3  # The maximum number of problems in a headline.
 
 
 class Part(msgspec.Struct, frozen=True, rename="camel", tag=True):
@@ -55,26 +55,30 @@ class Countdown(msgspec.Struct, frozen=True):
 
 
 class Pod(Part, frozen=True):
-    """`state` is running, waiting, ending, ended, failed or unknown; `sign` the same, or believed on a dead machine."""
+    """The view of a Pod.
 
-    node: str  # `Node node-1`, or none yet.
+    `state` is running, waiting, ending, ended, failed or unknown. `sign` is the same, except that it is "believed" if
+    the Pod still shows as Ready on a node that is powered off.
+    """
+
+    node: str  # `Node node-1`, or "" if it is not scheduled.
     state: str
     sign: str
-    app: str  # `web` of web-f5cd4cc65-krrfl: the name that the user gave,
-    suffix: str  # and `krrfl`.
-    cpu: int  # What it requests, in thousandths,
-    memory: int  # and in bytes.
-    detail: str  # Its trouble, or else its image.
+    app: str  # The name that the user chose: `web` for web-f5cd4cc65-krrfl.
+    suffix: str  # The generated suffix: `krrfl`.
+    cpu: int  # The CPU request in millicores.
+    memory: int  # The memory request in bytes.
+    detail: str  # Its problem, or otherwise its image.
 
 
 class Node(Part, frozen=True):
-    """What the control plane knows of a node, and what it does not."""
+    """The view of a node: its status in the API, and its actual power and network state."""
 
     ready: str  # True, False or Unknown.
     sign: str
     word: str
     has_power: bool
-    is_cut: bool  # From the control plane.
+    is_cut: bool  # Whether it is partitioned from the control plane.
     cpu: int
     memory: int
     zone: str
@@ -83,19 +87,19 @@ class Node(Part, frozen=True):
 
     @property
     def evicts(self) -> bool:
-        """Whether a taint drives Pods away."""
+        """Whether the node has a NoExecute taint."""
         return any(taint.endswith(":NoExecute") for taint in self.taints)
 
 
 class Workload(Part, frozen=True):
-    """What makes Pods and has no owner."""
+    """A workload that no other controller owns."""
 
     ready: int
     wanted: int
 
 
 class Service(Part, frozen=True):
-    """Its Pods are in its slices, so that a change of one Pod does not repeat thousands."""
+    """A Service. Its Pods are listed in `Slice` entries, so that a change to one Pod does not repeat thousands."""
 
 
 class Slice(Part, frozen=True):
@@ -106,9 +110,9 @@ class Slice(Part, frozen=True):
 
 
 class Headline(msgspec.Struct, frozen=True):
-    """Two sentences; one that is empty stands for the last line.
+    """Two sentences about the cluster. An empty one is replaced by the last narration line.
 
-    While a clock runs, `counting` says `what` with the places {since} and {left} for its numbers.
+    During a countdown, `counting` replaces `what`. It has the placeholders {since} and {left}.
     """
 
     what: str = ""
@@ -117,7 +121,7 @@ class Headline(msgspec.Struct, frozen=True):
     wait: Countdown | None = None
 
     def at(self, seconds: float | None, last: Object) -> Headline:
-        """With the numbers of a moment (None: without), and with the last line where it has no words of its own."""
+        """Fills in the countdown at `seconds` (skipped if None), and replaces empty sentences with the last line."""
         what = self.what or last["text"]
         if self.wait is not None and seconds is not None and seconds < self.wait.due:
             since, left = span(seconds - self.wait.begin), span(self.wait.due - seconds)
@@ -126,7 +130,10 @@ class Headline(msgspec.Struct, frozen=True):
 
 
 class ClusterSummary(Part, frozen=True, tag="Whole"):
-    """The Pods of Deployments and StatefulSets and those without a controller; what is off; what to say of it all."""
+    """The cluster's headline, stopped components and Pod counts.
+
+    The counts cover the Pods of Deployments and StatefulSets, and Pods without a controller.
+    """
 
     ready: int = 0
     wanted: int = 0
@@ -139,17 +146,17 @@ Sort = TypeVar("Sort", bound=Part)
 
 
 class PictureBuilder:
-    """Keeps the picture of the present. `off`: the machines and processes that do not run at the beginning."""
+    """Maintains the current picture. `off` lists the hosts and processes that are not running at the start."""
 
     def __init__(self, off: Iterable[str] = ()) -> None:
         self._entries: dict[str, Entry] = {}
         self._new: dict[str, Entry | None] = {}
         self._turn = 0
-        self._objects: dict[str, Object] = {}  # Nodes and Pods: how they look depends on more than themselves.
+        self._objects: dict[str, Object] = {}  # Nodes and Pods, whose entries also depend on other state.
         self._off, self._cut = set(off), set[str]()
         self._waits: dict[str, Countdown] = {}
-        self._beat: Object | None = None  # The last line that was news.
-        # Kept up with the entries, so that a change costs the same however large the cluster is.
+        self._beat: Object | None = None  # The last line that started a beat; see `is_news`.
+        # Indexes that are updated with the entries, so that the cost of a change does not depend on the cluster's size.
         self._on: dict[str, dict[str, Pod]] = {}
         self._signs: dict[str, dict[str, Pod]] = defaultdict(dict)
         self._troubled: dict[str, Node] = {}
@@ -158,7 +165,7 @@ class PictureBuilder:
         self._ready = self._wanted = 0
 
     def change(self, change: Change) -> Object:
-        """The next change; the keys that its row gets."""
+        """Processes the next change, and returns the fields to add to its row."""
         kind, namespace = change.kind, change.new.namespace
         key, obj = name_of(kind, change.new.name, namespace), None if change.verb == "DELETED" else change.object
         if (is_of_system(key) and kind != "Pod") or key == APISERVER:
@@ -184,7 +191,7 @@ class PictureBuilder:
         return self._shown() if self._new or kind in SCALED else {}
 
     def line(self, line: Object) -> Object:
-        """The next line, with the `nodes` that it is about, whether it `isLike` the one before, and what it shows."""
+        """Processes the next line, and returns it with its `nodes`, `isLike` (similar to the last one) and `shows`."""
         what, verb, target = line.get("type"), line.get("verb"), line.get("target", "")
         ends, seconds = (target, line.get("peer", "")), line.get("seconds", 0.0)
         named = [*line.get("nodes", ()), line.get("actor", "").partition("kubelet/")[2], *ends]
@@ -237,13 +244,13 @@ class PictureBuilder:
             return
         self._on.setdefault(pod.node, {})[key] = pod
         if is_of_system(key):
-            return  # It is shown on request, and counts for nothing.
+            return  # System Pods are shown only on request and are not counted.
         self._signs[pod.sign][key] = pod
-        is_wanted = controller_of(obj) is None and pod.state not in ("ending", "ended")  # By a person.
+        is_wanted = controller_of(obj) is None and pod.state not in ("ending", "ended")  # A user created it directly.
         self._score(key, (int(is_wanted and pod.state == "running"), int(is_wanted)))
         if pod.state == "ending" and pod != old and pod.node in self._waits:
             if condition(obj, "DisruptionTarget").get("reason") == "DeletionByTaintManager":
-                del self._waits[pod.node]  # It has run out, even if a DaemonSet's Pod stays.
+                del self._waits[pod.node]  # The toleration has expired, even if a DaemonSet's Pod stays.
             self._node(pod.node)
 
     def _users_pods(self, node: str) -> list[Pod]:
@@ -257,7 +264,7 @@ class PictureBuilder:
             self._scores[key] = score
 
     def _put(self, key: str, entry: Entry | None) -> Entry | None:
-        """Replaces an entry; the result is the old one."""
+        """Replaces an entry and returns the old one."""
         old = self._entries.pop(key, None)
         if entry is not None:
             self._entries[key] = entry
@@ -273,7 +280,7 @@ class PictureBuilder:
         return {"shows": msgspec.to_builtins(new), "turn": self._turn} if new else {}
 
     def _waiting(self) -> Headline | None:
-        """What the cluster waits for, if it does."""
+        """Returns the headline for a cluster that is waiting for a timeout, or None."""
         for why, words in (("silence", self._silence), ("toleration", self._toleration)):
             if waits := {key: wait for key, wait in self._waits.items() if wait.why == why}:
                 return words(list(waits), min(waits.values(), key=lambda wait: wait.due))
@@ -303,7 +310,7 @@ class PictureBuilder:
         return Headline(f"{lost}; after {limit} {whose} evicted.", why, f"{lost}; in {{left}} {whose} evicted.", wait)
 
     def _resting(self, off: list[str]) -> Headline:
-        """The sentences for a cluster in which nothing is due. What a person has to look at comes first."""
+        """Returns the headline for a cluster without a countdown. Problems that need attention come first."""
         failed = islice(self._signs["failed"].items(), BROKEN_MAX + 1)
         found = sorted(f"Pod {short(key)}: {pod.detail}" for key, pod in failed)
         found += [f"{short(key)} is powered off" if key in self._objects else f"{key} is not running" for key in off]
@@ -329,7 +336,7 @@ class PictureBuilder:
 
 
 class Picture:
-    """One moment: the entries of the beginning, as data, with what some changes and lines show."""
+    """The picture at one moment: the initial entries, updated by the given changes and lines."""
 
     def __init__(self, first: Mapping[str, Object], rows: Iterable[Object] = ()) -> None:
         self.shown = dict(first)
@@ -340,7 +347,7 @@ class Picture:
         self.nodes = dict(sorted(self._all(Node).items(), key=lambda item: by_number(item[0])))
         self.pods = {key: pod for key, pod in self._all(Pod).items() if not is_of_system(key)}
         self.workloads = self._all(Workload)
-        self.services = dict.fromkeys(self._all(Service), 0)  # How many Pods each sends requests to.
+        self.services = dict.fromkeys(self._all(Service), 0)  # The number of ready endpoints of each Service.
         for each in self._all(Slice).values():
             if each.service in self.services:
                 self.services[each.service] += len(each.pods)
@@ -353,7 +360,7 @@ class Picture:
 
 
 def show(entries: dict[str, Object], shows: Mapping[str, Object | None]) -> None:
-    """Replaces entries by those that a row shows."""
+    """Applies a row's `shows` to the entries."""
     for key, entry in shows.items():
         if entry is None:
             entries.pop(key, None)
@@ -362,7 +369,7 @@ def show(entries: dict[str, Object], shows: Mapping[str, Object | None]) -> None
 
 
 def node_of(obj: Object, *, has_power: bool, is_cut: bool) -> Node:
-    """How a node looks."""
+    """Builds the entry for a Node."""
     ready, room = condition(obj, "Ready").get("status") or "Unknown", (obj.get("status") or {}).get("allocatable") or {}
     sign, word = NODE_STATES.get(ready, ("unknown", "Unknown"))
     if ready == "True" and not has_power:
@@ -374,7 +381,7 @@ def node_of(obj: Object, *, has_power: bool, is_cut: bool) -> Node:
 
 
 def pod_of(obj: Object, troubled: Mapping[str, Node]) -> Pod:
-    """How a Pod looks, which depends on its node if that is in trouble."""
+    """Builds the entry for a Pod. It depends on the Pod's node if that is unhealthy."""
     metadata, spec, status = obj["metadata"], obj.get("spec") or {}, obj.get("status") or {}
     home = f"Node {spec['nodeName']}" if spec.get("nodeName") else ""
     node, waiting, phase = troubled.get(home), reason_of(status), status.get("phase")
@@ -396,7 +403,7 @@ def pod_of(obj: Object, troubled: Mapping[str, Node]) -> Pod:
 
 
 def app_of(pod: Object) -> tuple[str, str]:
-    """The name that a user gave, and what tells the Pod from its twins."""
+    """Returns the name that the user chose, and the suffix that distinguishes the Pod from other replicas."""
     name, owner = pod["metadata"]["name"], controller_of(pod)
     if owner is None or owner["kind"] == "Node":
         return name.removesuffix(f"-{owner['name']}" if owner else ""), ""
@@ -405,7 +412,10 @@ def app_of(pod: Object) -> tuple[str, str]:
 
 
 def total_requests(spec: Object, resource: str) -> int:
-    """In thousandths: containers and sidecars together, or an init container or the Pod if that asks for more."""
+    """A Pod's effective request in milli-units.
+
+    It is the maximum of the sum of containers and sidecars, each init container, and the Pod-level request.
+    """
 
     def of(part: Object) -> int:
         amount = ((part.get("resources") or {}).get("requests") or {}).get(resource)
@@ -438,7 +448,7 @@ def slice_of(obj: Object) -> Slice:
 
 
 def clock_of(node: Node, seconds: float) -> str:
-    """What is wrong with a node, and for how long or until when."""
+    """Describes what is wrong with a node, with the elapsed or remaining time."""
     trouble = ("partitioned" if node.is_cut else "") if node.has_power else "down"
     if node.wait is None or seconds >= node.wait.due:
         return trouble
@@ -448,20 +458,20 @@ def clock_of(node: Node, seconds: float) -> str:
 
 
 def is_news(line: Object) -> bool:
-    """Whether a line begins a beat: a step of a film."""
+    """Whether a line starts a beat, which is one step of an animation."""
     is_aside = line["style"] in ASIDE or (line["style"] == "output" and not line.get("actor"))
     return not is_aside and not line.get("isLike")
 
 
 def are_alike(line: Object, before: Object) -> bool:
-    """Twelve machines that fail at once, or fall silent, are one piece of news."""
+    """Whether two lines belong to one beat, as when twelve nodes fail or stop sending heartbeats at once."""
     is_trouble = line.get("verb") or line.get("type") in HEARTBEATS
     is_near = line.get("seconds", 0) - before.get("seconds", 0) < ALIKE_SECONDS
     return bool(is_trouble and is_near) and all(line.get(key) == before.get(key) for key in ("type", "verb"))
 
 
 def news_of(line: Object) -> Headline:
-    """What happened, and who did it because of what. A silent kubelet is what its line is about."""
+    """Builds a headline from a line's text, actor and cause. In a heartbeat line, the kubelet is the subject."""
     if line.get("type") in HEARTBEATS:
         return Headline(f"{line['actor']} {line['text']}")
     actor = "" if line["style"] == "fault" else line.get("actor")
@@ -469,7 +479,7 @@ def news_of(line: Object) -> Headline:
 
 
 def headline_of(line: Object) -> Headline:
-    """A line as the sentence on top: for people, with Kubernetes' terms below it."""
+    """Builds a line's headline: the plain-language sentence, with the technical text below it."""
     news = news_of(line)
     if not line.get("headline"):
         return news
@@ -482,7 +492,7 @@ def name_nodes(nodes: list[str], one: str, many: str) -> str:
 
 
 def counts(kind: str, obj: Object) -> tuple[int, int]:
-    """How many Pods are ready, and how many are wanted."""
+    """Returns the ready and the desired number of Pods."""
     spec, status = obj.get("spec") or {}, obj.get("status") or {}
     if kind == "DaemonSet":
         return status.get("numberReady", 0), status.get("desiredNumberScheduled", 0)

@@ -24,12 +24,12 @@ from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import DELETED
 from kubesim.history.recording import Change
 
-SETTLE_SECONDS = 60  # What was there before the known past is applied first, and gets this long.
+SETTLE_SECONDS = 60  # Objects that predate the recorded history are applied first and get this long to start.
 READY = {"Deployment": "readyReplicas", "StatefulSet": "readyReplicas", "DaemonSet": "numberReady"}
 MADE_ANEW = (("ConfigMap", "kube-root-ca.crt"), ("Service", "kubernetes"), ("ServiceAccount", "default"))
 CASCADES = {"orphan": " --cascade=orphan", "foregroundDeletion": " --cascade=foreground"}
 
-Files = dict[str, str]  # Texts by their paths in the scenario's folder.
+Files = dict[str, str]  # File contents by path, relative to the scenario's directory.
 
 
 class UserAction(msgspec.Struct, frozen=True):
@@ -42,7 +42,7 @@ class UserAction(msgspec.Struct, frozen=True):
 
 
 class ScenarioWriter:
-    """Collects what users did. Without `keeps_namespaces` it all happens in the scenario's own."""
+    """Collects user actions. Without `keeps_namespaces`, all of them use the scenario's namespace."""
 
     def __init__(self, *, keeps_namespaces: bool = True) -> None:
         self.deeds: list[UserAction] = []
@@ -51,7 +51,7 @@ class ScenarioWriter:
         self._keeps_namespaces = keeps_namespaces
 
     def change(self, seconds: float, change: Change) -> None:
-        """A change that a user made, or an object of a user's that was there at the beginning."""
+        """Adds a change that a user made, or a user's object that existed at the start."""
         if change.initial:
             self._initial.append(self._manifest(change.new))
         elif (commands := commands_for(change, self._namespace(change.new))) is None:
@@ -60,16 +60,16 @@ class ScenarioWriter:
             self.deeds += [UserAction(seconds, command) for command in commands]
 
     def at(self, seconds: float) -> str:
-        """`72.3s`: the time in the scenario, where what was there at the beginning comes first."""
+        """Formats a time in the scenario, such as `72.3s`. It includes the time for the initial objects to start."""
         return f"{seconds + SETTLE_SECONDS * bool(self._initial):.1f}s".replace(".0s", "s")
 
     def steps(
         self, together_seconds: float, first: str, named: Callable[[int, Object], str]
     ) -> Iterator[tuple[float, Object]]:
-        """The steps, each with the time at which it happened.
+        """Yields the steps, each with the time at which it happened.
 
-        What was there at the beginning goes into the file `first`, and `named(number of the step, object)` names the
-        others. Commands within `together_seconds` of each other are one step.
+        The initial objects go into the file `first`, and `named(step number, object)` names the other files. Commands
+        within `together_seconds` of each other form one step.
         """
         if self._initial:
             yield 0.0, {"at": "0s", "kubectl": self._apply(first, self._initial)}
@@ -82,7 +82,7 @@ class ScenarioWriter:
             yield group[0].seconds, {"at": self.at(group[0].seconds), **step}
 
     def expectation(self, stored: Stored) -> Object:
-        """That as many Pods of a workload become ready as are now."""
+        """Builds the expectation that a workload reaches its current number of ready Pods."""
         kind, namespace = stored.object["kind"], self._namespace(stored)
         ready = (stored.object.get("status") or {}).get(READY[kind], 0)
         check = {"get": f"{kind.lower()}/{stored.name}", "where": {f"status.{READY[kind]}": ready or {"exists": False}}}
@@ -107,12 +107,12 @@ class ScenarioWriter:
 
 
 def scenario_named(name: str, spec: Object) -> Object:
-    """What a scenario's file holds."""
+    """Builds the Scenario document."""
     return {"apiVersion": "kubesim.dev/v1alpha1", "kind": "Scenario", "metadata": {"name": name}, "spec": spec}
 
 
 def files_of(scenario: Object, manifests: dict[str, list[Object]], *, sort_keys: bool = False) -> Files:
-    """The files of a scenario's folder."""
+    """Renders the files of a scenario's directory."""
     files = {"scenario.yaml": yaml.dump(scenario, Dumper=Dumper, sort_keys=False, width=110, allow_unicode=True)}
     for path, objects in manifests.items():
         files[path] = yaml.dump_all(objects, Dumper=Dumper, sort_keys=sort_keys, allow_unicode=True)
@@ -120,15 +120,15 @@ def files_of(scenario: Object, manifests: dict[str, list[Object]], *, sort_keys:
 
 
 def write_files(files: Files, folder: Path) -> Path:
-    """Writes them; the result is the scenario's own file."""
-    for path, text in reversed(files.items()):  # Its own file last: where that is, the rest is, too.
+    """Writes the files and returns the path of scenario.yaml."""
+    for path, text in reversed(files.items()):  # scenario.yaml is last: if it exists, the other files do too.
         (folder / path).parent.mkdir(parents=True, exist_ok=True)
         (folder / path).write_text(text, encoding="utf-8")
     return folder / "scenario.yaml"
 
 
 def together(deeds: list[UserAction], seconds: float) -> list[list[UserAction]]:
-    """Objects and commands that came right after each other are one step; anything else is one of its own."""
+    """Groups manifests and commands in quick succession into one step. Any other action is a separate step."""
     groups: list[list[UserAction]] = []
     for deed in sorted(deeds, key=lambda deed: deed.seconds):
         last = groups[-1][-1] if groups else None
@@ -140,14 +140,14 @@ def together(deeds: list[UserAction], seconds: float) -> list[list[UserAction]]:
 
 
 def commands_for(change: Change, namespace: str) -> list[str] | None:
-    """The kubectl commands that make a change; None if it needs a manifest."""
+    """Returns the kubectl commands that reproduce a change, or None if it needs a manifest."""
     old, now = (change.old.object if change.old else None), change.object
     target = f"{change.resource.singular}/{change.new.name}" + f" -n {namespace}" * bool(namespace)
     if change.verb == DELETED or (is_leaving(now) and not is_leaving(old)):
         how = next((flag for name, flag in CASCADES.items() if name in (now["metadata"].get("finalizers") or ())), "")
         if change.kind == "Pod":
             how += " --force" if change.verb == DELETED and now["spec"].get("nodeName") else ""
-            how += " --ignore-not-found" if controller_of(now) else ""  # Chance may name it otherwise.
+            how += " --ignore-not-found" if controller_of(now) else ""  # Its generated name may differ.
         return [f"delete {target}{how}"]
     if change.kind == "Node":
         return node_commands(change.new.name, old or now, now)
@@ -164,7 +164,7 @@ def commands_for(change: Change, namespace: str) -> list[str] | None:
 
 
 def node_commands(name: str, old: Object, now: Object) -> list[str]:
-    """What was done to a node: cordoned, labelled, tainted."""
+    """Returns the cordon, label and taint commands that reproduce a change to a node."""
     before, after = old.get("spec") or {}, now.get("spec") or {}
     commands = []
     if bool(before.get("unschedulable")) != bool(after.get("unschedulable")):
@@ -179,20 +179,20 @@ def node_commands(name: str, old: Object, now: Object) -> list[str]:
 
 
 def taints_of(spec: dict[str, Any]) -> dict[str, str]:
-    """Taints that a user can have set, as kubectl writes them."""
+    """Returns the taints that a user may have set, in kubectl's notation."""
     own = [taint for taint in spec.get("taints") or () if not taint["key"].startswith("node.kubernetes.io/")]
     return {f"{taint['key']}:{taint['effect']}": taint.get("value", "") for taint in own}
 
 
 def changed(old: dict[str, str], now: dict[str, str]) -> list[str]:
-    """`key=value` for what is new, `key-` for what is gone."""
+    """Returns `key=value` for added or changed keys, and `key-` for removed keys."""
     new = [(key, value) for key, value in now.items() if old.get(key) != value]
     texts = [f"{key.partition(':')[0]}={value}{''.join(key.partition(':')[1:])}" for key, value in new]
     return [shlex.quote(text) for text in [*texts, *(f"{key}-" for key in old if key not in now)]]
 
 
 def node_spec(node: Object) -> Object:
-    """A node in a scenario's words."""
+    """Converts a Node to an entry in a scenario's list of nodes."""
     allocatable = (node.get("status") or {}).get("allocatable") or {}
     spec: dict[str, Any] = {"name": node["metadata"]["name"]}
     spec |= {key: allocatable[key] for key in ("cpu", "memory") if key in allocatable}

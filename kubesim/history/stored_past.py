@@ -37,7 +37,7 @@ time_of = attrgetter("time_ns")
 
 
 class StoredHistory:
-    """What is known up to `until_ns` (None: now). `changes_max`: of more changes only the newest are known."""
+    """The history up to `until_ns` (None: now), limited to the newest `changes_max` changes."""
 
     def __init__(self, cluster: ObservedCluster, until_ns: int | None = None, changes_max: int | None = None) -> None:
         trace, clock, store = cluster.sim.trace, cluster.sim.clock, cluster.etcd.store
@@ -46,12 +46,13 @@ class StoredHistory:
         self.records = trace.records[: bisect_right(trace.records, self.now_ns, key=time_of)]
         self.view = store.view()
         self._origins = trace.origins
-        # Most of a large cluster is decoded already. To do it again would also wake the collector of garbage.
+        # Most Pods of a large cluster are already decoded. Decoding them again would also trigger Python's garbage
+        # collector.
         self._present = [*cluster.observer.latest.get("Pod", {}).values()]
         self._runs = {node: list(runs) for node, runs in trace.heartbeats.items()}
-        # The revisions whose origins are known. Much fewer than all: those of old heartbeats are thinned out.
+        # The revisions with a known origin. They are a small subset, because old heartbeats are dropped from the trace.
         self._traced = traced = sorted(trace.origins)
-        # Invariant: revisions in (begin, end] have happened in the known past; what is older was there before.
+        # Invariant: revisions in (begin, end] are in the recorded history; older ones are the initial state.
         self.begin = max(store.compacted_revision, traced[0] - 1 if traced else store.revision)
         later = bisect_right(traced, self.now_ns, key=lambda revision: trace.origins[revision].time_ns)
         self.end = max(self.begin, min([store.revision, *(revision - 1 for revision in traced[later : later + 1])]))
@@ -63,7 +64,7 @@ class StoredHistory:
         self.known_records = self.records[bisect_left(self.records, self.begins_ns, key=time_of) :]
 
     def __iter__(self) -> Iterator[Moment]:
-        """Everything in order of time: first what was there, without its events."""
+        """Yields all moments in chronological order, starting with the initial objects (without their Events)."""
         keys = (key for key in self.view.keys(REGISTRY) if not key.startswith((ALL_EVENTS, ALL_LEASES)))
         lives = [self.history(key) for key in keys]
         lives += [self.history(key) for key in self._event_keys()]
@@ -86,13 +87,13 @@ class StoredHistory:
                 yield found
 
     def history(self, key: bytes) -> list[KeyValue]:
-        """The known revisions of a key: as it was at the beginning, and all changes since. A deletion has version 0."""
+        """Returns a key's initial state and all later revisions. A deletion has version 0."""
         kvs = self.view.history(key)
         first = bisect_right(kvs, self.begin, key=revision_of)
         return kvs[first - bool(first and kvs[first - 1].version) : bisect_right(kvs, self.end, key=revision_of)]
 
     def decoded(self, kv: KeyValue) -> Stored | None:
-        """The object of a revision; None for a deletion, and for the few plain values that the apiserver keeps."""
+        """Decodes the object of a revision; None for a deletion, and for the API server's few non-object values."""
         if (known := self._by_revision.get(kv.mod_revision)) is not None and kv.key.endswith(known.key.encode()):
             return known
         return decode(kv) if kv.value.startswith(b"{") and b'"metadata"' in kv.value else None
@@ -102,7 +103,7 @@ class StoredHistory:
         return {stored.revision: stored for stored in self._present}
 
     def origin(self, revision: int) -> Origin:
-        """Who wrote a revision. What etcd did by itself, such as ending a lease, has the time of the write before."""
+        """Returns the writer of a revision. A write by etcd, such as a lease expiry, gets the previous write's time."""
         if revision > self.begin and (found := self._origins.get(revision)) is not None:
             return found
         place = bisect_left(self._traced, revision)
@@ -110,7 +111,7 @@ class StoredHistory:
         return Origin(max(self.begins_ns, before.time_ns if before else 0), "", ())
 
     def written(self, kv: KeyValue, old: Stored | None, new: Stored | None) -> Write | None:
-        """A revision as a change, from the objects before and after it; None if it is about no object."""
+        """Builds the change for a revision from the old and the new object; None if the key holds no object."""
         if not kv.version and old is not None:
             new = at_revision(old, kv.mod_revision)
         resource = None if new is None else resource_of_key(kv.key.decode(), new.object)
@@ -121,20 +122,20 @@ class StoredHistory:
         return Write(origin.time_ns, Change(origin.time_ns, verb, resource, old, new, initial), origin)
 
     def heartbeats(self, node: str) -> list[Heartbeat]:
-        """Of a node, in order: both ends of each run of them that the store has forgotten, and those that it has."""
+        """Returns a node's heartbeats in order: those in the store, and both ends of each dropped series."""
         ends = [
             (max(first, self.begins_ns), last) for first, last in self._runs.get(node, ()) if last >= self.begins_ns
         ]
         found = [beat for first, last in ends for beat in (Heartbeat(first, node, True), Heartbeat(last, node))]
         for kv in self.history(NODE_LEASES + node.encode()):
-            if kv.version:  # The last one of a silent node may be older than the known past.
+            if kv.version:  # A failed node's last heartbeat may predate the recorded history.
                 origin = self._origins.get(kv.mod_revision) or self.origin(kv.mod_revision)
                 found.append(Heartbeat(origin.time_ns, node))
         return sorted((beat for beat in found if beat.time_ns <= self.now_ns), key=time_of)
 
 
 def resource_of_key(key: str, obj: Object) -> Resource | None:
-    """The row of what lies under an etcd key; for a custom resource one that is made up."""
+    """Returns the Resource for an etcd key. For a custom resource, it is derived from the object."""
     parts = key.split("/")
     for length in (3, 4):
         if found := PREFIXES.get("/".join(parts[:length]) + "/"):

@@ -20,7 +20,7 @@ NOTHING = "nothing"
 
 
 class Finding(msgspec.Struct, frozen=True):
-    """One thing of a pair of runs."""
+    """The result of comparing one detail in a pair of runs."""
 
     verdict: Verdict
     aspect: Aspect
@@ -29,11 +29,11 @@ class Finding(msgspec.Struct, frozen=True):
     what: str
     expected: str
     found: str
-    seconds: float = 0.0  # By how much it is later (or earlier, below 0).
+    seconds: float = 0.0  # How much later it happens in B; negative if it is earlier.
 
     @property
     def identity(self) -> tuple[str, int, str, str, str]:
-        """What makes two findings in two pairs of runs the same one."""
+        """The key that identifies this finding across pairs of runs."""
         return self.aspect, self.step, self.object, self.what, self.verdict
 
 
@@ -48,7 +48,10 @@ FIDELITY = "docs/fidelity.md"
 
 
 class KnownDifference(msgspec.Struct, frozen=True):
-    """Why a difference is there, and where to read of it. Patterns may match anywhere in scenario, object and words."""
+    """The reason for an expected difference, with a link to its documentation.
+
+    The patterns may match anywhere in the scenario's name, the object's name and the finding's text.
+    """
 
     why: str
     link: str
@@ -60,7 +63,7 @@ class KnownDifference(msgspec.Struct, frozen=True):
     only_if: str = ""  # One of the `circumstances` of the runs.
 
     def explains(self, finding: Finding, scenario: str) -> bool:
-        """Whether this is what was found."""
+        """Whether this known difference matches the finding."""
         words = f"{finding.what} {finding.expected} {finding.found}"
         return (
             (not self.aspects or finding.aspect in self.aspects)
@@ -73,7 +76,7 @@ class KnownDifference(msgspec.Struct, frozen=True):
 
 RECORDINGS = f"{FIDELITY}#the-recordings"
 REAL = "docs/comparing.md#real-nodes"
-# What waits for a container to start or to end.
+# Changes that wait for a container to start or terminate.
 OF_CONTAINERS = (
     r"^(event .* from kubelet|phase |podready |restarts |ended\.|waiting\.|deleted "
     r"|condition (Containers)?Ready |condition (Initialized|Available|Progressing) )"
@@ -168,6 +171,6 @@ KNOWN: tuple[KnownDifference, ...] = (
 
 
 def known_for(finding: Finding, scenario: str, circumstances: Collection[str]) -> KnownDifference | None:
-    """What explains a difference, if anything does."""
+    """Returns the known difference that explains a finding, or None."""
     possible = (known for known in KNOWN if known.only_if in ("", *circumstances))
     return next((known for known in possible if known.explains(finding, scenario)), None)

@@ -13,12 +13,12 @@ from kubesim.history.compare.timelines import order_is_free
 from kubesim.history.recording import Entry, Moment, Outcome
 from kubesim.history.recording.outcome import without_pod_numbers
 
-Key = tuple[int, str, str, str]  # Of an entry.
+Key = tuple[int, str, str, str]  # See `Entry.key`.
 History = list[Moment]
 
 
 def histories_of(outcome: Outcome) -> dict[str, History]:
-    """By object, as `Kind/name`: all its changes and all events about it, in order of time."""
+    """Groups changes and events by object (`Kind/name`), in chronological order."""
     found: dict[str, History] = {}
     for moment in outcome.moments:
         found.setdefault(object_of(moment.entry, moment.name), []).append(moment)
@@ -26,20 +26,20 @@ def histories_of(outcome: Outcome) -> dict[str, History]:
 
 
 def object_of(entry: Entry, name: str = "") -> str:
-    """The object that an entry is about: an event is about another than itself."""
+    """The object that an entry is about. For an Event, that is its involved object."""
     name = name or entry.name
     return name if entry.kind == "Event" else f"{entry.kind}/{name}"
 
 
 def matched(ours: dict[str, History], theirs: dict[str, History]) -> Iterator[tuple[str, str]]:
-    """Pairs of objects that are the same one; either name is "" where the other has no counterpart."""
+    """Yields pairs of corresponding objects. A name is "" if the other object has no counterpart."""
     left, right = grouped(ours), grouped(theirs)
     for group in dict.fromkeys([*left, *right]):
         yield from paired_twins(left.get(group, []), right.get(group, []), ours, theirs)
 
 
 def grouped(histories: dict[str, History]) -> dict[str, list[str]]:
-    """The objects of each role."""
+    """Groups objects by role, which is their name without the Pod number."""
     found: dict[str, list[str]] = {}
     for name in histories:
         found.setdefault(without_pod_numbers(name), []).append(name)
@@ -49,8 +49,8 @@ def grouped(histories: dict[str, History]) -> dict[str, list[str]]:
 def paired_twins(
     left: list[str], right: list[str], ours: dict[str, History], theirs: dict[str, History]
 ) -> Iterator[tuple[str, str]]:
-    """Equal histories first, then those that have most in common."""
-    free: dict[tuple[Key, ...], deque[str]] = {}  # Thousands of twins have but a few histories.
+    """Pairs replicas: those with identical histories first, then the most similar ones."""
+    free: dict[tuple[Key, ...], deque[str]] = {}  # Thousands of replicas share only a few distinct histories.
     for name in right:
         free.setdefault(tuple(moment.entry.key for moment in theirs[name]), deque()).append(name)
     counted, rest = {history: Counter(history) for history in free}, []
@@ -67,9 +67,10 @@ def paired_twins(
 
 
 def swaps(ours: History, theirs: History) -> Iterator[tuple[Moment, Moment]]:
-    """What came in this order in the history of A's object, and the other way round in B's.
+    """Yields pairs of moments that are in this order in A's history and in the opposite order in B's.
 
-    Two changes of one object, or two events that one component wrote about it. What came at one instant has no order.
+    A pair is two changes of one object, or two events that one component reported about it. Simultaneous moments have
+    no order.
     """
     for lane in dict.fromkeys(lane_of(moment) for moment in ours):
         places = dict(firsts(theirs, lane))
@@ -79,8 +80,8 @@ def swaps(ours: History, theirs: History) -> Iterator[tuple[Moment, Moment]]:
         for at, (second, time) in enumerate(common):
             latest = max(latest, places[second])
             if places[second] == latest:
-                continue  # Nothing before it came later there.
-            # The nearest before it that is clearly before it here, and clearly after it there.
+                continue  # None of its predecessors in A comes later in B.
+            # Find the nearest moment that is strictly earlier in A and strictly later in B.
             for first, before in (common[place] for place in reversed(range(at))):
                 if before < time and places[first] > places[second]:
                     if not order_is_free(by_key[first].entry, by_key[second].entry):
@@ -89,7 +90,7 @@ def swaps(ours: History, theirs: History) -> Iterator[tuple[Moment, Moment]]:
 
 
 def firsts(history: History, lane: str) -> Iterator[tuple[Key, float]]:
-    """What happened once in its step, and when: of what is repeated each time has an order of its own."""
+    """Yields the key and time of entries that occur once in their step. Repeated entries have no single order."""
     counts = Counter(moment.entry.key for moment in history)
     for moment in history:
         if lane_of(moment) == lane and counts[moment.entry.key] == 1 and not moment.entry.racy:
@@ -126,20 +127,20 @@ def change_in_words(entry: Entry) -> str:
 
 
 def family_of(entry: Entry) -> Family:
-    """What entries have in common that tell one thing with other counts or sizes."""
+    """The key shared by entries that report the same thing with different counts or sizes."""
     change = entry.change
     telling = change.get("reason") or change.get("condition") or ",".join(change)
     return entry.step, entry.kind, entry.name, telling
 
 
 def shared_words(ours: str, theirs: str) -> float:
-    """Which share of the words of the longer one both texts have."""
+    """The fraction of the longer text's words that both texts contain."""
     left, right = Counter(ours.split()), Counter(theirs.split())
     return (left & right).total() / max(left.total(), right.total(), 1)
 
 
 def likeness(entry: Entry, other: Entry) -> int:
-    """How alike the words of two entries are; 0: they are different changes. They may be in neighbouring steps."""
+    """Scores the similarity of two entries in the same or adjacent steps; 0 means that they are unrelated."""
     if (entry.kind, entry.name) != (other.kind, other.name) or abs(entry.step - other.step) > 1:
         return 0
     ours, theirs = entry.change, other.change

@@ -41,16 +41,20 @@ from kubesim.history.compare.timelines import (
 from kubesim.history.recording import Entry, Outcome
 from kubesim.history.recording.outcome import without_pod_numbers
 
-STEPS_IN_FULL = 20  # From then on counters are compared when they change: else findings are steps times objects.
+# After this many steps, only changed counters are compared. Otherwise there is a finding per step and object.
+STEPS_IN_FULL = 20
 COMMENTARY = ("say", "ask")  # These fields of a step do not affect the cluster.
 ENDPOINT_KINDS = ("Endpoints", "EndpointSlice")
-# They stand in `default`; a run on a real cluster has a namespace of its own instead.
+# These are in `default`, but a run on a real cluster uses a separate namespace.
 APISERVERS_OWN = {"Endpoints/kubernetes", "EndpointSlice/kubernetes"}
 Pairs = list[tuple[Entry, Entry]]
 
 
 class Rules(msgspec.Struct, frozen=True):
-    """How to compare. `strict`: also what two runs of one real cluster may differ in; `exact_nodes`: nodes by name."""
+    """Options of a comparison.
+
+    `strict` also compares what varies between two runs of one real cluster. `exact_nodes` compares nodes by name.
+    """
 
     tolerance: Tolerance = Tolerance()
     strict: bool = False
@@ -63,11 +67,11 @@ class _Gap(msgspec.Struct):
 
     entry: Entry
     number: int
-    whole: bool  # The other side has none of it.
+    whole: bool  # True if the entry does not occur on the other side at all.
 
 
 def compare_pair(a: RecordedRun, b: RecordedRun, rules: Rules) -> list[Finding]:
-    """All findings, in order of time; what is the same included."""
+    """Returns all findings, including matches, sorted by step."""
     pairs, _ = paired(a.outcome.entries, b.outcome.entries)
     found = [
         *step_findings(a, b, rules),
@@ -80,7 +84,7 @@ def compare_pair(a: RecordedRun, b: RecordedRun, rules: Rules) -> list[Finding]:
 
 
 def step_findings(a: RecordedRun, b: RecordedRun, rules: Rules) -> Iterator[Finding]:
-    """The same steps, at the same time, with the same exit codes."""
+    """Compares the actions, start times and exit codes of the steps."""
     for number in range(max(len(a.steps), len(b.steps))):
         (at_a, step_a), (at_b, step_b) = (run.steps[number] if number < len(run.steps) else (0, {}) for run in (a, b))
         about = f"Step/{number}"
@@ -105,12 +109,12 @@ def step_actions(step: dict[str, object]) -> str:
 
 
 def step_words(step: dict[str, object]) -> str:
-    """What a step does, without when."""
+    """Describes a step without its time."""
     return ", ".join(f"{key}: {value}" for key, value in step.items() if key != "at") or NOTHING
 
 
 def change_findings(a: Outcome, b: Outcome, pairs: Pairs, rules: Rules) -> Iterator[Finding]:
-    """Every entry of A, and what only B has."""
+    """Yields findings for every entry of A, and for the entries that only B has."""
     lacking, surplus = gaps(a, b, pairs, rules)
     yield from gap_findings(lacking, surplus)
     yield from time_findings(a, b, pairs, rules)
@@ -121,10 +125,10 @@ def change_findings(a: Outcome, b: Outcome, pairs: Pairs, rules: Rules) -> Itera
 
 
 def gaps(a: Outcome, b: Outcome, pairs: Pairs, rules: Rules) -> tuple[list[_Gap], list[_Gap]]:
-    """What A has more often than B, and the other way round.
+    """Returns the entries that A has more often than B, and those that B has more often than A.
 
-    Unless `strict`, racy entries only where whole families of them are missing: how often a failure repeats is
-    chance, that it happens is not.
+    Unless `strict` is set, a racy entry counts only if its whole family is missing: the number of times that a failure
+    repeats is random, but whether it happens is not.
     """
     twins = {id(entry) for pair in pairs for entry in pair}
     families = [{family_of(entry) for entry in outcome.entries} for outcome in (a, b)]
@@ -152,7 +156,7 @@ def is_racy(entry: Entry, twin: Entry) -> bool:
 
 
 def gap_findings(lacking: list[_Gap], surplus: list[_Gap]) -> Iterator[Finding]:
-    """What both sides have in other words is different; the rest is missing or extra."""
+    """Reports similar entries on both sides as different, and the rest as missing or extra."""
     places: dict[tuple[int, str, str], list[_Gap]] = {}
     for gap in surplus:
         for step in range(gap.entry.step - 1, gap.entry.step + 2):
@@ -172,26 +176,26 @@ def gap_findings(lacking: list[_Gap], surplus: list[_Gap]) -> Iterator[Finding]:
 
 
 def beside(entry: Entry, other: Entry, number: int) -> Finding:
-    """The verdict on two entries about the same thing. In the same words they can differ only in their step."""
+    """Compares two entries about the same subject. If their text is equal, only their step can differ."""
     words = change_in_words(entry)
     if words != change_in_words(other):
         return finding("different", entry, counted_words(entry, number), counted_words(other, number))
     if entry.step == other.step:
         return finding("same", entry, times_word(number), times_word(number))
-    # It is the occurrences next to the edge between both steps that have crossed it.
+    # The occurrences closest to the boundary between the two steps are the ones that crossed it.
     when = entry.after_max if entry.step < other.step else entry.after_min
     then = other.time + spread(other) * (entry.step > other.step) - (entry.time - entry.after_min)
     return timed(entry.step, object_of(entry), words, when, then, then - when)
 
 
 def nearest(entry: Entry, gaps: list[_Gap]) -> _Gap | None:
-    """What is most like an entry, if anything is like it."""
+    """Returns the gap that is most similar to an entry, or None if none is similar."""
     near = max((gap for gap in gaps if gap.number), key=lambda gap: likeness(entry, gap.entry), default=None)
     return near if near is not None and likeness(entry, near.entry) > 0 else None
 
 
 def counted_words(entry: Entry, number: int) -> str:
-    """A change in words, with its count if that is not 1."""
+    """Describes a change, with its count if that is more than 1."""
     return change_in_words(entry) + (f" ({times_word(number)})" if number > 1 else "")
 
 
@@ -201,13 +205,13 @@ def times_word(count: int) -> str:
 
 
 def finding(verdict: Verdict, entry: Entry, expected: str, found: str) -> Finding:
-    """A verdict on an entry."""
+    """Builds the finding for an entry."""
     aspect: Aspect = "event" if entry.kind == "Event" else "change"
     return Finding(verdict, aspect, entry.step, object_of(entry), change_in_words(entry), expected, found)
 
 
 def time_findings(a: Outcome, b: Outcome, pairs: Pairs, rules: Rules) -> Iterator[Finding]:
-    """Compares each occurrence with its causes; of several that are off, reports the one that is most so."""
+    """Checks the time of each occurrence against its causes, and reports the largest deviation of each entry."""
     theirs, ours = occurrences(a), occurrences(b)
     single: list[tuple[Entry, Entry]] = []
     origin: dict[int, tuple[Entry, Entry]] = {}
@@ -231,7 +235,7 @@ def time_findings(a: Outcome, b: Outcome, pairs: Pairs, rules: Rules) -> Iterato
 
 
 def occurrences(outcome: Outcome) -> dict[int, list[float]]:
-    """By id of entry: when it happened, each time."""
+    """Maps the id of each entry to the times of its occurrences."""
     found: dict[int, list[float]] = {id(entry): [] for entry in outcome.entries}
     for moment in outcome.moments:
         found[id(moment.entry)] += [moment.time] * moment.count
@@ -239,19 +243,19 @@ def occurrences(outcome: Outcome) -> dict[int, list[float]]:
 
 
 def at_time(entry: Entry, time: float) -> Entry:
-    """One occurrence of an entry as an entry of its own."""
+    """Returns one occurrence of an entry as a separate entry."""
     after = entry.after_min + time - entry.time
     return msgspec.structs.replace(entry, count=1, time=time, after_min=after, after_max=after)
 
 
 def timed(step: int, about: str, what: str, when: float, then: float, late: float) -> Finding:
-    """Later or earlier."""
+    """Builds a `later` or `earlier` finding."""
     verdict: Verdict = "later" if late > 0 else "earlier"
     return Finding(verdict, "time", step, about, what, f"{when:.3f} s", f"{then:.3f} s", round(late, 3))
 
 
 def order_findings(a: Outcome, b: Outcome, pairs: Pairs) -> Iterator[Finding]:
-    """Within the history of each object; and between objects, of what is more than two seconds apart."""
+    """Compares the order within each object's history, and across objects for changes more than 2 s apart."""
     ours, theirs = histories_of(a), histories_of(b)
     for name, twin in matched(ours, theirs):
         if not name or not twin:
@@ -266,12 +270,12 @@ def order_findings(a: Outcome, b: Outcome, pairs: Pairs) -> Iterator[Finding]:
 
 
 def swapped(step: int, about: str, what: str, expected: str, found: str) -> Finding:
-    """The other way round."""
+    """Builds the finding for two changes that are in the opposite order."""
     return Finding("different", "order", step, about, what, expected, found)
 
 
 def state_findings(a: Outcome, b: Outcome) -> Iterator[Finding]:
-    """The counters of workloads, slices, quotas and budgets at the end of each step."""
+    """Compares the counters of workloads, EndpointSlices, ResourceQuotas and PDBs at the end of each step."""
     for place, (theirs, ours) in enumerate(zip(a.settled, b.settled, strict=False)):
         old_a, old_b = (run.settled[place - 1].state if place > STEPS_IN_FULL else {} for run in (a, b))
         names = {
@@ -296,7 +300,7 @@ def state_findings(a: Outcome, b: Outcome) -> Iterator[Finding]:
 
 
 def numbers(state: dict[str, object] | None) -> str:
-    """All counters of an object."""
+    """Formats the counters of an object."""
     return NOTHING if state is None else ", ".join(f"{key}={value}" for key, value in state.items())
 
 
@@ -304,14 +308,15 @@ OWN_LABELS = {"kubernetes.io/hostname", "kubernetes.io/arch", "kubernetes.io/os"
               "beta.kubernetes.io/os", "minikube.k8s.io/name", "minikube.k8s.io/commit", "minikube.k8s.io/primary",
               "minikube.k8s.io/updated_at", "minikube.k8s.io/version"}  # fmt: skip
 ROOM = ("cpu", "memory", "pods")
-Shape = dict[str, list[int]]  # Class of nodes -> how many Pods each of them got, most first.
+Shape = dict[str, list[int]]  # Class of nodes -> the number of Pods on each of its nodes, in descending order.
 
 
 def placement_findings(a: RecordedRun, b: RecordedRun, *, exact: bool = False) -> Iterator[Finding]:
-    """Where the Pods of a role went, step by step; `exact`: equal nodes do not stand for each other."""
+    """Compares Pod placement by role and step. With `exact`, equivalent nodes are not interchangeable."""
     classes = None if exact else (classes_of(a.nodes), classes_of(b.nodes))
     if classes is not None and set(classes[0].values()) != set(classes[1].values()):
-        classes = dict.fromkeys(a.nodes, "node"), dict.fromkeys(b.nodes, "node")  # Another machine: only the shape.
+        # The nodes differ, so only the shape is compared.
+        classes = dict.fromkeys(a.nodes, "node"), dict.fromkeys(b.nodes, "node")
     theirs = spread_of(a, classes[0] if classes else {})
     ours = spread_of(b, classes[1] if classes else {})
     for step, role in theirs:
@@ -323,7 +328,7 @@ def placement_findings(a: RecordedRun, b: RecordedRun, *, exact: bool = False) -
 
 
 def spread_of(run: RecordedRun, classes: dict[str, str]) -> dict[tuple[int, str], Shape]:
-    """Per step and role: how many Pods the nodes of each class got."""
+    """Counts the Pods bound to the nodes of each class, by step and role."""
     counts: dict[tuple[int, str], Counter[str]] = {}
     for placed in run.outcome.placements:
         counts.setdefault((placed.step, without_pod_numbers(placed.pod)), Counter())[placed.node] += 1
@@ -337,13 +342,13 @@ def spread_of(run: RecordedRun, classes: dict[str, str]) -> dict[tuple[int, str]
 
 
 def classes_of(nodes: dict[str, Object]) -> dict[str, str]:
-    """Per node: the name of the first one that is equal to it."""
+    """Maps each node to the name of the first equivalent node."""
     known: dict[bytes, str] = {}
     return {name: known.setdefault(as_scheduled(nodes[name]), name) for name in sorted(nodes)}
 
 
 def as_scheduled(node: Object) -> bytes:
-    """What the scheduler sees of a node when it is new, without its name."""
+    """Encodes a new node's allocatable resources and labels, without the labels that identify the machine."""
     status, labels = node.get("status") or {}, node["metadata"].get("labels") or {}
     room = {name: (status.get("allocatable") or {}).get(name) for name in ROOM}
     own = {key: value for key, value in labels.items() if key not in OWN_LABELS}

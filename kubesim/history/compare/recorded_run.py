@@ -24,24 +24,25 @@ from kubesim.api.stored import Object
 from kubesim.history.recording import Outcome, facts, ordered_outcome
 
 SUFFIXES = (".jsonl", ".jsonl.gz")
-NO_SEED = -1  # In the first line of a replay.
+NO_SEED = -1  # The seed in the first line of a replay's recording.
 VERBS = ("ADDED", "MODIFIED", "DELETED")
 
 
 PHASED = {"PersistentVolumeClaim", "PersistentVolume"}
-# PodReadyToStartContainers is not among them: for how many milliseconds it is False says how slow a machine is.
+# PodReadyToStartContainers is left out: how many milliseconds it is False only depends on the machine's speed.
 POD_CONDITIONS = {"Ready", "ContainersReady", "Initialized"}
-QUIET_REASONS = {"", "ContainerCreating", "PodInitializing"}  # Every Pod says so for a moment.
+QUIET_REASONS = {"", "ContainerCreating", "PodInitializing"}  # Every Pod has these briefly.
 
 
 class RecordingError(Exception):
-    """A file is not a recording, or a broken one; the message says which line."""
+    """A file is not a valid recording. The message names the line."""
 
 
 class RecordedRun(msgspec.Struct, frozen=True):
-    """One run. `nodes` are the machines as they were first seen; `steps` what was done, `exits` how it ended.
+    """The summary of one run.
 
-    `rows` are its lines, if they were to be kept.
+    `nodes` holds the Nodes as they were first seen, `steps` the scenario's steps and `exits` their exit codes. `rows`
+    holds the lines of the recording, if the caller asked to keep them.
     """
 
     label: str
@@ -66,13 +67,13 @@ class RecordedRun(msgspec.Struct, frozen=True):
 
     @property
     def kubelet_starts(self) -> int:
-        """How often a kubelet reported its start during the run."""
+        """The number of times that a kubelet reported its start during the run."""
         events = (entry for entry in self.outcome.entries if entry.kind == "Event")
         return sum(entry.count for entry in events if entry.change["message"] == "Starting kubelet.")
 
 
 def recordings_in(place: str) -> list[Path]:
-    """The recordings that a file, a folder or a pattern names, by name; RecordingError if there are none."""
+    """Lists the recordings for a file, directory or glob pattern, sorted. Raises RecordingError if there are none."""
     path = Path(place)
     if path.is_dir():
         found = sorted(each for each in path.iterdir() if each.name.endswith(SUFFIXES))
@@ -88,14 +89,14 @@ def recordings_in(place: str) -> list[Path]:
 
 
 def read_run(path: Path, *, keeps_rows: bool = False) -> RecordedRun:
-    """Reads and sums up one recording."""
+    """Reads and summarizes one recording."""
     lines = list(checked_lines(path))
     run = run_of(lines, str(path))
     return msgspec.structs.replace(run, rows=tuple(lines)) if keeps_rows else run
 
 
 def run_of(lines: Sequence[Object], label: str) -> RecordedRun:
-    """Sums up the lines of a recording that is known to be whole."""
+    """Summarizes the lines of a validated recording."""
     try:
         outcome = ordered_outcome(lines, wider_facts)
     except (KeyError, TypeError, AttributeError, ValueError, IndexError) as error:
@@ -112,9 +113,9 @@ def run_of(lines: Sequence[Object], label: str) -> RecordedRun:
 
 
 def delay_of(lines: Sequence[Object]) -> float:
-    """How long a watch event and a write take on the apiserver of a replay, while it has work; 0 for other runs.
+    """Estimates the latency of a watch event plus a write on a replay's busy API server; 0 for other runs.
 
-    That is the time from a Pod's creation to its binding, if nothing comes between; of all Pods the upper quartile.
+    It is the upper quartile of the times from a Pod's creation to its binding, for Pods with no change in between.
     """
     created: dict[str, float] = {}
     delays = []
@@ -130,7 +131,7 @@ def delay_of(lines: Sequence[Object]) -> float:
 
 
 def checked_lines(path: Path) -> Iterator[Object]:
-    """The lines of a file, each of them as a recording has it."""
+    """Yields the validated lines of a recording."""
     number = 0
     try:
         for number, line in enumerate(read_lines(path), 1):
@@ -151,7 +152,7 @@ def checked_lines(path: Path) -> Iterator[Object]:
 
 
 def checked(line: bytes, number: int, path: Path) -> Object:
-    """One line, or a RecordingError that says what is wrong with it."""
+    """Parses one line. Raises RecordingError if it is invalid."""
     where = f"{path}, line {number}"
     try:
         row: Any = orjson.loads(line)
@@ -170,7 +171,7 @@ def checked(line: bytes, number: int, path: Path) -> Object:
 
 
 def fault_of(row: Object) -> str:
-    """What is wrong with a line that says something; "" for nothing."""
+    """Describes what is wrong with a parsed line; "" if it is valid."""
     if "verb" in row:
         if row["verb"] not in VERBS:
             return f"`verb` must be one of {', '.join(VERBS)}, not {row['verb']!r}"
@@ -189,7 +190,7 @@ def fault_of(row: Object) -> str:
 
 
 def wider_facts(kind: str, obj: Object) -> Object:
-    """The facts of the ordered outcome, and these."""
+    """Returns the facts of the ordered outcome, plus volume phases, Pod conditions and container states."""
     found = facts(kind, obj)
     status = obj.get("status") or {}
     if kind in PHASED:

@@ -21,15 +21,18 @@ from kubesim.history.compare.pair import Rules, compare_pair
 from kubesim.history.compare.recorded_run import RecordedRun, RecordingError
 from kubesim.history.recording import Outcome
 
-DELAYS_TOLERATED = 20  # As the usual 2 s are for an apiserver that takes 0.1 s.
+DELAYS_TOLERATED = 20  # This matches the default tolerance of 2 s for an API server with a latency of 0.1 s.
 VERDICTS = ("later", "earlier", "different", "missing", "extra")
 Times = tuple[float, ...]
-Identity = tuple[object, ...]  # Of a finding; of several of one kind, which.
-Place = tuple[int, str, str]  # Step, object, change in words.
+Identity = tuple[object, ...]  # A finding's identity, plus its number among equal findings.
+Place = tuple[int, str, str]  # Step, object and description of the change.
 
 
 class Item(msgspec.Struct, frozen=True):
-    """A finding on all runs. `known`: what docs/fidelity.md says of it. Times are seconds after the step, one a run."""
+    """A finding aggregated over all runs.
+
+    `known` is its explanation from docs/fidelity.md. Times are in seconds after the step, one for each run.
+    """
 
     finding: Finding
     pairs: int  # How many pairs of runs show it.
@@ -39,7 +42,7 @@ class Item(msgspec.Struct, frozen=True):
 
 
 class Report(msgspec.Struct, frozen=True, dict=True):
-    """A beside B."""
+    """The comparison of all runs of A with all runs of B."""
 
     name: str
     a: tuple[RecordedRun, ...]
@@ -47,7 +50,7 @@ class Report(msgspec.Struct, frozen=True, dict=True):
     differences: tuple[Item, ...]
     varying: tuple[Item, ...]
     same: tuple[Item, ...]
-    widened: float = 0.0  # The tolerance in seconds, if a slow apiserver has made it wider.
+    widened: float = 0.0  # The tolerance in seconds, if it was raised because of a slow API server.
 
     @property
     def pairs(self) -> int:
@@ -56,7 +59,7 @@ class Report(msgspec.Struct, frozen=True, dict=True):
 
     @cached_property
     def known(self) -> list[KnownDifference]:
-        """The explanations of its differences, each once."""
+        """The distinct known reasons for its differences."""
         return list(dict.fromkeys(item.known for item in (*self.differences, *self.varying) if item.known is not None))
 
     def count(self, verdict: str) -> int:
@@ -66,7 +69,7 @@ class Report(msgspec.Struct, frozen=True, dict=True):
 
 
 def compare_runs(a: Sequence[RecordedRun], b: Sequence[RecordedRun], rules: Rules) -> Report:
-    """The report on A and B."""
+    """Compares every run of A with every run of B."""
     name, given = one_scenario([*a, *b]), circumstances(a[0], b[0])
     widened = round(DELAYS_TOLERATED * max(run.delay for run in (*a, *b)), 1)
     widened = widened if rules.follows_delay and widened > rules.tolerance.seconds else 0.0
@@ -93,7 +96,7 @@ def compare_runs(a: Sequence[RecordedRun], b: Sequence[RecordedRun], rules: Rule
 
 
 def circumstances(a: RecordedRun, b: RecordedRun) -> list[str]:
-    """What about the two clusters can explain differences."""
+    """Lists the properties of the two clusters that can explain differences."""
     releases = {tuple(str(run.meta["server"]).split(".")[:2]) for run in (a, b) if run.meta.get("server")}
     found = {
         "hollow": a.has_hollow_nodes or b.has_hollow_nodes,
@@ -108,7 +111,7 @@ def circumstances(a: RecordedRun, b: RecordedRun) -> list[str]:
 
 
 def one_scenario(runs: Sequence[RecordedRun]) -> str:
-    """The scenario of all runs; RecordingError if they played different ones."""
+    """Returns the name of the runs' scenario. Raises RecordingError if they ran different scenarios."""
     names = {run.label: scenario_name(run) for run in runs}
     told = {label: name for label, name in names.items() if name}
     if len(set(told.values())) > 1:
@@ -121,7 +124,7 @@ def one_scenario(runs: Sequence[RecordedRun]) -> str:
 
 
 def scenario_name(run: RecordedRun) -> str:
-    """What the first line calls the scenario."""
+    """The scenario's name in the first line of the recording."""
     scenario = run.meta.get("scenario")
     if isinstance(scenario, dict):
         return str(scenario.get("name") or (scenario.get("metadata") or {}).get("name") or "")
@@ -131,7 +134,7 @@ def scenario_name(run: RecordedRun) -> str:
 def item_of(
     found: list[Finding], times: tuple[dict[Place, Times], dict[Place, Times]], scenario: str, given: list[str]
 ) -> Item:
-    """One item of the same finding in some pairs of runs."""
+    """Merges the same finding from several pairs of runs into one item."""
     first = found[0]
     place = first.step, first.object, first.what
     if len(found) > 1 and first.seconds:
@@ -141,13 +144,13 @@ def item_of(
 
 
 def is_elsewhere(finding: Finding, seen: dict[Identity, list[Finding]]) -> bool:
-    """Whether other pairs of runs show a difference in the same thing."""
+    """Whether other pairs of runs show a difference in the same detail."""
     aspect, step, about, what, _ = finding.identity
     return any((aspect, step, about, what, verdict, 1) in seen for verdict in VERDICTS)
 
 
 def times_of(runs: Sequence[RecordedRun]) -> dict[Place, Times]:
-    """By step, object and change: seconds after the step, one for each run that has it."""
+    """Maps step, object and change to the seconds after the step, one value for each run that has the change."""
     found: dict[Place, Times] = {}
     for run in runs:
         for place, after in first_times(run.outcome).items():
@@ -156,7 +159,7 @@ def times_of(runs: Sequence[RecordedRun]) -> dict[Place, Times]:
 
 
 def first_times(outcome: Outcome) -> dict[Place, float]:
-    """When each thing first happened in one run."""
+    """The time of each change's first occurrence in one run, in seconds after its step."""
     return {
         (entry.step, object_of(entry), change_in_words(entry)): entry.after_min for entry in reversed(outcome.entries)
     }
@@ -166,7 +169,7 @@ API_VERSION = "kubesim.dev/comparison/v1"
 
 
 def as_object(report: Report, *, everything: bool = True) -> Object:
-    """The report; without `everything` what is the same is only counted."""
+    """Returns the report as plain data. Without `everything`, matches are only counted."""
     found: Object = {
         "apiVersion": API_VERSION,
         "scenario": report.name,

@@ -34,11 +34,11 @@ RETRIED = {"FailedCreate", "FailedScheduling"}
 ORDER_TOLERANCE_SECONDS = 2.0
 
 Standing = Literal["agrees", "differs", "missing", "extra"]
-Moments = tuple[float, float]  # The same moment in the recording and in the play.
+Moments = tuple[float, float]  # The times of one moment in the recording and in the simulated run.
 
 
 class Difference(msgspec.Struct, frozen=True):
-    """One thing that is not the same. `what` is missing, extra, count, order, time or settled."""
+    """One difference. `what` is missing, extra, count, order, time or settled."""
 
     what: str
     step: int
@@ -51,7 +51,7 @@ class Difference(msgspec.Struct, frozen=True):
 
 
 class Verdict(msgspec.Struct, frozen=True):
-    """What became of one entry."""
+    """The comparison result for one entry."""
 
     standing: Standing
     step: int
@@ -60,18 +60,18 @@ class Verdict(msgspec.Struct, frozen=True):
 
 
 class Comparison(msgspec.Struct, frozen=True):
-    """How one recording came out: a verdict for each of its entries, then the extra ones; and the counters."""
+    """The result for one recording: verdicts for its entries, then for extra entries, and differing counters."""
 
     verdicts: tuple[Verdict, ...]
     settled: tuple[Difference, ...]
 
     def count(self, standing: Standing) -> int:
-        """How many entries stand so."""
+        """The number of entries with this standing."""
         return sum(verdict.standing == standing for verdict in self.verdicts)
 
     @property
     def entries(self) -> int:
-        """How many the recording has."""
+        """The number of entries in the recording."""
         return len(self.verdicts) - self.count("extra")
 
     @property
@@ -81,7 +81,7 @@ class Comparison(msgspec.Struct, frozen=True):
 
 
 def compare_timelines(expected: Outcome, found: Outcome) -> Comparison:
-    """The verdicts on `found`, a play of the recording that `expected` sums up."""
+    """Compares the outcome of a simulated run (`found`) with that of the recording (`expected`)."""
     pairs, extra = paired(expected.entries, found.entries)
     faults: dict[int, list[Difference]] = {}
     for entry, twin in pairs:
@@ -103,7 +103,7 @@ def compare_timelines(expected: Outcome, found: Outcome) -> Comparison:
 
 
 def verdict_on(entry: Entry, there: set[int], faults: dict[int, list[Difference]]) -> Verdict:
-    """The verdict on a recorded entry. One that may be there or not between two real runs is not missed."""
+    """Returns the verdict on a recorded entry. A racy entry is never reported as missing."""
     about = about_entry(entry)
     if id(entry) not in there and not entry.racy:
         lack = Difference("missing", entry.step, about, f"{entry.count} times", NOTHING)
@@ -113,14 +113,14 @@ def verdict_on(entry: Entry, there: set[int], faults: dict[int, list[Difference]
 
 
 def surplus(entry: Entry) -> Difference:
-    """What only the play has."""
+    """Builds the difference for an entry that only the simulated run has."""
     return Difference("extra", entry.step, about_entry(entry), NOTHING, f"{entry.count} times")
 
 
 def paired(wanted: list[Entry], got: list[Entry]) -> tuple[list[tuple[Entry, Entry]], list[Entry]]:
-    """Entries of the same thing in both, and those that only the play has.
+    """Returns the pairs of matching entries, and the entries that only the simulated run has.
 
-    What comes at the edge of a step may come in the next window: then it is the same thing if nothing else is.
+    A change near the end of a step may fall into an adjacent step window. It is paired there if it has no other match.
     """
     ours = {entry.key: entry for entry in got}
     pairs = [(entry, ours.pop(entry.key)) for entry in wanted if entry.key in ours]
@@ -137,13 +137,13 @@ def paired(wanted: list[Entry], got: list[Entry]) -> tuple[list[tuple[Entry, Ent
 
 
 def step_starts(expected: Outcome, found: Outcome) -> dict[int | str, Moments]:
-    """By step: when it began, which is when the window before it ended."""
+    """Maps each step to its start time, which is the end of the previous step window."""
     windows = zip(expected.settled, found.settled, strict=False)
     return {theirs.step + 1: (theirs.time, ours.time) for theirs, ours in windows if theirs.step == ours.step}
 
 
 def silences(expected: Outcome, found: Outcome) -> dict[int | str, Moments]:
-    """By node: when its Lease was last renewed before its silence was noticed."""
+    """Maps each node to its last Lease renewal before its heartbeats were found to be missing."""
     ours = {str(each["node"]): float(each["renewed_t"]) for each in found.silences}
     theirs = {str(each["node"]): float(each["renewed_t"]) for each in expected.silences}
     return {node: (theirs[node], ours[node]) for node in theirs if node in ours}
@@ -155,8 +155,8 @@ def time_faults(
     seconds: float = TOLERANCE_SECONDS,
     share: float = TOLERANCE_SHARE,
 ) -> Iterator[tuple[Difference, Entry]]:
-    """The entries whose time agrees, within `seconds` or `share` of the delay, with nothing that could be its cause."""
-    # What agreed, sorted by how much later it came in the play. Only what lags about as much can be a cause.
+    """Yields the entries whose delay matches no possible cause, within `seconds` or a `share` of the delay."""
+    # The entries that agreed, sorted by their lag in the simulated run. Only one with a similar lag can be a cause.
     agreed: list[tuple[float, Moments]] = []
     for entry, twin in pairs:
         lag, period = twin.time - entry.time, period_of(entry)
@@ -186,12 +186,12 @@ def spread(entry: Entry) -> float:
 
 
 def is_as_far(recorded: float, played: float, limit: float) -> bool:
-    """Whether two delays are the same, for a cause that came before its effect."""
+    """Whether two delays are equal within `limit`, for a cause that precedes its effect."""
     return recorded >= 0 and abs(recorded - played) <= limit
 
 
 def period_of(entry: Entry) -> float:
-    """The period of the loop that a change waits for; 0 if none does."""
+    """The period of the polling loop that a change waits for; 0 if there is none."""
     change, reason = entry.change, str(entry.change.get("reason", ""))
     if entry.kind == "Namespace":
         return NAMESPACE_SECONDS
@@ -207,8 +207,8 @@ def period_of(entry: Entry) -> float:
 
 
 def order_faults(pairs: list[tuple[Entry, Entry]]) -> Iterator[tuple[Entry, Entry]]:
-    """Entries of which the first came clearly before the second in the recording, and clearly after it in the play."""
-    # The entries so far of each step, and of each object in it, sorted by their times in the play.
+    """Yields pairs of entries that are clearly in this order in the recording, and reversed in the simulated run."""
+    # The earlier entries of each step, and of each object in it, sorted by their times in the simulated run.
     lanes: dict[object, list[tuple[float, int]]] = {}
     found = set()
     for place, (second, twin) in enumerate(pairs):
@@ -227,7 +227,7 @@ def order_faults(pairs: list[tuple[Entry, Entry]]) -> Iterator[tuple[Entry, Entr
 
 
 def is_single(entry: Entry) -> bool:
-    """Whether the entry is about one object, and happened once: of twins each has an order of its own."""
+    """Whether the entry is about one object and occurred once. The order can differ from replica to replica."""
     return "<" not in entry.name and entry.count == 1 and entry.kind != "Event"
 
 
@@ -243,12 +243,15 @@ def settled_differences(wanted: list[Settled], got: list[Settled]) -> Iterator[D
 
 
 def order_is_free(first: Entry, second: Entry) -> bool:
-    """Taints of one key: two workers put them on, the one of NoExecute every 100 ms, whenever that is."""
+    """Whether both entries are taints with the same key, whose order is random.
+
+    Two separate workers add them, and the one for NoExecute runs every 100 ms.
+    """
     keys = [str(entry.change.get("taint", "")).rpartition(":")[0] for entry in (first, second)]
     return bool(keys[0]) and keys[0] == keys[1]
 
 
 def about_entry(entry: Entry) -> str:
-    """An entry in a few words."""
+    """Describes an entry briefly."""
     changes = ", ".join(f"{key}={value}" for key, value in entry.change.items())
     return f"{entry.kind} {entry.name} [{changes}]"

@@ -37,15 +37,15 @@ from kubesim.history.narration.meaning import (
 from kubesim.history.recording import Change, condition
 from kubesim.sim import Cause, Origin
 
-RECENT_SECONDS = 2.0  # A change that long ago is a cause only if it is known to be one.
-MEMORY_MAX = 50_000  # Changes, of 1 kB each.
+RECENT_SECONDS = 2.0  # An older change counts as a cause only if a rule says so.
+MEMORY_MAX = 50_000  # The number of cached changes, of about 1 kB each.
 AT_ONCE_NS = 100_000_000
 KNOWN = 2
-CHAIN_MAX = 3  # How many causes of causes are asked.
+CHAIN_MAX = 3  # How many levels of indirect causes are searched.
 MONITOR = "timer node-lifecycle/monitor"
-# Timers that wake a kubelet; why it then does something is in the object.
+# Timers that wake a kubelet. The reason for its action is then in the object.
 KUBELET_TIMERS = tuple(f"timer kubelet/{name}" for name in ("pod", "node-status", "readiness-probe", "liveness-probe"))
-# Controllers that act when a time has come, and so react to nothing.
+# Controllers that act on a timer and not in reaction to a change.
 PERIODIC_CONTROLLERS = ("horizontal-pod-autoscaler", "ttl-after-finished-controller")
 
 SPEC_CHANGES = (What.CREATED, What.SCALED, What.TEMPLATE_CHANGED)
@@ -54,7 +54,7 @@ ENDPOINTS = FactPattern("EndpointSlice", What.ENDPOINTS_COUNTED)
 BOUND = FactPattern("Pod", What.POD_BOUND)
 DISRUPTED = FactPattern("Pod", What.CONDITION_CHANGED, type="DisruptionTarget")
 EVICTING = FactPattern("Node", What.NODE_TAINTED, effect="NoExecute")
-# What happens, and what is a reason for it, however long ago. First of another object …
+# Pairs of an effect and a change to another object that explains it, however long ago it happened.
 EXPLAINS = (
     (ENDPOINTS, FactPattern("Pod", What.POD_READY, What.POD_UNREADY, *POD_LOSSES)),
     (ENDPOINTS, FactPattern("Pod", What.PHASE_CHANGED, is_ready=True)),
@@ -80,7 +80,7 @@ EXPLAINS = (
         FactPattern("ReplicaSet", What.PODS_COUNTED, are_ready=True),
     ),
 )
-# … then of the same object.
+# Pairs of an effect and an earlier change to the same object that explains it.
 FOLLOWS = (
     (
         FactPattern("Node", What.NODE_TAINTED, What.NODE_UNTAINTED),
@@ -102,13 +102,13 @@ class InterpretedChange(msgspec.Struct, frozen=True):
     by: str
     causes: tuple[Cause, ...]
     facts: tuple[Fact, ...]
-    news: tuple[Fact, ...]  # What it stands for as a cause. Never empty, and all about one object.
-    is_asked: bool = True  # False for changes of the system's own objects that follow from no command.
+    news: tuple[Fact, ...]  # The facts to report when it is a cause. Never empty, and all about one object.
+    is_asked: bool = True  # False for changes to system objects that no user command caused.
     silence: tuple[Reason, ...] = ()  # Why a node left Ready, if the reason is missing heartbeats.
 
 
 class Candidate(NamedTuple):
-    """A possible reason. The greatest is the best: known to be one, the latest, like the effect, named first."""
+    """A possible cause. Candidates are compared by rank, recency, similarity to the effect, and then position."""
 
     rank: int
     revision: int
@@ -119,19 +119,19 @@ class Candidate(NamedTuple):
 
 
 class Interpreter(ABC):
-    """Says what changes mean, and finds the reasons for them."""
+    """Extracts the facts of changes and finds their causes."""
 
     @abstractmethod
     def meant(self, revision: int) -> InterpretedChange | None:
-        """What a revision meant, if that is known."""
+        """Returns the interpretation of a revision, or None if it is unknown."""
 
     @abstractmethod
     def earlier(self, meant: InterpretedChange) -> Iterator[InterpretedChange]:
-        """A revision, and those about the same object before it, the latest first."""
+        """Yields a revision and the earlier revisions about the same object, newest first."""
 
     @abstractmethod
     def later(self, meant: InterpretedChange) -> Iterator[InterpretedChange]:
-        """Those about the same object after it, in order."""
+        """Yields the later revisions about the same object, oldest first."""
 
     @abstractmethod
     def last_turn(self, node: str, before: int) -> int | None:
@@ -139,11 +139,11 @@ class Interpreter(ABC):
 
     @abstractmethod
     def last_heartbeat_ns(self, node: str, time_ns: int) -> int | None:
-        """When a node's Lease was last renewed, up to a moment."""
+        """The time of a node's last Lease renewal up to `time_ns`."""
 
     @abstractmethod
     def kills(self, pod: str, revision: int) -> ProbeKills:
-        """The containers of a Pod that probes have ended, up to a revision."""
+        """The containers of a Pod that were killed after failed probes, up to a revision."""
 
     @abstractmethod
     def is_terminating(self, pod: str, revision: int) -> bool:
@@ -151,7 +151,7 @@ class Interpreter(ABC):
 
     @abstractmethod
     def is_repeated(self, fact: Fact, revision: int) -> bool:
-        """Whether a fact with the same `once` was about its object before."""
+        """Whether an earlier fact about the same object had the same `once` key."""
 
     def causes_of(self, revision: int) -> tuple[Cause, ...]:
         """What the writer of a revision was reacting to."""
@@ -160,10 +160,10 @@ class Interpreter(ABC):
 
     @abstractmethod
     def follows_command(self, causes: tuple[Cause, ...]) -> bool:
-        """Whether a user's command is among the causes, or behind changes of the system's own objects that are."""
+        """Whether a user's command is among the causes, directly or through changes to system objects."""
 
     def interpret(self, change: Change, origin: Origin) -> InterpretedChange:
-        """What a change says; what is bookkeeping, or was said before, is quiet."""
+        """Extracts the facts of a change. Bookkeeping and repeated facts are marked as quiet."""
         revision, causes = change.revision, self._causes(change, origin.causes)
         is_asked = not is_system_object(change) or self.follows_command(causes)
         kills = self.kills(subject_of(change), revision) if has_terminated_container(change) else NO_KILLS
@@ -172,8 +172,8 @@ class Interpreter(ABC):
             for fact in facts_of_change(change, is_asked=is_asked, kills=kills)
         )
         if is_refused_probe(change) and self.is_terminating(subject_of(change), revision):
-            facts = tuple(replace(fact, quiet=True) for fact in facts)  # Its server has ended, as it was asked to.
-        # What was there before is no reason for anything.
+            facts = tuple(replace(fact, quiet=True) for fact in facts)  # Its server shut down as requested.
+        # An object that existed at the start is not the cause of anything.
         news = () if change.initial else tuple(fact for fact in facts if not fact.quiet) or facts
         silence: tuple[Reason, ...] = ()
         if is_ready_transition(change) and condition(change.object, "Ready").get("status") == "Unknown":
@@ -185,7 +185,7 @@ class Interpreter(ABC):
         )
 
     def event(self, fact: Fact, meant: InterpretedChange) -> Event:
-        """One thing that a change said, with the real reason, as far as it is known."""
+        """Builds the event for one fact of a change, with its cause if that is known."""
         because = Because(meant.silence) if meant.silence else self._reason(fact, meant)
         if meant.by in PERIODIC_CONTROLLERS and because == Because():
             because = Because(reason(Why.TIMER, timer=meant.by))
@@ -200,7 +200,7 @@ class Interpreter(ABC):
         return causes if known is None else (*(cause for cause in causes if cause != MONITOR), known)
 
     def _roots(self, causes: tuple[Cause, ...]) -> tuple[Cause, ...]:
-        """The causes, and theirs, and so on."""
+        """Returns the causes and their indirect causes, up to CHAIN_MAX levels."""
         found, done = dict.fromkeys(causes), 0
         for _ in range(CHAIN_MAX):
             new, done = list(found)[done:], len(found)
@@ -208,7 +208,7 @@ class Interpreter(ABC):
         return tuple(found)
 
     def _reason(self, effect: Fact, meant: InterpretedChange) -> Because:
-        """The best reason among what the writer was reacting to."""
+        """Selects the best cause among the changes that the writer was reacting to."""
         named = next((cause for cause in reversed(meant.causes) if isinstance(cause, str)), "")
         if is_command(named):
             return Because()  # The command is on the previous line.
@@ -224,13 +224,13 @@ class Interpreter(ABC):
             return Because()
         seconds = (meant.time_ns - best.time_ns) / 1e9
         if best.fact.what is What.STATUS_CHANGED or (best.rank < KNOWN and seconds >= RECENT_SECONDS):
-            return Because()  # Long ago, and no reason: the writer has just not reacted to anything since.
+            return Because()  # An old, unrelated change: it is only the last one that the writer reacted to.
         same = [each for each in found if (each.fact.kind, each.fact.gist) == (best.fact.kind, best.fact.gist)]
         facts = tuple(dict.fromkeys(each.fact for each in same))
         return Because(facts=facts, seconds=seconds, revisions=tuple(dict.fromkeys(each.revision for each in same)))
 
     def _candidates(self, effect: Fact, revision: int, causes: tuple[Cause, ...]) -> Iterator[Candidate]:
-        """What the causes meant; if nothing of it explains the effect, what their causes meant."""
+        """Yields candidates from the direct causes and, if none of them explains the effect, from indirect causes."""
         own, others = ([cause for like, cause in rules if like.matches(effect)] for rules in (FOLLOWS, EXPLAINS))
         for depth in range(CHAIN_MAX if own or others else 1):
             known = [
@@ -247,20 +247,20 @@ class Interpreter(ABC):
             causes = tuple(dict.fromkeys(cause for seen in known for cause in seen.causes))
 
     def _before(self, cause: InterpretedChange, _: int, /) -> Iterator[InterpretedChange]:
-        """A revision, and those of the same object just before it: who reacts to the last sees them all at once."""
+        """Yields a revision and the object's revisions just before it, which a controller sees all at once."""
         return takewhile(lambda seen: cause.time_ns - seen.time_ns <= AT_ONCE_NS, self.earlier(cause))
 
     def _after(self, cause: InterpretedChange, effect: int, /) -> Iterator[InterpretedChange]:
-        """Those of the same object after it: who reacts to it a little later may have seen them, too."""
+        """Yields the object's revisions just after a cause, which a controller that reacts later may also have seen."""
         until_ns = cause.time_ns + AT_ONCE_NS
         return takewhile(lambda seen: seen.revision < effect and seen.time_ns <= until_ns, self.later(cause))
 
 
 class ObjectHistory(msgspec.Struct):
-    """What is remembered of one object."""
+    """The cached state of one object."""
 
     latest: int = 0  # Its last revision.
-    said: set[str] = set()  # The `once` of its facts. Only used for membership.
+    said: set[str] = set()  # The `once` keys of its facts. Only used for membership tests.
     kills: dict[str, ProbeKill] = {}
 
 
@@ -271,18 +271,19 @@ class RecentChanges(Interpreter):
         self._size = size
         self.renewed_ns: dict[str, int] = {}  # Node -> its last heartbeat.
         self._meant: OrderedDict[int, InterpretedChange] = OrderedDict()
-        # Revision -> its neighbours about the same object. Invariant: _previous[n] < n < _next[n], so every walk ends.
+        # Revision -> the adjacent revisions about the same object. Invariant: _previous[n] < n < _next[n], so every
+        # walk terminates.
         self._previous: dict[int, int] = {}
         self._next: dict[int, int] = {}
         self._notes: dict[str, ObjectHistory] = {}
-        self._asked: set[int] = set()  # Revisions of the system's own objects that follow from a command.
+        self._asked: set[int] = set()  # Revisions of system objects that a user command caused.
         self._turns: dict[str, int] = {}
 
     def hear(self, change: Change, origin: Origin) -> InterpretedChange:
-        """The next change."""
+        """Interprets and caches the next change."""
         subject = subject_of(change)
         if change.verb != MODIFIED and change.kind != "Event" and subject in self._notes:
-            self._notes[subject] = ObjectHistory(self._notes[subject].latest)  # Another object of that name.
+            self._notes[subject] = ObjectHistory(self._notes[subject].latest)  # A new object with the same name.
         if kills := find_probe_kills(change, origin.causes):
             self._notes.setdefault(subject, ObjectHistory()).kills.update(kills)
         meant = self.interpret(change, origin)
@@ -296,9 +297,9 @@ class RecentChanges(Interpreter):
         return meant
 
     def remember(self, meant: InterpretedChange) -> None:
-        """Keeps a revision, and forgets the oldest."""
+        """Caches a revision, and evicts the oldest one if the cache is full."""
         revision, notes = meant.revision, self._notes.setdefault(meant.news[0].object, ObjectHistory())
-        self._unlink(revision)  # After an old snapshot of etcd was restored, its revisions come again.
+        self._unlink(revision)  # Revisions repeat after an old etcd snapshot is restored.
         if notes.latest < revision and notes.latest in self._meant:
             self._previous[revision], self._next[notes.latest] = notes.latest, revision
         self._meant[revision], notes.latest = meant, revision
@@ -363,7 +364,7 @@ class RecentChanges(Interpreter):
 def rank_candidates(
     effect: Fact, seen: InterpretedChange, own: list[FactPattern], others: list[FactPattern]
 ) -> Iterator[Candidate]:
-    """The facts of a revision: KNOWN for a known reason, 1 for what was worth a line, 0 for bookkeeping."""
+    """Ranks the facts of a revision: KNOWN if a rule matches, 1 if the fact is narrated, 0 for bookkeeping."""
     reasons = own if seen.news[0].object == effect.object else others
     for place, fact in enumerate(seen.news):
         rank = KNOWN if any(like.matches(fact) for like in reasons) else int(not fact.quiet)

@@ -14,19 +14,19 @@ import msgspec
 
 from kubesim.sim import Cause
 
-LATER_SECONDS = 5.0  # After this a cause says how long ago it was.
+LATER_SECONDS = 5.0  # A cause that is at least this old is shown with its age.
 
-Values = tuple[tuple[str, Any], ...]  # By name; pairs, since facts are compared and hashed.
+Values = tuple[tuple[str, Any], ...]  # Name-value pairs instead of a dict, because facts are compared and hashed.
 
 
 class What(StrEnum):
-    """The types of events. Recordings hold the names in small letters: add new ones, and rename none."""
+    """The event types. Recordings store the names in lower case, so add new ones but never rename one."""
 
     # Any object.
     CREATED = auto()
     DELETED = auto()  # Marked for deletion; it may take a while until it is GONE.
     GONE = auto()
-    FOUND = auto()  # It was there when the known past begins.
+    FOUND = auto()  # It already existed at the start of the recorded history.
     PHASE_CHANGED = auto()
     CONDITION_CHANGED = auto()
     REPORTED = auto()
@@ -44,7 +44,7 @@ class What(StrEnum):
     NODE_UNTAINTED = auto()
     NODE_CORDONED = auto()
     NODE_UNCORDONED = auto()
-    # Workloads, Services and claims.
+    # Workloads, Services and PersistentVolumeClaims.
     SCALED = auto()
     TEMPLATE_CHANGED = auto()
     PODS_COUNTED = auto()
@@ -55,7 +55,7 @@ class What(StrEnum):
     FIELD_CHANGED = auto()
     METADATA_CHANGED = auto()
     STATUS_CHANGED = auto()
-    # What is no change of an object.
+    # Events that are not changes to an object.
     FAULT = auto()
     HEARTBEAT_MISSED = auto()
     HEARTBEAT_RESUMED = auto()
@@ -71,7 +71,7 @@ class What(StrEnum):
     ETCD_RESTORED = auto()
     CLIENT_MOVED = auto()
     REQUEST_REFUSED = auto()
-    # Lines whose text is a scenario's or a program's own.
+    # Lines whose text comes from a scenario or a program.
     COMMAND = auto()
     OUTPUT = auto()
     REMARK = auto()
@@ -80,7 +80,7 @@ class What(StrEnum):
 
 
 class Why(StrEnum):
-    """The types of reasons that are no change of an object."""
+    """The types of causes that are not changes to an object."""
 
     QUOTED = auto()  # A component's own message.
     TIMER = auto()
@@ -96,17 +96,17 @@ class Why(StrEnum):
     CONFIGURATION_READ = auto()
 
 
-# What becomes of the details of facts in one line. Facts of other types share a line only if their details are equal.
+# How the details of facts are merged into one line. Facts of other types share a line only if their details are equal.
 TALLIED = (What.POD_BOUND,)  # They are counted.
-COUNTS = (What.PODS_COUNTED, What.ENDPOINTS_COUNTED)  # The last one holds.
-INCIDENTAL = (What.CREATED, What.FOUND, What.DELETED, What.IMAGE_PULLED)  # Left out if they differ, and in causes.
+COUNTS = (What.PODS_COUNTED, What.ENDPOINTS_COUNTED)  # The last value is shown.
+INCIDENTAL = (What.CREATED, What.FOUND, What.DELETED, What.IMAGE_PULLED)  # Omitted if they differ, and in causes.
 TYPE_OF_STYLE = {
     "step": What.COMMAND, "output": What.OUTPUT, "fault": What.FAULT, "met": What.VERDICT, "failed": What.VERDICT,
 }  # fmt: skip
 
 
 def values(**given: Any) -> Values:
-    """The values that say something: not None, False or empty."""
+    """Returns the given values, without those that are None, False or an empty string."""
     return tuple([(name, value) for name, value in given.items() if value is not False and value not in (None, "")])
 
 
@@ -116,14 +116,14 @@ def name_of(kind: str, name: str, namespace: str) -> str:
 
 
 class Reason(msgspec.Struct, frozen=True):
-    """A reason that is no change of an object."""
+    """A cause that is not a change to an object."""
 
     why: Why
     values: Values = ()
 
 
 def reason(why: Why, **given: Any) -> tuple[Reason, ...]:
-    """One reason, in the form in which facts hold several."""
+    """Returns one reason as a tuple, which is how facts store their reasons."""
     return (Reason(why, values(**given)),)
 
 
@@ -141,10 +141,10 @@ class Fact(msgspec.Struct, frozen=True):
     kind: str = ""
     name: str = ""
     namespace: str = ""
-    quiet: bool = False  # Bookkeeping: told only when everything is asked for.
+    quiet: bool = False  # Bookkeeping, which is narrated only at higher levels of detail.
     warning: bool = False
     why: tuple[Reason, ...] = ()  # The reasons, if the object itself gives them.
-    once: str = ""  # A second fact with this key about the same object is no news.
+    once: str = ""  # A later fact with this key about the same object is a repetition.
 
     def get(self, name: str) -> Any:
         """A value or a detail; None if it has none of that name."""
@@ -152,7 +152,7 @@ class Fact(msgspec.Struct, frozen=True):
 
     @property
     def gist(self) -> tuple[What, Values]:
-        """What equal facts have in common."""
+        """The type and values, which equal facts share."""
         return self.what, self.values
 
     @property
@@ -162,13 +162,13 @@ class Fact(msgspec.Struct, frozen=True):
 
 
 class FactPattern:
-    """A pattern of facts: one of some types, about one of some kinds (any, if none is named), with these values."""
+    """Matches facts by type, kind of object (any kind if `kinds` is empty) and values."""
 
     def __init__(self, kinds: str, *whats: What, **wanted: Any) -> None:
         self._kinds, self._whats, self._wanted = kinds.split(), whats, wanted
 
     def matches(self, fact: Fact) -> bool:
-        """Whether a fact is of this sort."""
+        """Whether a fact matches this pattern."""
         return (
             fact.what in self._whats
             and (not self._kinds or fact.kind in self._kinds)
@@ -177,26 +177,26 @@ class FactPattern:
 
 
 class Because(msgspec.Struct, frozen=True):
-    """Why something happened: `reasons`, or equal `facts` about some objects, the last of them `seconds` before."""
+    """The cause of an event: `reasons`, or equal `facts` about some objects, the last of them `seconds` earlier."""
 
     reasons: tuple[Reason, ...] = ()
     facts: tuple[Fact, ...] = ()
     seconds: float = 0.0
-    revisions: tuple[int, ...] = ()  # Of the facts.
+    revisions: tuple[int, ...] = ()  # The revisions of `facts`.
 
     @property
     def delay(self) -> float:
-        """How long ago it was, to a tenth of a second; 0 for just now."""
+        """The age of the cause, rounded to 0.1 s; 0 if it is recent."""
         return round(self.seconds, 1) if self.seconds >= LATER_SECONDS else 0.0
 
     @property
     def shape(self) -> tuple[object, ...]:
-        """Equal for causes that can be told in one: the same thing happened to objects of the same kind."""
+        """The key shared by causes that can be merged: the same thing happened to objects of the same kind."""
         return (self.facts[0].kind, self.facts[0].gist, self.delay) if self.facts else self.reasons
 
 
 class Event(msgspec.Struct, frozen=True):
-    """A fact, who wrote it, when, and because of what. `causes` are all that the writer was reacting to."""
+    """A fact with its writer, time and cause. `causes` lists everything that the writer was reacting to."""
 
     fact: Fact
     actor: str
@@ -207,7 +207,7 @@ class Event(msgspec.Struct, frozen=True):
 
     @property
     def shape(self) -> tuple[object, ...]:
-        """Events of one shape can be told in one line."""
+        """The key shared by events that can be merged into one line."""
         fact = self.fact
         details = () if fact.what in TALLIED + COUNTS + INCIDENTAL else fact.details
         name = fact.name if fact.what in COUNTS else ""
@@ -222,20 +222,20 @@ class Line(NamedTuple):
     text: str
     because: str = ""
     style: str = "change"  # change, step, output, say, fault, warning, met or failed: what kind of line it is.
-    lasted: float = 0.0  # Seconds from the first to the last of what it tells.
+    lasted: float = 0.0  # Seconds from its first event to its last.
     objects: tuple[str, ...] = ()  # `Pod default/web-1`, `Node node-1`.
-    revisions: tuple[int, ...] = ()  # Those that made it.
+    revisions: tuple[int, ...] = ()  # The revisions that it describes.
     causes: tuple[Cause, ...] = ()  # Revisions, timers, commands and faults that their writers were reacting to.
-    due: float = 0.0  # Of a line that announces something: when that is due.
-    reasons: tuple[int, ...] = ()  # The revisions that `because` tells of.
-    ask: dict[str, Any] | None = None  # Of a line of the style "ask": the question, with its choices.
+    due: float = 0.0  # The deadline, if the line announces one.
+    reasons: tuple[int, ...] = ()  # The revisions that `because` describes.
+    ask: dict[str, Any] | None = None  # For the style "ask": the question and its choices.
     type: str = ""  # A `What`.
-    verb: str = ""  # Of a fault: `crash`, `partition` …
-    target: str = ""  # The machine or process that it struck,
-    peer: str = ""  # and the other end, if it struck a link.
-    nodes: tuple[str, ...] = ()  # Of heartbeats and deadlines: whose they are.
-    headline: str = ""  # The same for people, where `text` is in Kubernetes' terms.
+    verb: str = ""  # For a fault: `crash`, `partition` …
+    target: str = ""  # The host or process that the fault affects.
+    peer: str = ""  # The other end, if the fault affects a network link.
+    nodes: tuple[str, ...] = ()  # For heartbeats and deadlines: the affected nodes.
+    headline: str = ""  # A plain-language version, if `text` is a raw condition, taint or fault.
 
     def as_row(self) -> dict[str, Any]:
-        """As recordings have it: without what is empty, and without causes, which stand beside the changes there."""
+        """Returns the line as a recording stores it: without empty fields, and without causes (changes have them)."""
         return {key: value for key, value in self._asdict().items() if value and key != "causes"}

@@ -26,24 +26,24 @@ class Group:
         self.objects = {event.fact.object}
 
     def add(self, event: Event) -> None:
-        """One more."""
+        """Adds an event to the group."""
         self.events.append(event)
         self.revisions.add(event.revision)
         self.causes.update(event.causes)
         self.objects.add(event.fact.object)
 
     def precedes(self, event: Event) -> bool:
-        """Whether it must be told before `event`."""
+        """Whether this group must be narrated before `event`."""
         return event.fact.object in self.objects or not self.revisions.isdisjoint(event.causes)
 
     def reacts_to(self, group: Group) -> bool:
-        """Whether it followed from what `group` tells; counts follow from everything."""
+        """Whether an event in `group` caused this group. Counts are ignored, because they react to everything."""
         return self.events[0].fact.what not in COUNTS and not self.causes.isdisjoint(group.revisions)
 
     def line(self, origin_ns: int) -> Line:
-        """The one line; its time counts from `origin_ns`."""
+        """Builds the group's line, with its time relative to `origin_ns`."""
         first, last = self.events[0], self.events[-1]
-        # A count is true from its last update on; anything else is news when the first object does it.
+        # A count is valid from its last update. Any other line gets the time of its first event.
         begin = last if first.fact.what in COUNTS else first
         return Line(
             (begin.time_ns - origin_ns) / 1e9,
@@ -60,31 +60,32 @@ class Group:
 
 
 class LineGrouping:
-    """Groups and verdicts that are not told yet, in the order in which they will be."""
+    """The queue of groups and verdicts that have not been narrated yet, in output order."""
 
     def __init__(self, moment_ns: int = MOMENT_NS) -> None:
-        self._entries: list[Group | Line] = []  # Invariant: no entry stands before one that it follows from.
-        self._moment_ns = moment_ns  # How long a group waits for more; 0: each event is a line of its own.
+        self._entries: list[Group | Line] = []  # Invariant: no entry precedes its cause.
+        self._moment_ns = moment_ns  # How long a group waits for more events; with 0, each gets a separate line.
 
     def __bool__(self) -> bool:
         return bool(self._entries)
 
     def add(self, event: Event) -> None:
-        """Joins an equal group, or begins one."""
-        # Joining a group tells the event earlier than it happened. So the search goes back from the end, and stops at
+        """Adds an event to a matching group, or starts a new group."""
+        # Joining a group narrates the event earlier than it happened. The search therefore runs backwards and stops at
         # the first entry that the event must not overtake. A count overtakes nothing: its group moves to the end.
         is_count, shape = event.fact.what in COUNTS, event.shape
         for place in reversed(range(len(self._entries))):
             entry = self._entries[place]
             if isinstance(entry, Line):
                 if is_count and event.fact.kind not in entry.objects:
-                    continue  # The verdict is about another kind, so it does not rest on this count.
-                break  # Above the verdict it would look like a reason for it.
+                    continue  # The verdict is about another kind, so it does not depend on this count.
+                break  # Above the verdict, the event would look like its cause.
             if event.time_ns - entry.began_ns >= self._moment_ns:
                 break
             if entry.shape == shape:
-                # In a rolling update the first ready Pod lets an old one go before the second is ready. One line for
-                # both would say that the controller waited for the second. Within one instant there is no such order.
+                # In a rolling update, an old Pod is deleted after the first new Pod is ready and before the second is.
+                # One line for both would suggest that the controller waited for the second. Simultaneous events have no
+                # such order.
                 later = [each for each in self._entries[place + 1 :] if isinstance(each, Group)]
                 if any(each.began_ns < event.time_ns and each.reacts_to(entry) for each in later):
                     break
@@ -93,19 +94,19 @@ class LineGrouping:
                     self._entries.append(self._entries.pop(place))
                 return
             if entry.precedes(event) and not is_count:
-                break  # No Pod is bound before it is created, whichever Pods were bound before.
+                break  # A Pod's binding must not appear before its creation, even if other Pods were bound earlier.
         self._entries.append(Group(event))
 
     def verdict(self, line: Line) -> None:
-        """A line of its own, after all that has happened so far."""
+        """Appends a separate line after everything that has happened so far."""
         self._entries.append(line)
 
     def due_ns(self) -> int:
-        """When the first group has waited for a moment."""
+        """The time at which the first entry is due."""
         first = self._entries[0]
         return first.began_ns + self._moment_ns if isinstance(first, Group) else 0
 
     def take(self, now_ns: int | None = None) -> Iterator[Group | Line]:
-        """Hands out what has waited long enough by `now_ns`; everything without it."""
+        """Removes and yields the entries that are due at `now_ns`, or all entries if it is None."""
         while self._entries and (now_ns is None or self.due_ns() <= now_ns):
             yield self._entries.pop(0)

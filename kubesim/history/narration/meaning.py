@@ -22,14 +22,14 @@ from kubesim.history.recording import Change, condition, facts
 from kubesim.sim import Cause
 
 QUIET_KINDS = {"Lease", "ConfigMap", "ServiceAccount", "ControllerRevision"}
-# Whose conditions all say something that nothing else tells.
+# Kinds whose conditions all carry information that no other line reports.
 NARRATED_CONDITION_KINDS = {"Pod", "Job", "HorizontalPodAutoscaler"}
-# Steps of a Deployment's progress, and an autoscaler's conditions when all is well: other lines tell them better.
+# A Deployment's intermediate progress and a healthy HPA's conditions. Other lines describe them better.
 QUIET_REASONS = {
     "NewReplicaSetCreated", "ReplicaSetUpdated", "FoundNewReplicaSet",
     "ReadyForNewScale", "ValidMetricFound", "DesiredWithinRange", "SucceededRescale",
 }  # fmt: skip
-# Facts of a Pod that `_of_pod` tells; why it cannot be scheduled is told by the event.
+# The Pod facts that `_of_pod` reports. The reason why a Pod is unschedulable comes from its Event.
 POD_FACTS = ("phase", "podready", "restarts", "condition:PodScheduled", "status.reason")
 
 
@@ -43,7 +43,7 @@ GENERATED = re.compile(r'^\(combined from similar events\): |-[bcdfghjklmnpqrstv
 LONG_MESSAGE = 400
 UID = re.compile(r"\([0-9a-f]{8}-[0-9a-f-]{27}\)")
 STARTING = ("ContainerCreating", "PodInitializing")
-# What must have changed for a container that waited for this reason to run.
+# Waiting reason -> what must have changed for the container to start.
 STARTS_AFTER = {
     "CreateContainerConfigError": Why.CONFIGURATION_READ,
     "ErrImagePull": Why.PULL_SUCCEEDED,
@@ -55,13 +55,13 @@ BACK_OFF = re.compile(r"back-off (\S+) restarting")
 
 
 class ProbeKill(msgspec.Struct, frozen=True):
-    """The kubelet ended a container since a probe had failed, at `date`."""
+    """The kubelet killed a container at `date` because a probe had failed."""
 
     probe: str
     date: str
 
     def explains(self, end: Object) -> bool:
-        """Whether this end was that one: the program may also have ended by itself since."""
+        """Whether this kill caused the termination `end`. The container may also have exited by itself since."""
         return str(end.get("startedAt") or "") <= self.date <= str(end.get("finishedAt") or "")
 
 
@@ -70,9 +70,9 @@ NO_KILLS: ProbeKills = MappingProxyType({})
 
 
 def facts_of_change(change: Change, *, is_asked: bool = False, kills: ProbeKills = NO_KILLS) -> list[Fact]:
-    """Everything that a change says. The system's own objects are quiet, unless a user has asked for what happens.
+    """Extracts all facts from a change. Facts about system objects are quiet, unless a user command caused them.
 
-    `kills`: which containers of the Pod the kubelet has ended because of a probe.
+    `kills` holds the Pod's containers that the kubelet has killed because of a probe.
     """
     kind, new = change.kind, change.new
     quiet = kind in QUIET_KINDS or (new.namespace.startswith("kube-") and not is_asked)
@@ -90,7 +90,7 @@ def facts_of_change(change: Change, *, is_asked: bool = False, kills: ProbeKills
 
 
 def fallback_fact(change: Change) -> Fact:
-    """What a change that says nothing worth a line is called when it is the cause of another."""
+    """Returns the fact that describes a change without narrated facts, for when it is the cause of another change."""
     about = Fact(What.STATUS_CHANGED, (), (), change.kind, change.new.name, change.new.namespace, quiet=True)
     if change.old is None:
         return about
@@ -115,12 +115,12 @@ def _created(kind: str, obj: Object) -> Fact:
     if kind == "Job" and (owner := controller_of(obj)) is not None and owner["kind"] == "CronJob":
         due = (obj["metadata"].get("annotations") or {}).get(CRON_JOB_SCHEDULED_TIMESTAMP, "")
         return Fact(What.CREATED, why=reason(Why.SCHEDULE, name=owner["name"], time=due[11:16]))
-    is_number = all(isinstance(value, int) for _, value in size)  # A custom kind may have anything there.
+    is_number = all(isinstance(value, int) for _, value in size)  # A custom resource can have any value there.
     return Fact(What.CREATED, details=size if is_number else (), quiet=kind == "EndpointSlice")
 
 
 def _differences(kind: str, old: Object, new: Object, kills: ProbeKills) -> Iterator[Fact]:
-    """Facts whose subject is filled in by the caller."""
+    """Yields the facts of an update. The caller fills in the object's kind and name."""
     if kind == "Pod":
         yield from _of_pod(old, new, kills)
     if "template" in (new.get("spec") or {}) and old["spec"].get("template") != new["spec"].get("template"):
@@ -164,11 +164,11 @@ def _fact(kind: str, fact: str, old: Any, new: Any, obj: Object) -> Fact | None:
 def _condition(
     kind: str, type_: str, old: tuple[str, str] | None, new: tuple[str, str] | None, obj: Object
 ) -> Fact | None:
-    """A condition that has turned; that its message is another one is no news."""
+    """Returns the fact for a condition whose status or reason changed. A new message alone is ignored."""
     if new is None or (old is not None and old[0] == new[0]):
         return None
     status, _, cause = new[0].partition("/")
-    if kind == "Node":  # Of a node that falls silent all conditions become Unknown: one of them will do.
+    if kind == "Node":  # When heartbeats stop, all conditions become Unknown; reporting Ready is enough.
         quiet = type_ != "Ready" and {status, (old or ("",))[0].partition("/")[0]} != {"True", "False"}
     else:
         quiet = type_ != "Progressing" and kind not in NARRATED_CONDITION_KINDS
@@ -186,7 +186,7 @@ def _phase(obj: Object) -> str:
 
 
 def _counts(obj: Object) -> Values:
-    """How far a workload is."""
+    """Summarizes a workload's replica counts."""
     wanted, status = (obj.get("spec") or {}).get("replicas", 0), obj.get("status") or {}
     made, ready = status.get("replicas", 0), status.get("readyReplicas", 0)
     if not wanted and not made:
@@ -197,7 +197,7 @@ def _counts(obj: Object) -> Values:
 
 
 def _images(old: Object, new: Object) -> str:
-    """The images of a template that are new."""
+    """The images that are new in the Pod template."""
     images = [
         [
             container.get("image", "")
@@ -214,7 +214,7 @@ def _ready_endpoints(obj: Object) -> int:
 
 
 def _reported(event: Object, *, quiet: bool) -> Fact:
-    """The first time an event is told in full; its repetitions are bookkeeping."""
+    """Converts an Event to a fact. Only its first occurrence is narrated; repetitions are bookkeeping."""
     about, given, message = event.get("involvedObject") or {}, str(event.get("reason")), str(event.get("message"))
     count = event.get("count") or (event.get("series") or {}).get("count") or 1
     warning = event.get("type") == "Warning"
@@ -226,7 +226,7 @@ def _reported(event: Object, *, quiet: bool) -> Fact:
         fact = Fact(What.IMAGE_PRESENT, values(image=found[1]), once=f"image {found[1]}")
     else:
         details = values(message=UID.sub("", message), count=count > 1 and count)
-        # A controller tries each time with another name. That is worth a line each, but not a paragraph.
+        # A controller generates a new name for each retry. Short messages are narrated each time, long ones once.
         gist = GENERATED.sub("", message) if len(message) > LONG_MESSAGE else message
         fact = Fact(What.REPORTED, values(reason=given), details, once=f"{given}: {gist}")
     kind, name, namespace = str(about.get("kind")), str(about.get("name")), str(about.get("namespace") or "")
@@ -234,13 +234,13 @@ def _reported(event: Object, *, quiet: bool) -> Fact:
 
 
 def is_refused_probe(change: Change) -> bool:
-    """Whether it is the event of a readiness probe that found nothing listening."""
+    """Whether the change is an Event about a readiness probe whose connection was refused."""
     message = str(change.object.get("message")) if change.kind == "Event" else ""
     return message.startswith("Readiness probe failed: ") and message.endswith("connection refused")
 
 
 def find_probe_kills(change: Change, causes: Iterable[Cause]) -> ProbeKills:
-    """The containers of a Pod that were ended because of a probe: the causes say it, and on real nodes the event."""
+    """Finds the containers that were killed after a failed probe, from the causes or (on real nodes) the Event."""
     obj = change.object
     if change.kind == "Event":
         found = FAILED_PROBE.match(str(obj.get("message"))) if obj.get("reason") == "Killing" else None
@@ -253,12 +253,12 @@ def find_probe_kills(change: Change, causes: Iterable[Cause]) -> ProbeKills:
 
 
 def has_terminated_container(change: Change) -> bool:
-    """Whether it is of a Pod with a container that has ended, now or before a restart."""
+    """Whether the change is to a Pod with a terminated container, in its current or last state."""
     return change.kind == "Pod" and any(_ends(change.object))
 
 
 def subject_of(change: Change) -> str:
-    """The object that a change is about: an Event is about another one than itself."""
+    """The object that a change is about. For an Event, that is its involved object."""
     if change.kind != "Event" or change.verb == "DELETED":
         return name_of(change.kind, change.new.name, change.new.namespace)
     about = change.object.get("involvedObject") or {}
@@ -273,7 +273,7 @@ def _ends(obj: Object) -> Iterator[tuple[str, Object]]:
 
 
 def _of_pod(old: Object, new: Object, kills: ProbeKills = NO_KILLS) -> Iterator[Fact]:
-    """Facts whose subject is filled in by the caller."""
+    """Yields the facts of a Pod update. The caller fills in the Pod's kind and name."""
     ended = tuple(why for entry, end in _new_ends(old, new) for why in termination_reasons(entry["name"], end, kills))
     restarts = list(_restarts(old, new, kills))
     yield from _phase_and_readiness(old, new, ended, has_restarted=bool(restarts))
@@ -282,7 +282,7 @@ def _of_pod(old: Object, new: Object, kills: ProbeKills = NO_KILLS) -> Iterator[
 
 
 def _phase_and_readiness(old: Object, new: Object, ended: tuple[Reason, ...], *, has_restarted: bool) -> Iterator[Fact]:
-    """Phase and readiness, which are one thing to a reader if they change together."""
+    """Yields changes of phase and readiness, as one fact if they happen together."""
     was_ready, is_ready = (condition(obj, "Ready").get("status") == "True" for obj in (old, new))
     phase = (new.get("status") or {}).get("phase", "")
     is_deleted = "deletionTimestamp" in new["metadata"]
@@ -290,7 +290,7 @@ def _phase_and_readiness(old: Object, new: Object, ended: tuple[Reason, ...], *,
         if phase in TERMINAL_PHASES:
             codes = [(entry["state"].get("terminated") or {}).get("exitCode") for entry in _containers(new)]
             given = new["status"].get("reason")
-            # The exit code is told only where nothing else explains the end.
+            # The exit code is reported only if nothing else explains the termination.
             code = min(filter(None, codes), default=None) if is_deleted and not given else None
             yield Fact(What.POD_ENDED, values(phase=phase, reason=given, code=code), why=() if is_deleted else ended)
         else:
@@ -302,7 +302,7 @@ def _phase_and_readiness(old: Object, new: Object, ended: tuple[Reason, ...], *,
 
 
 def _restarts(old: Object, new: Object, kills: ProbeKills) -> Iterator[Fact]:
-    """One fact, however many of its containers have restarted together."""
+    """Yields one fact for all containers that restarted together."""
     before = {entry["name"]: entry for entry in _containers(old)}
     is_ready = condition(new, "Ready").get("status") == "True" != condition(old, "Ready").get("status")
     whys, restarts = list[Reason](), 0
@@ -322,7 +322,7 @@ def _restarts(old: Object, new: Object, kills: ProbeKills) -> Iterator[Fact]:
 
 
 def _waits(old: Object, new: Object, kills: ProbeKills) -> Iterator[Fact]:
-    """The reasons to wait that a student looks for: CrashLoopBackOff, ErrImagePull, ImagePullBackOff."""
+    """Yields new waiting reasons, such as CrashLoopBackOff, ErrImagePull and ImagePullBackOff."""
     before = {entry["name"]: entry for entry in _containers(old)}
     for entry in _containers(new):
         now, was = _waiting(entry).get("reason", ""), _waiting(before.get(entry["name"], {})).get("reason", "")
@@ -345,7 +345,7 @@ def _why_it_waits(entry: Object, kills: ProbeKills) -> tuple[Reason, ...]:
 
 
 def _new_ends(old: Object, new: Object) -> Iterator[tuple[Object, Object]]:
-    """Containers that ran before and have ended now, and how."""
+    """Yields the newly terminated containers with their `terminated` state."""
     before = {entry["name"]: entry for entry in _containers(old)}
     for entry in _containers(new):
         end = entry["state"].get("terminated") if entry.get("state") else None
@@ -354,7 +354,7 @@ def _new_ends(old: Object, new: Object) -> Iterator[tuple[Object, Object]]:
 
 
 def termination_reasons(name: str, end: Object, kills: ProbeKills) -> tuple[Reason, ...]:
-    """Why a container has ended: a probe, the kernel, or its own program."""
+    """Why a container terminated: it failed a probe, it was killed, or its process exited."""
     if name in kills and kills[name].explains(end):
         return reason(Why.PROBE_FAILED, name=name, probe=kills[name].probe)
     if end.get("reason") in ("OOMKilled", "RestartingAllContainers"):

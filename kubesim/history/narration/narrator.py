@@ -30,24 +30,24 @@ HEARTBEAT_OVERDUE_SECONDS = 12  # A kubelet renews its lease every 10 s.
 
 GRACE_NS = 50 * NANOSECONDS_PER_SECOND
 MONITOR_PERIOD_NS = 5 * NANOSECONDS_PER_SECOND
-# Levels of detail: "components" tells bookkeeping, too, and "everything" gives each change a line of its own.
+# Levels of detail: "components" includes bookkeeping, and "everything" also gives each change a separate line.
 DETAIL_LEVELS = ("story", "components", "everything")
 # Events in the trace; `kubesim.etcd.cluster` writes them.
 LEADER, ALARM, SAVED, RESTORED = "etcd_leader", "etcd_alarm", "etcd_saved", "etcd_restored"
 
 
 class Narrator:
-    """Turns moments into lines and hands them to `tell`. Pure: time passes when it is told so, until `go_live`.
+    """Turns moments into lines and passes them to `tell`. Until `go_live`, only the caller advances its time.
 
-    `how_much` is one of DETAIL_LEVELS; `time_of` formats a time inside a sentence. Causes are searched in
-    the last `remembered` changes.
+    `how_much` is one of DETAIL_LEVELS; `time_of` formats a time inside a sentence. Causes are searched in the last
+    `remembered` changes.
     """
 
     def __init__(
         self, tell: Callable[[Line], None], how_much: str = "story", time_of: Callable[[float], str] = clock,
         remembered: int = MEMORY_MAX,
     ) -> None:  # fmt: skip
-        self.looked_ns = 0  # Some moment at which the node controller looked.
+        self.looked_ns = 0  # The time of any run of the node monitor.
         self._tell = tell
         self._time_of = time_of
         self._everything = how_much != "story"
@@ -57,23 +57,23 @@ class Narrator:
         self._memory = RecentChanges(remembered)
         self._pods: dict[str, dict[str, Stored]] = {}  # Node -> key -> a user's Pod that a taint would evict.
         self._overdue_ns: dict[str, int] = {}  # Node -> when its next heartbeat is overdue. Invariant: ascending.
-        self._silent: set[str] = set()  # Nodes whose silence was told.
-        # Whether etcd has a leader, and room, and is heard; else silence says nothing.
+        self._silent: set[str] = set()  # Nodes whose missing heartbeats have been reported.
+        # Whether etcd has a leader and free space, and was not just restored. If not, heartbeats are not expected.
         self._writable: dict[str, bool] = {}
 
     def go_live(self, sim: Simulation) -> None:
-        """From here on its time is that of a running simulation, whose loop wakes it when something is due."""
+        """Switches to the clock of a running simulation, whose loop wakes the narrator when something is due."""
         self._sim, self.looked_ns = sim, last_monitor_run_ns(sim.trace)
         for due_ns in (*self._overdue_ns.values(), *([self._gathering.due_ns()] if self._gathering else ())):
             self._wake_at(max(due_ns, self.now_ns))
 
     def start(self, origin_ns: int) -> None:
-        """The run begins: lines count from here."""
+        """Sets the start of the run. The times of lines are relative to it."""
         self._origin_ns = self._now_ns = origin_ns
 
     @property
     def now_ns(self) -> int:
-        """The present: that of the simulation that it listens to, or how far it was advanced."""
+        """The current time: that of the live simulation, or the time that the narrator was advanced to."""
         return self._now_ns if self._sim is None else self._sim.clock.now_ns()
 
     def _wake_at(self, due_ns: int) -> None:
@@ -81,22 +81,22 @@ class Narrator:
             self._sim.loop.call_at_ns(due_ns, self.advance, due_ns)
 
     def due_ns(self) -> int | None:
-        """When something is to be told next though nothing happens."""
+        """The time at which the next line is due if nothing else happens."""
         waiting = [self._gathering.due_ns()] if self._gathering else []
         return min((*waiting, *islice(self._overdue_ns.values(), 1)), default=None)
 
     def advance(self, now_ns: int) -> None:
-        """Time passes: tells what was held back long enough, and which heartbeats are overdue."""
+        """Advances the time, emitting the lines that are due and reporting overdue heartbeats."""
         while (due_ns := self.due_ns()) is not None and due_ns <= now_ns:
             self._now_ns = max(self._now_ns, due_ns)
             self._tell_until(self.now_ns)
             for node in [node for node, overdue_ns in self._overdue_ns.items() if overdue_ns <= self.now_ns]:
-                if self._overdue_ns.pop(node, None) is not None:  # Who hears a line may end the narration.
+                if self._overdue_ns.pop(node, None) is not None:  # The receiver of a line may end the narration.
                     self._overdue(node)
         self._now_ns = max(self._now_ns, now_ns)
 
     def hear(self, moment: Moment) -> None:
-        """The next thing that happened."""
+        """Processes the next moment."""
         if self._sim is None:
             self.advance(moment.time_ns)
         if isinstance(moment, Write):
@@ -117,7 +117,7 @@ class Narrator:
             )
 
     def know(self, pod: Stored, *, is_gone: bool = False) -> None:
-        """Takes note of where a Pod is."""
+        """Tracks which node a Pod is on."""
         node = (pod.object.get("spec") or {}).get("nodeName")
         if node and not pod.namespace.startswith("kube-"):
             there = self._pods.setdefault(node, {})
@@ -136,9 +136,9 @@ class Narrator:
         if MONITOR in origin.causes:
             self.looked_ns = origin.time_ns
         if change.initial and not origin.by and change.kind != "Event":
-            return  # It explains nothing, and there may be tens of thousands.
+            return  # An initial object explains nothing, and there may be tens of thousands.
         meant = self._memory.hear(change, origin)
-        # The command that was just told, and what kubectl answered, say the same already.
+        # The command and kubectl's output were just narrated and already show this change.
         is_echo = change.verb != "MODIFIED" and any(map(is_command, origin.causes))
         for fact in () if change.initial else meant.facts:
             if self._everything or not (fact.quiet or is_echo):
@@ -148,7 +148,7 @@ class Narrator:
                     self._wake_at(self._gathering.due_ns())
 
     def _step(self, step: Row) -> None:
-        """A recorded step. A running scenario tells its own, with kubectl's answers."""
+        """Narrates a recorded step. A running scenario narrates its steps itself, with kubectl's output."""
         if step.get("say"):
             self.say("", step["say"], "say")
         commands = step.get("kubectl") or ()
@@ -156,11 +156,11 @@ class Narrator:
             self.say("you", f"kubectl {command}", "step")
 
     def say(self, actor: str, text: str, style: str) -> None:
-        """A line of the runner's own, now."""
+        """Emits a line from the scenario runner immediately."""
         self._tell_now(Line(0, actor, text, style=style, type=TYPE_OF_STYLE.get(style, What.REMARK)))
 
     def verdict(self, text: str, style: str, kind: str = "") -> None:
-        """A line about what came before (to objects of a kind), in its place among what is held back."""
+        """Queues a verdict on earlier changes (to objects of `kind`) behind the pending lines."""
         line = Line(
             self._seconds(self.now_ns), "", text, style=style, objects=(kind,) if kind else (), type=What.VERDICT
         )
@@ -170,24 +170,24 @@ class Narrator:
             self._tell(line)
 
     def flush(self) -> None:
-        """Tells what is still held back."""
+        """Emits all pending lines."""
         self._tell_until(None)
 
     def end(self, last: Iterable[Moment] = ()) -> None:
-        """Hears the last moments; then nothing more is told."""
+        """Processes the last moments and ends the narration."""
         for moment in last:
             self.hear(moment)
         self.flush()
         self._overdue_ns.clear()
 
-    # -- telling ------------------------------------------------------------------------------------------
+    # -- output -------------------------------------------------------------------------------------------
 
     def _tell_now(self, line: Line) -> None:
         self.flush()
         self._tell(line._replace(seconds=self._seconds(self.now_ns)))
 
     def _tell_until(self, now_ns: int | None) -> None:
-        """Tells what has waited long enough by `now_ns`, or everything."""
+        """Emits the lines that are due at `now_ns`, or all lines if it is None."""
         for entry in self._gathering.take(now_ns):
             if isinstance(entry, Group):
                 self._tell(entry.line(self._origin_ns))
@@ -238,7 +238,7 @@ class Narrator:
             self._announce(What.EVICTION_DUE, taints.began_ns, due_ns, nodes, pods=names, is_many=len(pods) > 1)
 
     def _announce(self, what: What, time_ns: int, due_ns: int, nodes: tuple[str, ...], **given: Any) -> None:
-        """Says what is due, below the line that it follows from."""
+        """Announces a deadline below the line that caused it."""
         text, due = format_line(what, seconds=(due_ns - time_ns) / 1e9, **given), self._seconds(due_ns)
         self._tell(Line(self._seconds(time_ns), "", text, style="output", due=due, type=what, nodes=nodes))
 
@@ -249,7 +249,7 @@ class Narrator:
 def narrate_moments(
     moments: Iterable[Moment], time_of: Callable[[float], str] = clock, origin_ns: int = 0
 ) -> list[Line]:
-    """The story of what has happened; its seconds count from `origin_ns`."""
+    """Narrates a sequence of moments, with times relative to `origin_ns`."""
     lines: list[Line] = []
     narrator = Narrator(lines.append, time_of=time_of)
     narrator.start(origin_ns)
@@ -258,12 +258,12 @@ def narrate_moments(
 
 
 def narrate_recording(rows: Iterable[Row], tell: Callable[[Line], None], how_much: str = "story") -> None:
-    """Narrates a recording in the words of `kubesim run`, without kubectl's answers and expectations."""
+    """Narrates a recording as `kubesim run` does, but without kubectl's output and the expectations."""
     Narrator(tell, how_much).end(recorded(rows))
 
 
 def fault_line(fault: Record) -> Line:
-    """A fault of the trace as a line."""
+    """Converts a fault in the trace to a line."""
     fields = dict(fault.fields)
     verb, target, peer = fields.pop("verb"), fields.pop("name"), fields.pop("target", "")
     link = {"to" if fields.pop("one_way", False) else "peer": peer}
@@ -274,7 +274,7 @@ def fault_line(fault: Record) -> Line:
 
 
 def control_plane_event(event: str, fields: Row) -> tuple[What, Row] | None:
-    """The type and the values of a record of the trace; None if it is about something else."""
+    """Returns the event type and values of a trace record, or None if it is not about the control plane."""
     if event == LEADER and fields["name"]:
         return What.ETCD_ELECTED if fields["elected"] else What.ETCD_FOLLOWED, fields
     if event == LEADER:
@@ -292,7 +292,7 @@ def control_plane_event(event: str, fields: Row) -> tuple[What, Row] | None:
 
 
 def is_writable(event: str, fields: Mapping[str, Any]) -> bool | None:
-    """Whether heartbeats are written and heard, as far as this fact decides that; None if it says nothing of it."""
+    """Whether heartbeats can be stored and observed after this event; None if the event does not affect that."""
     return {LEADER: bool(fields.get("name")), ALARM: fields.get("is_writable"), RESTORED: False}.get(event)
 
 
@@ -307,7 +307,7 @@ def next_monitor_run_ns(time_ns: int, looked_ns: int) -> int:
 
 
 def tolerated_seconds(pod: Object, key: str) -> int | None:
-    """How long a Pod tolerates a NoExecute taint; None if it does not, or for ever."""
+    """How long a Pod tolerates a NoExecute taint; None if it has no such toleration or tolerates it indefinitely."""
     for toleration in (pod.get("spec") or {}).get("tolerations") or ():
         if toleration.get("key") == key and toleration.get("effect") in (None, "", "NoExecute"):
             seconds: int | None = toleration.get("tolerationSeconds")
@@ -316,5 +316,5 @@ def tolerated_seconds(pod: Object, key: str) -> int | None:
 
 
 def last_monitor_run_ns(trace: Trace) -> int:
-    """When the node controller looked, as far as something was written then."""
+    """The time of the last node monitor run that caused a write; 0 if there is none."""
     return next((origin.time_ns for origin in reversed(trace.origins.values()) if MONITOR in origin.causes), 0)

@@ -172,14 +172,14 @@ FORMS, OPTIONAL, VALUE = re.compile(r"\[(.*?)\]"), re.compile(r"<(.*?)>"), re.co
 
 
 def describe_events(events: Sequence[Event]) -> tuple[str, str, str]:
-    """Actor, text and cause of the one line for events of one shape."""
+    """Returns the actor, text and cause of the line for events of the same shape."""
     facts, actors = [event.fact for event in events], distinct(event.actor for event in events)
     actor = actors[0] if len(actors) == 1 else f"{len(actors)} {actors[0].partition('/')[0]}s"
     return actor, _sentence(facts, _merged_details(facts)), _cause(events)
 
 
 def headline(*facts: Fact) -> str:
-    """Equal facts in a sentence for people; "" if their line is one already."""
+    """Describes equal facts in a plain-language sentence; "" if their line needs no headline."""
     template = next((text for like, text in HEADLINES.items() if like.matches(facts[0])), "")
     names = distinct(fact.name for fact in facts)
     return template and fill_template(
@@ -193,7 +193,7 @@ def text_of(fact: Fact) -> str:
 
 
 def format_line(what: What, /, *, is_many: bool = False, **given: Any) -> str:
-    """The text of a line that is about no object."""
+    """Formats the text of a line that is not about an object."""
     return fill_template(PREDICATES[what], values(**given), is_many=is_many)
 
 
@@ -245,7 +245,7 @@ def _merged_details(facts: Sequence[Fact]) -> str:
 
 
 def _cause(events: Sequence[Event]) -> str:
-    """What caused them, with a pronoun for the subject of the line itself."""
+    """Describes the cause of the events, with a pronoun if it is about the same objects."""
     first, names = events[0], distinct(event.fact.name for event in events)
     facts = distinct(fact for event in events for fact in event.because.facts)
     if not facts:
@@ -261,7 +261,7 @@ def _after(because: Because) -> str:
 
 
 def fill_template(template: str, given: Values, *, is_many: bool = False, is_past: bool = False) -> str:
-    """A template with its values. They are put in last, so that nothing in a user's text is taken for markup."""
+    """Fills in a template. Values are inserted last, so that a user's text is never interpreted as markup."""
     known = dict(given)
     chosen = _chosen(template, tuple(known), 2 * is_past + is_many)
     return VALUE.sub(lambda found: _written(known.get(found[1], ""), found[2]), chosen)
@@ -278,7 +278,7 @@ def _chosen(template: str, names: tuple[str, ...], form: int) -> str:
 
 
 def _written(value: Any, how: str) -> str:
-    if how == "duration":  # `2 m 40 s` of `2m40s`.
+    if how == "duration":  # `2m40s` becomes `2 m 40 s`.
         return re.sub(r"(\d)([a-z]+)", r"\1 \2 ", value).removesuffix(" 0 s ").strip()
     return "" if how == "?" else "s" * (value != 1) if how == "s" else format(value, how)
 
@@ -311,7 +311,7 @@ def join_with_and(words: list[str]) -> str:
 
 
 def distinct(items: Iterable[Item]) -> list[Item]:
-    """Without repeats, in order."""
+    """Removes duplicates and keeps the order."""
     return list(dict.fromkeys(items))
 
 
@@ -349,5 +349,5 @@ def date(began_ns: int, seconds: float) -> str:
 
 
 def time_of_day(began_ns: int) -> Callable[[float], str]:
-    """What writes virtual seconds as `14:05:10`."""
+    """Returns a function that formats virtual seconds as `14:05:10`."""
     return lambda seconds: date(began_ns, seconds)[11:19]

@@ -40,7 +40,7 @@ Facts = dict[str, Any]
 
 
 def facts(kind: str, obj: Object) -> Facts:
-    """What is true of one object. Keys of conditions are `condition:TYPE`, of taints `taint:KEY:EFFECT`."""
+    """Extracts the tracked fields of an object. Conditions have the key `condition:TYPE`, taints `taint:KEY:EFFECT`."""
     metadata = obj["metadata"]
     found: Facts = {}
     if metadata.get("deletionTimestamp"):
@@ -63,7 +63,7 @@ def facts(kind: str, obj: Object) -> Facts:
 
 
 def counters(kind: str, obj: Object) -> Facts | None:
-    """The settled numbers of an object between steps; None for kinds that have none."""
+    """Returns the counters of an object that are compared between steps; None for kinds that have none."""
     spec, status = obj.get("spec") or {}, obj.get("status") or {}
     if kind in COUNTERS:
         found: Facts = {name: status.get(name, 0) for name in COUNTERS[kind]}
@@ -86,7 +86,7 @@ def counters(kind: str, obj: Object) -> Facts | None:
 
 
 def pod_state(obj: Object) -> str:
-    """`Running/ready`, `Pending/unassigned`, `Running/terminating` …: the line that a Pod is counted under."""
+    """The category that a Pod is counted in: `Running/ready`, `Pending/unassigned`, `Running/terminating` …"""
     status = obj.get("status") or {}
     text = str(status.get("phase", ""))
     if condition(obj, "Ready").get("status") == "True":

@@ -24,7 +24,7 @@ from kubesim.history.recording.writer import ATTEMPT
 from kubesim.sim import Origin, Record, Trace
 from kubesim.sim.clock import parse_timestamp_ns
 
-FAULT, STEP = "fault", "step"  # Events of records.
+FAULT, STEP = "fault", "step"  # Values of `Record.event`.
 FAULT_DETAILS = ("one_way", "oneWay", "seconds", "latency", "probability")
 
 Row = Mapping[str, Any]
@@ -39,7 +39,7 @@ class Write(msgspec.Struct, frozen=True):
 
 
 class Heartbeat(msgspec.Struct, frozen=True):
-    """A node renewed its Lease. `goes_on`: it did so regularly until the next one that is told, or until the end."""
+    """A node renewed its Lease. With `goes_on`, renewals continued regularly until the next heartbeat or the end."""
 
     time_ns: int
     node: str
@@ -50,7 +50,10 @@ Moment = Write | Heartbeat | Record
 
 
 def follow(observer: Observer, hear: Callable[[Moment], None]) -> Callable[[], None]:
-    """Calls `hear` with everything from now on; the result undoes it. Heartbeats come as the changes of Leases."""
+    """Calls `hear` with every later moment, and returns a function that unsubscribes.
+
+    Heartbeats arrive as changes to Leases.
+    """
     trace = observer.sim.trace
     ends = [observer.listen(lambda change: hear(with_origin(change, trace))), trace.subscribe(hear)]
 
@@ -62,12 +65,12 @@ def follow(observer: Observer, hear: Callable[[Moment], None]) -> Callable[[], N
 
 
 def with_origin(change: Change, trace: Trace) -> Write:
-    """A change with what the trace knows of it."""
+    """Adds the writer and causes from the trace to a change."""
     return Write(change.time_ns, change, trace.origins.get(change.revision) or Origin(change.time_ns, "", ()))
 
 
 def recorded(rows: Iterable[Row]) -> list[Moment]:
-    """Everything in a recording, in order of time."""
+    """Returns all moments of a recording in chronological order."""
     heartbeats: list[Moment] = []
     others: list[Moment] = []
     latest: dict[tuple[str, str, str], Stored] = {}
@@ -90,7 +93,7 @@ def recorded(rows: Iterable[Row]) -> list[Moment]:
 
 
 def beginning(rows: Iterable[Row]) -> int:
-    """The date of second 0 in nanoseconds since 1970; 0 if the recording does not say it."""
+    """The Unix time of second 0 in nanoseconds; 0 if the recording does not include it."""
     start = next((row["meta"].get("start") for row in rows if "meta" in row), None)
     return parse_timestamp_ns(start) if start else 0
 
@@ -108,7 +111,7 @@ def _written(row: Row, time_ns: int, revision: int, latest: dict[tuple[str, str,
 
 
 def _faults(time_ns: int, faults: Row | list[Row]) -> Iterator[Record]:
-    """The faults of a step, as the trace has them."""
+    """Converts the faults of a step to trace records."""
     for fault in faults if isinstance(faults, list) else [faults]:
         verb = next(key for key in fault if key not in FAULT_DETAILS)
         ends = [fault[verb]] if isinstance(fault[verb], str) else fault[verb]
@@ -117,7 +120,7 @@ def _faults(time_ns: int, faults: Row | list[Row]) -> Iterator[Record]:
 
 
 def resource_made_up(obj: Object, kind: str, plural: str = "") -> Resource:
-    """A row for a kind that is not in the table."""
+    """Builds a Resource for a kind that is not built in."""
     group, _, version = str(obj.get("apiVersion", "")).rpartition("/")
     is_namespaced = "namespace" in obj["metadata"]
     return Resource(group, version, kind, plural or f"{kind.lower()}s", namespaced=is_namespaced, custom=True)

@@ -21,7 +21,7 @@ from kubesim.client.client import Client
 from kubesim.client.informer import Informers
 from kubesim.sim import Simulation
 
-# What a recording holds. Events of the newer group are the same objects as the core ones.
+# The resources in a recording. Events in events.k8s.io are the same objects as core Events.
 RECORDED: tuple[Resource, ...] = tuple(
     row
     for row in RESOURCES
@@ -40,25 +40,25 @@ BUILT_IN_KINDS = frozenset(row.kind for row in RESOURCES)
 
 
 def kind_name(resource: Resource) -> str:
-    """`Pod`; `Service.serving.knative.dev` of a custom kind that is called as a built-in one."""
+    """`Pod`, or `Service.serving.knative.dev` for a custom kind that has the name of a built-in kind."""
     if resource.custom and resource.kind in BUILT_IN_KINDS:
         return f"{resource.kind}.{resource.group}"
     return resource.kind
 
 
 class Change(msgspec.Struct, frozen=True):
-    """An object came, changed or went. `old` is None for one that came, `new` is its last state when it went."""
+    """An object was added, modified or deleted. `old` is None if it was added; `new` is its last state if deleted."""
 
     time_ns: int
     verb: str  # ADDED, MODIFIED or DELETED
     resource: Resource
     old: Stored | None
     new: Stored
-    initial: bool = False  # It was there before the observer began.
+    initial: bool = False  # The object existed before the observer started.
 
     @property
     def revision(self) -> int:
-        """The revision that made this change."""
+        """The revision of this change."""
         return self.new.revision
 
     @property
@@ -68,7 +68,7 @@ class Change(msgspec.Struct, frozen=True):
 
     @property
     def object(self) -> Object:
-        """The object after the change (before it, if it went)."""
+        """The object after the change, or its last state if it was deleted."""
         return self.new.object
 
 
@@ -81,21 +81,21 @@ class Observer:
     def __init__(self, sim: Simulation, client: Client, resources: Iterable[Resource] = OBSERVED) -> None:
         self.sim = sim
         self.informers = Informers(sim, client)
-        self.seen: dict[int, int] = {}  # revision -> how often it arrived; only of changes, not of the first lists.
-        self.deleted: dict[int, int] = {}  # revision -> how many deletions of it arrived: a lease takes many keys.
+        self.seen: dict[int, int] = {}  # revision -> how often it arrived; the initial lists are not counted.
+        self.deleted: dict[int, int] = {}  # revision -> number of deletions; an etcd lease can delete many keys.
         self.latest: dict[str, dict[str, Stored]] = {}  # kind -> key -> object, as far as published
         self._listeners: list[Listener] = []
         self._pending: list[Change] = []
         self._flush_is_due = False
         self._began = False
         self.resources: tuple[Resource, ...] = ()
-        self._followed: set[tuple[str, str]] = set()  # Their groups and plurals. Only asked for membership.
-        self.began_at = 0  # The revision from which on every change of these resources must arrive.
+        self._followed: set[tuple[str, str]] = set()  # Their groups and plurals. Only used for membership tests.
+        self.began_at = 0  # Every change to these resources after this revision must arrive.
         for resource in resources:
             self.follow(resource)
 
     def listen(self, listener: Listener) -> Callable[[], None]:
-        """Calls `listener` with every later change; the result undoes it."""
+        """Calls `listener` with every later change, and returns a function that unsubscribes."""
         self._listeners.append(listener)
         return lambda: self._listeners.remove(listener)
 
@@ -104,14 +104,14 @@ class Observer:
         await self.informers.run()
 
     async def wait_synced(self) -> None:
-        """Returns once what existed before has been published (with `initial`)."""
+        """Waits until the existing objects have been published, marked as `initial`."""
         await self.informers.wait_synced()
         self.flush()
         self._began = True
         self.began_at = max(informer.revision for _, informer in self.informers.all())
 
     def initial(self) -> list[Change]:
-        """Everything that exists now, as if it had just been found, in order of revision."""
+        """Returns all current objects as initial changes, in revision order."""
         now_ns = self.sim.clock.now_ns()
         resources = {kind_name(row): row for row in self.resources}
         found = [
@@ -141,7 +141,7 @@ class Observer:
         return (resource.group, resource.plural) in self._followed
 
     async def follow_all(self, resources: Iterable[Resource]) -> None:
-        """Publishes the changes of these, too, and what there is of them already."""
+        """Starts watching these resources too, and publishes their existing objects."""
         new = [resource for resource in dict.fromkeys(resources) if not self.follows(resource)]
         for resource in new:
             self.follow(resource)
@@ -150,7 +150,7 @@ class Observer:
             self.flush()
 
     def follow(self, resource: Resource) -> None:
-        """Publishes the changes of one more resource; what is there already is published as added."""
+        """Starts watching one more resource. Its existing objects are published as added."""
         self.resources += (resource,)
         self._followed.add((resource.group, resource.plural))
         self.informers.of(resource).add_handler(
@@ -159,10 +159,10 @@ class Observer:
             on_delete=lambda last: self._add(DELETED, resource, last, last),
         )
 
-    _follow = follow  # The former name, which tests of users may call.
+    _follow = follow  # The former name, which users' tests may still call.
 
     def unfollow(self, resource: Resource) -> None:
-        """Forgets a resource that is not served any more."""
+        """Stops watching a resource that is no longer served."""
         self.resources = tuple(known for known in self.resources if known != resource)
         self._followed.discard((resource.group, resource.plural))
         self.informers.forget(resource)
@@ -179,7 +179,7 @@ class Observer:
 
 
 def is_heartbeat(change: Change) -> bool:
-    """Whether a Node's status was only refreshed: nothing but dates of heartbeats differ."""
+    """Whether a Node update is only a heartbeat: its spec and the status and reason of its conditions are unchanged."""
     if change.kind != "Node" or change.old is None or change.verb != "MODIFIED":
         return False
     old, new = change.old.object, change.new.object
@@ -189,10 +189,10 @@ def is_heartbeat(change: Change) -> bool:
 
 
 def follow_custom_kinds(observer: Observer, informers: Informers) -> None:
-    """Every kind is followed in its preferred version, until its definition is gone.
+    """Watches each custom resource in its preferred version, until its CustomResourceDefinition is deleted.
 
-    `informers` watch the definitions. They are not the observer's own, since these share what they draw: a cluster
-    without custom resources is observed at the same times as ever.
+    `informers` watch the definitions. They are separate from the observer's informers, which share one random stream,
+    so that the timing of a cluster without custom resources is not affected.
     """
 
     def see(definition: Stored) -> None:

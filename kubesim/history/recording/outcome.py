@@ -39,21 +39,21 @@ class Entry(msgspec.Struct, dict=True):
     change: dict[str, Any]
     count: int
     time: float
-    after_min: float  # Seconds from the start of the step to the first occurrence,
-    after_max: float  # and to the last.
+    after_min: float  # Seconds from the start of the step to the first occurrence.
+    after_max: float  # Seconds from the start of the step to the last occurrence.
     combined: int = 0
     racy: bool = False
-    is_chance: bool = False  # Racy, and it may not happen at all: a probe that falls into the last second of a Pod.
+    is_chance: bool = False  # Racy, and may not happen at all, such as a probe in a Pod's last second.
 
     @cached_property
     def key(self) -> tuple[int, str, str, str]:
-        """What makes two entries of two runs the same thing."""
+        """The key that identifies this entry across runs."""
         change = orjson.dumps(self.change, option=orjson.OPT_SORT_KEYS).decode()
         return self.step, self.kind, self.name, change
 
 
 class Moment(msgspec.Struct, frozen=True):
-    """One time at which the change of an entry happened, and to which object: twin Pods have numbers here."""
+    """One occurrence of an entry's change. Unlike the entry's name, `name` includes the Pod number."""
 
     entry: Entry
     name: str
@@ -62,7 +62,7 @@ class Moment(msgspec.Struct, frozen=True):
 
 
 class Placement(msgspec.Struct, frozen=True):
-    """A Pod was given its node."""
+    """The binding of a Pod to a node."""
 
     step: int
     time: float
@@ -79,19 +79,19 @@ class Settled(msgspec.Struct):
 
 
 class Outcome(msgspec.Struct):
-    """What came of a recording."""
+    """The ordered outcome of a recording."""
 
     name: str
     entries: list[Entry]
     settled: list[Settled]
-    chains: dict[str, list[tuple[float, str]]]  # Per object (placeholder name) what happened to it, in order.
-    silences: list[Object]  # Per node that left Ready: how long its lease had been silent.
-    moments: list[Moment] = []  # Everything that the entries count, one by one.
+    chains: dict[str, list[tuple[float, str]]]  # The ordered changes of each object, by placeholder name.
+    silences: list[Object]  # For each node that left Ready: how long its Lease had not been renewed.
+    moments: list[Moment] = []  # The individual occurrences of all entries.
     placements: list[Placement] = []
 
 
 def ordered_outcome(lines: Iterable[Object], facts_of: Callable[[str, Object], Facts] = facts) -> Outcome:
-    """Reads a whole recording and sums it up. `facts_of` says what of an object makes a story."""
+    """Summarizes a whole recording. `facts_of` selects the fields of an object that are tracked."""
     rows = list(lines)
     names = Names()
     for kind in (*ORDER_OF_NAMING, None):
@@ -130,7 +130,7 @@ class _Builder:
         self.moments: list[Moment] = []
         self.placements: list[Placement] = []
         self._known: dict[tuple[str, str, str], Facts] = {}
-        # Kept up with each change, so that the end of a step costs one copy however many objects there are.
+        # Updated with each change, so that the end of a step only needs one copy, however many objects there are.
         self._counters: dict[str, Facts] = {}
         self._pods: dict[tuple[str, str], str] = {}
         self._events: dict[tuple[str, str], int] = {}
@@ -151,7 +151,7 @@ class _Builder:
                 self._object(row)
 
     def settle(self) -> None:
-        """Takes down the counters of everything that lives."""
+        """Records the counters of all existing objects."""
         state = dict(self._counters)
         if pods := Counter(self._pods.values()):
             state["pods"] = dict(sorted(pods.items()))
@@ -263,12 +263,12 @@ class _Builder:
 
 
 def is_fake(kind: str, name: str) -> bool:
-    """Whether it is a node that the recorder itself kept alive, perhaps for another scenario."""
+    """Whether this is a fake node that the recording tool kept Ready, possibly for another scenario."""
     return kind == "Node" and name.startswith("fake-")
 
 
 def _mark_racy(entries: list[Entry]) -> None:
-    """Intermediate sizes of a rolling update, and counts of repeated failures, may differ between two real runs."""
+    """Marks what may differ between two real runs: a rolling update's intermediate sizes, and repeated failures."""
     sizes = Counter((e.step, e.name) for e in entries if e.kind == "ReplicaSet" and "spec.replicas" in e.change)
     many = {key for key, number in sizes.items() if number > 1}
     for entry in entries:
@@ -295,7 +295,7 @@ NUMBERED_POD = re.compile(r"<p\d+>")
 
 
 class Names:
-    """The placeholders of one recording. First `see` every object, then `finish`, then ask."""
+    """The placeholders of one recording. Call `see` for every object, then `finish`, and then `of` or `text`."""
 
     def __init__(self) -> None:
         self._placeholders: dict[tuple[str, str], str] = {}
@@ -303,7 +303,7 @@ class Names:
         self._texts: dict[str, str] = {}  # Generated names, and the hashes of templates.
 
     def see(self, kind: str, obj: Object) -> str:
-        """Gives an object its placeholder, the same at every call."""
+        """Assigns a placeholder to an object, or returns the one that it already has."""
         name: str = obj["metadata"]["name"]
         known = self._placeholders.get((kind, name))
         if known is not None:
@@ -318,7 +318,7 @@ class Names:
         return placeholder
 
     def finish(self) -> None:
-        """All objects are seen: from here on texts can be normalised."""
+        """Prepares `text`. Call it after all objects have been seen."""
         for (kind, name), text in self._placeholders.items():
             if name != text:
                 self._texts.setdefault(name, text)
@@ -330,17 +330,17 @@ class Names:
         return self._placeholders.get((kind, name), name)
 
     def text(self, text: str) -> str:
-        """A message without anything that chance made."""
+        """Replaces the random parts of a message with placeholders."""
         text = WORD.sub(self._replaced, RUN_NAMESPACE.sub("default", text))
         text = POD_OF_PLACEHOLDER.sub(r"\1-<p>", text)
         text = PULL.sub(PULLED, UID.sub("<uid>", text))
         return TIME.sub("<time>", ADDRESS.sub("<ip>", text))
 
     def _replaced(self, word: re.Match[str]) -> str:
-        """A name may be part of a longer one. Looking its pieces up is quicker than trying every known name."""
+        """Replaces generated names in a word. Looking up its pieces is faster than trying every known name."""
         if "-" not in word[0]:
             return self._texts.get(word[0], word[0])
-        pieces = JOINT.split(word[0])  # With the joints, at the odd places.
+        pieces = JOINT.split(word[0])  # The separators are at the odd indexes.
         begin = 0
         while begin < len(pieces):
             for end in range(min(len(pieces), begin + PIECES_MAX), begin, -2):
@@ -351,7 +351,10 @@ class Names:
         return "".join(pieces)
 
     def _base(self, kind: str, obj: Object) -> tuple[str, str]:
-        """What the generated name begins with, and the letter of its kind; no letter: the name is no chance."""
+        """Returns the prefix of a generated name and the tag for its kind.
+
+        The tag is "" if the name is not generated.
+        """
         owner = controller_of(obj)
         prefix = obj["metadata"].get("generateName", "")
         if kind == "ReplicaSet" and owner:
@@ -369,5 +372,5 @@ class Names:
 
 
 def without_pod_numbers(text: str) -> str:
-    """Which of several twin Pods comes first is chance: `<p3>` becomes `<p>`."""
+    """Replaces `<p3>` with `<p>`, because the order of a workload's replicas is random."""
     return NUMBERED_POD.sub("<p>", text)

@@ -24,7 +24,7 @@ from kubesim.sim import Trace
 
 LEASE_GAP_SECONDS = 12
 ATTEMPT = "scheduling_attempt"
-# Fields that are only for explanations in memory, or repeat the table.
+# Fields that are not recorded: they only serve in-memory explanations, or repeat the table of nodes.
 ATTEMPT_SUMMARY = ("seen", "start", "offset", "rejected", "scores")
 
 
@@ -32,11 +32,11 @@ class Lines(Protocol):
     """A receiver of lines: a file, or any object with `write`."""
 
     def write(self, line: bytes, /) -> object:
-        """One line, with its end."""
+        """Writes one line, including its newline."""
 
 
 class RecordingWriter:
-    """Writes lines to `out` as changes happen; heartbeat Leases are summed up as gaps, not listed."""
+    """Writes lines to `out` as changes happen. Lease renewals are not listed; only the gaps between them are."""
 
     def __init__(self, out: Lines, trace: Trace, meta: Object) -> None:
         self._out = out
@@ -45,7 +45,7 @@ class RecordingWriter:
         self.line(0, {"meta": meta})
 
     def change(self, change: Change) -> None:
-        """One object that came, changed or went."""
+        """Records the creation, update or deletion of an object."""
         if change.resource is LEASES:
             self._lease(change)
             return
@@ -64,15 +64,15 @@ class RecordingWriter:
         self.line(change.time_ns, fields)
 
     def attempt(self, time_ns: int, fields: Object) -> None:
-        """An attempt of the scheduler's for a Pod, with its table."""
+        """Records a scheduling attempt with its table of nodes."""
         self.line(time_ns, {"attempt": {key: value for key, value in fields.items() if key not in ATTEMPT_SUMMARY}})
 
     def narrated(self, time_ns: int, line: Object) -> None:
-        """A line of the narrator."""
+        """Records a narration line."""
         self.line(time_ns, {"line": line})
 
     def line(self, time_ns: int, fields: Object) -> None:
-        """Any line."""
+        """Writes a line with the given fields."""
         self._out.write(orjson.dumps({"t": round(time_ns / 1e9, 6), **fields}) + b"\n")
 
     def _lease(self, change: Change) -> None:
@@ -98,7 +98,7 @@ def read_recording(path: Path) -> Iterator[dict[str, Any]]:
 
 
 def decode_lines(lines: Iterable[bytes]) -> Iterator[dict[str, Any]]:
-    """Lines of bytes as dicts; blank lines are passed over."""
+    """Decodes JSON lines, skipping blank ones."""
     for line in lines:
         if line.strip():
             yield orjson.loads(line)
@@ -113,7 +113,7 @@ Story = dict[str, Any]
 
 
 class AttemptsOfRecording:
-    """The attempts of a recording's lines, and the Pods that it shows, by "namespace/name"."""
+    """The scheduling attempts and Pods of a recording, by "namespace/name"."""
 
     def __init__(self, lines: Iterable[Mapping[str, Any]]) -> None:
         self._attempts: list[Story] = []
@@ -128,7 +128,7 @@ class AttemptsOfRecording:
         return len(self._attempts)
 
     def pods(self) -> list[Story]:
-        """Every Pod that was tried, with how often and what came of it."""
+        """Lists every Pod that the scheduler tried, with its number of attempts and its last result."""
         return latest_scheduling_results(self._attempts)
 
     def knows(self, key: str) -> bool:
@@ -140,7 +140,7 @@ class AttemptsOfRecording:
         return sorted({*self._pods, *(attempt["pod"] for attempt in self._attempts)})
 
     def story(self, key: str, number: int | None = None) -> Story:
-        """The attempts for one Pod (of several of this name the latest), or only the one of that number."""
+        """Returns the attempts for the latest Pod with this name, or only attempt `number`."""
         attempts = [attempt for attempt in self._attempts if attempt["pod"] == key]
         attempts = [attempt for attempt in attempts if attempt["uid"] == attempts[-1]["uid"]]
         chosen = [attempt for attempt in attempts if number in (None, attempt["attempt"])]
@@ -148,7 +148,7 @@ class AttemptsOfRecording:
 
 
 def scheduling_history_of(key: str, pod: Mapping[str, Any] | None, attempts: list[Story]) -> Story:
-    """The story of one Pod; `pod` is its last known state."""
+    """Builds the scheduling history of one Pod. `pod` is its last known state."""
     spec = pod["spec"] if pod is not None else {}
     story: Story = {"pod": key, "node": spec.get("nodeName", "")}
     if gates := [gate["name"] for gate in spec.get("schedulingGates") or ()]:
@@ -158,7 +158,7 @@ def scheduling_history_of(key: str, pod: Mapping[str, Any] | None, attempts: lis
 
 
 def latest_scheduling_results(attempts: Iterable[Mapping[str, Any]]) -> list[Story]:
-    """Pods in the order of their first attempts: how often each was tried, and what the last attempt came to."""
+    """Lists each Pod's number of attempts and last result, in the order of the first attempts."""
     pods: dict[str, Story] = {}
     for attempt in attempts:
         pods[attempt["pod"]] = {

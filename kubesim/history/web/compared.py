@@ -21,15 +21,16 @@ from kubesim.history.web.compared_lives import object_part
 from kubesim.history.web.report import file_of
 from kubesim.history.web.run_data import data_of
 
-LATE_SECONDS = 2.0  # Such a difference between two times is marked.
+LATE_SECONDS = 2.0  # A larger time difference is highlighted.
 ASIDE = ("output", "met", "failed")  # Recordings of real clusters do not have them.
 DRAWN = re.compile(r"(?<=-)[bcdfghjklmnpqrstvwxz2456789]{5,10}(-[bcdfghjklmnpqrstvwxz2456789]{5})?\b")
 
 
 def compared_page(report: Report) -> str:
-    """The whole page, of the first run on each side."""
+    """Renders the whole page, using the first run of each side."""
     first = report.a[0], report.b[0]
-    are_told = all(any("line" in row for row in run.rows) for run in first)  # Else both are told from their changes.
+    # Otherwise both are narrated from their changes.
+    are_told = all(any("line" in row for row in run.rows) for run in first)
     datas = [data_of(run.rows if are_told else anonymous(run.rows)) for run in first]
     story = side_by_side(datas[0]["lines"], datas[1]["lines"], [*first[0].nodes, *first[1].nodes])
     title = datas[0]["title"] or report.name or "Two recordings"
@@ -40,21 +41,21 @@ def compared_page(report: Report) -> str:
 
 
 def anonymous(rows: Iterable[Object]) -> list[Object]:
-    """Without who wrote and why, which recordings of real clusters do not know; so both are told alike."""
+    """Removes narration, writers and causes, which real clusters' recordings lack, so both runs are narrated alike."""
     return [
         {key: value for key, value in row.items() if key not in ("by", "cause")} for row in rows if "line" not in row
     ]
 
 
 def head(report: Report, title: str) -> Iterator[str]:
-    """The sentence that answers whether they differ."""
+    """Renders the title and the summary of the comparison."""
     what, why = sentence(report)
     yield f'<header class="top"><h1>{escape(title)}</h1><p class="brand">kubesim compare</p></header>'
     yield f'<section class="verdict-on-both"><h2>{escape(what)}</h2><p>{escape(why)}</p></section>'
 
 
 def sentence(report: Report) -> tuple[str, str]:
-    """How it came out, and a word more."""
+    """Returns the overall result and a sentence with details."""
     new = [item for item in report.differences if item.known is None]
     known, count = len(report.differences) - len(new), len(report.same)
     same = f"{number(count, 'detail')} {'is' if count == 1 else 'are'} the same."
@@ -73,7 +74,7 @@ def sentence(report: Report) -> tuple[str, str]:
 
 
 def timelines(report: Report) -> Iterator[str]:
-    """Where the script draws both runs."""
+    """Renders the elements in which the script draws both timelines."""
     yield '<section class="both" aria-label="Both runs over time">'
     for letter, runs in (("a", report.a), ("b", report.b)):
         more = f" and {len(runs) - 1} more" if len(runs) > 1 else ""
@@ -85,7 +86,7 @@ def timelines(report: Report) -> Iterator[str]:
 
 
 def differences(report: Report) -> Iterator[str]:
-    """Unexplained differences are open; the others are folded, by reason."""
+    """Renders the differences. Unexplained ones are expanded; the others are collapsed and grouped by reason."""
     new = [item for item in report.differences if item.known is None]
     if new:
         yield f'<section id="differences"><h2>Differences</h2>{items(new)}</section>'
@@ -102,12 +103,12 @@ def differences(report: Report) -> Iterator[str]:
 
 
 def render_details(title: str, content: str) -> str:
-    """What is read on demand."""
+    """Renders a collapsed section."""
     return f"<details><summary>{escape(title)}</summary>{content}</details>"
 
 
 def items(found: Iterable[Item]) -> str:
-    """Each difference in a sentence, with what either side has."""
+    """Renders a list of differences with the values of both sides."""
     return '<ul class="findings">' + "".join(map(finding, found)) + "</ul>"
 
 
@@ -126,7 +127,7 @@ def finding(item: Item) -> str:
 
 
 def render_line(story: Iterable[Passage]) -> Iterator[str]:
-    """Both stories beside each other; what B tells in the same words is not written twice."""
+    """Renders both narrations side by side. A line of B that matches A's is not repeated."""
     yield '<section class="story-of-both"><h2>Narration</h2>'
     yield '<table><caption class="heard">The narration of both runs, side by side</caption><thead><tr>'
     yield '<th scope="col">A</th><th scope="col">B</th></tr></thead><tbody>'
@@ -141,13 +142,13 @@ def render_line(story: Iterable[Passage]) -> Iterator[str]:
 
 
 def line(told: Object) -> str:
-    """One line of a story."""
+    """Renders one narration line."""
     who = " ← ".join(escape(told[key]) for key in ("actor", "because") if told.get(key))
     return f'<p class="{told["style"]}">{time(told)} {escape(told["text"])}<small>{who}</small></p>'
 
 
 def seconds(told: Object) -> float:
-    """When it happened; a recording leaves out what is 0."""
+    """The time of a line. A recording omits it if it is 0."""
     return float(told.get("seconds", 0))
 
 
@@ -158,7 +159,7 @@ def time(told: Object) -> str:
 
 
 class Passage(NamedTuple):
-    """Lines of A beside lines of B. `is_same`: one line each, in the same words."""
+    """Lines of A beside lines of B. With `is_same`, each side has one line and they match."""
 
     a: tuple[Object, ...]
     b: tuple[Object, ...]
@@ -166,7 +167,7 @@ class Passage(NamedTuple):
 
 
 def side_by_side(a: Sequence[Object], b: Sequence[Object], nodes: Sequence[str]) -> list[Passage]:
-    """Both stories, in order. Names that chance drew, and which of the `nodes` it was, do not count."""
+    """Aligns the two narrations, ignoring generated names and the names of `nodes`."""
     ours, theirs = ([line for line in lines if line["style"] not in ASIDE] for lines in (a, b))
     names = re.compile("|".join(rf"\b{re.escape(node)}\b" for node in sorted(nodes, key=len, reverse=True)) or "(?!)")
     left, right = ([sign_of(line, names) for line in lines] for lines in (ours, theirs))
@@ -181,6 +182,6 @@ def side_by_side(a: Sequence[Object], b: Sequence[Object], nodes: Sequence[str])
 
 
 def sign_of(line: Object, names: re.Pattern[str]) -> tuple[str, str]:
-    """What makes two lines the same."""
-    text = "" if line.get("type") == What.HEARTBEAT_MISSED else names.sub("NODE", line["text"])  # That has a time.
+    """The key by which lines are matched."""
+    text = "" if line.get("type") == What.HEARTBEAT_MISSED else names.sub("NODE", line["text"])  # Its text has a time.
     return line["style"], DRAWN.sub("…", text)

@@ -13,11 +13,11 @@ from kubesim.history.compare.runs import Item, Report
 from kubesim.history.recording.outcome import without_pod_numbers
 
 MARKS = {"same": "=", "later": "→", "earlier": "←", "different": "≠", "missing": "-", "extra": "+"}
-WIDTH, LANE, MARGIN = 960, 26, 70  # Of the drawing, in its own units.
+WIDTH, LANE, MARGIN = 960, 26, 70  # In SVG user units.
 
 
 def object_part(report: Report) -> Iterator[str]:
-    """The lives of all objects; those with differences are open."""
+    """Renders the histories of all objects. Those with differences are expanded."""
     ours, theirs = histories_of(report.a[0].outcome), histories_of(report.b[0].outcome)
     troubled = {item.finding.object for item in report.differences}
     until = max([1.0, *(life[-1].time for life in (*ours.values(), *theirs.values()))])
@@ -50,7 +50,7 @@ def first_time(ours: dict[str, History], theirs: dict[str, History], pair: tuple
 
 
 def drawing(role: str, ours: History, theirs: History, until: float) -> str:
-    """Two lines, a mark on them for each change; what a mark means is told where it is pointed at."""
+    """Draws two timelines with a mark for each change, which is described in a tooltip."""
     parts = [f'<svg viewBox="0 0 {WIDTH} {2 * LANE + 6}" role="img" aria-label="{escape(role)}: A above, B below">']
     for lane, (letter, life) in enumerate((("A", ours), ("B", theirs))):
         middle = LANE * lane + LANE // 2
@@ -65,7 +65,7 @@ def drawing(role: str, ours: History, theirs: History, until: float) -> str:
 
 
 def life_table(role: str, ours: History, theirs: History, odd: dict[tuple[str, int, str], Item]) -> Iterator[str]:
-    """Row by row what happened on both sides, at which time; what only one side has leaves the other cell empty."""
+    """Renders each change with its time in both runs. The cell is empty if a run does not have the change."""
     yield f'<div class="wide"><table><caption>{escape(role)}</caption><thead><tr>'
     yield "".join(f'<th scope="col">{head}</th>' for head in ("Step", "A", "B", "What", "Verdict"))
     yield "</tr></thead><tbody>"
@@ -79,7 +79,7 @@ def life_table(role: str, ours: History, theirs: History, odd: dict[tuple[str, i
 
 
 def side_by_side(ours: History, theirs: History) -> list[tuple[int, str, tuple[str, str]]]:
-    """Step, what happened, and when in A and in B; in the order of A, then of B."""
+    """Returns the step, description and times in A and B of each change, sorted by A's time or else B's."""
     rows: dict[tuple[int, str, int], list[str]] = {}
     order: dict[tuple[int, str, int], float] = {}
     for side, life in enumerate((ours, theirs)):

@@ -22,9 +22,9 @@ from kubesim.history.narration.events import What
 from kubesim.history.narration.words import clock, number
 from kubesim.history.picture import Headline, Node, Picture, Pod, by_number, clock_of, headline_of, is_news, short
 
-FILM_SECONDS, FRAMES_MAX = 15, 9  # Fewer would skip steps, more could not be read.
-NEWS_SECONDS = 4  # So long a line is news.
-# What a film shows first, if it cannot show everything.
+FILM_SECONDS, FRAMES_MAX = 15, 9  # Fewer frames would skip steps, and more would be too fast to read.
+NEWS_SECONDS = 4  # How long a line stays the headline.
+# The priority of lines in an animation that cannot show all of them.
 WEIGHTS = {
     What.FAULT: 6, What.COMMAND: 5, What.DELETED: 3, What.POD_WAITS: 3, What.POD_BOUND: 2, What.PHASE_CHANGED: 2,
     What.SCALED: 2, What.POD_RESTARTED: 2,
@@ -33,9 +33,9 @@ WAIT_WEIGHT, REST_WEIGHT = 5, 4
 
 WIDTH, MARGIN, GAP = 720, 16, 8
 POD_HEIGHT, MARK = 40, 16
-BOXES_MAX = 12  # More nodes are tiles.
-BLOCK_ROWS_MAX = 4  # With more Pods than fit into these they are marks,
-MARK_ROWS_MAX = 6  # and then numbers.
+BOXES_MAX = 12  # With more nodes, they are drawn as tiles.
+BLOCK_ROWS_MAX = 4  # Pods that need more rows of blocks are drawn as marks.
+MARK_ROWS_MAX = 6  # Pods that need more rows of marks are shown as counts.
 LETTER = 0.56  # The width of an average letter, in font sizes. SVG does not wrap text.
 NAMES = ("ground", "panel", "line", "text", "quiet", "running", "waiting", "ending", "failed", "unknown")
 COLOURS = {
@@ -57,7 +57,7 @@ MARKUP = re.compile(r"[\\`*_\[\]<>|#&~$]")
 
 
 class Frame(msgspec.Struct, frozen=True):
-    """One moment, and what is said of it."""
+    """The picture and headline at one moment."""
 
     seconds: float
     picture: Picture
@@ -65,7 +65,7 @@ class Frame(msgspec.Struct, frozen=True):
 
 
 def frame_at(data: Object, seconds: float) -> Frame:
-    """A moment of the data of a run (`run_data.data_of`): its last news, or in a silence how things stand."""
+    """Builds the frame at a time in a run (`run_data.data_of`). Its headline is a recent line, or else the state."""
     lines = [line for line in data["lines"] if time_of(line) <= seconds]
     picture = Picture(data["shown"], [*lines, *(change for change in data["changes"] if change["t"] <= seconds)])
     last = next(filter(is_news, reversed(lines)), None)
@@ -75,7 +75,7 @@ def frame_at(data: Object, seconds: float) -> Frame:
 
 
 def frame_of(data: Object, place: int) -> Frame:
-    """The moment of a line. Several may share an instant, so it goes by revisions."""
+    """Builds the frame for a line. Changes are selected by revision, because several lines may have the same time."""
     lines = data["lines"]
     line, newest = lines[place], max(max(each.get("revisions", [0])) for each in lines[: place + 1])
     end = next((each for each in range(place + 1, len(lines)) if is_news(lines[each])), len(lines))
@@ -83,16 +83,16 @@ def frame_of(data: Object, place: int) -> Frame:
     headline = headline_of(line)
     said = [each for each in lines[:place] if each["style"] == "say" and time_of(each) == time_of(line)]
     if said and line["style"] in ("step", "fault"):
-        headline = Headline(said[-1]["text"], line["text"])  # Its author says it best.
+        headline = Headline(said[-1]["text"], line["text"])  # Prefer the scenario author's description.
     return Frame(time_of(line), Picture(data["shown"], [*lines[:end], *changes]), headline)
 
 
 def film_frames(data: Object) -> list[Frame]:
-    """The few moments that tell a run: what was done, what was waited for, and how it ended."""
+    """Selects the key frames of a run: the actions, the waits and the final state."""
     lines = data["lines"]
     beats = [place for place, line in enumerate(lines) if is_news(line)]
-    found: list[tuple[float, int, float | None]] = []  # Weight, line, and the moment of a silence after it.
-    seen: Counter[object] = Counter()  # The second of a sort tells less than the first.
+    found: list[tuple[float, int, float | None]] = []  # Weight, line, and the time of a pause after it.
+    seen: Counter[object] = Counter()  # Repetitions of a type of line get less weight.
     for place, following in pairwise(beats):
         begin, end, what = time_of(lines[place]), time_of(lines[following]), lines[place].get("type")
         if what in (What.FAULT, What.COMMAND) and time_of(lines[max(0, place - 2)]) < begin:
@@ -112,7 +112,7 @@ def film_frames(data: Object) -> list[Frame]:
 
 
 def svg_of(frames: Sequence[Frame], title: str, theme: str = "auto") -> str:
-    """One frame as a drawing, several as a film. `auto` follows the reader's setting, and is light in print."""
+    """Renders one frame as an image, or several as an animation. `auto` uses the reader's theme, and light in print."""
     layout = Layout(frames)
     style = (
         colours("light") + f"@media(prefers-color-scheme:dark){{{colours('dark')}}}"
@@ -121,7 +121,7 @@ def svg_of(frames: Sequence[Frame], title: str, theme: str = "auto") -> str:
     )
     parts = [box(0.5, 0.5, WIDTH - 1, layout.height - 1, "ground")]
     for place, frame in enumerate(frames):
-        # Where nothing moves, in print or at the reader's wish, the last frame stands.
+        # Without animation (in print, or with reduced motion), the last frame is shown.
         hidden = ' visibility="hidden"' * (place < len(frames) - 1)
         parts += [f'<g class="ks-{place + 1}-of-{len(frames)}"{hidden}>', *layout.drawn(frame, title)]
         if len(frames) > 1:
@@ -139,14 +139,14 @@ def svg_of(frames: Sequence[Frame], title: str, theme: str = "auto") -> str:
 
 
 def colours(theme: str) -> str:
-    """The rules of a theme. Their names have a prefix, since a drawing may stand in the middle of a page."""
+    """Returns the CSS rules of a theme. Class names have a prefix, because the SVG may be inlined in a page."""
     given = dict(zip(NAMES, COLOURS[theme].split(), strict=True))
     rules = "".join(f".ks-{name}{{fill:#{value};color:#{value}}}" for name, value in given.items())
     return rules + f".ks-ground,.ks-panel{{stroke:#{given['line']}}}"
 
 
 def timing(place: int, count: int) -> str:
-    """The rules that show a frame for its share of the film."""
+    """Returns the CSS rules that show a frame for its share of the animation."""
     name, begin, end = f"ks-{place + 1}-of-{count}", 100 * place / count, 100 * (place + 1) / count
     steps = f"0%{{visibility:hidden}}{begin:.2f}%{{visibility:visible}}{end:.2f}%,100%{{visibility:hidden}}"
     moves = f".{name}{{animation:{name} {FILM_SECONDS}s step-end infinite}}"
@@ -154,7 +154,7 @@ def timing(place: int, count: int) -> str:
 
 
 class Layout:
-    """Places that fit all frames of a film, so that nothing jumps."""
+    """A layout that fits all frames of an animation, so that elements keep their positions."""
 
     def __init__(self, frames: Sequence[Frame]) -> None:
         pictures = [frame.picture for frame in frames]
@@ -172,7 +172,7 @@ class Layout:
         self.height = self._services_top + 24 * any(picture.services for picture in pictures) + MARGIN
 
     def drawn(self, frame: Frame, title: str) -> Iterator[str]:
-        """The sentence on top, the nodes with their Pods, Pods without a node, and Services."""
+        """Draws the headline, the nodes with their Pods, unscheduled Pods, and Services."""
         picture, whole, full = frame.picture, frame.picture.whole, WIDTH - 2 * MARGIN
         yield text(MARGIN, 28, f"{minutes(frame.seconds)} · {title}", "quiet", room=full - 210)
         if whole.wanted:
@@ -213,7 +213,7 @@ class Layout:
 
 
 def heading(headline: Headline) -> Iterator[tuple[int, str, str, int]]:
-    """The rows of the two sentences on top: where, what, in which colour and size."""
+    """Wraps the headline into rows of position, text, colour and font size."""
     y = 32
     for words, colour, size in ((headline.what, "text", 18), (headline.why, "quiet", 13)):
         letters = int((WIDTH - 4 * MARGIN) / size / LETTER)
@@ -223,7 +223,7 @@ def heading(headline: Headline) -> Iterator[tuple[int, str, str, int]]:
 
 
 def grid(count: int, width: float) -> tuple[str, int, int]:
-    """How so many Pods are drawn in a width: as what, how many in a row, and the height that they take."""
+    """Chooses a layout for `count` Pods in `width`: their form, the number per row, and the total height."""
     for form, across, step, rows_max in (
         ("blocks", int(width // 108), POD_HEIGHT + 4, BLOCK_ROWS_MAX),
         ("marks", int(width // MARK) - 1, MARK, MARK_ROWS_MAX),
@@ -235,7 +235,7 @@ def grid(count: int, width: float) -> tuple[str, int, int]:
 
 
 def pods_drawn(pods: list[Pod], most: int, left: float, top: float, width: float) -> Iterator[str]:
-    """Pods in a place that has room for `most`."""
+    """Draws Pods in an area that has room for `most` Pods."""
     form, across, _ = grid(most, width)
     if form == "numbers":
         for row, (sign, count) in enumerate(sorted(Counter(pod.sign for pod in pods).items())):
@@ -269,7 +269,7 @@ def box(x: float, y: float, width: float, height: float, colour: str, more: str 
 
 
 def mark(x: float, y: float, sign: str) -> str:
-    """The sign of a state around a point."""
+    """Draws the symbol of a state, centred on a point."""
     shape = f'<g fill="none" stroke="currentColor" stroke-width="1.5">{SHAPES[sign]}</g>'
     return f'<g transform="translate({x:g} {y:g})" class="ks-{COLOUR_OF.get(sign, sign)}">{shape}</g>'
 
@@ -277,7 +277,7 @@ def mark(x: float, y: float, sign: str) -> str:
 def text(
     x: float, y: float, words: str, colour: str, size: int = 12, *, room: float = WIDTH, is_right: bool = False
 ) -> str:
-    """One row of text, cut to its room. What is large is bold."""
+    """Draws one row of text, truncated to `room`. Large text is bold."""
     words, letters = printable(words), int(room / size / LETTER)
     shown = escape(words if len(words) <= letters else f"{words[: letters - 1]}…")
     look = f'font-size="{size}"' + ' font-weight="bold"' * (size >= 14) + ' text-anchor="end"' * is_right
@@ -285,7 +285,7 @@ def text(
 
 
 def markdown_of(data: Object, title: str, seconds: float) -> str:
-    """The story up to a moment, as the author's paragraphs with tables between them, and how things stand then."""
+    """Renders the narration up to a time as the author's paragraphs and tables of changes, then the cluster's state."""
     rows = [f"# {plain(title)}"]
     for line in (line for line in data["lines"] if time_of(line) <= seconds):
         if line["style"] in ("say", "ask"):
@@ -316,17 +316,17 @@ def markdown_of(data: Object, title: str, seconds: float) -> str:
 
 
 def plain(words: str) -> str:
-    """Text that Markdown shows as it is."""
+    """Escapes text for Markdown."""
     return MARKUP.sub(r"\\\g<0>", printable(words))
 
 
 def printable(words: str) -> str:
-    """In one row, and without control characters, which XML forbids."""
+    """Collapses whitespace and removes control characters, which XML forbids."""
     return "".join(filter(str.isprintable, " ".join(words.split())))
 
 
 def time_of(line: Object) -> float:
-    """When a line was told; a recording leaves out what is 0."""
+    """The time of a line. A recording omits it if it is 0."""
     return float(line.get("seconds", 0))
 
 

@@ -27,7 +27,7 @@ ALWAYS = "img-src data:; base-uri 'none'; form-action 'none'"
 
 
 class ReportError(ValueError):
-    """Of this recording no report can be made; the message says why."""
+    """No report can be built from this recording. The message says why."""
 
 
 def report_of(rows: Iterable[Object]) -> str:
@@ -53,7 +53,7 @@ def file_of(page: str, module: str, data: object, *, title: str, **parts: str) -
 
 
 def live_page(title: str, page: str = "index.html", module: str = "live.js", data: object = None) -> str:
-    """A page that asks its server for scripts, style (`part_of`) and news; by default that of a running cluster."""
+    """Renders a page that loads its scripts, style (`part_of`) and updates from a server; by default the dashboard."""
     return fill_template(
         page,
         policy=f"default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; {ALWAYS}",
@@ -65,12 +65,12 @@ def live_page(title: str, page: str = "index.html", module: str = "live.js", dat
 
 
 def pack_data(data: object) -> str:
-    """Data as they stand in a page."""
+    """Compresses and encodes data for embedding in a page."""
     return b64encode(gzip.compress(orjson.dumps(data), mtime=0)).decode()
 
 
 def part_of(name: str) -> tuple[str, str] | None:
-    """A script or style that a served page asks for, and its type; None if there is none of that name."""
+    """Returns the content and media type of a script or stylesheet, or None if it does not exist."""
     kind = TYPES.get(name.rpartition(".")[2])
     if kind is None or not PART.fullmatch(name) or not files("kubesim.history.web").joinpath("page", name).is_file():
         return None
@@ -78,12 +78,12 @@ def part_of(name: str) -> tuple[str, str] | None:
 
 
 def fill_template(page: str, **parts: str) -> str:
-    """A page with its parts in their places."""
+    """Fills in the placeholders of a page template."""
     return re.sub(r"\{\{(\w+)\}\}", lambda found: parts[found[1]], text_of(page))
 
 
 def bundle_modules(name: str) -> str:
-    """A module and those that it imports as one script, each after what it needs."""
+    """Concatenates a module and its imports into one script, in dependency order."""
     order: list[str] = []
 
     def visit(name: str) -> None:
@@ -98,10 +98,10 @@ def bundle_modules(name: str) -> str:
 
 
 def digest(text: str) -> str:
-    """What a content security policy calls a script or a style."""
+    """The hash that identifies a script or stylesheet in a Content Security Policy."""
     return f"sha256-{b64encode(sha256(text.encode()).digest()).decode()}"
 
 
 def text_of(name: str) -> str:
-    """A file of the page."""
+    """Reads a file from the page/ directory."""
     return files("kubesim.history.web").joinpath("page", name).read_text(encoding="utf-8")

@@ -18,13 +18,13 @@ from kubesim.history.narration.narrator import narrate_moments
 from kubesim.history.picture import PictureBuilder, show
 from kubesim.history.recording.moments import Write, recorded
 
-LEFT_OUT = ("Event",)  # The lines tell what they say.
+LEFT_OUT = ("Event",)  # The narration already covers Events.
 OLD_FAULT = re.compile(r"(?P<verb>\S+) (?P<target>\S+)(?: [↔→] (?P<peer>\S+))?")
 Key = tuple[str, str, str]  # Kind, namespace and name.
 
 
 def data_of(rows: Iterable[Object]) -> Object:
-    """The data of a page, from the rows of a recording. One without lines, as of a real cluster, is narrated now."""
+    """Builds a page's data from a recording. One without narration, such as a real cluster's, is narrated here."""
     rows = list(rows)
     meta: Object = next((row["meta"] for row in rows if "meta" in row), {})
     moments, scenario = recorded(rows), meta.get("scenario") or {}
@@ -54,16 +54,22 @@ def data_of(rows: Iterable[Object]) -> Object:
 
 
 def place_of(each: Write | Object) -> tuple[float, int]:
-    """The order of changes and lines. Within one instant a fault comes before the changes, a deadline after them."""
+    """The sort key of changes and lines.
+
+    Within one instant, a fault precedes the changes and a deadline follows them.
+    """
     if isinstance(each, Write):
         return round(each.time_ns / 1e9, 6), 0 if each.change.initial else 2
     return round(each.get("seconds", 0), 6), 3 if each.get("revisions") or each.get("due") else 1
 
 
 def add_line_types(lines: Iterable[Object]) -> Iterator[Object]:
-    """Lines that were recorded before they had types get what the picture needs. Only here is a text read."""
-    nodes: list[str] = []  # Of the last line,
-    due = What.LOSS_DUE  # and what a deadline below it is about.
+    """Adds the fields that the picture needs to lines from older recordings.
+
+    Only this function parses a line's text.
+    """
+    nodes: list[str] = []  # The nodes of the previous line.
+    due = What.LOSS_DUE  # The type of a deadline that follows that line.
     for line in lines:
         actor, found = line.get("actor", ""), {"type": TYPE_OF_STYLE.get(line["style"], "")}
         if "type" in line:
@@ -81,7 +87,7 @@ def add_line_types(lines: Iterable[Object]) -> Iterator[Object]:
 
 
 def change_of(written: Write, known: dict[Key, Object]) -> Object:
-    """One change. `known` has the objects as they were before it, and then as they are."""
+    """Builds the row for a change, and updates `known`, which holds the latest state of each object."""
     change = written.change
     key = kind, namespace, name = change.kind, change.new.namespace, change.new.name
     row: Object = {"rev": change.revision, "by": written.origin.by, "verb": change.verb, "initial": change.initial}
@@ -95,7 +101,7 @@ def change_of(written: Write, known: dict[Key, Object]) -> Object:
 
 
 def merge_patch(old: Object, new: Object) -> Object:
-    """The merge patch that makes `new` of `old`. A field that is null counts as absent, as in such a patch."""
+    """Computes the merge patch from `old` to `new`. A null field counts as absent, as it does in a merge patch."""
     patch: Object = {name: None for name, value in old.items() if value is not None and new.get(name) is None}
     for name, value in new.items():
         before: Any = old.get(name)

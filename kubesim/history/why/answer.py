@@ -40,7 +40,7 @@ from kubesim.sim import Record
 LONG_SECONDS = 5.0
 STEPS_TOLD_MAX = 8
 STEPS = (*SPEC_CHANGES, What.DELETED, What.POD_BOUND, What.NODE_CORDONED)
-# Left out, since the sentence about the present says the same.
+# Omitted, because the sentence about the current state already covers them.
 OBVIOUS = (
     FactPattern("", What.POD_READY, What.GONE, What.NODE_UNTAINTED, What.POD_WAITS),
     FactPattern("", What.PHASE_CHANGED, phase="Running"),
@@ -51,7 +51,7 @@ OBVIOUS = (
 
 
 class Answer(msgspec.Struct):
-    """Why something is as it is. Times are virtual seconds of the cluster."""
+    """The explanation of an object's state. Times are in the cluster's virtual seconds."""
 
     object: str  # `Pod default/web-1`
     now: str
@@ -59,11 +59,11 @@ class Answer(msgspec.Struct):
     awaited: list[Deadline]
     lines: list[Line]
     seconds: float  # The moment that the answer is about.
-    begins: float  # Where the known past begins; 0: nothing is forgotten.
+    begins: float  # The start of the recorded history; 0 if the history is complete.
 
 
 def why(past: History, resource: Resource, key: str) -> Answer | None:
-    """The answer for one object; None if there never was one of that name."""
+    """Explains one object; None if no object with that name ever existed."""
     stored = past.last_state(resource.kind, key)
     if stored is None:
         return None
@@ -86,7 +86,7 @@ def why(past: History, resource: Resource, key: str) -> Answer | None:
 
 
 def explain_changes(past: History, chain: Chain, name: str, obj: Object, *, is_gone: bool) -> Iterator[str]:
-    """The reasons for what happened to an object, the last first, each back to its beginning."""
+    """Explains an object's changes, newest first, each back to its root cause."""
     for link in own_changes(past, chain, name):
         if link.fact.what is What.POD_BOUND:
             yield pod_scheduled(past, obj, is_gone=is_gone)
@@ -113,7 +113,7 @@ def explain_pod_creation(past: History, link: Link) -> Iterator[str]:
 
 
 def own_changes(past: History, chain: Chain, name: str) -> list[Link]:
-    """What happened to an object itself, the last first: its last news, and how it was changed, bound and made."""
+    """Returns an object's latest narrated change and its creation, binding, spec changes and deletion, newest first."""
     found: dict[object, Link] = {}
     has_news = False
     for written in past.life(name):
@@ -126,7 +126,10 @@ def own_changes(past: History, chain: Chain, name: str) -> list[Link]:
 
 
 def cause_sentences(link: Link, saw: str = "", alike: Sequence[Fact] = ()) -> Iterator[str]:
-    """One sentence for each step back. `saw`: what the first was noticed as, `alike`: all that it happened to."""
+    """Yields one sentence for each link in the chain of causes.
+
+    `saw` describes how the first link was observed, and `alike` holds its facts for all affected objects.
+    """
     for step_number, step in enumerate(link.path()):
         if step_number == STEPS_TOLD_MAX:
             return
@@ -148,7 +151,7 @@ def cause_sentences(link: Link, saw: str = "", alike: Sequence[Fact] = ()) -> It
 
 
 def describe_actor(actor: str) -> str:
-    """The actor of a change without a cause: mostly the user."""
+    """Describes the actor of a change without a cause, usually the user."""
     return " because you requested it with kubectl" if actor == "kubectl" else f" by {actor}" if actor else ""
 
 
@@ -173,7 +176,7 @@ def explain_delay(link: Link) -> Iterator[str]:
 
 
 def describe_timeout(step: Link) -> str:
-    """The setting that makes something take so long."""
+    """Describes the timeout that explains a delay."""
     if step.meant.silence:
         return " (50 s after its last heartbeat, and the node-controller checks every 5 s)"
     if step.meant.by == "taint-eviction-controller":
@@ -185,12 +188,15 @@ def describe_timeout(step: Link) -> str:
 
 
 def replica_shortfall(past: History, link: Link) -> tuple[str, int] | None:
-    """Of a Pod's creation: `ReplicaSet web needed 6 Pods and had 4`, and the 4; None if its owner counts otherwise."""
+    """Explains a Pod's creation: returns `ReplicaSet web needed 6 Pods and had 4`, and the 4.
+
+    The result is None if the owner's replica count does not explain the creation.
+    """
     pod = link.change.new
     owner = controller_of(pod.object)
     if owner is None:
         return None
-    # It counted before it wrote the first of the Pods that it made in one go.
+    # The controller counted its Pods before it created the first Pod of this batch.
     before = pod.revision - 1
     for other in past.living("Pod", before, naming=owner["uid"]):
         for revision in past.revisions(f"Pod {other.key}"):
@@ -205,7 +211,7 @@ def replica_shortfall(past: History, link: Link) -> tuple[str, int] | None:
     if wanted is None:
         return None
     seen = sum(is_counted(each, owner["uid"]) for each in past.living("Pod", before, naming=owner["uid"]))
-    if seen >= wanted:  # Its cache was behind, or it replaces one that it does not count.
+    if seen >= wanted:  # Its cache was stale, or it replaces a Pod that it does not count.
         return None
     return f"{owner['kind']} {owner['name']} needed {number(wanted, 'Pod')} and had {seen or 'none'}", seen
 
@@ -219,21 +225,21 @@ def is_same_batch(past: History, revision: int, link: Link) -> bool:
 
 
 def desired_replicas(obj: Object) -> int | None:
-    """How many Pods a workload wants at once."""
+    """The desired number of concurrent Pods of a workload."""
     spec = obj.get("spec") or {}
     wanted = spec.get("parallelism") if obj.get("kind") == "Job" else spec.get("replicas")
     return wanted if isinstance(wanted, int) else None
 
 
 def is_counted(pod: Stored, owner: str) -> bool:
-    """Whether a controller counts a Pod among those that it has."""
+    """Whether a Pod is one of a controller's active Pods."""
     is_over = (pod.object.get("status") or {}).get("phase") in TERMINAL_PHASES
     is_deleted = "deletionTimestamp" in pod.object["metadata"]
     return not is_over and not is_deleted and (controller_of(pod.object) or {}).get("uid") == owner
 
 
 def as_data(answer: Answer, began_ns: int) -> Object:
-    """For JSON."""
+    """Returns the answer as plain data for JSON."""
     told: Object = {
         "object": answer.object,
         "date": date(began_ns, answer.seconds),
@@ -259,11 +265,11 @@ def line_as_data(line: Line, began_ns: int) -> Object:
 
 ENDS_TROUBLE = ("restart", "start", "resume", "repair", "release")
 LINKS_MAX = 200
-ALIKE_MAX = 20  # Of many equal causes so many are followed.
+ALIKE_MAX = 20  # At most this many equal causes are followed.
 
 
 class Link(msgspec.Struct, frozen=True):
-    """Something that happened, and what it followed from: its first cause, or the fault that set it off."""
+    """An event with its first cause, or with the fault that triggered it."""
 
     event: Event
     change: Change
@@ -285,14 +291,14 @@ class Link(msgspec.Struct, frozen=True):
 
 
 class Chain:
-    """Gathers links. Every one is older than what it explains, so no chain is a circle."""
+    """Collects the links of a chain of causes. A cause is always older than its effect, so there are no cycles."""
 
     def __init__(self, past: History) -> None:
         self._past = past
         self._links: dict[tuple[object, ...], Link] = {}
 
     def follow(self, written: Write, fact: Fact) -> Link:
-        """Adds something that happened, and what led to it."""
+        """Adds a fact and, recursively, its causes."""
         change, meant = written.change, self._past.meaning_of(written)
         key = (change.revision, fact.object, fact.gist)
         if key in self._links:
@@ -326,7 +332,7 @@ class Chain:
         return sorted(lines, key=lambda line: line.seconds)
 
     def _deleted(self, because: Because, before: int) -> Because:
-        """What is marked for a disruption is deleted next: that is what counts, if it had happened by then."""
+        """Replaces a DisruptionTarget condition as a cause with the Pod's deletion, if that precedes `before`."""
         if not because.facts or not DISRUPTED.matches(because.facts[0]) or because.facts[0].get("status") != "True":
             return because
         found = {
@@ -342,7 +348,7 @@ class Chain:
         )
 
     def _causes(self, event: Event) -> Iterator[tuple[Write, Fact]]:
-        """What the narrator names as the reason."""
+        """Yields the causes that the narrator reports."""
         because = event.because
         for revision in because.revisions[:ALIKE_MAX]:
             if revision < event.revision and (written := self._past.written(revision)):
@@ -350,7 +356,7 @@ class Chain:
                 yield from ((written, fact) for fact in meant.facts or meant.news if fact.gist == because.facts[0].gist)
 
     def _wishes(self, change: Change, fact: Fact) -> Iterator[tuple[Write, Fact]]:
-        """Why an object was made at all: what its owner wanted then, and before."""
+        """Yields the changes to an owner's desired state before it created this object, newest first."""
         if fact.what is What.CREATED and (owner := controller_of(change.object)):
             name = name_of(owner["kind"], owner["name"], change.new.namespace)
             for written in self._past.life(name, change.revision):
@@ -359,7 +365,7 @@ class Chain:
                 )
 
     def _fault_of(self, change: Change) -> Record | None:
-        """The fault that made a node silent."""
+        """Finds the fault that stopped a node's heartbeats."""
         node, time_ns = change.new.name, change.time_ns
         for record in self._past.faults:
             fields = record.fields

@@ -27,20 +27,20 @@ from kubesim.history.why.workload import (
 
 
 class KindExplainer(NamedTuple):
-    """The two functions of a kind: its state in words, and its troubles."""
+    """The functions that describe the state and the problems of one kind."""
 
     now: Callable[[History, Object], str]
     troubles: Callable[[History, Object], Iterator[str]]
 
 
 def generic_now(_: History, obj: Object) -> str:
-    """The phase, or just that it is there."""
+    """Describes an object by its phase, or says that it exists."""
     phase = (obj.get("status") or {}).get("phase")
     return f"is {phase}" if phase else "is being deleted" if "deletionTimestamp" in obj["metadata"] else "exists"
 
 
 def generic_troubles(past: History, obj: Object) -> Iterator[str]:
-    """What conditions and events say."""
+    """Reports problems from an object's conditions, Events and finalizers."""
     for entry in (obj.get("status") or {}).get("conditions") or ():
         is_telling = entry["status"] == "False" or obj["kind"] == "Namespace"
         if is_telling and entry.get("message"):
@@ -52,7 +52,7 @@ def generic_troubles(past: History, obj: Object) -> Iterator[str]:
 
 
 def eviction_blockers(past: History, pod: Object) -> Iterator[str]:
-    """What keeps a Pod where it is; what only takes time is among the deadlines."""
+    """Explains what prevents a Pod's eviction. Mere delays are reported as deadlines."""
     node = past.get("Node", (pod.get("spec") or {}).get("nodeName", ""))
     if node is not None and condition(node.object, "Ready").get("status") != "True":
         taints = [each for each in node.object["spec"].get("taints") or () if each["effect"] == "NoExecute"]
@@ -68,7 +68,7 @@ def eviction_blockers(past: History, pod: Object) -> Iterator[str]:
 
 
 def is_tolerated_for_ever(pod: Object, taint: Object) -> bool:
-    """Whether a taint never drives a Pod away."""
+    """Whether a Pod tolerates a taint indefinitely."""
     return any(
         toleration.get("tolerationSeconds") is None
         and toleration.get("key") in (None, "", taint["key"])
@@ -79,7 +79,7 @@ def is_tolerated_for_ever(pod: Object, taint: Object) -> bool:
 
 
 def blocking_budgets(past: History, pod: Object) -> Iterator[str]:
-    """The disruption budgets that refuse an eviction now."""
+    """Reports the PodDisruptionBudgets that currently block a Pod's eviction."""
     metadata = pod["metadata"]
     for budget in past.living("PodDisruptionBudget"):
         selector = label_selector((budget.object.get("spec") or {}).get("selector"))
@@ -121,7 +121,7 @@ def service_now(past: History, service: Object) -> str:
 
 
 def service_troubles(past: History, service: Object) -> Iterator[str]:
-    """What keeps Pods from becoming its endpoints."""
+    """Explains why Pods are not ready endpoints of a Service."""
     spec, namespace = service.get("spec") or {}, service["metadata"]["namespace"]
     selector = spec.get("selector")
     if spec.get("type") == "ExternalName":
@@ -142,7 +142,7 @@ def service_troubles(past: History, service: Object) -> Iterator[str]:
 
 
 def similar_labels(pods: list[Stored], selector: dict[str, str]) -> str:
-    """What Pods have under the keys that are selected: a typing error shows there."""
+    """Lists the values that Pods have for the selector's keys, which reveals a typo."""
     found = dict.fromkeys(
         format_selector({key: labels(pod)[key] for key in selector if key in labels(pod)})
         for pod in pods
@@ -153,7 +153,7 @@ def similar_labels(pods: list[Stored], selector: dict[str, str]) -> str:
 
 
 def missing_ports(spec: Object, pods: list[Stored]) -> Iterator[str]:
-    """Ports that a Service names and no container has."""
+    """Reports a Service's named target ports that no container declares."""
     containers = [each for pod in pods for each in pod.object["spec"].get("containers") or ()]
     names = {port.get("name") for each in containers for port in each.get("ports") or ()}
     for port in spec.get("ports") or ():

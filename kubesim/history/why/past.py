@@ -49,9 +49,9 @@ from kubesim.history.stored_past import (
 from kubesim.sim import Cause, Origin, Record
 from kubesim.sim.clock import parse_timestamp_ns
 
-RECENT_MAX = 100  # So many of an object's last changes are read one by one,
-TURNS_MAX = 20  # and of those before, so many that changed its spec or a condition.
-CONTEXT_MAX = 30  # So far back a change may depend on others about its object, or on the system's own.
+RECENT_MAX = 100  # This many of an object's latest changes are all read.
+TURNS_MAX = 20  # Of the older changes, this many that changed the spec or a condition are read.
+CONTEXT_MAX = 30  # How many earlier changes to the same object, or to system objects, are searched for context.
 
 
 class History(Interpreter):
@@ -59,16 +59,16 @@ class History(Interpreter):
 
     def __init__(self) -> None:
         self.now_ns: int = 0
-        self.began_unix_ns = 0  # The date of virtual time 0.
-        self.begins_ns = 0  # Nothing is known of what happened before; 0: all is known.
-        self.looked_ns = 0  # Some moment at which the node controller looked.
-        self.records: list[Record] = []  # Faults, refusals and attempts of the scheduler.
+        self.began_unix_ns = 0  # The Unix time of virtual time 0.
+        self.begins_ns = 0  # The start of the recorded history; 0 if the history is complete.
+        self.looked_ns = 0  # The time of any run of the node monitor.
+        self.records: list[Record] = []  # Faults, denied requests and scheduling attempts.
         self._meant: dict[int, InterpretedChange] = {}
         self._about: dict[str, list[int]] = {}
-        self._attempts: dict[str, Object] = {}  # uid -> its last one, of the records that were searched.
+        self._attempts: dict[str, Object] = {}  # Pod UID -> its last attempt in the records searched so far.
         self._searched = 0
 
-    # -- what a store and a recording each know in their own way ---------------------------------------
+    # -- implemented separately for a store and a recording --------------------------------------------
 
     @abstractmethod
     def written(self, revision: int) -> Write | None:
@@ -76,7 +76,7 @@ class History(Interpreter):
 
     @abstractmethod
     def revisions(self, name: str) -> list[int]:
-        """The revisions of an object, and of others of its name before it, ascending."""
+        """The revisions of an object and of earlier objects with the same name, in ascending order."""
 
     @abstractmethod
     def event_revisions(self, name: str) -> list[int]:
@@ -84,21 +84,21 @@ class History(Interpreter):
 
     @abstractmethod
     def heartbeats(self, node: str) -> list[Heartbeat]:
-        """Those of a node, in order."""
+        """The heartbeats of a node, in order."""
 
     @abstractmethod
     def keys(self, kind: str) -> list[str]:
-        """The keys of all objects of a kind that there ever were, sorted."""
+        """The sorted keys of all objects of a kind that ever existed."""
 
     @abstractmethod
     def custom_resources(self) -> Iterable[Resource]:
-        """The kinds that CustomResourceDefinitions made, as far as they ever had an object."""
+        """The custom resources that have ever had an object."""
 
     @abstractmethod
     def living(self, kind: str, revision: int = 0, *, naming: str = "") -> list[Stored]:
-        """The objects of a kind as they were at `revision` (0: now), by key.
+        """The objects of a kind at `revision` (0: now), sorted by key.
 
-        Those in which the text `naming` does not occur may be left out, which spares decoding them.
+        Objects that do not contain the text `naming` may be omitted, which avoids decoding them.
         """
 
     # -- objects ---------------------------------------------------------------------------------------
@@ -109,14 +109,14 @@ class History(Interpreter):
         return None if last is None or last.change.verb == DELETED else last.change.new
 
     def last_state(self, kind: str, key: str) -> Stored | None:
-        """An object as it is now, or as it was last; None if it was never there."""
+        """The current or last state of an object; None if it never existed."""
         return next((each.change.new for each in self._back(self.revisions(f"{kind} {key}"))), None)
 
     def life(self, name: str, until: int = 0) -> Iterator[Write]:
-        """The changes of an object up to a revision (0: now), the latest first, back to its creation.
+        """Yields an object's changes from a revision (0: now) back to its creation.
 
-        An old object has thousands, nearly all of them counts and dates in its status. Of those before the most recent
-        only the turns are given, which bisection finds without reading the rest.
+        An old object has thousands of changes, mostly to counts and timestamps in its status. Beyond the most recent
+        ones, only changes to its spec or conditions are returned. Bisection finds them without reading the rest.
         """
         revisions = self.revisions(name)
         end = bisect_right(revisions, until) if until else len(revisions)
@@ -126,7 +126,7 @@ class History(Interpreter):
             for found in filter(None, map(self.written, part)):
                 yield found
                 if found.change.verb == ADDED:
-                    return  # Before it there was another object of that name.
+                    return  # Earlier revisions belong to another object with the same name.
 
     def _turns(self, revisions: list[int], low: int, high: int) -> Iterator[int]:
         if low >= high or _stance(self.written(revisions[low])) == _stance(self.written(revisions[high])):
@@ -138,7 +138,7 @@ class History(Interpreter):
             yield from self._turns(revisions, low, (low + high) // 2)
 
     def events(self, name: str) -> Iterator[Object]:
-        """Kubernetes' last events about an object, the latest first."""
+        """The most recent Events about an object, newest first."""
         return (each.change.object for each in islice(self._back(sorted(self.event_revisions(name))), RECENT_MAX))
 
     def _back(self, revisions: list[int], until: int = 0) -> Iterator[Write]:
@@ -146,28 +146,28 @@ class History(Interpreter):
         return filter(None, (self.written(revisions[place]) for place in reversed(range(end))))
 
     def custom_resource(self, word: str) -> Resource | None:
-        """The custom resource that a user means by its kind or plural, if there ever was an object of it."""
+        """Finds a custom resource by its singular or plural name, if it has ever had an object."""
         name = word.lower().partition(".")[0]
         return next((row for row in self.custom_resources() if name in (row.plural, row.singular)), None)
 
-    # -- what is no object -----------------------------------------------------------------------------
+    # -- times, heartbeats and trace records -----------------------------------------------------------
 
     def seconds_of(self, date: str) -> float:
-        """The virtual second of a date in an object."""
+        """Converts a timestamp in an object to virtual seconds."""
         return (parse_timestamp_ns(date) - self.began_unix_ns) / 1e9
 
     def renewed_seconds(self, node: str) -> float | None:
-        """When a node's last heartbeat came."""
+        """The time of a node's last heartbeat."""
         renewed_ns = self.last_heartbeat_ns(node, self.now_ns)
         return None if renewed_ns is None else renewed_ns / 1e9
 
     @cached_property
     def faults(self) -> list[Record]:
-        """The latest first."""
+        """The injected faults, newest first."""
         return [record for record in reversed(self.records) if record.event == FAULT]
 
     def last_attempt(self, pod: Object) -> Object | None:
-        """What the scheduler recorded when it tried a Pod last."""
+        """The record of a Pod's last scheduling attempt."""
         uid = pod["metadata"].get("uid")
         while uid not in self._attempts and self._searched < len(self.records):
             self._searched += 1
@@ -178,7 +178,7 @@ class History(Interpreter):
     # -- for the interpreter ---------------------------------------------------------------------------
 
     def meaning_of(self, written: Write) -> InterpretedChange:
-        """What a change meant."""
+        """Returns the cached interpretation of a change."""
         revision = written.change.revision
         if revision not in self._meant:
             self._meant[revision] = self.interpret(written.change, written.origin)
@@ -230,7 +230,7 @@ class History(Interpreter):
     @override
     def follows_command(self, causes: tuple[Cause, ...]) -> bool:
         found = list(causes)
-        for cause in islice(found, CONTEXT_MAX):  # The list grows on the way.
+        for cause in islice(found, CONTEXT_MAX):  # The list grows during the iteration.
             if isinstance(cause, int) and (each := self.written(cause)) and is_system_object(each.change):
                 found += [root for root in each.origin.causes if root not in found]
         return any(map(is_command, found))
@@ -248,14 +248,17 @@ class History(Interpreter):
 
 
 def _stance(written: Write | None) -> tuple[Any, ...]:
-    """What of an object is more than bookkeeping."""
+    """The fields of an object whose changes are not just bookkeeping."""
     obj = written.change.object if written else {"metadata": {}}
     conditions = [(each.get("type"), each.get("status")) for each in (obj.get("status") or {}).get("conditions") or ()]
     return obj.get("spec"), conditions, *map(obj["metadata"].get, ("uid", "generation", "deletionTimestamp"))
 
 
 class ClusterHistory(History):
-    """The past of a simulated cluster up to `until_ns` (None: now). Made on the loop, it may be asked in a thread."""
+    """The history of a simulated cluster up to `until_ns` (None: now).
+
+    It is created on the event loop, and can then be queried from a thread.
+    """
 
     def __init__(self, cluster: ObservedCluster, until_ns: int | None = None) -> None:
         super().__init__()
@@ -265,7 +268,7 @@ class ClusterHistory(History):
         self._prefixes = {row.kind: etcd_prefix(row).encode() for row in reversed(RESOURCES)}
         self._histories: dict[bytes, list[KeyValue]] = {}
         self._revisions: dict[str, list[int]] = {}
-        self._first: dict[int, KeyValue] = {}  # The log has forgotten what is initial.
+        self._first: dict[int, KeyValue] = {}  # Initial revisions, which the store's log no longer has.
         self._objects: dict[int, Stored | None] = {}
         self._written: dict[int, Write | None] = {}
         self._heartbeats: dict[str, list[Heartbeat]] = {}
@@ -352,7 +355,7 @@ class ClusterHistory(History):
 
 
 class RecordingHistory(History):
-    """What a recording knows of a cluster, up to `until_seconds` (None: its end)."""
+    """The history in a recording, up to `until_seconds` (None: its end)."""
 
     def __init__(self, lines: Iterable[Row], until_seconds: float | None = None) -> None:
         super().__init__()
@@ -382,7 +385,7 @@ class RecordingHistory(History):
         if self._renumbered:
             origin = origin._replace(causes=tuple(self._renumbered.get(cause, cause) for cause in origin.causes))
         if change.revision in self._written or (own and change.revision < own[-1]):
-            # After an old snapshot of etcd was restored its revisions come again. They get numbers of their own.
+            # Revisions repeat after an old etcd snapshot is restored, so they are renumbered.
             self._renumbered[change.revision] = self._newest + 1
             change = replace(change, new=Stored(self._newest + 1, change.object))
             if change.verb == DELETED and change.old is not None and change.old.revision == written.change.revision:

@@ -24,7 +24,7 @@ from kubesim.history.why.past import History
 PULLING = ("ErrImagePull", "ImagePullBackOff")
 NONE_FITS = "nodes are available: "
 BREAKS = ("stop", "crash", "pause")
-ELECTED = ("scheduler", "controller-manager")  # Of several equals only the holder of a Lease works.
+ELECTED = ("scheduler", "controller-manager")  # With leader election, only the replica that holds the Lease is active.
 NO_REASONS = ("ContainerCreating", "PodInitializing")
 
 
@@ -41,7 +41,7 @@ def pod_now(pod: Object) -> str:
 
 
 def pod_scheduled(past: History, pod: Object, *, is_gone: bool = False) -> str:
-    """Why it runs where it runs."""
+    """Explains why a Pod was scheduled to its node."""
     node = (pod.get("spec") or {}).get("nodeName")
     attempt, runs = past.last_attempt(pod), "It ran" if is_gone else "It runs"
     if attempt is None or attempt.get("chosen") != node:
@@ -55,7 +55,7 @@ def pod_scheduled(past: History, pod: Object, *, is_gone: bool = False) -> str:
 
 
 def pod_troubles(past: History, pod: Object) -> Iterator[str]:
-    """Why it is not running, not ready, or not gone."""
+    """Explains why a Pod is not running, not ready, or still Terminating."""
     metadata, status = pod["metadata"], pod.get("status") or {}
     node = (pod.get("spec") or {}).get("nodeName", "")
     if "deletionTimestamp" not in metadata and condition(pod, "Ready").get("status") == "True":
@@ -96,7 +96,7 @@ def explain_unscheduled(past: History, pod: Object) -> str:
         return f"It is not scheduled because its scheduler, {spec.get('schedulerName')}, has not processed it."
     tries = number(attempt["attempt"], "attempt")
     told = attempt.get("message") or attempt.get("error") or "a node was selected, but the binding is not stored yet"
-    if out := told.partition(NONE_FITS)[2].partition(". ")[0]:  # Then the message is about preemption.
+    if out := told.partition(NONE_FITS)[2].partition(". ")[0]:  # The rest of the message is about preemption.
         return (
             f"It is not scheduled because none of {number(attempt['nodes'], 'node')} fits: {out.rstrip('.')} ({tries})."
         )
@@ -104,7 +104,7 @@ def explain_unscheduled(past: History, pod: Object) -> str:
 
 
 def unbound_claims(past: History, pod: Object) -> Iterator[str]:
-    """The claims that it waits for."""
+    """Reports the missing or unbound PersistentVolumeClaims that a Pod waits for."""
     for volume in (pod.get("spec") or {}).get("volumes") or ():
         name = (volume.get("persistentVolumeClaim") or {}).get("claimName")
         claim = past.get("PersistentVolumeClaim", f"{pod['metadata']['namespace']}/{name}") if name else None
@@ -168,7 +168,10 @@ def node_trouble(past: History, name: str) -> str:
 
 
 def process_trouble(past: History, name: str, called: str) -> str:
-    """`the kubelet of node-2 was stopped 1.5 s ago`, or that its successor waits for its Lease; else nothing."""
+    """Describes a process that is down, or that waits for the leader Lease after a restart; otherwise "".
+
+    For example: `the kubelet of node-2 was stopped 1.5 s ago`.
+    """
     fault = next((each for each in past.faults if each.fields["name"] == name), None)
     ago = 0.0 if fault is None else (past.now_ns - fault.time_ns) / 1e9
     if fault is not None and fault.fields["verb"] in BREAKS:
@@ -194,7 +197,7 @@ def describe_feasible(feasible: int, nodes: int) -> str:
 
 
 def describe_rejections(attempt: dict[str, Any]) -> str:
-    """Why the other nodes were out: `1 node(s) had untolerated taint(s)`."""
+    """Describes why the other nodes were filtered out: `1 node(s) had untolerated taint(s)`."""
     return ", ".join(f"{count} {reason}" for reason, count in (attempt.get("rejected") or {}).items())
 
 
@@ -211,7 +214,7 @@ def node_now(past: History, node: Object) -> str:
 
 
 def node_troubles(past: History, node: Object) -> Iterator[str]:
-    """What keeps Pods away from it."""
+    """Explains why Pods are not scheduled to a node."""
     name, spec = node["metadata"]["name"], node.get("spec") or {}
     if trouble := node_trouble(past, name):
         yield f"{trouble[0].upper()}{trouble[1:]}." if not trouble.startswith(name) else f"{trouble}."
@@ -226,7 +229,7 @@ def node_troubles(past: History, node: Object) -> Iterator[str]:
 
 
 def explain_empty_node(past: History, name: str) -> Iterator[str]:
-    """That Pods went elsewhere, though nothing is wrong with the node."""
+    """Explains that a healthy node has no Pods because the scheduler chose other nodes."""
     if pods_on(past, name):
         return
     tried = next(
@@ -247,7 +250,7 @@ def format_taint(taint: Object) -> str:
 
 
 def exhausted_resources(past: History, node: Object) -> Iterator[str]:
-    """The resources of which hardly anything is left, by what Pods ask for."""
+    """Reports the resources that Pod requests have almost used up."""
     allocatable = (node.get("status") or {}).get("allocatable") or {}
     there_now = pods_on(past, node["metadata"]["name"])
     pods = [pod for pod in there_now if (pod.get("status") or {}).get("phase") not in ("Succeeded", "Failed")]

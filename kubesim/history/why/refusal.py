@@ -28,7 +28,7 @@ USUAL_ROLES = ("view", "edit", "admin")  # The smallest first.
 
 
 def why_refused(past: History, name: str = "") -> Answer | None:
-    """The answer for the last request that was refused (to a user, if named); None if none was."""
+    """Explains the last denied request, optionally that of one user; None if there is none."""
     refused = (each for each in reversed(past.records) if each.event == REFUSED and name in ("", each.fields["user"]))
     record = next(refused, None)
     if record is None:
@@ -52,7 +52,7 @@ def request_of(record: Record) -> tuple[User, Attributes]:
 
 
 def reasons(past: History, index: RbacIndex, user: User, attributes: Attributes) -> Iterator[str]:
-    """What the user's roles lack, and how the right is given."""
+    """Explains what the user's roles lack, and how to grant the permission."""
     grants = index.grants(user)
     decision = Grants(grants).decide(attributes)
     if decision.allowed:
@@ -80,7 +80,7 @@ def reasons(past: History, index: RbacIndex, user: User, attributes: Attributes)
 
 
 def describe_near_miss(grant: Grant, rule: Rule, wanted: Attributes) -> str:
-    """In what a rule of a user's differs from the one that is needed, if that is one thing."""
+    """Describes how one of the user's rules differs from the required rule, if it differs in only one respect."""
     verb, namespace, group, name, what = wanted.verb, wanted.namespace, wanted.group, wanted.name, wanted.what
     is_here = grant.namespace in ("", namespace)
     if rule.allows(verb, group, what, wanted.subresource, name):
@@ -95,7 +95,7 @@ def describe_near_miss(grant: Grant, rule: Rule, wanted: Attributes) -> str:
 
 
 def role_with(past: History, wanted: Attributes) -> tuple[str, str] | None:
-    """A role that has the right: one of the cluster's own, or the smallest of the usual ones."""
+    """Finds a role with the permission: a custom role, or else the smallest of view, edit and admin."""
     usual = {obj["metadata"]["name"]: obj for row, obj in bootstrap_objects() if row is CLUSTER_ROLES}
     own = [
         each.object
@@ -117,7 +117,7 @@ def format_resource(wanted: Attributes) -> str:
 
 
 def binding_command(user: User, kind: str, role: str, namespace: str) -> str:
-    """The command that gives a role to a user."""
+    """The command that binds a role to a user."""
     is_account = user.name.startswith(SERVICE_ACCOUNT_PREFIX)
     account = user.name.removeprefix(SERVICE_ACCOUNT_PREFIX)
     whom = f"--serviceaccount={account}" if is_account else f"--user={user.name}"

@@ -20,9 +20,9 @@ from kubesim.sim.clock import parse_timestamp_ns
 
 
 class ClusterView(Protocol):
-    """What must be known to say what is due: a past, or a running cluster."""
+    """The data needed to compute deadlines, from a history or from a running cluster."""
 
-    looked_ns: int  # Some moment at which the node controller looked.
+    looked_ns: int  # The time of any run of the node monitor.
 
     @property
     def now_ns(self) -> int:
@@ -30,29 +30,29 @@ class ClusterView(Protocol):
         ...
 
     def get(self, kind: str, key: str) -> Stored | None:
-        """An object as it is then."""
+        """Returns an object as it is at `now_ns`."""
         ...
 
     def seconds_of(self, date: str) -> float:
-        """The virtual second of a date in an object."""
+        """Converts a timestamp in an object to virtual seconds."""
         ...
 
     def renewed_seconds(self, node: str) -> float | None:
-        """When a node's last heartbeat came."""
+        """The time of a node's last heartbeat."""
         ...
 
 
 class Deadline(NamedTuple):
-    """What is waited for, the virtual second at which it is due, and the object whose deadline it is."""
+    """An upcoming event, the virtual second at which it is due, and the object that it affects."""
 
     seconds: float
     text: str
     object: str = ""  # `Pod default/web-1`, `Node node-1`.
-    revision: int = 0  # Of the state that it follows from.
+    revision: int = 0  # The revision that the deadline was computed from.
 
 
 def deadlines_of(world: ClusterView, obj: Object) -> list[Deadline]:
-    """What is due for one object, the first first."""
+    """Returns the deadlines of one object, earliest first."""
     kind = obj.get("kind")
     found: Iterator[Deadline] = iter(())
     if kind == "Node":
@@ -84,7 +84,7 @@ def of_node(world: ClusterView, node: Object) -> Iterator[Deadline]:
 
 
 def of_pod(world: ClusterView, pod: Object) -> Iterator[Deadline]:
-    """When it is evicted, killed, or started again."""
+    """When a Pod is evicted, or its containers are killed or restarted."""
     metadata, spec = pod["metadata"], pod.get("spec") or {}
     node = world.get("Node", spec.get("nodeName", ""))
     if "deletionTimestamp" in metadata:
@@ -104,7 +104,7 @@ def of_pod(world: ClusterView, pod: Object) -> Iterator[Deadline]:
 
 
 def eviction(world: ClusterView, pod: Object, node: Object) -> Iterator[Deadline]:
-    """When its tolerations run out."""
+    """When a Pod's tolerations expire."""
     for taint in (node.get("spec") or {}).get("taints") or ():
         if taint["effect"] != "NoExecute" or not taint.get("timeAdded"):
             continue
@@ -116,7 +116,7 @@ def eviction(world: ClusterView, pod: Object, node: Object) -> Iterator[Deadline
 
 
 def of_deployment(world: ClusterView, deployment: Object) -> Iterator[Deadline]:
-    """When its rollout counts as stuck."""
+    """When a Deployment's rollout exceeds its progress deadline."""
     progress, seconds = condition(deployment, "Progressing"), deployment["spec"].get("progressDeadlineSeconds")
     is_under_way = progress.get("status") == "True" and progress.get("reason") != "NewReplicaSetAvailable"
     if seconds and is_under_way and progress.get("lastUpdateTime"):
@@ -125,7 +125,7 @@ def of_deployment(world: ClusterView, deployment: Object) -> Iterator[Deadline]:
 
 
 def of_job(world: ClusterView, job: Object) -> Iterator[Deadline]:
-    """When it is ended by force, or cleaned up."""
+    """When a Job exceeds its active deadline, or is deleted after its TTL."""
     spec, status = job.get("spec") or {}, job.get("status") or {}
     if spec.get("activeDeadlineSeconds") and status.get("startTime") and not status.get("completionTime"):
         due = world.seconds_of(status["startTime"]) + spec["activeDeadlineSeconds"]
@@ -136,7 +136,7 @@ def of_job(world: ClusterView, job: Object) -> Iterator[Deadline]:
 
 
 def go_seconds(duration: str) -> float:
-    """Seconds of `2m40s`."""
+    """Converts a Go duration such as `2m40s` to seconds."""
     units = {"h": 3600, "m": 60, "s": 1}
     total, digits = 0.0, ""
     for letter in duration:
@@ -151,7 +151,7 @@ KINDS = ("Node", "Pod", "Deployment", "Job")
 
 
 class LiveClusterView:
-    """A running cluster as `upcoming` asks about it."""
+    """The `ClusterView` of a running cluster."""
 
     def __init__(self, cluster: ObservedCluster) -> None:
         self._cluster = cluster
@@ -167,19 +167,19 @@ class LiveClusterView:
         return self._cluster.observer.latest.get(kind, {}).get(key)
 
     def seconds_of(self, date: str) -> float:
-        """The virtual second of a date in an object."""
+        """Converts a timestamp in an object to virtual seconds."""
         clock = self._cluster.sim.clock
         return (parse_timestamp_ns(date) - clock.unix_ns() + clock.now_ns()) / 1e9
 
     def renewed_seconds(self, node: str) -> float | None:
-        """When a node's last heartbeat came."""
+        """The time of a node's last heartbeat."""
         lease = self.get(LEASES.kind, f"{NODE_LEASE_NAMESPACE}/{node}")
         date = None if lease is None else (lease.object.get("spec") or {}).get("renewTime")
         return self.seconds_of(date) if date else None
 
 
 def deadlines(cluster: ObservedCluster) -> list[Deadline]:
-    """Everything that is due, the first first."""
+    """Returns all deadlines in the cluster, earliest first."""
     present, latest = LiveClusterView(cluster), cluster.observer.latest
     there = [stored.object for kind in KINDS for stored in latest.get(kind, {}).values()]
     return sorted({each for obj in there for each in deadlines_of(present, obj)})

@@ -54,7 +54,7 @@ def workload_troubles(past: History, obj: Object) -> Iterator[str]:
 
 
 def creation_failures(past: History, obj: Object) -> Iterator[str]:
-    """Why Pods cannot even be created: a quota, an admission plugin, a missing account."""
+    """Explains why Pods cannot be created: a ResourceQuota, an admission plugin or a missing ServiceAccount."""
     for each in [obj, *(owned.object for owned in owned_by(past, "ReplicaSet", obj))]:
         made, wanted = len(owned_by(past, "Pod", each)), (each.get("spec") or {}).get("replicas")
         failure = condition(each, "ReplicaFailure")
@@ -67,7 +67,7 @@ def creation_failures(past: History, obj: Object) -> Iterator[str]:
 
 
 def unready_pods(past: History, pods: list[Stored]) -> Iterator[str]:
-    """The Pods that are not ready, each reason once."""
+    """Reports the Pods that are not ready, grouped by reason."""
     reasons: dict[str, list[str]] = {}
     for pod in pods:
         for sentence in pod_troubles(past, pod.object):
@@ -78,7 +78,7 @@ def unready_pods(past: History, pods: list[Stored]) -> Iterator[str]:
 
 
 def job_now(obj: Object) -> str:
-    """`is Complete`, or how far it is."""
+    """Describes a Job's state, such as `is Complete`, or its progress."""
     status, spec = obj.get("status") or {}, obj.get("spec") or {}
     for type_ in ("Complete", "Failed", "Suspended"):
         if condition(obj, type_).get("status") == "True":
@@ -89,7 +89,7 @@ def job_now(obj: Object) -> str:
 
 
 def job_troubles(past: History, obj: Object) -> Iterator[str]:
-    """What keeps a Job from its end."""
+    """Explains why a Job has not completed."""
     spec = obj.get("spec") or {}
     failed = condition(obj, "Failed")
     if failed.get("status") == "True":
@@ -132,7 +132,7 @@ def pods_of(past: History, obj: Object) -> list[Stored]:
 
 
 def owned_by(past: History, kind: str, owner: Object) -> list[Stored]:
-    """The living objects that an object controls."""
+    """The existing objects of a kind that `owner` controls."""
     uid = owner["metadata"].get("uid")
     return [
         each for each in past.living(kind, naming=uid or "") if (controller_of(each.object) or {}).get("uid") == uid
@@ -152,7 +152,7 @@ def autoscaler_now(autoscaler: Object) -> str:
 
 
 def autoscaler_troubles(_: History, autoscaler: Object) -> Iterator[str]:
-    """What keeps it from another number: conditions that are not as they should be, or load that is as wished."""
+    """Explains why an HPA does not scale: an unhealthy condition, or its utilization relative to the target."""
     status = autoscaler.get("status") or {}
     bad = [each for each in status.get("conditions") or () if (each["type"], each["status"]) not in HEALTHY_CONDITIONS]
     for each in bad:
@@ -162,7 +162,7 @@ def autoscaler_troubles(_: History, autoscaler: Object) -> Iterator[str]:
 
 
 def describe_utilization(autoscaler: Object) -> Iterator[str]:
-    """How far the load is from its target."""
+    """Compares the current utilization with its target."""
     wanted = {
         each["resource"]["name"]: each["resource"]["target"].get("averageUtilization")
         for each in autoscaler["spec"].get("metrics") or ()
@@ -178,7 +178,7 @@ def describe_utilization(autoscaler: Object) -> Iterator[str]:
 
 
 def autoscalers_of(past: History, obj: Object) -> Iterator[str]:
-    """Why the autoscalers of a workload leave it as it is."""
+    """Explains why the HPAs that target a workload do not scale it."""
     metadata = obj["metadata"]
     for each in past.living("HorizontalPodAutoscaler"):
         target = each.object["spec"]["scaleTargetRef"]
