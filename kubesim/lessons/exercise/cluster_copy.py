@@ -76,7 +76,8 @@ class ClusterSnapshot:
             cluster.nodes,
             seed=cluster.sim.chance.seed + 1,  # The same seed would generate names and UIDs that are in use.
             behavior=cluster.behavior,
-            without=(*cluster.without, "leader-election"),  # Or the controllers would wait for the copied Leases.
+            # Otherwise the controllers would wait for the copied Leases.
+            without=(*cluster.without, "leader-election"),
             scheduler=msgspec.structs.replace(cluster.scheduler_configuration, leader_elect=False),
             epoch=UNIX_EPOCH + timedelta(seconds=(clock.unix_ns() - self.time_ns) // NANOSECONDS_PER_SECOND),
             writes_policy=True,

@@ -26,18 +26,18 @@ HEADER_LINE = re.compile(r"^  (?:title|tags): .*$", re.MULTILINE)
 
 
 class Topic(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """A heading of the lists. `levels` has its steps, each with 1, 2 or 3."""
+    """A topic in the library's lists. `levels` maps each of its steps to a difficulty of 1, 2 or 3."""
 
     name: str
     title: str
     levels: dict[str, int] = {}
 
 
-OTHERS = Topic("others", "Others")  # What topics.yaml does not name yet.
+OTHERS = Topic("others", "Others")  # For steps that topics.yaml does not list yet.
 
 
 class Chapter(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """Some steps that belong together. A break has none."""
+    """A group of related steps. A break is a chapter without steps."""
 
     title: str
     minutes: int
@@ -54,7 +54,7 @@ class Course(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
     @property
     def steps(self) -> list[str]:
-        """Those of all chapters, in order."""
+        """The steps of all chapters, in order."""
         return [step for chapter in self.chapters for step in chapter.steps]
 
 
@@ -66,13 +66,14 @@ class CourseProgress(msgspec.Struct, frozen=True):
     at: str = ""
 
     def after(self, step: str) -> CourseProgress:
-        """With this step ticked."""
+        """Returns the progress with this step marked as done."""
         return self if step in self.done else msgspec.structs.replace(self, done=(*self.done, step))
 
     def going(self, course: str = "", step: str = "") -> CourseProgress:
-        """At another step: an id, a name, a chapter's number, or "" for the first that is not done.
+        """Returns the progress moved to a step: an id, a name, a chapter number, or "" for the first unfinished one.
 
-        Without `course` it is the one under way, and the step may be any of the library. Raises ScenarioError.
+        Without `course`, the current course is kept and the step may be any in the library. Raises ScenarioError if the
+        course or step does not exist.
         """
         if not course and step in files():
             return CourseProgress(self.done, self.course, step)
@@ -87,7 +88,7 @@ class CourseProgress(msgspec.Struct, frozen=True):
         return CourseProgress(self.done, name, at)
 
     def next_step(self) -> str:
-        """The step of the course after the present one; after a detour, the first that is open. "" at the end."""
+        """The course's next step, or its first unfinished one if the current step is not in it; "" at the end."""
         steps = read_course(self.course).steps if self.course in courses() else []
         later = steps[steps.index(self.at) + 1 :] if self.at in steps else [s for s in steps if s not in self.done]
         return later[0] if later else ""
@@ -127,7 +128,7 @@ def file_of(step: str) -> Path:
 
 
 def step_in(file: Path) -> str:
-    """The step that a file is; "" for a file of the user's own."""
+    """The step that a file defines; "" if the file is not in the library."""
     resolved = file.resolve()
     return next((step for step, path in files().items() if path == resolved), "")
 
@@ -176,7 +177,7 @@ def overview(learned: CourseProgress) -> dict[str, Any]:
 
 
 def outline(name: str, items: dict[str, dict[str, Any]]) -> dict[str, Any]:
-    """A course with the titles and ticks of its steps."""
+    """A course with the title and completion of each step."""
     course = read_course(name)
     return {
         "name": name,

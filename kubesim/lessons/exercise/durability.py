@@ -55,7 +55,7 @@ class DurabilityCheck:
         return bool(self._goals)
 
     async def confirm(self, results: list[Result]) -> list[Result]:
-        """Takes the goals as they are now. If all hold, it marks those that do not hold in the copy."""
+        """Takes the current results. If all goals hold, marks those that do not hold in the copy."""
         if not self.is_enabled or not all(result.holds for result in results):
             return results
         candidate = self.capture()

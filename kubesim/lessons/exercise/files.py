@@ -19,7 +19,8 @@ from kubesim.lessons.scenario.schema import Check
 FILE_BYTES_MAX = 1_000_000
 QUOTED_MAX = 60
 UTF16_ASCII = re.compile(rb"(?:[\t-~]\0){2}|(?:\0[\t-~]){2}")  # How UTF-16 without a byte-order mark begins.
-Workspace = Path | Callable[[str], str | None]  # A student's folder, or what reads a file of it (None: there is none).
+# A student's directory, or a function that reads a file from it (None if the file does not exist).
+Workspace = Path | Callable[[str], str | None]
 
 
 def check_of(value: Value) -> Check:
@@ -30,7 +31,7 @@ def check_of(value: Value) -> Check:
 
 
 def resolve_values(parts: list[str | Value], world: World) -> list[str]:
-    """The texts, with the values that the objects have now; a value that is nowhere is left out."""
+    """Replaces each `Value` with the object's current value. Values that do not exist are omitted."""
     texts = []
     for part in parts:
         if isinstance(part, str):
@@ -64,11 +65,11 @@ def judge(goal: File, files: Workspace, world: World) -> tuple[bool, str]:
 
 
 def read(files: Workspace, path: str) -> str | None:
-    """The text of a student's file; None if there is none."""
+    """Reads a student's file; None if it does not exist or cannot be read."""
     try:
         if not isinstance(files, Path):
             return files(path)
-        # It is quoted in reports, so a link that was handed in must not lead to a file of the teacher's.
+        # The text is quoted in reports, so a submitted symbolic link must not expose one of the teacher's files.
         if not (files / path).resolve().is_relative_to(files.resolve()) or not (files / path).is_file():
             return None
         with (files / path).open("rb") as file:
@@ -78,7 +79,7 @@ def read(files: Workspace, path: str) -> str | None:
 
 
 def decode_text(content: bytes) -> str:
-    """A file's text with line feeds and without a byte-order mark, however an editor or PowerShell has saved it."""
+    """Decodes a file as an editor or PowerShell saved it. Normalizes line endings and removes the byte-order mark."""
     if content.startswith((codecs.BOM_UTF32_LE, codecs.BOM_UTF32_BE)):
         text = content.decode("utf-32", "replace")
     elif content.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
@@ -120,7 +121,7 @@ def judge_objects(fields: Mapping[str, Any], name: str, text: str, world: World)
 
 
 def write_given_files(files: Mapping[str, str], folder: Path) -> list[str]:
-    """Writes the files that an exercise gives. The result names those that were there with other content, and stay."""
+    """Writes the files that an exercise provides. Existing files are kept; returns those whose content differs."""
     kept = []
     for name, text in files.items():
         path = folder / name

@@ -37,7 +37,7 @@ class Exercise(NamedTuple):
 
     @property
     def seconds(self) -> float:
-        """How long the start takes in virtual time."""
+        """The virtual time that it takes to set up the exercise."""
         prepared = self.spec.until + PREPARE_SECONDS * len(self.spec.prepare)
         return prepared + (ADDONS_SECONDS if self.spec.cluster.addons else 0)
 

@@ -28,10 +28,11 @@ SEEN_BY_SENDER = {REFUSED: "connection refused", "unresolved": "the DNS name doe
 
 
 class Result(NamedTuple):
-    """The result of one goal. `lost`: it can only be reached after a reset. `seen`: the actual state.
+    """The result of one goal.
 
-    `given`: it held at the start, so it is to be kept and not to be reached. `found` is for the teacher: the fields in
-    question, which would give the way away. `temporary`: it holds, but failed the durability check.
+    `lost`: it can only be reached after a reset. `seen`: the actual state. `given`: it held at the start and only has
+    to be preserved. `found`: the relevant fields, for the teacher only because they would reveal the solution.
+    `temporary`: it holds, but failed the durability check.
     """
 
     say: str
@@ -45,7 +46,7 @@ class Result(NamedTuple):
 
 
 def points_of(results: Sequence[Result]) -> int:
-    """The points earned. Goals that held at the start count only beside one that was reached, or idling would pay."""
+    """The points earned. Goals that held at the start count only once another is reached, so idling earns nothing."""
     held = [each for each in results if each.holds]
     has_worked = len(held) == len(results) or any(not each.given for each in held)
     return sum(each.points for each in held) if has_worked else 0
@@ -84,7 +85,7 @@ class TrackedGoal:
         return self.found(self._has_held if self.goal.kind == "eventually" else self._holds, self._seen)
 
     def found(self, holds: bool, seen: str = "") -> Result:
-        """The result in the goal's words."""
+        """Builds a result with the goal's text and points."""
         seen, found = ("", "") if holds else (seen, self._found)
         return Result(self.goal.say, holds, seen=seen, points=self.goal.points, given=self.is_given, found=found)
 
@@ -95,13 +96,13 @@ class Progress:
     def __init__(self, cluster: SimCluster, exercise: Exercise, files: Workspace = Path()) -> None:
         self._cluster = cluster
         self._files = files
-        self.other_files: Callable[[str], str | None] = lambda _: None  # What was written in the shell of a page.
+        self.other_files: Callable[[str], str | None] = lambda _: None  # Reads files from a page's shell.
         self._goals = [TrackedGoal(goal, cluster.sim.clock) for goal in exercise.spec.expect]
         self._kinds = {resource.kind for watched in self._goals for resource in watched.kinds}
         self._is_timed = any(watched.check.is_timed for watched in self._goals if watched.check is not None)
         self._looking = False
-        self.was_solved = False  # Whether all goals held at one moment; those with a question only when asked.
-        self.on_solved: Callable[[], object] = lambda: None  # Called at each such moment.
+        self.was_solved = False  # Whether all goals have held at once. Active checks only count when they run.
+        self.on_solved: Callable[[], object] = lambda: None  # Called whenever all goals hold.
 
     async def begin(self) -> list[Result]:
         """Evaluates the goals for the first time, and starts to watch the kinds that they need."""
@@ -146,8 +147,8 @@ class Progress:
         return watched.result()
 
     async def _run(self, command: Command) -> tuple[bool, str]:
-        """Whether it ends as it should, and what it prints."""
-        from kubesim.lessons.exercise.workplace import run_within, shell_on  # Most exercises run none.
+        """Runs a command. Returns whether it gave the expected result, and its output."""
+        from kubesim.lessons.exercise.workplace import run_within, shell_on  # Most exercises run no command.
 
         ended = await run_within(shell_on(self._cluster), command.run, COMMAND_SECONDS)
         world = self._cluster.observer.latest
@@ -160,8 +161,11 @@ class Progress:
         return holds, printed
 
     async def _send(self, request: Request) -> tuple[bool | None, str]:
-        """Whether there is an answer, and what the sender sees. None without a sender: that proves no closed door."""
-        from kubesim.history.packet import TraceError, sender_of, trace_packet  # Most exercises send none.
+        """Sends a request. Returns whether it succeeded, and what the sender saw.
+
+        The first value is None if the sender does not exist, because that does not prove that traffic is blocked.
+        """
+        from kubesim.history.packet import TraceError, sender_of, trace_packet  # Most exercises send no request.
 
         try:
             sender_of(self._cluster, request.from_, request.namespace)
@@ -201,7 +205,7 @@ class Progress:
 
 
 def fields_found(check: ParsedCheck, world: World) -> str:
-    """The plain fields of an object that are not as they should be, or how many objects match."""
+    """Describes an object's scalar fields that fail the check, or how many objects match."""
     stored = check.named(world)
     if stored is None:
         kind = check.resource.kind
@@ -222,7 +226,7 @@ def fields_found(check: ParsedCheck, world: World) -> str:
 
 
 def present_status(check: ParsedCheck, world: World) -> str:
-    """The first field of an object's status that is not as it should be; its spec would give too much away."""
+    """Describes the first status field that fails the check. Spec fields would reveal the solution."""
     stored = check.named(world)
     if stored is None:
         return ""
@@ -231,13 +235,13 @@ def present_status(check: ParsedCheck, world: World) -> str:
         if path.startswith("status."):
             is_count = value is MISSING and (
                 type(check.where.wanted[path]) is int or path.endswith("Replicas")
-            )  # Counts of 0 are left out of objects.
+            )  # Objects omit counts of 0.
             return f"{path.removeprefix('status.')}: {0 if is_count else show(value)}"
     return ""
 
 
 def user_with_groups(name: str) -> User:
-    """A user with the groups that authentication gives."""
+    """A user with the groups that authentication adds."""
     kind, _, account = name.removeprefix("system:").partition(":")
     groups: tuple[str, ...] = ("system:authenticated",)
     if kind == "serviceaccount":

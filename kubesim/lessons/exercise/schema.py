@@ -127,7 +127,7 @@ class Goal(Model):
 
     @property
     def kind(self) -> str:
-        """Which of them is given."""
+        """The kind of goal: the one of CHECKS and QUESTIONS that is set."""
         return next(kind for kind in (*CHECKS, *QUESTIONS) if getattr(self, kind) is not None)
 
     @property
@@ -137,13 +137,13 @@ class Goal(Model):
 
     @property
     def check(self) -> Check | None:
-        """The check inside; None for a question."""
+        """The goal's object check; None for an active check."""
         found = getattr(self, self.kind)
         return found if isinstance(found, Check) else None
 
 
 CHECKS = ("now", "eventually", "always", "never")
-QUESTIONS = ("request", "access", "file", "command")  # They are put when the student asks.
+QUESTIONS = ("request", "access", "file", "command")  # Active checks, which run when the student asks for a check.
 
 
 class Repair(Model):

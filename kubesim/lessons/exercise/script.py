@@ -42,7 +42,7 @@ class ScriptResult(NamedTuple):
         return next((line.strip() for line in reversed(self.output.splitlines()) if line.strip()), "nothing")
 
     def problem(self, name: str) -> str:
-        """A sentence about a script of this name that did not end well."""
+        """Describes how the script `name` failed; "" if it succeeded."""
         if self.code is None:
             return f"{name} did not finish within {self.seconds_max:g} seconds and was stopped"
         return f"{name} exited with code {self.code}: {self.last_line}" if self.code else ""
@@ -144,7 +144,7 @@ def interpreter(script: Path) -> tuple[str, ...]:
     """The interpreter from a script's shebang line, or bash. The script does not have to be executable."""
     with script.open("rb") as file:
         first = file.readline(256).decode(errors="replace")
-    with suppress(ValueError):  # A quote is not closed.
+    with suppress(ValueError):  # Raised for an unclosed quote.
         if first.startswith("#!"):
             return tuple(shlex.split(first[2:])) or ("bash",)
     return ("bash",)

@@ -12,7 +12,7 @@ from pathlib import Path
 from types import MappingProxyType
 from typing import NamedTuple
 
-ANSWER = "answer.txt"  # Where a student writes what a task asks to be told.
+ANSWER = "answer.txt"  # The file in which a student writes the answer to a task.
 CONTEXT = re.compile(r"(?:use-context|--context[= ])\s*[\"']?([A-Za-z0-9][\w.@:/-]*)")
 
 
@@ -32,13 +32,13 @@ class Step(NamedTuple):
     title: str
     text: str  # Markdown.
     setup: tuple[Path, ...] = ()  # Scripts that run when the step begins.
-    checks: tuple[Check, ...] = ()  # None: there is only something to read.
+    checks: tuple[Check, ...] = ()  # Empty if the step is only for reading.
     hints: tuple[str, ...] = ()
     solution: str = ""  # Markdown.
 
 
 class Task(NamedTuple):
-    """A task. `in_order`: a step begins when the one before it is done; otherwise all are open from the beginning."""
+    """A task. With `in_order`, each step starts when the previous one is done; otherwise all are open at once."""
 
     name: str
     title: str
@@ -47,12 +47,12 @@ class Task(NamedTuple):
     in_order: bool = False
     nodes: tuple[str, ...] = ("node-1", "node-2", "node-3")
     cleanup: Path | None = None
-    home_files: Mapping[str, Path] = MappingProxyType({})  # What its scripts find in their home folder, by path there.
-    programs: tuple[str, ...] = ()  # Those of them that are made executable.
+    home_files: Mapping[str, Path] = MappingProxyType({})  # Files for the scripts' home, by relative path.
+    programs: tuple[str, ...] = ()  # The home files to make executable.
 
     @property
     def folder(self) -> Path:
-        """Where its scripts run."""
+        """The working directory of its scripts."""
         return self.path.resolve().parent
 
     def scripts(self) -> list[Path]:
@@ -68,9 +68,9 @@ class Task(NamedTuple):
 
     def question(self, number: int) -> str:
         """The instructions for the student's current step, as Markdown."""
-        steps = self.open_steps(number) or self.steps  # Who has done all may read all again.
+        steps = self.open_steps(number) or self.steps  # A student who has finished sees all steps.
         return "\n\n".join(f"## {step.title}\n\n{step.text}" if step.title else step.text for step in steps)
 
     def open_steps(self, number: int) -> tuple[Step, ...]:
-        """The steps that a student works on who has done the first `number`."""
+        """The steps that are open after a student has completed the first `number`."""
         return self.steps[number : number + 1] if self.in_order else self.steps

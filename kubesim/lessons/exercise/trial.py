@@ -23,18 +23,18 @@ from kubesim.lessons.scenario.nodes import cluster_of, nodes_of
 from kubesim.lessons.scenario.runner import ScenarioRun
 from kubesim.sim import because
 
-PATIENCE_SECONDS = 300  # How long the start is watched, and how long the last command may take to help.
-COMMAND_SECONDS = 40  # Between two commands, so that each has its effect.
-# Seconds from one look at the goals to the next: most happens in the beginning.
+PATIENCE_SECONDS = 300  # How long the initial state is observed, and how long the last command may need to take effect.
+COMMAND_SECONDS = 40  # The pause between two commands, so that each can take effect.
+# Seconds between evaluations of the goals. The first are short, because most changes happen early.
 LOOKS_AT_A_MISTAKE = (1, 4, 15, 30, 40)
 LOOKS_AT_A_REPAIR = (10, 30, 30, 30, 60, 60, 80, 30)
 
 
 async def play_start(cluster: SimCluster, exercise: Exercise) -> None:
-    """Breaks a cluster that has booted."""
+    """Puts a booted cluster into the exercise's broken initial state."""
     await ScenarioRun(exercise.start, lambda _: None, cluster=cluster).play()
     for script in exercise.spec.prepare:
-        due = cluster.sim.clock.now() + PREPARE_SECONDS  # So that the cluster's age is known beforehand.
+        due = cluster.sim.clock.now() + PREPARE_SECONDS  # A fixed duration makes the cluster's age predictable.
         if problems := await Attempt(cluster, exercise, {}).type([script]):
             raise ScenarioError(f"{exercise.start.locate('spec', 'prepare')}: prepare: {problems[0]}")
         await cluster.run_for(max(0, due - cluster.sim.clock.now()))
@@ -55,7 +55,7 @@ class Attempt:
             self.progress.on_solved = self._capture
 
     async def type(self, scripts: Sequence[str]) -> list[str]:
-        """Runs scripts with pauses between them; which of them failed."""
+        """Runs scripts with pauses between them, and returns a message for each failure."""
         from kubesim.lessons.exercise.workplace import run_within
 
         problems = []
@@ -80,7 +80,7 @@ class Attempt:
         return False
 
     async def unsolved(self, looks: Sequence[float]) -> list[str]:
-        """Waits until all goals pass the durability check, or else hold twice in a row; which do not in the end."""
+        """Waits until all goals pass the durability check, or else hold twice in a row. Returns those that do not."""
         held = False
         for seconds in looks:
             await self.cluster.run_for(seconds)
@@ -136,7 +136,7 @@ async def trial(exercise: Exercise, *, seed: int | None = None, untouched: list[
 
 
 async def try_repair(exercise: Exercise, repair: Repair, *, seed: int | None = None) -> list[str]:
-    """Why another solution is not taken, or a mistake is not refused, a sentence each."""
+    """Tests an alternative solution or a mistake. Returns the problems if it is wrongly rejected or accepted."""
     async with attempt_at(exercise, seed, exercise.manifests()) as attempt:
         problems = await attempt.type(repair.run)
         if not isinstance(repair, Mistake):
@@ -152,7 +152,7 @@ async def try_repair(exercise: Exercise, repair: Repair, *, seed: int | None = N
 
 
 async def solve(cluster: SimCluster, exercise: Exercise) -> list[str]:
-    """Carries out the solution as a student would; which commands were refused."""
+    """Runs the solution's kubectl commands as a student would, and returns a message for each failure."""
     kubectl = Kubectl(cluster.client, exercise.start.folder, consent=exercise.start.consent)
     problems = []
     for line in exercise.spec.solution:

@@ -16,14 +16,14 @@ import signal
 import sys
 
 SPEED = 60
-PATIENCE_SECONDS_MIN = 2.0  # A busy machine needs a moment to answer, however fast time goes.
+PATIENCE_SECONDS_MIN = 2.0  # A busy machine needs real time to respond, however fast virtual time runs.
 WAIT_SECONDS = 30.0  # `kubectl wait` without --timeout.
 UNITS = {"ms": 0.001, "s": 1, "m": 60, "h": 3600, "d": 86400}
 DURATION = re.compile(r"(\d+(?:\.\d*)?|\.\d+)(ms|s|m|h|d)?")
 
 
 def seconds_of(text: str) -> float | None:
-    """90 of "1m30s", and 5 of "5"; None if it is no duration."""
+    """Parses a duration such as "1m30s" or "5" into seconds; None if it is invalid."""
     parts = DURATION.findall(text)
     if not parts or "".join(number + unit for number, unit in parts) != text:
         return None
@@ -49,7 +49,7 @@ def scale_timeout(arguments: list[str]) -> list[str]:
 
 
 def sleep(control: str, durations: list[str]) -> int:
-    """Lets so much time pass in the cluster."""
+    """Advances the cluster's virtual time by the sum of the durations."""
     import http.client
     import ssl
 

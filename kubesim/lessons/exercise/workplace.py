@@ -17,7 +17,7 @@ from kubesim.cluster.node_shell import run_shell
 from kubesim.kubectl import Kubectl
 from kubesim.kubectl.shell import Console, StudentShell
 
-TIMED_OUT = 124  # As timeout(1) ends.
+TIMED_OUT = 124  # The exit code of timeout(1).
 
 
 def shell_on(cluster: SimCluster, files: Mapping[str, str] | None = None) -> StudentShell:

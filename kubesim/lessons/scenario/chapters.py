@@ -11,29 +11,29 @@ from collections.abc import Callable, Sequence
 
 from kubesim.history.narration.events import Line
 
-QUICK_SECONDS = 1.9  # Longer than the pull of a usual image.
+QUICK_SECONDS = 1.9  # Longer than a typical image pull.
 HELD_MAX = 500
 USUAL_ACTORS = (
     "scheduler", "kubelet", "deployment-controller", "replicaset-controller", "daemonset-controller",
     "endpoint-controller", "endpointslice-controller",
 )  # fmt: skip
-GO_BETWEENS = ("ReplicaSet", "Endpoints")  # What becomes of their Pods and EndpointSlices says the same.
+GO_BETWEENS = ("ReplicaSet", "Endpoints")  # The changes to their Pods and EndpointSlices already show the same.
 FOLDED_KINDS = ("Pod", "EndpointSlice", *GO_BETWEENS)
 
 
 class Chapters:
-    """Takes the lines of a run and hands on those that teach. `unfold` names actors that a lesson is about."""
+    """Filters the lines of a run and passes on the instructive ones. Actors in `unfold` are never folded."""
 
     def __init__(self, tell: Callable[[Line], None], unfold: Sequence[str] = ()) -> None:
         self.folded = 0
         self._tell = tell
         self._actors = [actor for actor in USUAL_ACTORS if actor not in unfold]
         self._held: list[Line] = []
-        self._printed: dict[str, float] = {}  # What the present command has printed, and when first.
+        self._printed: dict[str, float] = {}  # The current command's output lines, each with its first time.
         self._number = 0
 
     def add(self, line: Line) -> None:
-        """The next line of the run."""
+        """Processes the next line of the run."""
         self.advance(line.seconds)
         if line.style in ("say", "step", "ask", "fault"):
             self.flush()
@@ -49,12 +49,12 @@ class Chapters:
             self._tell(line)
 
     def advance(self, seconds: float) -> None:
-        """Time passes: after a pause, what is held has come to its end."""
+        """Advances the time. Buffered lines are flushed after a pause, or when the buffer is full."""
         if self._held and (seconds - self._held[-1].seconds > QUICK_SECONDS or len(self._held) >= HELD_MAX):
             self.flush()
 
     def flush(self) -> None:
-        """Tells what is held."""
+        """Emits the buffered lines, except routine ones that a later line supersedes."""
         held, self._held = self._held, []
         last = {name: index for index, line in enumerate(held) for name in line.objects}
         for index, line in enumerate(held):
@@ -69,7 +69,7 @@ class Chapters:
         return line.style == "change" and is_usual and any(kind_of(name) in FOLDED_KINDS for name in line.objects)
 
     def _is_printed_again(self, line: Line) -> bool:
-        """Whether a command that tries again and again, such as drain, has said so before."""
+        """Whether a command that retries, such as drain, has already printed this line."""
         is_printed = line.style == "output" and not line.actor and not line.due
         return is_printed and self._printed.setdefault(line.text, line.seconds) < line.seconds
 

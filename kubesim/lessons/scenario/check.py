@@ -20,7 +20,7 @@ __all__ = ["MISSING", "CheckError", "ParsedCheck", "World", "count_of", "describ
 
 
 class ParsedCheck(msgspec.Struct, frozen=True):
-    """A check made ready to be asked often."""
+    """A check that is parsed once and can be evaluated repeatedly."""
 
     text: str
     resource: Resource
@@ -38,11 +38,11 @@ class ParsedCheck(msgspec.Struct, frozen=True):
 
     @property
     def is_timed(self) -> bool:
-        """Whether it asks for an age, so that it can come to hold without a change."""
+        """Whether it tests an age, and can therefore become true without a change."""
         return self.where.is_timed
 
     def named(self, world: World) -> Stored | None:
-        """The one object that it names, if it names one that exists."""
+        """The object that the check names; None if it names none or the object does not exist."""
         key = f"{self.namespace}/{self.name}" if self.resource.namespaced else self.name
         return world.get(self.resource.kind, {}).get(key)
 
@@ -56,16 +56,16 @@ class ParsedCheck(msgspec.Struct, frozen=True):
         return [stored for stored in candidates if self._is_meant(stored) and self.where.holds(stored.object, world)]
 
     def has_subject(self, world: World) -> bool:
-        """Whether there is an object that it speaks of, whatever its fields."""
+        """Whether any object matches its kind, name, namespace and selector, regardless of `where`."""
         return any(map(self._is_meant, world.get(self.resource.kind, {}).values()))
 
     def holds(self, world: World) -> bool:
-        """Whether as many objects match as should."""
+        """Whether the number of matching objects is within the expected range."""
         number = len(self.matching(world))
         return number >= self.least and (self.most is None or number <= self.most)
 
     def seen(self, world: World) -> str:
-        """What is there instead, for a report: at most three objects and their fields in question."""
+        """Describes the actual state for a report: at most three objects with the tested fields."""
         known = world.get(self.resource.kind, {})
         objects = [stored for key, stored in sorted(known.items()) if self._is_meant(stored)]
         if not objects:
@@ -86,7 +86,7 @@ class ParsedCheck(msgspec.Struct, frozen=True):
 
 
 def parse_check(check: Check, clock: Clock | None = None) -> ParsedCheck:
-    """Reads kind, selector, paths and tests; CheckError in one sentence. Ages need the `clock`."""
+    """Parses the kind, selector, paths and tests. Raises CheckError if they are invalid. Age tests need `clock`."""
     resource, name = target_of(check.get)
     try:
         selector = parse_label_selector(check.selector) if check.selector else None
@@ -98,14 +98,14 @@ def parse_check(check: Check, clock: Clock | None = None) -> ParsedCheck:
 
 
 def count_of(count: int | Count | None) -> tuple[int, int | None]:
-    """The least and the most objects that may match."""
+    """The minimum and maximum number of matching objects."""
     if count is None:
         return 1, None
     return (count, count) if isinstance(count, int) else (count.min, count.max)
 
 
 def describe(check: Check) -> str:
-    """The check in words."""
+    """Describes a check for messages."""
     parts = [check.get]
     if check.selector:
         parts.append(f"with {check.selector}")

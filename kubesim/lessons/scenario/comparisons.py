@@ -38,7 +38,7 @@ IN_WORDS = {"atLeast": "at least", "atMost": "at most", "matches": "like", "cont
             "partOf": "part of", "olderThan": "older than", "newerThan": "newer than"}  # fmt: skip
 
 World = Mapping[str, Mapping[str, Stored]]  # kind -> "namespace/name" -> object
-Test = Callable[[Any, Any, World], bool]  # Of a value, the object that holds it, and all objects.
+Test = Callable[[Any, Any, World], bool]  # Takes a value, the object that contains it, and all objects.
 Operand = Callable[[Any, World], Any]
 
 
@@ -47,9 +47,9 @@ class CheckError(ValueError):
 
 
 class Where:
-    """A `where`, read once and asked often. CheckError says in one sentence what is wrong with it.
+    """A parsed `where` that can be evaluated repeatedly. Raises CheckError if it is invalid.
 
-    Other objects are looked for in `namespace` unless they name one. Only ages need the `clock`.
+    References to other objects default to `namespace`. Only age tests need `clock`.
     """
 
     def __init__(self, where: Mapping[str, Any], namespace: str = "default", clock: Clock | None = None) -> None:
@@ -61,11 +61,11 @@ class Where:
         self._fields = {path: self._field(path, wanted) for path, wanted in where.items()}
 
     def holds(self, obj: Any, world: World) -> bool:
-        """Whether all fields are as wanted."""
+        """Whether all fields pass their tests."""
         return all(test(obj, obj, world) for test in self._fields.values())
 
     def missed(self, obj: Any, world: World) -> list[str]:
-        """The paths of those that are not."""
+        """The paths of the fields that fail their tests."""
         return [path for path, test in self._fields.items() if not test(obj, obj, world)]
 
     def _field(self, path: str, wanted: Any) -> Test:
@@ -84,7 +84,7 @@ class Where:
         return lambda *seen: all(test(*seen) for test in tests)
 
     def _value(self, path: str, wanted: Any) -> Test:
-        """A value to be equal to, or tests that must all pass."""
+        """Builds the test for an expected value, or for several tests that must all pass."""
         if not isinstance(wanted, dict) or is_reference(wanted):
             other = self._operand(path, wanted)
             return lambda value, obj, world: is_same(value, other(obj, world))
@@ -117,7 +117,7 @@ class Where:
 
     def _not(self, path: str, operand: Any) -> Test:
         if isinstance(operand, dict) and not is_reference(operand) and not any(name in TESTS for name in operand):
-            return lambda value, *_: bool(value != operand)  # A map of labels, say.
+            return lambda value, *_: bool(value != operand)  # For example, a map of labels.
         test = self._value(path, operand)
         return lambda *seen: not test(*seen)
 
@@ -138,7 +138,7 @@ class Where:
         return test
 
     def _part_of(self, path: str, operand: Any) -> Test:
-        """Every entry of a map is in another one: how a selector fits labels."""
+        """Tests that every entry of a map is in another map, as when a selector matches labels."""
         other = self._operand(path, operand)
 
         def test(value: Any, obj: Any, world: World) -> bool:
@@ -155,7 +155,7 @@ class Where:
         def test(value: Any, obj: Any, world: World) -> bool:
             bound = other(obj, world)
             if value in (MISSING, None) and isinstance(bound, int | float):
-                value = 0  # Counts of 0 are left out of objects. A limit that is left out is no small limit.
+                value = 0  # Objects omit counts of 0. An omitted quantity, such as a limit, is not 0.
             ours, theirs = amount(value), amount(bound)
             return ours is not None and theirs is not None and compare(ours, theirs)
 
@@ -179,7 +179,7 @@ class Where:
         return test
 
     def _operand(self, path: str, operand: Any) -> Operand:
-        """A value as it is written, or the field of this or another object."""
+        """Builds the operand for a literal value, or for a field of this or another object."""
         if not is_reference(operand):
             return lambda *_: operand
         field = operand.get("field")
@@ -212,7 +212,7 @@ def target_of(text: str, path: str = "get") -> tuple[Resource, str]:
 
 
 def matcher(path: str, operand: Any) -> Test:
-    """The test of a text by a regular expression."""
+    """Builds the test that matches a string against a regular expression."""
     try:
         pattern = re.compile(str(operand))
     except re.error as error:
@@ -226,7 +226,7 @@ def is_reference(operand: Any) -> bool:
 
 
 def is_same(value: Any, wanted: Any) -> bool:
-    """Equal, or the same amount. Two texts without a unit stay texts: version 1.10 is not 1.1."""
+    """Whether two values are equal or the same quantity. Strings without a unit must be equal: 1.10 is not 1.1."""
     if value == wanted:
         return value is not MISSING
     if isinstance(value, str) and isinstance(wanted, str) and value[-1:].isdigit() and wanted[-1:].isdigit():
@@ -279,7 +279,7 @@ def element(value: Any, wanted: str) -> Any:
 
 
 def show(value: Any) -> str:
-    """A value, or the tests of one, in words."""
+    """Describes a value or its tests for messages."""
     if value is MISSING or value is None:
         return "nothing"
     if is_reference(value):

@@ -128,7 +128,7 @@ class ContainerBehavior(Model):
 
 
 def behaviour(found: ContainerBehavior) -> Behaviour:
-    """What a container does, in the runtime's own terms."""
+    """Converts a scenario's container behaviour to the runtime's `Behaviour`."""
     return Behaviour(
         image=msgspec.convert(found.image.model_dump(by_alias=True), ImageConfig) if found.image else None,
         start_seconds=found.start_delay,

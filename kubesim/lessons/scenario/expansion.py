@@ -19,11 +19,11 @@ STEPS_MAX = 10_000
 BEGINS_A_LOOP = ("at", "after", "when", "timeout", "say")
 AFTER_THE_FAULTS = ("etcd", "packet")
 LOOP = "a loop is `forEach: {NODE: nodes}` or `forEach: {NAME: [a, b]}`, with a list of `steps`"
-Placed = tuple[Any, yaml.Node]  # A step, and where it stands.
+Placed = tuple[Any, yaml.Node]  # A step and its YAML node.
 
 
 def expand_scenario(document: Manifest) -> tuple[Manifest, list[str]]:
-    """The document with plain steps only, and a sentence for each short form that is wrong (and left out)."""
+    """Returns the document with only plain steps, and an error message for each invalid shorthand, which is dropped."""
     spec = document.object.get("spec")
     if not isinstance(spec, dict):
         return document, []
@@ -44,7 +44,7 @@ def expand_scenario(document: Manifest) -> tuple[Manifest, list[str]]:
 
 
 def substitute_parameters(value: Any, parameters: Mapping[str, Any]) -> Any:
-    """`${NAME}` becomes the parameter's value. Other names stay: they may be meant for a shell."""
+    """Replaces `${NAME}` with the parameter's value. Unknown names are kept, because they may be for a shell."""
     if not parameters:
         return value
     if isinstance(value, list):
@@ -57,12 +57,12 @@ def substitute_parameters(value: Any, parameters: Mapping[str, Any]) -> Any:
     if not isinstance(value, str):
         return value
     if whole := PLACEHOLDER.fullmatch(value):
-        return parameters.get(whole[1], value)  # A number stays a number, a list a list.
+        return parameters.get(whole[1], value)  # Preserves the type of a number or a list.
     return PLACEHOLDER.sub(lambda found: str(parameters.get(found[1], found[0])), value)
 
 
 class Expansion:
-    """Writes out the steps of one file; what is wrong goes to `problems`."""
+    """Expands the steps of one file, and appends errors to `problems`."""
 
     def __init__(self, source: str, nodes: list[Any], problems: list[str]) -> None:
         self._source = source
@@ -104,7 +104,7 @@ class Expansion:
 
 
 def _one_fault_each(step: dict[str, Any], node: yaml.Node) -> Iterator[Placed]:
-    """A step without a time follows the one before it at once."""
+    """Splits a step into one step per fault. Only the first has a time, so the others follow immediately."""
     for index, fault in enumerate(step["fault"]):
         is_first, is_last = index == 0, index == len(step["fault"]) - 1
         rest = {key: value for key, value in step.items() if (is_last if key in AFTER_THE_FAULTS else is_first)}
@@ -113,7 +113,7 @@ def _one_fault_each(step: dict[str, Any], node: yaml.Node) -> Iterator[Placed]:
 
 
 def _node_names(spec: dict[str, Any]) -> list[Any]:
-    """The nodes of a cluster that is not validated yet."""
+    """The node names in a cluster section that has not been validated yet."""
     cluster = spec.get("cluster")
     nodes = cluster.get("nodes", 3) if isinstance(cluster, dict) else 3
     if isinstance(nodes, list):
@@ -123,7 +123,7 @@ def _node_names(spec: dict[str, Any]) -> list[Any]:
 
 
 def _child(node: yaml.Node, key: str | int) -> yaml.Node:
-    """The node below; the node itself for what does not stand in the file, such as a value of `--set`."""
+    """Returns a child node, or the node itself if the child is not in the file, such as a value from `--set`."""
     if isinstance(node, yaml.MappingNode):
         return next((value for name, value in node.value if name.value == key), node)
     children: dict[Any, yaml.Node] = dict(enumerate(node.value)) if isinstance(node, yaml.SequenceNode) else {}

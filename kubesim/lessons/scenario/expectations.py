@@ -17,7 +17,7 @@ LASTING = ("stays", "inTheEnd")
 
 
 class Verdict(Enum):
-    """What is known of an expectation."""
+    """The state of an expectation."""
 
     OPEN = "open"
     MET = "met"
@@ -26,10 +26,10 @@ class Verdict(Enum):
 
 @dataclass(slots=True)
 class TrackedExpectation:
-    """One expectation, and what became of it. Times are seconds from the start of the run.
+    """One expectation and its verdict. Times are in seconds from the start of the run.
 
-    `judge` must be called at every change, and at `from_seconds` and `by_seconds`, since time passes without
-    changes, too. What `always` and `never` forbid may happen again after their `by`.
+    `judge` must be called after every change, and also at `from_seconds` and `by_seconds`, because time passes without
+    changes. `always` and `never` no longer apply after their `by`.
     """
 
     index: int
@@ -40,29 +40,29 @@ class TrackedExpectation:
     say: str
     verdict: Verdict = Verdict.OPEN
     at_seconds: float | None = None  # When it was met or failed.
-    seen: str = ""  # What there was instead, if it failed.
-    is_of_the_end: bool = False  # Whether only the end of the run decides it, so that no verdict is told before.
-    has_subject: bool = False  # Whether there ever was an object that it speaks of.
+    seen: str = ""  # The actual state, if it failed.
+    is_of_the_end: bool = False  # Whether the verdict is only decided and reported at the end of the run.
+    has_subject: bool = False  # Whether an object that it selects has ever existed.
 
     @property
     def text(self) -> str:
-        """The expectation in words."""
+        """The author's description, or else a generated one."""
         return self.say or self.wanted
 
     @property
     def wanted(self) -> str:
-        """What was written down."""
+        """The expectation as the scenario defines it."""
         return f"{self.kind} {self.check.text}"
 
     @property
     def limits(self) -> str:
-        """When it had to hold."""
+        """Describes the expectation's time window."""
         if self.is_of_the_end:
             return f"at {self.by_seconds:g} s"
         return f"between {self.from_seconds:g} s and {self.by_seconds:g} s"
 
     def judge(self, now: float, world: World) -> None:
-        """Looks at the world of this moment."""
+        """Evaluates the expectation against the current objects."""
         self.has_subject = self.has_subject or self.check.has_subject(world)
         if self.verdict is Verdict.FAILED or now < self.from_seconds:
             return
@@ -75,7 +75,7 @@ class TrackedExpectation:
     def _after_met(self, holds: bool, now: float) -> Verdict:
         if holds or self.kind not in LASTING:
             return Verdict.MET
-        return Verdict.OPEN if now < self.by_seconds else Verdict.FAILED  # Until `by` it may come to hold again.
+        return Verdict.OPEN if now < self.by_seconds else Verdict.FAILED  # It may become true again before `by`.
 
     def _while_open(self, holds: bool, now: float) -> Verdict:
         must_happen = self.kind in ("eventually", *LASTING)
@@ -98,11 +98,11 @@ class TrafficExpectation:
     at_seconds: float
     seen: str
     verdict: Verdict
-    written: str = ""  # What was written down, if `text` is the author's sentence.
+    written: str = ""  # The generated description, if `text` is the author's.
 
     @property
     def wanted(self) -> str:
-        """What was written down."""
+        """The expectation as the scenario defines it."""
         return self.written or self.text
 
 

@@ -10,7 +10,7 @@ from kubesim.sim import because
 
 
 async def inject(cluster: SimCluster, fault: Fault) -> None:
-    """Makes the trouble; UnknownTargetError if it names something that does not exist."""
+    """Injects a fault. Raises UnknownTargetError if its target does not exist."""
     faults, verb = cluster.faults, fault.verbs[0]
     value: Any = getattr(fault, verb)
     if verb in ("crash", "restart", "pause", "resume", "corrupt", "wipe", "fill", "free"):
@@ -30,7 +30,10 @@ async def inject(cluster: SimCluster, fault: Fault) -> None:
 
 
 async def inject_in_step(cluster: SimCluster, fault: Fault) -> None:
-    """As `inject`, but a restart of what runs is a reboot. On the bus it is not: a message may come twice."""
+    """Like `inject`, but restarting a running target reboots it.
+
+    A restart over MQTT does not, because a message may be delivered twice.
+    """
     if fault.restart is not None:
         target = cluster.faults.find(fault.restart)
         if not cluster.sim.network.is_down(target.name):

@@ -76,7 +76,7 @@ class KubeletSettings(Model):
 def configuration(
     settings: KubeletSettings | None, folder: Path | None = None, consent: Consent = TRUSTED
 ) -> KubeletConfiguration:
-    """The settings in the kubelet's own terms; `folder` is where the manifests of static Pods are."""
+    """Converts the settings to a `KubeletConfiguration`. `folder` contains the static Pod manifests."""
     if settings is None:
         return DEFAULTS
     hard = DEFAULTS.eviction_hard if settings.eviction_hard is None else settings.eviction_hard
@@ -101,8 +101,8 @@ def configuration(
 
 
 def manifest(path: Path, consent: Consent) -> dict[str, Any]:
-    """A Pod from a file; ValueError if there is none in it."""
-    from kubesim.kubectl import ManifestError, read_manifests  # Few scenarios have any.
+    """Reads a static Pod from a file. Raises ValueError if it has no valid Pod."""
+    from kubesim.kubectl import ManifestError, read_manifests  # Few scenarios have static Pods.
 
     try:
         found = read_manifests(path, consent)[0].object

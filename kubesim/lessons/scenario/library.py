@@ -19,18 +19,18 @@ FILE = "scenario.yaml"
 
 
 def library_folder(name: str = "scenarios") -> Path:
-    """The folder with the scenarios that come with kubesim, or with something else."""
+    """The directory of a built-in library: scenarios, exercises or courses."""
     installed = PACKAGE / f"_{name}"
     return installed if installed.is_dir() else PACKAGE.parent / name
 
 
 def library() -> dict[str, Path]:
-    """Name → scenario.yaml of every scenario in the library, in the order of their numbers."""
+    """Name → scenario.yaml of every built-in scenario, in numerical order."""
     return files_in(library_folder(), FILE)
 
 
 def files_in(folder: Path, file: str) -> dict[str, Path]:
-    """Name → file of every folder in a library that has such a file, in the order of their numbers."""
+    """Name → file for every subdirectory of a library that contains `file`, in numerical order."""
     if not folder.is_dir():
         return {}
     files = sorted(entry / file for entry in folder.iterdir() if (entry / file).is_file())
@@ -38,12 +38,15 @@ def files_in(folder: Path, file: str) -> dict[str, Path]:
 
 
 def find_scenario(file_or_name: str) -> Path:
-    """The scenario.yaml behind a name, a file or a folder; ScenarioError says what there is."""
+    """Resolves a name, file or directory to a scenario file. Raises ScenarioError with suggestions."""
     return find_file(file_or_name, library(), FILE, "scenario")
 
 
 def find_file(file_or_name: str, known: dict[str, Path], file: str, what: str, others: str = "") -> Path:
-    """The file behind a name of a library, a file or a folder; `what` it is, and where the `others` are shown."""
+    """Resolves a library name, file or directory to a file.
+
+    In the error message, `what` names the kind of file and `others` says how to list the available ones.
+    """
     if file_or_name in known:
         return known[file_or_name]
     path = Path(file_or_name)

@@ -40,7 +40,7 @@ PROBLEM = re.compile(r", line (\d+): (?:(?:spec\.)?steps\.\d+)?(.*)", re.DOTALL)
 
 
 class ScenarioError(Exception):
-    """The scenario cannot be run as it is written: file, line, field, and what was expected."""
+    """The scenario is invalid. The message gives the file, line and field, and what was expected."""
 
 
 class Loaded(NamedTuple):
@@ -53,7 +53,7 @@ class Loaded(NamedTuple):
 
     @property
     def folder(self) -> Path:
-        """Where its manifests are looked for."""
+        """The directory that contains its manifests."""
         return self.path.parent
 
     def locate(self, *path: str | int) -> str:
@@ -64,10 +64,10 @@ class Loaded(NamedTuple):
 def load_scenario(
     path: Path, overrides: Sequence[str] = (), *, runs_code: bool = True, consent: Consent = TRUSTED
 ) -> Loaded:
-    """Reads and checks a scenario; `overrides` are `--set` texts such as `cluster.nodes=5`.
+    """Loads and validates a scenario. `overrides` are `--set` values such as `cluster.nodes=5`.
 
-    Without `runs_code` no Python of the scenario's own runs, and nothing that it would do is checked. `consent` is
-    asked before Python is imported or a file outside the scenario's directory is read.
+    Without `runs_code`, the scenario's Python code is neither run nor checked. `consent` is asked before Python is
+    imported or a file outside the scenario's directory is read.
     """
     document = read_document(path, "scenario")
     data: Any = document.object
@@ -85,13 +85,13 @@ def load_scenario(
 
 
 def _sound_parts(data: dict[str, Any]) -> Scenario:
-    """What is valid of an invalid scenario, each part in its place, so that its contents can be checked, too."""
+    """Extracts the valid parts of an invalid scenario, at their original indexes, so that they can be checked too."""
     spec = data["spec"] if isinstance(data.get("spec"), dict) else {}
     steps, expect = (found if isinstance(found := spec.get(name), list) else [] for name in ("steps", "expect"))
     cluster = spec.get("cluster") if isinstance(spec.get("cluster"), dict) else {}
     sound_cluster = _sound(ClusterSpec, cluster, {})
     sound_steps = [_sound(Step, step, {"say": "…"}) for step in steps]
-    if cluster and len(sound_cluster.model_fields_set) < len(cluster):  # Its machines are not known for sure.
+    if cluster and len(sound_cluster.model_fields_set) < len(cluster):  # Its hosts are not known for certain.
         sound_steps = [step.model_copy(update={"fault": None, "etcd": None}) for step in sound_steps]
     parts = {
         "cluster": sound_cluster,
@@ -105,7 +105,7 @@ def _sound_parts(data: dict[str, Any]) -> Scenario:
 
 
 def _sound(model: type[AnyModel], data: Any, defaults: dict[str, Any], otherwise: Any = None) -> AnyModel:
-    """The model without the fields that are wrong; `otherwise`, or only the defaults, if that does not help."""
+    """Validates the model without its invalid fields. If that fails too, uses `otherwise` or the defaults."""
     fields = data if isinstance(data, dict) else {}
     for _ in range(2):
         try:
@@ -117,7 +117,7 @@ def _sound(model: type[AnyModel], data: Any, defaults: dict[str, Any], otherwise
 
 
 def _refuse(problems: list[str]) -> None:
-    """ScenarioError with all problems in the order of their lines; a mistake in a loop counts once."""
+    """Raises ScenarioError if there are problems, sorted by line. An error in a loop is reported once."""
     told: dict[tuple[int, str], str] = {}
     for problem in problems:
         found = PROBLEM.search(problem)
@@ -127,14 +127,14 @@ def _refuse(problems: list[str]) -> None:
 
 
 def written_out(document: Manifest) -> Manifest:
-    """The document without parameters, loops and lists of faults; ScenarioError if one of them is wrong."""
+    """Expands parameters, loops and lists of faults. Raises ScenarioError if one of them is invalid."""
     document, problems = expand_scenario(document)
     _refuse(problems)
     return document
 
 
 def read_document(path: Path, what: str) -> Manifest:
-    """The one YAML document of a file, with the lines of its parts; `what` the file holds."""
+    """Reads a file's single YAML document with its line numbers. `what` names the kind of file in errors."""
     try:
         nodes, contents = compose(read_text(path), str(path))
     except ManifestError as error:
@@ -146,7 +146,7 @@ def read_document(path: Path, what: str) -> Manifest:
 
 
 def validated(model: type[AnyModel], data: Any, document: Manifest) -> AnyModel:
-    """The data as the model has it; ScenarioError has a line for everything that is wrong."""
+    """Validates data against a model. Raises ScenarioError with one line for each error."""
     try:
         return model.model_validate(data)
     except ValidationError as error:
@@ -154,9 +154,9 @@ def validated(model: type[AnyModel], data: Any, document: Manifest) -> AnyModel:
 
 
 def check_contents(loaded: Loaded, *, runs_code: bool = True) -> None:
-    """What the fields alone do not show: files, commands, names and paths. ScenarioError has a line for each mistake.
+    """Validates referenced files, commands, names and paths. Raises ScenarioError with one line for each error.
 
-    Without `runs_code` the scheduler's configuration is not read: its plugins may be Python of the scenario's own.
+    Without `runs_code`, the scheduler configuration is not read, because its plugins may be the scenario's Python code.
     """
     _refuse(list(_problems_in(loaded, runs_code=runs_code)))
 
@@ -170,7 +170,7 @@ def _problems_in(loaded: Loaded, *, runs_code: bool) -> Iterator[str]:
 
 
 def _checks(loaded: Loaded, schema: Schema, *, runs_code: bool) -> Iterator[Callable[[], None]]:
-    """Everything that is checked, in the order of the file."""
+    """Yields all validations in file order."""
     yield partial(_check_name, loaded)
     if runs_code:
         yield partial(_check_scheduler, loaded)
@@ -192,7 +192,7 @@ def _checks(loaded: Loaded, schema: Schema, *, runs_code: bool) -> Iterator[Call
 
 
 def _check_static_pods(loaded: Loaded) -> None:
-    """Their manifests can be read."""
+    """Checks that the static Pod manifests can be read."""
     cluster = loaded.scenario.spec.cluster
     own = [node.kubelet for node in cluster.nodes] if isinstance(cluster.nodes, list) else []
     try:
@@ -211,7 +211,7 @@ def node_names(scenario: Scenario) -> list[str]:
 
 
 def targets(scenario: Scenario) -> list[str]:
-    """Everything that a fault can strike: machines and the processes on them."""
+    """All possible targets of a fault: the hosts and their processes."""
     cluster = scenario.spec.cluster
     nodes = node_names(scenario)
     members = [f"etcd-{number}" for number in range(cluster.etcd_members)] if cluster.etcd_members > 1 else []
@@ -243,7 +243,7 @@ def _overridden(data: dict[str, Any], override: str) -> dict[str, Any]:
 
 
 def _with_value(data: Any, path: list[str], value: Any) -> Any:
-    """A copy with one field changed; a number in the path is a place in a list."""
+    """Returns a copy with one field changed. A number in the path is a list index."""
     name, rest = path[0], path[1:]
     if isinstance(data, list) and name.isdigit() and int(name) < len(data):
         at = int(name)
@@ -289,12 +289,12 @@ def _check_etcd(loaded: Loaded, index: int, step: Step) -> None:
 
 
 def check_command(loaded: Loaded, line: str, *path: str | int) -> None:
-    """A kubectl command that stands at a path of the spec, and the manifests that it names."""
+    """Validates the kubectl command at a path in the spec, and the manifests that it refers to."""
     where, field = loaded.locate("spec", *path), ".".join(map(str, path))
     try:
         command = parse_command(line)
         Kubectl.check(command)
-        # With -R, what is wrong with the files is reported by the step, which may expect that.
+        # With -R, the step itself reports invalid files, because it may expect that error.
         with suppress(KubectlError, ManifestError) if command.switch("recursive") else nullcontext():
             step_manifests(command, StepTerminal(loaded.folder, None, loaded.consent))
     except KubectlError as error:
@@ -319,7 +319,7 @@ def _check_deadline(loaded: Loaded, index: int, expectation: Expectation) -> Non
 
 
 def check_check(loaded: Loaded, schema: Schema, check: Check, *path: str | int) -> None:
-    """A check that stands at a path of the file: its kind, its selector, its fields."""
+    """Validates the kind, selector and fields of the check at a path in the file."""
     where, field = loaded.locate(*path), ".".join(map(str, path[1:]))
     try:
         parsed = parse_check(check)

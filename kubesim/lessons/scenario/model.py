@@ -9,8 +9,8 @@ from pydantic.alias_generators import to_camel
 class Model(BaseModel):
     """Field names are camelCase in the file; an unknown one is an error."""
 
-    # `defer_build`: only the model of a whole file gets a validator, and only when a file is read. Empty defaults
-    # are written `default=[]`, which pydantic copies; for `default_factory=list` it parses a signature, at 20 ms.
+    # With `defer_build`, only the model of a whole file gets a validator, and only when a file is read. Empty defaults
+    # use `default=[]`, which pydantic copies; `default_factory=list` makes it parse a signature, which takes 20 ms.
     model_config = ConfigDict(
         extra="forbid", frozen=True, alias_generator=to_camel, populate_by_name=True, defer_build=True
     )

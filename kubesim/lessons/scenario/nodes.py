@@ -20,7 +20,7 @@ from kubesim.scheduler import ConfigurationError, SchedulerConfiguration
 
 
 def nodes_of(scenario: Scenario, folder: Path | None = None) -> tuple[NodeConfig, ...]:
-    """Its machines; `folder` is where the manifests of their static Pods are."""
+    """The scenario's nodes. `folder` contains the manifests of their static Pods."""
     spec = scenario.spec.cluster
     if isinstance(spec.nodes, int):
         shared = configuration(spec.kubelet, folder)
@@ -32,7 +32,7 @@ def nodes_of(scenario: Scenario, folder: Path | None = None) -> tuple[NodeConfig
 
 
 def with_own_addresses(nodes: Sequence[NodeConfig]) -> tuple[NodeConfig, ...]:
-    """The nodes with the addresses that the numbers in their names give, or by their place if that is not one each."""
+    """Gives the nodes unique addresses: from the numbers in their names if those are unique, else by position."""
     numbers = [node.number for node in nodes]
     if all(numbers) and len(set(numbers)) == len(numbers):
         return tuple(nodes)
@@ -44,7 +44,7 @@ def with_own_addresses(nodes: Sequence[NodeConfig]) -> tuple[NodeConfig, ...]:
 
 
 def cluster_of(scenario: Scenario, seed: int, folder: Path, **more: Any) -> SimCluster:
-    """The cluster that a scenario describes, not booted yet; `more` goes to SimCluster as it is."""
+    """Builds the scenario's cluster without booting it. `more` is passed to SimCluster."""
     spec = scenario.spec.cluster
     profile: Profile = HOLLOW if spec.behavior == "hollow" else PLAUSIBLE
     behaviours = {image: behaviour(found) for image, found in spec.images.items()}
@@ -66,7 +66,7 @@ def cluster_of(scenario: Scenario, seed: int, folder: Path, **more: Any) -> SimC
 
 
 def scheduler_of(scenario: Scenario, folder: Path, consent: Consent = TRUSTED) -> SchedulerConfiguration | None:
-    """How its scheduler is configured; ConfigurationError if the file is wrong."""
+    """The scenario's scheduler configuration. Raises ConfigurationError if the file is invalid."""
     spec = scenario.spec.cluster
     found = None
     if spec.scheduler_config:
@@ -82,7 +82,7 @@ def scheduler_of(scenario: Scenario, folder: Path, consent: Consent = TRUSTED) -
 
 
 def node_config(node: NodeSpec, cluster: ClusterSpec, folder: Path | None = None) -> NodeConfig:
-    """One node in the kubelet's own terms."""
+    """Converts a scenario's node to a `NodeConfig`."""
     capacity = {
         "cpu": str(node.cpu),
         "ephemeral-storage": str(node.disk),

@@ -30,9 +30,10 @@ class PacketStep(Model):
 
 
 async def send(cluster: SimCluster, step: PacketStep) -> str:
-    """Sends them and says what became of them.
+    """Sends the requests and summarizes the results.
 
-    NotReachedError if fewer or more were answered than wanted, ValueError if there is no such sender or target.
+    Raises NotReachedError if the number of responses is not the expected one, and ValueError if the sender or the
+    target does not exist.
     """
     from kubesim.history.packet import trace_packet  # Most scenarios send none.
 
@@ -45,7 +46,7 @@ async def send(cluster: SimCluster, step: PacketStep) -> str:
 
 
 def summary(traces: list[PacketTrace]) -> str:
-    """One verdict, or how often each was given."""
+    """The verdict of a single trace, or the count of each verdict."""
     counts: dict[str, int] = {}
     for trace in traces:
         counts[trace.verdict] = counts.get(trace.verdict, 0) + 1

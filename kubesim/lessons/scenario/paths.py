@@ -20,9 +20,9 @@ PATH = re.compile(rf"{PART}(?:\.{PART})*")
 
 
 def problem_with(path: str, wanted: Any, resource: Resource, schema: Schema) -> str:
-    """What is wrong with a path or the value that is wanted there, or "".
+    """Describes what is wrong with a path or its expected value; "" if both are valid.
 
-    A custom kind's fields are not known and not checked.
+    The fields of custom resources are unknown and are not checked.
     """
     if path == ANY_OF:
         problems = (problem_with(str(key), each[key], resource, schema) for each in wanted for key in each)
@@ -31,7 +31,7 @@ def problem_with(path: str, wanted: Any, resource: Resource, schema: Schema) -> 
 
 
 def _problem_inside(path: str, wanted: Any, resource: Resource, schema: Schema) -> str:
-    """The paths within tests: those into the elements of a list, and those of other fields."""
+    """Validates the paths inside tests: paths into list elements, and references to other fields."""
     if is_reference(wanted):
         other = target_of(wanted["get"])[0] if "get" in wanted else resource
         return _problem_with_path(wanted["field"], None, other, schema)
@@ -66,7 +66,7 @@ def _problem_with_path(path: str, wanted: Any, resource: Resource, schema: Schem
 
 
 def _problem_with_value(value: Any, kind: str) -> str:
-    """A value of another type than the field's never matches. YAML makes a boolean of False, and text of "False"."""
+    """Reports a value of the wrong type, which never matches. In YAML, False is a boolean and "False" a string."""
     if isinstance(value, bool) and kind == STRING:
         return f'this field is a string, but {value} without quotes is not; write "{value}"'
     if isinstance(value, int | float) and kind == STRING:

@@ -37,12 +37,12 @@ WORDS: Mapping[str, str] = {
     "too_short": "expected at least {min_length}",
     "tuple_type": "expected a list",
 }
-ALIKE = 0.65  # Of 1: `sya` is like `say`, `colour` is not like `cluster`.
+ALIKE = 0.65  # Minimum similarity, from 0 to 1: `sya` is close to `say`, `colour` is not close to `cluster`.
 WITHOUT_VALUE = ("extra_forbidden", "missing", "value_error")
 
 
 def words_of(problem: ErrorDetails) -> str:
-    """One problem, with the value that was found; a validator's own sentence as it is."""
+    """Describes one problem with the value that was found. A custom validator's message is kept."""
     kind = problem["type"]
     if kind in WORDS:
         words = WORDS[kind].format(**problem.get("ctx", {}))
@@ -56,9 +56,9 @@ def words_of(problem: ErrorDetails) -> str:
 
 
 def problems_of(error: ValidationError, document: Manifest, model: type[BaseModel]) -> list[str]:
-    """Everything that is wrong in a document, in the order of its lines: a sentence each, with file, line and field.
+    """Lists all errors in a document in line order, each with its file, line and field.
 
-    Of several complaints about one value the deepest counts: the others are of types that it was not meant to have.
+    Of several errors for one value, only the deepest is kept: the others come from other branches of a union type.
     """
     found = sorted(error.errors(), key=lambda each: (document.line_of(field_of(each)), -len(each["loc"])))
     told: dict[str, str] = {}
@@ -72,7 +72,7 @@ def problems_of(error: ValidationError, document: Manifest, model: type[BaseMode
 
 
 def field_of(problem: ErrorDetails) -> str:
-    """Where a problem is, as a reader knows it: without the branches of unions, which pydantic names in its paths."""
+    """The path of the invalid field, without the union branches that pydantic includes in its paths."""
     return ".".join(str(part) for part in problem["loc"] if not _is_branch(part))
 
 
@@ -81,7 +81,7 @@ def _is_branch(part: str | int) -> bool:
 
 
 def _near(problem: ErrorDetails, model: type[BaseModel]) -> str:
-    """The known field whose name is most like an unknown one."""
+    """Suggests the known field that is most similar to an unknown one."""
     *path, name = problem["loc"]
     models = [model]
     for part in path:

@@ -31,7 +31,7 @@ class Choice(Model):
 
 
 class Reply(NamedTuple):
-    """What is said to an answer. `right` is None if there was no answer, or nothing to judge it by."""
+    """The feedback on an answer. `right` is None if there was no answer, or the question has no correct one."""
 
     right: bool | None
     text: str
@@ -71,7 +71,7 @@ class Question(Model):
         return dict(zip(ascii_lowercase, self.choices, strict=False))
 
     def reply(self, given: str) -> Reply:
-        """The reply to a choice's letter, to free text, or to nothing."""
+        """Returns the feedback for a choice's letter, free text or an empty answer."""
         chosen = self.lettered.get(given.lower())
         best = next((choice for choice in self.choices if choice.right), None)
         right = None
@@ -85,7 +85,7 @@ class Question(Model):
         return Reply(right, " ".join(part.strip() for part in (*parts, self.answer) if part))
 
     def as_data(self) -> dict[str, Any]:
-        """The question as lines, recordings and pages have it."""
+        """The question as plain data, for narration lines, recordings and pages."""
         return self.model_dump(exclude_defaults=True, exclude={"after"})
 
 

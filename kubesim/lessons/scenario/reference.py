@@ -1,4 +1,4 @@
-"""The field reference of scenario files, made from the models that read them.
+"""The field reference of scenario files, generated from their models.
 
 python -m kubesim.lessons.scenario.reference > docs/reference/scenarios.md
 """
@@ -99,7 +99,7 @@ def reference() -> str:
 
 
 def reachable(model: type[BaseModel], seen: set[type[BaseModel]] | None = None) -> Iterator[type[BaseModel]]:
-    """A model and every model that its fields speak of, in the order in which a reader meets them."""
+    """Yields a model and every model that its fields refer to, in reading order."""
     seen = set() if seen is None else seen
     if model in seen:
         return
@@ -130,9 +130,9 @@ def section(model: type[BaseModel]) -> str:
 
 
 def type_words(model: type[BaseModel], name: str) -> str:
-    """A field's type, as it is written in the model, in words; models are links."""
+    """Describes a field's declared type, with links to other models."""
     annotation = model.model_fields[name].annotation
-    for part in (annotation, *get_args(annotation)):  # Itself, or beside None.
+    for part in (annotation, *get_args(annotation)):  # The type itself, or a member of a union with None.
         if get_origin(part) is Literal:
             return " or ".join(f"`{word}`" for word in get_args(part))
     written = next(each.__annotations__[name] for each in model.__mro__ if name in each.__annotations__)
@@ -152,7 +152,7 @@ def linked_word(word: str, models: set[str]) -> str:
 
 
 def default_words(field: Any) -> str:
-    """What holds if the field is absent."""
+    """Describes a field's default value."""
     if field.is_required():
         return "required"
     default = field.default

@@ -52,7 +52,7 @@ class RegistryAction(Model):
 
     @property
     def verb(self) -> str:
-        """Which one is given."""
+        """The action that is set."""
         return next(verb for verb in VERBS if getattr(self, verb) is not None)
 
 
@@ -61,7 +61,7 @@ RegistryActions = Annotated[list[RegistryAction], BeforeValidator(as_list)]
 
 
 def act(registries: Registries, action: RegistryAction) -> str:
-    """Does it, and tells the registries' listeners; the result says what was done."""
+    """Applies an action, notifies the registries' listeners, and returns a description of what was done."""
     done = _carry_out(registries, action)
     registries.announce(action.model_dump(mode="json", by_alias=True, exclude_unset=True))
     return done

@@ -40,9 +40,10 @@ from kubesim.lessons.scenario.traffic import Load, traffic_expectations
 from kubesim.sim import Record, Simulation, Tasks, because
 
 LAST_EVENTS = 5
-NO_SEED = -1  # Of a run in which chance is not ours.
-ADDONS_SECONDS = 30  # They start before a scenario's own time begins.
-REVISIONS_BUMPED = 1_000_000_000  # What etcd's manual recommends: more than can have been written since the snapshot.
+NO_SEED = -1  # The seed of a run on a real cluster, whose randomness kubesim does not control.
+ADDONS_SECONDS = 30  # Addons start before the scenario's time begins.
+# As etcd's docs recommend: more revisions than can have been written since the snapshot.
+REVISIONS_BUMPED = 1_000_000_000
 
 
 class RunResult(msgspec.Struct):
@@ -52,7 +53,7 @@ class RunResult(msgspec.Struct):
     seed: int
     seconds: float  # Virtual time from the start of the run to its end.
     judged: list[TrackedExpectation | TrafficExpectation]
-    last_lines: list[Line]  # The last lines told before the first failure, or before the end.
+    last_lines: list[Line]  # The last lines narrated before the first failure, or before the end.
 
     @property
     def ok(self) -> bool:
@@ -93,12 +94,12 @@ class Stage(Protocol):
     observer: Observer
 
     async def run_until(self, holds: Callable[[], bool], *, timeout_seconds: float, what: str) -> None:
-        """Lets time pass until `holds()`; NotReachedError after `timeout_seconds`."""
+        """Waits until `holds()` is true. Raises NotReachedError after `timeout_seconds`."""
         ...
 
 
 class StagedRun:
-    """One run of one scenario on a cluster that runs already. `inject` makes a fault."""
+    """One run of a scenario on a cluster that is already running. `inject` injects a fault."""
 
     server = "v1.36.2"
 
@@ -130,11 +131,11 @@ class StagedRun:
         self._origin_ns = 0
         self._judging = False
         self._counted: list[TrafficExpectation] = []
-        self._ticked: set[int] = set()  # Expectations that were told as met.
+        self._ticked: set[int] = set()  # Expectations that have been reported as met.
         self.wait_for_answer: Callable[[Question], Awaitable[None]] | None = None
 
     async def play(self) -> RunResult:
-        """Takes all steps and returns the verdicts."""
+        """Runs all steps and returns the verdicts."""
         cluster = self.stage
         waited_for = [parse_check(step.when) for step in self.scenario.spec.steps if step.when is not None]
         checks = (*(one.check for one in self.judged), *waited_for)
@@ -178,7 +179,7 @@ class StagedRun:
     # -- steps ----------------------------------------------------------------------------------------
 
     async def _take_steps(self, tasks: Tasks) -> str:
-        """All of them at their times, then the rest of the run. Returns what a step waited for in vain, if one did."""
+        """Runs each step at its time, then waits for the end. Returns an error if a `when` was never met, else ""."""
         started, until = 0.0, self.scenario.spec.until
         for number, step in enumerate(self.scenario.spec.steps):
             if step.when is None:
@@ -197,9 +198,9 @@ class StagedRun:
         return ""
 
     async def _wait_for(self, when: Check, seconds: float) -> str:
-        """Waits until it holds. If it does not in time, returns what was wanted and what there is."""
+        """Waits until the check passes. On a timeout, returns the expected and the actual state."""
         check, observer = parse_check(when, self.stage.sim.clock), self.stage.observer
-        whole = math.floor(seconds) if check.is_timed else 0  # An age is reached without any change to wake us.
+        whole = math.floor(seconds) if check.is_timed else 0  # Poll, because an age is reached without any change.
         for limit in (*[1.0] * whole, seconds - whole):
             with suppress(NotReachedError):
                 await self.stage.run_until(lambda: check.holds(observer.latest), timeout_seconds=limit, what=check.text)
@@ -239,15 +240,15 @@ class StagedRun:
             self.narrator.say("packet", await self._send(number, step.packet), "output")
 
     def _act_on_registry(self, action: RegistryAction) -> str:
-        """Registries are simulated with a cluster; a real one has its own."""
+        """Skips the action: only a simulated cluster has simulated registries."""
         return f"skipped on a real cluster ({', '.join(action.model_dump(exclude_defaults=True))})"
 
     async def _act_on_etcd(self, action: str) -> None:
-        """The etcd of a real cluster is left alone."""
+        """Skips the action: the etcd of a real cluster is never touched."""
         self.narrator.say("etcd", f"skipped on a real cluster ({action})", "fault")
 
     async def _send(self, _: int, packet: PacketStep) -> str:
-        """The rules and routes of a real cluster cannot be read."""
+        """Skips the step: the proxy rules and routes of a real cluster cannot be read."""
         return f"{packet.from_} → {packet.to}: skipped on a real cluster"
 
     async def _command(self, number: int, step: Step, line: str) -> None:
@@ -263,7 +264,7 @@ class StagedRun:
         except (ApiError, KubectlError, ManifestError, TransportError) as error:
             self.stage.observer.flush()
             if step.refused and any(step.refused in text for text in (str(error), *printed)):
-                told = str(error).replace(f"{self.loaded.folder}/", "")  # A recording is the same on every machine.
+                told = str(error).replace(f"{self.loaded.folder}/", "")  # Recordings must not depend on the machine.
                 self.narrator.say("", f"refused, as expected: {told}", "output")
                 return
             how = f'was refused, but not with "{step.refused}"' if step.refused else "was refused"
@@ -278,7 +279,7 @@ class StagedRun:
         return []
 
     def _count(self, loads: list[Load]) -> None:
-        """The end: what became of all requests."""
+        """Reports the results of all requests at the end of the run."""
         for load in loads:
             self.narrator.say(load.actor, load.report.words(), "output")
             if self._writer is not None:
@@ -292,7 +293,7 @@ class StagedRun:
                 share = f" ({entry.seen})" if entry.written else ""
                 self.narrator.verdict(f"{'✔' if met else '✘'} {entry.text}{share}", "met" if met else "failed")
 
-    # -- looking on -----------------------------------------------------------------------------------
+    # -- observing ------------------------------------------------------------------------------------
 
     def _changed(self, change: Change) -> None:
         if self._writer is not None:
@@ -303,13 +304,13 @@ class StagedRun:
             loop.call_at_ns(loop.now_ns, self._judge)
 
     def _judge(self) -> None:
-        """Once per instant at most, after everything of the instant has been published."""
+        """Evaluates the expectations, at most once per instant and after all its changes have been published."""
         self._judging = False
         for entry in self.judged:
             self._decide(entry)
 
     def _schedule_judging(self) -> None:
-        """Time passes without changes, too: looks when the window of an expectation opens and when it closes."""
+        """Schedules evaluations at the start and end of each expectation's window, since no change may occur then."""
         times = {time for entry in self.judged for time in (entry.from_seconds, entry.by_seconds)}
         if any(entry.check.is_timed for entry in self.judged):
             times.update(range(int(self.scenario.spec.until)))  # Timestamps have whole seconds.
@@ -334,7 +335,7 @@ class StagedRun:
             self.narrator.verdict(f"✘ {'no longer met: ' if was_ticked else ''}{entry.text}", "failed", kind)
 
     def _tell_last_verdicts(self) -> None:
-        """What only the end decides, and what holds only because a name is misspelt."""
+        """Reports the verdicts that the end decides, and warns of expectations whose object never existed."""
         for entry in self.judged:
             if entry.is_of_the_end:
                 self._tell_verdict(entry)
@@ -374,7 +375,7 @@ class StagedRun:
 
 
 class ScenarioRun(StagedRun):
-    """One run of one scenario, on the simulated cluster that it describes or on one that runs already."""
+    """One run of a scenario, on a new simulated cluster or on one that is already running."""
 
     def __init__(
         self,
@@ -397,12 +398,12 @@ class ScenarioRun(StagedRun):
         )  # fmt: skip
 
     async def play(self) -> RunResult:
-        """Takes all steps and returns the verdicts. The cluster has booted."""
+        """Runs all steps and returns the verdicts. The cluster must have booted."""
         await self._enable_addons()
         return await super().play()
 
     def _host_call_refusal(self, webhook: Object) -> str:
-        """Only a run with --speed gets this far: in virtual time no URL is called."""
+        """Asks for consent to call a webhook's URL, and returns the refusal or "". Only runs with --speed call URLs."""
         try:
             self.loaded.consent.ask(CALLS_URL, webhook["clientConfig"]["url"])
         except ScenarioError as error:
@@ -434,7 +435,7 @@ class ScenarioRun(StagedRun):
             raise ScenarioError(f"{where}: steps.{number}.packet: {error}") from None
 
     async def _enable_addons(self) -> None:
-        """Those that the scenario asks for, before its time begins."""
+        """Enables the scenario's addons before its time begins."""
         names = self.scenario.spec.cluster.addons
         if not names:
             return

@@ -184,12 +184,12 @@ class Fault(Model):
 
     @property
     def verbs(self) -> list[str]:
-        """The verbs that are given: exactly one once validated."""
+        """The verbs that are set; exactly one after validation."""
         return [verb for verb in FAULT_VERBS if getattr(self, verb) is not None]
 
     @property
     def names(self) -> tuple[str, ...]:
-        """What it strikes: a host or component, or the two ends of a link."""
+        """The fault's targets: a host or component, or the two ends of a link."""
         value: str | tuple[str, ...] = getattr(self, self.verbs[0])
         return (value,) if isinstance(value, str) else value
 
@@ -256,12 +256,12 @@ class Expectation(Model):
 
     @property
     def kinds(self) -> list[str]:
-        """Which of the kinds are given: exactly one once validated."""
+        """The kinds of expectation that are set; exactly one after validation."""
         return [kind for kind in EXPECTATIONS if getattr(self, to_snake(kind)) is not None]
 
     @property
     def check(self) -> Check:
-        """The check inside."""
+        """The expectation's check."""
         check = getattr(self, to_snake(self.kinds[0]))
         assert isinstance(check, Check)
         return check
@@ -278,7 +278,7 @@ SHARE = r"(100|\d\d?(\.\d+)?) ?%"
 
 
 def parse_share(value: object) -> float:
-    """The number from 0 to 1 of `10%`. A bare number is refused: it could mean a count of requests."""
+    """Parses `10%` into a number from 0 to 1. A bare number is rejected, because it could mean a request count."""
     if not re.fullmatch(SHARE, str(value)):
         raise ValueError("expected a percentage from 0% to 100%, such as 10%")
     return float(str(value).removesuffix("%")) / 100
@@ -308,7 +308,7 @@ class Answers(Model):
 
     @property
     def bounds(self) -> tuple[float, float]:
-        """The least and the greatest share."""
+        """The minimum and maximum share."""
         if self.at_most is None:
             return 1.0 if self.at_least is None else self.at_least, 1.0
         return self.at_least or 0.0, self.at_most
@@ -348,7 +348,7 @@ class Traffic(Model):
         return self
 
     def rate_at(self, seconds: float) -> float:
-        """Requests a second, so long after the beginning: a curve goes straight from point to point."""
+        """The request rate `seconds` after the load starts. A load curve is interpolated linearly."""
         if isinstance(self.rate, float):
             return self.rate
         before = self.rate[0]

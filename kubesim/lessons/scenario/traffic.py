@@ -27,37 +27,37 @@ OUTSIDE = "outside"
 TIMED_OUT, NO_NAME = "timed out", "name not found"
 NO_NAME_OUTSIDE = "name not found outside the cluster (send from a node or a Pod)"
 IN_FLIGHT_MAX = 10_000
-QUIET_SECONDS = 2.0  # Without a failure: what was wrong is over.
+QUIET_SECONDS = 2.0  # An outage is over after this long without a failure.
 OK_CODES = range(200, 400)
 Tell = Callable[[str, str, str], None]  # Actor, text, style.
 
 
 @dataclass
 class Report:
-    """What became of the requests of one load. Latencies are seconds of virtual time, of answered requests."""
+    """The results of one load's requests. Latencies are in virtual seconds and only cover successful requests."""
 
     name: str
     sent: int = 0
     answered: int = 0
-    failures: Counter[str] = field(default_factory=Counter)  # By what went wrong.
-    pods: Counter[str] = field(default_factory=Counter)  # Who answered.
-    meant: Counter[int] = field(default_factory=Counter)  # Answers that fit, by the place in `answers`.
+    failures: Counter[str] = field(default_factory=Counter)  # By reason.
+    pods: Counter[str] = field(default_factory=Counter)  # By the Pod that responded.
+    meant: Counter[int] = field(default_factory=Counter)  # Matching responses, by index in `answers`.
     latencies: list[float] = field(default_factory=list)
     first_failure: float | None = None  # Seconds from the start of the run.
     last_failure: float | None = None
 
     @property
     def failed(self) -> int:
-        """How many got no good answer."""
+        """The number of failed requests."""
         return sum(self.failures.values())
 
     def quantile(self, share: float) -> float:
-        """A latency that this share of the answers did not exceed; 0 without answers."""
+        """The latency that this share of the responses did not exceed; 0 if there are none."""
         ordered = sorted(self.latencies)
         return ordered[min(len(ordered) - 1, int(share * len(ordered)))] if ordered else 0.0
 
     def summary(self) -> dict[str, Any]:
-        """The facts, for programs."""
+        """The results as plain data."""
         return {
             "name": self.name,
             "sent": self.sent,
@@ -71,7 +71,7 @@ class Report:
         }
 
     def words(self) -> str:
-        """The facts in a sentence."""
+        """The results in one sentence."""
         text = f"{self.answered} of {self.sent} requests were answered"
         if self.pods:
             text += f" by {len(self.pods)} Pod{'s' if len(self.pods) > 1 else ''}"
@@ -84,7 +84,7 @@ class Report:
 
 
 def traffic_expectations(load: Load, end: float) -> list[TrafficExpectation]:
-    """What was expected of a load, decided."""
+    """Evaluates the expectations of a load."""
     traffic, report = load.traffic, load.report
     found = []
     for verb, count, number in (
@@ -136,18 +136,18 @@ class Load:
         self.report = Report(traffic.name)
         self.actor = f"traffic/{traffic.name}"
         self._cluster = cluster
-        end = max(0.0, until - traffic.timeout)  # The last answers come before the run ends.
+        end = max(0.0, until - traffic.timeout)  # The last responses must arrive before the run ends.
         self.until = end if traffic.until is None else min(traffic.until, end)
         self._now = now
         self._tell = tell
         self._failing_since: float | None = None
-        self._failed_before = 0  # In earlier troubles.
+        self._failed_before = 0  # The failures of earlier outages.
         url = urlsplit(traffic.to if "://" in traffic.to else f"http://{traffic.to}")
         self._host, self._port, self._path = url.hostname or "", url.port or 80, url.path or "/"
         self._selectors = [parse_label_selector(answers.selector) for answers in traffic.answers]
 
     async def run(self) -> None:
-        """Sends until its time is over, and waits for the last answers."""
+        """Sends requests until its end time, then waits for the last responses."""
         await asyncio.sleep(max(0.0, self.traffic.at - self._now()))
         async with Tasks(f"traffic/{self.traffic.name}") as tasks:
             if self.traffic.clients:
@@ -159,7 +159,7 @@ class Load:
             await asyncio.sleep(self.traffic.timeout)
 
     async def _send_at_rate(self, tasks: Tasks) -> None:
-        """Requests at exact distances; a curve goes straight from point to point."""
+        """Sends evenly spaced requests at the current rate, regardless of responses."""
         begun = self._now()
         while (now := self._now()) < self.until:
             rate = self.traffic.rate_at(now - begun)
@@ -173,17 +173,17 @@ class Load:
     async def _client(self) -> None:
         while self._now() < self.until:
             await self._request()
-            await asyncio.sleep(max(self.traffic.think, 0.001))  # No client is faster than its machine.
+            await asyncio.sleep(max(self.traffic.think, 0.001))  # A minimum pause, so that virtual time advances.
 
     async def _request(self) -> None:
-        """One request, from the name to the answer."""
+        """Sends one request, including its DNS lookup, and records the result."""
         self.report.sent += 1
         started = self._now()
         try:
             async with asyncio.timeout(self.traffic.timeout):
                 failure, reply = await self._exchange()
                 if failure == LOST:
-                    await asyncio.sleep(self.traffic.timeout)  # A lost packet is not reported.
+                    await asyncio.sleep(self.traffic.timeout)  # The sender only notices a lost packet by its timeout.
         except TimeoutError:
             failure, reply = TIMED_OUT, None
         if reply is not None and reply.outcome == ANSWERED and self.traffic.answers:
@@ -206,7 +206,7 @@ class Load:
                 return ("no DNS server" if found.reason == "timeout" else NO_NAME), None
             address = found.addresses[0]
         elif (known := self._cluster.pod_network.routes.address_of(self._host)) != "":
-            address = known  # The name of a machine.
+            address = known  # The name of a host.
         elif self._asks_by_name():
             return NO_NAME_OUTSIDE, None
         call = HttpCall(path=self._path, headers={"host": self._host})
@@ -216,7 +216,7 @@ class Load:
         return (f"HTTP {reply.code}" if reply.outcome == ANSWERED else reply.outcome), reply
 
     def _sender(self) -> tuple[str, str, str]:
-        """Machine, address and namespace of the present sender."""
+        """The current sender's node, address and namespace."""
         source = self.traffic.source or self._default_sender()
         if source == OUTSIDE:
             return OUTSIDE, "", ""
@@ -230,7 +230,7 @@ class Load:
         return stored.object["spec"]["nodeName"], status["podIP"], stored.namespace
 
     def _asks_by_name(self) -> bool:
-        """Whether the target is a name that only the cluster's DNS can know."""
+        """Whether the target is a name that only the cluster DNS resolves."""
         is_address = ":" in self._host or self._host.replace(".", "").isdigit()
         return not is_address and not self._cluster.pod_network.routes.address_of(self._host)
 
@@ -246,7 +246,7 @@ class Load:
             self.report.meant[index] += fits and self._selectors[index].matches(labels)
 
     def _note_recovery(self) -> None:
-        """Once none has failed for a while, the trouble is over."""
+        """Reports the end of an outage once no request has failed for QUIET_SECONDS."""
         since, last = self._failing_since, self.report.last_failure
         if since is not None and last is not None and self._now() - last >= QUIET_SECONDS:
             failed = self.report.failed - self._failed_before

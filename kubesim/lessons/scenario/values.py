@@ -13,7 +13,7 @@ DURATION = re.compile(r"(?:(\d+(?:\.\d+)?)h)?(?:(\d+(?:\.\d+)?)m(?!s))?(?:(\d+(?
 
 
 def parse_duration(value: object) -> float:
-    """Seconds of `90`, `90s`, `1m30s`, `2h` or `250ms`; ValueError otherwise."""
+    """Parses `90`, `90s`, `1m30s`, `2h` or `250ms` into seconds. Raises ValueError for anything else."""
     if (isinstance(value, int | float) and not isinstance(value, bool)) or (
         isinstance(value, str) and re.fullmatch(r"[0-9]+(\.[0-9]+)?", value)
     ):
@@ -33,7 +33,7 @@ Seconds = Annotated[float, BeforeValidator(parse_duration)]
 
 
 def checked_quantity(value: Any) -> Any:
-    """The quantity as it is written; ValueError if it is none."""
+    """Returns a quantity unchanged. Raises ValueError if it is invalid."""
     try:
         is_good = milli(value) >= 0
     except (ValueError, TypeError, AttributeError):
@@ -47,7 +47,7 @@ Quantity = Annotated[str | int | float, BeforeValidator(checked_quantity)]
 
 
 def as_list(value: Any) -> Any:
-    """One thing stands for a list of one."""
+    """Wraps a single string or mapping in a list."""
     return [value] if isinstance(value, str | dict) else value
 
 

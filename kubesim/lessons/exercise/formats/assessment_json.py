@@ -1,6 +1,6 @@
-"""Mock exams: a folder with `assessment.json`, as the CK-X simulator has them.
+"""Mock exams: a directory with `assessment.json`, in the format of the CK-X simulator.
 
-It and the files beside it say:
+These fields and neighbouring files are read:
 
     questions[]                     id, question, concepts
       .verification[]               description, verificationScriptFile, weightage
@@ -23,13 +23,13 @@ from kubesim.lessons.scenario import ScenarioError
 FILE = "assessment.json"
 ANSWER_HEADING = re.compile(r"^#+ *Question +(\w+)[^\n]*\n", re.MULTILINE | re.IGNORECASE)
 WORKERS_MAX = 100
-# Questions name the nodes of the cluster there.
+# Questions refer to the nodes of CK-X's cluster by name.
 SERVER = "k3d-cluster-server-0"
 AGENT = "k3d-cluster-agent-"
 
 
 def read(path: Path) -> Task:
-    """The exam of an `assessment.json`: its questions are open from the beginning."""
+    """Loads the exam in an `assessment.json`. All its questions are open from the start."""
     questions = json_file(path).parts("questions")
     if not questions:
         raise ScenarioError(f"{path}: there are no questions")
@@ -70,7 +70,7 @@ def question(path: Path, fields: Fields, solutions: dict[str, str]) -> Step:
 
 
 def verification(path: Path, fields: Fields) -> Path | None:
-    """The script of a check. One that is missing gives no points, as in CK-X, and does not stop the exam."""
+    """The script of a check. As in CK-X, a missing script earns no points and does not stop the exam."""
     name = "verificationScriptFile"
     folder = "scripts/validation"
     return fields.files(name, folder=folder)[0] if (path.parent / folder / fields.text(name)).exists() else None

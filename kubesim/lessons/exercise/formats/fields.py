@@ -36,34 +36,34 @@ class Fields:
         return ""
 
     def needed(self, name: str) -> str:
-        """A text that must be there."""
+        """A required string."""
         return self.text(name) or self.refuse(name, "is missing")
 
     def number(self, name: str, default: int) -> int:
-        """A whole number, which may be written as text."""
+        """An integer, which may be written as a string."""
         text = self.text(name)
         if text and not text.isdecimal():
             raise self.wrong(name, f'must be an integer, not "{text}"')
         return int(text) if text else default
 
     def part(self, name: str) -> Fields:
-        """A mapping inside; an empty one if it is not there."""
+        """A nested mapping; empty if the field is absent."""
         return Fields(self._path, self._content.get(name) or {}, f"{self._place}{name}")
 
     def parts(self, name: str) -> list[Fields]:
-        """A list of mappings inside; an empty one if it is not there."""
+        """A list of mappings; empty if the field is absent."""
         found = self._content.get(name) or []
         if not isinstance(found, list):
             raise self.wrong(name, f"must be a list, not {kind_of(found)}")
         return [Fields(self._path, each, f"{self._place}{name}.{index}") for index, each in enumerate(found)]
 
     def texts(self, name: str) -> list[str]:
-        """A list of texts inside."""
+        """A list of strings; empty if the field is absent."""
         found = self._content.get(name) or []
         return [str(each) for each in found] if isinstance(found, list) else [str(found)]
 
     def files(self, *names: str, folder: str = "") -> tuple[Path, ...]:
-        """The files that these fields name, those that are given."""
+        """The files that these fields refer to. Unset fields are skipped."""
         return tuple(self._file(name, folder) for name in names if self.text(name))
 
     def markdown(self, name: str) -> str:
@@ -71,11 +71,11 @@ class Fields:
         return "".join(path.read_text(encoding="utf-8", errors="replace") for path in self.files(name))
 
     def wrong(self, name: str, what: str) -> ScenarioError:
-        """The error about a field."""
+        """Builds the error for an invalid field."""
         return ScenarioError(f"{self._path}: {self._place}{name} {what}")
 
     def refuse(self, name: str, what: str) -> str:
-        """Raises the error about a field."""
+        """Raises the error for an invalid field."""
         raise self.wrong(name, what)
 
     def _file(self, name: str, folder: str) -> Path:

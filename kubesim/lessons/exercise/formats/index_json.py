@@ -1,4 +1,4 @@
-"""Killercoda's scenarios: a folder with `index.json`.
+"""Killercoda's scenarios: a directory with `index.json`.
 
     title, description
     details.intro, details.steps[], details.finish    title, text (a Markdown file), and scripts:
@@ -9,8 +9,8 @@
 
     details.assets.host01[]                           file (a pattern in the folder assets), target, chmod
 
-`<details>` blocks of a text are hints, or the solution if their summary says so. Only assets for root's home folder are
-put there; other targets belong to the user's machine.
+The `<details>` blocks of a text are hints, or the solution if their summary says so. Only assets for root's home
+directory are copied; other targets would be on the user's machine.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ FILE = "index.json"
 SCRIPTS = ("background", "courseData", "foreground", "code")
 DETAILS = re.compile(r"<details>\s*<summary>(.*?)</summary>(.*?)</details>", re.DOTALL | re.IGNORECASE)
 SOLUTION = re.compile(r"solution|answer", re.IGNORECASE)
-CLICKS = re.compile(r"\{\{[^{}]*\}\}")  # `{{exec}}` after a command makes it a button there.
+CLICKS = re.compile(r"\{\{[^{}]*\}\}")  # In Killercoda, `{{exec}}` turns a command into a button.
 TAGS = re.compile(r"</?(br|b|i|em|strong|p|div|span|center|small|img|a|h\d|hr|details|summary)\b[^<>]*>", re.IGNORECASE)
 ROOTS_HOME = re.compile(r"(~|/root)(/|$)")
 EXECUTABLE = re.compile(r"[+=][rw]*x|[1357][0-7]{2}$")
@@ -35,7 +35,7 @@ TWO_NODES = re.compile(r"2nodes?")
 
 
 def read(path: Path) -> Task:
-    """The scenario of an `index.json`: a step begins when the one before it is done."""
+    """Loads the scenario in an `index.json`. Each step starts when the previous one is done."""
     index = json_file(path)
     details = index.part("details")
     steps = [step(each, number) for number, each in enumerate(details.parts("steps"), 1)]

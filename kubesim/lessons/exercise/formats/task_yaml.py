@@ -42,7 +42,7 @@ def read(path: Path) -> Task:
 
 
 def script(path: Path, task: Fields, field: str, usual: str) -> tuple[Path, ...]:
-    """The script that a field names, or the one with the usual name."""
+    """The script that a field names, or else the one with the default name."""
     found = path.resolve().parent / usual
     return task.files(field) or ((found,) if found.is_file() else ())
 
@@ -62,5 +62,5 @@ def answer_check(part: Fields) -> Check:
 
 
 def first_sentence(text: str) -> str:
-    """As a title."""
+    """The first sentence of a text, for use as a title."""
     return re.split(r"(?<=[.?!])\s", " ".join(text.split()), maxsplit=1)[0]
