@@ -121,7 +121,7 @@ class ApiServers(ApiServerEndpoint):
             self.processes.append(host.add(endpoint.name, main))
 
     async def _run(self, endpoint: ApiServerEndpoint, make: Callable[[str], ApiServer]) -> None:
-        """One run of one server's process."""
+        """The main function of one API server process, from its start until it stops."""
         server = make(endpoint.name)
         await server.start()
         endpoint.server = server

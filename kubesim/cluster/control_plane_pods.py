@@ -35,10 +35,10 @@ from kubesim.runtime.simulated_runtime import SimulatedRuntime
 NAMESPACE = "kube-system"
 VERSION = "v1.36.2"
 ETCD_VERSION = "3.6.8-0"
-REVISIONS_BUMPED = 1_000_000_000  # As `etcdutl snapshot restore --bump-revision`: every watch begins anew.
+REVISIONS_BUMPED = 1_000_000_000  # Like `etcdutl snapshot restore --bump-revision`, this restarts every watch.
 SERVICES = "10.96.0.0/12"
 PODS_CIDR = "10.244.0.0/16"
-# By component: the directories and files of its machine that it mounts.
+# By component: the host directories and files that it mounts.
 CERTIFICATES = {"ca-certs": "/etc/ssl/certs", "k8s-certs": "/etc/kubernetes/pki"}
 HOST_PATHS = {
     "etcd": {"etcd-certs": "/etc/kubernetes/pki/etcd", "etcd-data": "/var/lib/etcd"},
@@ -100,7 +100,7 @@ class ControlPlanePods:
         configuration = msgspec.structs.replace(node.configuration, static_pods=self._folder)
         self.node = msgspec.structs.replace(node, configuration=configuration, images=(*node.images, *images))
         self._cluster: SimCluster | None = None
-        self._data_directory = ""  # From which etcd was restored.
+        self._data_directory = ""  # The directory that etcd was last restored from.
         self._restoring: asyncio.Task[None] | None = None
 
     def follow(self, cluster: SimCluster) -> None:
@@ -121,7 +121,7 @@ class ControlPlanePods:
             kubelet.read_manifests()
 
     def _container_changed(self, _uid: str, container: Container) -> None:
-        """Lets a component follow its container, if its manifest was changed on the node."""
+        """Starts or stops a component with its container, if its manifest was edited on the node."""
         cluster = self._cluster
         assert cluster is not None, "it is followed"
         if container.name not in HOST_PATHS or f"{container.name}.yaml" not in written_manifests(
@@ -146,7 +146,7 @@ class ControlPlanePods:
         state = None if file is None or directory == self._data_directory else snapshot_in(file.data)
         if state is not None and isinstance(cluster.etcd, Balancer):
             self._data_directory = directory
-            bump = cluster.etcd.cluster.store.revision + REVISIONS_BUMPED  # Beyond an earlier restore, too.
+            bump = cluster.etcd.cluster.store.revision + REVISIONS_BUMPED  # Also exceeds an earlier restore's bump.
             self._restoring = cluster.sim.loop.create_task(cluster.etcd.cluster.restore(state, bump), name="restore")
 
     def _see(self, change: Change) -> None:
@@ -173,7 +173,7 @@ class ControlPlanePods:
 
 
 def data_directory(etcd: Mapping[str, Any]) -> str:
-    """Where on the machine etcd's --data-dir is; "" if no hostPath is mounted there."""
+    """The host path of etcd's --data-dir; "" if no hostPath volume is mounted there."""
     container = etcd["spec"]["containers"][0]
     flags = dict(word.partition("=")[::2] for word in container.get("command") or ())
     mounts = {each.get("mountPath"): each.get("name") for each in container.get("volumeMounts") or ()}

@@ -56,12 +56,12 @@ class MetricsServer:
         self.informers = Informers(sim, client)
         self._nodes = self.informers.of(NODES)
         self._pods = self.informers.of(PODS)
-        self._groups = PodGroups(self._pods)  # Autoscalers ask for the same few Pods again and again.
+        self._groups = PodGroups(self._pods)  # HPAs query the same few Pods repeatedly.
         self._of_nodes: dict[str, Sample] = {}
         self._of_pods: dict[str, dict[str, Sample]] = {}  # By node, then by UID.
 
     async def run(self) -> None:
-        """Works until cancelled."""
+        """Runs until it is cancelled."""
         try:
             self._tasks.spawn(self.informers.run(), "informers")
             await self._nodes.wait_synced()
@@ -74,10 +74,10 @@ class MetricsServer:
             self._sim.network.detach(METRICS_SERVER_ENDPOINT)
             await self._tasks.stop()
 
-    # -- asking the kubelets ------------------------------------------------------------------------------
+    # -- scraping the kubelets ----------------------------------------------------------------------------
 
     async def _scrape(self) -> None:
-        """All nodes side by side; one that does not answer has no metrics until it does."""
+        """Scrapes all nodes concurrently. A node that does not respond has no metrics until it responds again."""
         names = [node.name for node in self._nodes.list()]
         for gone in [name for name in self._of_nodes if name not in names]:
             self._forget(gone)
@@ -111,7 +111,7 @@ class MetricsServer:
         self._of_nodes.pop(node, None)
         self._of_pods.pop(node, None)
 
-    # -- answering ----------------------------------------------------------------------------------------
+    # -- serving the metrics API --------------------------------------------------------------------------
 
     async def handle(self, message: Request | str) -> object:
         """Serves a request that the API server has forwarded."""
@@ -187,17 +187,17 @@ class MetricsServer:
 
 
 def used_by(stats: Object) -> tuple[int, int]:
-    """Nanocores and bytes of an entry of a summary."""
+    """Returns the CPU usage in nanocores and the memory in bytes from an entry of /stats/summary."""
     return stats["cpu"]["usageNanoCores"], stats["memory"]["workingSetBytes"]
 
 
 def usage_of(nanocores: int, memory_bytes: int) -> Object:
-    """As quantities."""
+    """Formats CPU and memory usage as quantities."""
     return {"cpu": nanocores_quantity(nanocores), "memory": bytes_quantity(memory_bytes)}
 
 
 def nanocores_quantity(nanocores: int) -> str:
-    """The shortest: `250m`, `1`, `1500u`, `7n`."""
+    """Formats CPU usage as the shortest quantity: `250m`, `1`, `1500u`, `7n`."""
     for suffix, unit in (("", 10**9), ("m", 10**6), ("u", 10**3)):
         if nanocores % unit == 0:
             return f"{nanocores // unit}{suffix}" if nanocores else "0"
@@ -205,7 +205,7 @@ def nanocores_quantity(nanocores: int) -> str:
 
 
 def bytes_quantity(memory_bytes: int) -> str:
-    """In the largest binary unit of which it is a multiple."""
+    """Formats bytes in the largest binary unit that divides them evenly."""
     for suffix, unit in (("Gi", 1 << 30), ("Mi", 1 << 20), ("Ki", 1 << 10)):
         if memory_bytes and memory_bytes % unit == 0:
             return f"{memory_bytes // unit}{suffix}"

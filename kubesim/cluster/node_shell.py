@@ -36,7 +36,7 @@ from kubesim.runtime.machine_programs import NAMES, systemctl_of
 from kubesim.runtime.streaming import end, exit_status
 from kubesim.sim import Tasks
 
-LOOK_SECONDS = 1.0  # Stands for inotify, by which a real kubelet hears of a changed manifest.
+LOOK_SECONDS = 1.0  # Polling replaces inotify, which a real kubelet uses to detect a changed manifest.
 DATABASE = "member/snap/db"  # In etcd's data directory.
 ETCD_FLAGS = ["endpoints=", "cacert=", "cert=", "key=", "data-dir=", "write-out=", "bump-revision=", "mark-compacted"]
 ETCD_ONLY = (
@@ -46,7 +46,7 @@ ETCD_ONLY = (
 
 
 async def run_shell(cluster: SimCluster, node: NodeConfig, words: list[str], session: Session, *, tty: bool) -> None:
-    """Runs a program on the machine of `node` until it, the machine or the session ends."""
+    """Runs a program on the host of `node` until it exits, the host is powered off or the session ends."""
     runtime = cluster.runtimes[node.name]
     host = cluster.faults.hosts[node.name]
     files = Files((Volume("", runtime.written_files),))
@@ -69,7 +69,7 @@ async def run_shell(cluster: SimCluster, node: NodeConfig, words: list[str], ses
         environment = partial(environment_of, cluster, node, tasks)
         shell = Interpreter(environment(), files, cluster.sim.clock.unix_ns, is_terminal=tty)
         terminal = Terminal(session, stdin=True, tty=tty, sockets=Sockets(cluster.sim.network, node.name))
-        unsubscribe = runtime.subscribe(lambda *_: files.show(environment()))  # Logs come and go.
+        unsubscribe = runtime.subscribe(lambda *_: files.show(environment()))  # Log files appear and disappear.
         host.on_power_off.append(terminal.hang_up)
         try:
             end(session, exit_status(await terminal.run(shell.command(words))))
@@ -80,7 +80,7 @@ async def run_shell(cluster: SimCluster, node: NodeConfig, words: list[str], ses
 
 
 def environment_of(cluster: SimCluster, node: NodeConfig, tasks: Tasks) -> ContainerEnvironment:
-    """The machine's files and programs, with those that reach beyond its runtime."""
+    """The host's files and programs, including the programs that act on the cluster."""
     machine = machine_environment(node, cluster.runtimes[node.name])
     programs: dict[str, Tool] = {
         "/usr/bin/systemctl": partial(systemctl, cluster, node, tasks),
@@ -105,7 +105,7 @@ def systemctl(cluster: SimCluster, node: NodeConfig, tasks: Tasks, shell: Shell,
     starts = verb in ("start", "restart") or (verb == "enable" and "--now" in words)
     if starts and cluster.running(process) is None:
         cluster.faults.restart(process)
-        yield Sleep(0)  # The next command finds it active.
+        yield Sleep(0)  # Lets the kubelet start before the next command runs.
     return 0
 
 
@@ -142,7 +142,7 @@ def etcd_tool(cluster: SimCluster, verbs: Sequence[str], shell: Shell, words: Se
 
 
 def snapshot_in(content: bytes) -> StoreState | None:
-    """The state in a file that `etcdctl snapshot save` wrote here; None for any other file."""
+    """Decodes a file that the simulated `etcdctl snapshot save` wrote; None for any other file."""
     try:
         return msgspec.msgpack.decode(zlib.decompress(content), type=StoreState)
     except (zlib.error, msgspec.DecodeError):
@@ -150,5 +150,5 @@ def snapshot_in(content: bytes) -> StoreState | None:
 
 
 def failed(why: str) -> Result:
-    """As etcd's programs end with an error."""
+    """Builds an error result in the format of etcd's tools."""
     return Result("", f"Error: {why}\n", 1)

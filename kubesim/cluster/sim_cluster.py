@@ -476,7 +476,7 @@ class SimCluster(ClusterReader):
 
 
 class Component(Protocol):
-    """What runs in a process: a scheduler, a controller manager, a kubelet."""
+    """A component that runs in a process, such as a scheduler, a controller manager or a kubelet."""
 
     informers: Informers
 

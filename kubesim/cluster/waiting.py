@@ -18,7 +18,7 @@ class NotReachedError(Exception):
 
 
 class Waiter:
-    """Waits for what an observer sees of a cluster."""
+    """Waits for conditions on the objects that an observer sees."""
 
     def __init__(self, sim: Simulation, observer: Observer) -> None:
         self.sim = sim
@@ -34,9 +34,10 @@ class Waiter:
         stalled_seconds: float = STALLED_SECONDS,
         what: str = "the condition",
     ) -> None:
-        """Lets time pass until `holds()`, asked after every change; NotReachedError after `timeout_seconds`.
+        """Waits until `holds()` is true, calling it after every change.
 
-        StalledError if for `stalled_seconds` nothing but heartbeats was written: it would never come true.
+        Raises NotReachedError after `timeout_seconds`. Raises StalledError if only heartbeats were written for
+        `stalled_seconds`, because the condition would then never become true.
         """
         reached = asyncio.get_running_loop().create_future()
 
@@ -49,7 +50,7 @@ class Waiter:
         deadline_ns = started_ns + nanoseconds(timeout_seconds)
         try:
             while not (reached.done() or holds()):
-                now_ns = self.sim.clock.now_ns()  # Whole numbers: a rest of 1e-12 s would never be over.
+                now_ns = self.sim.clock.now_ns()  # Integers, because a remainder of 1e-12 s would never elapse.
                 quiet_since_ns = max(started_ns, self._last_change_ns)
                 stalled_ns = quiet_since_ns + nanoseconds(stalled_seconds)
                 if now_ns >= deadline_ns:
@@ -63,8 +64,8 @@ class Waiter:
             unsubscribe()
 
     async def settle(self, quiet_seconds: float = 30, *, timeout_seconds: float = 3600) -> None:
-        """Lets time pass until nothing but heartbeats was written for `quiet_seconds`."""
-        await self._instant_over()  # What the caller has just written counts.
+        """Waits until only heartbeats have been written for `quiet_seconds`."""
+        await self._instant_over()  # Include the caller's latest writes.
         clock = self.sim.clock
         quiet_ns = nanoseconds(quiet_seconds)
         deadline_ns = clock.now_ns() + nanoseconds(timeout_seconds)
@@ -74,7 +75,7 @@ class Waiter:
             await asyncio.sleep(min(rest_ns, deadline_ns - clock.now_ns()) / 1e9)
 
     async def _instant_over(self) -> None:
-        """Returns when nothing is ready any more in the present instant, and everything written in it was published."""
+        """Waits until the current instant has no more work and all its writes have been published."""
         over = self.sim.loop.create_future()
         self.sim.loop.call_at_ns(self.sim.loop.now_ns, over.set_result, None)
         await over
@@ -86,5 +87,5 @@ class Waiter:
 
 
 def nanoseconds(seconds: float) -> int:
-    """The unit in which the loop counts."""
+    """Converts seconds to nanoseconds, the unit of the loop's clock."""
     return round(seconds * NANOSECONDS_PER_SECOND)
