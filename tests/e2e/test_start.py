@@ -216,7 +216,9 @@ def test_a_node_has_a_shell(shell: Shell) -> None:
     shell.kubesim("start", "--nodes", "1")
     shell.kubesim("pause")
     assert shell.kubesim("ssh", "node-1", "systemctl", "is-active", "kubelet") == "active\n"
-    assert shell.kubesim("ssh", "node-1", "cat nothing; exit 7", expect=7).startswith("cat: nothing: No such file")
+    notice, error = shell.kubesim("ssh", "node-1", "cat nothing; exit 7", expect=7).splitlines()
+    assert notice.startswith("The clock is paused")
+    assert error.startswith("cat: nothing: No such file")
     assert "there is no node" in shell.kubesim("ssh", "node-2", expect=2)
     command = [sys.executable, "-m", "kubesim.cli.main", "ssh", "node-1"]
     piped = subprocess.run(command, env=shell.environment, input="hostname", capture_output=True, text=True, timeout=30)
