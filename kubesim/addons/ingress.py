@@ -175,7 +175,7 @@ class IngressController(Controller):
         certificates = ""
         if call.tls:
             certificates = self._certificate_for(call.server_name) or self._default_certificate()
-            reason = "" if connection.port == HTTPS_PORT else f"port {connection.port} speaks no TLS"
+            reason = "" if connection.port == HTTPS_PORT else f"port {connection.port} does not serve TLS"
             if reason or (reason := call.distrust(certificates)):
                 outcome = UNTRUSTED if connection.port == HTTPS_PORT else NO_TLS
                 reply = self._page(pod, connection, 400, reason)
@@ -200,7 +200,7 @@ class IngressController(Controller):
             return self._page(pod, connection, 404, "no Ingress rule matches")
         has_certificate = self._certificate_for(host.partition(":")[0]) is not None
         if not call.tls and (route.redirects == "force" or (route.redirects == "true" and has_certificate)):
-            return self._page(pod, connection, 308, f"{route.ingress} wants TLS")
+            return self._page(pod, connection, 308, f"{route.ingress} requires TLS")
         endpoint = self._endpoint(route)
         if endpoint is None:
             return self._page(pod, connection, 503, f"{route.namespace}/{route.service} has no ready endpoint")

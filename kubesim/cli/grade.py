@@ -216,7 +216,7 @@ def run(jobs: Sequence[Job], parallel: int, output: str) -> list[Grade]:
         try:
             for found in pool.map(on_a_free_profile, jobs):
                 grades.append(found)
-                show_progress(f"{len(grades)} of {len(jobs)} are graded")
+                show_progress(f"{len(grades)} of {len(jobs)} graded")
                 if output == "json":
                     click.echo(orjson.dumps(found._asdict()))
         finally:

@@ -26,8 +26,8 @@ def print_answer(answer: Answer) -> None:
     for why, pods in reasons.items():
         click.echo(f"\n{len(pods)} Pods: {why}\n  {', '.join(pods)}")
     for each in answer.blocked:
-        end = "never" if each.seconds is None else f"after {each.seconds:.0f} s"
-        click.echo(f"\nrefused: {each.pod} (succeeded {end})\n  {each.message}")
+        end = "never succeeded" if each.seconds is None else f"succeeded after {each.seconds:.0f} s"
+        click.echo(f"\nrefused: {each.pod} ({end})\n  {each.message}")
     for note in answer.notes:
         click.echo(f"\n{note}")
     print_not_running(answer.not_running)

@@ -38,6 +38,7 @@ ASIDE = ("say", "ask", "met", "failed", "before")  # Styles of lines that do not
 HEARTBEATS = (What.HEARTBEAT_MISSED, What.HEARTBEAT_RESUMED)
 AMOUNT_MAX = 2**53  # A Pod can request more than a JSON number represents exactly.
 DETAILS = {"ending": "Terminating", "ended": "Completed", "unknown": "Unknown"}
+SIGN_WORDS = {"believed": "shows Ready", "ending": "terminating", "ended": "completed"}
 ALIKE_SECONDS = 5.0
 BROKEN_MAX = 3  # The maximum number of problems in a headline.
 

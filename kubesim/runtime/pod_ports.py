@@ -76,9 +76,9 @@ class PodPorts:
                 if reply is not None:
                     return await self._in_time(connection, container, reply)
         if uids and connection.destination != self._address:
-            words = f"nobody listens at port {connection.port}"
+            words = f"no process listens on port {connection.port}"
         else:
-            words = f"nobody listens at port {connection.port} of {self._node}"
+            words = f"no process listens on port {connection.port} of {self._node}"
         return self._without(connection, REFUSED, words, uids[0] if uids else "")
 
     async def _in_time(self, connection: Connection, container: Container, reply: Reply) -> Reply:
@@ -152,7 +152,7 @@ class PodPorts:
         certificates = ""
         if asked.tls:
             if page.tls is None:
-                return self._without(connection, NO_TLS, f"port {connection.port} speaks no TLS", uid)
+                return self._without(connection, NO_TLS, f"port {connection.port} does not serve TLS", uid)
             certificates = page.tls.certificates(asked.server_name)
             if reason := asked.distrust(certificates):
                 refused = self._without(connection, UNTRUSTED, reason, uid)
@@ -165,7 +165,7 @@ class PodPorts:
             self._sim.clock, self._runtime, container, page, request, self._sockets, probing=connection.probing
         )
         if answer is None and container.state is ContainerState.RUNNING:
-            return self._without(connection, LOST, "the program has taken the request and never answers")
+            return self._without(connection, LOST, "the program accepted the request but never responds")
         if answer is None:
             return self._without(connection, RESET, "the program exited before it responded")
         return self._reply(

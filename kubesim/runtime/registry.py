@@ -98,7 +98,7 @@ class Registries:
             + [(name, "deleted", "") for name in self._missing]
             + [(name, "private", f"for {user.username}") for name, user in self._private.items()]
             + [(name, "down", how) for name, how in self._down.items()]
-            + [(name, "slow", f"{speed:.0f} bytes a second") for name, speed in self._speed.items()]
+            + [(name, "slow", f"{speed:.0f} bytes per second") for name, speed in self._speed.items()]
             + [(name, "limited", f"{limit.pulls} pulls in {limit.window_seconds:g}s") for name, limit in limits]
         )
 

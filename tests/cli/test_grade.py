@@ -35,7 +35,7 @@ def test_who_hands_in_nothing_has_no_points_and_needs_no_cluster(call: Call, tmp
     (tmp_path / "alice").mkdir()
     outcome = call("grade", "service-without-an-answer", "--students", str(tmp_path))
     assert (outcome.code, outcome.out.splitlines()[1]) == (1, "alice     0/3                         0/3")
-    assert outcome.err == "alice, service-without-an-answer: nothing was handed in\n"
+    assert outcome.err == "alice, service-without-an-answer: nothing was submitted\n"
 
 
 def test_what_is_missing_is_one_sentence(call: Call, tmp_path: Path) -> None:

@@ -29,7 +29,7 @@ def test_goals_that_judge_wrongly_are_found(call: Call, tmp_path: Path) -> None:
     assert outcome.code == 1
     assert [line for line in outcome.out.splitlines() if line.startswith("✘")] == [
         "✘ The manifest is changed: not solved: Four web Pods are available",
-        "✘ Two bare Pods without a controller: it counts as solved, at least for a moment",
+        "✘ Two bare Pods without a controller: it is accepted as a solution, at least briefly",
     ]
 
 

@@ -79,7 +79,7 @@ def test_aliases_and_brackets_as_people_use_them_are_read() -> None:
 def test_a_published_port_that_cannot_be_is_refused(refusal: Any, tmp_path: Path) -> None:
     """Teaches: a range is checked before it is counted out."""
     (tmp_path / "compose.yaml").write_text('services: {a: {image: nginx, ports: ["99999:80"]}}')
-    assert "99999 is no port" in refusal("compose convert", tmp_path / "compose.yaml")
+    assert "99999 is not a valid port" in refusal("compose convert", tmp_path / "compose.yaml")
 
 
 def test_marks_of_direction_stay_out_of_the_terminal(call: Any, files: Any) -> None:

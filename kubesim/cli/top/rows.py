@@ -12,9 +12,9 @@ from textual.content import Content
 from textual.widgets import OptionList, Static
 from textual.widgets.option_list import Option
 
-from kubesim.cli.top.signs import SIGNS, WORDS, joined, plain, sign
+from kubesim.cli.top.signs import SIGNS, joined, plain, sign
 from kubesim.history.narration.words import number
-from kubesim.history.picture import Node, Picture, Pod, clock_of, short
+from kubesim.history.picture import SIGN_WORDS, Node, Picture, Pod, clock_of, short
 
 PROCESSES = ("controller-manager", "scheduler")
 NODES_OPEN_MAX = 6  # With more nodes or Pods than this, only the selected node lists its Pods.
@@ -87,7 +87,7 @@ def signs(states: list[str]) -> Iterator[Content]:
 def pod_rows(pods: Mapping[str, Pod]) -> Iterator[Row]:
     """A line for each Pod."""
     for key, pod in pods.items():
-        yield Row(key, joined("  ", sign(pod.sign), f" {short(key)}  ", quiet(WORDS.get(pod.sign, pod.sign))))
+        yield Row(key, joined("  ", sign(pod.sign), f" {short(key)}  ", quiet(SIGN_WORDS.get(pod.sign, pod.sign))))
 
 
 def heading(text: str) -> Row:

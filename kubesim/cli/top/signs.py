@@ -16,7 +16,6 @@ SIGNS = {
     "failed": "✕",
     "unknown": "?",
 }
-WORDS = {"believed": "shows Ready", "ending": "terminating", "ended": "completed"}
 DARK = Theme(
     "kubesim-dark",
     primary="#86abf5",

@@ -20,7 +20,18 @@ import msgspec
 from kubesim.api.stored import Object
 from kubesim.history.narration.events import What
 from kubesim.history.narration.words import clock, number
-from kubesim.history.picture import Headline, Node, Picture, Pod, by_number, clock_of, headline_of, is_news, short
+from kubesim.history.picture import (
+    SIGN_WORDS,
+    Headline,
+    Node,
+    Picture,
+    Pod,
+    by_number,
+    clock_of,
+    headline_of,
+    is_news,
+    short,
+)
 
 FILM_SECONDS, FRAMES_MAX = 15, 9  # Fewer frames would skip steps, and more would be too fast to read.
 NEWS_SECONDS = 4  # How long a line stays the headline.
@@ -240,7 +251,7 @@ def pods_drawn(pods: list[Pod], most: int, left: float, top: float, width: float
     if form == "numbers":
         for row, (sign, count) in enumerate(sorted(Counter(pod.sign for pod in pods).items())):
             yield mark(left + 8, top + row * MARK + 8, sign) + text(
-                left + 20, top + row * MARK + 12, f"{count} {sign}", "text"
+                left + 20, top + row * MARK + 12, f"{count} {SIGN_WORDS.get(sign, sign)}", "text"
             )
         return
     step = (width - 2 * GAP + 4) / across
@@ -309,7 +320,8 @@ def markdown_of(data: Object, title: str, seconds: float) -> str:
         node = frame.picture.nodes.get(key)
         state = ", ".join(filter(None, (node.word, clock_of(node, seconds)))) if node else ""
         named = ", ".join(
-            f"{short(name)} ({pod.detail if pod.sign == 'failed' else pod.sign})" for name, pod in pods.items()
+            f"{short(name)} ({pod.detail if pod.sign == 'failed' else SIGN_WORDS.get(pod.sign, pod.sign)})"
+            for name, pod in pods.items()
         )
         rows += [f"| {plain(short(key)) or 'none yet'} | {state} | {plain(named)} |"] * bool(node or pods)
     return "\n".join(rows) + "\n"

@@ -131,7 +131,7 @@ def _volume(value: str) -> dict[str, Any]:
     drive, rest = (value[:2], value[2:]) if WINDOWS_PATH.match(value) else ("", value)
     parts = (drive + rest.partition(":")[0], *rest.split(":")[1:])
     if not all(parts) or len(parts) > 3:
-        raise ValueError(f'"{value}" is not a valid volume; write "NAME:/path/in/the/container" or "./folder:/path"')
+        raise ValueError(f'"{value}" is not a valid volume; write "NAME:/path/in/the/container" or "./directory:/path"')
     if len(parts) == 1:
         return {"type": "volume", "target": parts[0]}
     source = parts[0]

@@ -147,7 +147,7 @@ async def try_repair(exercise: Exercise, repair: Repair, *, seed: int | None = N
             if any(each.lost for each in missed):
                 break
         if await attempt.was_solved():
-            return [*problems, "it counts as solved, at least for a moment"]
+            return [*problems, "it is accepted as a solution, at least briefly"]
         return problems if missed else [*problems, f'it does not fail the goal "{repair.misses}"']
 
 

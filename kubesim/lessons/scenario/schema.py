@@ -143,7 +143,7 @@ class Check(Model):
         "`status.conditions[Ready].status: Unknown`. In place of a value there may be tests, all of which must pass: "
         "`atLeast`, `atMost`, `above`, `below` (a number, or a quantity such as 64Mi), `olderThan`, `newerThan` (5m), "
         "`exists`, `matches` (a regular expression), `contains`, `oneOf`, `not`; and for the elements of a list `some` "
-        "and `every`, with paths of their own. `{field: spec.replicas}` and `{get: pod/db, field: spec.nodeName}` "
+        "and `every`, with nested paths. `{field: spec.replicas}` and `{get: pod/db, field: spec.nodeName}` "
         "refer to the value of that field. The key `anyOf` lists alternatives. `partOf` compares maps, "
         "such as a selector with labels.",
     )

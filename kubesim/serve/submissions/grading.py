@@ -105,7 +105,7 @@ def grade_submission(submission: Submission, seconds_max: float | None, profile:
             break
     ignored = submission.ignored
     if not grades:
-        problem = "none of the submitted files can be graded" if ignored else "nothing was handed in"
+        problem = "none of the submitted files can be graded" if ignored else "nothing was submitted"
         best = not_graded(GradingAttempt(submission.student, submission.exercise), problem)
     else:
         chosen = max(grades, key=lambda name: (grades[name].solved, grades[name].points))

@@ -48,7 +48,7 @@ async def test_a_trace_with_tls_says_whose_certificate_it_was_shown(cluster: Sim
     await cluster.run_for(5)
     assert (await trace_packet(cluster, "node-1", "https://guard")).verdict.endswith("HTTP 200")
     plain = await trace_packet(cluster, "node-1", "https://web:8080")
-    assert (plain.arrived, plain.verdict) == (False, "no response: port 80 speaks no TLS")
+    assert (plain.arrived, plain.verdict) == (False, "no response: port 80 does not serve TLS")
 
 
 async def test_a_trace_leaves_no_trace(cluster: SimCluster) -> None:

@@ -126,5 +126,5 @@ def test_a_course_stands_for_its_exercises_and_practices(visit: Visit, tmp_path:
     (students / "ana.tab.json").write_text(visit(practice).ask("journal"))
     grades = map(json.loads, call("grade", "first-class", "--students", students, "-o", "json")[1].splitlines())
     assert {each["exercise"]: each["problem"] for each in grades} == {
-        step.partition("/")[2]: "" if step == practice else "nothing was handed in" for step in steps
+        step.partition("/")[2]: "" if step == practice else "nothing was submitted" for step in steps
     }
