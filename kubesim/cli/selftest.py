@@ -72,4 +72,4 @@ def summary(result: dict[str, Any]) -> str:
     if "problem" in result:
         return f"not run: {result['problem']}"
     count = len(result["differences"])
-    return f"{count} differences" if count > 1 else "1 difference" if count else "nothing differs"
+    return {0: "no differences", 1: "1 difference"}.get(count, f"{count} differences")

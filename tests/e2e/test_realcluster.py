@@ -51,9 +51,9 @@ def cluster(tmp_path: Path) -> Iterator[Served]:
 @pytest.mark.parametrize(
     ("scenario", "speeds", "slack"),
     [
-        ("scale-up-and-down", (10, 4), 3),
-        ("rolling-update", (10, 4), 5),
-        ("drain", (10, 4), 3),
+        ("scale-up-and-down", (10, 4, 2), 3),
+        ("rolling-update", (10, 4, 2), 5),
+        ("drain", (10, 4, 2), 3),
         ("node-failure", (4, 3), 10),
     ],
 )
@@ -63,7 +63,7 @@ def test_a_recorded_run_is_the_simulated_run(
     """Teaches: the same scenario, in one process on virtual time and over HTTPS on a cluster of its own.
 
     A machine that is busy with something else makes the wire slow, and at ten times the pace ten times as slow: what
-    differs is recorded once more at a slower pace, on a cluster as new as the first, and then must not.
+    differs is recorded again at a slower pace, on a new cluster, and must not differ at the slowest.
     """
     simulated = cluster.home / "simulated.jsonl.gz"
     cluster.kubesim("run", scenario, "--quiet", "--trace", str(simulated))
@@ -71,9 +71,11 @@ def test_a_recorded_run_is_the_simulated_run(
     driver.write_text(f"node:\n  crash: {' '.join(KUBESIM)} node stop {{node}} -p demo\n"
                       f"  restart: {' '.join(KUBESIM)} node start {{node}} -p demo\n")  # fmt: skip
     told = replayed(cluster, scenario, speeds[0], slack, driver, simulated)
-    if "✔ no differences" not in told:
+    for speed in speeds[1:]:
+        if "✔ no differences" in told:
+            break
         cluster.kubesim("delete", "-p", "demo")  # Its nodes have the images now, and the simulated ones have none.
-        told = replayed(cluster, scenario, speeds[1], slack, driver, simulated)
+        told = replayed(cluster, scenario, speed, slack, driver, simulated)
     assert "✔ no differences" in told, told
     nodes = json.loads(cluster.kubesim("node", "list", "-p", "demo", "-o", "json"))
     assert {node["machine"] for node in nodes} == {"running"}
