@@ -32,6 +32,7 @@ def wheel(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return found
 
 
+@pytest.mark.slow
 @pytest.mark.timeout(180)
 def test_the_wheel_runs_a_scenario_from_an_empty_folder(wheel: Path, tmp_path: Path) -> None:
     """Teaches: an installed kubesim brings its scenarios along and needs no checkout."""

@@ -30,6 +30,7 @@ def status(cluster, resource):
     return cluster.get(resource, "default/web").object["status"]
 
 
+@pytest.mark.slow
 async def test_a_daemon_set_does_not_count_all_nodes_for_each_pod() -> None:
     """Teaches: else its work would be nodes times nodes."""
     async with SimCluster(PODS, behavior="hollow") as cluster:
@@ -47,6 +48,7 @@ async def test_a_stateful_set_does_not_count_all_pods_for_each() -> None:
         assert writes[STATEFUL_SETS] < PODS // 5
 
 
+@pytest.mark.slow
 async def test_a_new_volume_does_not_try_all_pods_that_wait_for_one() -> None:
     """Teaches: it wakes them all, but while a crowd backs off an early attempt takes a millisecond."""
     claim = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Mi"}}}
@@ -72,6 +74,7 @@ async def test_a_budget_does_not_count_all_pods_for_each() -> None:
         assert writes[POD_DISRUPTION_BUDGETS] < PODS * 3 // 4  # The first hundred are counted one by one.
 
 
+@pytest.mark.slow
 async def test_large_endpoints_are_written_once_in_the_time_of_a_sync() -> None:
     """Teaches: they hold every address, which is why EndpointSlices have replaced them."""
     async with SimCluster(4) as cluster:

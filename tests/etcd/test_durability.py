@@ -23,6 +23,7 @@ KILLS = int(os.environ.get("KILLS", "5"))
 PROGRAM = Path(__file__).parent / "write_until_killed.py"
 
 
+@pytest.mark.slow
 @pytest.mark.timeout(60 + 10 * KILLS)
 @pytest.mark.parametrize("fills_up", [False, True])
 async def test_no_acknowledged_write_is_lost(sim: Simulation, tmp_path: Path, fills_up: bool) -> None:

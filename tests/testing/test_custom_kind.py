@@ -70,6 +70,7 @@ def test_a_definition_is_read_from_a_file(tmp_path: Path) -> None:
         crd(tmp_path / "other.yaml")
 
 
+@pytest.mark.slow
 @given(st.data())
 def test_there_are_as_many_objects_as_were_asked_for(data: st.DataObject) -> None:
     """Teaches: each has a name of its own."""

@@ -90,6 +90,7 @@ def started(tmp_path: Path, unused_ports: int, request: pytest.FixtureRequest) -
 POD = {"metadata": {"name": "web"}, "spec": {"containers": [{"name": "web", "image": "nginx"}]}}
 
 
+@pytest.mark.slow
 @pytest.mark.timeout(180)
 def test_a_suite_finds_an_apiserver_without_nodes_and_controllers(started: Started) -> None:
     """Teaches: envtest is a bare API: a Pod is stored, and nobody runs it."""
@@ -98,6 +99,7 @@ def test_a_suite_finds_an_apiserver_without_nodes_and_controllers(started: Start
     assert started.ask("/api/v1/nodes")["items"] == []
 
 
+@pytest.mark.slow
 @pytest.mark.timeout(180)
 @pytest.mark.parametrize("started", [{"KUBESIM_NODES": "1"}], indirect=True)
 def test_nodes_and_controllers_are_an_extra(started: Started) -> None:

@@ -12,6 +12,7 @@ pytest_plugins = ["pytester"]
 EXAMPLES = Path(__file__).parents[2] / "examples"
 
 
+@pytest.mark.slow
 def test_the_example_of_a_controller_passes(pytester: pytest.Pytester) -> None:
     """Teaches: testing one's own controller takes one file and no configuration."""
     for name in ("test_my_controller.py", "zone_labeler.py"):
@@ -20,6 +21,7 @@ def test_the_example_of_a_controller_passes(pytester: pytest.Pytester) -> None:
     result.assert_outcomes(passed=3)
 
 
+@pytest.mark.slow
 def test_the_example_finds_a_controller_that_looks_only_once(pytester: pytest.Pytester) -> None:
     """Teaches: a test is worth something only if it can fail; a Pod is bound after it was made."""
     shutil.copy(EXAMPLES / "test_my_controller.py", pytester.path)
@@ -32,6 +34,7 @@ def test_the_example_finds_a_controller_that_looks_only_once(pytester: pytest.Py
     result.stdout.fnmatch_lines(["*NotReachedError: timed out after 1 virtual seconds waiting for the condition"])
 
 
+@pytest.mark.slow
 def test_the_example_of_a_kopf_operator_passes(pytester: pytest.Pytester) -> None:
     """Teaches: an operator that somebody wrote for real clusters is tested as it is."""
     for name in ("test_kopf_sites.py", "kopf_sites.py", "sites-crd.yaml"):
@@ -40,6 +43,7 @@ def test_the_example_of_a_kopf_operator_passes(pytester: pytest.Pytester) -> Non
     result.assert_outcomes(passed=1)
 
 
+@pytest.mark.slow
 def test_the_example_finds_a_kopf_operator_that_forgets_what_it_missed(pytester: pytest.Pytester) -> None:
     """Teaches: without `resume` a status is lost for good, if kopf dies between its two patches of an object."""
     for name in ("test_kopf_sites.py", "sites-crd.yaml"):

@@ -122,6 +122,7 @@ def test_every_example_of_hypothesis_has_a_cluster_of_its_own(pytester: pytest.P
     assert "so the fixture prepared cannot depend on it" in printed
 
 
+@pytest.mark.slow
 def test_tests_on_anyio_and_on_virtual_time_live_side_by_side(pytester: pytest.Pytester) -> None:
     """Teaches: whoever asks for a cluster has virtual time; all others keep the loop of their plugin."""
     text = """
@@ -143,6 +144,7 @@ def test_tests_on_anyio_and_on_virtual_time_live_side_by_side(pytester: pytest.P
     assert outcomes(pytester, text)[0] == {"passed": 2}
 
 
+@pytest.mark.slow
 def test_workers_of_xdist_have_clusters(pytester: pytest.Pytester) -> None:
     """Teaches: nothing is shared between processes."""
     pytester.makepyfile("async def test_it(cluster):\n    await cluster.run_for(1)\n")

@@ -83,6 +83,7 @@ STORIES: dict[Any, tuple[Any, Exploration | None, str]] = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("controller", STORIES, ids=lambda controller: controller.__name__)
 def test_history_repeats_itself(controller: Any) -> None:
     """Teaches: each took a large cluster and bad luck to happen, and takes a second to be found."""

@@ -44,6 +44,7 @@ def _elsewhere(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("operator", SAID, ids=lambda operator: operator.__name__)
 def test_a_mistake_is_found_and_told_in_a_few_steps(operator: Any) -> None:
     """Teaches: no line is needed beyond the operator, and what is told is the shortest way to the failure."""
@@ -54,6 +55,7 @@ def test_a_mistake_is_found_and_told_in_a_few_steps(operator: Any) -> None:
     assert len(re.findall(r"^  \d+\. ", said, re.MULTILINE)) <= STEPS_MAX, said
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("operator", mistakes.TWINS.values(), ids=lambda operator: operator.__name__)
 def test_a_repaired_operator_passes(operator: Any) -> None:
     """Teaches: what each mistake is mended with; `make nightly` explores each a thousand times."""

@@ -78,6 +78,7 @@ async def what_ends(cluster: SimCluster) -> None:
     await cluster.run_for(30)
 
 
+@pytest.mark.slow
 @pytest.mark.timeout(7200)
 @pytest.mark.parametrize("life", [workloads, what_ends], ids=lambda life: life.__name__)
 @pytest.mark.parametrize("operator", ["controller-manager", "scheduler"])

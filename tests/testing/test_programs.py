@@ -67,6 +67,7 @@ def test_an_operator_that_was_away_catches_up_at_the_same_time_in_every_run() ->
     assert run(main) == first
 
 
+@pytest.mark.slow
 def test_kopf_works_whichever_wake_up_is_delayed() -> None:
     """Teaches: an operator with many tasks does its work although one of them is delayed."""
 
@@ -78,6 +79,7 @@ def test_kopf_works_whichever_wake_up_is_delayed() -> None:
     simulate(operator=operator, explore=faults.each_delay(), runs=40, kinds=[SITE])(one_site)()
 
 
+@pytest.mark.slow
 @pytest.mark.filterwarnings("default")  # Those of the clients.
 @pytest.mark.parametrize("client", CLIENTS.split())
 def test_any_client_reaches_the_apiserver_and_meets_its_faults(client, capsys):
@@ -94,6 +96,7 @@ def test_any_client_reaches_the_apiserver_and_meets_its_faults(client, capsys):
     gc.collect()  # A crashed client leaves sockets open; their warnings belong to this test, not to a later one.
 
 
+@pytest.mark.slow
 def test_a_program_that_exits_at_any_error_is_right():
     """Teaches: its kubelet starts it again."""
 
@@ -168,6 +171,7 @@ def test_a_handler_that_always_raises_fails_the_test():
     simulate(operator=operator(2), kinds=[DEFINITION])(nothing)()
 
 
+@pytest.mark.slow
 def test_kopf_1_45_forgets_an_object_if_the_answer_to_its_finalizer_is_lost():
     """Teaches: a bug in kopf (docs/known-controller-bugs.md). Check whether it is fixed when upgrading kopf."""
     assert kopf.__version__ == "1.45.2"
@@ -185,6 +189,7 @@ def test_kopf_1_45_forgets_an_object_if_the_answer_to_its_finalizer_is_lost():
         )()
 
 
+@pytest.mark.slow
 def test_a_verdict_does_not_depend_on_when_python_collects_garbage():
     """Teaches: a crashed program leaves no task behind, which asyncio would report when it is collected."""
 

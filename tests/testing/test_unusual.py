@@ -156,6 +156,7 @@ def _elsewhere(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "operator", [*ASKED, RetriesAfterMinutes, DrawsAPassword, WithoutFinalizer, Polls, SweepsOrphans, RendersInThreads]
 )
@@ -165,6 +166,7 @@ def test_a_right_operator_passes_with_the_defaults(operator, capsys):
     assert ASKED.get(operator, " runs, ") in capsys.readouterr().out
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("operator", "line", "said"),
     [
@@ -210,6 +212,7 @@ class CountsOnOthers(SiteController):
             await self.client.update_status(SITES, {**site.object, "status": {"phase": "Up" if ready else "Failed"}})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("operator", "family", "said"),
     [
@@ -223,6 +226,7 @@ def test_an_operator_may_not_count_on_the_pace_of_anything_else(operator, family
         play(operator, explore=family)
 
 
+@pytest.mark.slow
 def test_the_deadlines_of_a_test_wait_for_other_components(capsys):
     """Teaches: it is not the operator's fault that the scheduler is away."""
 

@@ -184,6 +184,7 @@ async def run_pod(script: str, patch: pytest.MonkeyPatch, *, is_probe: bool) -> 
         assert "a bug in kubesim" not in log, script
 
 
+@pytest.mark.slow
 @seed(36)
 @settings(
     max_examples=EXAMPLES, deadline=None, database=None, suppress_health_check=list(HealthCheck),

@@ -21,6 +21,7 @@ SCHEDULES = int(os.environ.get("ETCD_SCHEDULES", "100"))
 PLANTED_SCHEDULES_MAX = 400
 
 
+@pytest.mark.slow
 @pytest.mark.timeout(60 + SCHEDULES)
 @pytest.mark.parametrize("members", [3, 5])
 def test_answers_are_linearizable_and_watches_miss_nothing(members: int) -> None:

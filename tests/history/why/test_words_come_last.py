@@ -60,6 +60,7 @@ async def found_in(lesson: str) -> tuple[dict[str, Any], list[str]]:
     }, [line["text"] for line in page["lines"] if line.get("revisions") or line.get("verb") or line.get("due")]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("lesson", ["node-failure", "rolling-update", "eager-liveness-probe"])
 def test_other_words_change_nothing_else(lesson: str, monkeypatch: pytest.MonkeyPatch) -> None:
     """Teaches: the narrator can be reworded or translated in words.py alone."""

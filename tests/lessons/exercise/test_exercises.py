@@ -16,6 +16,7 @@ from kubesim.sim import run as run_on_virtual_time
 BY_THEMSELVES = [name for name, path in exercises().items() if "\n  needs:" not in path.read_text()]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", exercises())
 def test_the_start_is_broken_and_the_solution_repairs_it(name: str) -> None:
     """Teaches: an exercise that was never solved is a riddle, and doing nothing earns nothing."""
@@ -26,6 +27,7 @@ def test_the_start_is_broken_and_the_solution_repairs_it(name: str) -> None:
     assert len([mistake for mistake in exercise.spec.mistakes if mistake.misses]) >= 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", BY_THEMSELVES)
 def test_other_ways_count_and_short_cuts_do_not(name: str) -> None:
     """Teaches: goals are about what a cluster is, and what the colleague asked to keep is part of them."""

@@ -32,6 +32,7 @@ for name in sys.argv[1:]:
 """
 
 
+@pytest.mark.slow
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize("part", range(6))
 def test_two_processes_with_different_hashes_write_the_same_trace(part: int, tmp_path: Path) -> None:

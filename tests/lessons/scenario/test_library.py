@@ -38,6 +38,7 @@ def test_every_question_has_an_answer() -> None:
         assert numbered.findall(questions) == numbered.findall(answers) != [], name
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", NAMES)
 def test_another_seed_is_another_run_with_the_same_outcome(played: Any, name: str) -> None:
     """Teaches: names and heartbeats are chance; what happens to whom, and in which step, is not luck."""
@@ -62,6 +63,7 @@ def test_a_lesson_stops_for_two_or_three_questions(played: Any, name: str) -> No
         assert question.reply("").text
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", NAMES)
 def test_the_order_of_what_is_ready_at_once_does_not_matter(played: Any, name: str) -> None:
     """Teaches: what depends on the order of two tasks in one instant is a race, and this finds it."""

@@ -95,6 +95,7 @@ def test_a_restart_from_a_snapshot_keeps_what_was_lost_and_what_was_reached(
     ]
 
 
+@pytest.mark.slow
 def test_a_class_of_downloads_is_graded_by_the_teachers_goals(tmp_path: Path) -> None:
     """Teaches: the goals in a download do not count, and a damaged file costs only its own grade."""
     exercise = edited_exercise(tmp_path, 'to: "http://api"', 'to: "http://api:81"')

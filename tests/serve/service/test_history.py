@@ -19,6 +19,7 @@ from kubesim.sim import Tasks
 LIMIT = 2_000_000  # Five minutes with all heartbeats, and some hours without.
 
 
+@pytest.mark.slow
 async def test_the_past_beyond_the_limit_is_forgotten(cluster: SimCluster) -> None:
     """Teaches: whoever asks for a revision that is gone is told so, and nobody else notices."""
     began = cluster.etcd.store.revision
