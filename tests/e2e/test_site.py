@@ -139,7 +139,7 @@ def test_a_shared_exercise_is_repaired_in_the_editor_and_graded_by_its_teacher(
     browser.save_to(tmp_path)
     student.click("Download")
     assert patiently((saved := tmp_path / f"{EXERCISE}.tab.json").exists)
-    assert "Solved; hints used: 0.\netcd state is identical" in unstarted.kubesim(
+    assert "Solved; hints used: 0.\nThe final etcd state is identical" in unstarted.kubesim(
         "run", str(saved), "--shared", str(folder)
     )
 
