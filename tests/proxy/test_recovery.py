@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 
+import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
@@ -64,6 +65,7 @@ async def live_through(commands: list[str], faults: list[FaultAt], mode: str) ->
             assert {reply.pod for reply in replies} <= alive
 
 
+@pytest.mark.slow
 @settings(max_examples=10, derandomize=True, deadline=None, database=None, suppress_health_check=[HealthCheck.too_slow])
 @given(actions, troubles, st.sampled_from(MODES))
 def test_no_dead_pod_is_served_once_all_is_repaired(commands: list[str], faults: list[FaultAt], mode: str) -> None:

@@ -26,6 +26,7 @@ async def printed(server: Server, *command: str) -> str:
     return output.decode()
 
 
+@pytest.mark.slow
 def test_a_program_in_a_process_of_its_own_reaches_the_cluster(kubesim_server: Server) -> None:
     """Teaches: whatever takes a kubeconfig can be tested."""
     assert asyncio.run(printed(kubesim_server, sys.executable, "-c", CLIENT)) == "3\n"

@@ -179,6 +179,7 @@ def test_a_right_operator_passes() -> None:
     simulate(operator=SiteController, explore="all", runs=40, kinds=[SITE])(nothing)()
 
 
+@pytest.mark.slow
 @simulate(
     operator=SiteController,
     explore=faults.crash_after_each_write() | faults.late_events(2) | faults.any_order(),
@@ -191,6 +192,7 @@ async def test_a_test_says_what_it_wants(cluster: SimCluster, sites: list[Object
     await eventually(lambda c: c.all_ready(SITE), within=300)
 
 
+@pytest.mark.slow
 def test_a_failure_is_shrunk_and_can_be_played_again(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -274,6 +276,7 @@ class StartsSlowly(SiteController):
         await super().run()
 
 
+@pytest.mark.slow
 def test_an_operator_has_time_to_start_again() -> None:
     """Teaches: what is left to do after a crash is no mistake until the operator has been back for a while."""
     simulate(operator=StartsSlowly, explore=faults.crash_after_each_write(), runs=30, kinds=[SITE])(nothing)()

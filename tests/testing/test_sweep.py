@@ -33,6 +33,7 @@ def runner(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> CliRunner:
     return CliRunner()
 
 
+@pytest.mark.slow
 def test_a_seed_gives_the_same_result_on_every_worker() -> None:
     """Teaches: a run depends on nothing but its seed and settings."""
     runs = list(plan(range(1, 4), {"cluster.nodes": ["3", "4"]}))

@@ -276,6 +276,7 @@ def test_a_mistake_of_the_test_is_called_that(operator, test, said):
         play(operator, test)
 
 
+@pytest.mark.slow
 def test_a_green_run_says_what_it_has_covered():
     """Teaches: in pytest's summary, and in a file for CI."""
     Path("test_site.py").write_text(

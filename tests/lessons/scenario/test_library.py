@@ -53,6 +53,7 @@ def test_another_seed_is_another_run_with_the_same_outcome(played: Any, name: st
     assert stories[2] == stories[0]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", NAMES)
 def test_a_lesson_stops_for_two_or_three_questions(played: Any, name: str) -> None:
     """Teaches: each is asked before the run ends, and has an answer that counts as right."""

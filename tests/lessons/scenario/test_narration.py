@@ -33,6 +33,7 @@ def narration(name: str, lines: list[Any]) -> str:
     return out.getvalue()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", list(LESSONS))
 def test_a_lesson_is_narrated_as_it_is_pinned(
     name: str, played: Any, request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch
