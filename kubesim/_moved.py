@@ -15,6 +15,15 @@ from typing import Any
 
 # Old path -> new path, both below `kubesim.`. The submodules of a package move with it; the longest match applies.
 MOVED = {
+    "apiserver.cel.regexp": "api.regexp",
+    "apiserver.http.answers": "apiserver.http.encoding",
+    "apiserver.http.bulk": "apiserver.http.response_pacer",
+    "apiserver.http.carriers": "apiserver.http.spdy_transport",
+    "apiserver.http.front": "apiserver.http.server",
+    "apiserver.http.pages": "apiserver.http.non_resource",
+    "apiserver.http.patience": "apiserver.http.timeouts",
+    "apiserver.http.responding": "apiserver.http.response_writer",
+    "apiserver.http.streaming": "apiserver.http.watch",
     "bridge": "serve.bridge",
     "browser": "serve.browser",
     "checks": "testing.checks",
@@ -23,6 +32,8 @@ MOVED = {
     "cluster.looking": "cluster.reader",
     "compare": "history.compare",
     "compose": "interop.compose",
+    "containers.foresight": "containers.prediction",
+    "containers.shell.tails": "containers.shell.script_analysis",
     "exercise": "lessons.exercise",
     "fidelity": "cli.coverage",
     "importing": "interop.importing",
@@ -31,6 +42,7 @@ MOVED = {
     "protobuf": "api.protobuf",
     "realcluster": "interop.realcluster",
     "recording": "history.recording",
+    "runtime.answering": "runtime.http_handler",
     "scenario": "lessons.scenario",
     "service": "serve.service",
     "testing.drawn": "testing.varying",

@@ -164,8 +164,10 @@ def node(folder: Path, only: str, *, verbose: bool, output: str) -> int:
         results = [result for case in read_cases(folder, only) for result in play(case)]
     except CaseError as error:
         raise click.ClickException(str(error)) from None
-    lines, missing = sum(each.lines for each in results), sum(len(each.only_real) for each in results)
-    whole, more = sum(not each.only_real for each in results), sum(len(each.only_ours) for each in results)
+    lines = sum(each.lines for each in results)
+    missing = sum(len(each.only_real) for each in results)
+    whole = sum(not each.only_real for each in results)
+    more = sum(len(each.only_ours) for each in results)
     if output == "json":
         counts = {"pods": len(results), "podsIdentical": whole, "lines": lines, "linesIdentical": lines - missing}
         print_json({**counts, "linesOnlyOurs": more, "results": msgspec.to_builtins(results)})
@@ -242,7 +244,8 @@ def print_case(result: CaseResult, verbose: bool) -> None:
 
 def summarise(results: list[CaseResult], output: str) -> int:
     """Prints the totals. Returns 1 if anything differs."""
-    commands, identical = sum(result.commands for result in results), sum(result.identical for result in results)
+    commands = sum(result.commands for result in results)
+    identical = sum(result.identical for result in results)
     cases = sum(not result.differences for result in results)
     if output == "json":
         counts = {"cases": len(results), "casesIdentical": cases, "commands": commands, "commandsIdentical": identical}

@@ -80,7 +80,8 @@ def read_cases(folder: Path, only: str = "") -> list[Case]:
     try:
         for path in sorted(folder.glob("cases/*.yaml")):
             if re.search(only, path.stem):
-                data, text = (folder / f"timelines/{path.stem}.json").read_bytes(), folder / f"describe/{path.stem}.txt"
+                data = (folder / f"timelines/{path.stem}.json").read_bytes()
+                text = folder / f"describe/{path.stem}.txt"
                 manifests = msgspec.convert(list(filter(None, yaml.safe_load_all(path.read_text()))), list[Object])
                 timelines = msgspec.json.decode(data, type=dict[str, list[Entry]])
                 found.append(Case(path.stem, manifests, timelines, text.read_text() if text.exists() else ""))
@@ -105,7 +106,8 @@ def play(case: Case) -> list[PodResult]:
     results = []
     for name, entries in case.timelines.items():
         twin = name if name in ours else next((each for each in ours if normalize(each) == normalize(name)), "")
-        real, played = lines_of(entries), lines_of(ours.pop(twin, []))
+        real = lines_of(entries)
+        played = lines_of(ours.pop(twin, []))
         only_real, only_ours = (tuple(line for line in a if line not in b) for a, b in ((real, played), (played, real)))
         results.append(PodResult(f"{case.name}/{name}", len(real), only_real, only_ours))
     return results
@@ -193,7 +195,8 @@ def status_of(status: Object) -> dict[str, str | int | bool | None]:
 
 def lines_of(entries: Sequence[Entry]) -> Mapping[str, None]:
     """The distinct lines for a Pod, in order."""
-    lines, now = list[str](), dict[str, str | int | bool | None]()
+    lines = list[str]()
+    now = dict[str, str | int | bool | None]()
     for entry in entries:
         if entry.event:
             lines.append(f"{entry.type} {entry.event} {entry.message.strip()} {entry.field_path}")

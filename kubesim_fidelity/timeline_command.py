@@ -33,7 +33,8 @@ def parse_seeds(context: click.Context, parameter: click.Parameter, value: str) 
     match = SEEDS.fullmatch(value)
     if match is None:
         raise click.BadParameter(f"{value!r} is neither a seed nor a range such as 1-8", context, parameter)
-    first, last = int(match[1]), int(match[2] or match[1])
+    first = int(match[1])
+    last = int(match[2] or match[1])
     if not first <= last < first + SEEDS_MAX:
         raise click.BadParameter(
             f"{value!r} must be an ascending range of at most {SEEDS_MAX} seeds", context, parameter

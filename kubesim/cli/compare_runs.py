@@ -20,7 +20,8 @@ if TYPE_CHECKING:
     from kubesim.history.compare.runs import Report
     from kubesim.lessons.scenario import Loaded
 
-REAL, SIMULATED = "real", "simulated"
+REAL = "real"
+SIMULATED = "simulated"
 RUNS_MAX = 50
 
 
@@ -48,7 +49,8 @@ def recorded(wish: RealRuns) -> Iterator[tuple[Path, Path]]:
     """
     with contextlib.ExitStack() as stack:
         folder = wish.keep or Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="kubesim-compare-")))
-        real, simulated = folder / REAL, folder / SIMULATED
+        real = folder / REAL
+        simulated = folder / SIMULATED
         try:
             for each in (real, simulated):
                 each.mkdir(parents=True, exist_ok=True)

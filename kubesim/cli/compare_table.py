@@ -85,7 +85,8 @@ def step_title(report: Report, step: int) -> str:
 
 def rendered(item: Item, verdict: str, report: Report) -> list[Text]:
     """The lines for one item: the verdict and the object, then the value on each side."""
-    finding, pairs = item.finding, report.pairs
+    finding = item.finding
+    pairs = report.pairs
     head = verdict if not finding.seconds or verdict == "varies" else f"{verdict} by {abs(finding.seconds):.1f} s"
     text = Text.assemble((f"{head:<{VERDICT_WIDTH}}", STYLES[verdict]), (finding.object, "bold"), f"  {finding.what}")
     if pairs > 1 and verdict == "varies":

@@ -57,7 +57,8 @@ def names_in(path: str) -> Callable[[Any, Any, str], list[str]]:
         from kubesim.serve.service.home import home_folder
         from kubesim.serve.service.profile import DEFAULT_NAME, existing_profile
 
-        home, name = home_folder(context.params.get("data_dir")), context.params.get("profile_name")
+        home = home_folder(context.params.get("data_dir"))
+        name = context.params.get("profile_name")
         try:
             listed = ask(existing_profile(home, name or DEFAULT_NAME), "GET", path)
         except ServiceError:

@@ -23,7 +23,8 @@ WITHOUT = {
     "kube-proxy": "The Service rules on the node are no longer updated.",
     "container-runtime": "No container can be started on the node.",
 }
-PORT_SECONDS_MAX, POLL_SECONDS = 5.0, 0.02
+PORT_SECONDS_MAX = 5.0
+POLL_SECONDS = 0.02
 Command = Callable[..., Any]
 
 

@@ -120,11 +120,13 @@ def next_(profile_name: str, home: Path, seconds: float, *, skip: bool) -> int:
     from kubesim.lessons.exercise.course import read_course
     from kubesim.serve.service.course import load_progress, loaded_step
 
-    profile, learned = Profile(home, profile_name), load_progress(home)
+    profile = Profile(home, profile_name)
+    learned = load_progress(home)
     if not learned.course:
         raise ServiceError("no course was started; `kubesim course` lists the courses")
     move_to_step(learned, learned.course)
-    loaded, steps = loaded_step(profile), read_course(learned.course).steps
+    loaded = loaded_step(profile)
+    steps = read_course(learned.course).steps
     if not skip and loaded == learned.at and profile.pid() and profile.settings().exercise:
         if not finish(profile, seconds):
             return 1
@@ -209,7 +211,8 @@ def print_outline(outline: dict[str, Any], at: str) -> None:
 
     click.secho(outline["title"], bold=True)
     print_prose(outline["about"])
-    width, minutes = max(len(step["id"]) for chapter in outline["chapters"] for step in chapter["steps"]), 0
+    width = max(len(step["id"]) for chapter in outline["chapters"] for step in chapter["steps"])
+    minutes = 0
     for number, chapter in enumerate(outline["chapters"], 1):
         click.secho(f"\n{number}. {chapter['title']} ({chapter['minutes']} minutes, from {hours(minutes)})", bold=True)
         minutes += chapter["minutes"]

@@ -320,7 +320,8 @@ def try_solutions(found: Exercise) -> bool:
     from kubesim.lessons.exercise.trial import trial, try_repair
     from kubesim.sim import run
 
-    spec, untouched = found.spec, list[Result]()
+    spec = found.spec
+    untouched = list[Result]()
     problems = run(lambda: trial(found, untouched=untouched))
     ending = (
         f". The solutions need {', '.join(spec.needs)}, so they are not tested"

@@ -77,7 +77,9 @@ def texts_of(found: Exercise | Task, step: int, profile: str) -> Texts:
 def location_notes(found: Exercise | Task, files: Path, folder: Path) -> Iterator[str]:
     """Notes on where the student's files, home and kubeconfig are. `folder` is the scripts' directory."""
     if isinstance(found, Exercise):
-        asks_for_files, contexts, has_files = any(goal.file for goal in found.spec.expect), [], False
+        asks_for_files = any(goal.file for goal in found.spec.expect)
+        contexts = []
+        has_files = False
         if found.spec.gives:
             yield f"The exercise provides {', '.join(found.spec.gives)} in {files}."
             asks_for_files = False
@@ -85,7 +87,8 @@ def location_notes(found: Exercise | Task, files: Path, folder: Path) -> Iterato
             yield f"You need {' and '.join(missing)} on your PATH for this exercise."
     else:
         asks_for_files = any(check.answer for step in found.steps for check in step.checks)
-        contexts, has_files = CONTEXT.findall(" ".join(step.text for step in found.steps)), bool(found.home_files)
+        contexts = CONTEXT.findall(" ".join(step.text for step in found.steps))
+        has_files = bool(found.home_files)
     if asks_for_files:
         yield f"Save your files in {files}."
     if has_files:

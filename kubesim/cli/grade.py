@@ -24,7 +24,8 @@ if TYPE_CHECKING:
     from kubesim.serve.service.grading import Grade, GradingAttempt
     from kubesim.serve.service.profile import Profile
 
-STUDENT_SECONDS, AGENT_SECONDS = 60, 600
+STUDENT_SECONDS = 60
+AGENT_SECONDS = 600
 PARALLEL_MAX = 64
 
 

@@ -81,7 +81,8 @@ def print_csv(grades: Sequence[Grade]) -> None:
     writer.writerow(("student", *map(cell, exercises), "points", "possible", "percent", "remarks"))
     for student in dict.fromkeys(each.student for each in grades):
         own = [each for each in grades if each.student == student]
-        earned, possible = sum(each.points for each in own), sum(each.possible for each in own)
+        earned = sum(each.points for each in own)
+        possible = sum(each.possible for each in own)
         remarks = [f"{each.exercise}: {say} ({why})" for each in own for say, why in missed_goals(each)]
         remarks += remarks_on(own)
         by_exercise = (sum(each.points for each in own if each.exercise == name) for name in exercises)

@@ -46,7 +46,8 @@ def attempt(
     words: Sequence[str], answers: Sequence[Object], files: Mapping[str, str], folder: str, columns: int
 ) -> Attempt:
     """Runs a command in `folder` with the given files (absolute paths). Its first requests get `answers`."""
-    line, listed = f"{' '.join(words)} ", f"Commands in the browser version: {', '.join(HERE)}. Each has --help.\n"
+    line = f"{' '.join(words)} "
+    listed = f"Commands in the browser version: {', '.join(HERE)}. Each has --help.\n"
     if not words or words[0] in ("-h", "--help", "help"):
         return Attempt(out=listed)
     if not any(line.startswith(f"{each} ") for each in HERE) or any(word.startswith(OF_OTHER_RUNS) for word in words):

@@ -105,7 +105,10 @@ SUMMARIES = {name: summary for name, (_, summary) in TABLE.items()}
 # On Windows, listing imports the commands to mark those that do not work there. These are too slow to import.
 HEAVY = {name: SUMMARIES[name] for name in ("run", "scenarios", "what-if", "replay", "record", "fidelity")}
 LISTS = "kubesim.lists"  # A key in a context's meta: only the names and summaries of commands are needed.
-FAILED, BAD_INPUT, OUR_BUG, INTERRUPTED = 1, 2, 3, 130
+FAILED = 1
+BAD_INPUT = 2
+OUR_BUG = 3
+INTERRUPTED = 130
 
 
 class Commands(click.Group):

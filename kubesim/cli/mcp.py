@@ -34,13 +34,15 @@ def mcp(tools: str | None, config: bool, profile_name: str, home: Path) -> None:
     from kubesim.serve.service.agent_tools import TOOLS, AgentTools, client_settings, need_mcp, parse_tools
 
     need_mcp()
-    profile, names = existing_profile(home, profile_name), parse_tools(tools) if tools is not None else TOOLS
+    profile = existing_profile(home, profile_name)
+    names = parse_tools(tools) if tools is not None else TOOLS
     if config:
         click.echo(client_settings(profile, names))
         return
     from mcp.server.mcpserver import MCPServer
 
-    server, offered = MCPServer("kubesim", log_level="WARNING"), AgentTools(profile)
+    server = MCPServer("kubesim", log_level="WARNING")
+    offered = AgentTools(profile)
     for tool in (getattr(offered, name) for name in names):
         server.add_tool(with_tool_errors(tool), description=inspect.getdoc(tool))
     gc.enable()  # This is a long-running process.

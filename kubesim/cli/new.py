@@ -188,7 +188,8 @@ def narration(folder: Path) -> str:
     from kubesim.lessons.scenario import load_scenario, run_scenario
     from kubesim.sim import run
 
-    loaded, told = load_scenario(folder / "scenario.yaml"), io.StringIO()
+    loaded = load_scenario(folder / "scenario.yaml")
+    told = io.StringIO()
     timeline = Timeline(told)
     timeline.title(loaded.scenario, loaded.scenario.spec.seed)
     run(lambda: run_scenario(loaded, timeline.show_line))

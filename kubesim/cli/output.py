@@ -39,7 +39,8 @@ def print_json(value: object) -> None:
     """Prints a value as JSON, or as YAML with `--output yaml`."""
     import orjson
 
-    encoded, ctx = orjson.dumps(value, option=orjson.OPT_INDENT_2), click.get_current_context(silent=True)
+    encoded = orjson.dumps(value, option=orjson.OPT_INDENT_2)
+    ctx = click.get_current_context(silent=True)
     if ctx is None or ctx.meta.get(FORM) != "yaml":
         click.echo(encoded)
         return

@@ -73,7 +73,8 @@ def list_profiles(home: Path, output: str) -> None:
         return
     rows = []
     for found in all_profiles(home):
-        settings, pid = found.readable_settings(), found.pid()
+        settings = found.readable_settings()
+        pid = found.pid()
         server = f"https://127.0.0.1:{settings.port}" if pid is not None else ""
         state = "Stopped" if pid is None else "Running"
         rows.append({"name": found.name, "status": state, "nodes": len(settings.nodes), "server": server})

@@ -247,7 +247,8 @@ class RunPrinter:
         if line.ask is None or self._quiz is None:
             self.timeline.show_line(line)
             return
-        loop, asked = asyncio.get_running_loop(), wall_seconds()
+        loop = asyncio.get_running_loop()
+        asked = wall_seconds()
         assert isinstance(loop, SimLoop)
         if self._speed is not None:
             loop.pause()  # Otherwise the clock would catch up on the time that the user took to answer.

@@ -59,7 +59,8 @@ def _without_table(attempt: Fields) -> list[str]:
 
 
 def _looked_at(attempt: Fields) -> list[str]:
-    evaluated, nodes = attempt.get("evaluated", attempt["nodes"]), attempt["nodes"]
+    evaluated = attempt.get("evaluated", attempt["nodes"])
+    nodes = attempt["nodes"]
     if evaluated >= nodes or not attempt.get("feasible"):
         return []
     if evaluated == 1 and attempt["feasible"] == 1:
@@ -121,10 +122,12 @@ def verdict(attempt: Fields, table: Fields) -> str:
     chosen = attempt.get("chosen", "")
     if not chosen:
         return f"No node fits. kube-scheduler reports: {attempt.get('message', '')}"
-    entries, best = table.get("feasible", ()), table["best"]
+    entries = table.get("feasible", ())
+    best = table["best"]
     if not entries or "weighted" not in entries[0]:
         return f"{chosen} is chosen: it is the only feasible node, so scoring is skipped."
-    total, ties = entries[0]["total"], table.get("bestCount", len(best))
+    total = entries[0]["total"]
+    ties = table.get("bestCount", len(best))
     if chosen not in best and ties <= len(best):
         names = join_names(best)
         return f"{chosen} is chosen because of an extender's scores; the plugins alone would choose {names}."

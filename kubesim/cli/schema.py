@@ -70,7 +70,8 @@ def _as_written(model: Any) -> Schema:
             return super().str_schema(schema) | also
 
         def function_before_schema(self, schema: Any) -> Schema:
-            read, inner = schema["function"]["function"], super().function_before_schema(schema)
+            read = schema["function"]["function"]
+            inner = super().function_before_schema(schema)
             if read is as_list:
                 return {"anyOf": [inner, inner["items"]]}
             if read is parse_duration:
@@ -86,10 +87,8 @@ def _as_written(model: Any) -> Schema:
 def _with_short_forms(whole: Schema) -> Schema:
     """Adds the short forms: several faults in a step, loops, and `${NAME}` in place of any value."""
     parts = whole["$defs"]
-    step, spec = (
-        parts["Step"]["properties"],
-        parts[whole["properties"]["spec"]["$ref"].rpartition("/")[2]]["properties"],
-    )
+    step = parts["Step"]["properties"]
+    spec = parts[whole["properties"]["spec"]["$ref"].rpartition("/")[2]]["properties"]
     step["fault"]["anyOf"].append({"type": "array", "items": step["fault"]["anyOf"][0]})
     step["forEach"] = {"type": "object", "description": "NAME: nodes, or NAME: a list. Repeats `steps` for each."}
     step["steps"] = {

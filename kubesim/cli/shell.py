@@ -56,7 +56,8 @@ async def run_shell(profile: Profile, script: str | None, folder: Path | None) -
     """Loads the saved home directory, runs the shell, and saves the changes."""
     from kubesim.serve.service.desk import COMMANDS, ProfileShell
 
-    is_terminal, path = sys.stdin.isatty() and sys.stdout.isatty(), profile.folder / SAVED
+    is_terminal = sys.stdin.isatty() and sys.stdout.isatty()
+    path = profile.folder / SAVED
     editor = partial(edit, termios.tcgetattr(sys.stdin)) if is_terminal else None
     desk = ProfileShell(profile, ["ssh", "exercise check", "exercise hint", *COMMANDS], editor)
     student = desk.shell
@@ -140,7 +141,8 @@ def load_saved_home(path: Path) -> Any:
 
 def merge_homes(before: dict[str, Any], after: dict[str, Any], meanwhile: dict[str, Any]) -> dict[str, Any]:
     """Applies this shell's changes on top of what another shell has saved in the meantime."""
-    old, new = before["files"], after["files"]
+    old = before["files"]
+    new = after["files"]
     theirs = {name: file for name, file in meanwhile["files"].items() if name in new or file != old.get(name)}
     ours = {name: file for name, file in new.items() if file != old.get(name)}
     history = meanwhile["history"] if after["history"] == before["history"] else after["history"]

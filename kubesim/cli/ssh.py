@@ -53,7 +53,8 @@ def ssh(node: str | None, command: tuple[str, ...], profile_name: str, home: Pat
     """
     profile = existing_profile(home, profile_name)
     if node is None and command and not is_minikube():
-        node, command = command[0], command[1:]
+        node = command[0]
+        command = command[1:]
     command = command[command[:1] == ("--",) :]
     command = command[command[:1] == ("sudo",) :]  # The user is already root.
     node = node or next(iter(profile.settings().nodes), "node-1")
@@ -103,7 +104,8 @@ async def relay_session(profile: Profile, address: str) -> int:
 @contextmanager
 def forward_stdin(session: Session) -> Iterator[None]:
     """Forwards standard input. A regular file is sent at once, because an event loop cannot poll it."""
-    loop, number = asyncio.get_running_loop(), sys.stdin.fileno()
+    loop = asyncio.get_running_loop()
+    number = sys.stdin.fileno()
 
     def read() -> None:
         if data := os.read(number, READ_BYTES):

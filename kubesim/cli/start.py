@@ -354,7 +354,8 @@ def checked_configuration(file: str) -> str:
 def chosen_settings(profile: Profile, changes: dict[str, Any]) -> Settings:
     """The profile's saved settings, overridden by the given options."""
     settings = profile.settings()
-    wanted, names = changes.pop("nodes"), changes.pop("names", None)
+    wanted = changes.pop("nodes")
+    names = changes.pop("names", None)
     if "kubelet" in (changes["without"] or ()):
         if wanted:
             raise ServiceError("a cluster without kubelets has no nodes; remove --nodes")
@@ -373,10 +374,12 @@ def chosen_settings(profile: Profile, changes: dict[str, Any]) -> Settings:
         settings = msgspec.structs.replace(settings, nodes=names)
     elif wanted is not None:
         settings = msgspec.structs.replace(settings, nodes=tuple(f"node-{n}" for n in range(1, wanted + 1)))
-    is_new, asked = not profile.exists(), changes.pop("addons", None) or ()
+    is_new = not profile.exists()
+    asked = changes.pop("addons", None) or ()
     settings = msgspec.structs.replace(settings, **{key: value for key, value in changes.items() if value is not None})
     if is_new and settings.nodes and settings.behavior != "hollow" and not settings.scenario:
-        own, single = not settings.etcd_servers, settings.etcd_members == settings.apiservers == 1
+        own = not settings.etcd_servers
+        single = settings.etcd_members == settings.apiservers == 1
         pods = own and single and not settings.without
         new = {"strict_images": own, "lifelike_images": own, "control_plane_pods": pods}
         settings = msgspec.structs.replace(settings, addons=NEW_ADDONS, **new)

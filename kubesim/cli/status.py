@@ -15,7 +15,10 @@ from kubesim.serve.service.control.client import ask
 from kubesim.serve.service.profile import existing_profile
 
 PARTS = ("Host", "Kubelet", "APIServer", "Kubeconfig")
-HOST_DOWN, CLUSTER_DOWN, KUBECONFIG_WRONG = 1, 2, 4  # minikube's exit code is the sum of these flags.
+# minikube's exit code is the sum of these flags.
+HOST_DOWN = 1
+CLUSTER_DOWN = 2
+KUBECONFIG_WRONG = 4
 FIELD = re.compile(r"\{\{\s*\.(\w+)\s*\}\}")
 
 

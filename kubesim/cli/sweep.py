@@ -156,7 +156,8 @@ def run_all(target: str, runs: Sequence[Planned], jobs: int, dask: str | None) -
     from kubesim.testing.sweep import play
     from kubesim.testing.sweep_runs import chunks_of, in_processes, on_dask
 
-    chunks, work = chunks_of(iter(runs)), partial(play, target)
+    chunks = chunks_of(iter(runs))
+    work = partial(play, target)
     try:
         for outcomes in in_processes(work, chunks, jobs) if dask is None else on_dask(work, chunks, dask):
             yield from outcomes

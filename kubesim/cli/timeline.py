@@ -63,7 +63,8 @@ class Timeline:
 
     def follow(self, virtual: Clock, until: float) -> None:
         """Enables the progress line for a long run."""
-        self._clock, self._until = virtual, until
+        self._clock = virtual
+        self._until = until
 
     def show_line(self, line: Line) -> None:
         """Prints one line of the narration. Questions are left to `Quiz`."""
@@ -133,7 +134,8 @@ class Timeline:
         if not self._console.is_terminal or now - self._started < PROGRESS_AFTER_SECONDS:
             return
         if now - self._shown >= PROGRESS_EVERY_SECONDS:
-            self._shown, self._has_progress = now, True
+            self._shown = now
+            self._has_progress = True
             share = min(1.0, seconds / self._until) if self._until else 0.0
             self._console.file.write(f"\r{clock(seconds)} of {clock(self._until).strip()} ({share:.0%})")
             self._console.file.flush()
@@ -206,7 +208,8 @@ def lay_out_line(line: Line, width: int) -> tuple[str, str, str]:
     is_wide = width >= COLUMNS_MIN
     actor = f"{line.actor:<{ACTOR_WIDTH}} " if is_wide else f"{line.actor}: " if line.actor else "  "
     rest = " " * (ACTOR_WIDTH + 1 if is_wide else 2)
-    room, below = width - ACTOR_COLUMN, f"\n{' ' * ACTOR_COLUMN}"
+    room = width - ACTOR_COLUMN
+    below = f"\n{' ' * ACTOR_COLUMN}"
     lasted = f", the last {line.lasted:.1f} s later" if line.lasted >= LASTED_SECONDS_MIN else ""
     lines = wrapped(line.text + lasted, room, actor, rest)
     cause = visible(f"  ← {line.because}") if line.because else ""

@@ -33,7 +33,8 @@ def watch(tell: str, profile_name: str, home: Path, output: str) -> None:
     from kubesim.serve.service.daemon import wait_until_gone
     from kubesim.serve.service.profile import existing_profile
 
-    profile, show = existing_profile(home, profile_name), line_printer(output, of_day=True)
+    profile = existing_profile(home, profile_name)
+    show = line_printer(output, of_day=True)
     number = ask(profile, "POST", "watch", {"tell": tell})["next"]
     click.echo(f'Watching "{profile.name}"; press Ctrl-C to stop.', err=True)
     while True:

@@ -113,7 +113,8 @@ def load_source_cluster(
     with tempfile.TemporaryDirectory(prefix="kubesim-what-if-") as name:
         folder = Path(name)
         if profile_name is not None:
-            kubeconfig, context = kubeconfig_of(profile_name, data_dir), profile_name
+            kubeconfig = kubeconfig_of(profile_name, data_dir)
+            context = profile_name
         try:
             path = write_scenario(assemble(live_objects(kubeconfig, context or "", "")), folder / "copy")
         except ImportingError as error:

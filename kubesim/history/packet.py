@@ -40,7 +40,8 @@ from kubesim.proxy.packet import number_of
 from kubesim.proxy.routes import OUTSIDE_ADDRESS
 from kubesim.sim.clock import date_of
 
-HTTP_PORT, HTTPS_PORT = 80, 443
+HTTP_PORT = 80
+HTTPS_PORT = 443
 KINDS = "svc|services?|pods?|po|nodes?"
 TARGET = re.compile(
     rf"(?:(?P<scheme>https?)://)?(?P<host>(?:(?:{KINDS})/)?[^/:\s]+)(?::(?P<port>\d{{1,5}}))?(?P<path>/\S*)?"
@@ -152,10 +153,8 @@ def _certificate(cluster: ObservedCluster, reply: Reply, host: str) -> tuple[Hop
     """Describes a TLS server's certificate, and the errors that a client without a CA certificate reports."""
     if not (presented := loaded(reply.certificates)):
         return ()
-    names, now = (
-        names_of(presented[0]),
-        date_of(cluster.sim.clock.unix_ns()),
-    )
+    names = names_of(presented[0])
+    now = date_of(cluster.sim.clock.unix_ns())
     known = ", ".join((*names.dns, *names.addresses)) or names.common_name
     problems = [openssl_problem(reply.certificates, "", now), curl_name_problem(reply.certificates, host)]
     said = "; ".join(problem for problem in problems if problem)
@@ -212,7 +211,9 @@ def target_of(cluster: ObservedCluster, target: str, namespace: str) -> Target:
 
 def _target(cluster: ObservedCluster, match: re.Match[str], namespace: str) -> Target:
     usual = HTTPS_PORT if match["scheme"] == "https" else 0
-    host, port, path = match["host"], int(match["port"] or usual), match["path"] or "/"
+    host = match["host"]
+    port = int(match["port"] or usual)
+    path = match["path"] or "/"
     kind, slash, name = host.partition("/")
     if slash and kind in ("svc", "service", "services"):
         host = name

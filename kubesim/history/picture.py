@@ -125,7 +125,8 @@ class Headline(msgspec.Struct, frozen=True):
         """Fills in the countdown at `seconds` (skipped if None), and replaces empty sentences with the last line."""
         what = self.what or last["text"]
         if self.wait is not None and seconds is not None and seconds < self.wait.due:
-            since, left = span(seconds - self.wait.begin), span(self.wait.due - seconds)
+            since = span(seconds - self.wait.begin)
+            left = span(self.wait.due - seconds)
             what = self.counting.replace("{since}", since).replace("{left}", left)
         return Headline(what, self.why or " ← ".join(filter(None, (last["text"], last.get("because")))))
 
@@ -154,7 +155,8 @@ class PictureBuilder:
         self._new: dict[str, Entry | None] = {}
         self._turn = 0
         self._objects: dict[str, Object] = {}  # Nodes and Pods, whose entries also depend on other state.
-        self._off, self._cut = set(off), set[str]()
+        self._off = set(off)
+        self._cut = set[str]()
         self._waits: dict[str, Countdown] = {}
         self._beat: Object | None = None  # The last line that started a beat; see `is_news`.
         # Indexes that are updated with the entries, so that the cost of a change does not depend on the cluster's size.
@@ -167,8 +169,10 @@ class PictureBuilder:
 
     def change(self, change: Change) -> Object:
         """Processes the next change, and returns the fields to add to its row."""
-        kind, namespace = change.kind, change.new.namespace
-        key, obj = name_of(kind, change.new.name, namespace), None if change.verb == "DELETED" else change.object
+        kind = change.kind
+        namespace = change.new.namespace
+        key = name_of(kind, change.new.name, namespace)
+        obj = None if change.verb == "DELETED" else change.object
         if (is_of_system(key) and kind != "Pod") or key == APISERVER:
             return {}
         if kind in ("Node", "Pod"):
@@ -193,8 +197,11 @@ class PictureBuilder:
 
     def line(self, line: Object) -> Object:
         """Processes the next line, and returns it with its `nodes`, `isLike` (similar to the last one) and `shows`."""
-        what, verb, target = line.get("type"), line.get("verb"), line.get("target", "")
-        ends, seconds = (target, line.get("peer", "")), line.get("seconds", 0.0)
+        what = line.get("type")
+        verb = line.get("verb")
+        target = line.get("target", "")
+        ends = (target, line.get("peer", ""))
+        seconds = line.get("seconds", 0.0)
         named = [*line.get("nodes", ()), line.get("actor", "").partition("kubelet/")[2], *ends]
         keys = dict.fromkeys([*line.get("objects", ()), *(f"Node {name}" for name in named)])
         nodes = [key for key in keys if key.startswith("Node ") and key in self._objects]
@@ -216,7 +223,9 @@ class PictureBuilder:
         return line | {"nodes": [] if line.get("due") else nodes, "isLike": is_like} | self._shown()
 
     def _node(self, key: str) -> None:
-        obj, old, wait = self._objects.get(key), self._entries.get(key), self._waits.pop(key, None)
+        obj = self._objects.get(key)
+        old = self._entries.get(key)
+        wait = self._waits.pop(key, None)
         self._troubled.pop(key, None)
         if obj is None:
             self._put(key, None)
@@ -226,7 +235,8 @@ class PictureBuilder:
             is_untainted = isinstance(old, Node) and old.evicts and not node.evicts
             staying = any(pod.state not in ("ending", "ended") for pod in self._users_pods(key))
             if node.ready != "Unknown" if wait.why == "silence" else staying and not is_untainted:
-                self._waits[key], node = wait, replace(node, wait=wait)
+                self._waits[key] = wait
+                node = replace(node, wait=wait)
         self._put(key, node)
         if node.wait or node.sign != "running":
             self._troubled[key] = node
@@ -276,7 +286,8 @@ class PictureBuilder:
     def _shown(self) -> Object:
         off = [f"Node {name}" if f"Node {name}" in self._objects else name for name in sorted(self._off)]
         self._put(WHOLE, ClusterSummary(self._ready, self._wanted, off, self._waiting() or self._resting(off)))
-        new, self._new = self._new, {}
+        new = self._new
+        self._new = {}
         self._turn += 1
         return {"shows": msgspec.to_builtins(new), "turn": self._turn} if new else {}
 
@@ -302,11 +313,14 @@ class PictureBuilder:
         return Headline(what, why, f"{name_nodes(nodes, 'has', 'have')} {counting}", wait)
 
     def _toleration(self, nodes: list[str], wait: Countdown) -> Headline:
-        pods, limit = len(self._users_pods(nodes[0])), span(wait.due - wait.begin)
+        pods = len(self._users_pods(nodes[0]))
+        limit = span(wait.due - wait.begin)
         whose = f"its {number(pods, 'Pod')} {'is' if pods == 1 else 'are'}" if len(nodes) == 1 else "the first Pods are"
-        state, why = "unreachable", f"Pods tolerate an unreachable node for {limit}, in case it recovers."
+        state = "unreachable"
+        why = f"Pods tolerate an unreachable node for {limit}, in case it recovers."
         if self._troubled[nodes[0]].ready != "Unknown":
-            state, why = "tainted", f"Pods tolerate the taint for {limit}."
+            state = "tainted"
+            why = f"Pods tolerate the taint for {limit}."
         lost = f"{name_nodes(nodes, 'is', 'are')} {state}"
         return Headline(f"{lost}; after {limit} {whose} evicted.", why, f"{lost}; in {{left}} {whose} evicted.", wait)
 
@@ -317,7 +331,9 @@ class PictureBuilder:
         found += [f"{short(key)} is powered off" if key in self._objects else f"{key} is not running" for key in off]
         found += sorted(f"{short(key)} is not Ready" for key, node in self._troubled.items() if node.has_power)
         broken = f"{'; '.join(found[:BROKEN_MAX])}{' …' * (len(found) > BROKEN_MAX)}." if found else ""
-        ready, wanted, stuck = self._ready, self._wanted, len(self._signs["ending"])
+        ready = self._ready
+        wanted = self._wanted
+        stuck = len(self._signs["ending"])
         if not wanted and (broken or any(self._signs.values())):
             return Headline(broken, "" if broken else "Nothing has changed since then.")
         if not wanted:
@@ -371,21 +387,28 @@ def show(entries: dict[str, Object], shows: Mapping[str, Object | None]) -> None
 
 def node_of(obj: Object, *, has_power: bool, is_cut: bool) -> Node:
     """Builds the entry for a Node."""
-    ready, room = condition(obj, "Ready").get("status") or "Unknown", (obj.get("status") or {}).get("allocatable") or {}
+    ready = condition(obj, "Ready").get("status") or "Unknown"
+    room = (obj.get("status") or {}).get("allocatable") or {}
     sign, word = NODE_STATES.get(ready, ("unknown", "Unknown"))
     if ready == "True" and not has_power:
-        sign, word = "believed", "shows Ready"
+        sign = "believed"
+        word = "shows Ready"
     zone = (obj["metadata"].get("labels") or {}).get("topology.kubernetes.io/zone", "")
     taints = [f"{taint['key']}:{taint['effect']}" for taint in (obj.get("spec") or {}).get("taints") or ()]
-    cpu, memory = milli(room.get("cpu", 0)), milli(room.get("memory", 0)) // 1000
+    cpu = milli(room.get("cpu", 0))
+    memory = milli(room.get("memory", 0)) // 1000
     return Node(ready, sign, word, has_power, is_cut, min(cpu, AMOUNT_MAX), min(memory, AMOUNT_MAX), zone, taints)
 
 
 def pod_of(obj: Object, troubled: Mapping[str, Node]) -> Pod:
     """Builds the entry for a Pod. It depends on the Pod's node if that is unhealthy."""
-    metadata, spec, status = obj["metadata"], obj.get("spec") or {}, obj.get("status") or {}
+    metadata = obj["metadata"]
+    spec = obj.get("spec") or {}
+    status = obj.get("status") or {}
     home = f"Node {spec['nodeName']}" if spec.get("nodeName") else ""
-    node, waiting, phase = troubled.get(home), reason_of(status), status.get("phase")
+    node = troubled.get(home)
+    waiting = reason_of(status)
+    phase = status.get("phase")
     if phase == "Succeeded":
         state = "ended"
     elif metadata.get("deletionTimestamp"):
@@ -405,7 +428,8 @@ def pod_of(obj: Object, troubled: Mapping[str, Node]) -> Pod:
 
 def app_of(pod: Object) -> tuple[str, str]:
     """Returns the name that the user chose, and the suffix that distinguishes the Pod from other replicas."""
-    name, owner = pod["metadata"]["name"], controller_of(pod)
+    name = pod["metadata"]["name"]
+    owner = controller_of(pod)
     if owner is None or owner["kind"] == "Node":
         return name.removesuffix(f"-{owner['name']}" if owner else ""), ""
     app = owner["name"].removesuffix(f"-{(pod['metadata'].get('labels') or {}).get('pod-template-hash')}")
@@ -442,7 +466,8 @@ def reason_of(status: Object, state: str = "waiting") -> str:
 
 def slice_of(obj: Object) -> Slice:
     """The ready Pods of an EndpointSlice."""
-    namespace, labels = obj["metadata"].get("namespace", ""), obj["metadata"].get("labels") or {}
+    namespace = obj["metadata"].get("namespace", "")
+    labels = obj["metadata"].get("labels") or {}
     ready = (each for each in obj.get("endpoints") or () if (each.get("conditions") or {}).get("ready"))
     pods = [name_of("Pod", each["targetRef"].get("name", ""), namespace) for each in ready if each.get("targetRef")]
     return Slice(name_of("Service", labels.get("kubernetes.io/service-name", ""), namespace), pods)
@@ -494,7 +519,8 @@ def name_nodes(nodes: list[str], one: str, many: str) -> str:
 
 def counts(kind: str, obj: Object) -> tuple[int, int]:
     """Returns the ready and the desired number of Pods."""
-    spec, status = obj.get("spec") or {}, obj.get("status") or {}
+    spec = obj.get("spec") or {}
+    status = obj.get("status") or {}
     if kind == "DaemonSet":
         return status.get("numberReady", 0), status.get("desiredNumberScheduled", 0)
     if kind == "Job":

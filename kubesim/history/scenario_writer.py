@@ -83,7 +83,8 @@ class ScenarioWriter:
 
     def expectation(self, stored: Stored) -> Object:
         """Builds the expectation that a workload reaches its current number of ready Pods."""
-        kind, namespace = stored.object["kind"], self._namespace(stored)
+        kind = stored.object["kind"]
+        namespace = self._namespace(stored)
         ready = (stored.object.get("status") or {}).get(READY[kind], 0)
         check = {"get": f"{kind.lower()}/{stored.name}", "where": {f"status.{READY[kind]}": ready or {"exists": False}}}
         check |= {"namespace": namespace} if namespace else {}
@@ -141,7 +142,8 @@ def together(deeds: list[UserAction], seconds: float) -> list[list[UserAction]]:
 
 def commands_for(change: Change, namespace: str) -> list[str] | None:
     """Returns the kubectl commands that reproduce a change, or None if it needs a manifest."""
-    old, now = (change.old.object if change.old else None), change.object
+    old = change.old.object if change.old else None
+    now = change.object
     target = f"{change.resource.singular}/{change.new.name}" + f" -n {namespace}" * bool(namespace)
     if change.verb == DELETED or (is_leaving(now) and not is_leaving(old)):
         how = next((flag for name, flag in CASCADES.items() if name in (now["metadata"].get("finalizers") or ())), "")
@@ -153,7 +155,8 @@ def commands_for(change: Change, namespace: str) -> list[str] | None:
         return node_commands(change.new.name, old or now, now)
     if old is None:
         return None
-    before, after = short_manifest_of(old), short_manifest_of(now)
+    before = short_manifest_of(old)
+    after = short_manifest_of(now)
     if before == after or is_leaving(now):
         return []
     if only_replicas(before, after):
@@ -165,7 +168,8 @@ def commands_for(change: Change, namespace: str) -> list[str] | None:
 
 def node_commands(name: str, old: Object, now: Object) -> list[str]:
     """Returns the cordon, label and taint commands that reproduce a change to a node."""
-    before, after = old.get("spec") or {}, now.get("spec") or {}
+    before = old.get("spec") or {}
+    after = now.get("spec") or {}
     commands = []
     if bool(before.get("unschedulable")) != bool(after.get("unschedulable")):
         commands.append(f"{'cordon' if after.get('unschedulable') else 'uncordon'} {name}")
@@ -214,7 +218,8 @@ def restarted_at(manifest: Object) -> str:
 
 def only_replicas(before: Object, after: Object) -> bool:
     """Whether nothing but the number of replicas differs."""
-    old, new = before.get("spec") or {}, after.get("spec") or {}
+    old = before.get("spec") or {}
+    new = after.get("spec") or {}
     if old.get("replicas") == new.get("replicas"):
         return False
     return without(old, ("replicas",)) == without(new, ("replicas",)) and rest_of(before) == rest_of(after)

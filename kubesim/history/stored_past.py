@@ -28,7 +28,8 @@ from kubesim.history.recording.moments import Heartbeat, Moment, Write, resource
 from kubesim.sim import Origin
 
 REGISTRY = b"/registry/"
-ALL_LEASES, ALL_EVENTS = etcd_prefix(LEASES).encode(), etcd_prefix(EVENTS).encode()
+ALL_LEASES = etcd_prefix(LEASES).encode()
+ALL_EVENTS = etcd_prefix(EVENTS).encode()
 NODE_LEASES = ALL_LEASES + b"kube-node-lease/"
 PREFIXES: Mapping[str, Resource] = {etcd_prefix(row): row for row in RESOURCES}
 
@@ -40,7 +41,9 @@ class StoredHistory:
     """The history up to `until_ns` (None: now), limited to the newest `changes_max` changes."""
 
     def __init__(self, cluster: ObservedCluster, until_ns: int | None = None, changes_max: int | None = None) -> None:
-        trace, clock, store = cluster.sim.trace, cluster.sim.clock, cluster.etcd.store
+        trace = cluster.sim.trace
+        clock = cluster.sim.clock
+        store = cluster.etcd.store
         self.now_ns = clock.now_ns() if until_ns is None else until_ns
         self.began_unix_ns = clock.unix_ns() - clock.now_ns()
         self.records = trace.records[: bisect_right(trace.records, self.now_ns, key=time_of)]
@@ -118,7 +121,8 @@ class StoredHistory:
         if new is None or resource is None:
             return None
         verb = DELETED if not kv.version else ADDED if old is None else MODIFIED
-        origin, initial = self.origin(kv.mod_revision), kv.mod_revision <= self.begin or (not old and kv.version > 1)
+        origin = self.origin(kv.mod_revision)
+        initial = kv.mod_revision <= self.begin or (not old and kv.version > 1)
         return Write(origin.time_ns, Change(origin.time_ns, verb, resource, old, new, initial), origin)
 
     def heartbeats(self, node: str) -> list[Heartbeat]:

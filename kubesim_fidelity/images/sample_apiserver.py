@@ -25,7 +25,8 @@ from kubesim.containers.program import ERR, HttpHandling, Program, ServeHttp, Sl
 from kubesim.containers.shell.shell import Shell
 from kubesim.containers.shell.tools import now
 
-GROUP, VERSION = "wardle.example.com", "v1alpha1"
+GROUP = "wardle.example.com"
+VERSION = "v1alpha1"
 API_VERSION = f"{GROUP}/{VERSION}"
 KINDS = {"flunders": "Flunder", "fischers": "Fischer"}
 VERBS = ["create", "delete", "deletecollection", "get", "list", "patch", "update"]

@@ -49,7 +49,8 @@ async def _play(case: Case) -> list[Answer]:
 
 async def _answer(shell: StudentShell, case: Case, command: Command) -> Answer:
     """Runs one command, again and again if it says what its output must become."""
-    now, fill = asyncio.get_running_loop().time, partial(fill_placeholders, case, NODES)
+    now = asyncio.get_running_loop().time
+    fill = partial(fill_placeholders, case, NODES)
     enough = now() + command.wait
     while True:
         try:

@@ -41,13 +41,16 @@ def compare_case(
     case: Case, answers: Sequence[Answer], *, recorded_nodes: Iterable[str], nodes: Iterable[str]
 ) -> CaseResult:
     """Compares kubesim's outputs with the recorded ones, after normalizing both."""
-    theirs, ours = NormalForm(recorded_nodes), NormalForm(nodes)
-    compared, differences = 0, []
+    theirs = NormalForm(recorded_nodes)
+    ours = NormalForm(nodes)
+    compared = 0
+    differences = []
     for command, recorded, answer in zip(case.commands, case.results, answers, strict=True):
         if not command.compare:
             continue
         compared += 1
-        wanted, got = theirs.answer(command, recorded), ours.answer(command, answer)
+        wanted = theirs.answer(command, recorded)
+        got = ours.answer(command, answer)
         fields = tuple(name for name in wanted if wanted[name] != got[name])
         if fields:
             lines = tuple(line for name in fields for line in diff_of(name, str(wanted[name]), str(got[name])))

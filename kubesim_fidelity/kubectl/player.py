@@ -138,10 +138,8 @@ class Player:
         enough = wall_now() + timedelta(seconds=min(left, command.wait))
         while True:
             left = max(1.0, (end - wall_now()).total_seconds())
-            line, stdin = (
-                fill_placeholders(case, self.nodes, command.cmd),
-                fill_placeholders(case, self.nodes, command.stdin),
-            )
+            line = fill_placeholders(case, self.nodes, command.cmd)
+            stdin = fill_placeholders(case, self.nodes, command.stdin)
             answer = self._shell(line, env, work, stdin=stdin, seconds=left)
             if command.until is None or wall_now() > enough:
                 return answer
@@ -194,7 +192,8 @@ def fill_placeholders(case: Case, nodes: tuple[str, ...], text: str) -> str:
 
 def in_namespace(config: dict[str, Any], namespace: str) -> dict[str, Any]:
     """A kubeconfig with one context, named as on the recorded cluster, whose namespace is a case's."""
-    cluster, user = config["clusters"][0], config["users"][0]
+    cluster = config["clusters"][0]
+    user = config["users"][0]
     context = {"cluster": "ref", "user": "admin", "namespace": namespace}
     return {
         "apiVersion": "v1",

@@ -52,7 +52,8 @@ class Tally:
     """Collects the result of one step."""
 
     def __init__(self, seed: int, pod: str) -> None:
-        self._seed, self._pod = seed, pod
+        self._seed = seed
+        self._pod = pod
         self._compared = dict.fromkeys(KINDS, 0)
         self._agreed = dict.fromkeys(KINDS, 0)
         self._differences: list[Difference] = []

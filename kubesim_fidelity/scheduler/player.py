@@ -21,7 +21,8 @@ def play(recording: Recording, *, columns: bool = False) -> Iterator[StepResult]
     """The placements of one cluster, compared."""
     world = World(recording.objects, columns=columns)
     for step in recording.steps:
-        pod, real = world.pod(step.pod), step.expect
+        pod = world.pod(step.pod)
+        real = step.expect
         ours = place(world, pod)
         for victim in real.victims:
             world.remove(victim)
@@ -51,7 +52,8 @@ def place(world: World, pod: PodInfo) -> Placement:
 
 def totals(results: Iterable[StepResult]) -> dict[str, tuple[int, int]]:
     """Kind → (agreed, compared)."""
-    agreed, compared = dict.fromkeys(KINDS, 0), dict.fromkeys(KINDS, 0)
+    agreed = dict.fromkeys(KINDS, 0)
+    compared = dict.fromkeys(KINDS, 0)
     for result in results:
         for kind in KINDS:
             agreed[kind] += result.agreed[kind]

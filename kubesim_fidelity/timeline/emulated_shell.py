@@ -125,7 +125,9 @@ class Shell:
 
 def commands(line: str) -> Iterator[str]:
     """The commands of a line: split at `;` and line ends outside of quotes and brackets."""
-    quote, depth, start = "", 0, 0
+    quote = ""
+    depth = 0
+    start = 0
     for at, letter in enumerate(line + ";"):
         if quote:
             quote = "" if letter == quote else quote

@@ -42,7 +42,8 @@ RECORDED = msgspec.structs.replace(
     name="recorded",
     default=msgspec.structs.replace(HOLLOW.default, stop_seconds=0.1, stop_jitter_seconds=0.1),
 )
-POD_GC_SECONDS, NODE_MONITOR_SECONDS = 20.0, 5.0
+POD_GC_SECONDS = 20.0
+NODE_MONITOR_SECONDS = 5.0
 BEFORE_SECONDS = 60  # From the boot of our cluster to the begin of the recording.
 KNOWN_FIELDS = {"name", "about", "until", "align", "files", "cleanup", "namespaces", "steps"}
 FAILED = 1
@@ -333,8 +334,10 @@ class RecordedChance(Chance):
         return ""
 
     def _learn(self, line: Object) -> None:
-        obj, of = line["object"], f"{line['kind']}/{line['namespace']}/"
-        metadata, uid = obj["metadata"], obj["metadata"]["uid"]
+        obj = line["object"]
+        of = f"{line['kind']}/{line['namespace']}/"
+        metadata = obj["metadata"]
+        uid = obj["metadata"]["uid"]
         uids = self._uids.setdefault(of + line["name"], [])
         if uid not in uids:
             uids.append(uid)
@@ -418,8 +421,10 @@ class FakeNode:
 
     async def _live(self, pod: Object, rule: Object, leaving: asyncio.Event) -> None:
         """Runs, ends by itself or when deleted, and goes when deleted."""
-        phase, code = rule.get("phase", "Succeeded"), rule.get("exit_code")
-        run_after, end_after = rule.get("run_after", 0.3), rule.get("end_after")
+        phase = rule.get("phase", "Succeeded")
+        code = rule.get("exit_code")
+        run_after = rule.get("run_after", 0.3)
+        end_after = rule.get("end_after")
         ended = False
         if await self._unless(leaving, run_after):
             await self._report(pod, "Running", 0)
@@ -449,7 +454,8 @@ class FakeNode:
         return False
 
     async def _report(self, pod: Object, phase: str, code: int) -> None:
-        metadata, now = pod["metadata"], self._clock.timestamp()
+        metadata = pod["metadata"]
+        now = self._clock.timestamp()
         running = phase == "Running"
         ended = {"exitCode": code, "reason": "Error" if code else "Completed", "startedAt": now, "finishedAt": now}
         state = {"running": {"startedAt": now}} if running else {"terminated": ended}

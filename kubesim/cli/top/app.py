@@ -201,7 +201,8 @@ class Top(App[None]):
 
     def action_choose(self) -> None:
         """Explains the state of the selected object."""
-        self._chosen, self._has_manifest = self.query_one(ObjectList).key, False
+        self._chosen = self.query_one(ObjectList).key
+        self._has_manifest = False
         self._explain()
         self.draw()
 
@@ -223,7 +224,8 @@ class Top(App[None]):
 
     def action_power(self) -> None:
         """Stops or starts a node or a control plane component."""
-        key, off = self.query_one(ObjectList).key, self._story.now.whole.off
+        key = self.query_one(ObjectList).key
+        off = self._story.now.whole.off
         if key.startswith("Node "):
             self._act(f"nodes/{short(key)}/{'start' if key in off else 'stop'}")
         elif key in PROCESSES:
@@ -245,7 +247,9 @@ class Top(App[None]):
         kind, _, path = self._chosen.partition(" ")
         if not path:
             return
-        key, self._explained, self._why = self._chosen, self._revision(), None
+        key = self._chosen
+        self._explained = self._revision()
+        self._why = None
 
         def take(answer: Answer) -> None:
             if key == self._chosen:
@@ -265,7 +269,8 @@ class Top(App[None]):
 
     def draw(self) -> None:
         """Draws the current state, or the selected moment in the history."""
-        story, past = self._story, self._past
+        story = self._story
+        past = self._past
         until = len(story.lines) - 1 if past is None else story.end_of(past)
         picture = story.now if past is None else story.at(until)
         seconds = story.clock["seconds"] if past is None else story.lines[past]["seconds"]
@@ -286,7 +291,9 @@ class Top(App[None]):
         return self._story.now.whole.headline.at(None if is_fast else seconds, self._story.lines[-1])
 
     def _page(self, until: int) -> None:
-        story, side, page = self._story, self.query_one("#side", VerticalScroll), self.query_one("#page", Text)
+        story = self._story
+        side = self.query_one("#side", VerticalScroll)
+        page = self.query_one("#page", Text)
         width = side.scrollable_content_region.width
         if not self._chosen:
             page.show(story_page(story, until, width))

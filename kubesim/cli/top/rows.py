@@ -48,7 +48,8 @@ def rows(picture: Picture, seconds: float, chosen: str) -> Iterator[Row]:
     if picture.workloads or picture.services:
         yield heading("Workloads and Services")
     for key, workload in picture.workloads.items():
-        ready, wanted = workload.ready, workload.wanted
+        ready = workload.ready
+        wanted = workload.wanted
         state = "waiting" if ready < wanted else "running"
         yield Row(key, joined(sign(state), f" {key.partition(' ')[0]} {short(key)}  ", quiet(f"{ready} of {wanted}")))
     for key, endpoints in picture.services.items():
@@ -124,7 +125,9 @@ class ObjectList(OptionList):
 
     def show(self, rows: list[Row]) -> None:
         """Replaces the rows, and keeps the cursor on the same object if possible."""
-        old, key, place = self._rows, self.key, self.highlighted or 0
+        old = self._rows
+        key = self.key
+        place = self.highlighted or 0
         self._rows = tuple(rows)
         if [row.key for row in rows] == [row.key for row in old]:
             for index, (row, before) in enumerate(zip(rows, old, strict=True)):

@@ -47,7 +47,9 @@ class Story:
 
     def heading(self, picture: Picture, seconds: float, *, is_past: bool) -> str:
         """The heading: the cluster's name, time and speed, and the number of Ready Pods."""
-        clock, ready, wanted = self.clock, picture.whole.ready, picture.whole.wanted
+        clock = self.clock
+        ready = picture.whole.ready
+        wanted = picture.whole.wanted
         pace = "paused" if clock["isPaused"] else f"speed {clock['speed']:g}"
         parts = [self.title, self.time_of(seconds), "history (End: back to live)" if is_past else pace]
         return "   ".join([*parts, *[f"{ready} of {wanted} Pods Ready"] * bool(wanted)])

@@ -33,7 +33,8 @@ def object_of(entry: Entry, name: str = "") -> str:
 
 def matched(ours: dict[str, History], theirs: dict[str, History]) -> Iterator[tuple[str, str]]:
     """Yields pairs of corresponding objects. A name is "" if the other object has no counterpart."""
-    left, right = grouped(ours), grouped(theirs)
+    left = grouped(ours)
+    right = grouped(theirs)
     for group in dict.fromkeys([*left, *right]):
         yield from paired_twins(left.get(group, []), right.get(group, []), ours, theirs)
 
@@ -53,7 +54,8 @@ def paired_twins(
     free: dict[tuple[Key, ...], deque[str]] = {}  # Thousands of replicas share only a few distinct histories.
     for name in right:
         free.setdefault(tuple(moment.entry.key for moment in theirs[name]), deque()).append(name)
-    counted, rest = {history: Counter(history) for history in free}, []
+    counted = {history: Counter(history) for history in free}
+    rest = []
     for name in left:
         if twins := free.get(tuple(moment.entry.key for moment in ours[name])):
             yield name, twins.popleft()
@@ -103,7 +105,10 @@ def lane_of(moment: Moment) -> str:
 
 
 Family = tuple[object, ...]
-SAME_CHANGE, SAME_WORDS, SAME_REASON, SAME_SLOT = 4, 3, 2, 1
+SAME_CHANGE = 4
+SAME_WORDS = 3
+SAME_REASON = 2
+SAME_SLOT = 1
 ALIKE_SHARE = 0.6
 NOT_THERE = "(none)"
 
@@ -135,7 +140,8 @@ def family_of(entry: Entry) -> Family:
 
 def shared_words(ours: str, theirs: str) -> float:
     """The fraction of the longer text's words that both texts contain."""
-    left, right = Counter(ours.split()), Counter(theirs.split())
+    left = Counter(ours.split())
+    right = Counter(theirs.split())
     return (left & right).total() / max(left.total(), right.total(), 1)
 
 
@@ -143,7 +149,8 @@ def likeness(entry: Entry, other: Entry) -> int:
     """Scores the similarity of two entries in the same or adjacent steps; 0 means that they are unrelated."""
     if (entry.kind, entry.name) != (other.kind, other.name) or abs(entry.step - other.step) > 1:
         return 0
-    ours, theirs = entry.change, other.change
+    ours = entry.change
+    theirs = other.change
     alike = 0
     if entry.kind == "Event":
         if ours["message"] == theirs["message"]:

@@ -212,13 +212,15 @@ def finding(verdict: Verdict, entry: Entry, expected: str, found: str) -> Findin
 
 def time_findings(a: Outcome, b: Outcome, pairs: Pairs, rules: Rules) -> Iterator[Finding]:
     """Checks the time of each occurrence against its causes, and reports the largest deviation of each entry."""
-    theirs, ours = occurrences(a), occurrences(b)
+    theirs = occurrences(a)
+    ours = occurrences(b)
     single: list[tuple[Entry, Entry]] = []
     origin: dict[int, tuple[Entry, Entry]] = {}
     for entry, twin in pairs:
         times = list(zip(theirs[id(entry)], ours[id(twin)], strict=False))
         for when, then in times if len(theirs[id(entry)]) == len(ours[id(twin)]) else times[:1]:
-            one, other = at_time(entry, when), at_time(twin, then)
+            one = at_time(entry, when)
+            other = at_time(twin, then)
             single.append((one, other))
             origin[id(one)] = entry, other
     single.sort(key=lambda pair: (pair[0].time, pair[1].time))
@@ -227,7 +229,8 @@ def time_findings(a: Outcome, b: Outcome, pairs: Pairs, rules: Rules) -> Iterato
     for _, one in time_faults(single, {**starts, **silences(a, b)}, rules.tolerance.seconds, rules.tolerance.share):
         entry, other = origin[id(one)]
         began, began_there = starts.get(entry.step, (0.0, 0.0))
-        after, after_there = one.time - began, other.time - began_there
+        after = one.time - began
+        after_there = other.time - began_there
         found = timed(entry.step, object_of(entry), change_in_words(entry), after, after_there, after_there - after)
         if id(entry) not in worst or abs(found.seconds) > abs(worst[id(entry)].seconds):
             worst[id(entry)] = found
@@ -256,7 +259,8 @@ def timed(step: int, about: str, what: str, when: float, then: float, late: floa
 
 def order_findings(a: Outcome, b: Outcome, pairs: Pairs) -> Iterator[Finding]:
     """Compares the order within each object's history, and across objects for changes more than 2 s apart."""
-    ours, theirs = histories_of(a), histories_of(b)
+    ours = histories_of(a)
+    theirs = histories_of(b)
     for name, twin in matched(ours, theirs):
         if not name or not twin:
             continue
@@ -286,7 +290,8 @@ def state_findings(a: Outcome, b: Outcome) -> Iterator[Finding]:
         }
         for name in sorted((names | (theirs.state.keys() ^ ours.state.keys())) - APISERVERS_OWN):
             aspect: Aspect = "endpoints" if name.partition("/")[0] in ENDPOINT_KINDS else "state"
-            wanted, got = theirs.state.get(name), ours.state.get(name)
+            wanted = theirs.state.get(name)
+            got = ours.state.get(name)
             if wanted is None or got is None:
                 verdict: Verdict = "extra" if wanted is None else "missing"
                 yield Finding(
@@ -320,7 +325,8 @@ def placement_findings(a: RecordedRun, b: RecordedRun, *, exact: bool = False) -
     theirs = spread_of(a, classes[0] if classes else {})
     ours = spread_of(b, classes[1] if classes else {})
     for step, role in theirs:
-        wanted, got = theirs[step, role], ours.get((step, role))
+        wanted = theirs[step, role]
+        got = ours.get((step, role))
         if got is None or sum(map(sum, wanted.values())) != sum(map(sum, got.values())):
             continue  # Missing Pods are reported as entries.
         verdict: Verdict = "same" if wanted == got else "different"
@@ -349,7 +355,8 @@ def classes_of(nodes: dict[str, Object]) -> dict[str, str]:
 
 def as_scheduled(node: Object) -> bytes:
     """Encodes a new node's allocatable resources and labels, without the labels that identify the machine."""
-    status, labels = node.get("status") or {}, node["metadata"].get("labels") or {}
+    status = node.get("status") or {}
+    labels = node["metadata"].get("labels") or {}
     room = {name: (status.get("allocatable") or {}).get(name) for name in ROOM}
     own = {key: value for key, value in labels.items() if key not in OWN_LABELS}
     return orjson.dumps([room, own], option=orjson.OPT_SORT_KEYS)

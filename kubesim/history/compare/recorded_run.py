@@ -122,7 +122,8 @@ def delay_of(lines: Sequence[Object]) -> float:
     for line in lines if lines[0]["meta"].get("seed") == NO_SEED else ():
         if line.get("kind") != "Pod" or line.get("initial"):
             continue
-        began, is_bound = created.pop(line["name"], None), (line["object"].get("spec") or {}).get("nodeName")
+        began = created.pop(line["name"], None)
+        is_bound = (line["object"].get("spec") or {}).get("nodeName")
         if line["verb"] == "ADDED" and not is_bound:
             created[line["name"]] = line["t"]
         elif began is not None and is_bound:

@@ -70,7 +70,8 @@ class Report(msgspec.Struct, frozen=True, dict=True):
 
 def compare_runs(a: Sequence[RecordedRun], b: Sequence[RecordedRun], rules: Rules) -> Report:
     """Compares every run of A with every run of B."""
-    name, given = one_scenario([*a, *b]), circumstances(a[0], b[0])
+    name = one_scenario([*a, *b])
+    given = circumstances(a[0], b[0])
     widened = round(DELAYS_TOLERATED * max(run.delay for run in (*a, *b)), 1)
     widened = widened if rules.follows_delay and widened > rules.tolerance.seconds else 0.0
     if widened:
@@ -83,7 +84,9 @@ def compare_runs(a: Sequence[RecordedRun], b: Sequence[RecordedRun], rules: Rule
             counts[finding.identity] += 1
             seen.setdefault((*finding.identity, counts[finding.identity]), []).append(finding)
     times = times_of(a), times_of(b)
-    differences, varying, same = list[Item](), list[Item](), list[Item]()
+    differences = list[Item]()
+    varying = list[Item]()
+    same = list[Item]()
     for found in seen.values():
         item = item_of(found, times, name, given)
         if item.finding.verdict != "same":

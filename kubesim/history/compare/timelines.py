@@ -159,7 +159,8 @@ def time_faults(
     # The entries that agreed, sorted by their lag in the simulated run. Only one with a similar lag can be a cause.
     agreed: list[tuple[float, Moments]] = []
     for entry, twin in pairs:
-        lag, period = twin.time - entry.time, period_of(entry)
+        lag = twin.time - entry.time
+        period = period_of(entry)
         reach = max(seconds, share * entry.time) + period + 1e-6
         near = range(bisect_left(agreed, (lag - reach,)), bisect_left(agreed, (lag + reach,)))
         possible = chain(
@@ -176,7 +177,8 @@ def time_faults(
         elif entry.racy and entry.change.get("reason") in RETRIED:
             insort(agreed, (last[1] - last[0], last))
         elif not entry.racy:
-            expected, found = f"{entry.after_min:.3f} s", f"{twin.after_min:.3f} s"
+            expected = f"{entry.after_min:.3f} s"
+            found = f"{twin.after_min:.3f} s"
             yield Difference("time", entry.step, about_entry(entry), expected, found), entry
 
 
@@ -192,7 +194,8 @@ def is_as_far(recorded: float, played: float, limit: float) -> bool:
 
 def period_of(entry: Entry) -> float:
     """The period of the polling loop that a change waits for; 0 if there is none."""
-    change, reason = entry.change, str(entry.change.get("reason", ""))
+    change = entry.change
+    reason = str(entry.change.get("reason", ""))
     if entry.kind == "Namespace":
         return NAMESPACE_SECONDS
     if entry.kind == "Node" and ("condition" in change or str(change.get("taint", "")).endswith(":NoExecute")):
@@ -214,7 +217,8 @@ def order_faults(pairs: list[tuple[Entry, Entry]]) -> Iterator[tuple[Entry, Entr
     for place, (second, twin) in enumerate(pairs):
         if second.racy:
             continue
-        step, own = lanes.setdefault(second.step, []), lanes.setdefault(second.key[:3], [])
+        step = lanes.setdefault(second.step, [])
+        own = lanes.setdefault(second.key[:3], [])
         for lane, clear in ((step, ORDER_TOLERANCE_SECONDS), (own, 0.0)):
             for _, before in lane[bisect_right(lane, (twin.time + clear, inf)) :]:
                 first = pairs[before][0]
@@ -236,7 +240,8 @@ def settled_differences(wanted: list[Settled], got: list[Settled]) -> Iterator[D
     for theirs, ours in zip(wanted, got, strict=False):
         for name in sorted({*theirs.state, *ours.state}):
             if theirs.state.get(name) != ours.state.get(name):
-                expected, found = str(theirs.state.get(name)), str(ours.state.get(name))
+                expected = str(theirs.state.get(name))
+                found = str(ours.state.get(name))
                 yield Difference("settled", theirs.step, name, expected, found)
     if len(wanted) != len(got):
         yield Difference("settled", -1, "number of step windows", str(len(wanted)), str(len(got)))

@@ -164,7 +164,8 @@ class Interpreter(ABC):
 
     def interpret(self, change: Change, origin: Origin) -> InterpretedChange:
         """Extracts the facts of a change. Bookkeeping and repeated facts are marked as quiet."""
-        revision, causes = change.revision, self._causes(change, origin.causes)
+        revision = change.revision
+        causes = self._causes(change, origin.causes)
         is_asked = not is_system_object(change) or self.follows_command(causes)
         kills = self.kills(subject_of(change), revision) if has_terminated_container(change) else NO_KILLS
         facts = tuple(
@@ -201,9 +202,11 @@ class Interpreter(ABC):
 
     def _roots(self, causes: tuple[Cause, ...]) -> tuple[Cause, ...]:
         """Returns the causes and their indirect causes, up to CHAIN_MAX levels."""
-        found, done = dict.fromkeys(causes), 0
+        found = dict.fromkeys(causes)
+        done = 0
         for _ in range(CHAIN_MAX):
-            new, done = list(found)[done:], len(found)
+            new = list(found)[done:]
+            done = len(found)
             found |= dict.fromkeys(root for cause in new if isinstance(cause, int) for root in self.causes_of(cause))
         return tuple(found)
 
@@ -298,11 +301,14 @@ class RecentChanges(Interpreter):
 
     def remember(self, meant: InterpretedChange) -> None:
         """Caches a revision, and evicts the oldest one if the cache is full."""
-        revision, notes = meant.revision, self._notes.setdefault(meant.news[0].object, ObjectHistory())
+        revision = meant.revision
+        notes = self._notes.setdefault(meant.news[0].object, ObjectHistory())
         self._unlink(revision)  # Revisions repeat after an old etcd snapshot is restored.
         if notes.latest < revision and notes.latest in self._meant:
-            self._previous[revision], self._next[notes.latest] = notes.latest, revision
-        self._meant[revision], notes.latest = meant, revision
+            self._previous[revision] = notes.latest
+            self._next[notes.latest] = revision
+        self._meant[revision] = meant
+        notes.latest = revision
         if len(self._meant) > self._size:
             oldest, forgotten = self._meant.popitem(last=False)
             self._unlink(oldest)
@@ -385,5 +391,6 @@ def is_ready_transition(change: Change) -> bool:
     """Whether a Node's Ready condition has changed its status."""
     if change.kind != "Node" or change.old is None:
         return False
-    before, after = condition(change.old.object, "Ready"), condition(change.object, "Ready")
+    before = condition(change.old.object, "Ready")
+    after = condition(change.object, "Ready")
     return before.get("status") != after.get("status")

@@ -165,7 +165,9 @@ class FactPattern:
     """Matches facts by type, kind of object (any kind if `kinds` is empty) and values."""
 
     def __init__(self, kinds: str, *whats: What, **wanted: Any) -> None:
-        self._kinds, self._whats, self._wanted = kinds.split(), whats, wanted
+        self._kinds = kinds.split()
+        self._whats = whats
+        self._wanted = wanted
 
     def matches(self, fact: Fact) -> bool:
         """Whether a fact matches this pattern."""

@@ -42,7 +42,8 @@ class Group:
 
     def line(self, origin_ns: int) -> Line:
         """Builds the group's line, with its time relative to `origin_ns`."""
-        first, last = self.events[0], self.events[-1]
+        first = self.events[0]
+        last = self.events[-1]
         # A count is valid from its last update. Any other line gets the time of its first event.
         begin = last if first.fact.what in COUNTS else first
         return Line(
@@ -73,7 +74,8 @@ class LineGrouping:
         """Adds an event to a matching group, or starts a new group."""
         # Joining a group narrates the event earlier than it happened. The search therefore runs backwards and stops at
         # the first entry that the event must not overtake. A count overtakes nothing: its group moves to the end.
-        is_count, shape = event.fact.what in COUNTS, event.shape
+        is_count = event.fact.what in COUNTS
+        shape = event.shape
         for place in reversed(range(len(self._entries))):
             entry = self._entries[place]
             if isinstance(entry, Line):

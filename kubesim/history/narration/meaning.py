@@ -74,7 +74,8 @@ def facts_of_change(change: Change, *, is_asked: bool = False, kills: ProbeKills
 
     `kills` holds the Pod's containers that the kubelet has killed because of a probe.
     """
-    kind, new = change.kind, change.new
+    kind = change.kind
+    new = change.new
     quiet = kind in QUIET_KINDS or (new.namespace.startswith("kube-") and not is_asked)
     if kind == "Event":
         return [] if change.verb == "DELETED" else [_reported(change.object, quiet=quiet)]
@@ -94,9 +95,11 @@ def fallback_fact(change: Change) -> Fact:
     about = Fact(What.STATUS_CHANGED, (), (), change.kind, change.new.name, change.new.namespace, quiet=True)
     if change.old is None:
         return about
-    old, new = change.old.object, change.object
+    old = change.old.object
+    new = change.object
     for part in ("spec", "data"):
-        before, after = old.get(part) or {}, new.get(part) or {}
+        before = old.get(part) or {}
+        after = new.get(part) or {}
         changed = [key for key in sorted({*before, *after}) if before.get(key) != after.get(key)]
         if changed[:1] == ["volumeName"]:
             return replace(about, what=What.VOLUME_ASSIGNED)
@@ -127,7 +130,8 @@ def _differences(kind: str, old: Object, new: Object, kills: ProbeKills) -> Iter
         yield Fact(What.TEMPLATE_CHANGED, details=values(images=_images(old, new)))
     if kind == "PersistentVolumeClaim" and _phase(old) != _phase(new):
         yield Fact(What.PHASE_CHANGED, values(phase=_phase(new)))
-    before, after = facts(kind, old), facts(kind, new)
+    before = facts(kind, old)
+    after = facts(kind, new)
     for fact in sorted({*before, *after}, key=lambda fact: (fact != "life", fact)):
         if before.get(fact) != after.get(fact):
             told = _fact(kind, fact, before.get(fact), after.get(fact), new)
@@ -187,8 +191,10 @@ def _phase(obj: Object) -> str:
 
 def _counts(obj: Object) -> Values:
     """Summarizes a workload's replica counts."""
-    wanted, status = (obj.get("spec") or {}).get("replicas", 0), obj.get("status") or {}
-    made, ready = status.get("replicas", 0), status.get("readyReplicas", 0)
+    wanted = (obj.get("spec") or {}).get("replicas", 0)
+    status = obj.get("status") or {}
+    made = status.get("replicas", 0)
+    ready = status.get("readyReplicas", 0)
     if not wanted and not made:
         return values(is_empty=True)
     if made != wanted:
@@ -215,7 +221,9 @@ def _ready_endpoints(obj: Object) -> int:
 
 def _reported(event: Object, *, quiet: bool) -> Fact:
     """Converts an Event to a fact. Only its first occurrence is narrated; repetitions are bookkeeping."""
-    about, given, message = event.get("involvedObject") or {}, str(event.get("reason")), str(event.get("message"))
+    about = event.get("involvedObject") or {}
+    given = str(event.get("reason"))
+    message = str(event.get("message"))
     count = event.get("count") or (event.get("series") or {}).get("count") or 1
     warning = event.get("type") == "Warning"
     is_repeating = given in REPEATING_EVENTS or message in REPEATING_MESSAGES
@@ -229,7 +237,9 @@ def _reported(event: Object, *, quiet: bool) -> Fact:
         # A controller generates a new name for each retry. Short messages are narrated each time, long ones once.
         gist = GENERATED.sub("", message) if len(message) > LONG_MESSAGE else message
         fact = Fact(What.REPORTED, values(reason=given), details, once=f"{given}: {gist}")
-    kind, name, namespace = str(about.get("kind")), str(about.get("name")), str(about.get("namespace") or "")
+    kind = str(about.get("kind"))
+    name = str(about.get("name"))
+    namespace = str(about.get("namespace") or "")
     return replace(fact, kind=kind, name=name, namespace=namespace, quiet=quiet or not is_news, warning=warning)
 
 
@@ -305,7 +315,8 @@ def _restarts(old: Object, new: Object, kills: ProbeKills) -> Iterator[Fact]:
     """Yields one fact for all containers that restarted together."""
     before = {entry["name"]: entry for entry in _containers(old)}
     is_ready = condition(new, "Ready").get("status") == "True" != condition(old, "Ready").get("status")
-    whys, restarts = list[Reason](), 0
+    whys = list[Reason]()
+    restarts = 0
     for entry in _containers(new):
         was = before.get(entry["name"], {})
         if entry.get("restartCount", 0) <= was.get("restartCount", 0):
@@ -325,18 +336,21 @@ def _waits(old: Object, new: Object, kills: ProbeKills) -> Iterator[Fact]:
     """Yields new waiting reasons, such as CrashLoopBackOff, ErrImagePull and ImagePullBackOff."""
     before = {entry["name"]: entry for entry in _containers(old)}
     for entry in _containers(new):
-        now, was = _waiting(entry).get("reason", ""), _waiting(before.get(entry["name"], {})).get("reason", "")
+        now = _waiting(entry).get("reason", "")
+        was = _waiting(before.get(entry["name"], {})).get("reason", "")
         if (now, was) == ("ErrImagePull", "ImagePullBackOff"):
             yield Fact(What.POD_WAITS, values(reason=now, again=True), why=reason(Why.PULL_FAILED_AGAIN))
         elif now and now != was:
             back_off = BACK_OFF.search(_waiting(entry).get("message", ""))
-            details, why = values(back_off=back_off and back_off[1]), _why_it_waits(entry, kills)
+            details = values(back_off=back_off and back_off[1])
+            why = _why_it_waits(entry, kills)
             once = now if now == "ImagePullBackOff" else ""
             yield Fact(What.POD_WAITS, values(reason=now), details, quiet=now in STARTING, why=why, once=once)
 
 
 def _why_it_waits(entry: Object, kills: ProbeKills) -> tuple[Reason, ...]:
-    waiting, end = _waiting(entry), (entry.get("lastState") or {}).get("terminated")
+    waiting = _waiting(entry)
+    end = (entry.get("lastState") or {}).get("terminated")
     if waiting.get("reason") == "CrashLoopBackOff" and end:
         return termination_reasons(entry["name"], end, kills)
     if waiting.get("reason") in ("ErrImagePull", "ImagePullBackOff"):

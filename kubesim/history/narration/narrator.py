@@ -33,7 +33,10 @@ MONITOR_PERIOD_NS = 5 * NANOSECONDS_PER_SECOND
 # Levels of detail: "components" includes bookkeeping, and "everything" also gives each change a separate line.
 DETAIL_LEVELS = ("story", "components", "everything")
 # Events in the trace; `kubesim.etcd.cluster` writes them.
-LEADER, ALARM, SAVED, RESTORED = "etcd_leader", "etcd_alarm", "etcd_saved", "etcd_restored"
+LEADER = "etcd_leader"
+ALARM = "etcd_alarm"
+SAVED = "etcd_saved"
+RESTORED = "etcd_restored"
 
 
 class Narrator:
@@ -63,7 +66,8 @@ class Narrator:
 
     def go_live(self, sim: Simulation) -> None:
         """Switches to the clock of a running simulation, whose loop wakes the narrator when something is due."""
-        self._sim, self.looked_ns = sim, last_monitor_run_ns(sim.trace)
+        self._sim = sim
+        self.looked_ns = last_monitor_run_ns(sim.trace)
         for due_ns in (*self._overdue_ns.values(), *([self._gathering.due_ns()] if self._gathering else ())):
             self._wake_at(max(due_ns, self.now_ns))
 
@@ -202,7 +206,8 @@ class Narrator:
 
     def _heartbeat(self, beat: Heartbeat) -> None:
         """Resets the timer that fires when the node's next heartbeat is overdue."""
-        node, renewed_ns = beat.node, self._memory.renewed_ns
+        node = beat.node
+        renewed_ns = self._memory.renewed_ns
         self._overdue_ns.pop(node, None)
         self._writable.pop(RESTORED, None)
         if node in self._silent:
@@ -223,7 +228,8 @@ class Narrator:
             self._announce(What.LOSS_DUE, self.now_ns, due_ns, (node,), node=node)
 
     def _tell_of(self, node: str, what: What, style: str, **given: Any) -> None:
-        text, above = format_line(what, node=node, **given), headline(Fact(what, values(node=node)))
+        text = format_line(what, node=node, **given)
+        above = headline(Fact(what, values(node=node)))
         self._tell_now(Line(0, f"kubelet/{node}", text, style=style, type=what, nodes=(node,), headline=above))
 
     def _announce_evictions(self, taints: Group) -> None:
@@ -239,7 +245,8 @@ class Narrator:
 
     def _announce(self, what: What, time_ns: int, due_ns: int, nodes: tuple[str, ...], **given: Any) -> None:
         """Announces a deadline below the line that caused it."""
-        text, due = format_line(what, seconds=(due_ns - time_ns) / 1e9, **given), self._seconds(due_ns)
+        text = format_line(what, seconds=(due_ns - time_ns) / 1e9, **given)
+        due = self._seconds(due_ns)
         self._tell(Line(self._seconds(time_ns), "", text, style="output", due=due, type=what, nodes=nodes))
 
     def _seconds(self, time_ns: int) -> float:
@@ -265,7 +272,9 @@ def narrate_recording(rows: Iterable[Row], tell: Callable[[Line], None], how_muc
 def fault_line(fault: Record) -> Line:
     """Converts a fault in the trace to a line."""
     fields = dict(fault.fields)
-    verb, target, peer = fields.pop("verb"), fields.pop("name"), fields.pop("target", "")
+    verb = fields.pop("verb")
+    target = fields.pop("name")
+    peer = fields.pop("target", "")
     link = {"to" if fields.pop("one_way", False) else "peer": peer}
     how = ", ".join(f"{key.replace('_', ' ')}: {value}" for key, value in fields.items() if value)
     text = format_line(What.FAULT, verb=verb, target=target, how=how, **link)

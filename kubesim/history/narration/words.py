@@ -32,7 +32,11 @@ from kubesim.sim.clock import DURATION_SECONDS_MAX, UNIX_EPOCH
 
 Item = TypeVar("Item", bound=Hashable)
 
-IS, BECOMES, HAS, GOT, ITS = "[is|are|was|were]", "[is|are|became]", "[has|have|had]", "[has|have|got]", "[its|their]"
+IS = "[is|are|was|were]"
+BECOMES = "[is|are|became]"
+HAS = "[has|have|had]"
+GOT = "[has|have|got]"
+ITS = "[its|their]"
 PREDICATES: dict[str, str] = {
     What.CREATED: IS + " created",
     What.DELETED: IS + " deleted",
@@ -168,12 +172,15 @@ HEADLINES: dict[FactPattern, str] = {
 
 NAMES_SHOWN_MAX = 3
 AFFIX_LENGTH_MIN = 8
-FORMS, OPTIONAL, VALUE = re.compile(r"\[(.*?)\]"), re.compile(r"<(.*?)>"), re.compile(r"\{(\w+):?(.*?)\}")
+FORMS = re.compile(r"\[(.*?)\]")
+OPTIONAL = re.compile(r"<(.*?)>")
+VALUE = re.compile(r"\{(\w+):?(.*?)\}")
 
 
 def describe_events(events: Sequence[Event]) -> tuple[str, str, str]:
     """Returns the actor, text and cause of the line for events of the same shape."""
-    facts, actors = [event.fact for event in events], distinct(event.actor for event in events)
+    facts = [event.fact for event in events]
+    actors = distinct(event.actor for event in events)
     actor = actors[0] if len(actors) == 1 else f"{len(actors)} {actors[0].partition('/')[0]}s"
     return actor, _sentence(facts, _merged_details(facts)), _cause(events)
 
@@ -229,14 +236,16 @@ def describe_fault(verb: str) -> str:
 
 
 def _sentence(facts: Sequence[Fact], details: str, *, as_it: bool = False, is_past: bool = False) -> str:
-    first, names = facts[0], distinct(fact.name for fact in facts)
+    first = facts[0]
+    names = distinct(fact.name for fact in facts)
     who = ("it" if len(names) == 1 else "they") if as_it else subject(first.kind, names)
     predicate = fill_template(PREDICATES[first.what], first.values, is_many=len(names) > 1, is_past=is_past)
     return f"{who} {predicate} {details}".rstrip()
 
 
 def _merged_details(facts: Sequence[Fact]) -> str:
-    what, counts = facts[0].what, Counter(fact.details for fact in facts)
+    what = facts[0].what
+    counts = Counter(fact.details for fact in facts)
     details = facts[-1].details if len(counts) == 1 or what in COUNTS else ()
     if len(counts) > 1 and what in TALLIED:
         tally = [f"{each[0][1]}{f' ({count})' * (len(counts) < len(facts))}" for each, count in sorted(counts.items())]
@@ -246,7 +255,8 @@ def _merged_details(facts: Sequence[Fact]) -> str:
 
 def _cause(events: Sequence[Event]) -> str:
     """Describes the cause of the events, with a pronoun if it is about the same objects."""
-    first, names = events[0], distinct(event.fact.name for event in events)
+    first = events[0]
+    names = distinct(event.fact.name for event in events)
     facts = distinct(fact for event in events for fact in event.because.facts)
     if not facts:
         return describe_reasons(first.because.reasons, is_many=len(names) > 1)

@@ -64,7 +64,8 @@ def facts(kind: str, obj: Object) -> Facts:
 
 def counters(kind: str, obj: Object) -> Facts | None:
     """Returns the counters of an object that are compared between steps; None for kinds that have none."""
-    spec, status = obj.get("spec") or {}, obj.get("status") or {}
+    spec = obj.get("spec") or {}
+    status = obj.get("status") or {}
     if kind in COUNTERS:
         found: Facts = {name: status.get(name, 0) for name in COUNTERS[kind]}
         if "replicas" in spec:
@@ -106,7 +107,8 @@ def condition(obj: Object, type_: str) -> Object:
 
 
 def _pod_facts(obj: Object) -> Facts:
-    spec, status = obj.get("spec") or {}, obj.get("status") or {}
+    spec = obj.get("spec") or {}
+    status = obj.get("status") or {}
     found: Facts = {
         "phase": status.get("phase", ""),
         "node": spec.get("nodeName", ""),
@@ -130,7 +132,8 @@ def _pod_facts(obj: Object) -> Facts:
 
 
 def _workload_facts(kind: str, obj: Object) -> Facts:
-    spec, status = obj.get("spec") or {}, obj.get("status") or {}
+    spec = obj.get("spec") or {}
+    status = obj.get("status") or {}
     annotations = obj["metadata"].get("annotations") or {}
     found = _condition_facts(obj)
     if "replicas" in spec:

@@ -24,7 +24,9 @@ from kubesim.history.recording.writer import ATTEMPT
 from kubesim.sim import Origin, Record, Trace
 from kubesim.sim.clock import parse_timestamp_ns
 
-FAULT, STEP = "fault", "step"  # Values of `Record.event`.
+# Values of `Record.event`.
+FAULT = "fault"
+STEP = "step"
 FAULT_DETAILS = ("one_way", "oneWay", "seconds", "latency", "probability")
 
 Row = Mapping[str, Any]
@@ -102,7 +104,8 @@ def _written(row: Row, time_ns: int, revision: int, latest: dict[tuple[str, str,
     obj: Object = row["object"]
     resource = BY_KIND.get((obj.get("apiVersion", ""), row["kind"])) or resource_made_up(obj, row["kind"])
     key = (row["kind"], row["namespace"], row["name"])
-    old, new = latest.pop(key, None), Stored(revision, obj)
+    old = latest.pop(key, None)
+    new = Stored(revision, obj)
     if row["verb"] != DELETED:
         latest[key] = new
     initial = bool(row.get("initial")) or (row["verb"] == MODIFIED and old is None)

@@ -124,7 +124,8 @@ class Observer:
     def flush(self) -> None:
         """Publishes what is pending now instead of at the end of the instant."""
         self._flush_is_due = False
-        pending, self._pending = self._pending, []
+        pending = self._pending
+        self._pending = []
         if len(pending) > 1:
             pending.sort(key=attrgetter("new.revision"))
         for change in pending:
@@ -182,7 +183,8 @@ def is_heartbeat(change: Change) -> bool:
     """Whether a Node update is only a heartbeat: its spec and the status and reason of its conditions are unchanged."""
     if change.kind != "Node" or change.old is None or change.verb != "MODIFIED":
         return False
-    old, new = change.old.object, change.new.object
+    old = change.old.object
+    new = change.new.object
     return old.get("spec") == new.get("spec") and [
         (entry["type"], entry["status"], entry.get("reason")) for entry in old["status"].get("conditions", ())
     ] == [(entry["type"], entry["status"], entry.get("reason")) for entry in new["status"].get("conditions", ())]

@@ -122,7 +122,9 @@ class _Builder:
         self.names = names
         self.facts_of = facts_of
         self.start = start[:19]
-        self.step, self.step_time, self.time = -1, 0.0, 0.0
+        self.step = -1
+        self.step_time = 0.0
+        self.time = 0.0
         self.entries: dict[tuple[int, str, str, str], Entry] = {}
         self.settled: list[Settled] = []
         self.chains: dict[str, list[tuple[float, str]]] = {}
@@ -139,7 +141,8 @@ class _Builder:
         if "step" in row:
             self.time = row["t"]
             self.settle()
-            self.step, self.step_time = row["n"], row["t"]
+            self.step = row["n"]
+            self.step_time = row["t"]
         elif "lease_last" in row:
             last = row["lease_last"]
             self.silences.append({**last, "silent_seconds": round(row["t"] - last["renewed_t"], 3)})
@@ -180,7 +183,9 @@ class _Builder:
             entry.racy = entry.is_chance = True
 
     def _object(self, row: Object) -> None:
-        kind, name, obj = row["kind"], row["name"], row["object"]
+        kind = row["kind"]
+        name = row["name"]
+        obj = row["object"]
         key = (kind, row["namespace"], name)
         artefact = is_fake(kind, name) or name == "openshift-service-ca.crt"
         if artefact or (kind == "Namespace" and self.step < 0):
@@ -288,7 +293,8 @@ ADDRESS = re.compile(r"\b10\.(\d+\.){2}\d+\b|\b192\.168\.\d+\.\d+\b")
 TIME = re.compile(r"\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(\.\d+)?( ?[+-]0000 UTC|Z)?( m=[+0-9.]+)?")
 PULL = re.compile(r" in [0-9.hmµus]+ \([0-9.hmµus]+ including waiting\)\. Image size: \d+ bytes\.")
 PULLED = " in <duration> (<duration> including waiting). Image size: <number> bytes."
-WORD, JOINT = re.compile(r"[a-z0-9]+(?:[.-]+[a-z0-9]+)*"), re.compile(r"([.-])")
+WORD = re.compile(r"[a-z0-9]+(?:[.-]+[a-z0-9]+)*")
+JOINT = re.compile(r"([.-])")
 PIECES_MAX = 63
 RUN_NAMESPACE = re.compile(r"(?<=_)kubesim-[a-z0-9-]+-[0-9a-f]{5}(?=\()")  # Older recordings have it in `POD_NS(UID)`.
 NUMBERED_POD = re.compile(r"<p\d+>")

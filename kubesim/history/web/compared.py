@@ -57,7 +57,8 @@ def head(report: Report, title: str) -> Iterator[str]:
 def sentence(report: Report) -> tuple[str, str]:
     """Returns the overall result and a sentence with details."""
     new = [item for item in report.differences if item.known is None]
-    known, count = len(report.differences) - len(new), len(report.same)
+    known = len(report.differences) - len(new)
+    count = len(report.same)
     same = f"{number(count, 'detail')} {'is' if count == 1 else 'are'} the same."
     if not report.differences:
         return "The two runs match.", f"Nothing differs; {same}"
@@ -132,7 +133,8 @@ def render_line(story: Iterable[Passage]) -> Iterator[str]:
     yield '<table><caption class="heard">The narration of both runs, side by side</caption><thead><tr>'
     yield '<th scope="col">A</th><th scope="col">B</th></tr></thead><tbody>'
     for passage in story:
-        ours, theirs = "".join(map(line, passage.a)), "".join(map(line, passage.b))
+        ours = "".join(map(line, passage.a))
+        theirs = "".join(map(line, passage.b))
         if passage.is_same:
             (first,), (twin,) = passage.a, passage.b
             is_late = abs(seconds(first) - seconds(twin)) > LATE_SECONDS

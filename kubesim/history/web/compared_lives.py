@@ -13,12 +13,16 @@ from kubesim.history.compare.runs import Item, Report
 from kubesim.history.recording.outcome import without_pod_numbers
 
 MARKS = {"same": "=", "later": "→", "earlier": "←", "different": "≠", "missing": "-", "extra": "+"}
-WIDTH, LANE, MARGIN = 960, 26, 70  # In SVG user units.
+# In SVG user units.
+WIDTH = 960
+LANE = 26
+MARGIN = 70
 
 
 def object_part(report: Report) -> Iterator[str]:
     """Renders the histories of all objects. Those with differences are expanded."""
-    ours, theirs = histories_of(report.a[0].outcome), histories_of(report.b[0].outcome)
+    ours = histories_of(report.a[0].outcome)
+    theirs = histories_of(report.b[0].outcome)
     troubled = {item.finding.object for item in report.differences}
     until = max([1.0, *(life[-1].time for life in (*ours.values(), *theirs.values()))])
     odd = {(item.finding.object, item.finding.step, item.finding.what): item for item in report.differences}

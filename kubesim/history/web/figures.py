@@ -33,17 +33,23 @@ from kubesim.history.picture import (
     short,
 )
 
-FILM_SECONDS, FRAMES_MAX = 15, 9  # Fewer frames would skip steps, and more would be too fast to read.
+# Fewer frames would skip steps, and more would be too fast to read.
+FILM_SECONDS = 15
+FRAMES_MAX = 9
 NEWS_SECONDS = 4  # How long a line stays the headline.
 # The priority of lines in an animation that cannot show all of them.
 WEIGHTS = {
     What.FAULT: 6, What.COMMAND: 5, What.DELETED: 3, What.POD_WAITS: 3, What.POD_BOUND: 2, What.PHASE_CHANGED: 2,
     What.SCALED: 2, What.POD_RESTARTED: 2,
 }  # fmt: skip
-WAIT_WEIGHT, REST_WEIGHT = 5, 4
+WAIT_WEIGHT = 5
+REST_WEIGHT = 4
 
-WIDTH, MARGIN, GAP = 720, 16, 8
-POD_HEIGHT, MARK = 40, 16
+WIDTH = 720
+MARGIN = 16
+GAP = 8
+POD_HEIGHT = 40
+MARK = 16
 BOXES_MAX = 12  # With more nodes, they are drawn as tiles.
 BLOCK_ROWS_MAX = 4  # Pods that need more rows of blocks are drawn as marks.
 MARK_ROWS_MAX = 6  # Pods that need more rows of marks are shown as counts.
@@ -88,7 +94,8 @@ def frame_at(data: Object, seconds: float) -> Frame:
 def frame_of(data: Object, place: int) -> Frame:
     """Builds the frame for a line. Changes are selected by revision, because several lines may have the same time."""
     lines = data["lines"]
-    line, newest = lines[place], max(max(each.get("revisions", [0])) for each in lines[: place + 1])
+    line = lines[place]
+    newest = max(max(each.get("revisions", [0])) for each in lines[: place + 1])
     end = next((each for each in range(place + 1, len(lines)) if is_news(lines[each])), len(lines))
     changes = (change for change in data["changes"] if change["t"] < time_of(line) or change.get("rev", 0) <= newest)
     headline = headline_of(line)
@@ -105,7 +112,9 @@ def film_frames(data: Object) -> list[Frame]:
     found: list[tuple[float, int, float | None]] = []  # Weight, line, and the time of a pause after it.
     seen: Counter[object] = Counter()  # Repetitions of a type of line get less weight.
     for place, following in pairwise(beats):
-        begin, end, what = time_of(lines[place]), time_of(lines[following]), lines[place].get("type")
+        begin = time_of(lines[place])
+        end = time_of(lines[following])
+        what = lines[place].get("type")
         if what in (What.FAULT, What.COMMAND) and time_of(lines[max(0, place - 2)]) < begin:
             seen.clear()
         seen[what] += 1
@@ -158,7 +167,9 @@ def colours(theme: str) -> str:
 
 def timing(place: int, count: int) -> str:
     """Returns the CSS rules that show a frame for its share of the animation."""
-    name, begin, end = f"ks-{place + 1}-of-{count}", 100 * place / count, 100 * (place + 1) / count
+    name = f"ks-{place + 1}-of-{count}"
+    begin = 100 * place / count
+    end = 100 * (place + 1) / count
     steps = f"0%{{visibility:hidden}}{begin:.2f}%{{visibility:visible}}{end:.2f}%,100%{{visibility:hidden}}"
     moves = f".{name}{{animation:{name} {FILM_SECONDS}s step-end infinite}}"
     return f"@keyframes {name}{{{steps}}}@media screen and (prefers-reduced-motion:no-preference){{{moves}}}"
@@ -171,7 +182,8 @@ class Layout:
         pictures = [frame.picture for frame in frames]
         self._top = MARGIN + max((row[0] for frame in frames for row in heading(frame.headline)), default=32)
         self._nodes = sorted({key for picture in pictures for key in picture.nodes}, key=by_number)
-        count, full = max(1, len(self._nodes)), WIDTH - 2 * MARGIN
+        count = max(1, len(self._nodes))
+        full = WIDTH - 2 * MARGIN
         self._are_tiles = count > BOXES_MAX
         self._columns = 14 if self._are_tiles else 2 if count == 4 else min(count, 3)
         self._width = (full + GAP) / self._columns - GAP
@@ -184,7 +196,9 @@ class Layout:
 
     def drawn(self, frame: Frame, title: str) -> Iterator[str]:
         """Draws the headline, the nodes with their Pods, unscheduled Pods, and Services."""
-        picture, whole, full = frame.picture, frame.picture.whole, WIDTH - 2 * MARGIN
+        picture = frame.picture
+        whole = frame.picture.whole
+        full = WIDTH - 2 * MARGIN
         yield text(MARGIN, 28, f"{minutes(frame.seconds)} · {title}", "quiet", room=full - 210)
         if whole.wanted:
             colour = "running" if whole.ready >= whole.wanted else "waiting"
@@ -193,7 +207,8 @@ class Layout:
         for place, key in enumerate(self._nodes):
             if key in picture.nodes:
                 down, across = divmod(place, self._columns)
-                x, y = MARGIN + across * (self._width + GAP), self._top + down * (self._height + GAP)
+                x = MARGIN + across * (self._width + GAP)
+                y = self._top + down * (self._height + GAP)
                 yield f'<g transform="translate({x:g} {y:g})">'
                 yield from self._node(short(key), picture.nodes[key], list(picture.on[key].values()), frame.seconds)
                 yield "</g>"
@@ -260,11 +275,9 @@ def pods_drawn(pods: list[Pod], most: int, left: float, top: float, width: float
         if form == "marks":
             yield mark(left + column * MARK + 8, top + row * MARK + 8, pod.sign)
             continue
-        x, y, tint = (
-            left + column * step,
-            top + row * (POD_HEIGHT + 4),
-            0 if pod.sign in ("believed", "ending") else 0.12,
-        )
+        x = left + column * step
+        y = top + row * (POD_HEIGHT + 4)
+        tint = 0 if pod.sign in ("believed", "ending") else 0.12
         yield box(
             x, y, step - 4, POD_HEIGHT, pod.sign, f'fill-opacity="{tint}" stroke="currentColor" stroke-opacity=".5"'
         )
@@ -289,7 +302,8 @@ def text(
     x: float, y: float, words: str, colour: str, size: int = 12, *, room: float = WIDTH, is_right: bool = False
 ) -> str:
     """Draws one row of text, truncated to `room`. Large text is bold."""
-    words, letters = printable(words), int(room / size / LETTER)
+    words = printable(words)
+    letters = int(room / size / LETTER)
     shown = escape(words if len(words) <= letters else f"{words[: letters - 1]}…")
     look = f'font-size="{size}"' + ' font-weight="bold"' * (size >= 14) + ' text-anchor="end"' * is_right
     return f'<text x="{x:g}" y="{y:g}" {look} class="ks-{COLOUR_OF.get(colour, colour)}">{shown}</text>' * bool(words)
@@ -306,7 +320,8 @@ def markdown_of(data: Object, title: str, seconds: float) -> str:
             rows += ["", "| time | who | what | because |", "|--:|---|---|---|"]
         what = plain(line["text"])
         what = f"**{what}**" if line["style"] in ("step", "fault", "failed") else what
-        who, because = plain(line.get("actor", "")), plain(line.get("because", ""))
+        who = plain(line.get("actor", ""))
+        because = plain(line.get("because", ""))
         rows.append(f"| {clock(time_of(line)).strip()[:-2]} | {who} | {what} | {because} |")
     frame = frame_at(data, seconds)
     rows += [

@@ -40,7 +40,8 @@ def report_of(rows: Iterable[Object]) -> str:
 
 def file_of(page: str, module: str, data: object, *, title: str, **parts: str) -> str:
     """A page as one file: with its script, its style and its data."""
-    script, style = bundle_modules(module), text_of("style.css")
+    script = bundle_modules(module)
+    style = text_of("style.css")
     return fill_template(
         page,
         policy=f"default-src 'none'; script-src '{digest(script)}'; style-src '{digest(style)}'; {ALWAYS}",

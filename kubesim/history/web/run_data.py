@@ -27,13 +27,17 @@ def data_of(rows: Iterable[Object]) -> Object:
     """Builds a page's data from a recording. One without narration, such as a real cluster's, is narrated here."""
     rows = list(rows)
     meta: Object = next((row["meta"] for row in rows if "meta" in row), {})
-    moments, scenario = recorded(rows), meta.get("scenario") or {}
+    moments = recorded(rows)
+    scenario = meta.get("scenario") or {}
     told = list(add_line_types(row["line"] for row in rows if "line" in row)) or [
         line.as_row() for line in narrate_moments(moments)
     ]
     written = (each for each in moments if isinstance(each, Write) and each.change.kind not in LEFT_OUT)
-    painter, known, shown = PictureBuilder(), dict[Key, Object](), dict[str, Object]()
-    lines, changes = [], []
+    painter = PictureBuilder()
+    known = dict[Key, Object]()
+    shown = dict[str, Object]()
+    lines = []
+    changes = []
     both: Iterable[Write | Object] = merge(written, told, key=place_of)
     for each in both:
         if isinstance(each, Write):
@@ -71,18 +75,21 @@ def add_line_types(lines: Iterable[Object]) -> Iterator[Object]:
     nodes: list[str] = []  # The nodes of the previous line.
     due = What.LOSS_DUE  # The type of a deadline that follows that line.
     for line in lines:
-        actor, found = line.get("actor", ""), {"type": TYPE_OF_STYLE.get(line["style"], "")}
+        actor = line.get("actor", "")
+        found = {"type": TYPE_OF_STYLE.get(line["style"], "")}
         if "type" in line:
             yield line
         elif line.get("due"):
             yield line | {"type": due, "nodes": nodes}
         elif actor.startswith("kubelet/") and not line.get("revisions"):
-            nodes, due = [actor.removeprefix("kubelet/")], What.LOSS_DUE
+            nodes = [actor.removeprefix("kubelet/")]
+            due = What.LOSS_DUE
             yield line | {"type": What.HEARTBEAT_RESUMED if line["style"] == "fault" else What.HEARTBEAT_MISSED}
         elif actor == "fault" and (fault := OLD_FAULT.match(line["text"])):
             yield line | found | fault.groupdict("")
         else:
-            nodes, due = [each.removeprefix("Node ") for each in line.get("objects", ())], What.EVICTION_DUE
+            nodes = [each.removeprefix("Node ") for each in line.get("objects", ())]
+            due = What.EVICTION_DUE
             yield line | found
 
 

@@ -299,7 +299,8 @@ class Chain:
 
     def follow(self, written: Write, fact: Fact) -> Link:
         """Adds a fact and, recursively, its causes."""
-        change, meant = written.change, self._past.meaning_of(written)
+        change = written.change
+        meant = self._past.meaning_of(written)
         key = (change.revision, fact.object, fact.gist)
         if key in self._links:
             return self._links[key]
@@ -366,7 +367,8 @@ class Chain:
 
     def _fault_of(self, change: Change) -> Record | None:
         """Finds the fault that stopped a node's heartbeats."""
-        node, time_ns = change.new.name, change.time_ns
+        node = change.new.name
+        time_ns = change.time_ns
         for record in self._past.faults:
             fields = record.fields
             if record.time_ns > time_ns or not {node, f"kubelet/{node}"}.intersection(map(str, fields.values())):

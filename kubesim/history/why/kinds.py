@@ -92,7 +92,8 @@ def budget_now(budget: Object) -> str:
     """`allows no disruptions (healthy Pods: 3, required: 3)`."""
     status = budget.get("status") or {}
     allowed = status.get("disruptionsAllowed", 0)
-    healthy, wanted = status.get("currentHealthy", 0), status.get("desiredHealthy", 0)
+    healthy = status.get("currentHealthy", 0)
+    wanted = status.get("desiredHealthy", 0)
     return f"allows {allowed or 'no'} disruption{'s' * (allowed != 1)} (healthy Pods: {healthy}, required: {wanted})"
 
 
@@ -122,7 +123,8 @@ def service_now(past: History, service: Object) -> str:
 
 def service_troubles(past: History, service: Object) -> Iterator[str]:
     """Explains why Pods are not ready endpoints of a Service."""
-    spec, namespace = service.get("spec") or {}, service["metadata"]["namespace"]
+    spec = service.get("spec") or {}
+    namespace = service["metadata"]["namespace"]
     selector = spec.get("selector")
     if spec.get("type") == "ExternalName":
         return

@@ -263,8 +263,11 @@ class ClusterHistory(History):
     def __init__(self, cluster: ObservedCluster, until_ns: int | None = None) -> None:
         super().__init__()
         self._stored = stored = StoredHistory(cluster, until_ns)
-        self.now_ns, self.began_unix_ns, self.begins_ns = stored.now_ns, stored.began_unix_ns, stored.begins_ns
-        self.records, self.looked_ns = stored.records, last_monitor_run_ns(cluster.sim.trace)
+        self.now_ns = stored.now_ns
+        self.began_unix_ns = stored.began_unix_ns
+        self.begins_ns = stored.begins_ns
+        self.records = stored.records
+        self.looked_ns = last_monitor_run_ns(cluster.sim.trace)
         self._prefixes = {row.kind: etcd_prefix(row).encode() for row in reversed(RESOURCES)}
         self._histories: dict[bytes, list[KeyValue]] = {}
         self._revisions: dict[str, list[int]] = {}
@@ -320,7 +323,8 @@ class ClusterHistory(History):
 
     @override
     def living(self, kind: str, revision: int = 0, *, naming: str = "") -> list[Stored]:
-        prefix, text = self._prefix(kind), naming.encode()
+        prefix = self._prefix(kind)
+        text = naming.encode()
         if (kind, revision) not in self._living:
             self._living[kind, revision] = self._stored.view.range(prefix, revision or self._stored.end)
         return [found for kv in self._living[kind, revision] if text in kv.value and (found := self._object(kv))]
@@ -378,7 +382,8 @@ class RecordingHistory(History):
                 self.records.append(moment)
 
     def _add(self, written: Write) -> None:
-        change, origin = written.change, written.origin
+        change = written.change
+        origin = written.origin
         if change.kind == "Event" and change.verb == DELETED:
             return
         own = (self._events if change.kind == "Event" else self._revisions).setdefault(subject_of(change), [])

@@ -30,7 +30,8 @@ NO_REASONS = ("ContainerCreating", "PodInitializing")
 
 def pod_now(pod: Object) -> str:
     """`is Running and ready on node-3`."""
-    status, node = pod.get("status") or {}, (pod.get("spec") or {}).get("nodeName")
+    status = pod.get("status") or {}
+    node = (pod.get("spec") or {}).get("nodeName")
     ready = condition(pod, "Ready").get("status") == "True"
     phase = str(status.get("phase") or "Pending")
     how = f" ({status['reason']})" if status.get("reason") else ""
@@ -43,10 +44,12 @@ def pod_now(pod: Object) -> str:
 def pod_scheduled(past: History, pod: Object, *, is_gone: bool = False) -> str:
     """Explains why a Pod was scheduled to its node."""
     node = (pod.get("spec") or {}).get("nodeName")
-    attempt, runs = past.last_attempt(pod), "It ran" if is_gone else "It runs"
+    attempt = past.last_attempt(pod)
+    runs = "It ran" if is_gone else "It runs"
     if attempt is None or attempt.get("chosen") != node:
         return f"{runs} on {node}, but this scheduler did not place it there."
-    nodes, feasible = attempt["nodes"], attempt.get("feasible", 1)
+    nodes = attempt["nodes"]
+    feasible = attempt.get("feasible", 1)
     out = describe_rejections(attempt)
     others = f" ({out})" if out else ""
     if feasible <= 1:
@@ -56,7 +59,8 @@ def pod_scheduled(past: History, pod: Object, *, is_gone: bool = False) -> str:
 
 def pod_troubles(past: History, pod: Object) -> Iterator[str]:
     """Explains why a Pod is not running, not ready, or still Terminating."""
-    metadata, status = pod["metadata"], pod.get("status") or {}
+    metadata = pod["metadata"]
+    status = pod.get("status") or {}
     node = (pod.get("spec") or {}).get("nodeName", "")
     if "deletionTimestamp" not in metadata and condition(pod, "Ready").get("status") == "True":
         return
@@ -124,7 +128,8 @@ def containers(past: History, pod: Object) -> Iterator[str]:
             continue
         state = entry.get("state") or {}
         waiting = state.get("waiting") or {}
-        reason, message = waiting.get("reason", ""), waiting.get("message", "")
+        reason = waiting.get("reason", "")
+        message = waiting.get("message", "")
         if reason in PULLING:
             refused = message.rpartition('": ')[2].rstrip(".") or reason
             yield f"Its image {entry['image']} cannot be pulled: {refused}."
@@ -215,7 +220,8 @@ def node_now(past: History, node: Object) -> str:
 
 def node_troubles(past: History, node: Object) -> Iterator[str]:
     """Explains why Pods are not scheduled to a node."""
-    name, spec = node["metadata"]["name"], node.get("spec") or {}
+    name = node["metadata"]["name"]
+    spec = node.get("spec") or {}
     if trouble := node_trouble(past, name):
         yield f"{trouble[0].upper()}{trouble[1:]}." if not trouble.startswith(name) else f"{trouble}."
     if spec.get("unschedulable"):
@@ -263,7 +269,8 @@ def exhausted_resources(past: History, node: Object) -> Iterator[str]:
         )
         if there and asked >= FULL * there:
             style = BINARY_SI if resource == "memory" else DECIMAL_SI
-            some, all_ = format_quantity(asked, style), format_quantity(there, style)
+            some = format_quantity(asked, style)
+            all_ = format_quantity(there, style)
             yield f"Its Pods request {some} of {all_} allocatable {resource}, so little is left for another Pod."
     if len(pods) >= int(allocatable.get("pods", "110")):
         yield f"It is full: it has reached its limit of {number(len(pods), 'Pod')}."

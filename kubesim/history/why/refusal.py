@@ -81,7 +81,11 @@ def reasons(past: History, index: RbacIndex, user: User, attributes: Attributes)
 
 def describe_near_miss(grant: Grant, rule: Rule, wanted: Attributes) -> str:
     """Describes how one of the user's rules differs from the required rule, if it differs in only one respect."""
-    verb, namespace, group, name, what = wanted.verb, wanted.namespace, wanted.group, wanted.name, wanted.what
+    verb = wanted.verb
+    namespace = wanted.namespace
+    group = wanted.group
+    name = wanted.name
+    what = wanted.what
     is_here = grant.namespace in ("", namespace)
     if rule.allows(verb, group, what, wanted.subresource, name):
         return f"{grant.source} allows it only in the namespace {grant.namespace}."

@@ -85,7 +85,8 @@ def of_node(world: ClusterView, node: Object) -> Iterator[Deadline]:
 
 def of_pod(world: ClusterView, pod: Object) -> Iterator[Deadline]:
     """When a Pod is evicted, or its containers are killed or restarted."""
-    metadata, spec = pod["metadata"], pod.get("spec") or {}
+    metadata = pod["metadata"]
+    spec = pod.get("spec") or {}
     node = world.get("Node", spec.get("nodeName", ""))
     if "deletionTimestamp" in metadata:
         yield Deadline(
@@ -117,7 +118,8 @@ def eviction(world: ClusterView, pod: Object, node: Object) -> Iterator[Deadline
 
 def of_deployment(world: ClusterView, deployment: Object) -> Iterator[Deadline]:
     """When a Deployment's rollout exceeds its progress deadline."""
-    progress, seconds = condition(deployment, "Progressing"), deployment["spec"].get("progressDeadlineSeconds")
+    progress = condition(deployment, "Progressing")
+    seconds = deployment["spec"].get("progressDeadlineSeconds")
     is_under_way = progress.get("status") == "True" and progress.get("reason") != "NewReplicaSetAvailable"
     if seconds and is_under_way and progress.get("lastUpdateTime"):
         due = world.seconds_of(progress["lastUpdateTime"]) + seconds
@@ -126,7 +128,8 @@ def of_deployment(world: ClusterView, deployment: Object) -> Iterator[Deadline]:
 
 def of_job(world: ClusterView, job: Object) -> Iterator[Deadline]:
     """When a Job exceeds its active deadline, or is deleted after its TTL."""
-    spec, status = job.get("spec") or {}, job.get("status") or {}
+    spec = job.get("spec") or {}
+    status = job.get("status") or {}
     if spec.get("activeDeadlineSeconds") and status.get("startTime") and not status.get("completionTime"):
         due = world.seconds_of(status["startTime"]) + spec["activeDeadlineSeconds"]
         yield Deadline(due, "it is terminated because its activeDeadlineSeconds expires")
@@ -138,10 +141,12 @@ def of_job(world: ClusterView, job: Object) -> Iterator[Deadline]:
 def go_seconds(duration: str) -> float:
     """Converts a Go duration such as `2m40s` to seconds."""
     units = {"h": 3600, "m": 60, "s": 1}
-    total, digits = 0.0, ""
+    total = 0.0
+    digits = ""
     for letter in duration:
         if letter in units:
-            total, digits = total + float(digits or 0) * units[letter], ""
+            total = total + float(digits or 0) * units[letter]
+            digits = ""
         else:
             digits += letter
     return total
@@ -180,7 +185,8 @@ class LiveClusterView:
 
 def deadlines(cluster: ObservedCluster) -> list[Deadline]:
     """Returns all deadlines in the cluster, earliest first."""
-    present, latest = LiveClusterView(cluster), cluster.observer.latest
+    present = LiveClusterView(cluster)
+    latest = cluster.observer.latest
     there = [stored.object for kind in KINDS for stored in latest.get(kind, {}).values()]
     return sorted({each for obj in there for each in deadlines_of(present, obj)})
 

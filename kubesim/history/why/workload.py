@@ -21,7 +21,8 @@ def workload_now(obj: Object) -> str:
     status = obj.get("status") or {}
     if obj["kind"] == "DaemonSet":
         return f"has {status.get('numberReady', 0)} of {status.get('desiredNumberScheduled', 0)} Pods ready"
-    wanted, updated = (obj.get("spec") or {}).get("replicas", 1), status.get("updatedReplicas", 0)
+    wanted = (obj.get("spec") or {}).get("replicas", 1)
+    updated = status.get("updatedReplicas", 0)
     has_old = obj["kind"] == "Deployment" and status.get("replicas", 0) > updated < wanted
     old = f"; {updated} of {wanted} {'is' if updated == 1 else 'are'} up to date" if has_old else ""
     return f"has {status.get('readyReplicas', 0)} of {number(wanted, 'Pod')} ready{old}"
@@ -29,7 +30,9 @@ def workload_now(obj: Object) -> str:
 
 def workload_troubles(past: History, obj: Object) -> Iterator[str]:
     """What keeps a Deployment, ReplicaSet, StatefulSet or DaemonSet from its desired state."""
-    spec, status, metadata = obj.get("spec") or {}, obj.get("status") or {}, obj["metadata"]
+    spec = obj.get("spec") or {}
+    status = obj.get("status") or {}
+    metadata = obj["metadata"]
     is_unseen = status.get("observedGeneration", 0) < metadata.get("generation", 0)
     pods = pods_of(past, obj)
     is_short = isinstance(spec.get("replicas"), int) and len(pods) != spec["replicas"]
@@ -56,7 +59,8 @@ def workload_troubles(past: History, obj: Object) -> Iterator[str]:
 def creation_failures(past: History, obj: Object) -> Iterator[str]:
     """Explains why Pods cannot be created: a ResourceQuota, an admission plugin or a missing ServiceAccount."""
     for each in [obj, *(owned.object for owned in owned_by(past, "ReplicaSet", obj))]:
-        made, wanted = len(owned_by(past, "Pod", each)), (each.get("spec") or {}).get("replicas")
+        made = len(owned_by(past, "Pod", each))
+        wanted = (each.get("spec") or {}).get("replicas")
         failure = condition(each, "ReplicaFailure")
         if failure.get("status") == "True":
             yield f"{each['kind']} {each['metadata']['name']} cannot create Pods: {failure.get('message')}."
@@ -79,11 +83,13 @@ def unready_pods(past: History, pods: list[Stored]) -> Iterator[str]:
 
 def job_now(obj: Object) -> str:
     """Describes a Job's state, such as `is Complete`, or its progress."""
-    status, spec = obj.get("status") or {}, obj.get("spec") or {}
+    status = obj.get("status") or {}
+    spec = obj.get("spec") or {}
     for type_ in ("Complete", "Failed", "Suspended"):
         if condition(obj, type_).get("status") == "True":
             return f"is {type_}"
-    wanted, active = spec.get("completions") or spec.get("parallelism", 1), number(status.get("active", 0), "Pod")
+    wanted = spec.get("completions") or spec.get("parallelism", 1)
+    active = number(status.get("active", 0), "Pod")
     failed = f", {status['failed']} failed" if status.get("failed") else ""
     return f"has {status.get('succeeded', 0)} of {number(wanted, 'completion')}; {active} active{failed}"
 
@@ -145,8 +151,10 @@ HEALTHY_CONDITIONS = {("AbleToScale", "True"), ("ScalingActive", "True"), ("Scal
 
 def autoscaler_now(autoscaler: Object) -> str:
     """`keeps Deployment web at 2 replicas (1 to 5 are allowed)`."""
-    spec, status = autoscaler.get("spec") or {}, autoscaler.get("status") or {}
-    target, now = spec["scaleTargetRef"], status.get("desiredReplicas") or status.get("currentReplicas", 0)
+    spec = autoscaler.get("spec") or {}
+    status = autoscaler.get("status") or {}
+    target = spec["scaleTargetRef"]
+    now = status.get("desiredReplicas") or status.get("currentReplicas", 0)
     allowed = f"{spec.get('minReplicas', 1)} to {spec['maxReplicas']} are allowed"
     return f"keeps {target['kind']} {target['name']} at {now} replica{'s' * (now != 1)} ({allowed})"
 
@@ -170,7 +178,8 @@ def describe_utilization(autoscaler: Object) -> Iterator[str]:
     }
     for each in (autoscaler.get("status") or {}).get("currentMetrics") or ():
         found = each.get("resource") or {}
-        now, target = (found.get("current") or {}).get("averageUtilization"), wanted.get(found.get("name", ""))
+        now = (found.get("current") or {}).get("averageUtilization")
+        target = wanted.get(found.get("name", ""))
         if now is not None and target:
             is_near = abs(now / target - 1) <= TOLERANCE
             reason = ", which is within the 10 % tolerance" if is_near else ""

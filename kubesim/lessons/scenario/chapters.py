@@ -55,7 +55,8 @@ class Chapters:
 
     def flush(self) -> None:
         """Emits the buffered lines, except routine ones that a later line supersedes."""
-        held, self._held = self._held, []
+        held = self._held
+        self._held = []
         last = {name: index for index, line in enumerate(held) for name in line.objects}
         for index, line in enumerate(held):
             is_overtaken = all(last[name] > index or kind_of(name) in GO_BETWEENS for name in line.objects)

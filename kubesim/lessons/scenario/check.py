@@ -70,7 +70,8 @@ class ParsedCheck(msgspec.Struct, frozen=True):
         objects = [stored for key, stored in sorted(known.items()) if self._is_meant(stored)]
         if not objects:
             return f"there is no {self.resource.kind}" + (f" {self.name}" if self.name else " of that kind")
-        parts, paths = [], [path for path in self.where.wanted if path != ANY_OF]
+        parts = []
+        paths = [path for path in self.where.wanted if path != ANY_OF]
         for stored in objects[:3]:
             fields = ", ".join(f"{path}={show(value_at(stored.object, path))}" for path in paths)
             parts.append(f"{stored.name}" + (f" has {fields}" if fields else ""))

@@ -102,7 +102,8 @@ class Where:
         if name in AGES:
             return self._age(path, AGES[name], operand)
         if name in QUANTIFIERS:
-            inner, enough = self._all_fields(path, operand), QUANTIFIERS[name]
+            inner = self._all_fields(path, operand)
+            enough = QUANTIFIERS[name]
             return lambda value, *seen: isinstance(value, list) and enough(inner(each, *seen) for each in value)
         if name == "exists":
             return lambda value, *_: (value is not MISSING and value is not None) == bool(operand)
@@ -128,7 +129,8 @@ class Where:
         return lambda *seen: any(choice(*seen) for choice in choices)
 
     def _contains(self, path: str, operand: Any) -> Test:
-        other, is_wanted = self._operand(path, operand), self._value(path, operand)
+        other = self._operand(path, operand)
+        is_wanted = self._value(path, operand)
 
         def test(value: Any, obj: Any, world: World) -> bool:
             if isinstance(value, list):
@@ -156,13 +158,15 @@ class Where:
             bound = other(obj, world)
             if value in (MISSING, None) and isinstance(bound, int | float):
                 value = 0  # Objects omit counts of 0. An omitted quantity, such as a limit, is not 0.
-            ours, theirs = amount(value), amount(bound)
+            ours = amount(value)
+            theirs = amount(bound)
             return ours is not None and theirs is not None and compare(ours, theirs)
 
         return test
 
     def _age(self, path: str, compare: Callable[[float, float], bool], operand: Any) -> Test:
-        other, seconds = self._operand(path, operand), None
+        other = self._operand(path, operand)
+        seconds = None
         if not is_reference(operand):
             self.is_timed = True
             try:
@@ -171,7 +175,8 @@ class Where:
                 raise CheckError(f"where.{path}: {error}") from None
 
         def test(value: Any, obj: Any, world: World) -> bool:
-            ours, theirs = moment(value), moment(other(obj, world))
+            ours = moment(value)
+            theirs = moment(other(obj, world))
             if seconds is not None and self._clock is not None:
                 theirs = self._clock.unix_seconds() - seconds
             return ours is not None and theirs is not None and compare(ours, theirs)

@@ -33,7 +33,8 @@ def expand_scenario(document: Manifest) -> tuple[Manifest, list[str]]:
         problems.append(f"{document.locate('spec.parameters')}: spec.parameters: expected a mapping")
         parameters = {}
     spec = substitute_parameters({name: value for name, value in spec.items() if name != "parameters"}, parameters)
-    node, spec_node = document.node, _child(document.node, "spec")
+    node = document.node
+    spec_node = _child(document.node, "spec")
     if isinstance(spec.get("steps"), list) and isinstance(spec_node, yaml.MappingNode):
         listed = _child(spec_node, "steps")
         placed = list(Expansion(document.source, _node_names(spec), problems).steps(spec["steps"], listed))
@@ -82,7 +83,8 @@ class Expansion:
                 yield step, node
 
     def _loop(self, loop: dict[str, Any], node: yaml.Node) -> Iterator[Placed]:
-        over, body = loop["forEach"], loop.get("steps")
+        over = loop["forEach"]
+        body = loop.get("steps")
         name, values = next(iter(over.items())) if isinstance(over, dict) and len(over) == 1 else ("", None)
         values = self._nodes if values == "nodes" else values
         if not isinstance(values, list) or not isinstance(body, list) or not body:
@@ -106,7 +108,8 @@ class Expansion:
 def _one_fault_each(step: dict[str, Any], node: yaml.Node) -> Iterator[Placed]:
     """Splits a step into one step per fault. Only the first has a time, so the others follow immediately."""
     for index, fault in enumerate(step["fault"]):
-        is_first, is_last = index == 0, index == len(step["fault"]) - 1
+        is_first = index == 0
+        is_last = index == len(step["fault"]) - 1
         rest = {key: value for key, value in step.items() if (is_last if key in AFTER_THE_FAULTS else is_first)}
         own = _child(_child(node, "fault"), index)
         yield rest | {"fault": fault}, _with_child(node, "fault", own) if isinstance(node, yaml.MappingNode) else node

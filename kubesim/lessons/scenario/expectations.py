@@ -69,7 +69,8 @@ class TrackedExpectation:
         holds = self.check.holds(world)
         verdict = self._after_met(holds, now) if self.verdict is Verdict.MET else self._while_open(holds, now)
         if verdict is not self.verdict:
-            self.verdict, self.at_seconds = verdict, now
+            self.verdict = verdict
+            self.at_seconds = now
             self.seen = self.check.seen(world) if verdict is Verdict.FAILED else ""
 
     def _after_met(self, holds: bool, now: float) -> Verdict:

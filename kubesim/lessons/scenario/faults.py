@@ -11,7 +11,8 @@ from kubesim.sim import because
 
 async def inject(cluster: SimCluster, fault: Fault) -> None:
     """Injects a fault. Raises UnknownTargetError if its target does not exist."""
-    faults, verb = cluster.faults, fault.verbs[0]
+    faults = cluster.faults
+    verb = fault.verbs[0]
     value: Any = getattr(fault, verb)
     if verb in ("crash", "restart", "pause", "resume", "corrupt", "wipe", "fill", "free"):
         getattr(faults, verb)(value)

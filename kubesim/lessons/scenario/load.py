@@ -244,7 +244,8 @@ def _overridden(data: dict[str, Any], override: str) -> dict[str, Any]:
 
 def _with_value(data: Any, path: list[str], value: Any) -> Any:
     """Returns a copy with one field changed. A number in the path is a list index."""
-    name, rest = path[0], path[1:]
+    name = path[0]
+    rest = path[1:]
     if isinstance(data, list) and name.isdigit() and int(name) < len(data):
         at = int(name)
         return [*data[:at], _with_value(data[at], rest, value) if rest else value, *data[at + 1 :]]
@@ -253,7 +254,8 @@ def _with_value(data: Any, path: list[str], value: Any) -> Any:
 
 
 def _check_name(loaded: Loaded) -> None:
-    folder, name = loaded.path.resolve().parent.name, loaded.scenario.metadata.name
+    folder = loaded.path.resolve().parent.name
+    name = loaded.scenario.metadata.name
     if name and folder[:1].isdigit() and folder.lstrip("0123456789").removeprefix("-") != name:
         where = loaded.locate("metadata", "name")
         raise ScenarioError(f'{where}: metadata.name: "{name}" does not match the directory name, {folder}')
@@ -290,7 +292,8 @@ def _check_etcd(loaded: Loaded, index: int, step: Step) -> None:
 
 def check_command(loaded: Loaded, line: str, *path: str | int) -> None:
     """Validates the kubectl command at a path in the spec, and the manifests that it refers to."""
-    where, field = loaded.locate("spec", *path), ".".join(map(str, path))
+    where = loaded.locate("spec", *path)
+    field = ".".join(map(str, path))
     try:
         command = parse_command(line)
         Kubectl.check(command)
@@ -320,7 +323,8 @@ def _check_deadline(loaded: Loaded, index: int, expectation: Expectation) -> Non
 
 def check_check(loaded: Loaded, schema: Schema, check: Check, *path: str | int) -> None:
     """Validates the kind, selector and fields of the check at a path in the file."""
-    where, field = loaded.locate(*path), ".".join(map(str, path[1:]))
+    where = loaded.locate(*path)
+    field = ".".join(map(str, path[1:]))
     try:
         parsed = parse_check(check)
     except CheckError as error:

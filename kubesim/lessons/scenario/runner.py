@@ -180,7 +180,8 @@ class StagedRun:
 
     async def _take_steps(self, tasks: Tasks) -> str:
         """Runs each step at its time, then waits for the end. Returns an error if a `when` was never met, else ""."""
-        started, until = 0.0, self.scenario.spec.until
+        started = 0.0
+        until = self.scenario.spec.until
         for number, step in enumerate(self.scenario.spec.steps):
             if step.when is None:
                 due = step.at if step.at is not None else started + (step.after or 0)
@@ -199,7 +200,8 @@ class StagedRun:
 
     async def _wait_for(self, when: Check, seconds: float) -> str:
         """Waits until the check passes. On a timeout, returns the expected and the actual state."""
-        check, observer = parse_check(when, self.stage.sim.clock), self.stage.observer
+        check = parse_check(when, self.stage.sim.clock)
+        observer = self.stage.observer
         whole = math.floor(seconds) if check.is_timed else 0  # Poll, because an age is reached without any change.
         for limit in (*[1.0] * whole, seconds - whole):
             with suppress(NotReachedError):
@@ -324,7 +326,8 @@ class StagedRun:
             self._tell_verdict(entry)
 
     def _tell_verdict(self, entry: TrackedExpectation) -> None:
-        kind, was_ticked = entry.check.resource.kind, entry.index in self._ticked
+        kind = entry.check.resource.kind
+        was_ticked = entry.index in self._ticked
         if entry.verdict is Verdict.MET and not was_ticked:
             self._ticked.add(entry.index)
             self.narrator.verdict(f"✔ {entry.text}", "met", kind)

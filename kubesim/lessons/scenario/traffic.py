@@ -24,7 +24,8 @@ from kubesim.lessons.scenario.schema import Answers, Count, Traffic
 from kubesim.sim import Tasks
 
 OUTSIDE = "outside"
-TIMED_OUT, NO_NAME = "timed out", "name not found"
+TIMED_OUT = "timed out"
+NO_NAME = "name not found"
 NO_NAME_OUTSIDE = "name not found outside the cluster (send from a node or a Pod)"
 IN_FLIGHT_MAX = 10_000
 QUIET_SECONDS = 2.0  # An outage is over after this long without a failure.
@@ -85,7 +86,8 @@ class Report:
 
 def traffic_expectations(load: Load, end: float) -> list[TrafficExpectation]:
     """Evaluates the expectations of a load."""
-    traffic, report = load.traffic, load.report
+    traffic = load.traffic
+    report = load.report
     found = []
     for verb, count, number in (
         ("were answered", traffic.answered, report.answered),
@@ -143,7 +145,9 @@ class Load:
         self._failing_since: float | None = None
         self._failed_before = 0  # The failures of earlier outages.
         url = urlsplit(traffic.to if "://" in traffic.to else f"http://{traffic.to}")
-        self._host, self._port, self._path = url.hostname or "", url.port or 80, url.path or "/"
+        self._host = url.hostname or ""
+        self._port = url.port or 80
+        self._path = url.path or "/"
         self._selectors = [parse_label_selector(answers.selector) for answers in traffic.answers]
 
     async def run(self) -> None:
@@ -185,7 +189,8 @@ class Load:
                 if failure == LOST:
                     await asyncio.sleep(self.traffic.timeout)  # The sender only notices a lost packet by its timeout.
         except TimeoutError:
-            failure, reply = TIMED_OUT, None
+            failure = TIMED_OUT
+            reply = None
         if reply is not None and reply.outcome == ANSWERED and self.traffic.answers:
             self._note_answer(reply)
         if failure or reply is None:
@@ -247,18 +252,21 @@ class Load:
 
     def _note_recovery(self) -> None:
         """Reports the end of an outage once no request has failed for QUIET_SECONDS."""
-        since, last = self._failing_since, self.report.last_failure
+        since = self._failing_since
+        last = self.report.last_failure
         if since is not None and last is not None and self._now() - last >= QUIET_SECONDS:
             failed = self.report.failed - self._failed_before
             told = (
                 f"{failed} request{' has' if failed == 1 else 's have'} failed in {last - since:.1f} s; requests "
                 "succeed again"
             )
-            self._failing_since, self._failed_before = None, self.report.failed
+            self._failing_since = None
+            self._failed_before = self.report.failed
             self._tell(self.actor, told, "change")
 
     def _note_failure(self, reason: str) -> None:
-        now, report = self._now(), self.report
+        now = self._now()
+        report = self.report
         report.failures[reason] += 1
         report.first_failure = now if report.first_failure is None else report.first_failure
         report.last_failure = now

@@ -140,7 +140,8 @@ class Desk:
         from kubesim.kubectl.streams import relay_streams
 
         (name, *command), (ours, theirs) = words, session_pair()
-        program, tty = ["sh", "-c", " ".join(command)] if command else ["sh"], console.is_tty and not command
+        program = ["sh", "-c", " ".join(command)] if command else ["sh"]
+        tty = console.is_tty and not command
         types = tty or not console.is_tty  # Otherwise, input that is typed ahead is for the next command.
         if not types:
             ours.end_channel(STDIN)

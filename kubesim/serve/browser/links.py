@@ -24,7 +24,8 @@ PATH = re.compile(r"[^./\\:\0][^/\\:\0]*(/[^./\\:\0][^/\\:\0]*)+")  # Inside a d
 
 def pack_directory(folder: Path) -> str:
     """Encodes a directory as the text for a link."""
-    files, folder = {}, folder.resolve()
+    files = {}
+    folder = folder.resolve()
     for path in sorted(folder.rglob("*")):
         name = path.relative_to(folder.parent).as_posix()
         is_meant = PATH.fullmatch(name) and path.name not in FOR_THE_TEACHER and not name.endswith(".tab.json")

@@ -32,7 +32,9 @@ def problems_in(text: str) -> list[Object]:
 
 def problems_of(manifest: Manifest) -> Iterator[tuple[str, str]]:
     """Yields the field and the message of each problem."""
-    version, kind, schema = str(manifest.object.get("apiVersion")), str(manifest.object.get("kind")), Schema.load()
+    version = str(manifest.object.get("apiVersion"))
+    kind = str(manifest.object.get("kind"))
+    schema = Schema.load()
     if (version, kind) not in BY_KIND:
         kinds = [known for its_version, known in BY_KIND if its_version == version]
         versions = [its_version for its_version, known in BY_KIND if known == kind]

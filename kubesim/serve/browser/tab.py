@@ -154,7 +154,8 @@ class Tab:
 
     def _about(self) -> Object:
         """Name and title, a lesson's text, and the programs that an exercise needs."""
-        loaded, exercise = self.running.described.scenario, self.running.described.exercise
+        loaded = self.running.described.scenario
+        exercise = self.running.described.exercise
         if loaded is None:
             return {}
         about = {"name": loaded.scenario.metadata.name, "title": loaded.scenario.spec.title, "text": ""}
@@ -178,13 +179,15 @@ class Tab:
     def _tell_news(self) -> None:
         if self._place is None:
             return
-        found, clock = self._news.feed().after(self._place), self._news.clock()
+        found = self._news.feed().after(self._place)
+        clock = self._news.clock()
         pace = {**clock, "seconds": int(clock["seconds"])}  # The page's own clock runs ahead of a slow cluster's.
         if found is None:
             self._place = None
             self._messages.append({"news": None})
         elif (found[0], pace) != (self._place, self._pace):
-            self._place, self._pace = found[0], pace
+            self._place = found[0]
+            self._pace = pace
             self._messages.append({"news": {**found[1], "clock": clock}})
 
     def _changed(self, change: Change) -> None:

@@ -170,15 +170,18 @@ class TabCluster:
             await self.loop.create_future()
 
     def _make_cluster(self) -> SimCluster:
-        loaded, first = self.described.scenario, self.first
-        seed, epoch = loaded.scenario.spec.seed if loaded is not None else 1, VIRTUAL_EPOCH
+        loaded = self.described.scenario
+        first = self.first
+        seed = loaded.scenario.spec.seed if loaded is not None else 1
+        epoch = VIRTUAL_EPOCH
         if first is not None:
             seed = first.unix_ns // NANOSECONDS_PER_SECOND + 1  # A new seed, so that names and UIDs do not repeat.
             epoch = UNIX_EPOCH + timedelta(seconds=seed)
         return self.described.cluster(seed, epoch=epoch, writes_policy=not self._settings.scenario)
 
     async def _boot(self) -> None:
-        cluster, exercise = self.cluster, self.described.exercise
+        cluster = self.cluster
+        exercise = self.described.exercise
         if self.first is not None:
             await self._restart(self.first)
         else:

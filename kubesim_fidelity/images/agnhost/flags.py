@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
-TRUE, FALSE = "true", "false"
+TRUE = "true"
+FALSE = "false"
 LOGGING = {"v": "0", "alsologtostderr": FALSE, "logtostderr": TRUE, "stderrthreshold": "2", "vmodule": ""}
 
 

@@ -12,7 +12,8 @@ from kubesim_fidelity.images.agnhost.serving import DialError, compact, get, log
 
 FLAGS = {"http-port": "80", "backend-port": "6379", "replicaof": ""}
 REGISTER_TRIES = 15
-PRIMARY, REPLICA = "agnhost-primary", "agnhost-replica"
+PRIMARY = "agnhost-primary"
+REPLICA = "agnhost-replica"
 
 
 def guestbook(shell: Shell, flags: Flags) -> Program:
@@ -48,7 +49,8 @@ class Guestbook:
     def answer(self, request: HttpRequest) -> HttpHandling:
         """/register, /get, /set, and /guestbook of the front end."""
         query = query_of(request)
-        key, value = query.get("key", ""), query.get("value", "")
+        key = query.get("key", "")
+        value = query.get("value", "")
         path = path_of(request)
         yield log_line(self._shell, f"GET {request.path}")
         if path == "/register":

@@ -21,7 +21,8 @@ FLAGS = {"port": "5000", "http-port": "8080", "delay-unhealthy-sec": "-1", "serv
 
 def grpc_health_checking(shell: Shell, flags: Flags) -> Program:
     """Listens until it is stopped."""
-    started_ns, limit = shell.unix_ns(), flags.number("delay-unhealthy-sec")
+    started_ns = shell.unix_ns()
+    limit = flags.number("delay-unhealthy-sec")
     forced: list[bool] = []  # The last request to /make-serving or /make-not-serving.
 
     def page(request: HttpRequest) -> HttpHandling:

@@ -129,7 +129,8 @@ class Netexec:
 
     def _echo(self, request: HttpRequest) -> HttpHandling:
         query = query_of(request)
-        message, code = query.get("msg", ""), query.get("code", "")
+        message = query.get("msg", "")
+        code = query.get("code", "")
         yield log_line(self._shell, f"GET /echo?msg={message}&code={code}")
         if code and not code.isdigit():
             return text(f"argument 'code' must be an integer or empty, got \"{code}\"\n")
@@ -137,7 +138,8 @@ class Netexec:
 
     def _redirect(self, request: HttpRequest) -> HttpHandling:
         query = query_of(request)
-        location, code = query.get("location", ""), query.get("code", "") or "302"
+        location = query.get("location", "")
+        code = query.get("code", "") or "302"
         yield log_line(self._shell, f"{request.method} /redirect?msg={location}&code={query.get('code', '')}")
         if not code.isdigit():
             return text(f"argument 'code' must be an integer or empty, got \"{code}\"\n")
@@ -189,7 +191,8 @@ class Netexec:
             return text(f"unsupported protocol. {protocol}\n", 400)
         if not port.isdigit():
             return text(f"host and/or port param are invalid. lookup tcp/{port}: unknown port\n", 400)
-        responses, errors = list[str](), list[str]()
+        responses = list[str]()
+        errors = list[str]()
         for _ in range(int(tries or 1)):
             try:
                 if protocol.lower() in ("", "http"):

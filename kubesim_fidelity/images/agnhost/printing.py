@@ -9,8 +9,10 @@ from kubesim.containers.shell.shell import Shell
 from kubesim_fidelity.images.agnhost.flags import Flags
 from kubesim_fidelity.images.agnhost.serving import klog, seconds_of
 
-LOGS_GENERATOR, LETTERS = {"log-lines-total": "0", "run-duration": ""}, {"t": "log-lines-total", "d": "run-duration"}
-METHODS, NAMESPACES = ("GET", "POST", "PUT"), ("kube-system", "default", "ns")
+LOGS_GENERATOR = {"log-lines-total": "0", "run-duration": ""}
+LETTERS = {"t": "log-lines-total", "d": "run-duration"}
+METHODS = ("GET", "POST", "PUT")
+NAMESPACES = ("kube-system", "default", "ns")
 
 
 def dns_suffix(shell: Shell, _: Flags) -> Program:
@@ -47,7 +49,8 @@ def no_new_privileges(shell: Shell, _: Flags) -> Program:
 
 def logs_generator(shell: Shell, flags: Flags) -> Program:
     """Prints a number of lines in the style of an API server log, spread evenly over a duration."""
-    total, seconds = flags.number("log-lines-total"), seconds_of(flags.text("run-duration"))
+    total = flags.number("log-lines-total")
+    seconds = seconds_of(flags.text("run-duration"))
     if total <= 0 or not seconds:
         words = f"Invalid total number of lines: {total}" if total <= 0 else "Invalid duration: 0s"
         yield klog(shell, "logs_generator.go:62", words, "F")

@@ -36,7 +36,8 @@ def _always(shell: Shell, words: str, log: str = "") -> Answers:
 
 def serve_hostname(shell: Shell, flags: Flags) -> Program:
     """The name of its Pod, over HTTP or raw."""
-    port, name = flags.number("port"), shell.environment.hostname
+    port = flags.number("port")
+    name = shell.environment.hostname
     is_raw = flags.is_set("tcp") or flags.is_set("udp")
     if flags.is_set("http") and is_raw:
         yield log_line(shell, "Can't server TCP/UDP mode and HTTP mode at the same time")
@@ -72,7 +73,8 @@ def porter(shell: Shell, flags: Flags) -> Program:
         prefix = next((each for each in PORTS if name.startswith(each) and name[len(each) :].isdigit()), "")
         if not prefix:
             continue
-        port, protocol = int(name[len(prefix) :]), PORTS[prefix]
+        port = int(name[len(prefix) :])
+        protocol = PORTS[prefix]
         if protocol in (UDP, SCTP):
             yield ServeBytes(port, _always(shell, value), protocol)
         else:

@@ -16,7 +16,9 @@ from kubesim.containers.shell.shell import Shell
 from kubesim.containers.shell.tools import now
 from kubesim_fidelity.images.agnhost.flags import Flags
 
-PLAIN, HTML, JSON = "text/plain; charset=utf-8", "text/html; charset=utf-8", "application/json"
+PLAIN = "text/plain; charset=utf-8"
+HTML = "text/html; charset=utf-8"
+JSON = "application/json"
 PATIENCE_SECONDS = 5.0
 UNITS = {"ns": 1e-9, "us": 1e-6, "µs": 1e-6, "ms": 1e-3, "s": 1.0, "m": 60.0, "h": 3600.0}
 

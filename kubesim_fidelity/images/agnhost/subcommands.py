@@ -87,4 +87,5 @@ def nnp(shell: Shell, _: Sequence[str]) -> Program:
     return 0
 
 
-AGNHOST, AGNHOST_2 = agnhost("/agnhost"), agnhost("/agnhost-2")
+AGNHOST = agnhost("/agnhost")
+AGNHOST_2 = agnhost("/agnhost-2")

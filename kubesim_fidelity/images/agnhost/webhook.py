@@ -18,8 +18,11 @@ from kubesim_fidelity.images.agnhost.flags import Flags
 from kubesim_fidelity.images.agnhost.serving import JSON, certificates_of, compact, klog, path_of, text
 
 FLAGS = {"tls-cert-file": "", "tls-private-key-file": "", "port": "443", "sidecar-image": ""}
-MARK, FORBIDDEN, LASTING = "webhook-e2e-test", "webhook-disallow", "webhook-nondeletable"
-INIT_CONTAINER, SIDECAR = "webhook-added-init-container", "webhook-added-sidecar"
+MARK = "webhook-e2e-test"
+FORBIDDEN = "webhook-disallow"
+LASTING = "webhook-nondeletable"
+INIT_CONTAINER = "webhook-added-init-container"
+SIDECAR = "webhook-added-sidecar"
 DELAY_SECONDS = 5.0
 Review = Callable[[Object], Object]  # From the request of an AdmissionReview to its response, without the uid.
 

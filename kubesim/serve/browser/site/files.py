@@ -102,7 +102,8 @@ def build_artifacts(progress: Progress = lambda _: None) -> BuildArtifacts:
     with suppress(OSError, msgspec.MsgspecError):
         return msgspec.msgpack.decode(kept.read_bytes(), type=BuildArtifacts)
     large = {"kubesim.xz": bundle(progress), "others/pyodide.wasm.xz": npm_package("pyodide")["pyodide.asm.wasm"]}
-    found, lessons = BuildArtifacts({}, {}, {}), library()
+    found = BuildArtifacts({}, {}, {})
+    lessons = library()
     with process_pool(min(os.cpu_count() or 1, WORKERS_MAX)) as pool:
         packing = {name: pool.submit(compressed, each) for name, each in large.items()}
         progress("compressing")
@@ -128,7 +129,8 @@ def compressed(content: bytes) -> bytes:
 
 def record_lesson(path: Path) -> tuple[bytes, str]:
     """Runs a lesson like `kubesim run --report`, and returns its page data and the hash of its recording."""
-    loaded, recording = load_scenario(path), BytesIO()
+    loaded = load_scenario(path)
+    recording = BytesIO()
     run(lambda: run_scenario(loaded, lambda _: None, trace_to=recording))
     data = data_of(decode_lines(recording.getvalue().splitlines()))
     return msgspec.json.encode(data), sha256(recording.getvalue()).hexdigest()
@@ -136,9 +138,11 @@ def record_lesson(path: Path) -> tuple[bytes, str]:
 
 def site_files(slow: BuildArtifacts, cdn: str) -> Files:
     """Every file by its path."""
-    own, packages = own_files(), {name: npm_package(name) for name in NPM}
+    own = own_files()
+    packages = {name: npm_package(name) for name in NPM}
     page = {f"tab/{name}": content for name, content in below(own, "kubesim/serve/browser/page/").items()}
-    index, offline = page.pop("tab/index.html").decode(), page.pop("tab/offline.js")
+    index = page.pop("tab/index.html").decode()
+    offline = page.pop("tab/offline.js")
     page |= {
         name: content for name, content in below(own, "kubesim/history/web/page/").items() if not name.endswith(".html")
     }
@@ -166,7 +170,8 @@ def step_files(films: Files) -> Files:
     """What the page shows of a lesson before any Python runs."""
     found = {}
     for name, path in library().items():
-        title, text = title_in(path), path.with_name("lesson.md").read_text("utf-8")
+        title = title_in(path)
+        text = path.with_name("lesson.md").read_text("utf-8")
         found[f"lesson-{name}.json"] = json.dumps({"title": title, "text": text}).encode()
         found[f"film-{name}.html"] = live_page(title, module="film.js", data=json.loads(films[name])).encode()
     return found

@@ -8,7 +8,9 @@ from typing import Any
 
 import msgspec
 
-OPT_INDENT_2, OPT_SORT_KEYS, OPT_APPEND_NEWLINE = 1, 32, 1024
+OPT_INDENT_2 = 1
+OPT_SORT_KEYS = 32
+OPT_APPEND_NEWLINE = 1024
 
 
 def dumps(value: object, default: Callable[[Any], Any] | None = None, option: int | None = None) -> bytes:
