@@ -293,12 +293,12 @@ class ClusterAutoscaler:
         found = plan_scale_up(pending, self._cloud.template(group), upcoming, size, group.size_max)
         if found.machines:
             wanted = size + found.machines
-            self._tell_status("ScaledUpGroup", f"Scale-up: setting group {group.name} size to {wanted} instead of "
+            self._emit_event("ScaledUpGroup", f"Scale-up: setting group {group.name} size to {wanted} instead of "
                               f"{size} (max: {group.size_max})")  # fmt: skip
             for _ in range(found.machines):
                 self._cloud.add(group)
             self._last_added = self._sim.clock.now()
-            self._tell_status("ScaledUpGroup", f"Scale-up: group {group.name} size set to {wanted} instead of {size} "
+            self._emit_event("ScaledUpGroup", f"Scale-up: group {group.name} size set to {wanted} instead of {size} "
                               f"(max: {group.size_max})")  # fmt: skip
             change = f"[{{{group.name} {size}->{wanted} (max: {group.size_max})}}]"
             for pod in found.helped:
@@ -365,9 +365,9 @@ class ClusterAutoscaler:
             most = max(shares, key=lambda each: shares[each])
             told = f"{{{shares['cpu']:g} {shares['memory']:g} 0 0 {most} {shares[most]:g}}}"
             words = f"Scale-down: removing node {name}, utilization: {told}, pods to reschedule: {names}"
-            self._tell_status("ScaleDown", words)
+            self._emit_event("ScaleDown", words)
         else:
-            self._tell_status("ScaleDownEmpty", f'Scale-down: removing empty node "{name}"')
+            self._emit_event("ScaleDownEmpty", f'Scale-down: removing empty node "{name}"')
         try:
             await self._taint(name, TO_BE_DELETED)
             self._recorder.event(node, "Normal", "ScaleDown", "marked the node as toBeDeleted/unschedulable")
@@ -382,7 +382,7 @@ class ClusterAutoscaler:
             words = (
                 f"Scale-down: node {name} removed with drain" if moving else f"Scale-down: empty node {name} removed"
             )
-            self._tell_status("ScaleDown" if moving else "ScaleDownEmpty", words)
+            self._emit_event("ScaleDown" if moving else "ScaleDownEmpty", words)
         finally:
             self._removing.pop(name, None)
             self._unneeded_since.pop(name, None)
@@ -438,7 +438,7 @@ class ClusterAutoscaler:
         except AlreadyExistsError:
             self._status = (await self._client.get(CONFIG_MAPS, STATUS, NAMESPACE)).object
 
-    def _tell_status(self, reason: str, message: str) -> None:
+    def _emit_event(self, reason: str, message: str) -> None:
         self._recorder.event(self._status, "Normal", reason, message)
 
 

@@ -45,7 +45,7 @@ async def debug(session: Session) -> None:
     command = session.command
     _check(command, has_target=bool(command.arguments) or has_files(session))
     if command.flag("target"):
-        _tell(
+        _print_unless_quiet(
             session,
             f"Targeting container {quoted(command.flag('target'))}. If you don't see processes from this container it "
             "may be because the container runtime doesn't support this feature.",
@@ -151,7 +151,7 @@ async def _on_node(session: Session, info: Info) -> tuple[str, str]:
     container = session.command.flag("container") or "debugger"
     revision = (await session.client.list(PODS, session.namespace)).revision
     name = f"node-debugger-{info.name}-{_suffix(info, revision)}"
-    _tell(session, f"Creating debugging pod {name} with container {container} on node {info.name}.")
+    _print_unless_quiet(session, f"Creating debugging pod {name} with container {container} on node {info.name}.")
     bare: Object = {"name": container}
     spec: Object = {"nodeName": info.name, "restartPolicy": "Never", "tolerations": [{"operator": "Exists"}]}
     if profile not in CONFINED:
@@ -219,7 +219,7 @@ def _new_name(session: Session, info: Info) -> str:
     if name := session.command.flag("container"):
         return name
     name = f"debugger-{_suffix(info, len(containers_of(info.object)))}"
-    _tell(session, f"Defaulting debug container name to {name}.")
+    _print_unless_quiet(session, f"Defaulting debug container name to {name}.")
     return name
 
 
@@ -229,6 +229,6 @@ def _suffix(info: Info, number: int) -> str:
     return "".join(LETTERS[byte % len(LETTERS)] for byte in digest[:5])
 
 
-def _tell(session: Session, line: str) -> None:
+def _print_unless_quiet(session: Session, line: str) -> None:
     if not session.command.switch("quiet"):
         session.say(line)

@@ -249,7 +249,7 @@ def _patch(items: list[Item], patch: Any, target: Object | None) -> list[Item]:
         raise KubectlError("must specify a target for JSON patch")
     wanted = target if target is not None else {"kind": patch["kind"], "name": quote_meta(patch["metadata"]["name"])}
     matcher = LimitedMatcher()
-    chosen = [item for item in items if _is_meant(item, wanted, matcher)]
+    chosen = [item for item in items if _matches_target(item, wanted, matcher)]
     if not chosen and target is None:
         raise KubectlError(f"no resource matches strategic merge patch {patch['kind']}/{patch['metadata']['name']}")
     if isinstance(patch, dict) and patch.get("$patch") == "delete":
@@ -266,7 +266,7 @@ def _patch(items: list[Item], patch: Any, target: Object | None) -> list[Item]:
     return items
 
 
-def _is_meant(item: Item, target: Object, matcher: LimitedMatcher) -> bool:
+def _matches_target(item: Item, target: Object, matcher: LimitedMatcher) -> bool:
     obj = item.object
     group, _, version = obj["apiVersion"].rpartition("/")
     namespace = obj["metadata"].get("namespace", "default")

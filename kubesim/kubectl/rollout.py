@@ -64,10 +64,10 @@ async def status(session: Session) -> None:
             if info.resource not in ROLLED_OUT:
                 raise KubectlError(f"no status viewer has been implemented for {_kind(info)}")
             async with in_time(deadline(command.seconds("timeout"))):
-                session.objects.append(await until(session, info, partial(_tell_status, session)))
+                session.objects.append(await until(session, info, partial(_print_status, session)))
 
 
-def _tell_status(session: Session, obj: Object) -> bool:
+def _print_status(session: Session, obj: Object) -> bool:
     if not obj:
         raise KubectlError("object has been deleted")
     wanted = session.command.flag("revision")

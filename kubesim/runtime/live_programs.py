@@ -51,9 +51,9 @@ class LivePrograms:
             work = self._run(pod_uid, container)
             task = asyncio.get_running_loop().create_task(work, name=f"process/{container.name}", context=Context())
             self._tasks[container.id] = task
-            task.add_done_callback(partial(self._tell_bug, container))
+            task.add_done_callback(partial(self._report_bug, container))
 
-    def _tell_bug(self, container: Container, task: asyncio.Task[None]) -> None:
+    def _report_bug(self, container: Container, task: asyncio.Task[None]) -> None:
         """Reports an internal error in the container's log instead of stopping the cluster."""
         if not task.cancelled() and (error := task.exception()) is not None:
             line = f"kubesim: internal error in kubesim; the program is no longer simulated: {error!r}\n"

@@ -84,7 +84,7 @@ class Screen:
 
     async def news(self) -> None:
         assert isinstance(self.app, Top)
-        self.app.hear()
+        self.app.ingest()
         await self.settle()
 
     async def settle(self) -> None:

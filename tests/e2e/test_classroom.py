@@ -25,7 +25,7 @@ class Classroom(NamedTuple):
     roster: Roster
 
     def tell(self, cluster: str, what: str, **fields: object) -> None:
-        self.roster.hear(f"room/kubesim/{cluster}/{what}", orjson.dumps({"schema": 1, **fields}))
+        self.roster.ingest(f"room/kubesim/{cluster}/{what}", orjson.dumps({"schema": 1, **fields}))
 
 
 @pytest.fixture

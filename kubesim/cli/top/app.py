@@ -103,7 +103,7 @@ class Top(App[None]):
 
     def on_mount(self) -> None:
         """Starts polling for updates."""
-        self.set_interval(self._ask_seconds, self.hear)
+        self.set_interval(self._ask_seconds, self.ingest)
         self.call_after_refresh(self.draw)
 
     def on_resize(self) -> None:
@@ -112,7 +112,7 @@ class Top(App[None]):
 
     # -- the service ----------------------------------------------------------------------------------
 
-    def hear(self) -> None:
+    def ingest(self) -> None:
         """Requests updates from the service."""
         if self._is_asking:
             return
@@ -134,7 +134,7 @@ class Top(App[None]):
     def _act(self, path: str, body: dict[str, object] | None = None) -> None:
         def then(answer: Answer) -> None:
             self._say(str(answer.get("written", "")))  # The write of a step.
-            self.hear()
+            self.ingest()
 
         self._ask(path, body or {}, then)
 
@@ -156,7 +156,7 @@ class Top(App[None]):
             self._say("")
         if "unixSeconds" in answer:
             self._past = None
-        if self._story.hear(answer):
+        if self._story.ingest(answer):
             self._told = self._heard
         if self._chosen and self._past is None and self._revision() != self._explained:
             self._explain()

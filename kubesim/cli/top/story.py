@@ -19,9 +19,9 @@ class Story:
     """The narration and the changes, assembled from the responses of `dashboard/news`."""
 
     def __init__(self, everything: Object) -> None:
-        self.hear(everything)
+        self.ingest(everything)
 
-    def hear(self, answer: Object) -> bool:
+    def ingest(self, answer: Object) -> bool:
         """Adds a response: the full state, or an update. Returns True if an update has new lines."""
         self.clock: Object = answer["clock"]
         self.place: str = answer["place"]

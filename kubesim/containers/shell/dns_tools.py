@@ -250,12 +250,12 @@ def _bind_nslookup(shell: Shell, others: Sequence[str], type_: str) -> Program:
         text += f"** server can't find {name}: {found.reason}\n"
     else:
         text += "" if found.is_authoritative else "Non-authoritative answer:\n"
-        text += "".join(map(_said, found.records)) or f"*** Can't find {name}: No answer\n"
+        text += "".join(map(_format_record, found.records)) or f"*** Can't find {name}: No answer\n"
     yield Write(OUT, f"{text}\n".encode())
     return 1 if found.reason else 0
 
 
-def _said(record: Record, *, dot: str = ".") -> str:
+def _format_record(record: Record, *, dot: str = ".") -> str:
     """Formats a record for nslookup. busybox omits the trailing dot of a name."""
     if record.type in ("A", "AAAA"):
         return f"Name:\t{record.name}\nAddress: {record.data}\n"
@@ -290,7 +290,7 @@ def _busybox_nslookup(shell: Shell, type_: str, name: str, server: str = "") -> 
                 code = 1
                 continue
             text += "" if found.is_authoritative else "Non-authoritative answer:\n"
-            text += "".join(_said(record, dot="") for record in found.records) + "\n"
+            text += "".join(_format_record(record, dot="") for record in found.records) + "\n"
     yield Write(OUT, text.encode())
     return code
 

@@ -122,15 +122,15 @@ class Interpreter(ABC):
     """Extracts the facts of changes and finds their causes."""
 
     @abstractmethod
-    def meant(self, revision: int) -> InterpretedChange | None:
+    def interpretation(self, revision: int) -> InterpretedChange | None:
         """Returns the interpretation of a revision, or None if it is unknown."""
 
     @abstractmethod
-    def earlier(self, meant: InterpretedChange) -> Iterator[InterpretedChange]:
+    def earlier(self, interpretation: InterpretedChange) -> Iterator[InterpretedChange]:
         """Yields a revision and the earlier revisions about the same object, newest first."""
 
     @abstractmethod
-    def later(self, meant: InterpretedChange) -> Iterator[InterpretedChange]:
+    def later(self, interpretation: InterpretedChange) -> Iterator[InterpretedChange]:
         """Yields the later revisions about the same object, oldest first."""
 
     @abstractmethod
@@ -155,8 +155,8 @@ class Interpreter(ABC):
 
     def causes_of(self, revision: int) -> tuple[Cause, ...]:
         """What the writer of a revision was reacting to."""
-        meant = self.meant(revision)
-        return () if meant is None else meant.causes
+        interpretation = self.interpretation(revision)
+        return () if interpretation is None else interpretation.causes
 
     @abstractmethod
     def follows_command(self, causes: tuple[Cause, ...]) -> bool:
@@ -185,12 +185,19 @@ class Interpreter(ABC):
             revision, change.time_ns, origin.by, causes, facts, news or (fallback_fact(change),), is_asked, silence
         )
 
-    def event(self, fact: Fact, meant: InterpretedChange) -> Event:
+    def event(self, fact: Fact, interpretation: InterpretedChange) -> Event:
         """Builds the event for one fact of a change, with its cause if that is known."""
-        because = Because(meant.silence) if meant.silence else self._reason(fact, meant)
-        if meant.by in PERIODIC_CONTROLLERS and because == Because():
-            because = Because(reason(Why.TIMER, timer=meant.by))
-        return Event(fact, meant.by, because, meant.time_ns, meant.revision, self._roots(meant.causes))
+        because = Because(interpretation.silence) if interpretation.silence else self._reason(fact, interpretation)
+        if interpretation.by in PERIODIC_CONTROLLERS and because == Because():
+            because = Because(reason(Why.TIMER, timer=interpretation.by))
+        return Event(
+            fact,
+            interpretation.by,
+            because,
+            interpretation.time_ns,
+            interpretation.revision,
+            self._roots(interpretation.causes),
+        )
 
     def _causes(self, change: Change, causes: tuple[Cause, ...]) -> tuple[Cause, ...]:
         """Replaces the node monitor's timer with what it reacts to: the node's last Ready transition."""
@@ -210,14 +217,14 @@ class Interpreter(ABC):
             found |= dict.fromkeys(root for cause in new if isinstance(cause, int) for root in self.causes_of(cause))
         return tuple(found)
 
-    def _reason(self, effect: Fact, meant: InterpretedChange) -> Because:
+    def _reason(self, effect: Fact, interpretation: InterpretedChange) -> Because:
         """Selects the best cause among the changes that the writer was reacting to."""
-        named = next((cause for cause in reversed(meant.causes) if isinstance(cause, str)), "")
+        named = next((cause for cause in reversed(interpretation.causes) if isinstance(cause, str)), "")
         if is_command(named):
             return Because()  # The command is on the previous line.
         if effect.why and (not named or named.startswith(KUBELET_TIMERS)):
             return Because(effect.why)
-        found = list(self._candidates(effect, meant.revision, meant.causes))
+        found = list(self._candidates(effect, interpretation.revision, interpretation.causes))
         best = max(found, key=lambda each: each[:4], default=None)
         if named and (best is None or best.rank < KNOWN):
             return Because(
@@ -225,7 +232,7 @@ class Interpreter(ABC):
             )
         if best is None:
             return Because()
-        seconds = (meant.time_ns - best.time_ns) / 1e9
+        seconds = (interpretation.time_ns - best.time_ns) / 1e9
         if best.fact.what is What.STATUS_CHANGED or (best.rank < KNOWN and seconds >= RECENT_SECONDS):
             return Because()  # An old, unrelated change: it is only the last one that the writer reacted to.
         same = [each for each in found if (each.fact.kind, each.fact.gist) == (best.fact.kind, best.fact.gist)]
@@ -237,7 +244,9 @@ class Interpreter(ABC):
         own, others = ([cause for like, cause in rules if like.matches(effect)] for rules in (FOLLOWS, EXPLAINS))
         for depth in range(CHAIN_MAX if own or others else 1):
             known = [
-                seen for each in causes if isinstance(each, int) and each != revision and (seen := self.meant(each))
+                seen
+                for each in causes
+                if isinstance(each, int) and each != revision and (seen := self.interpretation(each))
             ]
             for looks in ([self._before], [self._after]) if depth == 0 else ([self._before, self._after],):
                 near = {seen.revision: seen for cause in known for look in looks for seen in look(cause, revision)}
@@ -273,7 +282,7 @@ class RecentChanges(Interpreter):
     def __init__(self, size: int = MEMORY_MAX) -> None:
         self._size = size
         self.renewed_ns: dict[str, int] = {}  # Node -> its last heartbeat.
-        self._meant: OrderedDict[int, InterpretedChange] = OrderedDict()
+        self._interpretations: OrderedDict[int, InterpretedChange] = OrderedDict()
         # Revision -> the adjacent revisions about the same object. Invariant: _previous[n] < n < _next[n], so every
         # walk terminates.
         self._previous: dict[int, int] = {}
@@ -282,35 +291,35 @@ class RecentChanges(Interpreter):
         self._asked: set[int] = set()  # Revisions of system objects that a user command caused.
         self._turns: dict[str, int] = {}
 
-    def hear(self, change: Change, origin: Origin) -> InterpretedChange:
+    def ingest(self, change: Change, origin: Origin) -> InterpretedChange:
         """Interprets and caches the next change."""
         subject = subject_of(change)
         if change.verb != MODIFIED and change.kind != "Event" and subject in self._notes:
             self._notes[subject] = ObjectHistory(self._notes[subject].latest)  # A new object with the same name.
         if kills := find_probe_kills(change, origin.causes):
             self._notes.setdefault(subject, ObjectHistory()).kills.update(kills)
-        meant = self.interpret(change, origin)
-        if change.verb == DELETED and change.revision in self._meant:
-            meant = replace(meant, by="", causes=(MISSED,))  # The deletion itself was missed.
-        if meant.is_asked and is_system_object(change):
+        interpretation = self.interpret(change, origin)
+        if change.verb == DELETED and change.revision in self._interpretations:
+            interpretation = replace(interpretation, by="", causes=(MISSED,))  # The deletion itself was missed.
+        if interpretation.is_asked and is_system_object(change):
             self._asked.add(change.revision)
         if is_ready_transition(change):
             self._turns[change.new.name] = change.revision
-        self.remember(meant)
-        return meant
+        self.remember(interpretation)
+        return interpretation
 
-    def remember(self, meant: InterpretedChange) -> None:
+    def remember(self, interpretation: InterpretedChange) -> None:
         """Caches a revision, and evicts the oldest one if the cache is full."""
-        revision = meant.revision
-        notes = self._notes.setdefault(meant.news[0].object, ObjectHistory())
+        revision = interpretation.revision
+        notes = self._notes.setdefault(interpretation.news[0].object, ObjectHistory())
         self._unlink(revision)  # Revisions repeat after an old etcd snapshot is restored.
-        if notes.latest < revision and notes.latest in self._meant:
+        if notes.latest < revision and notes.latest in self._interpretations:
             self._previous[revision] = notes.latest
             self._next[notes.latest] = revision
-        self._meant[revision] = meant
+        self._interpretations[revision] = interpretation
         notes.latest = revision
-        if len(self._meant) > self._size:
-            oldest, forgotten = self._meant.popitem(last=False)
+        if len(self._interpretations) > self._size:
+            oldest, forgotten = self._interpretations.popitem(last=False)
             self._unlink(oldest)
             self._asked.discard(oldest)
             if self._notes.get(about := forgotten.news[0].object, notes).latest == oldest:
@@ -321,20 +330,20 @@ class RecentChanges(Interpreter):
         self._previous.pop(self._next.pop(revision, -1), None)
 
     @override
-    def meant(self, revision: int) -> InterpretedChange | None:
-        return self._meant.get(revision)
+    def interpretation(self, revision: int) -> InterpretedChange | None:
+        return self._interpretations.get(revision)
 
     @override
-    def earlier(self, meant: InterpretedChange) -> Iterator[InterpretedChange]:
-        return self._walk(meant.revision, self._previous)
+    def earlier(self, interpretation: InterpretedChange) -> Iterator[InterpretedChange]:
+        return self._walk(interpretation.revision, self._previous)
 
     @override
-    def later(self, meant: InterpretedChange) -> Iterator[InterpretedChange]:
-        return self._walk(self._next.get(meant.revision, -1), self._next)
+    def later(self, interpretation: InterpretedChange) -> Iterator[InterpretedChange]:
+        return self._walk(self._next.get(interpretation.revision, -1), self._next)
 
     def _walk(self, revision: int, links: dict[int, int]) -> Iterator[InterpretedChange]:
-        while revision >= 0 and (meant := self._meant.get(revision)) is not None:
-            yield meant
+        while revision >= 0 and (interpretation := self._interpretations.get(revision)) is not None:
+            yield interpretation
             revision = links.get(revision, -1)
 
     @override
@@ -352,7 +361,12 @@ class RecentChanges(Interpreter):
     @override
     def is_terminating(self, pod: str, revision: int) -> bool:
         history = self._walk(self._notes[pod].latest, self._previous) if pod in self._notes else ()
-        facts = (fact for meant in history for fact in meant.facts if fact.what in (What.CREATED, What.DELETED))
+        facts = (
+            fact
+            for interpretation in history
+            for fact in interpretation.facts
+            if fact.what in (What.CREATED, What.DELETED)
+        )
         return next((fact.what is What.DELETED for fact in facts), False)
 
     @override

@@ -93,13 +93,13 @@ class Narrator:
         """Advances the time, emitting the lines that are due and reporting overdue heartbeats."""
         while (due_ns := self.due_ns()) is not None and due_ns <= now_ns:
             self._now_ns = max(self._now_ns, due_ns)
-            self._tell_until(self.now_ns)
+            self._emit_until(self.now_ns)
             for node in [node for node, overdue_ns in self._overdue_ns.items() if overdue_ns <= self.now_ns]:
                 if self._overdue_ns.pop(node, None) is not None:  # The receiver of a line may end the narration.
                     self._overdue(node)
         self._now_ns = max(self._now_ns, now_ns)
 
-    def hear(self, moment: Moment) -> None:
+    def ingest(self, moment: Moment) -> None:
         """Processes the next moment."""
         if self._sim is None:
             self.advance(moment.time_ns)
@@ -108,7 +108,7 @@ class Narrator:
         elif isinstance(moment, Heartbeat):
             self._heartbeat(moment)
         elif moment.event == FAULT:
-            self._tell_now(fault_line(moment))
+            self._emit_now(fault_line(moment))
         elif moment.event == STEP:
             self._step(moment.fields)
         elif (found := control_plane_event(moment.event, moment.fields)) is not None:
@@ -116,7 +116,7 @@ class Narrator:
                 self._writable[moment.event] = now
             what, given = found
             style = "change" if all(self._writable.values()) else "warning"
-            self._tell_now(
+            self._emit_now(
                 Line(0, moment.fields.get("client", "etcd"), format_line(what, **given), style=style, type=what)
             )
 
@@ -141,13 +141,13 @@ class Narrator:
             self.looked_ns = origin.time_ns
         if change.initial and not origin.by and change.kind != "Event":
             return  # An initial object explains nothing, and there may be tens of thousands.
-        meant = self._memory.hear(change, origin)
+        interpretation = self._memory.ingest(change, origin)
         # The command and kubectl's output were just narrated and already show this change.
         is_echo = change.verb != "MODIFIED" and any(map(is_command, origin.causes))
-        for fact in () if change.initial else meant.facts:
+        for fact in () if change.initial else interpretation.facts:
             if self._everything or not (fact.quiet or is_echo):
                 is_first = not self._gathering
-                self._gathering.add(self._memory.event(fact, meant))
+                self._gathering.add(self._memory.event(fact, interpretation))
                 if is_first:
                     self._wake_at(self._gathering.due_ns())
 
@@ -161,7 +161,7 @@ class Narrator:
 
     def say(self, actor: str, text: str, style: str) -> None:
         """Emits a line from the scenario runner immediately."""
-        self._tell_now(Line(0, actor, text, style=style, type=TYPE_OF_STYLE.get(style, What.REMARK)))
+        self._emit_now(Line(0, actor, text, style=style, type=TYPE_OF_STYLE.get(style, What.REMARK)))
 
     def verdict(self, text: str, style: str, kind: str = "") -> None:
         """Queues a verdict on earlier changes (to objects of `kind`) behind the pending lines."""
@@ -175,22 +175,22 @@ class Narrator:
 
     def flush(self) -> None:
         """Emits all pending lines."""
-        self._tell_until(None)
+        self._emit_until(None)
 
     def end(self, last: Iterable[Moment] = ()) -> None:
         """Processes the last moments and ends the narration."""
         for moment in last:
-            self.hear(moment)
+            self.ingest(moment)
         self.flush()
         self._overdue_ns.clear()
 
     # -- output -------------------------------------------------------------------------------------------
 
-    def _tell_now(self, line: Line) -> None:
+    def _emit_now(self, line: Line) -> None:
         self.flush()
         self._tell(line._replace(seconds=self._seconds(self.now_ns)))
 
-    def _tell_until(self, now_ns: int | None) -> None:
+    def _emit_until(self, now_ns: int | None) -> None:
         """Emits the lines that are due at `now_ns`, or all lines if it is None."""
         for entry in self._gathering.take(now_ns):
             if isinstance(entry, Group):
@@ -212,7 +212,9 @@ class Narrator:
         self._writable.pop(RESTORED, None)
         if node in self._silent:
             self._silent.remove(node)
-            self._tell_of(node, What.HEARTBEAT_RESUMED, "fault", seconds=(beat.time_ns - renewed_ns[node]) / 1e9)
+            self._emit_about_node(
+                node, What.HEARTBEAT_RESUMED, "fault", seconds=(beat.time_ns - renewed_ns[node]) / 1e9
+            )
         renewed_ns[node] = beat.time_ns
         if not beat.goes_on:
             self._overdue_ns[node] = self.now_ns + HEARTBEAT_OVERDUE_SECONDS * NANOSECONDS_PER_SECOND
@@ -223,14 +225,16 @@ class Narrator:
             return
         self._silent.add(node)
         renewed_ns = self._memory.renewed_ns[node]
-        self._tell_of(node, What.HEARTBEAT_MISSED, "warning", time=self._time_of(self._seconds(renewed_ns)).strip())
+        self._emit_about_node(
+            node, What.HEARTBEAT_MISSED, "warning", time=self._time_of(self._seconds(renewed_ns)).strip()
+        )
         if (due_ns := grace_period_end_ns(renewed_ns, self.looked_ns)) > self.now_ns:
             self._announce(What.LOSS_DUE, self.now_ns, due_ns, (node,), node=node)
 
-    def _tell_of(self, node: str, what: What, style: str, **given: Any) -> None:
+    def _emit_about_node(self, node: str, what: What, style: str, **given: Any) -> None:
         text = format_line(what, node=node, **given)
         above = headline(Fact(what, values(node=node)))
-        self._tell_now(Line(0, f"kubelet/{node}", text, style=style, type=what, nodes=(node,), headline=above))
+        self._emit_now(Line(0, f"kubelet/{node}", text, style=style, type=what, nodes=(node,), headline=above))
 
     def _announce_evictions(self, taints: Group) -> None:
         due: dict[int, list[Stored]] = {}

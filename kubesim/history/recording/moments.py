@@ -51,13 +51,13 @@ class Heartbeat(msgspec.Struct, frozen=True):
 Moment = Write | Heartbeat | Record
 
 
-def follow(observer: Observer, hear: Callable[[Moment], None]) -> Callable[[], None]:
-    """Calls `hear` with every later moment, and returns a function that unsubscribes.
+def follow(observer: Observer, ingest: Callable[[Moment], None]) -> Callable[[], None]:
+    """Calls `ingest` with every later moment, and returns a function that unsubscribes.
 
     Heartbeats arrive as changes to Leases.
     """
     trace = observer.sim.trace
-    ends = [observer.listen(lambda change: hear(with_origin(change, trace))), trace.subscribe(hear)]
+    ends = [observer.listen(lambda change: ingest(with_origin(change, trace))), trace.subscribe(ingest)]
 
     def end() -> None:
         while ends:

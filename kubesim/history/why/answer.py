@@ -177,9 +177,9 @@ def explain_delay(link: Link) -> Iterator[str]:
 
 def describe_timeout(step: Link) -> str:
     """Describes the timeout that explains a delay."""
-    if step.meant.silence:
+    if step.interpretation.silence:
         return " (50 s after its last heartbeat, and the node-controller checks every 5 s)"
-    if step.meant.by == "taint-eviction-controller":
+    if step.interpretation.by == "taint-eviction-controller":
         taints = [fact.get("key") for fact in step.event.because.facts]
         for toleration in (step.change.object.get("spec") or {}).get("tolerations") or ():
             if "tolerationSeconds" in toleration and toleration.get("key", "") in taints:
@@ -202,7 +202,7 @@ def replica_shortfall(past: History, link: Link) -> tuple[str, int] | None:
         for revision in past.revisions(f"Pod {other.key}"):
             if (
                 revision <= before
-                and past.causes_of(revision) == link.meant.causes
+                and past.causes_of(revision) == link.interpretation.causes
                 and is_same_batch(past, revision, link)
             ):
                 before = revision - 1
@@ -219,7 +219,7 @@ def replica_shortfall(past: History, link: Link) -> tuple[str, int] | None:
 def is_same_batch(past: History, revision: int, link: Link) -> bool:
     """Whether a revision created a Pod of the same owner, by the same writer."""
     found = past.written(revision)
-    if found is None or found.change.verb != "ADDED" or found.origin.by != link.meant.by:
+    if found is None or found.change.verb != "ADDED" or found.origin.by != link.interpretation.by:
         return False
     return controller_of(found.change.object) == controller_of(link.change.object)
 
@@ -273,7 +273,7 @@ class Link(msgspec.Struct, frozen=True):
 
     event: Event
     change: Change
-    meant: InterpretedChange
+    interpretation: InterpretedChange
     cause: Link | None = None
     fault: Record | None = None
 
@@ -300,19 +300,21 @@ class Chain:
     def follow(self, written: Write, fact: Fact) -> Link:
         """Adds a fact and, recursively, its causes."""
         change = written.change
-        meant = self._past.meaning_of(written)
+        interpretation = self._past.meaning_of(written)
         key = (change.revision, fact.object, fact.gist)
         if key in self._links:
             return self._links[key]
-        event = self._past.event(fact, meant)
+        event = self._past.event(fact, interpretation)
         event = replace(event, because=self._deleted(event.because, change.revision))
         if change.initial:
             event = replace(event, fact=replace(fact, what=What.FOUND), actor="", because=Because())
-        link = self._links[key] = Link(event, change, meant)
-        if meant.silence:
+        link = self._links[key] = Link(event, change, interpretation)
+        if interpretation.silence:
             link = replace(link, fault=self._fault_of(change))
         elif len(self._links) < LINKS_MAX and not change.initial:
-            causes = [self.follow(*cause) for cause in [*self._causes(event), *islice(self._wishes(change, fact), 1)]]
+            causes = [
+                self.follow(*cause) for cause in [*self._causes(event), *islice(self._spec_changes(change, fact), 1)]
+            ]
             link = replace(link, cause=next(iter(causes), None))
         self._links[key] = link
         return link
@@ -340,8 +342,8 @@ class Chain:
             revision: fact
             for each in because.facts
             for revision in self._past.revisions(each.object)
-            if because.revisions[0] <= revision < before and (meant := self._past.meant(revision))
-            for fact in meant.facts
+            if because.revisions[0] <= revision < before and (interpretation := self._past.interpretation(revision))
+            for fact in interpretation.facts
             if fact.what is What.DELETED
         }
         return (
@@ -353,10 +355,14 @@ class Chain:
         because = event.because
         for revision in because.revisions[:ALIKE_MAX]:
             if revision < event.revision and (written := self._past.written(revision)):
-                meant = self._past.meaning_of(written)
-                yield from ((written, fact) for fact in meant.facts or meant.news if fact.gist == because.facts[0].gist)
+                interpretation = self._past.meaning_of(written)
+                yield from (
+                    (written, fact)
+                    for fact in interpretation.facts or interpretation.news
+                    if fact.gist == because.facts[0].gist
+                )
 
-    def _wishes(self, change: Change, fact: Fact) -> Iterator[tuple[Write, Fact]]:
+    def _spec_changes(self, change: Change, fact: Fact) -> Iterator[tuple[Write, Fact]]:
         """Yields the changes to an owner's desired state before it created this object, newest first."""
         if fact.what is What.CREATED and (owner := controller_of(change.object)):
             name = name_of(owner["kind"], owner["name"], change.new.namespace)

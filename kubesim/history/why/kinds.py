@@ -56,7 +56,7 @@ def eviction_blockers(past: History, pod: Object) -> Iterator[str]:
     node = past.get("Node", (pod.get("spec") or {}).get("nodeName", ""))
     if node is not None and condition(node.object, "Ready").get("status") != "True":
         taints = [each for each in node.object["spec"].get("taints") or () if each["effect"] == "NoExecute"]
-        tolerated = [each["key"] for each in taints if is_tolerated_for_ever(pod, each)]
+        tolerated = [each["key"] for each in taints if is_tolerated_indefinitely(pod, each)]
         if taints and len(tolerated) == len(taints):
             yield f"It is not evicted because it tolerates the taint {tolerated[0]} indefinitely."
         if not taints and all(condition(each.object, "Ready").get("status") != "True" for each in past.living("Node")):
@@ -67,7 +67,7 @@ def eviction_blockers(past: History, pod: Object) -> Iterator[str]:
     yield from blocking_budgets(past, pod)
 
 
-def is_tolerated_for_ever(pod: Object, taint: Object) -> bool:
+def is_tolerated_indefinitely(pod: Object, taint: Object) -> bool:
     """Whether a Pod tolerates a taint indefinitely."""
     return any(
         toleration.get("tolerationSeconds") is None

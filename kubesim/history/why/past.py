@@ -63,7 +63,7 @@ class History(Interpreter):
         self.begins_ns = 0  # The start of the recorded history; 0 if the history is complete.
         self.looked_ns = 0  # The time of any run of the node monitor.
         self.records: list[Record] = []  # Faults, denied requests and scheduling attempts.
-        self._meant: dict[int, InterpretedChange] = {}
+        self._interpretations: dict[int, InterpretedChange] = {}
         self._about: dict[str, list[int]] = {}
         self._attempts: dict[str, Object] = {}  # Pod UID -> its last attempt in the records searched so far.
         self._searched = 0
@@ -180,25 +180,28 @@ class History(Interpreter):
     def meaning_of(self, written: Write) -> InterpretedChange:
         """Returns the cached interpretation of a change."""
         revision = written.change.revision
-        if revision not in self._meant:
-            self._meant[revision] = self.interpret(written.change, written.origin)
-        return self._meant[revision]
+        if revision not in self._interpretations:
+            self._interpretations[revision] = self.interpret(written.change, written.origin)
+        return self._interpretations[revision]
 
     @override
-    def meant(self, revision: int) -> InterpretedChange | None:
+    def interpretation(self, revision: int) -> InterpretedChange | None:
         found = self.written(revision)
         return None if found is None else self.meaning_of(found)
 
     @override
-    def earlier(self, meant: InterpretedChange) -> Iterator[InterpretedChange]:
-        yield meant
-        yield from map(self.meaning_of, self._back(self._all_about(meant.news[0].object), meant.revision - 1 or -1))
+    def earlier(self, interpretation: InterpretedChange) -> Iterator[InterpretedChange]:
+        yield interpretation
+        yield from map(
+            self.meaning_of,
+            self._back(self._all_about(interpretation.news[0].object), interpretation.revision - 1 or -1),
+        )
 
     @override
-    def later(self, meant: InterpretedChange) -> Iterator[InterpretedChange]:
-        revisions = self._all_about(meant.news[0].object)
-        places = range(bisect_right(revisions, meant.revision), len(revisions))
-        return filter(None, (self.meant(revisions[place]) for place in places))
+    def later(self, interpretation: InterpretedChange) -> Iterator[InterpretedChange]:
+        revisions = self._all_about(interpretation.news[0].object)
+        places = range(bisect_right(revisions, interpretation.revision), len(revisions))
+        return filter(None, (self.interpretation(revisions[place]) for place in places))
 
     @override
     def last_turn(self, node: str, before: int) -> int | None:

@@ -44,7 +44,7 @@ class Tracker:
         self._began = cluster.sim.clock.now()
         self.before = {pod.uid: pod for pod in pods_of(cluster)}
         self._ready: dict[str, float] = {}
-        self._stop = cluster.observer.listen(self._heard)
+        self._stop = cluster.observer.listen(self._on_change)
 
     def moves(self) -> tuple[Move, ...]:
         """The Pods that were added, removed or replaced. A Pod that stayed on its node is not included."""
@@ -100,7 +100,7 @@ class Tracker:
             seconds=None if ready is None else round(ready - self._began, 3),
         )  # fmt: skip
 
-    def _heard(self, change: Change) -> None:
+    def _on_change(self, change: Change) -> None:
         if change.resource is PODS and condition(change.object, "Ready").get("status") == "True":
             self._ready.setdefault(change.object["metadata"]["uid"], change.time_ns / 1e9)
 

@@ -53,11 +53,11 @@ class ParsedCheck(msgspec.Struct, frozen=True):
             candidates: Iterable[Stored] = filter(None, [self.named(world)])
         else:
             candidates = (known[key] for key in sorted(known))
-        return [stored for stored in candidates if self._is_meant(stored) and self.where.holds(stored.object, world)]
+        return [stored for stored in candidates if self._is_selected(stored) and self.where.holds(stored.object, world)]
 
     def has_subject(self, world: World) -> bool:
         """Whether any object matches its kind, name, namespace and selector, regardless of `where`."""
-        return any(map(self._is_meant, world.get(self.resource.kind, {}).values()))
+        return any(map(self._is_selected, world.get(self.resource.kind, {}).values()))
 
     def holds(self, world: World) -> bool:
         """Whether the number of matching objects is within the expected range."""
@@ -67,7 +67,7 @@ class ParsedCheck(msgspec.Struct, frozen=True):
     def seen(self, world: World) -> str:
         """Describes the actual state for a report: at most three objects with the tested fields."""
         known = world.get(self.resource.kind, {})
-        objects = [stored for key, stored in sorted(known.items()) if self._is_meant(stored)]
+        objects = [stored for key, stored in sorted(known.items()) if self._is_selected(stored)]
         if not objects:
             return f"there is no {self.resource.kind}" + (f" {self.name}" if self.name else " of that kind")
         parts = []
@@ -78,7 +78,7 @@ class ParsedCheck(msgspec.Struct, frozen=True):
         more = f" and {len(objects) - 3} more" if len(objects) > 3 else ""
         return f"{len(self.matching(world))} of {len(objects)} match; " + "; ".join(parts) + more
 
-    def _is_meant(self, stored: Stored) -> bool:
+    def _is_selected(self, stored: Stored) -> bool:
         if self.name and stored.name != self.name:
             return False
         if self.resource.namespaced and self.namespace != "*" and stored.namespace != self.namespace:

@@ -144,7 +144,7 @@ class StagedRun:
         self._start_recording()
         self.narrator.start(self._origin_ns)
         looking_on = [
-            follow(cluster.observer, self.narrator.hear),
+            follow(cluster.observer, self.narrator.ingest),
             cluster.observer.listen(self._changed),
         ]
         self._schedule_judging()
@@ -156,7 +156,7 @@ class StagedRun:
                 in_vain = await self._take_steps(tasks)
             cluster.observer.flush()
             self._judge()
-            self._tell_last_verdicts()
+            self._report_final_verdicts()
             self._count(loads)
         finally:
             for look_away in looking_on:
@@ -323,9 +323,9 @@ class StagedRun:
         before = entry.verdict
         entry.judge(self.now, self.stage.observer.latest)
         if entry.verdict is not before and not entry.is_of_the_end:
-            self._tell_verdict(entry)
+            self._report_verdict(entry)
 
-    def _tell_verdict(self, entry: TrackedExpectation) -> None:
+    def _report_verdict(self, entry: TrackedExpectation) -> None:
         kind = entry.check.resource.kind
         was_ticked = entry.index in self._ticked
         if entry.verdict is Verdict.MET and not was_ticked:
@@ -337,11 +337,11 @@ class StagedRun:
                 self._lines_at_failure = list(self._lines)
             self.narrator.verdict(f"✘ {'no longer met: ' if was_ticked else ''}{entry.text}", "failed", kind)
 
-    def _tell_last_verdicts(self) -> None:
+    def _report_final_verdicts(self) -> None:
         """Reports the verdicts that the end decides, and warns of expectations whose object never existed."""
         for entry in self.judged:
             if entry.is_of_the_end:
-                self._tell_verdict(entry)
+                self._report_verdict(entry)
             check = self.scenario.spec.expect[entry.index].check
             is_named = bool(entry.check.name or check.selector)
             if entry.verdict is Verdict.MET and check.where and is_named and not entry.has_subject:

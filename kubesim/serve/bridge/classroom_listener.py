@@ -65,7 +65,7 @@ def post_handler(prefix: str, roster: Roster) -> web.Application:
             post = msgspec.json.decode(await request.read(), type=Post)
         except (msgspec.DecodeError, UnicodeError, RecursionError) as error:
             return web.Response(status=400, text=str(error))
-        refused = roster.hear_all(post.cluster, post.states, wall_seconds())
+        refused = roster.ingest_all(post.cluster, post.states, wall_seconds())
         return web.Response(status=409, text=refused) if refused else web.Response(status=204)
 
     app = web.Application(client_max_size=POST_BYTES_MAX)
@@ -87,7 +87,7 @@ async def subscribe(address: BrokerAddress, roster: Roster, on_problem: OnProble
                 back_off = BACK_OFF_SECONDS
                 async for message in client.messages:
                     if isinstance(message.payload, bytes):
-                        roster.hear(str(message.topic), message.payload)
+                        roster.ingest(str(message.topic), message.payload)
         except Failures as error:
             on_problem(str(error) or type(error).__name__)
         await asyncio.sleep(back_off)

@@ -149,7 +149,7 @@ class Connection:
         await clear_stale_topics(client, self._topics, self.outbox)
         await client.subscribe(self._topics.commands, qos=1)
         self.outbox.say_again()
-        helpers = [asyncio.create_task(self._hear(client)), asyncio.create_task(self._tick())]
+        helpers = [asyncio.create_task(self._receive_messages(client)), asyncio.create_task(self._tick())]
         helpers[0].add_done_callback(lambda _: self._wake())
         try:
             await self._say(client, "online")
@@ -220,7 +220,7 @@ class Connection:
         assert isinstance(error, BaseException), "it was found as one"
         raise error
 
-    async def _hear(self, client: aiomqtt.Client) -> None:
+    async def _receive_messages(self, client: aiomqtt.Client) -> None:
         try:
             async for message in client.messages:
                 topic = str(message.topic)

@@ -118,7 +118,7 @@ class Roster:
         states = ["bridge", "clock", "nodes/+/status", "pods/+/+/status", "components/+/status", "trace/record"]
         return [f"{self._base}+/{state}" for state in (*states, "student")]
 
-    def hear(self, topic: str, payload: bytes) -> None:
+    def ingest(self, topic: str, payload: bytes) -> None:
         """Processes one message. Unrelated messages are ignored."""
         name, _, what = topic.removeprefix(self._base).partition("/")
         fields = decode_payload(payload)
@@ -131,7 +131,7 @@ class Roster:
             return
         self._note(self._clusters.setdefault(name, ClusterSeen(name)), what, fields)
 
-    def hear_all(self, name: str, states: Mapping[str, Mapping[str, Any]], now: float) -> str:
+    def ingest_all(self, name: str, states: Mapping[str, Mapping[str, Any]], now: float) -> str:
         """Replaces the whole state of a cluster. Returns the reason for a rejection, or ""."""
         seen = ClusterSeen(name, posted_seconds=now)
         before = self._clusters.get(name)

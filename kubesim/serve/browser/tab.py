@@ -74,7 +74,7 @@ class Tab:
         for request in msgspec.json.decode(requests):
             self._take(request["path"], request["body"], partial(self._reply, request["number"]))
             wait = loop.turn(0)
-        self._tell_news()
+        self._send_updates()
         out = "".join(each["out"] for each in self._messages if "out" in each)[-SHOWN_LETTERS_MAX:]
         together = [{name: value} for name, value in (("out", out), ("requests", self._requests)) if value]
         messages = together + [each for each in self._messages if "out" not in each]
@@ -176,7 +176,7 @@ class Tab:
     def _follow(self, place: str) -> None:
         self._place = FeedPosition.of(place)
 
-    def _tell_news(self) -> None:
+    def _send_updates(self) -> None:
         if self._place is None:
             return
         found = self._news.feed().after(self._place)

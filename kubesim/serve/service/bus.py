@@ -118,7 +118,7 @@ class Bus:
         narrator = narrator_of(
             self._cluster, lambda line: writer.narrated(self._cluster.sim.clock.now_ns(), line.as_row())
         )
-        follow(self._cluster.observer, narrator.hear)
+        follow(self._cluster.observer, narrator.ingest)
 
     async def stop(self) -> None:
         """Flushes the remaining messages for at most a few seconds, and disconnects."""

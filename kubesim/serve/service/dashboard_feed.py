@@ -76,7 +76,7 @@ class Feed:
         self._forgotten = FeedPosition(0, 0)
         # Until the history has been narrated, another thread owns the fields above, and new events are queued here.
         self._meanwhile: list[Moment] | None = []
-        self._end = follow(cluster.observer, self._hear)
+        self._end = follow(cluster.observer, self._ingest)
         self._remembering = asyncio.get_running_loop().create_task(self._catch_up(past), name="dashboard's past")
 
     async def remember(self) -> None:
@@ -130,7 +130,7 @@ class Feed:
         self._narrator.advance(self._cluster.sim.clock.now_ns())
         self._narrator.go_live(self._cluster.sim)
 
-    def _hear(self, moment: Moment) -> None:
+    def _ingest(self, moment: Moment) -> None:
         if isinstance(moment, Write) and moment.change.revision <= self._revision:
             return  # This write was already read from the store.
         if self._meanwhile is not None:
@@ -142,7 +142,7 @@ class Feed:
 
     def _add(self, moments: Iterable[Moment]) -> None:
         for moment in moments:
-            self._narrator.hear(moment)
+            self._narrator.ingest(moment)
             if isinstance(moment, Write) and moment.change.kind in SHOWN:
                 self._add_change(moment)
 

@@ -48,7 +48,7 @@ class SpdyStreams:
                 self._unanswered.add(stream)
                 self._writer.write(self._framer.open(stream, {"streamtype": name}))
         while self._unanswered:  # The server drops data on a stream that it has not accepted yet.
-            if not await self._hear_some():
+            if not await self._read_frames():
                 raise ConnectionResetError("the kubelet closed the connection")
 
     async def _expect_upgrade(self) -> None:
@@ -64,14 +64,14 @@ class SpdyStreams:
         code = int(status[1]) if status is not None else 500
         raise KubeletError(code, words.decode(errors="replace").strip() or f"the kubelet returned {code}")
 
-    async def hear(self) -> None:
+    async def ingest(self) -> None:
         """Receives the output of the process, until it has ended."""
         with suppress(OSError):
-            while await self._hear_some():
+            while await self._read_frames():
                 await self._session.outgoing.drain()
         self._session.close()
 
-    async def _hear_some(self) -> bool:
+    async def _read_frames(self) -> bool:
         """Handles the next bytes. Returns False at the end of the connection, or if they are not valid SPDY."""
         data = await self._reader.read(READ_BYTES)
         channels = {stream: at for at, stream in self._streams.items()}

@@ -46,13 +46,13 @@ class Log:
         told = " ".join(f"{key}={format_value(value)}" for key, value in fields.items() if key != "event")
         line = f"{date} {event} {told}".rstrip() + "\n" + story
         if self._written + len(line) > BYTES_MAX:
-            self._begin_anew()
+            self._truncate()
         self._written += len(line)
         with suppress(OSError):  # A full disk must not crash the code that is logging it.
             self._out.write(line)
             self._out.flush()
 
-    def _begin_anew(self) -> None:
+    def _truncate(self) -> None:
         """Truncates the log, unless it is a terminal or a pipe."""
         self._written = 0
         try:

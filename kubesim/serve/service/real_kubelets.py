@@ -145,7 +145,7 @@ async def _carry_spdy(
         streams = SpdyStreams(reader, writer, session)
         await streams.open(url.authority, url.raw_path_qs, call.options)
         opened.set_result(None)
-        await asyncio.gather(streams.hear(), streams.say())
+        await asyncio.gather(streams.ingest(), streams.say())
     finally:
         writer.close()
 

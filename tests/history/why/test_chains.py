@@ -71,7 +71,7 @@ def check(cluster: SimCluster, past: ClusterHistory, key: str) -> None:
         link for link in own_changes(past, chain, name_of("Pod", *reversed(key.split("/")))) if is_made(link)
     )
     *_, root = created.path()
-    assert root.event.actor == "kubectl" or root.meant.silence or root.event.because.reasons, (key, root)
+    assert root.event.actor == "kubectl" or root.interpretation.silence or root.event.because.reasons, (key, root)
     for link in chain.links():
         if link.cause is not None:
             assert link.cause.change.revision < link.change.revision, (key, "goes in a circle")

@@ -58,12 +58,12 @@ async def heard(port: int) -> AsyncIterator[list[tuple[str, bytes]]]:
     async with aiomqtt.Client("127.0.0.1", port) as client:
         await client.subscribe("room/kubesim/ada/#", qos=1)
 
-        async def hear() -> None:
+        async def ingest() -> None:
             async for message in client.messages:
                 assert isinstance(message.payload, bytes)
                 found.append((str(message.topic), message.payload))
 
-        hearing = asyncio.create_task(hear())
+        hearing = asyncio.create_task(ingest())
         yield found
         hearing.cancel()
 

@@ -22,7 +22,7 @@ def test_the_page_answers_only_to_the_names_of_this_machine(host: str, status: i
 
     async def main() -> None:
         roster = Roster("")
-        roster.hear("kubesim/ada/bridge", b'{"schema": 1, "state": "online"}')
+        roster.ingest("kubesim/ada/bridge", b'{"schema": 1, "state": "online"}')
         async with TestClient(TestServer(app_of(roster, [""]))) as client:
             for path in ("/", "/clusters"):
                 async with client.get(path, headers={"Host": host}) as answer:

@@ -9,7 +9,7 @@ def heard(*messages: tuple[str, object]) -> Roster:
     roster = Roster("room/")
     for topic, fields in messages:
         payload = b"" if fields is None else orjson.dumps(fields)
-        roster.hear(f"room/kubesim/{topic}", payload)
+        roster.ingest(f"room/kubesim/{topic}", payload)
     return roster
 
 
@@ -35,8 +35,8 @@ def test_what_is_no_message_of_ours_is_passed_over() -> None:
     """Teaches: a bus is open to everybody."""
     roster = Roster("room/")
     for payload in (b"{", b"[]", b"\xff", b'"x"'):
-        roster.hear("room/kubesim/ada/bridge", payload)
-    roster.hear("elsewhere/kubesim/ada/bridge", b"{}")
+        roster.ingest("room/kubesim/ada/bridge", payload)
+    roster.ingest("elsewhere/kubesim/ada/bridge", b"{}")
     assert roster.rows() == []
 
 
@@ -74,12 +74,12 @@ def test_a_name_is_free_again_when_its_cluster_has_fallen_silent() -> None:
     """Teaches: without a broker there is no last will."""
     roster = Roster("room/")
     first, second = ({"bridge": {"schema": 1, "state": "online", "instance": number}} for number in "12")
-    assert roster.hear_all("ada", first, 0) == ""
-    assert "--student" in roster.hear_all("ada", second, 1)
+    assert roster.ingest_all("ada", first, 0) == ""
+    assert "--student" in roster.ingest_all("ada", second, 1)
     assert roster.forget_gone() == []
     roster.miss_the_silent(16)
-    assert roster.hear_all("ada", second, 16) == ""
+    assert roster.ingest_all("ada", second, 16) == ""
     roster.miss_the_silent(32)
     for topic in roster.forget_gone():
-        roster.hear(topic, b"")  # The broker's echo.
+        roster.ingest(topic, b"")  # The broker's echo.
     assert roster.rows() == []

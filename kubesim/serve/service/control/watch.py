@@ -42,7 +42,7 @@ class NarrationStream:
         self._asked = wall_seconds()
         self._is_over = False
         self._narrator = narrator_of(cluster, self._add_line, how_much)
-        self._end = follow(cluster.observer, self._narrator.hear)
+        self._end = follow(cluster.observer, self._narrator.ingest)
 
     @property
     def is_over(self) -> bool:
@@ -104,7 +104,7 @@ def narrator_of(cluster: SimCluster, tell: Callable[[Line], None], how_much: str
     narrator = Narrator(tell, how_much, time_of_day(clock.unix_ns() - clock.now_ns()), CAUSES_REMEMBERED)
     narrator.go_live(cluster.sim)
     for node, seconds in heartbeats(cluster).items():
-        narrator.hear(Heartbeat(round(seconds * 1e9), node))
+        narrator.ingest(Heartbeat(round(seconds * 1e9), node))
     for pod in cluster.observer.latest.get("Pod", {}).values():
         narrator.know(pod)
     return narrator
