@@ -29,7 +29,7 @@ export async function showPath(place, ask) {
   };
   const firstView = views.find((view) => course && view.name === course) ?? views[0];
   const search = make("input", {
-    type: "search", class: "choice", "aria-label": "Search", placeholder: "Search: RBAC, PDB, Raft …",
+    type: "search", class: "choice", "aria-label": "Search", placeholder: "Search: RBAC, PDB …",
     oninput: () => open(search.value.trim() ? searchView(search.value, topics, glossary) : firstView),
   });
   const tabs = views.map((view) => make("button", { type: "button", class: "act-on", onclick: () => open(view) }, view.title, view.name ? ` · ${view.done} of ${view.steps}` : ""));
