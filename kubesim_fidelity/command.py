@@ -16,6 +16,7 @@ import msgspec
 from kubesim.cli.output import output_option
 from kubesim.cli.service_options import print_json
 from kubesim.serve.service import ServiceError
+from kubesim_fidelity.api.command import api
 from kubesim_fidelity.kubectl import (
     Case,
     CaseResult,
@@ -44,6 +45,7 @@ def fidelity() -> None:
 
     \b
     Example:
+      kubesim fidelity api cases.jsonl.gz
       kubesim fidelity kubectl transcripts.json
       kubesim fidelity node tests/golden/node
       kubesim fidelity scheduler recordings.jsonl.gz
@@ -51,6 +53,7 @@ def fidelity() -> None:
     """
 
 
+fidelity.add_command(api)
 fidelity.add_command(timeline)
 
 

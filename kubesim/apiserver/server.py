@@ -206,6 +206,7 @@ class ApiServer:
             self._record_failure(request, context, failure)
             raise failure from error
         except ApiError as error:
+            error.warnings = tuple(context.warnings)
             self._record_failure(request, context, error)
             raise
         self._record_success(request, context, response)

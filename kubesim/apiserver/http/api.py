@@ -12,6 +12,7 @@ import orjson
 import yaml
 
 from kubesim.api import go_yaml
+from kubesim.api.errors import ApiError, ForbiddenError
 from kubesim.api.protobuf import encode as to_protobuf
 from kubesim.api.resources import Resource
 from kubesim.api.stored import Object, Stored
@@ -309,6 +310,19 @@ def deprecations(request: Request) -> tuple[str, ...]:
     """Returns the deprecation warnings for a built-in kind."""
     message = WARN_DEPRECATED.get(request.resource.kind)
     return (message,) if message and not request.resource.group else ()
+
+
+def add_deprecations(error: ApiError, request: Request) -> None:
+    """Adds the deprecation warnings to an error. As upstream, a request that was not authorized gets none."""
+    if not isinstance(error, ForbiddenError):
+        error.warnings = tuple(dict.fromkeys(deprecations(request) + error.warnings))
+
+
+def warning_header(text: str) -> str:
+    """Formats the value of a Warning header."""
+    clean = "".join(" " if ord(c) < 32 or ord(c) == 127 else c for c in text)
+    escaped = clean.replace("\\", "\\\\").replace('"', '\\"')
+    return f'299 - "{escaped}"'
 
 
 def yaml_list(resource: Resource, response: Response) -> Iterator[bytes]:

@@ -13,7 +13,6 @@ from aiohttp import web
 
 from kubesim.api.errors import (
     ApiError,
-    ForbiddenError,
     InternalError,
     NotFoundError,
     ServiceUnavailableError,
@@ -25,7 +24,7 @@ from kubesim.apiserver.http.api import (
     HttpResponse,
     Intercept,
     ResourceHandler,
-    deprecations,
+    add_deprecations,
     parse_query,
     reformat_response,
 )
@@ -194,9 +193,8 @@ class RequestHandler:
             with self._timeouts.handling():
                 return await self._api.respond(call, send)
         except ApiError as error:
-            # As upstream, errors from a handler carry deprecation warnings, but authorization errors do not.
-            warnings = () if isinstance(error, ForbiddenError) else deprecations(call.request)
-            return error_response(error)._replace(warnings=warnings)
+            add_deprecations(error, call.request)
+            return error_response(error)
 
     def _is_large(self, request: Request) -> bool:
         registry = self._server.registries.get((request.resource.group, request.resource.plural))
@@ -226,7 +224,7 @@ def error_response(error: ApiError) -> HttpResponse:
     retry = (error.details or {}).get("retryAfterSeconds")
     if retry is not None:
         headers["Retry-After"] = str(retry)
-    return HttpResponse(encode(error.status()), error.code, JSON_TYPE, headers=headers)
+    return HttpResponse(encode(error.status()), error.code, JSON_TYPE, error.warnings, headers)
 
 
 def _verb(request: web.BaseRequest) -> str:

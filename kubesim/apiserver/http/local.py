@@ -14,7 +14,7 @@ from urllib.parse import unquote
 from msgspec.structs import replace
 
 from kubesim.api import certificates
-from kubesim.api.errors import ApiError, ForbiddenError, NotFoundError, TransportError, UnauthorizedError
+from kubesim.api.errors import ApiError, NotFoundError, TransportError, UnauthorizedError
 from kubesim.api.front import OWN_CERTIFICATE, Login, Reply
 from kubesim.api.http_answers import error_of
 from kubesim.api.http_requests import HttpRequest
@@ -26,8 +26,8 @@ from kubesim.apiserver.http import encoding
 from kubesim.apiserver.http.api import (
     ResourceCall,
     ResourceHandler,
+    add_deprecations,
     call_for,
-    deprecations,
     reformat_response,
     to_requested_version,
     to_storage_version,
@@ -109,7 +109,7 @@ class LocalFront:
         try:
             return await self._transport.request(request)
         except ApiError as error:
-            error.warnings = () if isinstance(error, ForbiddenError) else deprecations(request)
+            add_deprecations(error, request)
             raise
 
     def _page(self, http: HttpRequest, query: dict[str, list[str]], credential: Credential) -> Reply:

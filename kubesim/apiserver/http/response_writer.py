@@ -16,7 +16,7 @@ from itertools import chain, islice
 from aiohttp import web
 from multidict import CIMultiDict
 
-from kubesim.apiserver.http.api import HttpResponse
+from kubesim.apiserver.http.api import HttpResponse, warning_header
 from kubesim.apiserver.http.encoding import CHUNK_BYTES
 from kubesim.apiserver.http.response_pacer import ResponsePacer
 from kubesim.apiserver.http.watch import allow_any_length
@@ -42,7 +42,7 @@ async def write_response(
     headers: list[tuple[str, str]] = [("Audit-Id", audit_id), ("Cache-Control", "no-cache, private")]
     if result.headers:
         headers = [pair for pair in headers if pair[0] not in result.headers] + list(result.headers.items())
-    headers += [("Warning", f'299 - "{_escape_warning(text)}"') for text in dict.fromkeys(result.warnings)]
+    headers += [("Warning", warning_header(text)) for text in dict.fromkeys(result.warnings)]
     headers.append(("Content-Type", result.content_type))
     chunks = body_chunks(result)
     first_chunks = list(islice(chunks, 2))
@@ -90,8 +90,3 @@ async def _send(
         if compressor is not None:
             await response.write(compressor.flush())
     return response
-
-
-def _escape_warning(text: str) -> str:
-    clean = "".join(" " if ord(c) < 32 or ord(c) == 127 else c for c in text)
-    return clean.replace("\\", "\\\\").replace('"', '\\"')

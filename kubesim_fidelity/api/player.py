@@ -1,0 +1,112 @@
+"""Sends the requests of a recording to a simulated API server, through its HTTP layer but without sockets."""
+
+from __future__ import annotations
+
+import copy
+import json
+from collections.abc import Sequence
+from functools import partial
+from typing import Any, NamedTuple
+from urllib.parse import parse_qs
+
+import orjson
+
+from kubesim.api.errors import ApiError
+from kubesim.api.wire import APPLY_PATCH, JSON_PATCH, MERGE_PATCH, STRATEGIC_MERGE_PATCH
+from kubesim.apiserver import ApiServer
+from kubesim.apiserver.http.api import ResourceHandler, call_for, warning_header, with_body
+from kubesim.apiserver.http.paths import parse_path
+from kubesim.cluster.sim_cluster import ADMIN, SimCluster
+from kubesim.sim import run
+from kubesim_fidelity.api.normalization import normalize
+from kubesim_fidelity.api.recording import REMOVE, Case, Outcome, RecordedRequest, Recording, RecordingError
+
+CONTENT_TYPES = {
+    "": "application/json",
+    "merge": MERGE_PATCH,
+    "json": JSON_PATCH,
+    "strategic": STRATEGIC_MERGE_PATCH,
+    "apply": APPLY_PATCH,
+}
+HEADERS = {"User-Agent": "differential", "Accept": "application/json"}  # The agent is the recorded field manager.
+ONLY_API_SERVER = ("scheduler", "controller-manager", "kubelet", "proxy")
+
+
+class RawResponse(NamedTuple):
+    """A response before normalization."""
+
+    code: int
+    body: dict[str, Any]
+    warnings: Sequence[str] = ()
+
+
+def play(recording: Recording) -> list[Outcome]:
+    """Returns kubesim's outcome for each case, in order."""
+    return run(partial(_play, recording))
+
+
+async def _play(recording: Recording) -> list[Outcome]:
+    async with SimCluster(0, seed=1, without=ONLY_API_SERVER, writes_policy=True) as cluster:
+        server = cluster.apiservers[0]
+        for request in recording.fixtures:
+            response = await send(server, request)
+            if response.code >= 300:
+                raise RecordingError(f"cannot create the fixture {request.path}: {response.body['message']}")
+        return [await _play_case(server, case) for case in recording.cases]
+
+
+async def _play_case(server: ApiServer, case: Case) -> Outcome:
+    request = case.request
+    if request.method == "PUT":
+        stored = await send(server, RecordedRequest("GET", request.path.partition("?")[0]))
+        for path, value in case.edits:
+            edit(stored.body, path, value)
+        request = RecordedRequest("PUT", request.path, stored.body)
+    try:
+        response = await send(server, request)
+    except Exception as error:  # The HTTP server also responds with a 500, and one bug must not hide the others.
+        response = RawResponse(500, {"message": f"unexpected error in kubesim: {error!r}"})
+    return normalize(case, *response)
+
+
+async def send(server: ApiServer, request: RecordedRequest) -> RawResponse:
+    """Sends one request as the cluster administrator."""
+    path, _, query_text = request.path.partition("?")
+    target = parse_path(path, server.catalogue.find)
+    if target is None:
+        return RawResponse(404, {"message": f"{path} is not served"})
+    query = parse_qs(query_text, keep_blank_values=True)
+    content_type = CONTENT_TYPES[request.patch]
+    data = b"" if request.body is None else json.dumps(request.body, ensure_ascii=False).encode()
+    try:
+        call = call_for(request.method, target, query, HEADERS, content_type, ADMIN)
+        response = await ResourceHandler(server).respond(with_body(call, data, content_type, query))
+    except ApiError as error:
+        return RawResponse(error.code, error.status(), _headers(error.warnings))
+    return RawResponse(response.code, orjson.loads(response.body), _headers(response.warnings))
+
+
+def _headers(warnings: Sequence[str]) -> list[str]:
+    return [warning_header(text) for text in dict.fromkeys(warnings)]
+
+
+def edit(node: Any, path: Sequence[str | int], value: Any) -> None:
+    """Sets or removes the value at a path, and creates missing parents. Does nothing if the path does not fit."""
+    step = path[0]
+    rest = path[1:]
+    if not isinstance(node, list if isinstance(step, int) else dict):
+        return
+    present = step < len(node) if isinstance(step, int) else step in node
+    if value == REMOVE and not (rest and present):
+        if present:
+            del node[step]
+        return
+    if isinstance(step, int) and not present:
+        step = len(node)
+        node.append(None)
+    if not rest:
+        node[step] = copy.deepcopy(value)
+        return
+    if not present or node[step] is None:
+        node[step] = [] if isinstance(rest[0], int) else {}
+    edit(node[step], rest, value)
