@@ -11,7 +11,8 @@ from typing import TYPE_CHECKING, Any
 import click
 from click.core import ParameterSource
 
-from kubesim.cli.compare_runs import RUNS_MAX, RealRuns, compared, recorded
+from kubesim.cli.compare_lessons import compare_lessons
+from kubesim.cli.compare_runs import PARALLEL, RUNS_MAX, RealRuns, compared, recorded
 from kubesim.cli.completion_items import scenario_names
 from kubesim.cli.main import FAILED
 from kubesim.cli.output import output_option
@@ -25,7 +26,8 @@ if TYPE_CHECKING:
 
 AMOUNT = re.compile(r"(\d+(?:\.\d+)?)\s*(ms|s|m|%)")
 SECONDS = {"ms": 0.001, "s": 1.0, "m": 60.0}
-NEEDS_SCENARIO = ("context", "kubeconfig", "keep", "allowed", "allow_disruption", "skip_impossible")
+NEEDS_SCENARIO = ("context", "kubeconfig", "keep", "allowed", "allow_disruption", "skip_impossible", "recorded")
+LESSON_SLACK_SECONDS = 10.0  # The lessons' deadlines assume that a container starts in a fraction of a second.
 
 Command = Callable[..., Any]
 
@@ -56,23 +58,41 @@ class ToleranceType(click.ParamType["Tolerance"]):
 
 
 def recording_options(command: Command) -> Command:
-    """Adds the options for new runs as one parameter `wish`, which is None without --scenario or --selftest."""
+    """Adds the options for new runs as the parameters `request` and `is_selftest`. `request` is None without them."""
 
     @functools.wraps(command)
-    def wrapper(*args: Any, scenario: str | None, selftest: bool, **options: Any) -> Any:
+    def wrapper(*args: Any, scenario: str | None, selftest: bool, all_lessons: bool, **options: Any) -> Any:
         given = {name: options.pop(name) for name in RealRuns._fields if name != "scenario"}
-        if scenario is None and not selftest and any(given[name] for name in NEEDS_SCENARIO):
-            raise click.UsageError("--context, --kubeconfig and --keep require --scenario FILE_OR_NAME")
-        if selftest and (scenario or given["keep"]):
-            raise click.UsageError("--selftest uses its own scenarios and output file; omit --scenario and --keep")
-        wish = RealRuns(scenario=scenario or "", **given) if scenario or selftest else None
-        return command(*args, wish=wish, **options)
+        has_lessons = all_lessons or bool(given["lessons"])
+        has_runs = bool(scenario) or selftest or has_lessons
+        if not has_runs and any(given[name] for name in NEEDS_SCENARIO):
+            raise click.UsageError(
+                "--context, --kubeconfig, --keep and --recorded require --scenario FILE_OR_NAME or --all-lessons"
+            )
+        if selftest and (scenario or given["keep"] or has_lessons or given["recorded"]):
+            raise click.UsageError(
+                "--selftest uses its own scenarios and output file; omit --scenario, --keep, --recorded and the lessons"
+            )
+        if scenario and has_lessons:
+            raise click.UsageError("specify either --scenario or --all-lessons or --lessons")
+        if given["recorded"] and (given["context"] or given["kubeconfig"] or given["runs"] > 1):
+            raise click.UsageError("--recorded uses no cluster; omit --context, --kubeconfig and --runs")
+        if given["slack_seconds"] is None:
+            given["slack_seconds"] = 0.0 if scenario else LESSON_SLACK_SECONDS
+        request = RealRuns(scenario=scenario or "", **given) if has_runs else None
+        return command(*args, request=request, is_selftest=selftest, **options)
 
     for decorate in reversed(
         (
             click.option("--scenario", metavar="FILE_OR_NAME", shell_complete=scenario_names,
                          help="Run this scenario first: A on a real cluster, B simulated."),
             click.option("--selftest", is_flag=True, help="Compare three lessons, and write the results to one file."),
+            click.option("--all-lessons", is_flag=True, help="Compare every lesson that the cluster can run."),
+            click.option("--lessons", metavar="NAME,NAME", default="", help="Like --all-lessons, but only these."),
+            click.option("--parallel", type=click.IntRange(1), default=PARALLEL, show_default=True, metavar="N",
+                         help="The most lessons that run on the real cluster at one time."),
+            click.option("--recorded", is_flag=True,
+                         help="Use the recordings of a real minikube that come with kubesim, instead of a cluster."),
             click.option("--context", metavar="NAME", default="", help="With --scenario: the context."),
             click.option("--kubeconfig", metavar="FILE", type=click.Path(path_type=Path),
                          help="With --scenario: the kubeconfig file."),
@@ -85,8 +105,8 @@ def recording_options(command: Command) -> Command:
             click.option("--allow-disruption", is_flag=True, help="As for `kubesim replay`."),
             click.option("--skip-impossible", is_flag=True, help="As for `kubesim replay`."),
             click.option("--any-version", is_flag=True, help="As for `kubesim replay`."),
-            click.option("--slack", "slack_seconds", type=click.FloatRange(0), default=0.0, metavar="SECONDS",
-                         help="As for `kubesim replay`."),
+            click.option("--slack", "slack_seconds", type=click.FloatRange(0), metavar="SECONDS",
+                         help=f"As for `kubesim replay` [default: 0; for several lessons {LESSON_SLACK_SECONDS:g}]."),
         )
     ):  # fmt: skip
         wrapper = decorate(wrapper)
@@ -107,7 +127,7 @@ def recording_options(command: Command) -> Command:
     show_default=True,
     help="The allowed timing difference, measured from the cause: seconds, a percentage, or both.",
 )
-@click.option("--strict", is_flag=True, help="Also count differences that occur between runs on the same real cluster.")
+@click.option("--strict", is_flag=True, help="Also count notes, and what varies between runs on the same real cluster.")
 @click.option("--exact-nodes", is_flag=True, help="Compare placements by node name, even among equal nodes.")
 @click.option("--all", "everything", is_flag=True, help="Also show what is identical.")
 @click.option(
@@ -124,8 +144,9 @@ def compare(
     more_a: tuple[str, ...],
     more_b: tuple[str, ...],
     tolerance: Tolerance,
-    wish: RealRuns | None,
+    request: RealRuns | None,
     *,
+    is_selftest: bool,
     strict: bool,
     exact_nodes: bool,
     everything: bool,
@@ -144,24 +165,27 @@ def compare(
       kubesim compare 'minikube/*.jsonl.gz' simulated/ --tolerance 3s,5%
       kubesim compare --scenario scale-up-and-down --context minikube --runs 3
       kubesim compare --selftest --context minikube --allow-disruption
+      kubesim compare --all-lessons --context minikube --report lessons.html
+      kubesim compare --scenario rolling-update --recorded --report report.html
     """
     from kubesim.history.compare.pair import Rules
 
     sides = tuple(place for place in (a, *more_a) if place), tuple(place for place in (b, *more_b) if place)
-    if wish is not None and any(sides):
+    if request is not None and any(sides):
         raise click.UsageError("specify either recordings or --scenario, not both")
-    if wish is None and not all(sides):
+    if request is None and not all(sides):
         raise click.UsageError("specify two recordings: kubesim compare A B")
     if report is not None:
         write_page(report, "")  # A path that cannot be written is reported before the work begins.
     is_default = click.get_current_context().get_parameter_source("tolerance") is ParameterSource.DEFAULT
     rules = Rules(tolerance, strict=strict, exact_nodes=exact_nodes, follows_delay=is_default)
-    if wish is not None and not wish.scenario:
-        return selftest(wish, rules)
-    if wish is None:
+    if request is not None and not request.scenario:
+        run = selftest if is_selftest else compare_lessons
+        return run(request, rules, report=report, output=output)
+    if request is None:
         result = compared(*sides, rules)
     else:
-        with recorded(wish) as (real, simulated):
+        with recorded(request) as (real, simulated):
             result = compared((str(real),), (str(simulated),), rules)
     return show(result, everything=everything, report=report, output=output)
 

@@ -3,26 +3,35 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import io
+import sys
 import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager
+from importlib import resources
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
 import click
 
-from kubesim.cli.main import FAILED
+from kubesim.cli.main import FAILED, INTERRUPTED
 
 if TYPE_CHECKING:
+    from importlib.resources.abc import Traversable
+
+    from kubesim.client.kubeconfig import Access
     from kubesim.history.compare.pair import Rules
     from kubesim.history.compare.recorded_run import RecordedRun
     from kubesim.history.compare.runs import Report
+    from kubesim.interop.realcluster.session import Options
     from kubesim.lessons.scenario import Loaded
 
 REAL = "real"
 SIMULATED = "simulated"
 RUNS_MAX = 50
+PARALLEL = 4
+SUFFIX = ".jsonl.gz"
 
 
 class RealRuns(NamedTuple):
@@ -39,40 +48,74 @@ class RealRuns(NamedTuple):
     slack_seconds: float
     keep: Path | None
     any_version: bool = False
+    lessons: str = ""  # Names with commas between them; "" means all.
+    parallel: int = PARALLEL
+    recorded: bool = False  # Whether a recording that comes with kubesim replaces the real cluster.
 
 
 @contextmanager
-def recorded(wish: RealRuns) -> Iterator[tuple[Path, Path]]:
+def recorded(request: RealRuns) -> Iterator[tuple[Path, Path]]:
     """Records all runs, and yields the directories with the real and the simulated recordings.
 
     Without `keep`, they are deleted afterwards.
     """
-    with contextlib.ExitStack() as stack:
-        folder = wish.keep or Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="kubesim-compare-")))
-        real = folder / REAL
-        simulated = folder / SIMULATED
-        try:
-            for each in (real, simulated):
-                each.mkdir(parents=True, exist_ok=True)
-        except OSError as error:
-            raise click.UsageError(f"{folder}: cannot be written ({error.strerror})") from None
-        if old := sorted((*real.glob("*.jsonl*"), *simulated.glob("*.jsonl*"))):
-            raise click.UsageError(f"{old[0]}: a recording already exists; choose an empty directory")
-        loaded = loaded_for(wish)
-        of_ours = hollow(loaded) if has_hollow_nodes(wish) else loaded
-        for number in range(1, wish.runs + 1):
-            simulate(of_ours, loaded.scenario.spec.seed + number - 1, simulated / f"{number}.jsonl.gz")
-        for number in range(1, wish.runs + 1):
-            click.echo(f"run {number} of {wish.runs} on context {wish.context or '(current)'}", err=True)
-            play(wish, loaded, real / f"{number}.jsonl.gz")
+    from kubesim.cli.replay import load
+
+    with output_directory(request.keep) as directory:
+        real, simulated = run_directories(directory)
+        loaded = load(request.scenario, force=False)
+        if request.recorded:
+            write_shipped(loaded.scenario.metadata.name, real)
+        else:
+            record_real_runs(request, loaded, real)
+        simulate_beside(loaded, real, simulated)
         yield real, simulated
 
 
-def loaded_for(wish: RealRuns) -> Loaded:
-    """Loads the scenario, and rejects it if it cannot run on a real cluster."""
-    from kubesim.cli.replay import load
+@contextmanager
+def output_directory(keep: Path | None) -> Iterator[Path]:
+    """Yields `keep`, or a temporary directory."""
+    with contextlib.ExitStack() as stack:
+        yield keep or Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="kubesim-compare-")))
 
-    return load(wish.scenario, force=False)
+
+def run_directories(directory: Path) -> tuple[Path, Path]:
+    """Creates the directories for the real and the simulated recordings."""
+    real = directory / REAL
+    simulated = directory / SIMULATED
+    try:
+        for each in (real, simulated):
+            each.mkdir(parents=True, exist_ok=True)
+    except OSError as error:
+        raise click.UsageError(f"{directory}: cannot be written ({error.strerror})") from None
+    if old := sorted((*real.glob("*.jsonl*"), *simulated.glob("*.jsonl*"))):
+        raise click.UsageError(f"{old[0]}: a recording already exists; choose an empty directory")
+    return real, simulated
+
+
+def shipped_recordings() -> dict[str, Traversable]:
+    """The recordings of a real cluster that come with kubesim, by lesson."""
+    directory = resources.files("kubesim_fidelity") / "lessons"
+    files = sorted(directory.iterdir(), key=lambda file: file.name) if directory.is_dir() else []
+    return {file.name.removesuffix(SUFFIX): file for file in files if file.name.endswith(SUFFIX)}
+
+
+def write_shipped(lesson: str, directory: Path) -> None:
+    """Copies the shipped recording of a lesson into a directory."""
+    recordings = shipped_recordings()
+    if lesson not in recordings:
+        raise click.UsageError(f"there is no recording of {lesson}; recorded lessons: {', '.join(recordings)}")
+    (directory / f"1{SUFFIX}").write_bytes(recordings[lesson].read_bytes())
+
+
+def simulate_beside(loaded: Loaded, real: Path, simulated: Path) -> None:
+    """Records a simulated run for each real one, on the same nodes and each with a different seed."""
+    from kubesim.history.compare.recorded_run import REPLAY, checked_lines
+    from kubesim.interop.realcluster.fitting import simulated_counterpart
+
+    for index, path in enumerate(sorted(real.glob(f"*{SUFFIX}"))):
+        counterpart = simulated_counterpart(loaded, next(checked_lines(path))["meta"][REPLAY])
+        simulate(counterpart, loaded.scenario.spec.seed + index, simulated / path.name)
 
 
 def simulate(loaded: Loaded, seed: int, file: Path) -> None:
@@ -90,65 +133,41 @@ def simulate(loaded: Loaded, seed: int, file: Path) -> None:
     write_trace(file, recording.getvalue())
 
 
-def hollow(loaded: Loaded) -> Loaded:
-    """The same scenario on hollow nodes."""
-    from kubesim.lessons.scenario import load_scenario
-
-    return load_scenario(loaded.path, ["cluster.behavior=hollow"], consent=loaded.consent)
-
-
-def has_hollow_nodes(wish: RealRuns) -> bool:
-    """Whether the real cluster has only kubemark's hollow nodes, which run no containers. False on an error."""
-    from kubesim.api.errors import ApiError, TransportError
-    from kubesim.api.resources import NODES
-    from kubesim.client.client import Client
-    from kubesim.client.http import HttpTransport
-    from kubesim.client.kubeconfig import KubeconfigError, access_of, load
-    from kubesim.runtime import HOLLOW_VERSION
-    from kubesim.sim import Simulation
-    from kubesim.sim.real_time import run_in_wall_time
-
-    async def look(_: Simulation) -> bool:
-        transport = HttpTransport(access)
-        try:
-            nodes = (await Client(transport, "kubesim-compare").list(NODES)).items
-        finally:
-            await transport.close()
-        versions = [node.object["status"]["nodeInfo"]["containerRuntimeVersion"] for node in nodes]
-        return set(versions) == {HOLLOW_VERSION}
-
-    try:
-        access = access_of(load(wish.kubeconfig), wish.context)
-        return run_in_wall_time(look)
-    except (ApiError, TransportError, KubeconfigError):
-        return False  # The run itself reports the error.
-
-
-def play(wish: RealRuns, loaded: Loaded, file: Path) -> None:
-    """Records one run on the real cluster."""
-    from kubesim.cli import replay
-    from kubesim.cli.main import INTERRUPTED
-    from kubesim.cli.real_options import until_interrupted
+@contextmanager
+def connect(request: RealRuns) -> Iterator[tuple[Access, Options]]:
+    """Yields the cluster's credentials and the session's options, and turns errors into exit code 2."""
     from kubesim.client.kubeconfig import KubeconfigError, access_of, load
     from kubesim.interop.realcluster.errors import RealClusterError
     from kubesim.interop.realcluster.session import Options
 
     options = Options(
-        driver=wish.driver, allowed_contexts=wish.allowed, allow_disruption=wish.allow_disruption,
-        skip_impossible=wish.skip_impossible, slack_seconds=wish.slack_seconds, any_version=wish.any_version,
+        driver=request.driver, allowed_contexts=request.allowed, allow_disruption=request.allow_disruption,
+        skip_impossible=request.skip_impossible, slack_seconds=request.slack_seconds, any_version=request.any_version,
     )  # fmt: skip
     try:
-        access = access_of(load(wish.kubeconfig), wish.context)
-        with contextlib.redirect_stdout(io.StringIO()):  # Only the comparison is printed.
-            code = until_interrupted(
-                lambda sim: replay.play(sim, loaded, access, options, file, dry_run=False, quiet=True)
-            )
+        yield access_of(load(request.kubeconfig), request.context), options
     except (KubeconfigError, RealClusterError) as error:
         raise click.ClickException(str(error)) from None
-    if code == INTERRUPTED:
-        raise click.Abort
-    if code == FAILED:
-        click.echo("(an expectation was not met on the real cluster)", err=True)
+
+
+def record_real_runs(request: RealRuns, loaded: Loaded, directory: Path) -> None:
+    """Records the runs on the real cluster. Their progress goes to standard error."""
+    from kubesim.cli import replay
+    from kubesim.cli.real_options import print_message, until_interrupted
+
+    print_once = functools.cache(print_message)
+    with connect(request) as (access, options), contextlib.redirect_stdout(sys.stderr):
+        for number in range(1, request.runs + 1):
+            print_message(f"run {number} of {request.runs} on context {access.context}")
+            play = functools.partial(
+                replay.play, loaded=loaded, access=access, options=options, trace_file=directory / f"{number}{SUFFIX}",
+                dry_run=False, quiet=True, tell=print_once,
+            )  # fmt: skip
+            code = until_interrupted(play)
+            if code == INTERRUPTED:
+                raise click.Abort
+            if code == FAILED:
+                print_message("(an expectation was not met on the real cluster)")
 
 
 def compared(left: tuple[str, ...], right: tuple[str, ...], rules: Rules) -> Report:

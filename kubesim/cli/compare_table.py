@@ -11,7 +11,8 @@ from rich.text import Text
 
 from kubesim.cli.terminal import Terminal
 from kubesim.history.compare.pair import step_words
-from kubesim.history.compare.runs import Item, Report
+from kubesim.history.compare.runs import Item, Report, by_reason
+from kubesim.history.narration.words import number
 
 STYLES = {
     "same": "green", "later": "yellow", "earlier": "yellow", "different": "bold red", "missing": "bold red",
@@ -30,8 +31,31 @@ def print_report(report: Report, *, everything: bool) -> None:
     if everything:
         for text in titled("The same in both", report.same, "same", report):
             console.print(text)
+        for text in titled("Notes", report.notes, "", report):
+            console.print(text)
     for text in footnotes(report):
         console.print(text)
+    print_notes(report.notes)
+
+
+def print_differences(report: Report) -> None:
+    """Prints only the differences, with their known reasons."""
+    console = Terminal(file=sys.stdout, highlight=False, soft_wrap=True)
+    for text in (*differences(report), *footnotes(report)):
+        console.print(text)
+
+
+def print_notes(notes: Sequence[Item]) -> None:
+    """Prints each reason for a note once, with a count and an example."""
+    console = Terminal(file=sys.stdout, highlight=False, soft_wrap=True)
+    if notes:
+        console.print(Text("\nNotes: these differ, but not in the behavior of Kubernetes", style="bold"))
+    for why, items in by_reason(notes).items():
+        finding = items[0].finding
+        subject = "" if finding.what == finding.expected else f" {finding.what}"
+        console.print(Text(f"{len(items):>5}  {why}"))
+        for line in (f"for example {finding.object}{subject}", f"A {finding.expected}", f"B {finding.found}"):
+            console.print(Text(f"         {line}", style="dim"))
 
 
 def summary(report: Report) -> list[Text]:
@@ -40,16 +64,21 @@ def summary(report: Report) -> list[Text]:
     for letter, runs in (("A", report.a), ("B", report.b)):
         server = runs[0].meta.get("server") or runs[0].meta.get("serverVersion") or ""
         more = f" and {len(runs) - 1} more" if len(runs) > 1 else ""
+        server = runs[0].replay.get("recordedOn") or server
         lines.append(Text(f"  {letter}  {runs[0].label}{more}" + (f"  ({server})" if server else ""), style="dim"))
+    lines += [Text(f"  On the real cluster: {text}", style="dim") for text in report.adaptations]
     if report.widened:
         slow = f"The apiserver took {max(run.delay for run in (*report.a, *report.b)):.2f} s for a write"
         lines.append(Text(f"  {slow}, so times may differ by {report.widened:g} s (--tolerance).", style="dim"))
-    counts = [f"{number} {verdict}" for verdict in ORDER if (number := report.count(verdict))]
+    counts = [f"{count} {verdict}" for verdict in ORDER if (count := report.count(verdict))]
     known = sum(item.known is not None for item in report.differences)
     told = ", ".join(counts) or "nothing to compare"
     told += f" ({known} of the differences have a known reason)" if known else ""
     told += f"; {len(report.varying)} vary from run to run" if report.varying else ""
-    verdict = "✘ the runs differ" if report.differences else "✔ no differences"
+    told += f"; {number(len(report.notes), 'note')}" if report.notes else ""
+    verdict = "✔ no differences in behavior" if report.notes else "✔ no differences"
+    if report.differences:
+        verdict = "✘ the runs differ"
     lines.append(Text.assemble((verdict, "bold red" if report.differences else "bold green"), f": {told}"))
     return lines
 
@@ -68,10 +97,10 @@ def differences(report: Report) -> list[Text]:
 
 
 def titled(title: str, items: Sequence[Item], verdict: str, report: Report) -> list[Text]:
-    """The lines for some items under a separate title."""
+    """The lines for some items under a separate title. With no `verdict`, each item has its own."""
     lines = [Text(), Text(title, style="bold")] if items else []
     for item in items:
-        lines += rendered(item, verdict, report)
+        lines += rendered(item, verdict or item.finding.verdict, report)
     return lines
 
 
@@ -91,7 +120,7 @@ def rendered(item: Item, verdict: str, report: Report) -> list[Text]:
     text = Text.assemble((f"{head:<{VERDICT_WIDTH}}", STYLES[verdict]), (finding.object, "bold"), f"  {finding.what}")
     if pairs > 1 and verdict == "varies":
         text.append(f"  ({finding.verdict} in {item.pairs} of {pairs} pairs)", style="dim")
-    if item.known is not None:
+    if item.known in report.known:
         text.append(f"  [{report.known.index(item.known) + 1}]", style="dim")
     lines = [text]
     if verdict != "same":
@@ -105,7 +134,7 @@ def footnotes(report: Report) -> list[Text]:
     """The explanations of known differences, as footnotes."""
     known = report.known
     lines = [Text(), Text("Known", style="bold")] if known else []
-    return lines + [Text(f"  [{number}] {each.why} ({each.link})") for number, each in enumerate(known, 1)]
+    return lines + [Text(f"  [{index}] {each.why} ({each.link})") for index, each in enumerate(known, 1)]
 
 
 def spread(times: Sequence[float], pairs: int) -> str:

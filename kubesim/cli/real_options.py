@@ -95,6 +95,12 @@ def show_plan(session: Session, plan: Plan, title: str) -> None:
         click.echo(f"nodes: {', '.join(renamed)}")
     for warning in plan.warnings:
         click.echo(f"warning: {warning}")
+    for adaptation in plan.adaptations:
+        click.echo(f"adapted: {adaptation}")
+    if plan.too_few_nodes:
+        click.echo(f"impossible: this scenario {plan.too_few_nodes}")
+    if plan.images:
+        click.echo(f"pulled before the clock starts, unless a node has them: {', '.join(plan.images)}")
     for step in plan.steps:
         lines = [f"kubectl {line}" for line in step.kubectl]
         for act in step.acts:

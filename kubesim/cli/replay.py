@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import io
 import sys
+from collections.abc import Callable
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -89,16 +90,16 @@ async def remove_leftovers(sim: Simulation, access: Access, options: Options) ->
 
 async def play(
     sim: Simulation, loaded: Loaded, access: Access, options: Options, trace_file: Path | None, *,
-    dry_run: bool, quiet: bool,
+    dry_run: bool, quiet: bool, tell: Callable[[str], None] = print_message,
 ) -> int:  # fmt: skip
-    """Runs the scenario once."""
+    """Runs the scenario once. `tell` receives the messages about the run."""
     from kubesim.interop.realcluster.errors import RealClusterError
     from kubesim.interop.realcluster.session import Session
 
     recording = io.BytesIO()
     timeline = Timeline(sys.stdout, quiet=quiet)
     started = wall_seconds()
-    async with Session(sim, access, options, print_message) as session:
+    async with Session(sim, access, options, tell) as session:
         plan = await session.plan(loaded)
         if dry_run:
             show_plan(session, plan, loaded.scenario.spec.title)
@@ -106,7 +107,9 @@ async def play(
         await session.check(plan)
         await session.clean_leftovers()
         for warning in plan.warnings:
-            print_message(f"warning: {warning}")
+            tell(f"warning: {warning}")
+        for adaptation in plan.adaptations:
+            tell(f"adapted: {adaptation}")
         timeline.title(loaded.scenario, None)
         timeline.follow(sim.clock, loaded.scenario.spec.until)
         try:

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import json
 import os
-import tempfile
 from importlib import metadata
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -15,61 +14,58 @@ from zipfile import ZIP_DEFLATED, ZipFile
 
 import click
 
-from kubesim.cli.compare_runs import RealRuns, compared, recorded
+from kubesim.cli.compare_lessons import lesson_results, load_lessons, show_results
+from kubesim.cli.compare_runs import RealRuns, output_directory
 from kubesim.cli.main import FAILED
 
 if TYPE_CHECKING:
+    from kubesim.history.compare.lesson_results import LessonResult
     from kubesim.history.compare.pair import Rules
 
 LESSONS = ("scale-up-and-down", "rolling-update", "node-failure")
 VERSION = "kubesim.dev/selftest/v1"
 
 
-def selftest(wish: RealRuns, rules: Rules) -> int:
-    """Runs the lessons. Returns 1 if one differs or cannot run."""
-    file = Path(f"kubesim-selftest-{wish.context or 'current'}.zip".replace("/", "-"))
+def selftest(request: RealRuns, rules: Rules, *, report: Path | None, output: str) -> int:
+    """Runs the lessons that the cluster can run. Returns 1 if one differs or fails with an error."""
+    from kubesim.history.compare.lesson_results import is_success
+
+    file = Path(f"kubesim-selftest-{request.context or 'current'}.zip".replace("/", "-"))
     try:
-        with ZipFile(file, "w", ZIP_DEFLATED) as archive:
-            lessons = {name: play(wish._replace(scenario=name), rules, archive) for name in LESSONS}
-            archive.writestr("result.json", json.dumps({**machine(wish), "lessons": lessons}, indent=2))
+        with ZipFile(file, "w", ZIP_DEFLATED) as archive, output_directory(None) as directory:
+            results = selftest_results(request, rules, directory)
+            for path in sorted(directory.rglob("*.jsonl.gz")):
+                archive.write(path, path.relative_to(directory))
+            lessons = {result.name: result.as_object() for result in results}
+            archive.writestr("result.json", json.dumps({**environment(request), "lessons": lessons}, indent=2))
     except OSError as error:
         raise click.UsageError(f"{file}: cannot be written ({error.strerror})") from None
-    for name, result in lessons.items():
-        click.echo(f"{name}: {summary(result)}")
-    click.echo(f"{file} contains the results and the recordings of both sides; review it before you share it.")
-    return FAILED if any(result.get("problem") or result["differs"] for result in lessons.values()) else 0
+    show_results(results, report=report, output=output)
+    click.echo(
+        f"{file} contains the results and the recordings of both sides; review it before you share it.",
+        err=output == "json",
+    )
+    return 0 if is_success(results) else FAILED
 
 
-def play(wish: RealRuns, rules: Rules, archive: ZipFile) -> dict[str, Any]:
-    """Runs one lesson. Returns the differences, or why it could not run."""
-    from kubesim.history.compare.runs import as_object
+def selftest_results(request: RealRuns, rules: Rules, directory: Path) -> list[LessonResult]:
+    """Compares the lessons. If the cluster cannot be used at all, that is the result of each."""
+    from kubesim.history.compare.lesson_results import LessonResult
 
-    with tempfile.TemporaryDirectory(prefix="kubesim-selftest-") as folder:
-        try:
-            with recorded(wish._replace(keep=Path(folder))) as (real, simulated):
-                result = as_object(compared((str(real),), (str(simulated),), rules), everything=False)
-        except click.ClickException as error:
-            return {"problem": error.format_message()}
-        for path in sorted(Path(folder).rglob("*.jsonl.gz")):
-            archive.write(path, f"{wish.scenario}/{path.relative_to(folder)}")
-    return result
+    lessons = load_lessons(request._replace(lessons=",".join(LESSONS)))
+    try:
+        return lesson_results(request, lessons, rules, directory)
+    except click.ClickException as error:
+        return [LessonResult(name, problem=error.format_message()) for name in lessons]
 
 
-def machine(wish: RealRuns) -> dict[str, Any]:
+def environment(request: RealRuns) -> dict[str, Any]:
     """The test environment: versions, and the node driver."""
     from kubesim.interop.realcluster.drivers.minikube import machines_of
 
     return {
         "apiVersion": VERSION,
         "kubesim": metadata.version("kubesim"),
-        "driver": wish.driver,
-        "minikubeDriver": machines_of(wish.context, os.environ),
+        "driver": request.driver,
+        "minikubeDriver": machines_of(request.context, os.environ),
     }
-
-
-def summary(result: dict[str, Any]) -> str:
-    """A short summary of one lesson's result."""
-    if "problem" in result:
-        return f"not run: {result['problem']}"
-    count = len(result["differences"])
-    return {0: "no differences", 1: "1 difference"}.get(count, f"{count} differences")

@@ -8,13 +8,13 @@ Upstream: k8s.io/client-go/dynamic.
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from typing import Any, NamedTuple
 
 import msgspec
 import orjson
 
-from kubesim.api.front import MakeFront
+from kubesim.api.front import Login, MakeFront
 from kubesim.api.resources import PODS, Resource
 from kubesim.api.session import ERROR, STDERR, STDIN, STDOUT, Session
 from kubesim.api.stored import Object, Stored
@@ -47,6 +47,7 @@ class Client:
     """
 
     make_front: MakeFront | None = None  # Gives kubectl access to tables, discovery and impersonation.
+    make_transport: Callable[[Login], Transport] | None = None  # Gives it only impersonation, if there is no front.
 
     def __init__(
         self, transport: Transport, name: str, credential: Credential = None, *, field_manager: str = ""

@@ -253,6 +253,8 @@ class SessionTransport:
         is_plain = session.is_step and "watch" in resource.verbs and not resource.stored_as
         if (is_plain or session.program.make_front is None) and session.login.user == OWN_USER:
             return session.program.client.transport
+        if session.program.client.make_transport is not None:
+            return session.program.client.make_transport(session.login)
         return self.front()
 
     async def _answer(self, request: Request | HttpRequest, asking: Awaitable[Answer]) -> Answer:

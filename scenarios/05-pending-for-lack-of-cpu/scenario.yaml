@@ -9,6 +9,8 @@ spec:
     Five Pods request 800m CPU each. Two nodes with two CPUs each can fit four of them. The fifth stays Pending until
     resources are freed, and the scheduler reports the reason.
   replayable: true
+  replay:
+    freeCpu: 3600m
   seed: 1
   cluster:
     nodes: 2
@@ -61,7 +63,7 @@ spec:
         where:
           status.conditions[PodScheduled].status: "False"
           status.conditions[PodScheduled].reason: Unschedulable
-          status.conditions[PodScheduled].message: {matches: "^0/2 nodes are available: 2 Insufficient cpu"}
+          status.conditions[PodScheduled].message: {matches: '^0/\d+ nodes are available: .*\d Insufficient cpu'}
         count: 1
       by: 1m
       say: the fifth is Pending, and its PodScheduled condition gives the reason

@@ -8,6 +8,7 @@ spec:
   about: |
     The scheduler has one job: it binds each new Pod to a node, which sets spec.nodeName. What still works when the
     scheduler is down, and what does not?
+  replayable: true
   seed: 1
   cluster:
     nodes: 3

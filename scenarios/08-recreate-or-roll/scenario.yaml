@@ -9,6 +9,7 @@ spec:
     Three Deployments with three replicas each get a new image at the same time. One uses the Recreate strategy, one
     uses RollingUpdate, and one uses RollingUpdate with a preStop hook that waits five seconds. A client Pod sends ten
     requests per second to the Service of each.
+  replayable: true
   seed: 1
   cluster:
     nodes: 3

@@ -8,6 +8,9 @@ spec:
   about: |
     Low-priority report Pods fill both nodes. Then a checkout Pod with a higher priority is created. The scheduler can
     preempt (evict) lower-priority Pods to make room for it.
+  replayable: true
+  replay:
+    freeCpu: "4"
   seed: 1
   cluster:
     nodes: 2

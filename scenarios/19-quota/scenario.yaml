@@ -8,6 +8,9 @@ spec:
   about: |
     A namespace has a ResourceQuota of three Pods and one CPU. A Deployment in it specifies five replicas.
     `kubectl apply` succeeds and prints no warning, but only three Pods are created.
+  replayable: true
+  replay:
+    namespaces: [team]
   seed: 1
   cluster:
     nodes: 2

@@ -9,6 +9,10 @@ spec:
     Six small Pods are followed by a large one that needs almost a whole node. By default, kube-scheduler spreads the
     small Pods over all three nodes, so the large Pod fits nowhere. A scheduler configured for bin packing leaves one
     node empty.
+  replayable: true
+  replay:
+    minNodes: 3
+    freeCpu: "6"
   seed: 1
   cluster:
     nodes: 3

@@ -8,6 +8,16 @@ spec:
   about: |
     An application leaks 1Mi of memory per second and has a memory limit of 96Mi. After about a minute, the kernel's
     out-of-memory (OOM) killer terminates it. The kubelet restarts the container, and the cycle repeats.
+  replayable: true
+  replay:
+    standIns:
+      "example.com/cache:1":
+        image: "busybox:1.36"
+        # Fills 32 MiB, and then 1 MiB more every second.
+        command:
+          - awk
+          - 'BEGIN { mib = "x"; while (length(mib) < 1048576) mib = mib mib; while (1) { kept[++n] = n mib; if (n > 29) system("sleep 1") } }'
+      "example.com/cache:2": {image: "busybox:1.37", command: [sleep, "3600"]}
   seed: 1
   cluster:
     nodes: 1

@@ -10,6 +10,8 @@ spec:
     first worker exits with code 42, which matches a rule, so it is restarted. The second exits with code 1, so its Pod
     fails with a termination message. The third has a rule that restarts all containers in its Pod.
   replayable: true
+  replay:
+    minVersion: v1.36
   seed: 1
   cluster:
     nodes: 1

@@ -8,6 +8,13 @@ spec:
   about: |
     A DaemonSet runs an agent on every node, and a rolling update replaces it one node at a time. A later version never
     becomes ready, so that rollout stops at the first node. A rollback fixes that node.
+  replayable: true
+  replay:
+    minNodes: 4
+    standIns:
+      "example.com/agent:1": {image: "nginx:1.26"}
+      "example.com/agent:2": {image: "nginx:1.27"}
+      "example.com/agent:3": {image: "nginx:1.28", command: [sleep, "3600"]}
   seed: 1
   cluster:
     nodes: 4

@@ -8,6 +8,7 @@ spec:
   about: |
     A Deployment only declares a desired state. Controllers reconcile the actual state with it, and the built-in
     controllers all run in one process, kube-controller-manager. What still works without it?
+  replayable: true
   seed: 1
   cluster:
     nodes: 3

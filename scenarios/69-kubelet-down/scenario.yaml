@@ -8,6 +8,7 @@ spec:
   about: |
     The node is up, its containers are running and its network works. Only the kubelet is stopped, so the node sends no
     heartbeats. The control plane cannot distinguish this from a node failure.
+  replayable: true
   seed: 1
   cluster:
     nodes: 3

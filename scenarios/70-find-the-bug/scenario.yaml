@@ -8,6 +8,7 @@ spec:
   about: |
     A shop works until a colleague deploys a mailer application. Then customers report that some requests fail and
     others succeed. All Pods are ready, and the shop itself has not changed. Find the bug.
+  replayable: true
   seed: 1
   cluster:
     nodes: 3

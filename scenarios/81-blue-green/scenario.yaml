@@ -8,6 +8,7 @@ spec:
   about: |
     The old version (blue) and the new version (green) both run at full size. One label in the Service's selector
     decides which of them receives the traffic.
+  replayable: true
   cluster:
     nodes: 2
   until: 1m40s

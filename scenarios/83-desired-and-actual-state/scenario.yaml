@@ -8,6 +8,9 @@ spec:
   about: |
     You declare a desired state, such as three Pods. A controller compares it with the actual state, and acts to remove
     the difference. It does so whatever caused the difference, and however long ago.
+  replayable: true
+  replay:
+    minNodes: 3
   seed: 1
   cluster:
     nodes: 3

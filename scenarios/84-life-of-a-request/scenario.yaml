@@ -8,6 +8,7 @@ spec:
   about: |
     Every change to a cluster is an HTTP request to the API server. The request passes authentication, authorization,
     mutating admission, validation and validating admission before it is stored in etcd. Any stage can refuse it.
+  replayable: true
   seed: 1
   cluster:
     nodes: 3

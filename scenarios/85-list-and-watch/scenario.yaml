@@ -8,6 +8,7 @@ spec:
   about: |
     Components never call each other. Each one lists the objects that it needs, and then keeps a watch open, on which the
     API server sends every later change. A component that was stopped catches up by listing again.
+  replayable: true
   seed: 1
   cluster:
     nodes: 3

@@ -253,7 +253,7 @@ def test_a_selftest_says_what_could_not_be_played(call: Call, tmp_path: Path, mo
     (tmp_path / "config").write_text(json.dumps(kubeconfig))
     done = call("compare", "--selftest", "--context", "kind-lab", "--kubeconfig", "config")
     assert done.code == 1
-    assert done.out.startswith("scale-up-and-down: not run: ")
+    assert done.out.startswith("✘ scale-up-and-down  not run: ")
     with ZipFile("kubesim-selftest-kind-lab.zip") as archive:
         result = json.loads(archive.read("result.json"))
     assert "connection refused" in result["lessons"]["scale-up-and-down"]["problem"]

@@ -2,7 +2,7 @@
 
 The verdicts are `same`; `later` or `earlier` by some seconds; `different` (both runs have it, with other wording,
 counts or order); `missing` (only in A) and `extra` (only in B). A difference with a known reason is still reported,
-together with that reason.
+together with that reason. If the reason is the wording of a release or the speed of a machine, it is only a note.
 """
 
 from __future__ import annotations
@@ -61,6 +61,7 @@ class KnownDifference(msgspec.Struct, frozen=True):
     aspects: tuple[str, ...] = ()
     verdicts: tuple[str, ...] = ()
     only_if: str = ""  # One of the `circumstances` of the runs.
+    is_note: bool = False  # Whether the behavior is the same, and only wording, speed or a cache differs.
 
     def explains(self, finding: Finding, scenario: str) -> bool:
         """Whether this known difference matches the finding."""
@@ -89,7 +90,7 @@ KNOWN: tuple[KnownDifference, ...] = (
     KnownDifference(
         "the Kubernetes versions differ in this message or field", REAL, only_if="releases",
         words=r"^event (Created|Started) |^event Pulled (?!.*Successfully pulled)|^terminatingReplicas ",
-        aspects=("event", "state"), verdicts=("different",),
+        aspects=("event", "state"), verdicts=("different",), is_note=True,
     ),
     KnownDifference(
         "the kubelet versions restart a crashing container at different times", REAL, only_if="releases",
@@ -99,7 +100,7 @@ KNOWN: tuple[KnownDifference, ...] = (
     *(
         KnownDifference(
             "start and stop times of real containers depend on the machine", REAL, only_if=f"containers in {side}",
-            object="^(Pod|Deployment)/", words=OF_CONTAINERS, verdicts=(verdict,),
+            object="^(Pod|Deployment)/", words=OF_CONTAINERS, verdicts=(verdict,), is_note=True,
         )
         for side, verdict in (("A", "earlier"), ("B", "later"))
     ),
@@ -108,7 +109,7 @@ KNOWN: tuple[KnownDifference, ...] = (
         KnownDifference(
             "readiness probes fail while a real container starts or stops, more often on a slow machine", REAL,
             only_if=f"containers in {side}", object="^Pod/", words=f"{REFUSED_PROBE}|{UNREADY_BEFORE_END}",
-            aspects=("event", "change"), verdicts=(verdict, "different"),
+            aspects=("event", "change"), verdicts=(verdict, "different"), is_note=True,
         )
         for side, verdict in SIDES
     ),
@@ -122,14 +123,14 @@ KNOWN: tuple[KnownDifference, ...] = (
     *(
         KnownDifference(
             "a real scheduler also counts the Pods of other namespaces, which are not recorded", REAL,
-            only_if=f"containers in {side}", object="^Pod/", aspects=("placement",),
+            only_if=f"containers in {side}", object="^Pod/", aspects=("placement",), is_note=True,
         )
         for side, _ in SIDES
     ),
-    KnownDifference("the real machine has cgroup v1", REAL, words="^event CgroupV1 "),
+    KnownDifference("the real machine has cgroup v1", REAL, words="^event CgroupV1 ", is_note=True),
     KnownDifference(
         "whether a node has cached an image depends on what ran there before",
-        RECORDINGS, words="^event Pull(ing|ed) .* from kubelet", aspects=("event", "time"),
+        RECORDINGS, words="^event Pull(ing|ed) .* from kubelet", aspects=("event", "time"), is_note=True,
     ),
     KnownDifference(
         "hollow nodes (kubemark) emit no kubelet events; real and simulated nodes do", RECORDINGS,

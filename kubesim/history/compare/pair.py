@@ -43,7 +43,7 @@ from kubesim.history.recording.outcome import without_pod_numbers
 
 # After this many steps, only changed counters are compared. Otherwise there is a finding per step and object.
 STEPS_IN_FULL = 20
-COMMENTARY = ("say", "ask")  # These fields of a step do not affect the cluster.
+COMMENTARY = ("say", "ask", "packet")  # These fields of a step do not affect the cluster.
 ENDPOINT_KINDS = ("Endpoints", "EndpointSlice")
 # These are in `default`, but a run on a real cluster uses a separate namespace.
 APISERVERS_OWN = {"Endpoints/kubernetes", "EndpointSlice/kubernetes"}

@@ -20,11 +20,13 @@ import msgspec
 import orjson
 
 from kubesim.api.files import read_lines
+from kubesim.api.meta import field
 from kubesim.api.stored import Object
 from kubesim.history.recording import Outcome, facts, ordered_outcome
 
 SUFFIXES = (".jsonl", ".jsonl.gz")
 NO_SEED = -1  # The seed in the first line of a replay's recording.
+REPLAY = "replay"  # The entry of that line with the real nodes and the adaptations to them.
 VERBS = ("ADDED", "MODIFIED", "DELETED")
 
 
@@ -53,6 +55,19 @@ class RecordedRun(msgspec.Struct, frozen=True):
     exits: dict[int, int]
     delay: float = 0.0  # See `delay_of`.
     rows: tuple[Object, ...] = ()
+    unmet: tuple[str, ...] = ()  # The narration of the expectations that failed.
+
+    @property
+    def replay(self) -> Object:
+        """How the scenario was fitted to a real cluster; empty if the recording does not say."""
+        found = self.meta.get(REPLAY)
+        return found if isinstance(found, dict) else {}
+
+    @property
+    def description(self) -> str:
+        """The cluster of a replay, in a few words."""
+        size = "1 node" if len(self.nodes) == 1 else f"{len(self.nodes)} nodes"
+        return str(self.replay.get("recordedOn") or f"Kubernetes {self.meta.get('server')} with {size}")
 
     @property
     def has_hollow_nodes(self) -> bool:
@@ -109,7 +124,8 @@ def run_of(lines: Sequence[Object], label: str) -> RecordedRun:
             nodes.setdefault(line["name"], line["object"])
     steps = tuple((float(line["t"]), line["step"]) for line in lines if "step" in line)
     exits = {line["n"]: line["exit"] for line in lines if "exit" in line}
-    return RecordedRun(label, lines[0]["meta"], outcome, nodes, steps, exits, delay_of(lines))
+    unmet = tuple(str(field(line, "line.text")) for line in lines if field(line, "line.style") == "failed")
+    return RecordedRun(label, lines[0]["meta"], outcome, nodes, steps, exits, delay_of(lines), unmet=unmet)
 
 
 def delay_of(lines: Sequence[Object]) -> float:

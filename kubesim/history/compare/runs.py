@@ -3,12 +3,14 @@
 Even two runs of one real cluster differ randomly. A difference therefore counts only if every run of A shows it against
 every run of B: something always happens on one side and never on the other, or the two ranges of times are further
 apart than the tolerance. Differences in only some pairs are reported as varying.
+
+If one side is a replay, a difference in wording or in the speed of the real machine is a note and is not counted.
 """
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from functools import cached_property
 from statistics import median
 
@@ -51,6 +53,13 @@ class Report(msgspec.Struct, frozen=True, dict=True):
     varying: tuple[Item, ...]
     same: tuple[Item, ...]
     widened: float = 0.0  # The tolerance in seconds, if it was raised because of a slow API server.
+    notes: tuple[Item, ...] = ()
+
+    @property
+    def adaptations(self) -> list[str]:
+        """How the scenario was changed for a real cluster."""
+        found = (text for run in (*self.a, *self.b) for text in run.replay.get("adaptations") or ())
+        return list(dict.fromkeys(map(str, found)))
 
     @property
     def pairs(self) -> int:
@@ -87,15 +96,28 @@ def compare_runs(a: Sequence[RecordedRun], b: Sequence[RecordedRun], rules: Rule
     differences = list[Item]()
     varying = list[Item]()
     same = list[Item]()
+    notes = list[Item]()
+    has_notes = not rules.strict and bool(a[0].replay or b[0].replay)
     for found in seen.values():
         item = item_of(found, times, name, given)
-        if item.finding.verdict != "same":
+        if has_notes and item.known is not None and item.known.is_note:
+            notes.append(item)
+        elif item.finding.verdict != "same":
             (differences if len(found) == len(pairs) else varying).append(item)
         elif len(found) == len(pairs) or not is_elsewhere(item.finding, seen):
             same.append(item)
-    for items in (differences, varying, same):
+    for items in (differences, varying, same, notes):
         items.sort(key=lambda item: item.finding.step)
-    return Report(name, tuple(a), tuple(b), tuple(differences), tuple(varying), tuple(same), widened)
+    return Report(name, tuple(a), tuple(b), tuple(differences), tuple(varying), tuple(same), widened, tuple(notes))
+
+
+def by_reason(items: Iterable[Item]) -> dict[str, list[Item]]:
+    """Groups the items that have a known reason by that reason."""
+    groups: dict[str, list[Item]] = {}
+    for item in items:
+        if item.known is not None:
+            groups.setdefault(item.known.why, []).append(item)
+    return groups
 
 
 def circumstances(a: RecordedRun, b: RecordedRun) -> list[str]:
@@ -186,6 +208,10 @@ def as_object(report: Report, *, everything: bool = True) -> Object:
     }
     if report.widened:
         found["toleranceSeconds"] = report.widened
+    if report.notes:
+        found["notes"] = [item_object(item) for item in report.notes]
+    if report.adaptations:
+        found["adaptations"] = report.adaptations
     if everything:
         found["same"] = [item_object(item) for item in report.same]
     return found

@@ -13,8 +13,7 @@ from html import escape
 from typing import NamedTuple
 
 from kubesim.api.stored import Object
-from kubesim.history.compare.findings import KnownDifference
-from kubesim.history.compare.runs import Item, Report
+from kubesim.history.compare.runs import Item, Report, by_reason
 from kubesim.history.narration.events import What
 from kubesim.history.narration.words import number
 from kubesim.history.web.compared_lives import object_part
@@ -34,7 +33,7 @@ def compared_page(report: Report) -> str:
     datas = [data_of(run.rows if are_told else anonymous(run.rows)) for run in first]
     story = side_by_side(datas[0]["lines"], datas[1]["lines"], [*first[0].nodes, *first[1].nodes])
     title = datas[0]["title"] or report.name or "Two recordings"
-    parts = [*head(report, title), *timelines(report), *differences(report), *render_line(story)]
+    parts = [*head(report, title), *adaptations(report), *timelines(report), *differences(report), *render_line(story)]
     parts.append(render_details("History of each object", "\n".join(object_part(report))))
     drawn = [data if data["lines"] else None for data in datas]
     return file_of("compare.html", "compare.js", drawn, title=title, body="\n".join(parts))
@@ -60,6 +59,8 @@ def sentence(report: Report) -> tuple[str, str]:
     known = len(report.differences) - len(new)
     count = len(report.same)
     same = f"{number(count, 'detail')} {'is' if count == 1 else 'are'} the same."
+    if report.notes and not report.differences:
+        return "The two runs match.", f"{same} Wording and timing differ in {number(len(report.notes), 'note')} below."
     if not report.differences:
         return "The two runs match.", f"Nothing differs; {same}"
     if not new:
@@ -74,30 +75,35 @@ def sentence(report: Report) -> tuple[str, str]:
     return what, f"First in step {first.step}: {first.object}, {first.what}. {same}{more}"
 
 
+def adaptations(report: Report) -> Iterator[str]:
+    """Renders how the scenario was changed for the real cluster."""
+    for text in report.adaptations:
+        yield f"<p><small>On the real cluster: {escape(text)}</small></p>"
+
+
 def timelines(report: Report) -> Iterator[str]:
     """Renders the elements in which the script draws both timelines."""
     yield '<section class="both" aria-label="Both runs over time">'
     for letter, runs in (("a", report.a), ("b", report.b)):
         more = f" and {len(runs) - 1} more" if len(runs) > 1 else ""
         server = runs[0].meta.get("server") or runs[0].meta.get("serverVersion") or ""
+        server = runs[0].replay.get("recordedOn") or server
         name = f"{escape(runs[0].label + more)} <small>{escape(str(server))}</small>"
         yield f'<h3><b class="letter">{letter.upper()}</b> {name}</h3>'
         yield f'<div class="track is-still" id="{letter}"></div>'
     yield "</section>"
 
 
-def differences(report: Report) -> Iterator[str]:
+def differences(report: Report, anchor: str = "differences") -> Iterator[str]:
     """Renders the differences. Unexplained ones are expanded; the others are collapsed and grouped by reason."""
     new = [item for item in report.differences if item.known is None]
     if new:
-        yield f'<section id="differences"><h2>Differences</h2>{items(new)}</section>'
-    by_reason: dict[KnownDifference, list[Item]] = {}
-    for item in report.differences:
-        if item.known is not None:
-            by_reason.setdefault(item.known, []).append(item)
-    for known, found in by_reason.items():
-        why = f"{number(len(found), 'difference')}: {known.why}"
-        yield render_details(why, f"<p><small>{escape(known.link)}</small></p>{items(found)}")
+        yield f'<section id="{escape(anchor)}"><h2>Differences</h2>{items(new)}</section>'
+    for noun, listed in (("difference", report.differences), ("note", report.notes)):
+        for why, found in by_reason(listed).items():
+            link = next(item.known.link for item in found if item.known is not None)
+            content = f"<p><small>{escape(link)}</small></p>{items(found)}"
+            yield render_details(f"{number(len(found), noun)}: {why}", content)
     if report.varying:
         why = f"{number(len(report.varying), 'detail')} vary: not all {report.pairs} pairs of runs show them"
         yield render_details(why, items(report.varying))

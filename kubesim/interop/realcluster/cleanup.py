@@ -11,19 +11,24 @@ import os
 import shlex
 import socket
 from collections.abc import Callable
+from contextlib import suppress
 
 from kubesim.api.errors import ApiError, NotFoundError, TransportError
-from kubesim.api.resources import BY_PLURAL, NAMESPACES, NODES
+from kubesim.api.meta import field
+from kubesim.api.resources import BY_PLURAL, LEASES, NAMESPACES, NODES
 from kubesim.api.stored import Stored
 from kubesim.api.wire import Options
 from kubesim.client.client import Client
 from kubesim.client.kubeconfig import Access
 from kubesim.interop.realcluster.drivers import CommandFailedError, Driver, Operation, undo_of
-from kubesim.interop.realcluster.drivers.driver import run_command
+from kubesim.interop.realcluster.drivers.driver import COMPONENTS, run_command
+from kubesim.interop.realcluster.fitting import is_ready
 from kubesim.interop.realcluster.journal import Undo, read_undo, repair_patch
+from kubesim.interop.realcluster.renaming import NODE_LEASES
 from kubesim.interop.realcluster.safety import OWNER_ANNOTATION, RUN_LABEL
 
 GONE_SECONDS_MAX = 90
+READY_SECONDS_MAX = 90  # For each of two attempts to start a node.
 POLL_SECONDS = 1.0
 
 Tell = Callable[[str], None]
@@ -32,14 +37,13 @@ Tell = Callable[[str], None]
 async def clean(client: Client, driver: Driver, namespace: str, undo: Undo, tell: Tell) -> list[str]:
     """Undoes a replay as far as possible, and returns the problems."""
     problems: list[str] = []
-    for operation in undo_of([Operation(*done) for done in undo.operations]):
-        for command in driver.commands(operation, operation.node) or ():
-            tell(f"clean up: {shlex.join(command)}")
-            try:
-                await run_command(command)
-            except CommandFailedError as error:
-                problems.append(str(error))
+    operations = undo_of([Operation(*done) for done in undo.operations])
+    for operation in operations:
+        problems += await run_operation(driver, operation, tell)
     try:
+        faulted = dict.fromkeys(node for what, _, node in undo.operations if what not in COMPONENTS)
+        not_ready = [name for name in faulted if not await becomes_ready(client, driver, name, operations, tell)]
+        problems += [f"node {name} is not Ready" for name in not_ready]
         for name, before in undo.nodes.items():
             node = await wait_for_node(client, name)
             if patch := repair_patch(node.object, before):
@@ -47,12 +51,63 @@ async def clean(client: Client, driver: Driver, namespace: str, undo: Undo, tell
                 await client.merge_patch(NODES, name, patch)
         for api_version, plural, name in undo.made:
             await delete_cluster_object(client, api_version, plural, name, tell)
+        if not_ready:
+            return problems  # The namespace holds the journal, which a later cleanup needs.
         await delete_namespace(client, namespace, tell)
+        for _, plural, name in undo.made:
+            if plural == NAMESPACES.plural:
+                await wait_until_deleted(client, name, tell)
     except TimeoutError:
         problems.append("a node has not rejoined the cluster")
     except (ApiError, TransportError) as error:
         problems.append(str(error))
     return problems
+
+
+async def run_operation(driver: Driver, operation: Operation, tell: Tell) -> list[str]:
+    """Runs the commands of an operation, and returns the problems."""
+    problems = []
+    for command in driver.commands(operation, operation.node) or ():
+        tell(f"clean up: {shlex.join(command)}")
+        try:
+            await run_command(command)
+        except CommandFailedError as error:
+            problems.append(str(error))
+    return problems
+
+
+async def becomes_ready(client: Client, driver: Driver, name: str, operations: list[Operation], tell: Tell) -> bool:
+    """Waits until a node is Ready. If it was still shutting down when it was started, it is started again."""
+    tell(f"clean up: waiting until node {name} is Ready")
+    if await sends_heartbeats(client, name):
+        return True
+    for operation in operations:
+        if operation.node == name:
+            await run_operation(driver, operation, tell)
+    return await sends_heartbeats(client, name)
+
+
+async def sends_heartbeats(client: Client, name: str) -> bool:
+    """Whether a node renews its Lease and is Ready in time. A powered-off node still shows as Ready for a while."""
+    before = await last_heartbeat(client, name)
+    with suppress(TimeoutError):
+        async with asyncio.timeout(READY_SECONDS_MAX):
+            while True:
+                await asyncio.sleep(POLL_SECONDS)
+                with suppress(NotFoundError):  # A VM rejoins as a new Node.
+                    if await last_heartbeat(client, name) != before and is_ready(
+                        (await client.get(NODES, name)).object
+                    ):
+                        return True
+    return False
+
+
+async def last_heartbeat(client: Client, node: str) -> str:
+    """The time at which a node last renewed its Lease; "" if it has none."""
+    try:
+        return str(field((await client.get(LEASES, node, NODE_LEASES)).object, "spec.renewTime"))
+    except NotFoundError:
+        return ""
 
 
 async def wait_for_node(client: Client, name: str) -> Stored:
@@ -80,10 +135,18 @@ async def delete_cluster_object(client: Client, api_version: str, plural: str, n
 
 
 async def delete_namespace(client: Client, namespace: str, tell: Tell) -> None:
-    """Deletes the namespace and waits until it is gone, or reports that it is still terminating."""
+    """Deletes the namespace and waits for that."""
     try:
         await client.delete(NAMESPACES, namespace)
-        tell(f"clean up: deleting namespace {namespace}")
+    except NotFoundError:
+        return
+    tell(f"clean up: deleting namespace {namespace}")
+    await wait_until_deleted(client, namespace, tell)
+
+
+async def wait_until_deleted(client: Client, namespace: str, tell: Tell) -> None:
+    """Waits until a namespace is gone, or reports that it is still terminating."""
+    try:
         async with asyncio.timeout(GONE_SECONDS_MAX):
             while True:
                 await client.get(NAMESPACES, namespace)

@@ -49,6 +49,7 @@ async def adopt_cluster_time(sim: Simulation, transport: HttpTransport) -> float
 
 OURS = (1, 36)
 SKEW_MAX = 1  # An adjacent minor release only causes a warning.
+REPLAY_SKEW_MAX = 3  # A replay uses only stable APIs, and minikube, kind and k3d default to older releases.
 
 
 class ServerVersion(msgspec.Struct, frozen=True):
@@ -61,6 +62,10 @@ class ServerVersion(msgspec.Struct, frozen=True):
     def skew(self) -> int:
         """How many minor releases the server is ahead of kubesim; negative if it is behind."""
         return (self.major - OURS[0]) * 1000 + self.minor - OURS[1]
+
+    def is_older_than(self, release: str) -> bool:
+        """Whether the server precedes a minor release such as `v1.35`."""
+        return (self.major, self.minor) < tuple(map(int, release.removeprefix("v").split(".")))
 
 
 async def get_server_version(transport: HttpTransport) -> ServerVersion:
@@ -92,7 +97,7 @@ def version_of(answer: object, where: str) -> ServerVersion:
     return ServerVersion(text, int(found[1]), int(found[2]))
 
 
-def skew_warning(version: ServerVersion, *, any_version: bool = False) -> str:
+def skew_warning(version: ServerVersion, *, any_version: bool = False, skew_max: int = SKEW_MAX) -> str:
     """The warning about a server's version, or "". Raises RealClusterError if the version skew is too large."""
     skew = version.skew()
     ours = "v{}.{}".format(*OURS)
@@ -100,6 +105,7 @@ def skew_warning(version: ServerVersion, *, any_version: bool = False) -> str:
         return ""
     age = "newer" if skew > 0 else "older"
     words = f"the cluster is {version.text}, {age} than the version that kubesim emulates ({ours})"
-    if abs(skew) > SKEW_MAX and not any_version:
-        raise RealClusterError(f"{words} by more than one minor release; use --any-version to continue anyway")
+    if abs(skew) > skew_max and not any_version:
+        limit = "one minor release" if skew_max == 1 else f"{skew_max} minor releases"
+        raise RealClusterError(f"{words} by more than {limit}; use --any-version to continue anyway")
     return f"{words}: some messages and behavior may differ"

@@ -5,3 +5,11 @@ from __future__ import annotations
 
 class RealClusterError(Exception):
     """The cluster is unreachable, not allowed, or rejects a request. The message says what to do."""
+
+
+class UnsuitableClusterError(RealClusterError):
+    """The cluster works, but cannot run this scenario or is not allowed to. `summary` fits into a table."""
+
+    def __init__(self, message: str, summary: str) -> None:
+        super().__init__(message)
+        self.summary = summary

@@ -12,7 +12,7 @@ import msgspec
 import orjson
 
 from kubesim.api.errors import ApiError
-from kubesim.api.resources import NAMESPACES, NODES
+from kubesim.api.resources import NAMESPACES, NODES, Resource
 from kubesim.api.stored import Object
 from kubesim.api.wire import Request
 from kubesim.client.client import Client
@@ -64,9 +64,12 @@ class Journal:
                 self.undo.nodes = {**self.undo.nodes, request.name: await self.look(request.name)}
                 await self._write()
         elif request.verb == "create" and not request.subresource:
-            name = (request.body or {}).get("metadata", {}).get("name", "")
-            self.undo.made = [*self.undo.made, (resource.api_version, resource.plural, name)]
-            await self._write()
+            await self.about_to_create(resource, (request.body or {}).get("metadata", {}).get("name", ""))
+
+    async def about_to_create(self, resource: Resource, name: str) -> None:
+        """Records a cluster-scoped object before it is created."""
+        self.undo.made = [*self.undo.made, (resource.api_version, resource.plural, name)]
+        await self._write()
 
     async def look(self, name: str) -> NodeBefore:
         """The current values of a node's mutable fields."""

@@ -1,24 +1,29 @@
 """Plans the replay of a scenario on a real cluster before anything is changed.
 
 For each step, the plan lists what its kubectl commands change and which driver commands inject its faults. It reports
-impossible steps, and marks those that affect the whole cluster.
+impossible steps, and marks those that affect the whole cluster. It also lists the adaptations to the cluster.
 """
 
 from __future__ import annotations
 
 import shlex
+from collections.abc import Sequence
 
 import msgspec
 
+from kubesim.api.quantity import milli
 from kubesim.api.resources import BY_KIND, NAMESPACES, Resource, find_resource
+from kubesim.history.narration.words import number
 from kubesim.history.picture import total_requests
 from kubesim.interop.realcluster.drivers import Driver, Operation, operations
 from kubesim.interop.realcluster.drivers.choosing import CONTAINERS
+from kubesim.interop.realcluster.drivers.driver import CONTROL_PLANE
 from kubesim.interop.realcluster.drivers.minikube import MINIKUBE
+from kubesim.interop.realcluster.fitting import CpuFit, RealNode, fit_cpu, is_control_plane, node_map
 from kubesim.interop.realcluster.renaming import DEFAULT
+from kubesim.interop.realcluster.requirements import Requirements, manifests_of, pod_specs_in, requirements_of
 from kubesim.kubectl import parse_command
 from kubesim.kubectl.command import Command
-from kubesim.kubectl.manifests import read_manifests
 from kubesim.lessons.scenario import Loaded
 from kubesim.lessons.scenario.load import node_names
 from kubesim.lessons.scenario.schema import Step
@@ -27,6 +32,12 @@ LARGE_MILLI_CPU = 1000
 NODE_VERBS = ("cordon", "uncordon", "drain", "taint")
 LOOKING_VERBS = ("get", "describe", "wait", "diff")
 UNPLANNED = ("certificate", "debug", "--kustomize", "--overrides", "--prune", "--raw", "--recursive")
+MORE_NODES = {
+    "minikube": "create a cluster with `minikube start --nodes {nodes}`, or run `minikube node add`",
+    "kind": "create a cluster with {nodes} nodes of `role: worker` in the file of `kind create cluster --config`",
+    "k3d": "create a cluster with `k3d cluster create --agents {nodes}`",
+    "kubesim": "create a cluster with `kubesim start --nodes {nodes}`",
+}
 TYPED_VERBS = ("set", "delete", "label", "annotate", "patch", "scale", "create")
 
 
@@ -54,6 +65,14 @@ class Plan(msgspec.Struct, frozen=True):
     steps: list[PlannedStep]
     nodes: dict[str, str]
     warnings: list[str]
+    adaptations: list[str] = []  # How the scenario is changed for this cluster.
+    too_few_nodes: str = ""  # What the scenario needs and how to get it; "" if the cluster has enough nodes.
+    real_nodes: list[RealNode] = []  # The nodes that are Ready and not cordoned.
+    control_plane: str = ""  # The node that runs the control plane, if there is exactly one.
+    images: list[str] = []  # Under the scenario's names.
+    milli_cpu: int = 0  # See `Requirements`.
+    cpu: CpuFit = CpuFit()
+    min_version: str = ""
 
     @property
     def impossible(self) -> list[str]:
@@ -66,19 +85,77 @@ class Plan(msgspec.Struct, frozen=True):
         return [f"step {step.number} ({step.when}): {why}" for step in self.steps for why in step.disrupts]
 
 
+def fit_plan(loaded: Loaded, driver: Driver, cluster: Sequence[RealNode], tool: str) -> Plan:
+    """Plans the replay on a cluster with these nodes. `tool` is the program that created the cluster."""
+    settings = loaded.scenario.spec.replay
+    required = requirements_of(loaded)
+    names = node_names(loaded.scenario)
+    available = [node for node in cluster if node.is_available]
+    schedulable = [node for node in available if node.is_schedulable]
+    nodes = node_map(names, [node.object for node in schedulable], required.faulted_nodes, required.named_nodes)
+    control_planes = [node.name for node in cluster if is_control_plane(node.object)]
+    control_plane = control_planes[0] if len(control_planes) == 1 else ""
+    targets = {**nodes, CONTROL_PLANE: control_plane} if control_plane else nodes
+    cpu = CpuFit()
+    if settings.free_cpu is not None and nodes:
+        cpu = fit_cpu(milli(settings.free_cpu), schedulable, list(nodes.values()))
+    too_few_nodes = ""
+    if len(schedulable) < required.min_nodes or not set(required.named_nodes) <= set(nodes):
+        too_few_nodes = nodes_needed(required, len(schedulable), len(names), tool)
+    return msgspec.structs.replace(
+        make_plan(loaded, driver, targets, len(schedulable)),
+        nodes=nodes,
+        adaptations=adaptations_of(loaded, cpu),
+        too_few_nodes=too_few_nodes,
+        real_nodes=available,
+        control_plane=control_plane,
+        images=required.images,
+        milli_cpu=required.milli_cpu,
+        cpu=cpu,
+        min_version=settings.min_version,
+    )
+
+
+def nodes_needed(required: Requirements, present: int, written_for: int, tool: str) -> str:
+    """Says which nodes a scenario needs, and how to create them."""
+    problem = f"needs {number(required.min_nodes, 'schedulable node')}, and the cluster has {present}"
+    if present >= required.min_nodes:
+        problem = (
+            f"needs {number(len(required.faulted_nodes), 'worker node')}, since the control plane must keep running"
+        )
+    advice = MORE_NODES.get(tool, MORE_NODES["minikube"]).format(nodes=max(written_for, required.min_nodes))
+    return f"{problem}; {advice}"
+
+
+def adaptations_of(loaded: Loaded, cpu: CpuFit) -> list[str]:
+    """Describes what a replay changes in the scenario."""
+    found = []
+    for image, stand_in in loaded.scenario.spec.replay.stand_ins.items():
+        command = f" with the command `{shlex.join(stand_in.command)}`" if stand_in.command else ""
+        found.append(f"{stand_in.image}{command} stands in for {image}")
+    if cpu.percent < 100:
+        found.append(f"CPU requests are scaled to {cpu.percent}%, because the nodes have less free CPU than it expects")
+    if cpu.reserved_milli_cpu:
+        amounts = ", ".join(f"{amount}m on {node}" for node, amount in cpu.reserved_milli_cpu.items())
+        found.append(f"placeholder Pods reserve the CPU that the scenario does not expect to be free: {amounts}")
+    return found
+
+
 def make_plan(loaded: Loaded, driver: Driver, nodes: dict[str, str], present: int) -> Plan:
     """Plans all steps. `nodes` maps scenario node names to the cluster's; `present` is the cluster's node count."""
-    steps = [plan_step(loaded, driver, nodes, number, step) for number, step in enumerate(loaded.scenario.spec.steps)]
+    steps = [plan_step(loaded, driver, nodes, index, step) for index, step in enumerate(loaded.scenario.spec.steps)]
     return Plan(steps, nodes, warnings_of(loaded, present))
 
 
-def plan_step(loaded: Loaded, driver: Driver, nodes: dict[str, str], number: int, step: Step) -> PlannedStep:
+def plan_step(loaded: Loaded, driver: Driver, nodes: dict[str, str], index: int, step: Step) -> PlannedStep:
     """Plans one step."""
-    planned = PlannedStep(number, when_of(step), list(step.kubectl), [], [], [])
+    planned = PlannedStep(index, when_of(step), list(step.kubectl), [], [], [])
     for line in step.kubectl:
         check_command(loaded, parse_command(line), line, planned)
     if step.registry:
         planned.impossible.append("image registries can only be changed in a simulation")
+    if step.etcd:
+        planned.impossible.append("the etcd of a real cluster is never saved or restored")
     if step.fault is None:
         return planned
     verb = step.fault.verbs[0]
@@ -92,6 +169,8 @@ def plan_step(loaded: Loaded, driver: Driver, nodes: dict[str, str], number: int
         commands = driver.commands(operation, node) if node is not None else None
         if commands is None and driver.limit:
             planned.impossible.append(f"{operation.text}: {driver.name} cannot do that, since {driver.limit}")
+        elif node is None and operation.node == CONTROL_PLANE:
+            planned.impossible.append(f"{operation.text}: that needs a cluster with exactly one control-plane node")
         elif node is None:
             planned.impossible.append(f"{operation.text}: the cluster has no node to map to {operation.node}")
         elif commands is None:
@@ -105,8 +184,9 @@ def plan_step(loaded: Loaded, driver: Driver, nodes: dict[str, str], number: int
 def check_command(loaded: Loaded, command: Command, line: str, planned: PlannedStep) -> None:
     """Records in `planned` whether a kubectl command is impossible or affects the whole cluster."""
     verb = command.words[0]
+    own = ("", DEFAULT, *loaded.scenario.spec.replay.namespaces)
     namespace = command.flag("namespace")
-    if namespace not in ("", DEFAULT):
+    if namespace not in own:
         planned.impossible.append(
             f"kubectl {line}: a replay is limited to its own namespace and cannot use {namespace}"
         )
@@ -123,23 +203,29 @@ def check_command(loaded: Loaded, command: Command, line: str, planned: PlannedS
         planned.disrupts.append(f"kubectl {line}")
     for resource, where in written_resources(loaded, command):
         if resource == NAMESPACES:
-            planned.impossible.append(f"kubectl {line}: a replay uses one namespace and cannot create or change others")
+            if not where or where not in own:
+                planned.impossible.append(
+                    f"kubectl {line}: a replay can only create or change the namespaces in `replay.namespaces`"
+                )
         elif not resource.namespaced and verb not in NODE_VERBS:
             planned.disrupts.append(f"kubectl {line}: {resource.plural} are cluster-scoped")
-        elif where not in ("", DEFAULT):
+        elif where not in own:
             planned.impossible.append(
                 f"kubectl {line}: an object is in namespace {where}, outside the replay's namespace"
             )
 
 
 def written_resources(loaded: Loaded, command: Command) -> list[tuple[Resource, str]]:
-    """The kinds that a command writes, with the namespace if a manifest names one."""
+    """The kinds that a command writes, with the namespace that an object is in or that it is, if that is named."""
     if command.words[0] in LOOKING_VERBS:
         return []
     if command.flag("filename"):
-        manifests = [m for name in command.values("filename") for m in read_manifests(loaded.folder / name)]
-        found = [(BY_KIND.get((m.object["apiVersion"], m.object["kind"])), m.object) for m in manifests]
-        return [(row, obj["metadata"].get("namespace") or "") for row, obj in found if row is not None]
+        found = [(BY_KIND.get((obj["apiVersion"], obj["kind"])), obj) for obj in manifests_of(loaded, command)]
+        return [
+            (row, obj["metadata"].get("name" if row == NAMESPACES else "namespace") or "")
+            for row, obj in found
+            if row is not None
+        ]
     if command.words[0] not in TYPED_VERBS:
         return []
     words = command.verb.path[1:2] if command.words[0] == "create" else command.arguments
@@ -148,6 +234,9 @@ def written_resources(loaded: Loaded, command: Command) -> list[tuple[Resource, 
         if "/" in "".join(words[:1])
         else "".join(words[:1]).split(",")
     )
+    if len(kinds) == 1 and find_resource(kinds[0]) == NAMESPACES:
+        names = command.arguments if command.words[0] == "create" else words[0 if "/" in words[0] else 1 :]
+        return [(NAMESPACES, name.rpartition("/")[2]) for name in names if "=" not in name] or [(NAMESPACES, "")]
     # A kind that is not built in may be cluster-scoped.
     return [
         (find_resource(kind) or Resource("", "", kind, kind, kind in ("all", "token")), "") for kind in kinds if kind
@@ -162,12 +251,10 @@ def why_not_replayable(loaded: Loaded) -> str:
         return ""
     cluster = spec.cluster
     able = Driver("minikube", {**CONTAINERS, **MINIKUBE}, {"profile": "", "network": ""})
-    impossible = make_plan(loaded, able, {node: node for node in nodes}, len(nodes)).impossible
-    files = (name for step in spec.steps for line in step.kubectl for name in parse_command(line).values("filename"))
-    specs = (each.object.get("spec") or {} for name in files for each in read_manifests(loaded.folder / name))
-    largest = max(
-        (total_requests((each.get("template") or {}).get("spec") or each, "cpu") for each in specs), default=0
-    )
+    impossible = make_plan(loaded, able, {node: node for node in (*nodes, CONTROL_PLANE)}, len(nodes)).impossible
+    commands = (parse_command(line) for step in spec.steps for line in step.kubectl)
+    specs = pod_specs_in([manifests_of(loaded, command) for command in commands])
+    largest = max((total_requests(each, "cpu") for each in specs), default=0)
     reasons = {
         "it needs a highly available control plane": cluster.etcd_members > 1 or cluster.apiservers > 1,
         "it needs simulated image registries": cluster.registries,
@@ -178,7 +265,7 @@ def why_not_replayable(loaded: Loaded) -> str:
         f"it needs kubesim's addon {', '.join(cluster.addons)}": cluster.addons,
         "it shows traffic, which is only generated in a simulation": spec.traffic
         or any(step.packet for step in spec.steps),
-        "its Pods are sized to fill the simulated nodes": largest >= LARGE_MILLI_CPU,
+        "its Pods fill the simulated nodes, and it does not set `replay.freeCpu`": largest >= LARGE_MILLI_CPU,
     }
     return next((reason for reason, holds in reasons.items() if holds), "its author has not marked it replayable")
 
@@ -192,10 +279,9 @@ def warnings_of(loaded: Loaded, present: int) -> list[str]:
         found.append(f"the scenario is for {wanted} nodes, the cluster has {present}: placements may differ")
     if loaded.scenario.spec.traffic or any(step.packet is not None for step in loaded.scenario.spec.steps):
         found.append("connections and traffic are only generated in a simulation: these steps are skipped")
-    if spec.images:
+    if images := [image for image in spec.images if image not in loaded.scenario.spec.replay.stand_ins]:
         found.append(
-            f"containers of {', '.join(spec.images)} run the real images; the behavior defined in the scenario is "
-            "ignored"
+            f"containers of {', '.join(images)} run the real images; the behavior defined in the scenario is ignored"
         )
     if spec.scheduler_config:
         found.append("the scenario's scheduler configuration is ignored")

@@ -1,26 +1,31 @@
-"""Translates node and namespace names between a scenario and a real cluster.
+"""Translates the names of nodes, namespaces and stand-in images between a scenario and a real cluster.
 
 A scenario uses node-2 and the namespace `default`. On minikube that node is minikube-m02, and the replay has its own
 namespace. This transport translates every string of every object in both directions, so that commands, expectations and
-recordings are the same on both clusters. It also rejects writes outside the replay's namespace.
+recordings are the same on both clusters. It also rejects writes outside the replay's namespaces.
 """
 
 from __future__ import annotations
 
 import re
 from collections.abc import Mapping
+from copy import copy
 from typing import Any
 
 import msgspec
 import orjson
 
 from kubesim.api.errors import ForbiddenError
+from kubesim.api.image_names import normalised
+from kubesim.api.meta import field, with_fields
+from kubesim.api.quantity import milli
 from kubesim.api.resources import LEASES, NAMESPACES, Resource
 from kubesim.api.session import Session
 from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import Request, Response, Transport, WatchEvent, WatchStream
 from kubesim.interop.realcluster.journal import Journal
 from kubesim.interop.realcluster.safety import RUN_LABEL
+from kubesim.lessons.scenario.replay import StandIn
 
 DEFAULT = "default"
 NODE_LEASES = "kube-node-lease"
@@ -28,14 +33,25 @@ WRITES = ("create", "update", "patch", "delete", "deletecollection")
 QUESTIONS = "authorization.k8s.io"  # Reviews are POST requests, but change nothing.
 
 
+class Substitutions(msgspec.Struct, frozen=True):
+    """What a replay changes in a scenario's objects, besides the names of the nodes and of `default`."""
+
+    namespaces: Mapping[str, str] = {}  # The real names of the namespaces that the scenario creates.
+    stand_ins: Mapping[str, StandIn] = {}
+    cpu_percent: int = 100
+
+
+NO_SUBSTITUTIONS = Substitutions()
+
+
 class Renaming:
-    """Replaces names in strings. Only whole words match, and `-` and `.` count as part of a word."""
+    """Replaces names in strings. Only whole words match; `-` is part of a word, and so is a `.` inside one."""
 
     def __init__(self, names: Mapping[str, str]) -> None:
         self._names = {old: new for old, new in names.items() if old != new}
         words = "|".join(sorted(map(re.escape, self._names), key=len, reverse=True))
         # A namespace also appears in the kubelet's `web_NAMESPACE(uid)` and in `web.NAMESPACE.svc`.
-        places = rf"(?<![\w.-])(?:{words})(?![\w-])|(?<=_)(?:{words})(?=\()|(?<=\.)(?:{words})(?=\.svc)"
+        places = rf"(?<![\w.-])(?:{words})(?![\w-]|\.\w)|(?<=_)(?:{words})(?=\()|(?<![\w-])(?:{words})(?=\.svc)"
         self._pattern = re.compile(places) if words else None
 
     def text(self, text: str) -> str:
@@ -60,7 +76,7 @@ class RenamedTransport:
 
     def __init__(
         self, inner: Transport, nodes: Mapping[str, str], namespace: str, run: str, *, may_disrupt: bool,
-        journal: Journal | None = None, read_only: bool = False,
+        journal: Journal | None = None, read_only: bool = False, substitutions: Substitutions = NO_SUBSTITUTIONS,
     ) -> None:  # fmt: skip
         self._inner = inner
         self._namespace = namespace
@@ -69,8 +85,15 @@ class RenamedTransport:
         self._journal = journal
         self._read_only = read_only or not namespace
         self._out = Renaming(nodes)
-        back = {theirs: ours for ours, theirs in nodes.items()}
-        self._back = Renaming({**back, namespace: DEFAULT} if namespace else back)
+        self._substitutions = substitutions
+        self._namespaces = {DEFAULT: namespace, **substitutions.namespaces} if namespace else {}
+        names = {**nodes, **self._namespaces, **substitutions.namespaces}
+        for image, stand_in in substitutions.stand_ins.items():
+            names[image] = stand_in.image
+        back = {theirs: ours for ours, theirs in names.items()}
+        for image, stand_in in substitutions.stand_ins.items():
+            back[normalised(stand_in.image)] = normalised(image)  # As a container's status names it.
+        self._back = Renaming(back)
 
     async def request(self, request: Request) -> Response:
         """Sends any request except a watch."""
@@ -94,6 +117,12 @@ class RenamedTransport:
         """Opens a stream to a process through the API server."""
         return await self._inner.connect(self._outward(request))
 
+    def over(self, inner: Transport) -> RenamedTransport:
+        """The same translation and the same limits on another connection."""
+        other = copy(self)
+        other._inner = inner
+        return other
+
     def event(self, event: WatchEvent) -> WatchEvent:
         """An event with the scenario's names."""
         return WatchEvent(event.type, self._inward(event.stored))
@@ -104,20 +133,28 @@ class RenamedTransport:
             return
         if self._read_only:
             raise refusal(resource, "this connection is read-only")
-        if resource.namespaced and request.namespace not in (DEFAULT, self._namespace):
+        if resource.namespaced and request.namespace not in (*self._namespaces, self._namespace):
             raise refusal(resource, f'a replay may only write to its own namespace, not to "{request.namespace}"')
-        if is_cluster_wide(request) and not self._may_disrupt:
+        if resource == NAMESPACES and name_of(request) in self._namespaces:
+            if name_of(request) == DEFAULT and request.verb != "patch":
+                raise refusal(resource, "a replay's own namespace holds its journal, and can only be patched")
+        elif is_cluster_wide(request) and not self._may_disrupt:
             raise refusal(resource, "cluster-wide changes need --allow-disruption")
 
     def _outward(self, request: Request) -> Request:
         resource = request.resource
         options = request.options
-        body = self._in_our_namespace(self._out.json(request.body)) if self._namespace else request.body
+        name = self._out.text(request.name)
+        body = self._substituted(self._out.json(request.body)) if self._namespace else request.body
+        if resource == NAMESPACES:
+            name = self._namespaces.get(request.name, request.name)
+            if (given := field(body, "metadata.name")) in self._namespaces:
+                body = with_fields(body, {"name": self._namespaces[given]}, "metadata")
         if request.verb == "create" and not resource.namespaced and isinstance(body, dict) and not request.name:
             body = with_run_label(body, self._run)
         return msgspec.structs.replace(
             request,
-            name=self._out.text(request.name),
+            name=name,
             namespace=self._namespace_of(request),
             body=body,
             options=msgspec.structs.replace(
@@ -141,15 +178,25 @@ class RenamedTransport:
             return given
         if resource == LEASES and not given:
             return NODE_LEASES
-        return self._namespace if given in ("", DEFAULT) else given
+        return self._namespaces.get(given or DEFAULT, given)
 
-    def _in_our_namespace(self, value: Any, key: str = "") -> Any:
-        """Replaces the namespace `default` in a body with the replay's namespace."""
-        if isinstance(value, dict):
-            return {name: self._in_our_namespace(part, name) for name, part in value.items()}
+    def _substituted(self, value: Any, key: str = "") -> Any:
+        """Replaces the namespaces, images and CPU amounts in a body with those of the replay."""
         if isinstance(value, list):
-            return [self._in_our_namespace(part, key) for part in value]
-        return self._namespace if value == DEFAULT and key in ("namespace", "namespaces") else value
+            return [self._substituted(part, key) for part in value]
+        if isinstance(value, str) and key in ("namespace", "namespaces"):
+            return self._namespaces.get(value, value)
+        if not isinstance(value, dict):
+            return value
+        result = {name: self._substituted(part, name) for name, part in value.items()}
+        if stand_in := self._substitutions.stand_ins.get(str(value.get("image"))):
+            result["image"] = stand_in.image
+            if stand_in.command:
+                result["command"] = stand_in.command
+        percent = self._substitutions.cpu_percent
+        if key in ("requests", "limits") and value.get("cpu") and percent < 100:
+            result["cpu"] = f"{milli(value['cpu']) * percent // 100}m"
+        return result
 
     def _inward(self, stored: Stored) -> Stored:
         obj: Object = self._back.json(stored.object)
@@ -178,6 +225,11 @@ def is_cluster_wide(request: Request) -> bool:
     return request.verb in WRITES and not resource.namespaced and resource.group != QUESTIONS
 
 
+def name_of(request: Request) -> str:
+    """The name of the object that a request creates or changes."""
+    return request.name or str(field(request.body, "metadata.name") or "")
+
+
 def with_run_label(obj: Object, run: str) -> Object:
     """Adds the replay's label to a cluster-scoped object, so that the cleanup can find it."""
     metadata = obj.get("metadata") or {}
@@ -187,18 +239,3 @@ def with_run_label(obj: Object, run: str) -> Object:
 def refusal(resource: Resource, why: str) -> ForbiddenError:
     """The error for a rejected write."""
     return ForbiddenError(f"{resource.qualified}: {why}")
-
-
-def node_map(scenario: list[str], cluster: list[Object]) -> dict[str, str]:
-    """Maps scenario nodes to cluster nodes: by equal names if possible, otherwise workers first."""
-    present = [node["metadata"]["name"] for node in cluster]
-    if set(scenario) <= set(present):
-        return {name: name for name in scenario}
-    workers = sorted(cluster, key=lambda node: (is_control_plane(node), node["metadata"]["name"]))
-    return dict(zip(scenario, (node["metadata"]["name"] for node in workers), strict=False))
-
-
-def is_control_plane(node: Object) -> bool:
-    """Whether a node runs the control plane, which a scenario should avoid disrupting."""
-    labels = node["metadata"].get("labels") or {}
-    return "node-role.kubernetes.io/control-plane" in labels or "node-role.kubernetes.io/master" in labels

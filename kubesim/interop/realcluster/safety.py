@@ -121,6 +121,7 @@ ALWAYS = (
     Permission("list", EVENTS, "default"),
     Permission("list", SERVICES, "default"),
     Permission("create", PODS),
+    Permission("list", PODS),
     Permission("watch", PODS),
     Permission("create", DEPLOYMENTS),
 )

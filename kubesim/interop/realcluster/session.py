@@ -18,24 +18,36 @@ from typing import Self
 import msgspec
 
 from kubesim.api.errors import ApiError, NotFoundError, TransportError
-from kubesim.api.resources import NAMESPACES, NODES, SERVICE_ACCOUNTS
+from kubesim.api.front import Login
+from kubesim.api.resources import NAMESPACES, NODES, PODS, SERVICE_ACCOUNTS
+from kubesim.api.stored import Object
 from kubesim.client.client import Client
 from kubesim.client.http import HttpTransport
 from kubesim.client.kubeconfig import Access
+from kubesim.history.compare.recorded_run import REPLAY
 from kubesim.history.recording import Lines
 from kubesim.interop.realcluster import cleanup as cleaning
 from kubesim.interop.realcluster import safety
-from kubesim.interop.realcluster.cluster_time import ServerVersion, adopt_cluster_time, get_server_version, skew_warning
+from kubesim.interop.realcluster.cluster_time import (
+    REPLAY_SKEW_MAX,
+    ServerVersion,
+    adopt_cluster_time,
+    get_server_version,
+    skew_warning,
+)
 from kubesim.interop.realcluster.drivers import CommandFailedError, Driver, choose, operations
-from kubesim.interop.realcluster.drivers.driver import CONTROL_PLANE, KUBELET, LINK, NODE, run_command
-from kubesim.interop.realcluster.errors import RealClusterError
+from kubesim.interop.realcluster.drivers.driver import CONTROL_PLANE, LINK, NODE, run_command
+from kubesim.interop.realcluster.errors import RealClusterError, UnsuitableClusterError
+from kubesim.interop.realcluster.fitting import are_hollow, node_spec, real_nodes
 from kubesim.interop.realcluster.journal import Journal, NodeBefore, repair_patch
-from kubesim.interop.realcluster.plan import Plan, make_plan
-from kubesim.interop.realcluster.renaming import node_map
+from kubesim.interop.realcluster.plan import Plan, fit_plan
+from kubesim.interop.realcluster.preparation import Pull, missing_images, pull_images, reserve_cpu
+from kubesim.interop.realcluster.renaming import Substitutions
 from kubesim.interop.realcluster.safety import check_permissions
 from kubesim.interop.realcluster.stage import USER_AGENT, RealStage
+from kubesim.kubectl.remote import access_of
 from kubesim.lessons.scenario import Line, Loaded, RunResult
-from kubesim.lessons.scenario.load import node_names
+from kubesim.lessons.scenario.expectations import TrackedExpectation
 from kubesim.lessons.scenario.runner import StagedRun
 from kubesim.lessons.scenario.schema import Fault
 from kubesim.sim import Simulation, Tasks
@@ -43,6 +55,7 @@ from kubesim.sim import Simulation, Tasks
 ACCOUNT_SECONDS_MAX = 60.0
 LOST_SECONDS_MAX = 30.0  # A run is aborted after this many real seconds without an API server.
 SUFFIX_DIGITS = 5
+LABEL_LENGTH_MAX = 63
 POLL_SECONDS = 0.2
 
 
@@ -71,6 +84,7 @@ class Session:
         self._tell = tell
         self._transport = HttpTransport(access)
         self.client = Client(self._transport, USER_AGENT)
+        self._connections = [self._transport]
         self._namespace = ""
         self._journal: Journal | None = None
         self._stopped: dict[str, NodeBefore] = {}  # The powered-off nodes, with their earlier state.
@@ -80,7 +94,7 @@ class Session:
     async def __aenter__(self) -> Self:
         try:
             self.version = await get_server_version(self._transport)
-            if warning := skew_warning(self.version, any_version=self.options.any_version):
+            if warning := skew_warning(self.version, any_version=self.options.any_version, skew_max=REPLAY_SKEW_MAX):
                 self._tell(f"warning: {warning}")
             self.speed = await adopt_cluster_time(self._sim, self._transport)
         except BaseException:
@@ -98,7 +112,8 @@ class Session:
         finally:
             if self._watchdog is not None:
                 self._watchdog.cancel()
-            await self._transport.close()
+            for transport in self._connections:
+                await transport.close()
 
     # -- before -----------------------------------------------------------------------------------------
 
@@ -106,20 +121,30 @@ class Session:
         """Plans the replay of a scenario on this cluster."""
         try:
             nodes = [item.object for item in (await self.client.list(NODES)).items]
-        except ApiError as error:
-            raise RealClusterError(f"the nodes of the cluster cannot be read: {error.message}") from None
-        return make_plan(loaded, self.driver, node_map(node_names(loaded.scenario), nodes), len(nodes))
+            pods = [item.object for item in (await self.client.list(PODS)).items]
+        except (ApiError, TransportError) as error:
+            raise RealClusterError(f"the nodes of the cluster cannot be read: {error}") from None
+        return fit_plan(loaded, self.driver, real_nodes(nodes, pods), safety.kind_of(self.access))
 
     async def check(self, plan: Plan) -> None:
         """Raises RealClusterError if the plan is impossible or not allowed."""
+        if plan.too_few_nodes and not self.options.skip_impossible:
+            raise UnsuitableClusterError(f"this scenario {plan.too_few_nodes}", plan.too_few_nodes)
+        if plan.min_version and not self.options.any_version and self.version.is_older_than(plan.min_version):
+            needs = f"needs Kubernetes {plan.min_version} or later"
+            raise UnsuitableClusterError(f"this scenario {needs}, and the cluster is {self.version.text}", needs)
+        if not plan.cpu.percent:
+            raise UnsuitableClusterError("other Pods have requested all the CPU of a node", "needs more free CPU")
         if plan.impossible and not self.options.skip_impossible:
-            raise RealClusterError(
+            raise UnsuitableClusterError(
                 "this scenario cannot be replayed on this cluster: " + "; ".join(plan.impossible)
-                + " (--skip-impossible skips these steps, --driver chooses another driver)"
+                + " (--skip-impossible skips these steps, --driver chooses another driver)",
+                plan.impossible[0],
             )  # fmt: skip
         if plan.disrupts and not self.options.allow_disruption:
-            raise RealClusterError(
-                "these steps affect the whole cluster, so they need --allow-disruption: " + "; ".join(plan.disrupts)
+            raise UnsuitableClusterError(
+                "these steps affect the whole cluster, so they need --allow-disruption: " + "; ".join(plan.disrupts),
+                "needs --allow-disruption",
             )
         await check_permissions(self.client, self.access, cluster_wide=bool(plan.disrupts))
 
@@ -136,11 +161,21 @@ class Session:
         """Replays the scenario in its own namespace."""
         suffix = self._sim.chance.uid().replace("-", "")[:SUFFIX_DIGITS]
         run = f"{loaded.scenario.metadata.name}-{suffix}"
-        await self._make_namespace(safety.run_namespace(loaded.scenario.metadata.name, suffix), run)
+        self._namespace = safety.run_namespace(loaded.scenario.metadata.name, suffix)
+        await self._create_namespace(self._namespace, run, {safety.OWNER_ANNOTATION: cleaning.owner()})
+        self._journal = Journal(self.client, self._namespace, self.driver.name)
+        settings = loaded.scenario.spec.replay
+        real_images = {
+            image: settings.stand_ins[image].image if image in settings.stand_ins else image for image in plan.images
+        }
+        failed_pulls = await self._prepare(plan, list(real_images.values()), run)
+        namespaces = {name: self._related_namespace(name) for name in settings.namespaces}
         stage = RealStage(
             self._sim, self._transport, plan.nodes, self._namespace, run,
             may_disrupt=self.options.allow_disruption, journal=self._journal,
+            substitutions=Substitutions(namespaces, settings.stand_ins, plan.cpu.percent),
         )  # fmt: skip
+        stage.client.make_transport = lambda login: stage.transport.over(self._connect_as(login))
         async with Tasks("stage") as tasks:
             tasks.spawn(stage.observer.run(), "observer")
             await stage.observer.wait_synced()
@@ -149,10 +184,38 @@ class Session:
                 everything=everything,
             )  # fmt: skip
             played.server = self.version.text
+            played.recording_meta = {REPLAY: describe_replay(plan, real_images, failed_pulls)}
             for entry in played.judged:
-                if entry.kind in ("eventually", "stays"):
-                    entry.by_seconds += self.options.slack_seconds
-            return await self._until_lost(tasks.spawn(played.play(), "play"))
+                allow_slack(entry, self.options.slack_seconds, loaded.scenario.spec.until)
+            # Not one of `tasks`, whose exceptions end the event loop: a rejected step is an ordinary error.
+            return await self._until_lost(asyncio.ensure_future(played.play()))
+
+    async def _prepare(self, plan: Plan, images: list[str], run: str) -> list[Pull]:
+        """Pulls the images and reserves surplus CPU. Returns the pulls that failed."""
+        schedulable = [node for node in plan.real_nodes if node.is_schedulable]
+        pulls = [] if are_hollow(plan.real_nodes) else missing_images(schedulable, images)
+        if not pulls and not plan.cpu.reserved_milli_cpu:
+            return []
+        assert self._journal is not None, "the journal is created with the namespace"
+        namespace = self._related_namespace("setup")
+        try:
+            await self._journal.about_to_create(NAMESPACES, namespace)
+            await self._create_namespace(namespace, run, {})
+            await reserve_cpu(self.client, namespace, plan.cpu.reserved_milli_cpu)
+            return await pull_images(self.client, namespace, pulls, self._tell) if pulls else []
+        except (ApiError, TransportError) as error:
+            raise RealClusterError(f"the nodes cannot be prepared for the replay: {error}") from None
+
+    def _connect_as(self, login: Login) -> HttpTransport:
+        """A connection for a step that impersonates a user, as with `kubectl --as`."""
+        transport = HttpTransport(access_of(login, self.access))
+        transport.patience = self._transport.patience
+        self._connections.append(transport)
+        return transport
+
+    def _related_namespace(self, name: str) -> str:
+        """The real name of another namespace of this replay."""
+        return f"{self._namespace}-{name}"[:LABEL_LENGTH_MAX].rstrip("-")
 
     async def _until_lost(self, playing: asyncio.Task[RunResult]) -> RunResult:
         """Waits for the result, unless the cluster becomes unreachable first."""
@@ -170,7 +233,7 @@ class Session:
     async def _inject(self, plan: Plan, fault: Fault) -> None:
         """Injects a fault with the driver's commands. Unsupported faults were reported earlier."""
         for operation in operations(fault) or ():
-            node = plan.nodes.get(operation.node, "")
+            node = plan.control_plane if operation.node == CONTROL_PLANE else plan.nodes.get(operation.node, "")
             commands = self.driver.commands(operation, node) if node else None
             if commands is None:
                 self._tell(f"left out: {operation.text}")
@@ -179,9 +242,8 @@ class Session:
             if operation.what == NODE and operation.verb in ("crash", "stop"):
                 self._stopped[node] = await self._journal.look(node)
             await self._journal.about_to_act(operation._replace(node=node))
-            name = f"kubelet/{operation.node}" if operation.what == KUBELET else operation.node
             link = {"target": CONTROL_PLANE} if operation.what == LINK else {}
-            self._sim.trace.emit("fault", verb=operation.verb, name=name, **link)
+            self._sim.trace.emit("fault", verb=operation.verb, name=operation.target, **link)
             for command in commands:
                 try:
                     await run_command(command)
@@ -200,16 +262,10 @@ class Session:
             self._tell(f"node {name} rejoined as a new Node object: restoring its labels, taints and cordon")
             await self.client.merge_patch(NODES, name, patch)
 
-    async def _make_namespace(self, name: str, run: str) -> None:
-        metadata = {
-            "name": name,
-            "labels": {safety.RUN_LABEL: run},
-            "annotations": {safety.OWNER_ANNOTATION: cleaning.owner()},
-        }
-        self._namespace = name
+    async def _create_namespace(self, name: str, run: str, annotations: dict[str, str]) -> None:
+        metadata = {"name": name, "labels": {safety.RUN_LABEL: run}, "annotations": annotations}
         try:
             await self.client.create(NAMESPACES, {"apiVersion": "v1", "kind": "Namespace", "metadata": metadata})
-            self._journal = Journal(self.client, name, self.driver.name)
             async with asyncio.timeout(ACCOUNT_SECONDS_MAX):
                 await self._account_of(name)
         except TimeoutError:
@@ -257,3 +313,23 @@ class Session:
     def _give_up(self) -> None:
         if not self._lost.done():
             self._lost.set_result(None)
+
+
+def allow_slack(entry: TrackedExpectation, seconds: float, until: float) -> None:
+    """Lets the change that an expectation waits for happen later. At least half of a time window is still checked."""
+    if entry.kind in ("eventually", "stays"):
+        entry.by_seconds = min(entry.by_seconds + seconds, until)
+    elif entry.from_seconds:
+        entry.from_seconds += min(seconds, (entry.by_seconds - entry.from_seconds) / 2)
+
+
+def describe_replay(plan: Plan, real_images: dict[str, str], failed_pulls: list[Pull]) -> Object:
+    """Describes the real nodes and the adaptations for the recording. `simulated_counterpart` reads this."""
+    names = {real: name for name, real in plan.nodes.items()}
+    nodes = []
+    # With --skip-impossible, the simulated side needs the scenario's own nodes for the skipped steps.
+    for node in () if plan.too_few_nodes else plan.real_nodes:
+        cached = [image for image, real in real_images.items() if (node.name, real) not in failed_pulls]
+        nodes.append(node_spec(node, names.get(node.name, node.name), plan.cpu, cached))
+    nodes.sort(key=lambda node: node["name"])
+    return {"nodes": nodes, "hollow": are_hollow(plan.real_nodes), "adaptations": [*plan.warnings, *plan.adaptations]}

@@ -17,7 +17,7 @@ from kubesim.client.informer import Informers
 from kubesim.cluster import NotReachedError
 from kubesim.history.recording.observer import RECORDED, Change, Observer
 from kubesim.interop.realcluster.journal import Journal
-from kubesim.interop.realcluster.renaming import DEFAULT, RenamedTransport
+from kubesim.interop.realcluster.renaming import DEFAULT, NO_SUBSTITUTIONS, RenamedTransport, Substitutions
 from kubesim.sim import Simulation, Tasks
 
 USER_AGENT = "kubesim"
@@ -30,19 +30,24 @@ class NamespaceObserver(Observer):
 
     def __init__(
         self, sim: Simulation, client: Client, whole: Client, *, is_default: bool,
-        resources: Iterable[Resource] = OBSERVED,
+        resources: Iterable[Resource] = OBSERVED, more_namespaces: Iterable[str] = (),
     ) -> None:  # fmt: skip
-        self._beside = Informers(sim, whole)  # For the real cluster's `default` namespace.
+        self._beside = Informers(sim, whole)  # For the other namespaces of the real cluster.
         super().__init__(sim, client, resources)
+        for namespace in more_namespaces:
+            self._follow_beside(NAMESPACES, "", f"metadata.name={namespace}")
+            for resource in OBSERVED:
+                if resource.namespaced:
+                    self._follow_beside(resource, namespace)
         if is_default:
             return  # These objects are already watched.
-        self._follow_beside(EVENTS, "involvedObject.kind=Node")
+        self._follow_beside(EVENTS, DEFAULT, "involvedObject.kind=Node")
         for resource in (SERVICES, ENDPOINTS, ENDPOINT_SLICES):
-            self._follow_beside(resource, "metadata.name=kubernetes")
+            self._follow_beside(resource, DEFAULT, "metadata.name=kubernetes")
 
-    def _follow_beside(self, resource: Resource, field_selector: str) -> None:
-        """Watches objects that a scenario expects in its namespace, but that are in the real `default` namespace."""
-        self._beside.of(resource, namespace="default", field_selector=field_selector).add_handler(
+    def _follow_beside(self, resource: Resource, namespace: str, field_selector: str = "") -> None:
+        """Watches objects of a scenario that are outside the replay's namespace. `namespace` is the real name."""
+        self._beside.of(resource, namespace=namespace, field_selector=field_selector).add_handler(
             on_add=lambda new: self._add(ADDED, resource, None, new),
             on_update=lambda old, new: self._add(MODIFIED, resource, old, new),
             on_delete=lambda last: self._add(DELETED, resource, last, last),
@@ -66,16 +71,19 @@ class RealStage:
     def __init__(
         self, sim: Simulation, transport: Transport, nodes: dict[str, str], namespace: str, run: str, *,
         may_disrupt: bool, journal: Journal | None = None, read_only: bool = False,
+        substitutions: Substitutions = NO_SUBSTITUTIONS,
     ) -> None:  # fmt: skip
         self.sim = sim
         self.transport = RenamedTransport(
-            transport, nodes, namespace, run, may_disrupt=may_disrupt, journal=journal, read_only=read_only
-        )
-        whole = RenamedTransport(transport, nodes, "", run, may_disrupt=False)
+            transport, nodes, namespace, run, may_disrupt=may_disrupt, journal=journal, read_only=read_only,
+            substitutions=substitutions,
+        )  # fmt: skip
+        whole = RenamedTransport(transport, nodes, "", run, may_disrupt=False, substitutions=substitutions)
         self.client = Client(self.transport, USER_AGENT, field_manager="")
         self.observer: Observer = NamespaceObserver(
-            sim, self.client, Client(whole, USER_AGENT), is_default=namespace == DEFAULT
-        )
+            sim, self.client, Client(whole, USER_AGENT), is_default=namespace == DEFAULT,
+            more_namespaces=substitutions.namespaces.values(),
+        )  # fmt: skip
 
     async def run_until(self, holds: Callable[[], bool], *, timeout_seconds: float, what: str) -> None:
         """Waits until `holds()`, checked after every change. Raises NotReachedError after `timeout_seconds`."""

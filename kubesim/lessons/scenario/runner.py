@@ -142,6 +142,7 @@ class StagedRun:
         self._judging = False
         self._counted: list[TrafficExpectation] = []
         self._ticked: set[int] = set()  # Expectations that have been reported as met.
+        self.recording_meta: Object = {}  # More entries for the first line of the recording.
         self.wait_for_answer: Callable[[Question], Awaitable[None]] | None = None
 
     async def play(self) -> RunResult:
@@ -386,7 +387,7 @@ class StagedRun:
         meta = {"scenario": about, "server": self.server, "seed": self.seed, "start": self.stage.sim.clock.timestamp()}
         if self._is_imported:
             meta[IMPORTED] = Source.COPY
-        self._writer = RecordingWriter(self._trace_to, self.stage.sim.trace, meta)
+        self._writer = RecordingWriter(self._trace_to, self.stage.sim.trace, meta | self.recording_meta)
         nodes = len(self.stage.observer.latest.get("Node", ()))
         self._records_heartbeats = nodes <= HEARTBEAT_NODES_MAX and spec.until <= HEARTBEAT_RUN_SECONDS_MAX
         for known in self.stage.observer.initial():

@@ -20,6 +20,7 @@ from kubesim.lessons.scenario.model import Model
 from kubesim.lessons.scenario.packets import PacketStep
 from kubesim.lessons.scenario.questions import Questions
 from kubesim.lessons.scenario.registries import RegistryActions
+from kubesim.lessons.scenario.replay import ReplaySettings
 from kubesim.lessons.scenario.values import Lines, Quantity, Seconds
 
 NODE_NAME = r"^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$"
@@ -380,6 +381,7 @@ class Spec(Model):
     tags: list[str] = Field(default=[], description="Kubernetes terms to search for, such as CrashLoopBackOff or RBAC.")
     about: str = Field("", description="A paragraph or two that are shown before the run.")
     replayable: bool = Field(False, description="Whether it makes sense on a real cluster, too.")
+    replay: ReplaySettings = Field(default_factory=ReplaySettings, description="What it needs on a real cluster.")
     seed: int = Field(1, description="The random seed. The same seed gives an identical run.")
     cluster: ClusterSpec = Field(default_factory=ClusterSpec, description="Default: three nodes.")
     until: Seconds = Field(description="How long the run lasts.")

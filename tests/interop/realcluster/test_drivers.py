@@ -31,7 +31,8 @@ def access(context: str, **fields: str) -> Access:
         ({"repair": ("apiserver", "kubelet/node-2")}, [Operation(LINK, "repair", "node-2")]),
         ({"partition": ("node-1", "node-2")}, None),
         ({"partition": ("node-1", "control-plane"), "oneWay": True}, None),
-        ({"crash": "scheduler"}, None),
+        ({"crash": "scheduler"}, [Operation("scheduler", "crash", "control-plane")]),
+        ({"crash": "apiserver"}, None),
         ({"crash": "control-plane"}, None),
         ({"skew": "node-1", "seconds": 5}, None),
         ({"slow": ("node-1", "control-plane"), "latency": "1s"}, None),
@@ -54,6 +55,15 @@ def test_what_was_broken_and_not_mended_is_undone_last_first() -> None:
     ]  # fmt: skip
 
 
+def static_pod_commands(on_node: str) -> dict[tuple[str, str], str]:
+    commands = {}
+    for name in ("scheduler", "controller-manager"):
+        paths = [f"/etc/kubernetes/manifests/kube-{name}.yaml", f"/etc/kubernetes/kube-{name}.yaml.stopped"]
+        commands[name, "crash"] = commands[name, "stop"] = f"{on_node} mv {paths[0]} {paths[1]}"
+        commands[name, "restart"] = f"{on_node} mv {paths[1]} {paths[0]}"
+    return commands
+
+
 EXPECTED = {
     "minikube": {
         (NODE, "crash"): "minikube node stop m02 -p minikube",
@@ -64,6 +74,7 @@ EXPECTED = {
         (KUBELET, "crash"): "minikube ssh -p minikube -n m02 -- sudo systemctl stop kubelet",
         (KUBELET, "stop"): "minikube ssh -p minikube -n m02 -- sudo systemctl stop kubelet",
         (KUBELET, "restart"): "minikube ssh -p minikube -n m02 -- sudo systemctl start kubelet",
+        **static_pod_commands("minikube ssh -p minikube -n m02 -- sudo"),
         (NODE, "pause"): "docker pause m02",
         (NODE, "resume"): "docker unpause m02",
     },
@@ -75,6 +86,10 @@ EXPECTED = {
         (NODE, "resume"): "docker unpause m02",
         (LINK, "partition"): "docker network disconnect kind m02",
         (LINK, "repair"): "docker network connect kind m02",
+        (KUBELET, "crash"): "docker exec m02 systemctl stop kubelet",
+        (KUBELET, "stop"): "docker exec m02 systemctl stop kubelet",
+        (KUBELET, "restart"): "docker exec m02 systemctl start kubelet",
+        **static_pod_commands("docker exec m02"),
     },
     "k3d-lab": {
         (LINK, "partition"): "docker network disconnect k3d-lab m02",

@@ -20,7 +20,7 @@ def plan(name: str, context: str = "minikube", present: int = 3) -> Plan:
     loaded = load_scenario(library()[name])
     driver = choose("auto", Access(context, "c", "u", "https://127.0.0.1:1"))
     names = node_names(loaded.scenario)
-    return make_plan(loaded, driver, {node: f"m-{node}" for node in names[:present]}, present)
+    return make_plan(loaded, driver, {node: f"m-{node}" for node in (*names[:present], "control-plane")}, present)
 
 
 @pytest.mark.parametrize("name", REPLAYABLE)

@@ -11,7 +11,8 @@ from kubesim.api.resources import EVENTS, LEASES, NAMESPACES, NODES, PODS, PRIOR
 from kubesim.api.stored import Stored
 from kubesim.api.wire import Options, Request, Response
 from kubesim.client.client import Client
-from kubesim.interop.realcluster.renaming import RenamedTransport, Renaming, node_map
+from kubesim.interop.realcluster.fitting import node_map
+from kubesim.interop.realcluster.renaming import RenamedTransport, Renaming
 
 NODES_OF = {"node-1": "minikube", "node-2": "minikube-m02"}
 OURS = "kubesim-x-abc12"

@@ -264,7 +264,7 @@ IMPOSSIBLE = """\
     - {at: 2s, kubectl: create namespace b}
     - {at: 3s, kubectl: delete pods --all -A}
     - {at: 4s, kubectl: apply -f elsewhere.yaml}
-    - {at: 5s, fault: {crash: scheduler}}
+    - {at: 5s, fault: {crash: apiserver}}
     - {at: 6s, fault: {slow: [node-1, control-plane], latency: 1s}}
     - {at: 7s, registry: {down: docker.io}}
 """
@@ -282,7 +282,7 @@ def test_a_plan_names_every_step_that_cannot_be_taken(tmp_path: Path) -> None:
             reasons = [why.partition(": ")[2] for why in plan.impossible]
             assert len(reasons) == 7, reasons
             assert [step.number for step in plan.steps if step.impossible] == list(range(7))
-            assert reasons[4] == "the fault crash of scheduler cannot be injected into a real cluster"
+            assert reasons[4] == "the fault crash of apiserver cannot be injected into a real cluster"
 
     play(main)
 
@@ -330,6 +330,7 @@ def test_a_cluster_that_disappears_in_the_middle_is_given_up_and_the_commands_ar
                 f"  sh -c 'echo restart node-2 >> {here.log}'",
                 "  kubectl --context kind-test uncordon node-1",
                 "  kubectl --context kind-test uncordon node-2",
+                f"  kubectl --context kind-test delete namespaces {namespace}-setup",
                 "  kubectl --context kind-test delete priorityclasses high",
                 f"  kubectl --context kind-test delete namespace {namespace}",
                 "or: kubesim replay --clean-up --context kind-test",

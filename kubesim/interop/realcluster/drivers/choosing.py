@@ -14,7 +14,15 @@ from kubesim.api import go_yaml
 from kubesim.api.files import read_file
 from kubesim.client.kubeconfig import Access
 from kubesim.interop.realcluster import safety
-from kubesim.interop.realcluster.drivers.driver import KUBELET, LINK, NODE, Driver, Templates
+from kubesim.interop.realcluster.drivers.driver import (
+    COMPONENTS,
+    KUBELET,
+    LINK,
+    NODE,
+    Driver,
+    Templates,
+    kubeadm_templates,
+)
 from kubesim.interop.realcluster.drivers.minikube import LIMITS, machines_of, templates_for
 from kubesim.interop.realcluster.errors import RealClusterError
 
@@ -30,7 +38,7 @@ def choose(wanted: str, access: Access) -> Driver:
         machines = machines_of(access.context, os.environ)
         return Driver(name, templates_for(machines), {"profile": access.context}, LIMITS.get(machines, ""))
     if name == safety.KIND:
-        return Driver(name, CONTAINERS, {"network": "kind"})
+        return Driver(name, {**CONTAINERS, **kubeadm_templates("docker exec {node}")}, {"network": "kind"})
     if name == safety.K3D:
         return Driver(name, CONTAINERS, {"network": access.context})
     if name == safety.KUBESIM:
@@ -87,6 +95,7 @@ VERBS = {
     NODE: ("crash", "stop", "restart", "pause", "resume"),
     KUBELET: ("crash", "stop", "restart"),
     LINK: ("partition", "repair"),
+    **dict.fromkeys(COMPONENTS, ("crash", "stop", "restart")),
 }
 FIELDS = ("node", "context")
 

@@ -20,6 +20,7 @@ CONTROL_PLANE = "control-plane"
 NODE = "node"
 KUBELET = "kubelet"
 LINK = "link"
+COMPONENTS = ("scheduler", "controller-manager")  # Their node is CONTROL_PLANE.
 # The action that undoes each fault at the end of a run.
 UNDOES = {"crash": "restart", "stop": "restart", "pause": "resume", "partition": "repair"}
 
@@ -29,15 +30,21 @@ Templates = Mapping[tuple[str, str], Sequence[str]]  # (NODE, "crash") → comma
 class Operation(NamedTuple):
     """One fault on one node."""
 
-    what: str  # NODE, KUBELET or LINK: between a node and the control plane.
+    what: str  # NODE, KUBELET, one of COMPONENTS, or LINK: between a node and the control plane.
     verb: str
     node: str
 
     @property
     def text(self) -> str:
         """The operation as a scenario writes it."""
-        name = f"{self.node}, {CONTROL_PLANE}" if self.what == LINK else self.node
-        return f"{self.verb} {'kubelet/' if self.what == KUBELET else ''}{name}"
+        return f"{self.verb} {self.target}" + (f", {CONTROL_PLANE}" if self.what == LINK else "")
+
+    @property
+    def target(self) -> str:
+        """`node-2`, `kubelet/node-2` or `scheduler`."""
+        if self.what in COMPONENTS:
+            return self.what
+        return f"{KUBELET}/{self.node}" if self.what == KUBELET else self.node
 
 
 class CommandFailedError(Exception):
@@ -61,13 +68,32 @@ class Driver(msgspec.Struct, frozen=True):
         return [[word.format(**fields) for word in shlex.split(line)] for line in lines]
 
 
+def kubeadm_templates(on_node: str) -> Templates:
+    """The commands that stop and start the components of a kubeadm cluster. `on_node` runs one as root on a node.
+
+    The scheduler and the controller manager are static Pods, which the kubelet stops when their manifest is moved away.
+    """
+    commands = {KUBELET: ("systemctl stop kubelet", "systemctl start kubelet")}
+    for component in COMPONENTS:
+        running = f"/etc/kubernetes/manifests/kube-{component}.yaml"
+        stopped = f"/etc/kubernetes/kube-{component}.yaml.stopped"
+        commands[component] = (f"mv {running} {stopped}", f"mv {stopped} {running}")
+    return {
+        (what, verb): (f"{on_node} {command}",)
+        for what, (stop, start) in commands.items()
+        for verb, command in (("crash", stop), ("stop", stop), ("restart", start))
+    }
+
+
 def operations(fault: Fault) -> list[Operation] | None:
     """The node operations for a fault; None if the fault cannot be injected into a real node."""
     verb = fault.verbs[0]
     value: Any = getattr(fault, verb)
     if verb in ("crash", "stop", "restart", "pause", "resume"):
+        if value in COMPONENTS:
+            return [Operation(value, verb, CONTROL_PLANE)]
         what, _, name = value.rpartition("/")
-        if what not in ("", KUBELET) or name in (CONTROL_PLANE, "apiserver", "scheduler", "controller-manager"):
+        if what not in ("", KUBELET) or name in (CONTROL_PLANE, "apiserver"):
             return None
         return [Operation(what or NODE, verb, name)]
     if verb in ("partition", "repair") and not fault.one_way:
@@ -91,20 +117,29 @@ def undo_of(done: Sequence[Operation]) -> list[Operation]:
 
 
 async def run_command(command: Sequence[str]) -> str:
-    """Runs a command and returns its output. Raises CommandFailedError if it fails."""
+    """Runs a command and returns its output. Raises CommandFailedError if it fails.
+
+    Ctrl-C does not reach the command, and the first cancellation waits for it to finish. An interrupted `minikube node
+    stop` would leave a node that still looks as if it were running, and that powers off after the cleanup.
+    """
     shown = shlex.join(command)
     try:
         process = await asyncio.create_subprocess_exec(
-            *command, stdin=asyncio.subprocess.DEVNULL, stdout=asyncio.subprocess.PIPE, stderr=asyncio.subprocess.STDOUT
-        )
+            *command, stdin=asyncio.subprocess.DEVNULL, stdout=asyncio.subprocess.PIPE,
+            stderr=asyncio.subprocess.STDOUT, process_group=0,
+        )  # fmt: skip
     except OSError as error:
         raise CommandFailedError(f"`{shown}` cannot be run ({error.strerror})") from None
+    output = asyncio.ensure_future(process.communicate())
     try:
-        printed, _ = await process.communicate()
+        printed, _ = await asyncio.shield(output)
     except asyncio.CancelledError:
-        if process.returncode is None:
-            process.terminate()
-            await process.wait()
+        try:
+            await output
+        finally:
+            if process.returncode is None:
+                process.terminate()
+                await process.wait()
         raise
     text = printed.decode(errors="replace").strip()
     if process.returncode:

@@ -13,18 +13,15 @@ from pathlib import Path
 
 import orjson
 
-from kubesim.interop.realcluster.drivers.driver import KUBELET, NODE, Templates
+from kubesim.interop.realcluster.drivers.driver import NODE, Templates, kubeadm_templates
 
-_SSH = "minikube ssh -p {profile} -n {node} -- sudo systemctl"
 MINIKUBE: Templates = {
     (NODE, "crash"): ("minikube node stop {node} -p {profile}",),
     (NODE, "stop"): ("minikube node stop {node} -p {profile}",),
     (NODE, "restart"): ("minikube node start {node} -p {profile}",),
     (NODE, "add"): ("minikube node add -p {profile}",),
     (NODE, "delete"): ("minikube node delete {node} -p {profile}",),
-    (KUBELET, "crash"): (f"{_SSH} stop kubelet",),
-    (KUBELET, "stop"): (f"{_SSH} stop kubelet",),
-    (KUBELET, "restart"): (f"{_SSH} start kubelet",),
+    **kubeadm_templates("minikube ssh -p {profile} -n {node} -- sudo"),
 }
 LIMITS = {"none": "with --driver=none its only node is this machine, and it has neither `node stop` nor `ssh`"}
 # minikube runs Podman as root by default.

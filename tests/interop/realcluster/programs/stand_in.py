@@ -21,12 +21,16 @@ ACCEPTED = {
         (rf"node delete (?P<node>{NODE}) -p {NODE}", "delete"),
         (rf"ssh -p {NODE} -n (?P<node>{NODE}) -- sudo systemctl stop kubelet", "stop"),
         (rf"ssh -p {NODE} -n (?P<node>{NODE}) -- sudo systemctl start kubelet", "start"),
+        (rf"ssh -p {NODE} -n {NODE} -- sudo mv \S+ \S+", ""),
     ),
     "docker": (
         (rf"pause (?P<node>{NODE})", "stop"),
         (rf"unpause (?P<node>{NODE})", "start"),
         (rf"stop(?: -t \d+)? (?P<node>{NODE})", "stop"),
         (rf"start (?P<node>{NODE})", "start"),
+        (rf"exec (?P<node>{NODE}) systemctl stop kubelet", "stop"),
+        (rf"exec (?P<node>{NODE}) systemctl start kubelet", "start"),
+        (rf"exec {NODE} mv \S+ \S+", ""),
         (rf"network disconnect {NODE} (?P<node>{NODE})", "stop"),
         (rf"network connect {NODE} (?P<node>{NODE})", "start"),
     ),
@@ -48,7 +52,7 @@ def main() -> int:
 
 def act(deed: str, node: str) -> int:
     profile = os.environ.get("STAND_IN_PROFILE")
-    if not profile:
+    if not profile or not deed:
         return 0
     command = [sys.executable, "-m", "kubesim.cli.main", "node", deed, *([node] if node else []), "-p", profile]
     return subprocess.run(command, check=False).returncode

@@ -1,0 +1,95 @@
+"""What a scenario needs from a real cluster: images, nodes and CPU. They are read from its steps and manifests."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from contextlib import suppress
+from typing import Any
+
+import msgspec
+import orjson
+
+from kubesim.api.stored import Object
+from kubesim.history.picture import total_requests
+from kubesim.kubectl import KubectlError, ManifestError, parse_command
+from kubesim.kubectl.command import Command
+from kubesim.kubectl.documents import step_manifests
+from kubesim.kubectl.terminal import StepTerminal
+from kubesim.lessons.scenario import Loaded
+from kubesim.lessons.scenario.load import node_names
+
+IMAGE_IN_PATCH = re.compile(r'"image"\s*:\s*"([^"]+)"')
+SURGE = 1.25  # The default maxSurge of a Deployment.
+
+
+class Requirements(msgspec.Struct, frozen=True):
+    """The needs of one scenario, under its own names."""
+
+    images: list[str]
+    named_nodes: list[str]  # The nodes that a step, a manifest or an expectation names.
+    faulted_nodes: list[str]  # The nodes that a fault targets. They must not run the control plane.
+    min_nodes: int  # The number of schedulable nodes.
+    milli_cpu: int  # An estimate of the most CPU that its Pods request at one time.
+
+
+def requirements_of(loaded: Loaded) -> Requirements:
+    """Reads the requirements of a scenario."""
+    spec = loaded.scenario.spec
+    commands = [parse_command(line) for step in spec.steps for line in step.kubectl]
+    manifests = [manifest for command in commands for manifest in manifests_of(loaded, command)]
+    nodes = node_names(loaded.scenario)
+    targets = {name.rpartition("/")[2] for step in spec.steps if step.fault for name in step.fault.names}
+    faulted = [node for node in nodes if node in targets]
+    checks = [each.check for each in spec.expect] + [step.when for step in spec.steps if step.when]
+    mentions = [manifests, [step.kubectl for step in spec.steps], [check.model_dump() for check in checks]]
+    words = set(re.findall(r"[\w.-]+", orjson.dumps(mentions, default=str).decode()))
+    named = [node for node in nodes if node in words or node in targets]
+    # A node that fails or is drained needs another one for its Pods.
+    moves_pods = bool(faulted) or any(command.words[0] == "drain" for command in commands)
+    min_nodes = max(spec.replay.min_nodes, len(named), min(len(nodes), 2) if moves_pods else 1)
+    images = [*images_in(manifests), *(image for command in commands for image in images_of_command(command))]
+    return Requirements(list(dict.fromkeys(images)), named, faulted, min_nodes, peak_milli_cpu(manifests, commands))
+
+
+def manifests_of(loaded: Loaded, command: Command) -> list[Object]:
+    """The objects in the files of a command. A step may expect an invalid file, and reports it when it runs."""
+    with suppress(KubectlError, ManifestError):
+        return [each.object for each in step_manifests(command, StepTerminal(loaded.folder, None, loaded.consent))]
+    return []
+
+
+def pod_specs_in(value: Any) -> Iterator[Object]:
+    """Yields the Pod specs at any depth of a JSON value."""
+    if isinstance(value, dict) and isinstance(value.get("containers"), list):
+        yield value
+    elif isinstance(value, dict | list):
+        for part in value.values() if isinstance(value, dict) else value:
+            yield from pod_specs_in(part)
+
+
+def images_in(manifests: list[Object]) -> Iterator[str]:
+    """Yields the images of all containers in the manifests."""
+    for spec in pod_specs_in(manifests):
+        for container in (*(spec.get("initContainers") or ()), *spec["containers"]):
+            if isinstance(container, dict) and isinstance(container.get("image"), str):
+                yield container["image"]
+
+
+def images_of_command(command: Command) -> list[str]:
+    """The images that `run`, `create`, `set image` or `patch` names."""
+    if command.verb.path == ("set", "image"):
+        return [word.partition("=")[2] for word in command.arguments if "=" in word]
+    patches = " ".join(command.flags.get("patch", ()))
+    return [*command.flags.get("image", ()), *IMAGE_IN_PATCH.findall(patches)]
+
+
+def peak_milli_cpu(manifests: list[Object], commands: list[Command]) -> int:
+    """Estimates the CPU requests with every workload at its largest size, during a rolling update."""
+    scaled_to = [int(count) for command in commands for count in command.flags.get("replicas", ()) if count.isdecimal()]
+    total = 0
+    for manifest in manifests:
+        with suppress(AttributeError, TypeError, ValueError):  # The API server will reject such a manifest.
+            replicas = max([(manifest.get("spec") or {}).get("replicas") or 1, *scaled_to])
+            total += replicas * sum(total_requests(spec, "cpu") for spec in pod_specs_in(manifest))
+    return round(total * SURGE)

@@ -1,0 +1,43 @@
+"""The scenario file's model of what a replay on a real cluster needs. A simulated run ignores it."""
+
+from __future__ import annotations
+
+from typing import Self
+
+from pydantic import Field, model_validator
+
+from kubesim.lessons.scenario.model import Model
+from kubesim.lessons.scenario.values import Quantity
+
+
+class StandIn(Model):
+    """A public image that runs on a real cluster in place of one that exists only in the simulation."""
+
+    image: str = Field(min_length=1, description="An image that the scenario does not use otherwise.")
+    command: list[str] = Field(default=[], description="Replaces the container's command.")
+
+
+class ReplaySettings(Model):
+    """How `kubesim replay` adapts the scenario to a real cluster."""
+
+    min_nodes: int = Field(
+        default=1, ge=1, description="The fewest nodes that it needs. Nodes that it names are always required."
+    )
+    min_version: str = Field(
+        default="", pattern=r"^(v1\.\d+)?$", description="The oldest Kubernetes release that can run it: `v1.35`."
+    )
+    free_cpu: Quantity | None = Field(
+        default=None,
+        description="For a scenario that fills its nodes: the CPU that must be free in total, whatever their size.",
+    )
+    stand_ins: dict[str, StandIn] = Field(default={}, description="Stand-ins, by the image that they replace.")
+    namespaces: list[str] = Field(
+        default=[], description="The namespaces that it creates. Each gets a temporary name on a real cluster."
+    )
+
+    @model_validator(mode="after")
+    def _distinct_stand_ins(self) -> Self:
+        images = [stand_in.image for stand_in in self.stand_ins.values()]
+        if len(set(images)) < len(images):
+            raise ValueError("each stand-in needs a different image or tag, so that recordings can tell them apart")
+        return self
