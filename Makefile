@@ -1,11 +1,11 @@
-# The developer interface: `make help` lists the targets. Needs git, make and Python 3.11 to 3.14.
+# The developer interface: `make help` lists the targets. Needs git, make and Python 3.11 or later.
 
 PYTHON ?= python3
 VENV := .venv
 BIN := $(VENV)/bin
 PIP := $(BIN)/python -m pip --disable-pip-version-check --quiet
 SOURCES := kubesim kubesim_fidelity tests benchmarks examples tools
-# Versions and hashes of everything that is installed here; `pip install kubesim` goes by pyproject.toml.
+# Versions and hashes of everything that is installed here; `pip install .` goes by pyproject.toml.
 LOCKED := --no-deps --require-hashes
 COMPILE := $(BIN)/uv --quiet pip compile --upgrade --no-annotate --custom-compile-command "make lock" pyproject.toml
 EVERYWHERE := --universal --generate-hashes --python-version 3.11
@@ -15,7 +15,7 @@ DEPENDENCY_TESTS := tests/api tests/apiserver/http tests/cli tests/client tests/
 JS_BIN := tools/js/node_modules/.bin
 CHECKED_JS = $(shell git grep --untracked -l '^// @ts-check' -- '*.js')
 
-.PHONY: help demo site quick test lint types layers unit slow js e2e kubelet nightly pythons newest bench reference screenshot fmt-js fmt lock clean
+.PHONY: help demo site quick test lint types layers unit slow js e2e kubelet windows nightly pythons newest bench reference screenshot fmt-js fmt lock clean
 .DEFAULT_GOAL := help
 
 help:  ## Show this list
@@ -23,7 +23,7 @@ help:  ## Show this list
 
 # Debian without the package python3-venv leaves half an environment behind.
 $(BIN)/python:
-	$(PYTHON) -c 'import sys; sys.exit(None if (3, 11) <= sys.version_info < (3, 15) else "kubesim needs Python 3.11 to 3.14; name one: make demo PYTHON=python3.13")'
+	$(PYTHON) -c 'import sys; sys.exit(None if sys.version_info >= (3, 11) else "kubesim needs Python 3.11 or later; name one: make demo PYTHON=python3.13")'
 	$(PYTHON) -m venv $(VENV) || { rm -rf $(VENV); exit 1; }
 
 $(VENV)/.run: $(BIN)/python pyproject.toml requirements/run.txt
@@ -76,6 +76,10 @@ e2e: $(VENV)/.dev  ## Tests with real programs: kubectl, helm, etcd, browsers
 
 kubelet: $(VENV)/.dev  ## A real kubelet with containerd joins a served cluster (needs root)
 	tools/own_node.sh $(BIN)/pytest -q tests/e2e/real_node.py
+
+windows: $(VENV)/.dev  ## Run the main commands with Python for Windows, under Wine (needs Debian, root and micromamba)
+	$(BIN)/kubesim run node-failure --quiet --no-ask --trace $(VENV)/linux-trace.jsonl
+	LINUX_TRACE=$(VENV)/linux-trace.jsonl tools/wine.sh -m pytest -v --noconftest tests/e2e/on_windows.py
 
 SCHEDULES ?= 10000
 KILLS ?= 200

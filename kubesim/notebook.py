@@ -25,6 +25,7 @@ import msgspec
 from kubesim.addons.catalogue import Addons
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
+from kubesim.extras import install_instruction
 from kubesim.history.answer_text import sections_of
 from kubesim.history.narration.events import Line
 from kubesim.history.narration.words import clock
@@ -191,7 +192,7 @@ class Cluster:
         try:
             import pandas
         except ImportError:
-            raise ImportError("frame needs pandas: pip install pandas") from None
+            raise ImportError(f"frame needs pandas; {install_instruction(['pandas'])}") from None
         objects = self.kubectl(f"get {what} -o name").objects
         table = pandas.json_normalize(objects).drop(columns="metadata.managedFields", errors="ignore")
         return table.set_axis(pandas.Index([each["metadata"]["name"] for each in objects], name="name"))

@@ -82,9 +82,11 @@ def read_cases(folder: Path, only: str = "") -> list[Case]:
             if re.search(only, path.stem):
                 data = (folder / f"timelines/{path.stem}.json").read_bytes()
                 text = folder / f"describe/{path.stem}.txt"
-                manifests = msgspec.convert(list(filter(None, yaml.safe_load_all(path.read_text()))), list[Object])
+                manifests = msgspec.convert(list(filter(None, yaml.safe_load_all(path.read_bytes()))), list[Object])
                 timelines = msgspec.json.decode(data, type=dict[str, list[Entry]])
-                found.append(Case(path.stem, manifests, timelines, text.read_text() if text.exists() else ""))
+                found.append(
+                    Case(path.stem, manifests, timelines, text.read_text(encoding="utf-8") if text.exists() else "")
+                )
     except (OSError, ValueError, re.error, yaml.YAMLError, msgspec.DecodeError) as error:
         raise CaseError(f"cannot read the cases of {folder}: {' '.join(str(error).split())}") from None
     if not found:

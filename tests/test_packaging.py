@@ -67,6 +67,7 @@ def test_the_wheel_holds_what_it_needs_and_no_more(wheel: Path) -> None:
         "kubesim/history/web/page/style.css",
     } <= set(names)
     assert "kubesim/cli/top/top.tcss" in names
+    assert {name.rpartition("/")[2] for name in names if ".dist-info/licenses/" in name} == {"LICENSE", "NOTICE"}
     folders = {name.split("/")[0].partition("-")[0] for name in names}
     assert folders == {"kubesim", "kubesim_fidelity"}
     assert not [name for name in names if "__pycache__" in name or "/tests/" in name]

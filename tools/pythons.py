@@ -22,7 +22,7 @@ from typing import NamedTuple
 
 ROOT = Path(__file__).parent.parent
 RUN, LOWEST = ROOT / "requirements/run.txt", ROOT / "requirements/lowest.txt"
-OLDEST, NEWEST = (3, 11), (3, 14)
+OLDEST, NEWEST = (3, 11), (3, 15)
 SECONDS_MAX = 300
 PIP = (sys.executable, "-m", "pip", "--disable-pip-version-check", "--quiet")
 VERSION = "import sys; print(sys.implementation.name, *sys.version_info[:3])"
@@ -46,7 +46,7 @@ def main(arguments: list[str]) -> int:
     pythons = {version: path for path in map(Path, arguments) or () if (version := version_of(path))} or installed()
     if not pythons:
         print(
-            "there is no Python 3.11 to 3.14 here; name one: python tools/pythons.py /path/to/python", file=sys.stderr
+            "there is no Python 3.11 to 3.15 here; name one: python tools/pythons.py /path/to/python", file=sys.stderr
         )
         return 2
     trials = [Trial(f"Python {dotted(version)}", path, RUN) for version, path in sorted(pythons.items())]

@@ -19,6 +19,7 @@ ELSEWHERE: dict[str, tuple[str, frozenset[str]]] = {
     "meta.v1": ("apimachinery/pkg/apis/meta/v1", frozenset()),
     "apiextensions.v1": ("apiextensions-apiserver/pkg/apis/apiextensions/v1", frozenset()),
     "apiregistration.v1": ("kube-aggregator/pkg/apis/apiregistration/v1", frozenset()),
+    "metrics.v1": ("metrics/pkg/apis/metrics/v1", frozenset()),  # Since Kubernetes 1.37.
     "metrics.v1beta1": ("metrics/pkg/apis/metrics/v1beta1", frozenset()),
     "runtime": ("apimachinery/pkg/runtime", frozenset(("TypeMeta", "Unknown"))),
     "types": ("apimachinery/pkg/types", frozenset(("NodeName", "UID"))),
@@ -184,13 +185,15 @@ def packages(source: Path) -> Iterator[Package]:
 
 
 def main() -> None:
-    """Writes the files."""
+    """Writes the files, and deletes those of API versions that the release has removed."""
     if len(sys.argv) != 2 or not (Path(sys.argv[1]) / "api/core/v1/types.go").is_file():
         sys.exit("usage: python -m tools.renew_types KUBERNETES/staging/src/k8s.io")
-    for package in packages(Path(sys.argv[1])):
-        text = package.text()
+    texts = {f"{package.name}.txt": package.text() for package in packages(Path(sys.argv[1]))}
+    for old in FOLDER.glob("*.v*.txt"):
+        old.unlink()
+    for name, text in texts.items():
         if text.strip():
-            (FOLDER / f"{package.name}.txt").write_text(text, encoding="utf-8")
+            (FOLDER / name).write_text(text, encoding="utf-8")
 
 
 if __name__ == "__main__":

@@ -12,6 +12,7 @@ import click
 from kubesim.cli.bus_options import broker
 from kubesim.cli.service_options import output_option, print_json, print_table
 from kubesim.cli.visible import visible
+from kubesim.system.event_loop import EventLoop
 
 if TYPE_CHECKING:
     from rich.table import Table
@@ -58,7 +59,7 @@ def classroom(url: str, once: bool, page: bool, port: int, remove_gone: bool, ou
     roster = Roster(address.prefix)
     if address.is_teacher:
         check_can_listen(address)
-    with asyncio.Runner() as runner:
+    with asyncio.Runner(loop_factory=EventLoop) as runner:
         if remove_gone:
             runner.run(remove_offline_clusters(address, roster))
         if page:

@@ -6,6 +6,8 @@ from pathlib import Path
 
 import click
 
+from kubesim.system import IS_WINDOWS, needs_posix
+
 
 @click.command(short_help="Run Go operators' envtest suites on kubesim.")
 @click.argument("folder", type=click.Path(file_okay=False, path_type=Path), default=Path(".kubesim/envtest"))
@@ -20,6 +22,8 @@ def envtest(folder: Path) -> None:
       export KUBEBUILDER_ASSETS=$(kubesim envtest)
       go test ./...
     """
+    if IS_WINDOWS:
+        raise click.ClickException(needs_posix("`kubesim envtest`", "the binaries that it writes are shell scripts"))
     from kubesim.testing.envtest import install
 
     try:

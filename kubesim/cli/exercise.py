@@ -98,10 +98,13 @@ def start(
     from kubesim.cli.bus_options import classroom_settings
     from kubesim.cli.exercise_cluster import confirm_scripts
     from kubesim.lessons.exercise import Task
+    from kubesim.serve.service.script_place import check_scripts_can_run
 
     profile = Profile(home, profile_name)
     refuse_other_clusters(profile)
     found = exercise_named(name)
+    if isinstance(found, Task):
+        check_scripts_can_run()
     if isinstance(found, Task) and not allow_scripts:
         scripts = [str(script.relative_to(found.folder)) for script in found.scripts()]
         confirm_scripts(f"The exercise in {found.folder} runs scripts", scripts)

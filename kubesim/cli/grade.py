@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import math
 import os
-import shlex
 from collections.abc import Callable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
@@ -20,6 +19,7 @@ from kubesim.cli.grade_report import ignored_remarks, print_csv, print_grades
 from kubesim.cli.service_options import Number
 from kubesim.cli.visible import visible
 from kubesim.serve.service import ServiceError
+from kubesim.system.processes import split_command
 
 if TYPE_CHECKING:
     from kubesim.lessons.exercise import Exercise, Task
@@ -194,7 +194,7 @@ def grade_exercises(
         raise click.UsageError("specify either --students DIR or --agent COMMAND")
     for command in agents:
         try:
-            shlex.split(command)
+            split_command(command)
         except ValueError as error:
             raise click.UsageError(f"--agent {command}: {error}") from None
     exercises = exercises_named(names)

@@ -13,6 +13,7 @@ import click
 from kubesim.cli.service_options import profile_options
 from kubesim.serve.service import ServiceError
 from kubesim.serve.service.profile import Profile, existing_profile
+from kubesim.system.processes import replace_process
 
 KUBECTL_CONFIG = "kubectl.config"
 
@@ -38,7 +39,7 @@ def kubectl(arguments: tuple[str, ...], builtin: bool, profile_name: str, home: 
     environment = kubectl_environment(profile)
     if not builtin and shutil.which("kubectl") is not None:
         sys.stdout.flush()
-        return os.execvpe("kubectl", ["kubectl", *arguments], environment)
+        return replace_process(["kubectl", *arguments], environment)
     if not builtin and not (told := profile.folder / "told-of-builtin").exists():
         click.echo(
             "kubectl is not installed, so the built-in one is used; `kubesim kubectl help` lists its commands.",

@@ -11,12 +11,12 @@ import importlib
 import os
 import sys
 from collections.abc import Sequence
-from io import TextIOWrapper
 from typing import TYPE_CHECKING, Any, NoReturn
 
 import click
 
 from kubesim.cli.visible import visible
+from kubesim.system.streams import prepare_streams
 
 if TYPE_CHECKING:
     from click.shell_completion import CompletionItem
@@ -103,8 +103,6 @@ ALIASES = {"unpause": "resume"}  # Accepted, but not listed.
 TABLE = {name: row for group in GROUPS.values() for name, row in group.items()}
 COMMANDS = {name: target for name, (target, _) in TABLE.items()}
 SUMMARIES = {name: summary for name, (_, summary) in TABLE.items()}
-# On Windows, listing imports the commands to mark those that do not work there. These are too slow to import.
-HEAVY = {name: SUMMARIES[name] for name in ("run", "scenarios", "what-if", "replay", "record", "fidelity")}
 LISTS = "kubesim.lists"  # A key in a context's meta: only the names and summaries of commands are needed.
 FAILED = 1
 BAD_INPUT = 2
@@ -139,18 +137,13 @@ class Commands(click.Group):
 
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
         """Imports the command."""
-        if ctx.meta.get(LISTS) and cmd_name in (HEAVY if os.name == "nt" else SUMMARIES):
+        if ctx.meta.get(LISTS) and cmd_name in SUMMARIES:
             return click.Command(cmd_name, short_help=SUMMARIES[cmd_name])
         target = COMMANDS.get(ALIASES.get(cmd_name, cmd_name))
         if target is None:
             return None
         module, _, attribute = target.partition(":")
-        try:
-            command: click.Command = getattr(importlib.import_module(module), attribute)
-        except ModuleNotFoundError as error:
-            if error.name != "fcntl":  # Python has it on every system but Windows.
-                raise
-            return not_on_windows(cmd_name)
+        command: click.Command = getattr(importlib.import_module(module), attribute)
         return command
 
     def resolve_command(
@@ -172,19 +165,6 @@ class Commands(click.Group):
         except BrokenPipeError:
             os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())  # Discards the buffered output.
             return 0
-
-
-def not_on_windows(name: str) -> click.Command:
-    """A placeholder for a command that needs POSIX background processes and file locks."""
-
-    def refuse(**_: object) -> NoReturn:
-        raise click.ClickException(
-            f"`kubesim {name}` needs Linux or macOS; on Windows it works in WSL (`wsl --install`)"
-        )
-
-    rest = click.Argument(["rest"], nargs=-1, type=click.UNPROCESSED)
-    settings = {"ignore_unknown_options": True}
-    return click.Command(name, settings, refuse, [rest], short_help="Needs Linux, macOS or WSL.", add_help_option=False)
 
 
 def show_version(ctx: click.Context, _: click.Parameter, wanted: bool) -> None:
@@ -215,10 +195,9 @@ def main(arguments: Sequence[str] | None = None) -> NoReturn:
     # A simulation enables the collector again (sim.run); other commands exit before it matters.
     gc.disable()
     atexit.register(gc.freeze)  # Skips the teardown of all objects, a tenth of the run time of a lesson.
-    for stream in (sys.stdout, sys.stderr):
-        if isinstance(stream, TextIOWrapper):
-            stream.reconfigure(errors="replace")  # A terminal that cannot encode arrows gets question marks.
-    name = "minikube" if os.path.basename(sys.argv[0]) == "minikube" else "kubesim"  # Via a symlink; see output.py.
+    prepare_streams()
+    program = os.path.basename(sys.argv[0]).removesuffix(".exe")
+    name = "minikube" if program == "minikube" else "kubesim"  # Via a symlink; see output.py.
     try:
         code: Any = kubesim.main(args=arguments, prog_name=name, standalone_mode=False)
         sys.exit(code if isinstance(code, int) else 0)

@@ -6,6 +6,7 @@ import gc
 import inspect
 from collections.abc import Awaitable, Callable
 from functools import wraps
+from importlib.metadata import version
 from pathlib import Path
 from typing import Any
 
@@ -31,7 +32,7 @@ def mcp(tools: str | None, config: bool, profile_name: str, home: Path) -> None:
     Example:
       kubesim mcp --config --tools kubectl,why
     """
-    from kubesim.serve.service.agent_tools import TOOLS, AgentTools, client_settings, need_mcp, parse_tools
+    from kubesim.serve.service.agent_tools import READ_ONLY, TOOLS, AgentTools, client_settings, need_mcp, parse_tools
 
     need_mcp()
     profile = existing_profile(home, profile_name)
@@ -40,11 +41,14 @@ def mcp(tools: str | None, config: bool, profile_name: str, home: Path) -> None:
         click.echo(client_settings(profile, names))
         return
     from mcp.server.mcpserver import MCPServer
+    from mcp.types import ToolAnnotations
 
-    server = MCPServer("kubesim", log_level="WARNING")
+    server = MCPServer("kubesim", version=version("kubesim"), log_level="WARNING")
     offered = AgentTools(profile)
-    for tool in (getattr(offered, name) for name in names):
-        server.add_tool(with_tool_errors(tool), description=inspect.getdoc(tool))
+    for name in names:
+        tool = getattr(offered, name)
+        hints = ToolAnnotations(read_only_hint=name in READ_ONLY, open_world_hint=False)
+        server.add_tool(with_tool_errors(tool), description=inspect.getdoc(tool), annotations=hints)
     gc.enable()  # This is a long-running process.
     server.run()
 

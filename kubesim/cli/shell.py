@@ -6,9 +6,7 @@ import asyncio
 import json
 import os
 import posixpath
-import signal
 import sys
-import termios
 from collections.abc import Iterator
 from contextlib import suppress
 from functools import partial
@@ -22,6 +20,9 @@ from kubesim.cli.service_options import profile_options
 from kubesim.cli.ssh import forward_stdin
 from kubesim.serve.service import ServiceError
 from kubesim.serve.service.profile import Profile, existing_profile, write_atomically
+from kubesim.system.event_loop import EventLoop
+from kubesim.system.processes import Signal
+from kubesim.system.terminal import current_mode, raw_terminal, terminal_mode
 
 if TYPE_CHECKING:
     from kubesim.kubectl.shell import StudentShell
@@ -48,7 +49,7 @@ def shell(script: str | None, folder: Path | None, profile_name: str, home: Path
       kubesim shell --files manifests/
       kubesim shell -c 'kubectl get pods -w | head -3'
     """
-    with asyncio.Runner() as runner:
+    with asyncio.Runner(loop_factory=EventLoop) as runner:
         return runner.run(run_shell(existing_profile(home, profile_name), script, folder))
 
 
@@ -58,7 +59,7 @@ async def run_shell(profile: Profile, script: str | None, folder: Path | None) -
 
     is_terminal = sys.stdin.isatty() and sys.stdout.isatty()
     path = profile.folder / SAVED
-    editor = partial(edit, termios.tcgetattr(sys.stdin)) if is_terminal else None
+    editor = partial(edit, current_mode()) if is_terminal else None
     desk = ProfileShell(profile, ["ssh", "exercise check", "exercise hint", *COMMANDS], editor)
     student = desk.shell
     try:
@@ -86,8 +87,6 @@ async def run_shell(profile: Profile, script: str | None, folder: Path | None) -
 
 async def relay_terminal(student: StudentShell, script: str | None, *, is_terminal: bool) -> int:
     """Relays input and output until the shell exits or its terminal is closed."""
-    from kubesim.kubectl.process import raw_terminal
-
     ours, theirs = session_pair()
 
     def show(frame: Frame | None) -> None:
@@ -101,24 +100,21 @@ async def relay_terminal(student: StudentShell, script: str | None, *, is_termin
         ours.close()
 
     ours.incoming.listen(show)
-    for number in (signal.SIGHUP, signal.SIGTERM):
+    for number in (Signal.SIGHUP, Signal.SIGTERM):
         asyncio.get_running_loop().add_signal_handler(number, hang_up)
     with raw_terminal(is_terminal=is_terminal), forward_stdin(ours):
         return await student.attach(theirs, script, tty=is_terminal)
 
 
-async def edit(usual_mode: list[Any], path: str, text: str) -> str | None:
+async def edit(usual_mode: object, path: str, text: str) -> str | None:
     """Opens the user's editor. It blocks the loop on purpose, so that no other task reads keys or prints meanwhile."""
-    raw_mode = termios.tcgetattr(sys.stdin)
-    termios.tcsetattr(sys.stdin, termios.TCSADRAIN, usual_mode)
     extension = posixpath.splitext(path)[1]
     try:
         editor = os.environ.get("KUBE_EDITOR")
-        return click.edit(text, editor, extension=extension if extension[1:].isalnum() else ".txt")
+        with terminal_mode(usual_mode):
+            return click.edit(text, editor, extension=extension if extension[1:].isalnum() else ".txt")
     except click.ClickException as error:
         raise OSError(f"{error.message}; set $EDITOR to use another editor") from None
-    finally:
-        termios.tcsetattr(sys.stdin, termios.TCSADRAIN, raw_mode)
 
 
 def files_in(folder: Path) -> Iterator[tuple[str, bytes]]:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import json
-import os
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
@@ -19,8 +18,8 @@ from kubesim.cli.output import is_minikube
 from kubesim.cli.service_options import profile_options
 from kubesim.serve.service.control.client import PREFIX, admin_context, ask
 from kubesim.serve.service.profile import Profile, existing_profile
+from kubesim.system.terminal import raw_terminal, read_stdin
 
-READ_BYTES = 64 << 10
 PAUSED = "The clock is paused: a command that takes time waits until you run `kubesim step` or `kubesim resume`."
 
 
@@ -68,8 +67,6 @@ def ssh(node: str | None, command: tuple[str, ...], profile_name: str, home: Pat
     settings = profile.settings()
     port = settings.control_port or settings.port
     address = f"https://127.0.0.1:{port}{PREFIX}{path}?{urlencode(query)}"
-    from kubesim.kubectl.process import raw_terminal
-
     with asyncio.Runner() as runner, raw_terminal(is_terminal=is_terminal):
         return runner.run(relay_session(profile, address))
 
@@ -103,26 +100,18 @@ async def relay_session(profile: Profile, address: str) -> int:
 
 @contextmanager
 def forward_stdin(session: Session) -> Iterator[None]:
-    """Forwards standard input. A regular file is sent at once, because an event loop cannot poll it."""
-    loop = asyncio.get_running_loop()
-    number = sys.stdin.fileno()
+    """Forwards standard input to the session."""
 
-    def read() -> None:
-        if data := os.read(number, READ_BYTES):
+    async def forward() -> None:
+        while data := await read_stdin():
             session.send(STDIN, data)
-        else:
-            session.end_channel(STDIN)
-            loop.remove_reader(number)
-
-    try:
-        loop.add_reader(number, read)
-    except PermissionError:
-        session.send(STDIN, sys.stdin.buffer.read())
         session.end_channel(STDIN)
+
+    task = asyncio.create_task(forward())
     try:
         yield
     finally:
-        loop.remove_reader(number)
+        task.cancel()
 
 
 def exit_code(status: Status) -> int:

@@ -20,7 +20,7 @@ from kubesim.cli.main import INTERRUPTED
 from kubesim.cli.many_nodes import advise_numpy
 from kubesim.cli.service_options import SPEED, classroom_options, profile_options
 from kubesim.serve.service import ServiceError, daemon, kubeconfig
-from kubesim.serve.service.profile import NEW_ADDONS, STARTING, Profile, Settings, write_pid
+from kubesim.serve.service.profile import NEW_ADDONS, STARTING, Profile, Settings
 
 if TYPE_CHECKING:
     from kubesim.lessons.scenario import Loaded
@@ -292,7 +292,7 @@ def start(
     if discard_damaged:
         discard_damage(profile)
     if foreground:
-        return run_in_foreground(profile, settings, path, lock)
+        return run_in_foreground(profile, settings, path)
     ready = daemon.launch(profile, lock, lambda: prepare(profile), show_progress)
     hide_progress()
     report(profile, settings, path, ready)
@@ -400,14 +400,12 @@ def chosen_port(wanted: int | None, last: int) -> int:
 
 def is_free(port: int) -> bool:
     """Whether a server could listen on the port now."""
-    with socket.socket() as probe:
-        probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        try:
-            probe.bind((HOST, port))
-        except PermissionError:
+    try:
+        socket.create_server((HOST, port)).close()
+    except OSError as error:
+        if isinstance(error, PermissionError) and port < 1024:  # Windows also reserves ranges of higher ports.
             raise ServiceError(f"port {port} is a privileged port; choose one above 1023 with --port") from None
-        except OSError:
-            return False
+        return False
     return True
 
 
@@ -490,14 +488,14 @@ def report(profile: Profile, settings: Settings, path: Path, ready: dict[str, An
         click.echo(write_files(profile, FIRST_NODE))
 
 
-def run_in_foreground(profile: Profile, settings: Settings, path: Path, lock: int) -> int:
-    """Serves in this process; `lock` is held until it ends."""
+def run_in_foreground(profile: Profile, settings: Settings, path: Path) -> int:
+    """Serves in this process, which holds the profile's lock until it exits."""
     import os
     import signal
 
     from kubesim.serve.service.serve import run_service
 
-    write_pid(lock, os.getpid(), STARTING)
+    profile.write_pid(os.getpid(), STARTING)
     prepare(profile)
 
     def tell(message: dict[str, Any]) -> None:

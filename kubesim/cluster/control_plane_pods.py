@@ -19,6 +19,7 @@ from typing import Any
 
 import msgspec
 
+from kubesim import KUBERNETES_VERSION
 from kubesim.api.klog import event_line
 from kubesim.api.resources import PODS
 from kubesim.api.session import STDERR
@@ -33,7 +34,6 @@ from kubesim.kubelet.node_files import static_manifests, written_manifests
 from kubesim.runtime.simulated_runtime import SimulatedRuntime
 
 NAMESPACE = "kube-system"
-VERSION = "v1.36.2"
 ETCD_VERSION = "3.6.8-0"
 REVISIONS_BUMPED = 1_000_000_000  # Like `etcdutl snapshot restore --bump-revision`, this restarts every watch.
 SERVICES = "10.96.0.0/12"
@@ -53,14 +53,14 @@ def manifests() -> dict[str, Object]:
     return {
         "etcd": _manifest("etcd", ETCD_VERSION, {"cpu": "100m", "memory": "100Mi"}, "--data-dir=/var/lib/etcd"),
         "apiserver": _manifest(
-            "kube-apiserver", VERSION, {"cpu": "250m"}, "--authorization-mode=Node,RBAC",
+            "kube-apiserver", KUBERNETES_VERSION, {"cpu": "250m"}, "--authorization-mode=Node,RBAC",
             "--etcd-servers=https://127.0.0.1:2379", f"--service-cluster-ip-range={SERVICES}",
         ),
         "controller-manager": _manifest(
-            "kube-controller-manager", VERSION, {"cpu": "200m"}, "--allocate-node-cidrs=true",
+            "kube-controller-manager", KUBERNETES_VERSION, {"cpu": "200m"}, "--allocate-node-cidrs=true",
             f"--cluster-cidr={PODS_CIDR}", "--leader-elect=true", "--v=3",
         ),
-        "scheduler": _manifest("kube-scheduler", VERSION, {"cpu": "100m"}, "--leader-elect=true", "--v=3"),
+        "scheduler": _manifest("kube-scheduler", KUBERNETES_VERSION, {"cpu": "100m"}, "--leader-elect=true", "--v=3"),
     }  # fmt: skip
 
 

@@ -17,7 +17,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import closing, contextmanager, suppress
 from pathlib import Path
 
 import msgspec
@@ -31,6 +31,7 @@ from kubesim.etcd.snapshot import install, state_of
 from kubesim.etcd.state_machine import StateMachine
 from kubesim.etcd.wal import DamagedError, Log
 from kubesim.sim.tasks import next_turn
+from kubesim.system.files import replace_file
 
 FORMAT = 2  # `kubesim.etcd.snapshot` reads format 1.
 KEYS_PER_RECORD = 256
@@ -223,7 +224,7 @@ def discard_damaged(folder: Path) -> list[str]:
     logs = sorted(folder.glob(f"*{LOG}"))
     for path in logs:
         if is_broken:
-            path.rename(f"{path}{wal.DAMAGED}")
+            path.replace(f"{path}{wal.DAMAGED}")
         else:
             is_broken = wal.repair(path, keeps_rest=False, may_be_torn=path == logs[-1])
         if is_broken:
@@ -243,15 +244,14 @@ def decode_header(path: Path, record: bytes) -> Header:
 def atomic_file(path: Path) -> Iterator[Log]:
     """Creates a file atomically: it is written under a temporary name, synced and then renamed."""
     temporary = path.with_suffix(TEMPORARY)
-    file = Log(temporary)
     try:
-        yield file
-        file.sync()
-        temporary.replace(path)
+        with closing(Log(temporary)) as file:  # Windows cannot rename an open file.
+            yield file
+            file.sync()
+        replace_file(temporary, path)
         try:
             wal.sync_directory(path.parent)  # Must precede the deletion of the files that this one replaces.
         except OSError as error:
             raise StoppedError from error
     finally:
-        file.close()
         temporary.unlink(missing_ok=True)

@@ -22,6 +22,8 @@ from typing import NamedTuple
 from zlib import crc32
 
 from kubesim.etcd.errors import NoSpaceError, StoppedError
+from kubesim.system import IS_WINDOWS
+from kubesim.system.files import O_BINARY
 
 FRAME = Struct("<III")
 COMPLEMENT = 0xFFFFFFFF
@@ -56,7 +58,7 @@ class Log:
         self.size = size
         self._failed = False
         self._is_name_synced = False
-        self._file = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_APPEND | os.O_CLOEXEC, 0o600)
+        self._file = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_APPEND | O_BINARY, 0o600)
         os.ftruncate(self._file, size)
 
     def append(self, record: bytes) -> None:
@@ -176,6 +178,8 @@ def is_all_zeros(content: bytes, start: int, end: int) -> bool:
 
 def sync_directory(folder: Path) -> None:
     """Syncs a directory's entries, which syncing a file does not do. File systems without support are ignored."""
+    if IS_WINDOWS:  # It cannot open a directory, and NTFS journals the entries.
+        return
     try:
         descriptor = os.open(folder, os.O_RDONLY)
         try:

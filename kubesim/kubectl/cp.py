@@ -9,6 +9,7 @@ import posixpath
 import re
 import tarfile
 from io import BytesIO
+from pathlib import PurePath
 
 from kubesim.api.resources import PODS
 from kubesim.api.session import STDERR, STDOUT
@@ -88,7 +89,7 @@ def unpack(session: Session, packed: bytes, there: str, here: str) -> None:
         for entry in archive:
             below = posixpath.relpath(f"/{entry.name}", f"/{there.lstrip('/')}")
             path = posixpath.normpath(posixpath.join(here, below))
-            if below.split("/")[0] == "..":
+            if PurePath(below).anchor or ".." in PurePath(below).parts:  # On Windows, also `C:` and `..\`.
                 session.err(f"warning: file {quoted(path)} is outside target destination, skipping\n")
             elif entry.issym() or entry.islnk():
                 session.err(f"warning: skipping symlink: {quoted(path)} -> {quoted(entry.linkname)}\n")

@@ -83,7 +83,7 @@ def read_manifests(path: Path, consent: Consent = TRUSTED) -> list[Manifest]:
     consent.check_read(path)
     files = [path]
     if path.is_dir():
-        files = sorted(file for file in path.iterdir() if file.suffix in (".yaml", ".yml", ".json"))
+        files = sorted((file for file in path.iterdir() if file.suffix in (".yaml", ".yml", ".json")), key=str)
         if not files:
             raise ManifestError(f"{path}: the directory contains no .yaml, .yml or .json file")
     manifests = []

@@ -6,10 +6,8 @@ import asyncio
 import os
 import sys
 import tempfile
-import termios
-import tty
-from collections.abc import AsyncIterator, Iterator, Mapping, Sequence
-from contextlib import AbstractContextManager, asynccontextmanager, closing, contextmanager, suppress
+from collections.abc import AsyncIterator, Mapping, Sequence
+from contextlib import AbstractContextManager, asynccontextmanager, closing, suppress
 from pathlib import Path
 from typing import cast
 
@@ -21,8 +19,14 @@ from kubesim.kubectl.kubectl import Kubectl
 from kubesim.kubectl.remote import RemoteFront
 from kubesim.kubectl.terminal import Serve, Terminal
 from kubesim.sim import Tasks
+from kubesim.system import IS_WINDOWS
+from kubesim.system.event_loop import EventLoop
+from kubesim.system.processes import split_command
+from kubesim.system.terminal import raw_terminal, read_stdin
 
 BROKEN_PIPE = 141  # The exit code that a shell reports for a process killed by SIGPIPE.
+NOT_FOUND = 127  # The exit code of a shell for a command that it does not find.
+DEFAULT_EDITOR = "notepad" if IS_WINDOWS else "vi"
 DOWNLOAD_SECONDS = 30
 DOWNLOAD_BYTES_MAX = 64 << 20
 PIECE_BYTES = 1 << 16
@@ -34,7 +38,7 @@ def main(words: Sequence[str], environment: Mapping[str, str]) -> int:
     kubectl = Kubectl(Client(cast("Transport", None), "kubectl"))
     kubectl.make_front = RemoteFront
     try:
-        with asyncio.Runner() as runner:
+        with asyncio.Runner(loop_factory=EventLoop) as runner:
             return runner.run(kubectl.main(words, ProcessTerminal(environment)))
     except BrokenPipeError:
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())  # Python flushes once more when it ends.
@@ -59,15 +63,7 @@ class ProcessTerminal(Terminal):
 
     async def read(self) -> bytes:
         """Waits for some bytes of standard input."""
-        loop = asyncio.get_running_loop()
-        is_readable = asyncio.Event()
-        with suppress(OSError):  # A regular file cannot be polled, and is always readable.
-            loop.add_reader(0, is_readable.set)
-            try:
-                await is_readable.wait()
-            finally:
-                loop.remove_reader(0)
-        return os.read(0, PIECE_BYTES)
+        return await read_stdin()
 
     def raw(self) -> AbstractContextManager[None]:
         """Enables raw mode, in which every key is sent to the container."""
@@ -92,17 +88,14 @@ class ProcessTerminal(Terminal):
                 yield server.sockets[0].getsockname()[1]
 
     async def edit(self, name: str, text: str) -> str:
-        """Runs $KUBE_EDITOR, else $EDITOR, else vi."""
-        editor = self.environment.get("KUBE_EDITOR") or self.environment.get("EDITOR") or "vi"
+        """Runs $KUBE_EDITOR, else $EDITOR, else the default editor."""
+        editor = self.environment.get("KUBE_EDITOR") or self.environment.get("EDITOR") or DEFAULT_EDITOR
         path = self.keep(name, text)
-        process = await asyncio.create_subprocess_exec(
-            "/bin/sh", "-c", f'{editor} "$1"', "sh", path, env=self.environment
-        )
-        code = await process.wait()
+        code = await run_editor(editor, path, self.environment)
         edited = _taken(Path(path))
         if code:
             kept = f'; your changes are in "{self.keep(name, edited)}"' if edited != text else ""
-            what = "unable to launch" if code == 127 else "there was a problem with"
+            what = "unable to launch" if code == NOT_FOUND else "there was a problem with"
             raise KubectlError(f"{what} the editor {quoted(editor)}{kept}")
         return edited
 
@@ -133,18 +126,14 @@ class ProcessTerminal(Terminal):
         return path
 
 
-@contextmanager
-def raw_terminal(*, is_terminal: bool) -> Iterator[None]:
-    """Puts the terminal into raw mode, so that the shell receives and echoes every key."""
-    if not is_terminal:
-        yield
-        return
-    before = termios.tcgetattr(sys.stdin)
-    tty.setraw(sys.stdin, termios.TCSANOW)  # Keeps what was typed already.
+async def run_editor(editor: str, path: str, environment: Mapping[str, str]) -> int:
+    """Runs the editor's command line on a file, and returns its exit code."""
     try:
-        yield
-    finally:
-        termios.tcsetattr(sys.stdin, termios.TCSADRAIN, before)
+        command = split_command(editor) if IS_WINDOWS else ["/bin/sh", "-c", f'{editor} "$1"', "sh"]
+        process = await asyncio.create_subprocess_exec(*command, path, env=environment)
+    except (OSError, ValueError):
+        return NOT_FOUND
+    return await process.wait()
 
 
 def _taken(path: Path) -> str:

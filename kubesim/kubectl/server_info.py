@@ -5,6 +5,7 @@ Upstream: k8s.io/kubectl/pkg/cmd/version, apiresources and clusterinfo.
 
 from __future__ import annotations
 
+from kubesim import KUBERNETES_MINOR, KUBERNETES_VERSION
 from kubesim.api import resources as kinds
 from kubesim.api.errors import ApiError
 from kubesim.api.meta import with_fields
@@ -19,7 +20,13 @@ from kubesim.kubectl.logs import read_log
 from kubesim.kubectl.printing import Columns, Printer, without_managers
 from kubesim.kubectl.session import Session
 
-CLIENT = {"major": "1", "minor": "36", "gitVersion": "v1.36.2", "compiler": "python", "platform": "kubesim"}
+CLIENT = {
+    "major": "1",
+    "minor": str(KUBERNETES_MINOR),
+    "gitVersion": KUBERNETES_VERSION,
+    "compiler": "python",
+    "platform": "kubesim",
+}
 KUSTOMIZE = "v5.8.1"  # The version in the kubectl release that this one emulates.
 RESOURCE_COLUMNS = ["NAME", "SHORTNAMES", "APIVERSION", "NAMESPACED", "KIND", "VERBS", "CATEGORIES"]
 DUMPED = (

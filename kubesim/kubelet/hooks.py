@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import asyncio
 
+from kubesim import KUBERNETES_MINOR
 from kubesim.api.traffic import ANSWERED, Connection, HttpCall, Reply, kernel_of
 from kubesim.api.views import Container as ContainerSpec
 from kubesim.api.views import ExecAction, HTTPGetAction, LifecycleHandler
@@ -22,7 +23,7 @@ from kubesim.runtime import ContainerRuntime
 from kubesim.runtime.cri import Container, ExecError, HttpRequest
 from kubesim.sim import Network
 
-HEADERS = {"user-agent": "kube-lifecycle/1.36"}
+HEADERS = {"user-agent": f"kube-lifecycle/1.{KUBERNETES_MINOR}"}
 
 
 class HookRunner:

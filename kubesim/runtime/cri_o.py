@@ -7,6 +7,7 @@ Upstream: github.com/cri-o/cri-o, github.com/containers/image, github.com/contai
 
 from __future__ import annotations
 
+from kubesim import KUBERNETES_MINOR
 from kubesim.api.image_names import DEFAULT_REGISTRY, familiar, repository_of, split_image
 from kubesim.containers.running_container import ExecError
 from kubesim.runtime.containerd import LIMIT_WORDS, dial_error, names_of
@@ -21,10 +22,10 @@ UNREACHED = ("refused", "timeout", "no-such-host")
 
 
 class CriO(SimulatedRuntime):
-    """A simulated CRI-O 1.36."""
+    """A simulated CRI-O, whose minor version is that of Kubernetes."""
 
     name = "cri-o"
-    version = "cri-o://1.36.0"
+    version = f"cri-o://1.{KUBERNETES_MINOR}.0"
     socket = "/var/run/crio/crio.sock"
     handlers = ("crun", "runc")
     pause_image = "registry.k8s.io/pause:3.10.2"

@@ -11,6 +11,7 @@ import ssl
 import tempfile
 from collections.abc import Awaitable, Callable
 from datetime import datetime
+from pathlib import Path
 
 import msgspec
 
@@ -56,10 +57,10 @@ class TlsServer:
     def show(self, certificates: str, now: datetime) -> None:
         """Restarts the handshake with a copy of these certificates."""
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-        with tempfile.NamedTemporaryFile("w", suffix=".pem") as file:
-            file.write(copy_of(certificates, self.server_name, now))
-            file.flush()
-            context.load_cert_chain(file.name)
+        with tempfile.TemporaryDirectory() as directory:
+            file = Path(directory, "server.pem")
+            file.write_text(copy_of(certificates, self.server_name, now), encoding="utf-8")
+            context.load_cert_chain(file)
         self._wrap(context)
 
     def received(self, data: bytes) -> tuple[bytes, bytes]:

@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import NamedTuple
 
+from kubesim import KUBERNETES_MINOR
 from kubesim.api.session import Session
 from kubesim.containers.environment import ContainerEnvironment, File, Folder, Programs
 from kubesim.containers.http_message import HttpAnswer, HttpRequest
@@ -42,7 +43,7 @@ from kubesim.runtime.streaming import StreamingServer
 from kubesim.sim import NANOSECONDS_PER_SECOND, Simulation
 
 REFRESH_NS = 10 * NANOSECONDS_PER_SECOND  # The kubelet does not update volumes more often than this.
-HEADERS = {"user-agent": "kube-probe/1.36", "accept": "*/*", "connection": "close"}
+HEADERS = {"user-agent": f"kube-probe/1.{KUBERNETES_MINOR}", "accept": "*/*", "connection": "close"}
 
 
 class RuntimeSnapshot(NamedTuple):

@@ -1,7 +1,7 @@
 """The simulation kernel: virtual time, seeded randomness, the network, hosts, faults and the trace.
 
 Components are ordinary asyncio code. They run on an event loop whose clock jumps to the next timer, and take all
-randomness from one seed, so a run is fast and reproducible. This package imports no other part of kubesim.
+randomness from one seed, so a run is fast and reproducible. This package imports only `kubesim.system`.
 
 Read simulation.py first, then `SimLoop._run_once` in loop.py, then host.py, network.py and faults.py. Skip the other
 files at first: they support operator tests (threads.py, orders.py), the browser version (turns.py) and served clusters

@@ -11,12 +11,13 @@ Time is an integer number of nanoseconds from 0. Timers for the same instant fir
 their order depends on the heap.
 
 This relies on CPython internals (`_scheduled`, `_ready`, `_selector`, `_run_once`) that have been stable from 3.11 to
-3.14; `SUPPORTED_PYTHONS` guards them and tests/sim/test_loop.py exercises them.
+3.15. tests/sim/test_loop.py exercises them, and a newer Python gets a warning.
 """
 
 from __future__ import annotations
 
 import asyncio
+import logging
 import sys
 import time as wall
 from collections import deque
@@ -24,18 +25,20 @@ from collections.abc import Callable
 from concurrent.futures import Executor
 from contextvars import Context, ContextVar
 from enum import Enum
+from functools import cache
 from heapq import heapify, heappop, heappush
-from typing import Any, Self, TypeVar, TypeVarTuple
+from typing import Any, TypeVar, TypeVarTuple
 
 from kubesim.sim.errors import DeadlockError, LivelockError
 from kubesim.sim.handles import FastHandle, FastTimerHandle
 from kubesim.sim.orders import Order
+from kubesim.system.event_loop import EventLoop
 
 Arguments = TypeVarTuple("Arguments")
 Result = TypeVar("Result")
 NANOSECONDS_PER_SECOND = 1_000_000_000
 IS_IN_BROWSER = sys.platform == "emscripten"  # No sockets, signals or threads: nothing comes through the selector.
-SUPPORTED_PYTHONS = ((3, 11), (3, 12), (3, 13), (3, 14))
+NEWEST_TESTED_PYTHON = (3, 15)
 CALLBACKS_PER_INSTANT_MAX = 1_000_000
 VIRTUAL_ROUNDS_BETWEEN_POLLS = 4096
 CANCELLED_TIMERS_MAX = 100
@@ -55,7 +58,7 @@ class Mode(Enum):
 Timer = tuple[int, int, asyncio.TimerHandle]  # (nanoseconds, serial, handle): unique, so the heap has no ties.
 
 
-class SimLoop(asyncio.SelectorEventLoop):
+class SimLoop(EventLoop):
     """An event loop on virtual time; see the module's docstring for its modes.
 
     `order` rearranges callbacks that are ready at the same time, to search for races; None keeps them in order of
@@ -65,16 +68,9 @@ class SimLoop(asyncio.SelectorEventLoop):
     _ready: deque[asyncio.Handle]
     _timer_cancelled_count: int
 
-    def __new__(cls, **_: object) -> Self:
-        """Rejects an unsupported Python version before the loop is partly initialized."""
-        if sys.version_info[:2] not in SUPPORTED_PYTHONS:
-            raise RuntimeError(
-                f"kubesim supports CPython 3.11 to 3.14, but this is {sys.version.split()[0]}; "
-                "use one of those, or check kubesim/sim/loop.py against this version"
-            )
-        return super().__new__(cls)
-
     def __init__(self, *, order: Order | None = None) -> None:
+        if sys.version_info[:2] > NEWEST_TESTED_PYTHON:
+            warn_of_untested_python(sys.version_info[:2])
         super().__init__()
         self.now_ns = 0
         self.mode = Mode.VIRTUAL
@@ -395,6 +391,16 @@ class SimLoop(asyncio.SelectorEventLoop):
     def _report(self, handle: asyncio.Handle, error: BaseException) -> None:
         message = f"callback {handle!r} failed"
         self.call_exception_handler({"message": message, "exception": error, "handle": handle})
+
+
+@cache
+def warn_of_untested_python(version: tuple[int, int]) -> None:
+    """Warns once. It is logged, because a test suite may turn Python's warnings into errors."""
+    logging.getLogger(__name__).warning(
+        "Warning: kubesim is tested with Python up to %d.%d, and this is %d.%d. If it fails, use a tested version.",
+        *NEWEST_TESTED_PYTHON,
+        *version,
+    )
 
 
 def waiting_tasks(loop: asyncio.AbstractEventLoop) -> tuple[str, ...]:

@@ -17,11 +17,11 @@ import threading
 import traceback
 from _thread import allocate_lock
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from concurrent import futures
 from contextlib import AbstractContextManager, nullcontext, suppress
 from contextvars import copy_context
-from selectors import EVENT_READ
+from selectors import EVENT_READ, EVENT_WRITE
 from typing import Any
 
 from kubesim.sim.loop import NANOSECONDS_PER_SECOND, OWNER, SimLoop
@@ -149,33 +149,37 @@ class Turns:
             self._is_waiting = False
             self.threads.make_ready(self)
 
-    def wait(self, seconds: float | None = None, file: int | None = None, event: int = EVENT_READ) -> None:
-        """Ends the turn until `wake`, until the virtual seconds are over, or until the file is ready."""
+    def wait(self, seconds: float | None = None, files: Sequence[tuple[int, int]] = ()) -> None:
+        """Ends the turn until `wake`, until the virtual seconds are over, or until one of the files is ready.
+
+        Each file is a descriptor with EVENT_READ or EVENT_WRITE.
+        """
         self._raise_if_killed()
         loop = self.threads.loop
         self.polls = 0
-        add = loop.add_reader
-        remove = loop.remove_reader
-        if event != EVENT_READ:
-            add = loop.add_writer
-            remove = loop.remove_writer
         timer = None
         if seconds is not None:  # Round up: a thread that wakes early would wait for 0 ns in an endless loop.
             timer = loop.call_at_ns(loop.now_ns + math.ceil(seconds * NANOSECONDS_PER_SECOND), self.wake)
-        if file is not None:
-            add(file, self._wake_for_file, file, remove)
+        for file, event in files:
+            add = loop.add_reader if event == EVENT_READ else loop.add_writer
+            add(file, self._wake_for_file, files)
         self._is_waiting = True
         self._over.release()
         self._go.acquire()
         if timer is not None:
             timer.cancel()
-        if file is not None:
-            remove(file)
+        self._unwatch(files)
         self._raise_if_killed()
 
-    def _wake_for_file(self, file: int, remove: Callable[[int], object]) -> None:
-        remove(file)  # The turn may be delayed, and a file that stays ready would keep time from passing until then.
+    def _wake_for_file(self, files: Sequence[tuple[int, int]]) -> None:
+        self._unwatch(files)  # The turn may be delayed, and a file that stays ready would stop time until then.
         self.wake()
+
+    def _unwatch(self, files: Sequence[tuple[int, int]]) -> None:
+        loop = self.threads.loop
+        for file, event in files:
+            remove = loop.remove_reader if event == EVENT_READ else loop.remove_writer
+            remove(file)
 
     def _raise_if_killed(self) -> None:
         if self.threads.is_killed:
@@ -292,7 +296,7 @@ def monotonic(threads: Threads, real: Callable[[], float]) -> float:
 
 
 def select(_: Threads, real: Call, selector: Any, timeout: float | None = None) -> Any:
-    """Ends the turn when a thread's event loop is idle. A selector is itself a file, readable when it has events."""
+    """Ends the turn when a thread's event loop is idle."""
     thread = running()
     if thread is None:
         return real(selector, timeout)
@@ -300,7 +304,7 @@ def select(_: Threads, real: Call, selector: Any, timeout: float | None = None) 
     thread.polls += 1
     try:
         if not events and (timeout is None or timeout > 0):
-            thread.wait(timeout, selector.fileno())
+            thread.wait(timeout, files_of(selector))
         elif thread.polls > POLLS_MAX:
             thread.wait(POLLS_SECONDS)
         else:
@@ -317,6 +321,14 @@ def select(_: Threads, real: Call, selector: Any, timeout: float | None = None) 
                 return []
         raise
     return real(selector, 0)
+
+
+def files_of(selector: Any) -> list[tuple[int, int]]:
+    """What to wait for instead of a selector. Except on Windows it is itself a file, readable when it has events."""
+    if hasattr(selector, "fileno"):
+        return [(selector.fileno(), EVENT_READ)]
+    keys = selector.get_map().values()
+    return [(key.fd, event) for key in keys for event in (EVENT_READ, EVENT_WRITE) if key.events & event]
 
 
 REPLACED: dict[str, Call] = {

@@ -35,6 +35,8 @@ from kubesim.cluster import SimCluster
 from kubesim.sim import threads
 from kubesim.sim.loop import OWNER
 from kubesim.sim.threads import BlockedError, Call, Threads, owner, running
+from kubesim.system import IS_WINDOWS
+from kubesim.system.sockets import pair_socket
 from kubesim.testing.errors import ExitError, ThreadCrashError
 
 if TYPE_CHECKING:
@@ -76,7 +78,8 @@ class Container(Threads):
         self._excepthook = threading.excepthook
         self.at_end.callback(setattr, threading, "excepthook", self._excepthook)
         # Libraries read $KUBECONFIG at import time, so redirect the files it names away from any real cluster.
-        self.kubeconfigs = {os.path.expanduser("~/.kube/config"), *os.environ.get("KUBECONFIG", "").split(os.pathsep)}
+        named = os.environ.get("KUBECONFIG", "").split(os.pathsep)
+        self.kubeconfigs = {os.path.normpath(os.path.expanduser(path)) for path in ("~/.kube/config", *named) if path}
 
     @asynccontextmanager
     async def entered(self, more: Mapping[str, Call] | None = None) -> AsyncIterator[None]:
@@ -237,10 +240,11 @@ def mounted(container: Container, path: object) -> object:
     """Maps a path inside the container to the real file."""
     if not isinstance(path, str | Path) or not path:
         return path
-    if str(path) in container.kubeconfigs:
+    if os.path.normpath(path) in container.kubeconfigs:
         return account_folder() / "kubeconfig"
-    if str(path).startswith(ACCOUNT):
-        return f"{account_folder()}{str(path).removeprefix(ACCOUNT)}"
+    posix_path = str(path).replace(os.sep, "/")
+    if posix_path.startswith(ACCOUNT):
+        return f"{account_folder()}{posix_path.removeprefix(ACCOUNT)}"
     return path
 
 
@@ -260,10 +264,7 @@ def connect(container: Container, real: Call, client: socket.socket, address: An
         return
     if container.is_killed:
         raise threads.Killed
-    near, far = socket.socketpair()
-    with near:
-        near.settimeout(client.gettimeout())
-        os.dup2(near.fileno(), client.fileno(), inheritable=False)
+    far = pair_socket(client, real)
     if type(client) is socket.socket:
         client.__class__ = PairedSocket
     container.accept(far, has_tls=address[1] == TLS_PORT)
@@ -293,7 +294,7 @@ def cooperative(real: Call, event: int = EVENT_READ) -> Call:
                 end.settimeout(seconds)
             if rest is not None and rest <= 0:
                 raise TimeoutError("timed out")
-            thread.wait(rest, end.fileno(), event)
+            thread.wait(rest, [(end.fileno(), event)])
 
     return call
 
@@ -385,8 +386,25 @@ def on_the_clusters_loop(container: Container, real: Call, *arguments: Any) -> A
     return asyncio.wrap_future(asyncio.run_coroutine_threadsafe(real(*arguments), container.loop))
 
 
+def selector_loop(*_: object) -> asyncio.AbstractEventLoop:
+    """Replaces Windows' proactor loop, whose waits cannot be intercepted."""
+    return asyncio.SelectorEventLoop()
+
+
+ONLY_ON_POSIX: dict[str, Call] = {
+    "signal:pause": in_a_thread(threads.Turns.wait),
+    "signal:pthread_kill": partial(exit_with, 137),
+}
+ONLY_ON_WINDOWS: dict[str, Call] = {
+    "asyncio:new_event_loop": selector_loop,
+    "asyncio.events:new_event_loop": selector_loop,
+    "os.path:exists": with_paths,  # Since Python 3.12, these three do not call `os.stat` there.
+    "os.path:isfile": with_paths,
+    "os.path:isdir": with_paths,
+}
 REPLACED: dict[str, Call] = {
     **threads.REPLACED,
+    **(ONLY_ON_WINDOWS if IS_WINDOWS else ONLY_ON_POSIX),
     "builtins:open": with_paths,
     "io:open": with_paths,
     "os:stat": with_paths,
@@ -397,8 +415,6 @@ REPLACED: dict[str, Call] = {
     "socket:getaddrinfo": resolve,
     "socketserver:BaseServer.serve_forever": in_a_thread(threads.Turns.wait),
     "signal:signal": in_a_thread(lambda _: None),  # No signal comes, and only the main thread may ask for one.
-    "signal:pause": in_a_thread(threads.Turns.wait),
-    "signal:pthread_kill": partial(exit_with, 137),
     "os:_exit": partial(exit_with, 1),
     "asyncio:SelectorEventLoop.add_signal_handler": in_a_thread(lambda _: None),
     "kubesim.client.in_process:InProcessTransport.request": on_the_clusters_loop,

@@ -15,7 +15,6 @@ import logging
 import os
 import re
 import runpy
-import shlex
 import sys
 import textwrap
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -35,6 +34,7 @@ from kubesim.client.informer import Informers
 from kubesim.history.recording.moments import PROGRAM
 from kubesim.sim import Simulation
 from kubesim.sim.threads import Call
+from kubesim.system.processes import split_command
 from kubesim.testing.conditions import present
 from kubesim.testing.container import Container
 from kubesim.testing.errors import ExitError, MistakeError
@@ -63,7 +63,7 @@ def program(command: str | Sequence[str] | Callable[[], object], *, env: Mapping
     if callable(command):
         name = getattr(command, "__name__", "operator")
         return operator_factory(name, command, [name], variables)
-    words = shlex.split(command) if isinstance(command, str) else list(map(str, command))
+    words = split_command(command) if isinstance(command, str) else list(map(str, command))
     while words and ASSIGNMENT.fullmatch(words[0]):
         name, _, variables[name] = words.pop(0).partition("=")
     if words and Path(words[0]).name.startswith("python") and not words[0].endswith(".py"):

@@ -22,6 +22,7 @@ from types import TracebackType
 from typing import Any, Self
 
 from kubesim.sim.clock import wall_now
+from kubesim.system import IS_WINDOWS, needs_posix
 from kubesim_fidelity.kubectl.transcripts import Answer, Case, Command
 
 STEP_SECONDS = 20.0
@@ -41,6 +42,8 @@ class Player:
     """Replays cases on a kubeconfig's current context. As a context manager, it removes its temporary directory."""
 
     def __init__(self, kubeconfig: Path, kubectl: str = "kubectl") -> None:
+        if IS_WINDOWS:
+            raise PlayerError(needs_posix("a recorded kubectl command", "it needs bash and its tools"))
         program = shutil.which(kubectl)
         if program is None or shutil.which("bash") is None:
             raise PlayerError(f"{kubectl if program is None else 'bash'} was not found; install it, or check $PATH")

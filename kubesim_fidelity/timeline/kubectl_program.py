@@ -13,6 +13,8 @@ import shutil
 import subprocess
 from pathlib import Path
 
+from kubesim.system import IS_WINDOWS, needs_posix
+
 KNOWS_CPU_FLAG = (1, 34)
 TELLS_JSON_FROM_YAML = (1, 33)
 ASK_SECONDS = 60
@@ -40,6 +42,8 @@ class KubectlProgram:
     """The path and version of a kubectl."""
 
     def __init__(self, name: str = "kubectl") -> None:
+        if IS_WINDOWS:
+            raise KubectlMissingError(needs_posix("a recorded kubectl command", "it needs bash and its tools"))
         found = shutil.which(name)
         if found is None or shutil.which("bash") is None:
             raise KubectlMissingError(f"{name if found is None else 'bash'} was not found; install it, or check $PATH")

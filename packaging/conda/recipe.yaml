@@ -19,16 +19,18 @@ requirements:
     - aiohttp >=3.14
     - click >=8.4
     - cryptography >=44
+    - markdown-it-py >=4.4
     - msgspec >=0.20
     - orjson >=3.11
     - prometheus_client >=0.22
     - pydantic >=2.12
-    - pydantic-monty >=1.7
     - pyyaml >=6.0.2
     - rich >=14
     - structlog >=25.1
     - typing-extensions >=4.14.1
     - python-tzdata >=2025.2
+  run_constraints:
+    - pydantic-monty >=1.7  # For Python programs in containers. It is not on conda-forge.
 tests:
   - script: kubesim run node-failure --quiet --no-ask
 about:

@@ -15,7 +15,7 @@ jobs:
       - run: make test slow
       - run: test "v$(.venv/bin/kubesim version --short)" = "$GITHUB_REF_NAME"
       - run: .venv/bin/python -m build --no-isolation
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with: {name: dist, path: dist/}
   publish:  # A job of its own: no code of the project or of its tests runs with the right to publish.
     needs: build
@@ -23,6 +23,6 @@ jobs:
     environment: pypi
     permissions: {id-token: write}
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with: {name: dist, path: dist/}
       - uses: pypa/gh-action-pypi-publish@release/v1

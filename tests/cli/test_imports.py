@@ -53,7 +53,15 @@ def test_help_imports_no_command(tmp_path: Path) -> None:
     """Teaches: the list of commands is a table."""
     modules = imported(tmp_path, "--help")
     ours = {name for name in modules if name.startswith("kubesim")}
-    assert ours == {"kubesim", "kubesim._moved", "kubesim.cli", "kubesim.cli.main", "kubesim.cli.visible"}
+    assert ours == {
+        "kubesim",
+        "kubesim._moved",
+        "kubesim.cli",
+        "kubesim.cli.main",
+        "kubesim.cli.visible",
+        "kubesim.system",
+        "kubesim.system.streams",
+    }
     assert among(modules, ("asyncio", "msgspec", "rich", "ssl", "yaml")) == []
 
 

@@ -59,20 +59,6 @@ def test_the_list_of_commands_imports_no_simulator() -> None:
         assert command.get_short_help_str(limit=100) == summary
 
 
-def test_native_windows_runs_scenarios_and_serves_nothing() -> None:
-    """Teaches: Python has no fcntl there; one sentence says what to do, and the rest works."""
-    code = "import sys; sys.modules['fcntl'] = None; from kubesim.cli.main import main; main(sys.argv[1:])"
-
-    def program(*arguments: str) -> tuple[int, str]:
-        done = subprocess.run([sys.executable, "-c", code, *arguments], capture_output=True, text=True, check=False)
-        return done.returncode, done.stdout + done.stderr
-
-    refusal = "Error: `kubesim start` needs Linux or macOS; on Windows it works in WSL (`wsl --install`)\n"
-    assert program("start", "--nodes", "3") == (2, refusal)
-    assert program("run", "node-failure", "--quiet")[0] == 0
-    assert program("--help")[0] == 0
-
-
 def test_a_terminal_without_arrows_gets_question_marks() -> None:
     """Teaches: not every terminal speaks UTF-8, and none may end a run."""
     environment = {**os.environ, "PYTHONIOENCODING": "ascii"}

@@ -16,7 +16,7 @@ from kubesim.cli import node  # noqa: F401 (imported during a test, it would kee
 from kubesim.cli.main import kubesim
 from kubesim.cli.start import MemoryType
 from kubesim.serve.service import certificates
-from kubesim.serve.service.profile import Profile, Settings, write_pid
+from kubesim.serve.service.profile import Profile, Settings
 from tests.cli.conftest import Call
 
 SERVICES = [
@@ -40,7 +40,7 @@ def running(home: Path) -> Iterator[Profile]:
     certificates.ensure(profile.folder)
     lock = profile.lock()
     assert lock is not None
-    write_pid(lock, 4242)
+    profile.write_pid(4242)
     yield profile
     os.close(lock)
 

@@ -32,7 +32,7 @@ def test_a_large_cluster_says_what_makes_it_fast(
     monkeypatch.setattr(many_nodes, "find_spec", lambda _: numpy)
     done = call("run", files.scenario, "--quiet", "--set", f"cluster.nodes={nodes}")
     assert done.code == 0
-    assert ("pip install 'numpy>=" in done.err) == is_advised
+    assert ('"numpy>=' in done.err) == is_advised
 
 
 def test_a_folder_will_do(call: Any, files: Any) -> None:

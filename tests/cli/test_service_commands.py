@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from kubesim.cli.main import main
-from kubesim.serve.service.profile import Profile, Settings, write_pid
+from kubesim.serve.service.profile import Profile, Settings
 
 
 @pytest.fixture
@@ -114,7 +114,7 @@ def test_a_second_start_says_that_it_runs_already(home: Path, capsys: pytest.Cap
     profile.save(Settings())
     lock = profile.lock()
     assert lock is not None
-    write_pid(lock, 4242)
+    profile.write_pid(4242)
     try:
         told = 'Profile "kubesim" is already running (process 4242).\n'
         assert run(capsys, "start") == (0, told, "")

@@ -21,6 +21,7 @@ from kubesim.cli.top import command as top_command
 from kubesim.cli.top.app import Top
 from kubesim.cli.top.rows import rows
 from kubesim.cluster import SimCluster
+from kubesim.extras import install_advice
 from kubesim.history.picture import Picture, node_of, pod_of
 from kubesim.serve.service import ServiceError
 from kubesim.serve.service.control.control import PREFIX, Control
@@ -255,11 +256,7 @@ def test_without_textual_or_a_terminal_one_sentence_says_what_to_do(call: Any, m
     assert "`kubesim watch` prints the narration line by line" in call("top").err
     monkeypatch.setattr(top_command, "find_spec", lambda _: None)
     done = call("top")
-    assert (done.code, done.err) == (
-        2,
-        "Error: `kubesim top` needs the `tui` extra; run `pip install 'textual>=8.2'` "
-        "(with pipx: `pipx inject kubesim 'textual>=8.2'`)\n",
-    )
+    assert (done.code, done.err) == (2, f"Error: `kubesim top` needs {install_advice('tui')}\n")
 
 
 def test_help_does_not_wait_for_textual() -> None:

@@ -8,6 +8,7 @@ import pytest
 
 from kubesim.cli import lab as lab_command
 from kubesim.cli import trust
+from kubesim.extras import install_advice
 from kubesim.labs import checker
 from tests.cli.conftest import Call, call
 
@@ -98,7 +99,7 @@ def test_a_teachers_lab_runs_only_with_consent(
 def test_a_missing_client_library_is_named_with_its_extra(call: Call, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(checker, "find_spec", lambda _: None)
     code, _, err = call("lab", "start", "scheduler")
-    assert (code, "the `labs` extra; run `pip install 'kubernetes>=" in err) == (2, True)
+    assert (code, install_advice("labs") in err) == (2, True)
 
 
 @pytest.mark.parametrize(

@@ -221,19 +221,19 @@ def test_a_busy_instant_is_no_livelock_if_time_moves(monkeypatch: pytest.MonkeyP
     run(main)
 
 
-@pytest.mark.parametrize("version", [(3, 10, 12), (3, 15, 0), (4, 0, 0)])
-def test_an_unknown_python_is_refused_with_a_sentence(
-    monkeypatch: pytest.MonkeyPatch, version: tuple[int, int, int]
-) -> None:
-    """Teaches: the loop relies on CPython internals, so it says which versions it knows."""
-    monkeypatch.setattr(sys, "version_info", version)
-    with pytest.raises(RuntimeError, match=r"supports CPython 3.11 to 3.14, but this is .*; use one of those"):
-        SimLoop()
+def test_a_newer_python_gets_one_warning(monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture) -> None:
+    """Teaches: the loop relies on CPython internals, which have rarely changed."""
+    for version in ((3, 15, 1), (3, 99, 0), (3, 99, 0)):
+        with monkeypatch.context() as patch:
+            patch.setattr(sys, "version_info", version)
+            SimLoop().close()
+    assert caplog.messages == [
+        "Warning: kubesim is tested with Python up to 3.15, and this is 3.99. If it fails, use a tested version."
+    ]
 
 
-def test_this_python_is_a_known_one() -> None:
+def test_this_python_has_the_internals() -> None:
     """Teaches: the internals that the loop uses exist here."""
-    assert sys.version_info[:2] in loop_module.SUPPORTED_PYTHONS
     loop = SimLoop()
     try:
         for name in ("_scheduled", "_ready", "_selector", "_timer_cancelled_count", "_process_events", "_stopping"):

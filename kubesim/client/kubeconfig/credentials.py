@@ -68,7 +68,7 @@ class Credentials:
             return self._access.token
         if wall_now() >= self._token_until:
             try:
-                self._token = file.read_text().strip()
+                self._token = file.read_text(encoding="utf-8").strip()
             except OSError as error:
                 if not self._token:
                     raise KubeconfigError(

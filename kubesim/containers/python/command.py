@@ -9,6 +9,8 @@ from __future__ import annotations
 import re
 import sys
 from collections.abc import Sequence
+from functools import cache
+from importlib.util import find_spec
 
 from kubesim.containers.known_images import KnownImage
 from kubesim.containers.program import ENDS, ERR, MOMENT_SECONDS, OUT, SERVES, Program, Sleep, Write
@@ -16,6 +18,7 @@ from kubesim.containers.python.source import missing_module
 from kubesim.containers.shell.files import Files
 from kubesim.containers.shell.shell import Shell
 from kubesim.containers.shell.tools import input_of
+from kubesim.extras import install_advice
 from kubesim.sim.loop import IS_IN_BROWSER
 
 NAMES = ("python", "python3")
@@ -109,9 +112,17 @@ def python(shell: Shell, words: Sequence[str]) -> Program:
     return (yield from _run(shell, code, name))
 
 
+@cache
+def has_interpreter() -> bool:
+    """Whether Monty is installed. It has no wheels for Windows on Arm, and no conda package."""
+    return find_spec("pydantic_monty") is not None
+
+
 def _run(shell: Shell, code: str, name: str) -> Program:
     if IS_IN_BROWSER:
         return (yield from _without(shell, "the browser version has no interpreter for it"))
+    if not has_interpreter():
+        return (yield from _without(shell, f"it needs {install_advice('python')}"))
     module = _lacks(shell.environment.known, code, shell.files)
     why = f"it needs the module {module}" if module else ""
     if not why:

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import asyncio
 import errno
-import fcntl
 import logging
 import os
 import signal
@@ -25,6 +24,7 @@ from kubesim.etcd.member import Member
 from kubesim.etcd.storage import Storage, discard_damaged
 from kubesim.etcd.wal import DamagedError
 from kubesim.sim import Simulation, Tasks
+from kubesim.system.files import try_lock
 
 log = logging.getLogger(__name__)
 
@@ -145,14 +145,13 @@ def locked(folder: Path) -> Iterator[None]:
     """Locks the data directory against other processes."""
     try:
         folder.mkdir(mode=0o700, parents=True, exist_ok=True)
-        descriptor = os.open(folder, os.O_RDONLY)
+        descriptor = try_lock(folder)
     except OSError as error:
         raise ServeError(f"{folder} cannot be used ({error.strerror}); choose another with --data-dir") from None
+    if descriptor is None:
+        raise ServeError(f"another etcd uses {folder}; choose another with --data-dir")
     try:
-        fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
         yield
-    except BlockingIOError:
-        raise ServeError(f"another etcd uses {folder}; choose another with --data-dir") from None
     finally:
         os.close(descriptor)
 

@@ -26,6 +26,7 @@ from kubesim.interop.realcluster.fitting import is_ready
 from kubesim.interop.realcluster.journal import Undo, read_undo, repair_patch
 from kubesim.interop.realcluster.renaming import NODE_LEASES
 from kubesim.interop.realcluster.safety import OWNER_ANNOTATION, RUN_LABEL
+from kubesim.system.processes import is_running
 
 GONE_SECONDS_MAX = 90
 READY_SECONDS_MAX = 90  # For each of two attempts to start a node.
@@ -183,17 +184,6 @@ def is_abandoned(namespace: Stored) -> bool:
         return False
     host, _, pid = (metadata.get("annotations") or {}).get(OWNER_ANNOTATION, "").rpartition("/")
     return host == socket.gethostname() and pid.isdecimal() and not is_running(int(pid))
-
-
-def is_running(pid: int) -> bool:
-    """Whether there is such a process on this machine."""
-    try:
-        os.kill(pid, 0)
-    except (ProcessLookupError, OverflowError):
-        return False
-    except PermissionError:
-        return True
-    return True
 
 
 def owner() -> str:

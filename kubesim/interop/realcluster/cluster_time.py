@@ -13,6 +13,7 @@ from datetime import datetime
 import msgspec
 import orjson
 
+from kubesim import KUBERNETES_MINOR
 from kubesim.api.errors import ApiError, TransportError
 from kubesim.client.http import HttpTransport
 from kubesim.interop.realcluster.errors import RealClusterError
@@ -47,7 +48,7 @@ async def adopt_cluster_time(sim: Simulation, transport: HttpTransport) -> float
 # an adjacent release, so that causes a warning, and any other release an error.
 # Upstream: the Kubernetes version skew policy.
 
-OURS = (1, 36)
+OURS = (1, KUBERNETES_MINOR)
 SKEW_MAX = 1  # An adjacent minor release only causes a warning.
 REPLAY_SKEW_MAX = 3  # A replay uses only stable APIs, and minikube, kind and k3d default to older releases.
 

@@ -37,6 +37,7 @@ from kubesim.proxy.config import IPVS, IPVS_DEPRECATION
 from kubesim.runtime import make_runtime
 from kubesim.scheduler import Scheduler, SchedulerConfiguration
 from kubesim.sim import Simulation, Tasks
+from kubesim.system.files import replace_file
 
 SCHEDULER = "kube-scheduler"
 CONTROLLER_MANAGER = "kube-controller-manager"
@@ -184,7 +185,7 @@ class Proxy:
         if self._file is not None:
             new = self._file.with_name(f".{self._file.name}.new")
             new.write_text("\n".join(rules) + "\n", encoding="utf-8")
-            new.replace(self._file)
+            replace_file(new, self._file)
 
 
 async def refuse_real_nodes(client: Client, names: Sequence[str]) -> None:

@@ -19,10 +19,11 @@ from kubesim.labs.grading import worker
 from kubesim.labs.grading.worker import OUT_OF_MEMORY_EXIT_CODE, OUTPUT_MEGABYTES_MAX, Limits, Request
 from kubesim.labs.library import LoadedLab
 from kubesim.labs.results import StageResult
+from kubesim.system.processes import detached, kill_group
 
 # The limit is on CPU time, so that a busy machine does not change a grade. This also ends a process that is blocked.
 WALL_SECONDS_PER_CPU_SECOND = 10
-INHERITED_VARIABLES = ("PATH", "LANG", "LC_ALL", "LD_LIBRARY_PATH", "PYTHONPATH")
+INHERITED_VARIABLES = ("PATH", "LANG", "LC_ALL", "LD_LIBRARY_PATH", "PYTHONPATH", "SYSTEMROOT")
 
 
 class Checked(NamedTuple):
@@ -63,15 +64,15 @@ class Workers:
         with self._lock:
             self._is_stopped = True
             for process in self._running:
-                kill_group(process)
+                kill_group(process.pid)
 
     def _run(self, request: Request, home: Path) -> int | None:
-        """Returns the exit code, or None after a timeout."""
+        """Returns the exit code, or None after a timeout or `stop`."""
         # -P keeps the student's files from shadowing the modules that the worker imports.
-        command = [sys.executable, "-P", "-m", worker.__name__, msgspec.json.encode(request).decode()]
+        command = [sys.executable, "-X", "utf8", "-P", "-m", worker.__name__, msgspec.json.encode(request).decode()]
         with self._lock, (home / "output").open("wb") as output:
             if self._is_stopped:
-                return -signal.SIGKILL
+                return None
             process = subprocess.Popen(
                 command,
                 cwd=request.directory,
@@ -79,7 +80,7 @@ class Workers:
                 stdin=subprocess.DEVNULL,
                 stdout=output,
                 stderr=output,
-                start_new_session=True,
+                **detached(),
             )
             self._running.add(process)
         try:
@@ -88,7 +89,7 @@ class Workers:
             return None
         finally:
             with self._lock:
-                kill_group(process)
+                kill_group(process.pid)
                 self._running.remove(process)
             process.wait()
 
@@ -97,18 +98,11 @@ def environment(home: Path) -> dict[str, str]:
     """The worker's environment, which has none of the teacher's tokens and no kubeconfig."""
     return {
         **{name: os.environ[name] for name in INHERITED_VARIABLES if name in os.environ},
-        "HOME": str(home),
-        "TMPDIR": str(home),
+        **dict.fromkeys(("HOME", "USERPROFILE", "TMPDIR"), str(home)),
         "PYTHONUSERBASE": site.getuserbase(),  # It is derived from HOME, and kubesim may be installed there.
         "PYTHONHASHSEED": "0",
         "MALLOC_ARENA_MAX": "1",  # Otherwise each thread reserves 64 MB of the limited address space.
     }
-
-
-def kill_group(process: subprocess.Popen[bytes]) -> None:
-    """Kills a worker and the processes that it has started."""
-    with suppress(ProcessLookupError, PermissionError):
-        os.killpg(process.pid, signal.SIGKILL)
 
 
 def read_reports(path: Path) -> Checked:
@@ -127,12 +121,12 @@ def describe_exit(exit_code: int | None, limits: Limits) -> str:
     """Why a worker ended before the last stage."""
     if exit_code is None:
         return f"the program was still running after {limits.cpu_seconds * WALL_SECONDS_PER_CPU_SECOND} s"
+    if exit_code == OUT_OF_MEMORY_EXIT_CODE:
+        return f"the program exceeded the limit of {limits.memory_megabytes} MB of memory"
+    if exit_code >= 0:
+        return f"the program ended the process with exit code {exit_code}, for example with os._exit()"
     if exit_code == -signal.SIGXCPU:
         return f"the program exceeded the limit of {limits.cpu_seconds} s of CPU time"
     if exit_code == -signal.SIGXFSZ:
         return f"the program wrote more than {OUTPUT_MEGABYTES_MAX} MB to its output or to a file"
-    if exit_code == OUT_OF_MEMORY_EXIT_CODE:
-        return f"the program exceeded the limit of {limits.memory_megabytes} MB of memory"
-    if exit_code < 0:
-        return f"the process was killed by signal {-exit_code} ({signal.strsignal(-exit_code)})"
-    return f"the program ended the process with exit code {exit_code}, for example with os._exit()"
+    return f"the process was killed by signal {-exit_code} ({signal.strsignal(-exit_code)})"

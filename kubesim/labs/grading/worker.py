@@ -6,7 +6,6 @@ It reports each stage as soon as it is checked, so the earlier results survive i
 from __future__ import annotations
 
 import os
-import resource
 import signal
 import sys
 from contextlib import suppress
@@ -43,7 +42,11 @@ class Request(msgspec.Struct, frozen=True):
 
 
 def apply_limits(limits: Limits) -> None:
-    """Limits this process and its children."""
+    """Limits this process and its children. Windows has no such limits, so only the parent's timeout applies there."""
+    if sys.platform == "win32":
+        return
+    import resource
+
     signal.signal(signal.SIGXFSZ, signal.SIG_DFL)  # Python ignores it, and the student's code could catch the OSError.
     for kind, soft, extra in (
         (resource.RLIMIT_CORE, 0, 0),

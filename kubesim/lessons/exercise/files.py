@@ -127,7 +127,7 @@ def write_given_files(files: Mapping[str, str], folder: Path) -> list[str]:
         path = folder / name
         if not path.exists() and not path.is_symlink():
             path.parent.mkdir(parents=True, exist_ok=True)
-            path.write_text(text, encoding="utf-8")
+            path.write_bytes(text.encode())
         elif read(folder, name) != decode_text(text.encode()):
             kept.append(name)
     return kept

@@ -13,7 +13,6 @@ from __future__ import annotations
 
 import os
 import shlex
-import signal
 import subprocess
 import sys
 from collections.abc import Mapping, Sequence
@@ -23,8 +22,9 @@ from tempfile import TemporaryFile
 from typing import NamedTuple
 
 from kubesim.lessons.exercise import virtual_time
+from kubesim.system.processes import detached, kill_group
 
-PASSED_ON = ("LANG", "LC_ALL", "TZ", "USER", "LOGNAME")
+PASSED_ON = ("LANG", "LC_ALL", "TZ", "USER", "LOGNAME", "SYSTEMROOT")
 CANNOT_START = 127  # The exit code of a shell for a command that it does not find.
 OUTPUT_BYTES_MAX = 64_000
 
@@ -85,20 +85,20 @@ class ScriptEnvironment(NamedTuple):
         }
         for name, line in lines.items():
             path = programs / name
-            path.write_text(f'#!/bin/sh\nexec {shlex.join(line)} "$@"\n')
+            path.write_text(f'#!/bin/sh\nexec {shlex.join(line)} "$@"\n', encoding="utf-8")
             path.chmod(0o700)
 
     def run(self, script: Path, folder: Path, seconds: float) -> ScriptResult:
         """Runs a script in `folder`, with a timeout in real seconds."""
-        return self.run_command((*interpreter(script), str(script)), folder, seconds, self._environment())
+        return self.run_command((*interpreter(script), str(script)), folder, seconds, self.environment())
 
     def run_command(
-        self, command: Sequence[str], folder: Path, seconds: float, environment: Mapping[str, str], stdin: str = ""
+        self, command: Sequence[str], folder: Path, seconds: float, environment: Mapping[str, str], stdin: bytes = b""
     ) -> ScriptResult:
         """Runs any program in the same way, with the given environment and standard input."""
         log = self.folder / "output"
         with log.open("wb") as output, TemporaryFile() as question:
-            question.write(stdin.encode())
+            question.write(stdin)
             question.seek(0)
             try:
                 process = subprocess.Popen(
@@ -108,11 +108,11 @@ class ScriptEnvironment(NamedTuple):
                     stdin=question,
                     stdout=output,
                     stderr=subprocess.STDOUT,
-                    start_new_session=True,
+                    **detached(),
                 )
             except OSError as error:
                 return ScriptResult(CANNOT_START, f"{command[0]} cannot be started: {error.strerror}", seconds)
-            self._pid_file.write_text(str(process.pid))
+            self._pid_file.write_bytes(b"%d" % process.pid)
             try:
                 code: int | None = process.wait(seconds)
             except subprocess.TimeoutExpired:
@@ -126,15 +126,16 @@ class ScriptEnvironment(NamedTuple):
 
     def stop(self) -> None:
         """Kills the running script and all its child processes."""
-        with suppress(FileNotFoundError, ProcessLookupError):
-            os.killpg(int(self._pid_file.read_text()), signal.SIGKILL)
+        with suppress(FileNotFoundError):
+            kill_group(int(self._pid_file.read_bytes()))
         self._pid_file.unlink(missing_ok=True)
 
     @property
     def _pid_file(self) -> Path:
         return self.folder / "pid"
 
-    def _environment(self) -> dict[str, str]:
+    def environment(self) -> dict[str, str]:
+        """The environment variables of a script."""
         passed = {name: os.environ[name] for name in PASSED_ON if name in os.environ}
         path = f"{self.folder / 'bin'}{os.pathsep}{os.environ.get('PATH', os.defpath)}"
         return {**passed, "PATH": path, "HOME": str(self.home), "KUBECONFIG": str(self.kubeconfig), "TERM": "dumb"}

@@ -15,6 +15,7 @@ from typing import Protocol
 
 import msgspec
 
+from kubesim import KUBERNETES_VERSION
 from kubesim.api.consent import CALLS_URL
 from kubesim.api.errors import ApiError, BadRequestError, TransportError
 from kubesim.api.stored import Object
@@ -107,7 +108,7 @@ class Stage(Protocol):
 class StagedRun:
     """One run of a scenario on a cluster that is already running. `inject` injects a fault."""
 
-    server = "v1.36.2"
+    server = KUBERNETES_VERSION
 
     def __init__(
         self,

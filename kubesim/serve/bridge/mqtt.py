@@ -26,6 +26,7 @@ from kubesim.serve.bridge.address import BrokerAddress
 from kubesim.serve.bridge.publisher import Outbox
 from kubesim.serve.bridge.topics import Message, Topics, encode_payload
 from kubesim.sim.clock import wall_now
+from kubesim.system.event_loop import EventLoop
 
 BACK_OFF_SECONDS = 1.0
 BACK_OFF_SECONDS_MAX = 30.0
@@ -102,7 +103,7 @@ class Connection:
     # -- the thread -----------------------------------------------------------------------------------
 
     def _run(self) -> None:
-        with asyncio.Runner() as runner, suppress(asyncio.CancelledError):
+        with asyncio.Runner(loop_factory=EventLoop) as runner, suppress(asyncio.CancelledError):
             runner.run(self._stay_connected())
 
     async def _stay_connected(self) -> None:

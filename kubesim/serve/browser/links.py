@@ -63,7 +63,7 @@ def unpack(text: str, place: Path) -> Path:
     try:
         for name, written in files.items():
             (place / name).parent.mkdir(parents=True, exist_ok=True)
-            (place / name).write_text(written, "utf-8")
+            (place / name).write_bytes(written.encode())
     except (ValueError, OSError):
         raise OpeningError(DAMAGED) from None
     main = next((path for name in MAIN_FILES for path in sorted(place.glob(f"*/{name}"))), None)

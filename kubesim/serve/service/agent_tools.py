@@ -22,7 +22,9 @@ from kubesim.serve.service.profile import Profile
 
 TOOLS = ("kubectl", "bash", "wait", "why", "clock", "fault", "check")
 OF_A_CANDIDATE = ("kubectl", "bash", "wait")  # The others reveal the cause or the goals, or undo a fault.
+READ_ONLY = ("why", "check")
 OUTPUT_BYTES_MAX = 100_000
+SECONDS_DEFAULT = 45  # The TypeScript SDK cancels a call after 60 s, and its agent would get no output.
 SECONDS_MAX = 600
 
 
@@ -56,12 +58,12 @@ class AgentTools:
         self._profile = profile
         self._desk = ProfileShell(profile, ["ssh"])
 
-    async def kubectl(self, command: str, timeout_seconds: float = 60) -> dict[str, Any]:
+    async def kubectl(self, command: str, timeout_seconds: float = SECONDS_DEFAULT) -> dict[str, Any]:
         """Run kubectl on the cluster, for instance `kubectl get pods -A`. Pipes and here-documents work."""
         is_whole = "kubectl" in command.split()
         return await self.bash(command if is_whole else f"kubectl {command}", timeout_seconds)
 
-    async def bash(self, command: str, timeout_seconds: float = 60) -> dict[str, Any]:
+    async def bash(self, command: str, timeout_seconds: float = SECONDS_DEFAULT) -> dict[str, Any]:
         """Run a script in a simulated bash with kubectl, grep, sed, awk and more, but no jq or internet access.
 
         Each call starts in the home directory, with the task's files. Files persist. A timeout exits with 124.

@@ -7,7 +7,7 @@ POST course/go {"course": "ckad", "step": "…"}    replaces this cluster with t
 from __future__ import annotations
 
 import asyncio
-import signal
+import os
 from pathlib import Path
 
 import msgspec
@@ -25,6 +25,7 @@ from kubesim.serve.service.exercise_cluster import settings_of
 from kubesim.serve.service.hints import forget_hints
 from kubesim.serve.service.home import mark_step_done, steps_done, words_in
 from kubesim.serve.service.profile import Profile, Settings, write_atomically
+from kubesim.system.processes import Signal, send_signal
 
 LESSON_SECONDS = 75  # The real time that a live lesson takes: the same as the playback of a report.
 
@@ -72,7 +73,7 @@ def go_to_step(profile: Profile, body: Object) -> Object:
     if (left := loaded_step(profile)).startswith("lesson/"):
         mark_step_done(profile.home, left)
     forget_hints(profile)
-    asyncio.get_running_loop().call_soon(signal.raise_signal, signal.SIGHUP)
+    asyncio.get_running_loop().call_soon(send_signal, os.getpid(), Signal.SIGHUP)
     return course_overview(profile, body)
 
 

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import json
 import os
-import signal
 import subprocess
 import sys
 from collections.abc import Callable, Mapping
@@ -17,7 +16,8 @@ from threading import Event
 from typing import Any
 
 from kubesim.serve.service.errors import ServiceError
-from kubesim.serve.service.profile import STARTING, Profile, write_pid
+from kubesim.serve.service.profile import STARTING, Profile
+from kubesim.system.processes import Signal, detached, inherited_number, send_signal
 
 STOP_SECONDS_MAX = 20.0
 START_SECONDS_MAX = 300.0
@@ -32,18 +32,18 @@ def launch(
 ) -> dict[str, Any]:
     """Starts the background process and returns its address once it serves. `prepare` runs in parallel."""
     reports, report = os.pipe()
-    with open(profile.log_file, "ab") as log, os.fdopen(reports) as reader:
+    arguments = [str(profile.home), profile.name, str(inherited_number(report))]
+    with open(profile.log_file, "ab") as log, os.fdopen(reports, "rb") as reader:
         process = subprocess.Popen(
             # -P: a `random.py` in the user's working directory must not shadow Python's.
-            [sys.executable, "-P", "-m", "kubesim.serve.service.serve", str(profile.home), profile.name, str(report)],
+            [sys.executable, "-P", "-m", "kubesim.serve.service.serve", *arguments],
             stdin=subprocess.PIPE,
             stdout=log,
             stderr=log,
             env=environment(os.environ),
-            pass_fds=(lock, report),
-            start_new_session=True,  # Detaches it from the terminal's Ctrl-C and SIGHUP.
+            **detached(lock, report),
         )
-        write_pid(lock, process.pid, STARTING)
+        profile.write_pid(process.pid, STARTING)
         os.close(report)
         os.close(lock)
         try:
@@ -83,7 +83,7 @@ def signal_certificates_ready(process: subprocess.Popen[bytes]) -> None:
     try:
         process.stdin.write(b"go\n")
         process.stdin.close()
-    except BrokenPipeError:
+    except OSError:
         return  # The process has already exited, which the caller sees in its reports.
 
 
@@ -92,9 +92,9 @@ def stop(profile: Profile) -> bool:
     pid = profile.pid()
     if not pid:
         return False
-    for number in (signal.SIGTERM, signal.SIGKILL):
+    for number in (Signal.SIGTERM, Signal.SIGKILL):
         try:
-            os.kill(pid, number)
+            send_signal(pid, number)
         except ProcessLookupError:
             return True
         except PermissionError:
@@ -114,7 +114,7 @@ def reset_exercise_cluster(profile: Profile) -> bool:
     if not pid or profile.is_ending():
         return False
     profile.mark_ending(pid)  # The background process clears this mark once it is serving.
-    os.kill(pid, signal.SIGHUP)
+    send_signal(pid, Signal.SIGHUP)
     for _ in range(int(STOP_SECONDS_MAX / POLL_SECONDS)):
         if not profile.is_ending():
             return profile.pid() is not None

@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import os
 import re
-import shlex
 import shutil
 from collections.abc import Sequence
 from pathlib import Path
@@ -28,8 +27,9 @@ from kubesim.serve.service.control.client import ask
 from kubesim.serve.service.errors import ServiceError
 from kubesim.serve.service.exercise_cluster import renew, settings_of
 from kubesim.serve.service.profile import Profile
-from kubesim.serve.service.script_place import make_place, speed_up_clock
+from kubesim.serve.service.script_place import check_scripts_can_run, make_place, real_kubectl, speed_up_clock
 from kubesim.serve.service.task_run import TaskProgress, task_run
+from kubesim.system.processes import split_command
 
 PLACE = "student"
 CONTEXT = "exercise"  # As for a student who works with `kubesim exercise`.
@@ -160,11 +160,11 @@ def work(profile: Profile, place: ScriptEnvironment, each: GradingAttempt, files
         question = each.exercise.question(step) if isinstance(each.exercise, Task) else each.exercise.spec.question
         environment = {**os.environ, "KUBECONFIG": str(place.kubeconfig)}
         ended = place.run_command(
-            [with_mcp(word, profile) for word in shlex.split(each.command)],
+            [with_mcp(word, profile) for word in split_command(each.command)],
             files,
             each.seconds_max,
             environment,
-            question,
+            question.encode(),
         )
         if not (files / ANSWER).exists():
             (files / ANSWER).write_text(ended.output, encoding="utf-8")
@@ -175,6 +175,7 @@ def work(profile: Profile, place: ScriptEnvironment, each: GradingAttempt, files
         return []
     with speed_up_clock(profile):
         if script:
+            check_scripts_can_run()
             problems = [place.run(files / script, files, each.seconds_max).problem(script)]
         else:
             problems = apply_manifests(place, manifests, files, each.seconds_max)
@@ -183,12 +184,11 @@ def work(profile: Profile, place: ScriptEnvironment, each: GradingAttempt, files
 
 def apply_manifests(place: ScriptEnvironment, manifests: Sequence[str], files: Path, seconds_max: float) -> list[str]:
     """Applies the manifests one by one, and returns the error of each, or ""."""
-    script = place.folder / "apply.sh"
+    command = [real_kubectl(), "apply", "-f", "-"]
     problems = []
     for name in manifests:
         # kubectl would split a file name at its commas, and treat some names as URLs.
-        script.write_text(f"kubectl apply -f - < {shlex.quote(name)} > /dev/null\n", encoding="utf-8")
-        ended = place.run(script, files, seconds_max)
+        ended = place.run_command(command, files, seconds_max, place.environment(), (files / name).read_bytes())
         problems.append(ended.problem(f"kubectl apply -f {name}"))
         if ended.code is None:
             break
@@ -201,7 +201,7 @@ def with_mcp(word: str, profile: Profile) -> str:
         return word
     need_mcp()
     path = profile.folder / "mcp.json"
-    path.write_text(client_settings(profile, parse_tools(found[1]) if found[1] else OF_A_CANDIDATE))
+    path.write_text(client_settings(profile, parse_tools(found[1]) if found[1] else OF_A_CANDIDATE), encoding="utf-8")
     return word.replace(found[0], str(path))
 
 

@@ -28,7 +28,7 @@ def with_profile_flag(text: str, profile: str) -> str:
 def hints_given(profile: Profile) -> int:
     """The number of hints used; 0 if the file is unreadable."""
     try:
-        return max(0, int((profile.folder / "hints").read_text()))
+        return max(0, int((profile.folder / "hints").read_text(encoding="utf-8")))
     except (OSError, ValueError):
         return 0
 
@@ -36,7 +36,7 @@ def hints_given(profile: Profile) -> int:
 def give_hint(profile: Profile, known: int) -> int:
     """Uses one more of the `known` hints, and returns the new count."""
     given = min(hints_given(profile) + 1, known)
-    (profile.folder / "hints").write_text(f"{given}\n")
+    (profile.folder / "hints").write_text(f"{given}\n", encoding="utf-8")
     return given
 
 

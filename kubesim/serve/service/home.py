@@ -1,4 +1,4 @@
-"""kubesim's data directory and a student's progress. Separate from profiles, which Windows does not support."""
+"""kubesim's data directory and a student's progress."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ def home_folder(given: Path | None) -> Path:
     if given is not None:
         return given.expanduser().absolute()
     state = os.environ.get("XDG_STATE_HOME", "")
-    base = Path(state) if state.startswith("/") else Path.home() / ".local" / "state"
+    base = Path(state) if Path(state).is_absolute() else Path.home() / ".local" / "state"
     return base / "kubesim"
 
 

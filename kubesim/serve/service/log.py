@@ -57,6 +57,7 @@ class Log:
         self._written = 0
         try:
             os.ftruncate(self._out.fileno(), 0)
+            os.lseek(self._out.fileno(), 0, os.SEEK_SET)  # On Windows, an inherited file is not in append mode.
         except OSError:
             return
 

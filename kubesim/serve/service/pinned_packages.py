@@ -54,7 +54,7 @@ class SiteError(Exception):
 def cache_folder() -> Path:
     """The cache directory for downloaded packages and slow build artifacts."""
     base = os.environ.get("XDG_CACHE_HOME", "")
-    folder = (Path(base) if base.startswith("/") else Path.home() / ".cache") / "kubesim" / "site"
+    folder = (Path(base) if Path(base).is_absolute() else Path.home() / ".cache") / "kubesim" / "site"
     folder.mkdir(parents=True, exist_ok=True)
     return folder
 
@@ -106,9 +106,10 @@ def call(command: Sequence[str], folder: Path, failure: str, seconds_max: float 
         )
     try:
         done = subprocess.run(
-            [program, *command[1:]], cwd=folder, capture_output=True, text=True, check=False, timeout=seconds_max
+            [program, *command[1:]], cwd=folder, capture_output=True, check=False, timeout=seconds_max
         )
     except subprocess.TimeoutExpired:
         raise SiteError(f"{failure}: {command[0]} timed out; check the network connection") from None
     if done.returncode:
-        raise SiteError("\n".join([f"{failure}; {Path(program).name} reported:", *done.stderr.splitlines()[-8:]]))
+        last_lines = done.stderr.decode(errors="replace").splitlines()[-8:]
+        raise SiteError("\n".join([f"{failure}; {Path(program).name} reported:", *last_lines]))

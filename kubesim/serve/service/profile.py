@@ -2,7 +2,7 @@
 
     HOME/NAME/profile.json   the settings: nodes, port, speed … (`Settings`)
     HOME/NAME/exercise.json  the settings that an exercise starts with
-    HOME/NAME/pid            the running service's process id; the service holds a lock on this file
+    HOME/NAME/pid            the running service's process id; the service holds a lock on it (Windows: on pid.lock)
     HOME/NAME/service.log    its log
     HOME/NAME/story.json     the last narrated lines of earlier runs
     HOME/NAME/webhooks.json  the webhooks whose URLs the API server may call on the host's network
@@ -17,7 +17,6 @@ holder exits. minikube keeps similar profiles under ~/.minikube/profiles.
 
 from __future__ import annotations
 
-import fcntl
 import os
 import re
 import shutil
@@ -29,6 +28,7 @@ from typing import Any
 import msgspec
 
 from kubesim.serve.service.errors import NoProfileError, ServiceError
+from kubesim.system.files import O_BINARY, replace_file, try_lock
 
 DEFAULT_NAME = "kubesim"
 NAME = re.compile(r"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?")
@@ -173,24 +173,24 @@ class Profile:
 
     def pid(self) -> int | None:
         """The PID of the running background process, or None. Cleans up after one that crashed."""
-        try:
-            descriptor = os.open(self.pid_file, os.O_RDWR)
-        except OSError:
-            return None
-        try:
-            fcntl.flock(descriptor, fcntl.LOCK_SH | fcntl.LOCK_NB)
-        except BlockingIOError:
-            return int((os.read(descriptor, 32).split() or [b"0"])[0])
-        else:
-            self.pid_file.unlink(missing_ok=True)
-            return None
-        finally:
-            os.close(descriptor)
+        with suppress(OSError):
+            lock = try_lock(self.pid_file, shared=True)
+            if lock is None:
+                return int((self.pid_file.read_bytes().split() or [b"0"])[0])
+            try:
+                self.pid_file.unlink(missing_ok=True)
+            finally:
+                os.close(lock)
+        return None
+
+    def write_pid(self, pid: int, note: bytes = b"") -> None:
+        """Writes the process id of the lock's holder."""
+        overwrite(self.pid_file, b"%d %s\n" % (pid, note))
 
     def mark_ending(self, pid: int = 0) -> None:
         """Records in the PID file that the background process is stopping or restarting."""
         with suppress(OSError):  # Only a concurrent `start` reads this: a failure does no harm.
-            overwrite(self.pid_file, b"%d %s\n" % (pid or os.getpid(), ENDING))
+            self.write_pid(pid or os.getpid(), ENDING)
 
     def mark_running(self) -> None:
         """Records in the PID file that the background process is serving."""
@@ -217,16 +217,12 @@ class Profile:
         """
         self.make_folder()
         for _ in range(LOCK_TRIES):
-            descriptor = os.open(self.pid_file, os.O_RDWR | os.O_CREAT, 0o600)
-            try:
-                fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
-            except BlockingIOError:
-                os.close(descriptor)
-                Event().wait(LOCK_RETRY_SECONDS)
-                continue
-            if is_file(descriptor, self.pid_file):
-                return descriptor
-            os.close(descriptor)  # The file was removed between opening and locking it.
+            with suppress(FileNotFoundError):  # Another command has removed the file as stale.
+                self.pid_file.touch(0o600)
+                if (descriptor := try_lock(self.pid_file)) is not None:
+                    self.pid_file.touch(0o600)  # On Windows the lock is on another file.
+                    return descriptor
+            Event().wait(LOCK_RETRY_SECONDS)
         return None
 
 
@@ -246,12 +242,6 @@ def existing_profile(home: Path, name: str) -> Profile:
     return profile
 
 
-def write_pid(descriptor: int, pid: int, note: bytes = b"") -> None:
-    """Writes the process id of the lock's holder."""
-    os.ftruncate(descriptor, 0)
-    os.pwrite(descriptor, b"%d %s\n" % (pid, note), 0)
-
-
 def overwrite(path: Path, content: bytes) -> None:
     """Overwrites a file in place. A reader sees the old or the new content, never an empty file."""
     with path.open("r+b", buffering=0) as file:
@@ -259,23 +249,15 @@ def overwrite(path: Path, content: bytes) -> None:
         file.truncate()
 
 
-def is_file(descriptor: int, path: Path) -> bool:
-    """Whether an open file is still the one at `path`."""
-    try:
-        return os.path.samestat(os.fstat(descriptor), path.stat())
-    except FileNotFoundError:
-        return False
-
-
 def write_atomically(path: Path, content: bytes, mode: int = 0o600) -> None:
     """Replaces a file atomically: a reader sees the old or the new content, never a partial write."""
     temporary = path.with_name(f".{path.name}.{os.getpid()}")
-    descriptor = os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, mode)
+    descriptor = os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_TRUNC | O_BINARY, mode)
     try:
         with os.fdopen(descriptor, "wb") as file:
-            os.fchmod(file.fileno(), mode)
+            temporary.chmod(mode)
             file.write(content)
-        temporary.replace(path)
+        replace_file(temporary, path)
     except OSError:
         temporary.unlink(missing_ok=True)
         raise

@@ -13,6 +13,13 @@ from kubesim.serve.service import kubeconfig
 from kubesim.serve.service.control.client import ask
 from kubesim.serve.service.errors import ServiceError
 from kubesim.serve.service.profile import Profile
+from kubesim.system import IS_WINDOWS, needs_posix
+
+
+def check_scripts_can_run() -> None:
+    """Raises ServiceError on Windows."""
+    if IS_WINDOWS:
+        raise ServiceError(needs_posix("scripts of exercises and solutions", "they need bash and its tools"))
 
 
 def make_place(profile: Profile, name: str, contexts: Sequence[str]) -> ScriptEnvironment:

@@ -20,7 +20,6 @@ import asyncio
 import errno
 import json
 import os
-import signal
 import sys
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
@@ -54,6 +53,8 @@ from kubesim.serve.service.supervisor import Supervisor
 from kubesim.serve.service.tls import admin_digest, server_context
 from kubesim.sim import NANOSECONDS_PER_SECOND, SimLoop, Tasks, run
 from kubesim.sim.clock import UNIX_EPOCH, wall_now
+from kubesim.system.processes import Signal, open_inherited
+from kubesim.system.streams import prepare_streams
 
 BOOT_SECONDS_MAX = 300  # In virtual time. Every boot ends, whatever the initial state.
 BOOT_SECONDS = 10  # How long a boot takes in virtual time, however many nodes there are.
@@ -89,7 +90,7 @@ class Service:
         assert isinstance(loop, SimLoop), "a simulated cluster lives on a SimLoop"
         self._ending = loop.create_future()
         can_begin_anew = self._exercise is not None or self._profile.exercise_file.exists()
-        for number in (signal.SIGTERM, signal.SIGINT, *([signal.SIGHUP] if can_begin_anew else ())):
+        for number in (Signal.SIGTERM, Signal.SIGINT, *([Signal.SIGHUP] if can_begin_anew else ())):
             loop.add_signal_handler(number, self._end, number)
         state = await self._state()
         cluster = self._make_cluster(state)
@@ -120,7 +121,7 @@ class Service:
                     control.player.is_watched = lambda: True
                 tasks.spawn(control.player.play_first(self._scenario), "scenario")
             ended_by = await self._ending
-        self._log.write("service_ends", signal=signal.Signals(ended_by).name)
+        self._log.write("service_ends", signal=Signal(ended_by).name)
         loop.pace(1.0)  # `kubesim stop` waits in real seconds.
         if bus is not None:
             await bus.stop()
@@ -129,7 +130,7 @@ class Service:
         await control.stop()
         await front.stop()
         await cluster.stop()
-        if ended_by == signal.SIGHUP:
+        if ended_by == Signal.SIGHUP:
             await cluster.etcd.end()  # The next cluster reuses none of this state.
             return ended_by
         await state.end(cluster)
@@ -354,13 +355,14 @@ def run_service(profile: Profile, settings: Settings, tell: Tell, out: TextIO) -
 def main(arguments: list[str]) -> int:
     """The entry point of the background process: waits for its certificates, then serves."""
     home, name, report = arguments
+    prepare_streams()
     profile = Profile(Path(home), name)
-    with os.fdopen(int(report), "w") as reports:
+    with os.fdopen(open_inherited(int(report)), "w", encoding="utf-8") as reports:
 
         def tell(message: dict[str, Any]) -> None:
             if reports.closed:
                 return
-            with suppress(BrokenPipeError):  # The parent process may have closed the pipe.
+            with suppress(OSError):  # The parent process may have closed the pipe.
                 print(json.dumps(message), file=reports, flush=True)
                 if "ready" in message:
                     reports.close()
@@ -369,7 +371,7 @@ def main(arguments: list[str]) -> int:
             return 1  # The parent process has aborted the start.
         try:
             service = Service(profile, profile.settings(), tell, sys.stderr)
-            while run(service.run) == signal.SIGHUP:
+            while run(service.run) == Signal.SIGHUP:
                 profile.begin_exercise()
                 service = Service(profile, profile.settings(), tell, sys.stderr)
                 gc.collect()  # The previous cluster has reference cycles, and `run` freezes all existing objects.

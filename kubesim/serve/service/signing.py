@@ -153,7 +153,7 @@ class Authority:
 def served_trust(folder: Path) -> Trust:
     """The signing keys of a profile's cluster."""
     try:
-        authority = files_of(folder).authority.read_text()
+        authority = files_of(folder).authority.read_text(encoding="utf-8")
     except OSError:
         authority = ""
     return Trust(RsaSigner(folder / "sa.key"), authority, Authority(folder).sign)

@@ -21,7 +21,7 @@ from kubesim.lessons.exercise.task import ANSWER, Check, Task
 from kubesim.lessons.scenario import ScenarioError
 from kubesim.serve.service.errors import ServiceError
 from kubesim.serve.service.profile import Profile, write_atomically
-from kubesim.serve.service.script_place import make_place, speed_up_clock
+from kubesim.serve.service.script_place import check_scripts_can_run, make_place, speed_up_clock
 
 PLACE = "task"
 SCRIPT_SECONDS_MAX = 60.0  # In real time, which is an hour of virtual time.
@@ -73,6 +73,7 @@ class TaskRun:
 
     def begin(self) -> list[str]:
         """Sets up a new cluster, and returns the errors of the scripts."""
+        check_scripts_can_run()
         make_place(self._profile, PLACE, self._task.contexts() or [self._profile.name])
         for name, source in self._task.home_files.items():
             target = self._place.home / name

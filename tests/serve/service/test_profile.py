@@ -9,7 +9,7 @@ import pytest
 
 from kubesim.serve.service import ServiceError
 from kubesim.serve.service.home import home_folder
-from kubesim.serve.service.profile import Profile, Settings, all_profiles, existing_profile, write_pid
+from kubesim.serve.service.profile import Profile, Settings, all_profiles, existing_profile
 
 
 def test_profiles_live_where_the_xdg_specification_says(home: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -54,7 +54,7 @@ def test_a_running_service_is_known_by_its_lock(profile: Profile) -> None:
     assert profile.pid() is None
     lock = profile.lock()
     assert lock is not None
-    write_pid(lock, 4242)
+    profile.write_pid(4242)
     assert profile.pid() == 4242
     assert profile.lock() is None
     os.close(lock)

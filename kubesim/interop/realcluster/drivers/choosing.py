@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import shlex
 import sys
 from pathlib import Path
 from typing import Any
@@ -25,6 +24,7 @@ from kubesim.interop.realcluster.drivers.driver import (
 )
 from kubesim.interop.realcluster.drivers.minikube import LIMITS, machines_of, templates_for
 from kubesim.interop.realcluster.errors import RealClusterError
+from kubesim.system.processes import split_command
 
 DRIVERS = ("auto", safety.MINIKUBE, safety.KIND, safety.K3D, safety.KUBESIM, "exec:FILE", "none")
 
@@ -133,7 +133,7 @@ def check_template(line: Any, where: str) -> None:
     if not isinstance(line, str) or not line.strip():
         raise RealClusterError(f"{where}: a command must be a string")
     try:
-        words = shlex.split(line)
+        words = split_command(line)
         for word in words:
             word.format(**dict.fromkeys(FIELDS, "x"))
     except (KeyError, IndexError, ValueError) as error:

@@ -14,6 +14,7 @@ from typing import Any, NamedTuple
 import msgspec
 
 from kubesim.lessons.scenario.schema import Fault
+from kubesim.system.processes import split_command
 
 OUTPUT_SHOWN = 300
 CONTROL_PLANE = "control-plane"
@@ -65,7 +66,7 @@ class Driver(msgspec.Struct, frozen=True):
         if lines is None:
             return None
         fields = {**self.fields, "node": node}
-        return [[word.format(**fields) for word in shlex.split(line)] for line in lines]
+        return [[word.format(**fields) for word in split_command(line)] for line in lines]
 
 
 def kubeadm_templates(on_node: str) -> Templates:

@@ -41,6 +41,7 @@ from kubesim.lessons.scenario.library import library
 from kubesim.serve.browser.build import own_files
 from kubesim.serve.browser.lesson_text import lesson_text
 from kubesim.serve.browser.site.bundle import bundle, empty_zip, write
+from kubesim.serve.browser.site.notices import license_notices
 from kubesim.serve.service.editor_library import editor_files
 from kubesim.serve.service.pinned_packages import (
     NPM,
@@ -170,7 +171,7 @@ def site_files(slow: BuildArtifacts, cdn: str) -> Files:
     large = [{"name": name, "bytes": len(content), "length": length} for name, (content, length) in packed.items()]
     page["site.json"] = json.dumps({"cdn": cdn, "large": large, "offline": [*page, "site.json"]}).encode()
     page |= {name: content for name, (content, _) in packed.items()} | step_files(slow.films) | editor_files()
-    page["others/licences.txt"] = licences(packages | {name: wheel(name) for name in WHEELS})
+    page["others/licences.txt"] = license_notices(packages | {name: wheel(name) for name in WHEELS})
     folder = f"kubesim-{hash_of(page)}"
     top = {".nojekyll": b"", "offline.js": offline, "index.html": index.replace("{{folder}}", folder).encode()}
     return {f"{folder}/{name}": content for name, content in page.items()} | top
@@ -188,18 +189,6 @@ def step_files(films: Files) -> Files:
         found[manifests] = msgspec.json.encode(manifests_of(data["changes"]))
         found[f"film-{name}.html"] = live_page(title, module="film.js", data=data | {"manifests": manifests}).encode()
     return found
-
-
-def licences(packages: dict[str, Files]) -> bytes:
-    """The licenses of the third-party software that a published site redistributes."""
-    parts = [b"Pyodide holds CPython, under the Python Software Foundation License Version 2."]
-    for name, package in packages.items():
-        said = json.loads(package.get("package.json", b"{}"))
-        parts.append(
-            f"== {name} {(NPM | WHEELS)[name][0]} {said.get('license', '')} {said.get('homepage', '')}".encode()
-        )
-        parts += [content for path, content in package.items() if re.search(r"(^|/)(LICENSE|NOTICE)", path)]
-    return b"\n\n".join(parts)
 
 
 def below(found: Files, folder: str) -> Files:

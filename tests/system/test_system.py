@@ -1,0 +1,69 @@
+"""The parts of kubesim.system that run on Linux, including those that were written for Windows."""
+
+from __future__ import annotations
+
+import asyncio
+import fcntl
+import os
+import socket
+import sys
+from pathlib import Path
+
+import pytest
+
+from kubesim.serve.service.profile import Profile
+from kubesim.system import processes
+from kubesim.system.files import try_lock
+from kubesim.system.sockets import pair_over_loopback
+from kubesim.system.windows_loop import WindowsEventLoop
+
+
+def test_an_exclusive_lock_conflicts_with_any_other(tmp_path: Path) -> None:
+    readers = [try_lock(tmp_path, shared=True), try_lock(tmp_path, shared=True)]
+    assert try_lock(tmp_path) is None
+    for reader in readers:
+        os.close(reader)
+    writer = try_lock(tmp_path)
+    assert try_lock(tmp_path, shared=True) is None
+    os.close(writer)
+
+
+def test_a_cluster_of_an_earlier_release_is_seen_as_running(tmp_path: Path) -> None:
+    """Teaches: those hold `flock` on the PID file."""
+    profile = Profile(tmp_path)
+    profile.make_folder()
+    profile.pid_file.write_bytes(b"4242\n")
+    with profile.pid_file.open("r+b") as file:
+        fcntl.flock(file, fcntl.LOCK_EX)
+        assert (profile.pid(), profile.lock()) == (4242, None)
+    assert profile.pid() is None
+
+
+def test_a_backslash_is_part_of_a_path_only_on_windows(monkeypatch: pytest.MonkeyPatch) -> None:
+    assert processes.split_command(r"a\ b 'c d' #e") == ["a b", "c d", "#e"]
+    monkeypatch.setattr(processes, "IS_WINDOWS", True)
+    assert processes.split_command(r'"C:\My Tools\x.exe" .\op.py') == [r"C:\My Tools\x.exe", r".\op.py"]
+
+
+def test_the_windows_loop_runs_and_kills_subprocesses() -> None:
+    async def run(code: str) -> asyncio.subprocess.Process:
+        pipe = asyncio.subprocess.PIPE
+        return await asyncio.create_subprocess_exec(sys.executable, "-S", "-c", code, stdout=pipe, stderr=pipe)
+
+    async def main() -> None:
+        process = await run("import sys; print('x' * 300_000, end=''); sys.stderr.write('no'); sys.exit(3)")
+        assert (*await process.communicate(), process.returncode) == (b"x" * 300_000, b"no", 3)
+        process = await run("import time; time.sleep(600)")
+        process.kill()
+        assert await process.wait() == -9
+
+    with asyncio.Runner(loop_factory=WindowsEventLoop) as runner:
+        runner.run(main())
+
+
+def test_a_socket_that_is_paired_over_loopback_keeps_its_timeout() -> None:
+    with socket.socket() as client:
+        client.setblocking(False)
+        with pair_over_loopback(client, socket.socket.connect) as far:
+            client.send(b"hello")
+            assert (far.recv(5), client.gettimeout()) == (b"hello", 0)
