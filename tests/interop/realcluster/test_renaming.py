@@ -12,7 +12,8 @@ from kubesim.api.stored import Stored
 from kubesim.api.wire import Options, Request, Response
 from kubesim.client.client import Client
 from kubesim.interop.realcluster.fitting import node_map
-from kubesim.interop.realcluster.renaming import RenamedTransport, Renaming
+from kubesim.interop.realcluster.renaming import RenamedTransport, Renaming, Substitutions
+from kubesim.lessons.scenario.replay import StandIn
 
 NODES_OF = {"node-1": "minikube", "node-2": "minikube-m02"}
 OURS = "kubesim-x-abc12"
@@ -49,6 +50,40 @@ def test_whole_words_are_renamed_in_one_go() -> None:
     assert back.text("minikube-m02 minikube k8s-minikube") == "node-2 node-1 k8s-minikube"
     same = {"a": 1}
     assert Renaming({}).json(same) is same
+
+
+def test_a_name_is_not_renamed_inside_a_domain_name() -> None:
+    back = Renaming({"minikube": "node-2"})
+    assert back.json({"minikube.k8s.io/name": "minikube"}) == {"minikube.k8s.io/name": "node-2"}
+    assert back.text("host.minikube.internal is on minikube.") == "host.minikube.internal is on node-2."
+
+
+async def test_stand_ins_namespaces_and_scaled_requests_exist_only_on_the_real_cluster() -> None:
+    stand_ins = {"example.com/app:1": StandIn(image="busybox:1.36", command=["sleep", "3"])}
+    substitutions = Substitutions({"team": f"{OURS}-team"}, stand_ins, cpu_percent=50)
+    images = ["busybox:1.36", "docker.io/library/busybox:1.36"]
+    echo = Echo({"metadata": {"name": "team", "namespace": f"{OURS}-team"}, "images": images})
+    client = Client(RenamedTransport(echo, {}, OURS, "x", may_disrupt=False, substitutions=substitutions), "tester")
+    container = {"image": "example.com/app:1", "resources": {"requests": {"cpu": "1", "memory": "1Gi"}}}
+    await client.create(NAMESPACES, {"metadata": {"name": "team"}})
+    pod = await client.create(PODS, {"metadata": {"name": "team"}, "spec": {"containers": [container]}}, "team")
+    await client.merge_patch(NAMESPACES, "default", {"metadata": {"labels": {"a": "b"}}})
+    assert pod.object == {"metadata": {"name": "team", "namespace": "team"}, "images": ["example.com/app:1"] * 2}
+    namespace, created, labeled = echo.asked
+    assert (namespace.body["metadata"]["name"], created.namespace) == (f"{OURS}-team", f"{OURS}-team")
+    assert created.body["metadata"] == {"name": "team"}
+    assert created.body["spec"]["containers"] == [
+        {
+            "image": "busybox:1.36",
+            "command": ["sleep", "3"],
+            "resources": {"requests": {"cpu": "500m", "memory": "1Gi"}},
+        }
+    ]
+    assert labeled.name == OURS
+    with pytest.raises(ForbiddenError, match="holds its journal"):
+        await client.delete(NAMESPACES, "default")
+    with pytest.raises(ForbiddenError, match="--allow-disruption"):
+        await client.delete(NAMESPACES, "kube-system")
 
 
 async def test_the_scenario_s_default_is_the_run_s_own_namespace() -> None:

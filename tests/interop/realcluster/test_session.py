@@ -24,7 +24,10 @@ from kubesim.client.http import HttpTransport
 from kubesim.client.kubeconfig import Access
 from kubesim.cluster import ADMIN, SimCluster
 from kubesim.history.recording import decode_lines
+from kubesim.interop.realcluster import cleanup
 from kubesim.interop.realcluster import session as session_module
+from kubesim.interop.realcluster.batch import Batch
+from kubesim.interop.realcluster.drivers import choose
 from kubesim.interop.realcluster.errors import RealClusterError
 from kubesim.interop.realcluster.journal import NodeBefore, Undo
 from kubesim.interop.realcluster.namespace_recording import attach
@@ -216,6 +219,66 @@ def test_an_interrupted_run_cleans_up_as_well(tmp_path: Path) -> None:
                 await running
             assert await here.is_clean()
             assert here.log.read_text().splitlines() == ["crash node-2", "restart node-2"]
+
+    play(main)
+
+
+def test_an_interrupted_fault_finishes_before_the_node_is_started_again(tmp_path: Path) -> None:
+    async def main() -> None:
+        async with playground(tmp_path) as here:
+            crash = (
+                f"echo halting >> {here.log}; until [ -e {tmp_path}/go ]; do sleep 0.05; done; echo off >> {here.log}"
+            )
+            commands = {"crash": shlex.join(["sh", "-c", crash]), "restart": f"sh -c 'echo start >> {here.log}'"}
+            (tmp_path / "driver.yaml").write_text(json.dumps({"node": commands}))
+            running = asyncio.ensure_future(here.play())
+            await until(here.log.exists)
+            running.cancel()
+            await asyncio.sleep(5)
+            (tmp_path / "go").touch()
+            with pytest.raises(asyncio.CancelledError):
+                await running
+            assert here.log.read_text().split() == ["halting", "off", "start"]
+            assert "clean up: waiting until node node-2 is Ready" in here.told
+
+    play(main)
+
+
+async def test_a_node_that_still_shows_as_ready_but_is_off_is_reported(cluster: SimCluster) -> None:
+    await cluster.kubectl.run("create namespace kubesim-old")
+    cluster.sim.faults.crash("node-2")
+    driver = choose("none", Access("kind-test", "c", "u", "https://127.0.0.1:1"))
+    undo = Undo(operations=[("node", "crash", "node-2"), ("node", "crash", "node-1")])
+    problems = await cleanup.clean(cluster.client, driver, "kubesim-old", undo, lambda _: None)
+    assert problems == ["node node-2 is not Ready"]
+    assert "deletionTimestamp" not in (await cluster.client.get(NAMESPACES, "kubesim-old")).object["metadata"]
+
+
+def test_a_batch_skips_aborts_and_records_each_scenario_separately(tmp_path: Path) -> None:
+    head = (
+        "{apiVersion: kubesim.dev/v1alpha1, kind: Scenario, metadata: {name: mine}, spec: {title: T, until: 12s, %s}}"
+    )
+    specs = {
+        "pulls": "steps: [{kubectl: run a --image=nginx}]",
+        "rejected": "steps: [{kubectl: delete pod nothing}]",
+        "large": "replay: {minNodes: 3}, steps: [{say: hello}]",
+    }
+
+    async def main() -> None:
+        async with playground(tmp_path) as here:
+            scenarios = {name: here.scenario(head % spec) for name, spec in specs.items()}
+            batch = Batch(Simulation(3), here.access, here.options, scenarios, here.told.append)
+            await batch.run(parallel=2)
+            assert batch.results["large"].skipped.startswith("needs 3 schedulable nodes, and the cluster has 2")
+            assert 'pods "nothing" not found' in batch.results["rejected"].error
+            lines = list(decode_lines(batch.results["pulls"].recordings[0].splitlines()))
+            assert [node["images"] for node in lines[0]["meta"]["replay"]["nodes"]] == [["nginx"], ["nginx"]]
+            assert {line["name"] for line in lines if line.get("kind") == "Pod"} == {"a"}
+            assert here.told.index("pulling nginx before the clock starts") < next(
+                index for index, text in enumerate(here.told) if text.endswith("kubectl run a --image=nginx")
+            )
+            assert len(set(here.told)) == len(here.told)
+            assert await here.is_clean()
 
     play(main)
 
