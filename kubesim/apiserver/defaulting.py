@@ -26,6 +26,15 @@ def fill_defaults(obj: Object, defaults: Object) -> Object:
     return obj
 
 
+def fill_unset(obj: Object, defaults: Object) -> Object:
+    """Like `fill_defaults`, for fields that are pointers in Go: an empty string is kept, and fails validation."""
+    for name in defaults:
+        if obj.get(name) is None:
+            missing = {name: value for name, value in defaults.items() if obj.get(name) is None}
+            return {**obj, **missing}
+    return obj
+
+
 def add_missing_fields(obj: Object, defaults: Object) -> Object:
     """Returns the object with defaults for the fields that are absent. A null is kept."""
     return obj if defaults.keys() <= obj.keys() else {**defaults, **obj}

@@ -16,6 +16,7 @@ from kubesim.apiserver.kinds.scheduling import SYSTEM_PRIORITY_CLASSES
 from kubesim.sim import Effect, Rule
 
 DEFAULT_PRIORITY = 0
+RESOLVED_FIELDS = ("priority", "preemptionPolicy")
 PREEMPT_LOWER_PRIORITY = "PreemptLowerPriority"
 
 
@@ -25,10 +26,10 @@ class Priority(AdmissionPlugin):
     name = "Priority"
 
     def handles(self, target: Target) -> bool:
-        """Pod creates, and all operations on PriorityClasses."""
+        """Pod creates and updates, and all operations on PriorityClasses."""
         if target.resource == PRIORITY_CLASSES:
             return target.operation in (CREATE, UPDATE, DELETE)
-        return target == (CREATE, PODS, "")
+        return target in ((CREATE, PODS, ""), (UPDATE, PODS, ""))
 
     def mutate(self, attributes: Attributes) -> Object:
         """Sets the Pod's priority and preemptionPolicy."""
@@ -36,6 +37,10 @@ class Priority(AdmissionPlugin):
         if attributes.context.request.resource != PODS:
             return obj
         spec = obj.get("spec") or {}
+        if attributes.old is not None:  # An update keeps the values that it omits.
+            before = attributes.old["spec"]
+            kept = {name: before[name] for name in RESOLVED_FIELDS if spec.get(name) is None and name in before}
+            return with_fields(obj, kept, "spec") if kept else obj
         name = spec.get("priorityClassName", "")
         priority_class = self._class(attributes, name)
         value: int = DEFAULT_PRIORITY

@@ -16,8 +16,11 @@ from kubesim.api.meta import with_fields
 from kubesim.api.resources import PODS, SERVICE_ACCOUNTS
 from kubesim.api.services import MIRROR_POD
 from kubesim.api.stored import Object
+from kubesim.api.validation.field import show
+from kubesim.api.validation.metadata import path_segment
 from kubesim.apiserver.admission.plugin import CREATE, AdmissionPlugin, Attributes, Target
 from kubesim.apiserver.explanation import Explanation
+from kubesim.apiserver.kinds.core.service_account import ENFORCE_ANNOTATION
 from kubesim.apiserver.validation.projections import TOKEN_PROJECTION
 from kubesim.sim import Effect, Rule
 
@@ -25,7 +28,6 @@ DEFAULT_ACCOUNT = "default"
 MOUNT_PATH = "/var/run/secrets/kubernetes.io/serviceaccount"
 VOLUME_PREFIX = "kube-api-access-"
 CONTAINER_LISTS = ("initContainers", "containers")
-ENFORCE_ANNOTATION = "kubernetes.io/enforce-mountable-secrets"
 
 
 class ServiceAccount(AdmissionPlugin):
@@ -49,8 +51,11 @@ class ServiceAccount(AdmissionPlugin):
         namespace = context.request.namespace
         account = self.lookup(SERVICE_ACCOUNTS, name, namespace)
         if account is None:
+            reason = f"serviceaccount {show(name)} not found"
+            if path_segment(name):
+                reason = f"invalid resource name {show(name)}: [{' '.join(path_segment(name))}]"
             raise attributes.refuse(
-                f'error looking up service account {namespace}/{name}: serviceaccount "{name}" not found',
+                f"error looking up service account {namespace}/{name}: {reason}",
                 Explanation(MISSING(account=name), (f"ServiceAccount {namespace}/{name}",)),
             )
         if (account.object["metadata"].get("annotations") or {}).get(ENFORCE_ANNOTATION) == "true":

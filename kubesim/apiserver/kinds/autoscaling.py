@@ -8,15 +8,17 @@ from __future__ import annotations
 from typing import Any
 
 from kubesim.api.errors import FieldError
+from kubesim.api.meta import field
 from kubesim.api.quantity import canonical, parse
 from kubesim.api.stored import Object
-from kubesim.api.validation.field import each, forbidden, invalid, not_supported, required
-from kubesim.api.validation.metadata import path_segment
-from kubesim.apiserver.defaulting import fill_defaults, map_field, map_field_or_empty
+from kubesim.api.validation.field import forbidden, invalid, not_supported, required
+from kubesim.api.validation.metadata import dns_label, path_segment
+from kubesim.apiserver.defaulting import fill_defaults, fill_unset, map_field, map_field_or_empty
 from kubesim.apiserver.kinds.columns import AGE, NAME, NONE, UNKNOWN, Column, Moment, Printer, spec_of, status_of
 from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.registry.strategy import Strategy
-from kubesim.apiserver.validation.selectors import validate_label_selector
+from kubesim.apiserver.validation.common import validate_nonnegative_quantity, validate_required_name
+from kubesim.apiserver.validation.resource_names import validate_container_resource_name
 
 _CPU_METRIC = {
     "type": "Resource",
@@ -31,7 +33,9 @@ _SCALE_UP = {
     ],
 }
 _SCALE_DOWN = {"selectPolicy": "Max", "policies": [{"type": "Percent", "value": 100, "periodSeconds": 15}]}
-SOURCES = {"Object": "object", "Pods": "pods", "Resource": "resource", "External": "external",
+TARGET_VERSION = "spec.scaleTargetRef.apiVersion"
+# In the order in which upstream checks them.
+SOURCES = {"Object": "object", "External": "external", "Pods": "pods", "Resource": "resource",
            "ContainerResource": "containerResource"}  # fmt: skip
 SOURCE_TYPES = ("ContainerResource", "External", "Object", "Pods", "Resource")
 TARGET_TYPES = ("AverageValue", "Utilization", "Value")
@@ -55,8 +59,8 @@ def default_autoscaler(obj: Object) -> Object:
 
 
 def _default_behavior(behavior: Object) -> Object:
-    behavior = map_field_or_empty(behavior, "scaleUp", lambda rules: fill_defaults(rules, _SCALE_UP))
-    return map_field_or_empty(behavior, "scaleDown", lambda rules: fill_defaults(rules, _SCALE_DOWN))
+    behavior = map_field_or_empty(behavior, "scaleUp", lambda rules: fill_unset(rules, _SCALE_UP))
+    return map_field_or_empty(behavior, "scaleDown", lambda rules: fill_unset(rules, _SCALE_DOWN))
 
 
 class AutoscalerStrategy(Strategy):
@@ -71,6 +75,13 @@ class AutoscalerStrategy(Strategy):
         """Validates the spec."""
         return validate_horizontal_pod_autoscaler_spec(obj.get("spec") or {})
 
+    def validate_update(self, obj: Object, old: Object) -> list[FieldError]:
+        """Validates the spec. The apiVersion of the scale target is only validated if it or the kind changes."""
+        problems = super().validate_update(obj, old)
+        if all(field(obj, path) == field(old, path) for path in (TARGET_VERSION, "spec.scaleTargetRef.kind")):
+            return [problem for problem in problems if problem.field != TARGET_VERSION]
+        return problems
+
 
 def validate_horizontal_pod_autoscaler_spec(spec: Object) -> list[FieldError]:
     """Validates the replica limits, the scale target, the metrics and the scaling behavior."""
@@ -79,14 +90,23 @@ def validate_horizontal_pod_autoscaler_spec(spec: Object) -> list[FieldError]:
     problems: list[FieldError] = []
     if minimum is not None and minimum < 1:
         problems.append(invalid("spec.minReplicas", minimum, "must be greater than or equal to 1"))
-    if maximum < 1:
-        problems.append(invalid("spec.maxReplicas", maximum, "must be greater than 0"))
+    if maximum == 0:
+        problems.append(required("spec.maxReplicas", "must be set and greater than 0"))
+    elif maximum < 0:
+        problems.append(invalid("spec.maxReplicas", maximum, "must be greater than or equal to 1"))
     if minimum is not None and maximum < minimum:
         problems.append(invalid("spec.maxReplicas", maximum, "must be greater than or equal to `minReplicas`"))
     target: Object = spec.get("scaleTargetRef") or {}
     problems += _validate_cross_version_object_reference(target, "spec.scaleTargetRef")
-    for index, metric in enumerate(spec.get("metrics") or ()):
+    version = target.get("apiVersion") or ""
+    if version.count("/") < 2 and not version.rpartition("/")[0] and target.get("kind") != "ReplicationController":
+        problems.append(invalid(TARGET_VERSION, version, "apiVersion must specify API group"))
+    metrics = spec.get("metrics") or ()
+    for index, metric in enumerate(metrics):
         problems += _validate_metric_spec(metric, f"spec.metrics[{index}]")
+    if minimum == 0 and not any(metric.get("type") in ("Object", "External") for metric in metrics):
+        message = "must specify at least one Object or External metric to support scaling to zero replicas"
+        problems.append(forbidden("spec.metrics", message))
     for name in ("scaleUp", "scaleDown"):
         rules = (spec.get("behavior") or {}).get(name)
         if rules is not None:
@@ -97,12 +117,10 @@ def validate_horizontal_pod_autoscaler_spec(spec: Object) -> list[FieldError]:
 def _validate_cross_version_object_reference(target: Object, path: str) -> list[FieldError]:
     problems: list[FieldError] = []
     for name in ("kind", "name"):
-        at = f"{path}.{name}"
-        value = target.get(name) or ""
-        problems += each(at, value, path_segment(value)) if value else [required(at)]
-    version = target.get("apiVersion", "")
-    if "/" not in version and target.get("kind") != "ReplicationController":
-        problems.append(invalid(f"{path}.apiVersion", version, "apiVersion must specify API group"))
+        problems += validate_required_name(f"{path}.{name}", target.get(name), path_segment)
+    version = target.get("apiVersion") or ""
+    if version.count("/") > 1:
+        problems.append(invalid(f"{path}.apiVersion", version, f"unexpected GroupVersion string: {version}"))
     return problems
 
 
@@ -114,10 +132,10 @@ def _validate_metric_spec(metric: Object, path: str) -> list[FieldError]:
     given = [name for name in SOURCES.values() if metric.get(name) is not None]
     if given:
         problems += _validate_metric_source(given[0], metric[given[0]], f"{path}.{given[0]}")
-    expected = SOURCES.get(kind, kind.lower())
-    if expected not in given:
+    expected = SOURCES.get(kind)
+    if expected is not None and expected not in given:
         message = "must populate information for the given metric source"
-        problems.append(required(f"{path}.{expected}" if expected else path, message))
+        problems.append(required(f"{path}.{expected}", message))
     if len(given) != 1:
         message = "must populate the given metric source only"
         problems += [forbidden(f"{path}.{name}", message) for name in sorted(given) if name != expected]
@@ -126,23 +144,19 @@ def _validate_metric_spec(metric: Object, path: str) -> list[FieldError]:
 
 def _validate_metric_source(kind: str, source: Object, path: str) -> list[FieldError]:
     problems: list[FieldError] = []
-    if kind in ("resource", "containerResource"):
-        if not source.get("name"):
-            problems.append(required(f"{path}.name", "must specify a resource name"))
-        if kind == "containerResource" and not source.get("container"):
-            problems.append(required(f"{path}.container", "must specify a container"))
-    else:
-        if kind == "object":
-            described: Object = source.get("describedObject") or {}
-            for name in ("kind", "name"):
-                at = f"{path}.describedObject.{name}"
-                value = described.get(name) or ""
-                problems += each(at, value, path_segment(value)) if value else [required(at)]
-        metric: Object = source.get("metric") or {}
-        at = f"{path}.metric.name"
-        name = metric.get("name") or ""
-        problems += each(at, name, path_segment(name)) if name else [required(at, "must specify a metric name")]
-        problems += validate_label_selector(metric.get("selector"), f"{path}.metric.selector")
+    if kind == "object":
+        described: Object = source.get("describedObject") or {}
+        problems += _validate_cross_version_object_reference(described, f"{path}.describedObject")
+    if kind not in ("resource", "containerResource"):
+        name = field(source, "metric.name")
+        problems += validate_required_name(f"{path}.metric.name", name, path_segment, "must specify a metric name")
+    elif not source.get("name"):
+        problems.append(required(f"{path}.name", "must specify a resource name"))
+    elif kind == "containerResource":
+        problems += validate_container_resource_name(source["name"], f"{path}.name")
+    if kind == "containerResource":
+        container = source.get("container")
+        problems += validate_required_name(f"{path}.container", container, dns_label, "must specify a container")
     return problems + _validate_target_for_source(kind, source.get("target") or {}, f"{path}.target")
 
 
@@ -157,7 +171,7 @@ def _validate_target_for_source(kind: str, target: Object, path: str) -> list[Fi
             message = "may not set both a target raw value and a target utilization"
             problems.append(forbidden(f"{path}.averageValue", message))
     elif kind == "pods":
-        if average is None or parse(average).nano <= 0:
+        if average is None:
             message = "must specify a positive target averageValue"
             problems.append(required(f"{path}.averageValue", message))
     elif value is None and average is None:
@@ -215,7 +229,7 @@ def _validate_scaling_rules(rules: Object, path: str) -> list[FieldError]:
         if seconds > PERIOD_MAX:
             message = f"must be less than or equal to {PERIOD_MAX}"
             problems.append(invalid(f"{at}.periodSeconds", seconds, message))
-    return problems
+    return problems + validate_nonnegative_quantity(f"{path}.tolerance", rules.get("tolerance"))
 
 
 def _autoscaler_cells(autoscaler: Object, _now: Moment) -> list[Any]:

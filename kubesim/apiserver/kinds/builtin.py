@@ -26,7 +26,6 @@ from kubesim.apiserver.kinds import (
 from kubesim.apiserver.kinds.admissionregistration import admission_policy, policy_binding, webhook_configuration
 from kubesim.apiserver.kinds.apps import controller_revision, daemon_set, deployment, replica_set, stateful_set
 from kubesim.apiserver.kinds.batch import cron_job, job
-from kubesim.apiserver.kinds.columns import NAME_AND_AGE
 from kubesim.apiserver.kinds.core import (
     component_status,
     config_map,
@@ -42,10 +41,10 @@ from kubesim.apiserver.kinds.core import (
     resource_quota,
     secret,
     service,
+    service_account,
 )
 from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.kinds.networking import ingress, network_policy, service_cidr
-from kubesim.apiserver.registry.strategy import ReturnDeletedStrategy
 
 NET = "networking.k8s.io"
 STORAGE = "storage.k8s.io"
@@ -63,7 +62,7 @@ KINDS: dict[tuple[str, str], Kind] = {
     ("", "Endpoints"): endpoints.ENDPOINTS,
     ("", "ConfigMap"): config_map.CONFIG_MAP,
     ("", "Secret"): secret.SECRET,
-    ("", "ServiceAccount"): Kind(strategy=ReturnDeletedStrategy, printer=NAME_AND_AGE),
+    ("", "ServiceAccount"): service_account.SERVICE_ACCOUNT,
     ("", "Event"): event.EVENT,
     ("", "Namespace"): namespace.NAMESPACE,
     ("", "Node"): node.NODE,

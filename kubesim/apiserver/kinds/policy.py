@@ -5,13 +5,11 @@ Upstream: pkg/apis/policy/validation, printPodDisruptionBudget.
 
 from __future__ import annotations
 
-from typing import Any
-
-import orjson
+from typing import Any, ClassVar
 
 from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
-from kubesim.api.validation.field import NOT_NEGATIVE, invalid, not_supported
+from kubesim.api.validation.field import NOT_NEGATIVE, Struct, invalid, not_supported
 from kubesim.apiserver.defaulting import add_missing_fields, map_field_or_empty
 from kubesim.apiserver.kinds.apps.workload import NOT_PERCENT, PERCENT
 from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Moment, Printer, spec_of, status_of
@@ -33,6 +31,8 @@ def default_pod_disruption_budget(obj: Object) -> Object:
 class DisruptionBudgetStrategy(Strategy):
     """The strategy for PodDisruptionBudgets."""
 
+    allow_unconditional_update: ClassVar[bool] = False
+
     def validate(self, obj: Object) -> list[FieldError]:
         """Validates minAvailable and maxUnavailable."""
         spec: Object = obj.get("spec") or {}
@@ -49,8 +49,7 @@ class DisruptionBudgetStrategy(Strategy):
             "MaxUnavailable": spec["maxUnavailable"],
             "UnhealthyPodEvictionPolicy": policy,
         }
-        problem = invalid("spec", "", "minAvailable and maxUnavailable cannot be both set")
-        return [problem._replace(message=problem.message.replace('""', _to_json(printed), 1)), *problems]
+        return [invalid("spec", Struct(printed), "minAvailable and maxUnavailable cannot be both set"), *problems]
 
 
 def _validate_int_or_percent(spec: Object, name: str) -> list[FieldError]:
@@ -64,11 +63,6 @@ def _validate_int_or_percent(spec: Object, name: str) -> list[FieldError]:
     if not PERCENT.fullmatch(value):
         return [invalid(path, value, NOT_PERCENT)]
     return [invalid(path, value, "must not be greater than 100%")] if int(value[:-1]) > 100 else []
-
-
-def _to_json(value: Any) -> str:
-    """Encodes a value as JSON and keeps the order of its fields, which is that of the Go struct."""
-    return orjson.dumps(value).decode()
 
 
 def _cells(budget: Object, _now: Moment) -> list[Any]:

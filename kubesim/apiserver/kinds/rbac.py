@@ -9,12 +9,14 @@ from typing import Any
 
 from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
-from kubesim.api.validation.field import Problems, invalid, not_supported, required
-from kubesim.api.validation.metadata import path_segment
+from kubesim.api.validation.field import Problems, each, invalid, not_supported, required
+from kubesim.api.validation.metadata import dns_subdomain, path_segment
 from kubesim.apiserver.defaulting import always_serialized, fill_defaults, map_field_items, map_field_or_empty
 from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Moment, Printer, wide
 from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.registry.strategy import Strategy
+from kubesim.apiserver.validation.common import validate_required_name
+from kubesim.apiserver.validation.selectors import validate_label_selector
 
 ROLE_KINDS = ("Role", "ClusterRole")
 RBAC_GROUP = "rbac.authorization.k8s.io"
@@ -48,6 +50,10 @@ class RoleStrategy(Strategy):
         if aggregation is not None and not aggregation.get("clusterRoleSelectors"):
             message = "at least one clusterRoleSelector required if aggregationRule is non-nil"
             problems.append(required("aggregationRule.clusterRoleSelectors", message))
+        for index, selector in enumerate((aggregation or {}).get("clusterRoleSelectors") or ()):
+            at = f"aggregationRule.clusterRoleSelectors[{index}]"
+            if malformed := validate_label_selector(selector, at):
+                problems += [*malformed, invalid(at, None, "invalid label selector.")]
         for index, rule in enumerate(obj.get("rules") or ()):
             path = f"rules[{index}]"
             if not rule.get("verbs"):
@@ -84,8 +90,7 @@ class RoleBindingStrategy(Strategy):
         kinds = ROLE_KINDS if self.resource.namespaced else ROLE_KINDS[1:]
         if role.get("kind") not in kinds:
             problems.append(not_supported("roleRef.kind", role.get("kind", ""), kinds))
-        if not role.get("name"):
-            problems.append(required("roleRef.name"))
+        problems += validate_required_name("roleRef.name", role.get("name"), path_segment)
         for index, subject in enumerate(obj.get("subjects") or ()):
             problems += _validate_subject(subject, f"subjects[{index}]", namespaced=self.resource.namespaced)
         return problems
@@ -108,12 +113,14 @@ def _validate_subject(subject: Object, path: str, *, namespaced: bool) -> list[F
     problems = []
     if not subject.get("name"):
         problems.append(required(f"{path}.name"))
+    elif kind == "ServiceAccount":
+        problems += each(f"{path}.name", subject["name"], dns_subdomain(subject["name"]))
     if kind not in SUBJECT_GROUPS:
         problems.append(not_supported(f"{path}.kind", kind, tuple(SUBJECT_GROUPS)))
-    elif kind == "ServiceAccount" and not namespaced and not subject.get("namespace"):
-        problems.append(required(f"{path}.namespace"))
     elif subject.get("apiGroup") and subject["apiGroup"] != SUBJECT_GROUPS[kind]:
         problems.append(not_supported(f"{path}.apiGroup", subject["apiGroup"], (SUBJECT_GROUPS[kind],)))
+    if kind == "ServiceAccount" and not namespaced and not subject.get("namespace"):
+        problems.append(required(f"{path}.namespace"))
     return problems
 
 

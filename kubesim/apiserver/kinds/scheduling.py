@@ -9,11 +9,12 @@ from typing import Any
 
 from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
-from kubesim.api.validation.field import IMMUTABLE, forbidden, invalid, not_supported
-from kubesim.apiserver.defaulting import fill_defaults
+from kubesim.api.validation.field import IMMUTABLE, forbidden, invalid
+from kubesim.apiserver.defaulting import fill_unset
 from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Moment, Printer
 from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.registry.strategy import Strategy
+from kubesim.apiserver.validation.common import validate_enum
 
 USER_PRIORITY_MAX = 1_000_000_000
 SYSTEM_PRIORITY_CLASSES = {"system-node-critical": 2_000_001_000, "system-cluster-critical": 2_000_000_000}
@@ -22,7 +23,7 @@ PREEMPTION_POLICIES = ("PreemptLowerPriority", "Never")
 
 def default_priority_class(obj: Object) -> Object:
     """Sets the defaults of a PriorityClass."""
-    return fill_defaults(obj, {"preemptionPolicy": "PreemptLowerPriority"})
+    return fill_unset(obj, {"preemptionPolicy": "PreemptLowerPriority"})
 
 
 class PriorityClassStrategy(Strategy):
@@ -41,8 +42,8 @@ class PriorityClassStrategy(Strategy):
             message = f"maximum allowed value of a user defined priority is {USER_PRIORITY_MAX}"
             problems.append(forbidden("value", message))
         policy = obj.get("preemptionPolicy")
-        if policy is not None and policy not in PREEMPTION_POLICIES:
-            problems.append(not_supported("preemptionPolicy", policy, PREEMPTION_POLICIES))
+        if policy is not None:
+            problems += validate_enum("preemptionPolicy", policy, PREEMPTION_POLICIES)
         return problems
 
     def validate_update(self, obj: Object, old: Object) -> list[FieldError]:

@@ -1,21 +1,26 @@
-"""The group storage.k8s.io: storage classes, CSI drivers, and attachments.
+"""The group storage.k8s.io: storage classes, CSI drivers, and attachments. Validation is in storage_rules.py.
 
 Upstream: pkg/apis/storage/{v1/defaults.go,validation}, printStorageClass, printVolumeAttachment, printCSIDriver, …
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any, ClassVar
 
 from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
-from kubesim.api.validation.field import IMMUTABLE, each, forbidden, invalid, not_supported, required
-from kubesim.api.validation.metadata import qualified_name
-from kubesim.apiserver.defaulting import add_missing_fields, fill_defaults, map_field_or_empty
+from kubesim.api.validation.field import IMMUTABLE, forbidden, invalid
+from kubesim.apiserver.defaulting import add_missing_fields, fill_unset, map_field, map_field_or_empty
+from kubesim.apiserver.kinds import storage_rules
 from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Moment, Printer, class_name, spec_of, status_of
+from kubesim.apiserver.kinds.core.pod_defaults import default_volume_sources
 from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.registry.strategy import ReturnDeletedStrategy, Strategy
+from kubesim.apiserver.validation.common import validate_immutable
+from kubesim.apiserver.validation.go_pod import internal_value
+from kubesim.apiserver.validation.pod_warnings import NODE_LABELS
+from kubesim.apiserver.validation.selectors import selector_as_go_struct
 
 _DRIVER: Object = {
     "attachRequired": True,
@@ -26,54 +31,80 @@ _DRIVER: Object = {
     "requiresRepublish": False,
     "seLinuxMount": False,
 }
-RECLAIM_POLICIES = ("Delete", "Retain")
-BINDING_MODES = ("Immediate", "WaitForFirstConsumer")
 CLASS_FIELDS = ("parameters", "provisioner", "reclaimPolicy", "volumeBindingMode")
+TOKEN_IN_SECRETS_UNSET = (
+    "spec.serviceAccountTokenInSecrets is unset; if supported by this CSI driver, set to true to prevent possible "
+    "logging of tokens in volume attributes"
+)
 IS_DEFAULT = ("storageclass.kubernetes.io/is-default-class", "storageclass.beta.kubernetes.io/is-default-class")
 
 
 def default_storage_class(obj: Object) -> Object:
     """Sets the defaults of a StorageClass."""
-    return fill_defaults(obj, {"reclaimPolicy": "Delete", "volumeBindingMode": "Immediate"})
+    return fill_unset(obj, {"reclaimPolicy": "Delete", "volumeBindingMode": "Immediate"})
 
 
 def default_volume_attachment(obj: Object) -> Object:
     """Sets the defaults of a VolumeAttachment."""
+
+    def source(part: Object) -> Object:
+        return map_field(part, "inlineVolumeSpec", default_volume_sources)
+
+    obj = map_field(obj, "spec", lambda spec: map_field(spec, "source", source))
     return map_field_or_empty(obj, "status", lambda status: add_missing_fields(status, {"attached": False}))
 
 
 def default_csi_driver(obj: Object) -> Object:
     """Sets the defaults of a CSIDriver."""
-    return map_field_or_empty(obj, "spec", lambda spec: fill_defaults(spec, _DRIVER))
+
+    def spec(part: Object) -> Object:
+        part = fill_unset(part, _DRIVER)
+        return part if part["volumeLifecycleModes"] else {**part, "volumeLifecycleModes": ["Persistent"]}
+
+    return map_field_or_empty(obj, "spec", spec)
 
 
-class StorageClassStrategy(Strategy):
+class StorageClassStrategy(ReturnDeletedStrategy):
     """The strategy for StorageClasses."""
 
-    returns_deleted: ClassVar[bool] = True
-
     def validate(self, obj: Object) -> list[FieldError]:
-        """The provisioner is required."""
-        provisioner = obj.get("provisioner") or ""
-        at = "provisioner"
-        problems = each(at, provisioner, qualified_name(provisioner.lower())) if provisioner else [required(at)]
-        if "" in (obj.get("parameters") or {}):
-            problems.append(invalid("parameters", "", "field can not be empty."))
-        for name, allowed in (("reclaimPolicy", RECLAIM_POLICIES), ("volumeBindingMode", BINDING_MODES)):
-            if obj.get(name) not in (None, *allowed):
-                problems.append(not_supported(name, obj[name], allowed))
-        return problems
+        """Validates the provisioner, its parameters and the topologies."""
+        return storage_rules.validate_storage_class(obj)
 
     def validate_update(self, obj: Object, old: Object) -> list[FieldError]:
-        """A class cannot change, except whether it allows expansion."""
+        """The fields that determine how volumes are provisioned are immutable."""
         problems = self.validate(obj)
         for name in CLASS_FIELDS:
-            value: Any = obj.get(name)
-            if value != old.get(name):
-                message = "updates to parameters are forbidden." if name == "parameters" else IMMUTABLE
-                problem = forbidden(name, message) if name == "parameters" else invalid(name, value, message)
-                problems.append(problem)
+            problems += validate_immutable(name, obj.get(name), old.get(name))
         return problems
+
+    def warnings_on_create(self, obj: Object) -> Sequence[str]:
+        """Warns about deprecated node labels."""
+        return [
+            f"allowedTopologies[{index}].matchLabelExpressions[{number}].key: {NODE_LABELS[expression['key']]}"
+            for index, term in enumerate(obj.get("allowedTopologies") or ())
+            for number, expression in enumerate(term.get("matchLabelExpressions") or ())
+            if expression.get("key") in NODE_LABELS
+        ]
+
+    def warnings_on_update(self, obj: Object, old: Object) -> Sequence[str]:
+        """Returns the same warnings as on create."""
+        del old
+        return self.warnings_on_create(obj)
+
+
+class VolumeAttributesClassStrategy(ReturnDeletedStrategy):
+    """The strategy for VolumeAttributesClasses."""
+
+    def validate(self, obj: Object) -> list[FieldError]:
+        """Validates the driver and its parameters."""
+        return storage_rules.validate_volume_attributes_class(obj)
+
+    def validate_update(self, obj: Object, old: Object) -> list[FieldError]:
+        """The driver and its parameters are immutable."""
+        changed = [name for name in ("driverName", "parameters") if obj.get(name) != old.get(name)]
+        problems = [forbidden(name, f"updates to {name} are forbidden.") for name in changed]
+        return problems + self.validate(obj) if problems else []
 
 
 class VolumeAttachmentStrategy(ReturnDeletedStrategy):
@@ -81,12 +112,82 @@ class VolumeAttachmentStrategy(ReturnDeletedStrategy):
 
     reset_fields: ClassVar[Mapping[str, tuple[str, ...]]] = {"status": ("metadata",)}
 
+    def validate(self, obj: Object) -> list[FieldError]:
+        """Validates the attacher, the volume and the node."""
+        return storage_rules.validate_volume_attachment(spec_of(obj))
+
+    def validate_update(self, obj: Object, old: Object) -> list[FieldError]:
+        """The spec is immutable."""
+        if spec_of(obj) == spec_of(old):
+            return []
+        printed = internal_value(spec_of(obj), "storage.v1.VolumeAttachmentSpec")
+        return [*self.validate(obj), invalid("spec", printed, IMMUTABLE)]
+
 
 class CSIDriverStrategy(Strategy):
     """The strategy for CSIDrivers."""
 
     returns_deleted: ClassVar[bool] = True
     disabled_fields: ClassVar[tuple[str, ...]] = ("spec.preventPodSchedulingIfMissing",)  # VolumeLimitScaling
+
+    def validate(self, obj: Object) -> list[FieldError]:
+        """Validates the spec."""
+        return storage_rules.validate_csi_driver(spec_of(obj))
+
+    def validate_update(self, obj: Object, old: Object) -> list[FieldError]:
+        """Whether volumes are attached, and their lifecycle modes, are immutable."""
+        problems = super().validate_update(obj, old)
+        for name, printed in (("attachRequired", "attachedRequired"), ("volumeLifecycleModes", "volumeLifecycleModes")):
+            problems += validate_immutable(f"spec.{printed}", spec_of(obj).get(name), spec_of(old).get(name))
+        return problems
+
+    def warnings_on_create(self, obj: Object) -> Sequence[str]:
+        """Warns if the driver would receive tokens in volume attributes."""
+        spec = spec_of(obj)
+        is_unset = spec.get("tokenRequests") and spec.get("serviceAccountTokenInSecrets") is None
+        return (TOKEN_IN_SECRETS_UNSET,) if is_unset else ()
+
+    def warnings_on_update(self, obj: Object, old: Object) -> Sequence[str]:
+        """Returns the same warning as on create, if the token requests changed."""
+        is_changed = spec_of(obj).get("tokenRequests") != spec_of(old).get("tokenRequests")
+        return self.warnings_on_create(obj) if is_changed else ()
+
+
+class CSINodeStrategy(ReturnDeletedStrategy):
+    """The strategy for CSINodes."""
+
+    def validate(self, obj: Object) -> list[FieldError]:
+        """Validates the drivers."""
+        return storage_rules.validate_csi_node(spec_of(obj))
+
+    def validate_update(self, obj: Object, old: Object) -> list[FieldError]:
+        """Drivers can be added and removed. Of an existing driver, only `allocatable` can change."""
+        problems = super().validate_update(obj, old)
+        before = {driver.get("name"): _driver_identity(driver) for driver in spec_of(old).get("drivers") or ()}
+        for driver in spec_of(obj).get("drivers") or ():
+            if driver.get("name") in before:
+                problems += validate_immutable("spec.drivers", _driver_identity(driver), before[driver.get("name")])
+        return problems
+
+
+def _driver_identity(driver: Object) -> Any:
+    return internal_value({**driver, "allocatable": None}, "storage.v1.CSINodeDriver")
+
+
+class CSIStorageCapacityStrategy(Strategy):
+    """The strategy for CSIStorageCapacities."""
+
+    def validate(self, obj: Object) -> list[FieldError]:
+        """Validates the topology, the class and the capacity."""
+        return storage_rules.validate_csi_storage_capacity(obj)
+
+    def validate_update(self, obj: Object, old: Object) -> list[FieldError]:
+        """The topology and the class are immutable."""
+        topologies = [selector_as_go_struct(capacity.get("nodeTopology")) for capacity in (obj, old)]
+        problems = self.validate(obj) + validate_immutable("nodeTopology", *topologies)
+        return problems + validate_immutable(
+            "storageClassName", obj.get("storageClassName"), old.get("storageClassName")
+        )
 
 
 def _storage_class_cells(storage_class: Object, _now: Moment) -> list[Any]:
@@ -157,7 +258,7 @@ VOLUME_ATTACHMENT = Kind(
     ),
 )
 VOLUME_ATTRIBUTES_CLASS = Kind(
-    strategy=ReturnDeletedStrategy, printer=Printer((NAME, Column("DriverName"), AGE), _attributes_class_cells)
+    strategy=VolumeAttributesClassStrategy, printer=Printer((NAME, Column("DriverName"), AGE), _attributes_class_cells)
 )
 CSI_DRIVER = Kind(
     default_csi_driver,
@@ -176,7 +277,8 @@ CSI_DRIVER = Kind(
         _driver_cells,
     ),
 )
-CSI_NODE = Kind(
-    strategy=ReturnDeletedStrategy, printer=Printer((NAME, Column("Drivers", "integer"), AGE), _csi_node_cells)
+CSI_NODE = Kind(strategy=CSINodeStrategy, printer=Printer((NAME, Column("Drivers", "integer"), AGE), _csi_node_cells))
+CSI_STORAGE_CAPACITY = Kind(
+    strategy=CSIStorageCapacityStrategy,
+    printer=Printer((NAME, Column("StorageClassName"), Column("Capacity")), _capacity_cells),
 )
-CSI_STORAGE_CAPACITY = Kind(printer=Printer((NAME, Column("StorageClassName"), Column("Capacity")), _capacity_cells))

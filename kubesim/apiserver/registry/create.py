@@ -58,6 +58,8 @@ async def create_decoded(registry: Registry, context: RequestContext, obj: Objec
     obj = await registry.admission.call_mutating_webhooks(context, obj, None)
 
     generated = _fill_system_fields(registry.resource.kind, context, obj)
+    dry_run = bool(context.request.options.dry_run)
+    registry.strategy.begin_write(obj, None, dry_run=dry_run)
     registry.strategy.prepare_for_create(obj)
     _validate(registry, context, obj)
     context.warnings.extend(registry.strategy.warnings_on_create(obj))
@@ -66,9 +68,9 @@ async def create_decoded(registry: Registry, context: RequestContext, obj: Objec
     registry.admission.validate(context, obj, None)
     await registry.admission.reserve(context, obj, None)  # Validating webhooks, then ResourceQuota.
 
-    registry.strategy.allocate(obj, None)
+    registry.strategy.allocate(obj, None, dry_run=dry_run)
     warnings = tuple(context.warnings)
-    if context.request.options.dry_run:
+    if dry_run:
         registry.strategy.release(obj, None)
         return Response(201, dry_run_result(obj), warnings=warnings)
     try:

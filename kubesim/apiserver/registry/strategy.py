@@ -85,6 +85,9 @@ class Strategy:
         """Validates `metadata.name`. By default it must be a DNS subdomain."""
         return dns_subdomain(name)
 
+    def begin_write(self, obj: Object, old: Object | None, *, dry_run: bool) -> None:
+        """Runs before `prepare_for_…` on the main resource, to check requested allocations. May raise InvalidError."""
+
     def prepare_for_create(self, obj: Object) -> None:
         """Sets the fields that the server owns. The status has already been dropped if it is a subresource."""
         if has_any_field(obj, self._disabled_tree):
@@ -146,7 +149,7 @@ class Strategy:
         """Returns warnings for the client about a valid update."""
         return ()
 
-    def allocate(self, obj: Object, old: Object | None) -> None:
+    def allocate(self, obj: Object, old: Object | None, *, dry_run: bool = False) -> None:
         """Allocates the object's ClusterIPs and NodePorts. Raises InvalidError if that is not possible."""
 
     def release(self, obj: Object, kept: Object | None) -> None:
@@ -174,6 +177,23 @@ class ReturnDeletedStrategy(Strategy):
     """The strategy of a kind without specific rules whose delete returns the deleted object."""
 
     returns_deleted: ClassVar[bool] = True
+
+
+class ClockedStrategy(Strategy):
+    """The base of strategies that write timestamps."""
+
+    def __init__(self, resource: Resource, clock: Clock | None = None) -> None:
+        super().__init__(resource)
+        self._clock = clock
+
+    @classmethod
+    def for_server(cls, resource: Resource, sim: Simulation) -> Self:
+        """Creates the strategy with the server's clock."""
+        return cls(resource, sim.clock)
+
+    def now(self) -> str | None:
+        """The current time; None outside an API server."""
+        return None if self._clock is None else self._clock.timestamp()
 
 
 def reset_field(obj: Object, old: Object, name: str) -> None:

@@ -115,6 +115,8 @@ async def _write(registry: Registry, context: RequestContext, current: Stored, o
     if obj == current.object or equal_ignoring_timestamps(obj, current.object):
         return current
     if context.request.options.dry_run:
+        strategy.allocate(obj, current.object, dry_run=True)
+        strategy.release(obj, current.object)
         return dry_run_result(obj, current.revision)
     if strategy.should_delete_during_update(obj, current.object):
         stored = await storage.delete(current, context)
@@ -146,7 +148,11 @@ def before_update(registry: Registry, context: RequestContext, requested: Object
     """Returns the object to store after a PUT or PATCH of the main resource."""
     strategy = registry.strategy
     decoded = registry.decoder.decode_update(requested, old, context)
-    prepare = strategy.prepare_for_update
+
+    def prepare(obj: Object, old: Object) -> None:
+        strategy.begin_write(obj, old, dry_run=bool(context.request.options.dry_run))
+        strategy.prepare_for_update(obj, old)
+
     validate = strategy.validate_update
     obj = _admit_and_validate(registry, context, requested, decoded, old, prepare, validate)
     context.warnings.extend(strategy.warnings_on_update(obj, old))

@@ -10,23 +10,19 @@ from __future__ import annotations
 
 from kubesim.api.errors import FieldError, invalid
 from kubesim.api.stored import Object
-from kubesim.api.validation.field import duplicate, forbidden, missing
+from kubesim.api.validation.field import forbidden
 from kubesim.api.wire import Response
 from kubesim.apiserver.access import RequestContext
 from kubesim.apiserver.registry.patch import patch_with
 from kubesim.apiserver.registry.registry import Registry
 from kubesim.apiserver.registry.update import guaranteed_update, prepare_metadata, replace_with, request_object
-from kubesim.apiserver.validation.containers import validate_container_common, validate_image_whitespace
+from kubesim.apiserver.validation.containers import (
+    validate_ephemeral_containers,
+)
 from kubesim.apiserver.validation.go_pod import diff, internal_ephemeral_container
 from kubesim.apiserver.validation.pod import pod_context
 
 PATH = "spec.ephemeralContainers"
-CANNOT = "cannot be set for an Ephemeral Container"
-# The fields that an ephemeral container may not set, in the order of the Go struct.
-NOT_ALLOWED = (
-    "ports", "resources", "resizePolicy", "restartPolicy", "restartPolicyRules", "livenessProbe", "readinessProbe",
-    "startupProbe", "lifecycle",
-)  # fmt: skip
 
 
 async def update_ephemeral(registry: Registry, context: RequestContext) -> Response:
@@ -71,7 +67,8 @@ def admit_spec_update(
 
 def validate_ephemeral_containers_update(spec: Object, old: Object) -> list[FieldError]:
     """Validates the ephemeral containers of `spec`, and that none of those in `old` was changed or removed."""
-    problems = validate_ephemeral_containers(spec)
+    pod = pod_context(spec, {volume.get("name", ""): volume for volume in spec.get("volumes") or ()})
+    problems = validate_ephemeral_containers(spec, "spec", pod)
     requested = {container.get("name"): container for container in spec.get("ephemeralContainers") or ()}
     for container in old.get("ephemeralContainers") or ():
         name = container["name"]
@@ -82,30 +79,4 @@ def validate_ephemeral_containers_update(spec: Object, old: Object) -> list[Fiel
             change = diff(internal_ephemeral_container(container), internal_ephemeral_container(present))
             message = f'existing ephemeral containers "{name}" may not be changed\n{change}'
             problems.append(forbidden(PATH, message))
-    return problems
-
-
-def validate_ephemeral_containers(spec: Object) -> list[FieldError]:
-    """Validates each ephemeral container."""
-    pod = pod_context(spec, {volume.get("name", ""): volume for volume in spec.get("volumes") or ()})
-    others = {each["name"] for field in ("containers", "initContainers") for each in spec.get(field) or ()}
-    names = set(others)
-    problems: list[FieldError] = []
-    for index, container in enumerate(spec.get("ephemeralContainers") or ()):
-        path = f"{PATH}[{index}]"
-        problems += validate_container_common(container, path, pod)
-        problems += [
-            problem._replace(field=f"{path}.image") for problem in validate_image_whitespace([container], PATH)
-        ]
-        name = container.get("name")
-        if name in names:
-            problems.append(duplicate(f"{path}.name", name))
-        names.add(name)
-        target = container.get("targetContainerName")
-        if target and target not in others:
-            problems.append(missing(f"{path}.targetContainerName", target))
-        problems += [forbidden(f"{path}.{field}", CANNOT) for field in NOT_ALLOWED if container.get(field)]
-        for number, mount in enumerate(container.get("volumeMounts") or ()):
-            at = f"{path}.volumeMounts[{number}]"
-            problems += [forbidden(f"{at}.{field}", CANNOT) for field in ("subPath", "subPathExpr") if mount.get(field)]
     return problems

@@ -108,10 +108,23 @@ def validate_non_special_ip(text: str, path: str) -> list[FieldError]:
 
 
 def get_warnings_for_ip(text: str, path: str) -> list[str]:
-    """Returns the warnings about a valid IP address."""
+    """Returns the warnings about an IP address that is not in its standard form."""
     address = parse_address(text)
-    if isinstance(address, IPv6Address) and address.ipv4_mapped is None and str(address) != text:
+    if address is None:
+        return []
+    if _validate_address(text):
+        standard = getattr(address, "ipv4_mapped", None) or address
+        return [f'{path}: non-standard IP address "{text}" is invalid: use "{standard}"']
+    if str(address) != text:
         return [f'{path}: IPv6 address "{text}" should be in RFC 5952 canonical format ("{address}")']
+    return []
+
+
+def get_warnings_for_cidr(text: str, path: str) -> list[str]:
+    """Returns the warnings about a valid CIDR."""
+    network = parse_cidr(text)
+    if isinstance(network, IPv6Network) and str(network) != text:
+        return [f'{path}: IPv6 CIDR value "{text}" should be in RFC 5952 canonical format ("{network}")']
     return []
 
 

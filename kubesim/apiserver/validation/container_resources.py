@@ -14,6 +14,7 @@ from kubesim.api.quota.amounts import Amounts, amounts, container_total, less_or
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import duplicate, forbidden, invalid, not_supported, required
 from kubesim.api.validation.metadata import dns_label
+from kubesim.apiserver.validation.common import validate_enum
 from kubesim.apiserver.validation.resource_names import (
     validate_container_resource_name,
     validate_resource_name,
@@ -69,16 +70,10 @@ def validate_resize_policy(policies: list[Object], path: str, restart_policy: st
         if name in seen:
             problems.append(duplicate(f"{path}[{index}]", name))
         seen.add(name)
-        problems += _validate_one_of(path, name, COMPUTE) + _validate_one_of(path, restart, RESIZE_POLICIES)
+        problems += validate_enum(path, name, COMPUTE) + validate_enum(path, restart, RESIZE_POLICIES)
         if restart_policy == "Never" and restart != RESIZE_POLICIES[0]:
             problems.append(invalid(path, restart, "must be 'NotRequired' when pod `restartPolicy` is 'Never'"))
     return problems
-
-
-def _validate_one_of(path: str, value: str, allowed: tuple[str, ...]) -> list[FieldError]:
-    if value in allowed:
-        return []
-    return [not_supported(path, value, allowed) if value else required(path)]
 
 
 def _validate_resource_quantity(name: str, amount: Any, path: str, name_rule: NameRule) -> list[FieldError]:
@@ -128,7 +123,7 @@ def _validate_claims(claims: Collection[Object], path: str, known: Collection[st
         if not name:
             problems.append(required(at))
             continue
-        if request:
+        if request and name not in seen:
             problems += [invalid(f"{at}.request", request, problem) for problem in dns_label(request)]
         key = f"{name}/{request}" if request else name
         if name in seen or key in seen or (not request and any(other.startswith(f"{name}/") for other in sorted(seen))):
@@ -144,7 +139,7 @@ def _validate_claims(claims: Collection[Object], path: str, known: Collection[st
     return problems
 
 
-def validate_pod_resources(spec: Object, path: str) -> list[FieldError]:
+def validate_pod_resources(spec: Object, path: str, claim_names: Collection[str] = ()) -> list[FieldError]:
     """Validates Pod-level resources, which must cover those of the containers."""
     own: Object = spec["resources"]
     if (spec.get("os") or {}).get("name") == "windows":
@@ -152,9 +147,7 @@ def validate_pod_resources(spec: Object, path: str) -> list[FieldError]:
     problems = []
     if own.get("claims") is not None:
         problems.append(forbidden(f"{path}.claims", "claims may not be set for Resources at pod-level"))
-    problems += validate_resource_requirements(own, path, (), validate_pod_resource_name)
-    if any(problem.reason == "FieldValueInvalid" for problem in problems):
-        return problems
+    problems += validate_resource_requirements(own, path, claim_names, validate_pod_resource_name)
     problems += _validate_covers_containers(container_total(spec, "requests"), own, f"{path}.requests", "requests")
     pages = {name: of for name, of in container_total(spec, "limits").items() if name.startswith(HUGE_PAGES)}
     problems += _validate_covers_containers(pages, own, f"{path}.limits", "limits")

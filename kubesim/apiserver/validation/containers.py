@@ -18,6 +18,7 @@ from kubesim.api.validation.field import (
     forbidden,
     header_name,
     invalid,
+    missing,
     not_negative,
     not_supported,
     port_name,
@@ -26,6 +27,7 @@ from kubesim.api.validation.field import (
     required,
 )
 from kubesim.api.validation.metadata import dns_label
+from kubesim.apiserver.validation.common import validate_max_items, validate_optional_enum
 from kubesim.apiserver.validation.container_resources import validate_resize_policy, validate_resource_requirements
 from kubesim.apiserver.validation.environment import validate_env, validate_env_from
 from kubesim.apiserver.validation.security_context import validate_security_context
@@ -43,6 +45,14 @@ PROBE_HANDLERS = ("exec", "httpGet", "tcpSocket", "grpc")
 HOOK_HANDLERS = ("exec", "httpGet", "tcpSocket", "sleep")
 COUNTS = ("initialDelaySeconds", "timeoutSeconds", "periodSeconds", "successThreshold", "failureThreshold")
 PROBES = ("livenessProbe", "readinessProbe", "startupProbe")
+RULES_MAX = 20
+EXIT_CODES_MAX = 255
+NOT_FOR_EPHEMERAL = "cannot be set for an Ephemeral Container"
+# The fields that an ephemeral container may not set, in the order of the Go struct.
+NOT_EPHEMERAL_FIELDS = (
+    "ports", "resources", "resizePolicy", "restartPolicy", "restartPolicyRules", "livenessProbe", "readinessProbe",
+    "startupProbe", "lifecycle",
+)  # fmt: skip
 STOP_SIGNAL_NEEDS_OS = "may not be set for containers with empty `spec.os.name`"
 
 
@@ -73,7 +83,8 @@ def validate_containers(containers: list[Object], path: str, pod: PodContext) ->
         if container.get("lifecycle") is not None:
             problems += validate_lifecycle(container["lifecycle"], f"{at}.lifecycle", pod.grace_seconds, pod.os_name)
         problems += validate_probes(container, at, pod.grace_seconds)
-        problems += _validate_restart_policy(container, at)
+        if "restartPolicy" in container or "restartPolicyRules" in container:
+            problems += _validate_restart_policy(container, at)
     return problems + _validate_host_ports(containers, path)
 
 
@@ -86,7 +97,11 @@ def validate_init_containers(
     for index, container in enumerate(containers):
         at = f"{path}[{index}]"
         name = container.get("name") or ""
-        problems += validate_container_common(container, at, pod) + _validate_restart_policy(container, at)
+        problems += validate_container_common(container, at, pod)
+        if container.get("restartPolicy") is not None:
+            problems += _validate_restart_policy(container, at)
+        elif container.get("restartPolicyRules"):
+            problems.append(required(f"{at}.restartPolicy", RULES_NEED_POLICY))
         if name in names:
             problems.append(duplicate(f"{at}.name", name))
         elif name:
@@ -107,6 +122,31 @@ def validate_init_containers(
                 for number, policy in enumerate(container.get("resizePolicy") or ())
                 if policy.get("restartPolicy") == "RestartContainer"
             ]
+    return problems
+
+
+def validate_ephemeral_containers(spec: Object, path: str, pod: PodContext) -> list[FieldError]:
+    """Validates the ephemeral containers of the Pod spec at `path`."""
+    others = {other.get("name") or "" for field in ("containers", "initContainers") for other in spec.get(field) or ()}
+    names = set(others)
+    problems: list[FieldError] = []
+    for index, container in enumerate(spec.get("ephemeralContainers") or ()):
+        at = f"{path}.ephemeralContainers[{index}]"
+        name = container.get("name") or ""
+        problems += validate_container_common(container, at, pod)
+        problems += [problem._replace(field=f"{at}.image") for problem in validate_image_whitespace([container], at)]
+        if name in names:
+            problems.append(duplicate(f"{at}.name", name))
+        names.add(name)
+        target = container.get("targetContainerName")
+        if target and target not in others:
+            problems.append(missing(f"{at}.targetContainerName", target))
+        fields = [field for field in NOT_EPHEMERAL_FIELDS if container.get(field) is not None]
+        if not container.get("resources") and "resources" in fields:  # Defaulting adds an empty one.
+            fields.remove("resources")
+        for number, mount in enumerate(container.get("volumeMounts") or ()):
+            fields += [f"volumeMounts[{number}].{field}" for field in ("subPath", "subPathExpr") if mount.get(field)]
+        problems += [forbidden(f"{at}.{field}", NOT_FOR_EPHEMERAL) for field in fields]
     return problems
 
 
@@ -147,6 +187,7 @@ def validate_image_whitespace(containers: list[Object], path: str) -> list[Field
 
 
 RUNS_ONCE = "must not be set to 'RestartContainer' for non-sidecar initContainers"
+RULES_NEED_POLICY = "must specify restartPolicy when restart rules are used"
 RULE_ACTIONS = ("Restart", "RestartAllContainers")
 RULE_OPERATORS = ("In", "NotIn")
 
@@ -161,20 +202,19 @@ def _validate_one_of(container: Object, name: str, path: str, allowed: tuple[str
 def _validate_restart_policy(container: Object, path: str) -> list[FieldError]:
     policy = container.get("restartPolicy")
     rules = container.get("restartPolicyRules") or []
-    problems: list[FieldError] = []
-    if policy not in (None, *RESTART_POLICIES):
-        problems.append(not_supported(f"{path}.restartPolicy", policy, RESTART_POLICIES))
+    problems = validate_optional_enum(f"{path}.restartPolicy", policy, RESTART_POLICIES)
     if rules and policy is None:
-        message = "must specify restartPolicy when restart rules are used"
-        problems.append(required(f"{path}.restartPolicy", message))
+        problems.append(required(f"{path}.restartPolicy", RULES_NEED_POLICY))
+    problems += validate_max_items(f"{path}.restartPolicyRules", rules, RULES_MAX)
     for index, rule in enumerate(rules):
         at = f"{path}.restartPolicyRules[{index}]"
-        exit_codes = rule.get("exitCodes")
-        problems += _validate_one_of(rule, "action", at, RULE_ACTIONS)
-        if exit_codes is None:
+        codes = rule.get("exitCodes")
+        problems += validate_optional_enum(f"{at}.action", rule.get("action") or "", RULE_ACTIONS)
+        if codes is None:
             problems.append(required(f"{at}.exitCodes", "must be specified"))
         else:
-            problems += _validate_one_of(exit_codes, "operator", f"{at}.exitCodes", RULE_OPERATORS)
+            problems += validate_optional_enum(f"{at}.exitCodes.operator", codes.get("operator") or "", RULE_OPERATORS)
+            problems += validate_max_items(f"{at}.exitCodes.values", codes.get("values") or (), EXIT_CODES_MAX)
     return problems
 
 

@@ -13,9 +13,19 @@ from typing import Any
 from kubesim.api.errors import FieldError
 from kubesim.api.quantity import canonical, parse
 from kubesim.api.stored import Object
-from kubesim.api.validation.field import config_key, each, invalid, not_supported, required, variable_name
-from kubesim.api.validation.metadata import dns_subdomain, qualified_name
-from kubesim.apiserver.validation.file_paths import validate_local_non_reserved_path
+from kubesim.api.validation.field import (
+    Problems,
+    config_key,
+    each,
+    invalid,
+    missing,
+    not_supported,
+    required,
+    variable_name,
+)
+from kubesim.api.validation.metadata import dns_label, dns_subdomain, qualified_name
+from kubesim.apiserver.validation.common import validate_required_fields, validate_required_name, visit_containers
+from kubesim.apiserver.validation.file_paths import validate_path_no_backsteps
 
 ENVIRONMENT_FIELDS = (
     "metadata.name", "metadata.namespace", "metadata.uid", "spec.nodeName", "spec.serviceAccountName", "status.hostIP",
@@ -59,14 +69,17 @@ def validate_env_from(sources: list[Object], path: str) -> list[FieldError]:
         problems += each(f"{at}.prefix", prefix, variable_name(prefix))
         given = [kind for kind in ("configMapRef", "secretRef") if source.get(kind) is not None]
         for kind in given:
-            name = source[kind].get("name") or ""
-            where = f"{at}.{kind}.name"
-            problems += each(where, name, dns_subdomain(name)) if name else [required(where)]
+            problems += validate_required_name(f"{at}.{kind}.name", source[kind].get("name"), _name_prefix)
         if not given:
             problems.append(invalid(path, "", "must specify one of: `configMapRef` or `secretRef`"))
         elif len(given) > 1:
             problems.append(invalid(path, "", MANY_SOURCES))
     return problems
+
+
+def _name_prefix(name: str) -> Problems:
+    """Upstream validates these references like a `generateName`, so they may end in a dash."""
+    return dns_subdomain(f"{name[:-2]}a" if len(name) > 1 and name.endswith("-") else name)
 
 
 def _validate_env_var_value_from(source: Object, value: str, path: str) -> list[FieldError]:
@@ -100,8 +113,28 @@ def _validate_key_selector(part: Object, path: str) -> list[FieldError]:
 
 
 def _validate_file_key(part: Object, path: str) -> list[FieldError]:
-    problems = [required(f"{path}.{name}") for name in ("key", "path", "volumeName") if not part.get(name)]
-    return problems + (validate_local_non_reserved_path(part["path"], f"{path}.path") if part.get("path") else [])
+    problems = validate_required_name(f"{path}.key", part.get("key"), variable_name)
+    problems += validate_required_name(f"{path}.volumeName", part.get("volumeName"), dns_label)
+    problems += validate_required_fields(part, path, "path")
+    return problems + validate_path_no_backsteps(part.get("path") or "", f"{path}.path")
+
+
+def validate_file_key_volumes(spec: Object, path: str) -> list[FieldError]:
+    """Validates that each `fileKeyRef` names an emptyDir volume of the Pod."""
+    problems = []
+    volumes = {volume.get("name") or "": volume for volume in spec.get("volumes") or ()}
+    for container, at in visit_containers(spec, path):
+        for index, variable in enumerate(container.get("env") or ()):
+            reference = (variable.get("valueFrom") or {}).get("fileKeyRef")
+            if reference is None:
+                continue
+            name = reference.get("volumeName") or ""
+            where = f"{at}.env[{index}].valueFrom.fileKeyRef.volumeName"
+            if name not in volumes:
+                problems.append(missing(where, name))
+            elif volumes[name].get("emptyDir") is None:
+                problems.append(invalid(where, name, "referenced volume must be of type emptyDir"))
+    return problems
 
 
 def validate_object_field_selector(part: Object, path: str, allowed: Collection[str]) -> list[FieldError]:

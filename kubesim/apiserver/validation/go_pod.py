@@ -17,6 +17,7 @@ import msgspec
 
 from kubesim.api.stored import Object
 from kubesim.api.types import is_struct, struct, underlying
+from kubesim.api.validation.field import Struct
 
 # The fields of internal types in order. Fields that are not listed do not exist there.
 ORDERS = {
@@ -74,20 +75,36 @@ def internal_struct(value: Object, name: str) -> Object:
     return _struct(value, f"core.v1.{name}")
 
 
+def internal_pod_template(template: Object) -> Struct:
+    """Converts a Pod template, whose internal type embeds the metadata."""
+    metadata = _value(template.get("metadata") or {}, "meta.v1.ObjectMeta")
+    return Struct(metadata, Spec=internal_pod_spec(template.get("spec") or {}))
+
+
+def internal_value(value: Any, type_: str) -> Any:
+    """Converts a value of any Go type, such as `*batch.v1.SuccessPolicy`, for an error message."""
+    converted = _value(value, type_)
+    return Struct(converted) if isinstance(converted, dict) else converted
+
+
 def _struct(value: Object, type_: str) -> Object:
-    return {field.name: _value(value.get(field.json), field.type) for field in fields_of(type_)}
+    fields = fields_of(type_)
+    if type_.startswith("meta.v1."):  # These types have no internal version, and keep their JSON tags.
+        given = [field for field in fields if value.get(field.json) not in (None, [], {})]
+        return {field.json: _value(value[field.json], field.type) for field in given}
+    return {field.name: _value(value.get(field.json), field.type) for field in fields}
 
 
 def _value(value: Any, type_: str) -> Any:
-    if type_.startswith("core.v1.") and is_struct(type_):
+    if type_[0] not in "*[" and is_struct(type_):
         return _struct(value or {}, type_)
     if value is None:
         return ZEROS.get(type_)
     if type_.startswith("*"):
         return _value(value, underlying(type_[1:]))
-    if type_.startswith("[]core.v1."):
-        return [_value(item, underlying(type_[2:])) for item in value] or None
-    return value  # This includes meta.v1 types, which have JSON tags.
+    if isinstance(value, list):
+        return [_value(item, underlying(type_[2:])) for item in value]
+    return dict(sorted(value.items())) if isinstance(value, dict) else value
 
 
 @cache

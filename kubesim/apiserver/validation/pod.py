@@ -1,6 +1,5 @@
 """Validation of Pods and Pod templates.
 
-Left out: annotations of old releases, and Windows-only rules.
 Upstream: ValidatePodSpec, ValidatePodTemplateSpec and ValidatePodUpdate in pkg/apis/core/validation.
 """
 
@@ -11,9 +10,6 @@ from typing import Any
 from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import (
-    NOT_NEGATIVE,
-    PORT_MAX,
-    PORT_RULE,
     Struct,
     duplicate,
     each,
@@ -32,15 +28,18 @@ from kubesim.api.validation.metadata import (
     validate_labels,
 )
 from kubesim.apiserver.validation.addresses import validate_ip
+from kubesim.apiserver.validation.common import CONTAINER_LISTS, validate_enum
 from kubesim.apiserver.validation.container_resources import validate_pod_resources, validate_resource_requirements
 from kubesim.apiserver.validation.containers import (
-    PROTOCOLS,
     PodContext,
-    validate_container_common,
     validate_containers,
+    validate_ephemeral_containers,
     validate_image_whitespace,
     validate_init_containers,
 )
+from kubesim.apiserver.validation.environment import validate_file_key_volumes
+from kubesim.apiserver.validation.pod_annotations import validate_annotations_match_fields, validate_pod_annotations
+from kubesim.apiserver.validation.pod_os import validate_host_process, validate_os
 from kubesim.apiserver.validation.scheduling import (
     validate_affinity,
     validate_tolerations,
@@ -49,13 +48,9 @@ from kubesim.apiserver.validation.scheduling import (
 from kubesim.apiserver.validation.security_context import validate_host_users, validate_pod_spec_security_context
 from kubesim.apiserver.validation.volumes import validate_volumes
 
-__all__ = ["NOT_NEGATIVE", "PORT_MAX", "PORT_RULE", "PROTOCOLS", "pod_context", "validate_container_common",
-           "validate_pod_only_fields", "validate_pod_spec", "validate_pod_template_spec"]  # fmt: skip
-
 RESTART_POLICIES = ("Always", "OnFailure", "Never")
 DNS_POLICIES = ("ClusterFirstWithHostNet", "ClusterFirst", "Default", "None")
 PREEMPTION_POLICIES = ("PreemptLowerPriority", "Never")
-SYSTEMS = ("linux", "windows")
 NAMESERVERS_MAX = 3
 SEARCHES_MAX = 32
 SEARCH_CHARACTERS_MAX = 2048
@@ -71,8 +66,13 @@ def validate_pod_template_spec(template: Object, path: str) -> list[FieldError]:
     metadata = template.get("metadata") or {}
     spec = template.get("spec") or {}
     problems = validate_labels(metadata.get("labels") or {}, f"{path}.labels")
-    problems += validate_annotations(metadata.get("annotations") or {}, f"{path}.annotations")
+    annotations = metadata.get("annotations")
+    if annotations:
+        problems += validate_annotations(annotations, f"{path}.annotations")
+        problems += validate_pod_annotations(annotations, spec, f"{path}.annotations")
     problems += validate_pod_spec(spec, f"{path}.spec")
+    if annotations:
+        problems += validate_annotations_match_fields(annotations, spec, f"{path}.spec")
     if spec.get("ephemeralContainers"):
         message = "ephemeral containers not allowed in pod template"
         problems.append(forbidden(f"{path}.spec.ephemeralContainers", message))
@@ -109,18 +109,22 @@ def validate_pod_spec(spec: Object, path: str, pod_name: str = "") -> list[Field
     """Validates the Pod spec at `path`. `pod_name` is empty for a template."""
     volumes, problems = validate_volumes(spec.get("volumes") or [], f"{path}.volumes", pod_name)
     pod = pod_context(spec, volumes)
-    problems += _validate_resource_claims(spec.get("resourceClaims") or (), f"{path}.resourceClaims")
+    if spec.get("resourceClaims"):
+        problems += _validate_resource_claims(spec["resourceClaims"], f"{path}.resourceClaims")
     containers = spec.get("containers") or []
     first = spec.get("initContainers") or []
     problems += validate_containers(containers, f"{path}.containers", pod)
     if first:
         problems += validate_init_containers(first, f"{path}.initContainers", pod, containers)
-    if spec.get("resources"):
-        problems += validate_pod_resources(spec, f"{path}.resources")
+    if spec.get("ephemeralContainers"):
+        problems += validate_ephemeral_containers(spec, path, pod)
+    if spec.get("resources") is not None:
+        problems += validate_pod_resources(spec, f"{path}.resources", pod.claim_names)
     if spec.get("hostNetwork"):
         problems += _validate_host_network_ports(containers, f"{path}.containers", is_pod=bool(pod_name))
     problems += _validate_policies(spec, path)
-    problems += validate_labels(spec.get("nodeSelector") or {}, f"{path}.nodeSelector")
+    if spec.get("nodeSelector"):
+        problems += validate_labels(spec["nodeSelector"], f"{path}.nodeSelector")
     if spec.get("securityContext") or spec.get("shareProcessNamespace"):
         problems += validate_pod_spec_security_context(spec, path)
     if spec.get("affinity"):
@@ -133,7 +137,24 @@ def validate_pod_spec(spec: Object, path: str, pod_name: str = "") -> list[Field
         )
     if spec.get("hostUsers") is False:
         problems += validate_host_users(spec, path)
-    return problems + _validate_names(spec, path) + _validate_remaining_fields(spec, path)
+    problems += _validate_names(spec, path) + _validate_remaining_fields(spec, path)
+    if _has_rare_container_fields(spec):
+        problems += validate_host_process(spec, path) + validate_file_key_volumes(spec, path)
+    return problems
+
+
+def _has_rare_container_fields(spec: Object) -> bool:
+    """Whether the Pod has Windows options or a `fileKeyRef`. This is a fast pre-check, since few Pods do."""
+    if "windowsOptions" in (spec.get("securityContext") or ()):
+        return True
+    for name in CONTAINER_LISTS:
+        for container in spec.get(name) or ():
+            if "windowsOptions" in (container.get("securityContext") or ()):
+                return True
+            for variable in container.get("env") or ():
+                if "fileKeyRef" in (variable.get("valueFrom") or ()):
+                    return True
+    return False
 
 
 def _validate_policies(spec: Object, path: str) -> list[FieldError]:
@@ -189,21 +210,11 @@ def _validate_remaining_fields(spec: Object, path: str) -> list[FieldError]:
         value = spec.get(name)
         if value or (value == "" and name == "runtimeClassName"):
             problems += each(f"{path}.{name}", value, dns_subdomain(value))
-    policy = spec.get("preemptionPolicy")
-    if policy not in (None, *PREEMPTION_POLICIES):
-        problems.append(not_supported(f"{path}.preemptionPolicy", policy, PREEMPTION_POLICIES))
+    if spec.get("preemptionPolicy") is not None:
+        problems += validate_enum(f"{path}.preemptionPolicy", spec["preemptionPolicy"], PREEMPTION_POLICIES)
     if spec.get("overhead"):
         problems += validate_resource_requirements({"limits": spec["overhead"]}, f"{path}.overhead")
-    return problems + _validate_os(spec.get("os"), f"{path}.os")
-
-
-def _validate_os(system: Object | None, path: str) -> list[FieldError]:
-    if system is None:
-        return []
-    name = system.get("name") or ""
-    if not name:
-        return [required(f"{path}.name", "cannot be empty")]
-    return [] if name in SYSTEMS else [not_supported(path, name, SYSTEMS)]
+    return problems if spec.get("os") is None else problems + validate_os(spec, path)
 
 
 def _validate_pod_dns_config(spec: Object, path: str) -> list[FieldError]:

@@ -6,11 +6,13 @@ Upstream: ValidatePodUpdate in pkg/apis/core/validation.
 from __future__ import annotations
 
 from kubesim.api.errors import FieldError
+from kubesim.api.meta import field
 from kubesim.api.stored import Object
-from kubesim.api.validation.field import forbidden, invalid, required
+from kubesim.api.validation.field import Struct, forbidden, invalid, required
 from kubesim.apiserver.validation.containers import validate_image_whitespace
-from kubesim.apiserver.validation.go_pod import diff, internal_pod_spec
+from kubesim.apiserver.validation.go_pod import diff, internal_pod_spec, internal_struct
 from kubesim.apiserver.validation.pod import DEADLINE_MAX
+from kubesim.apiserver.validation.scheduling import REQUIRED
 
 UPDATES_MAY_NOT = (
     "pod updates may not change fields other than `spec.containers[*].image`,`spec.initContainers[*].image`,"
@@ -40,7 +42,7 @@ def validate_pod_update(spec: Object, old: Object) -> list[FieldError]:
     problems += _validate_scheduling_gates(spec, old)
     munged = _revert_mutable_fields(spec, old)
     if old.get("schedulingGates"):
-        problems += _validate_node_selector(spec, old)
+        problems += _validate_node_selector(spec, old) + _validate_node_affinity(spec, old)
         restore_field(munged, old, "nodeSelector")
         if _without_node_affinity(munged) == _without_node_affinity(old):
             restore_field(munged, old, "affinity")
@@ -93,13 +95,14 @@ def _validate_tolerations(tolerations: list[Object], old: list[Object]) -> list[
 
 
 def _validate_scheduling_gates(spec: Object, old: Object) -> list[FieldError]:
-    before = {gate.get("name") for gate in old.get("schedulingGates") or ()}
-    problems = []
-    for index, gate in enumerate(spec.get("schedulingGates") or ()):
-        if gate.get("name") not in before:
-            message = f"only deletion is allowed, but found new scheduling gate '{gate.get('name')}'"
-            problems.append(forbidden(f"spec.schedulingGates[{index}].name", message))
-    return problems
+    before = {gate.get("name") or "" for gate in old.get("schedulingGates") or ()}
+    indexes = {gate.get("name") or "": index for index, gate in enumerate(spec.get("schedulingGates") or ())}
+    message = "only deletion is allowed, but found new scheduling gate '{}'"
+    return [
+        forbidden(f"spec.schedulingGates[{index}].name", message.format(name))
+        for name, index in indexes.items()
+        if name not in before
+    ]
 
 
 def _validate_node_selector(spec: Object, old: Object) -> list[FieldError]:
@@ -110,6 +113,29 @@ def _validate_node_selector(spec: Object, old: Object) -> list[FieldError]:
         return []
     message = "only additions to spec.nodeSelector are allowed (no mutations or deletions)"
     return [invalid("spec.nodeSelector", selector or None, message)]
+
+
+def _validate_node_affinity(spec: Object, old: Object) -> list[FieldError]:
+    """While a Pod has scheduling gates, requirements can be appended to its required node selector terms."""
+    path = f"affinity.nodeAffinity.{REQUIRED}.nodeSelectorTerms"
+    terms = field(spec, path) or []
+    before = field(old, path) or []
+    printed = [Struct(internal_struct(term, "NodeSelectorTerm")) for term in terms]
+    if before and len(terms) != len(before):
+        message = "no additions/deletions to non-empty NodeSelectorTerms list are allowed"
+        return [invalid(f"spec.{path}", printed or None, message)]
+    return [
+        invalid(f"spec.{path}[{index}]", printed[index], "only additions are allowed (no mutations or deletions)")
+        for index, term in enumerate(before)
+        if not _has_only_additions(terms[index], term)
+    ]
+
+
+def _has_only_additions(term: Object, old: Object) -> bool:
+    names = ("matchExpressions", "matchFields")
+    if not any(old.get(name) for name in names):  # An empty term matches no node, so an addition would widen it.
+        return not any(term.get(name) for name in names)
+    return all((term.get(name) or [])[: len(old[name])] == old[name] for name in names if old.get(name))
 
 
 def _without_node_affinity(spec: Object) -> Object:

@@ -1,6 +1,6 @@
 """Warnings about Pods and templates that are valid but probably do not work as intended.
 
-Left out: annotations for seccomp and AppArmor. Upstream: pkg/api/pod/warnings.go, pkg/api/node/util.go.
+Upstream: pkg/api/pod/warnings.go, pkg/api/node/util.go.
 """
 
 from __future__ import annotations
@@ -9,8 +9,12 @@ from collections.abc import Iterator
 
 from kubesim.api.quantity import canonical, parse
 from kubesim.api.stored import Object
+from kubesim.api.validation.field import show
 from kubesim.api.validation.metadata import dns_label, label_value
 from kubesim.apiserver.validation.addresses import get_warnings_for_ip
+from kubesim.apiserver.validation.common import visit_containers
+from kubesim.apiserver.validation.pod_annotations import annotation_warnings
+from kubesim.apiserver.validation.projections import TOKEN_PROJECTION
 from kubesim.apiserver.validation.scheduling import PREFERRED, REQUIRED
 
 NODE_LABELS = {
@@ -22,11 +26,6 @@ NODE_LABELS = {
     "app.kubernetes.io/created-by": "deprecated since v1.9",
     "scheduler.alpha.kubernetes.io/preferAvoidPods": "deprecated since v1.22; use Taints and Tolerations instead",
     "node-role.kubernetes.io/master": 'use "node-role.kubernetes.io/control-plane" instead',
-}
-ANNOTATIONS = {
-    "scheduler.alpha.kubernetes.io/critical-pod": 'non-functional in v1.16+; use the "priorityClassName" field instead',
-    "security.alpha.kubernetes.io/sysctls": 'non-functional in v1.11+; use the "sysctls" field instead',
-    "security.alpha.kubernetes.io/unsafe-sysctls": 'non-functional in v1.11+; use the "sysctls" field instead',
 }
 VOLUMES = {
     "photonPersistentDisk": "deprecated in v1.11, non-functional in v1.16+",
@@ -61,16 +60,15 @@ def pod_warnings(spec: Object, metadata: Object, path: str = "") -> list[str]:
     prefix = f"{path}." if path else ""
     at = f"{prefix}spec"
     found = _node_label_warnings(spec, at)
-    for key, message in ANNOTATIONS.items():
-        if key in (metadata.get("annotations") or {}):
-            found.append(f"{prefix}metadata.annotations[{key}]: {message}")
+    if metadata.get("annotations"):
+        found += annotation_warnings(metadata["annotations"], spec, f"{prefix}metadata.annotations")
     found += _volume_warnings(spec, at) + _duplicate_warnings(spec, at)
     found += _fractional_byte_warnings(spec.get("overhead") or {}, f"{at}.overhead")
-    for container, where in _containers(spec, at):
+    for container, where in visit_containers(spec, at):
         resources = container.get("resources") or {}
-        for name in BYTES:
-            for kind in ("limits", "requests"):
-                found += _fractional_byte_warnings(resources.get(kind) or {}, f"{where}.resources.{kind}", name)
+        for kind in ("limits", "requests"):
+            if resources.get(kind):
+                found += _fractional_byte_warnings(resources[kind], f"{where}.resources.{kind}")
         found += _env_warnings(container.get("env") or [], f"{where}.env")
     found += _port_warnings(spec, at)
     if (spec.get("terminationGracePeriodSeconds") or 0) < 0:
@@ -102,12 +100,6 @@ def node_term_warnings(term: Object, path: str, *, check_values: bool) -> list[s
             at = f"{path}.matchExpressions[{index}].values[{number}]"
             found += [f"{at}: {value} is invalid, {message}" for message in label_value(value)]
     return found
-
-
-def _containers(spec: Object, path: str) -> Iterator[tuple[Object, str]]:
-    for name in ("initContainers", "containers", "ephemeralContainers"):
-        for index, container in enumerate(spec.get(name) or ()):
-            yield container, f"{path}.{name}[{index}]"
 
 
 def _node_label_warnings(spec: Object, path: str) -> list[str]:
@@ -144,7 +136,47 @@ def _volume_warnings(spec: Object, path: str) -> list[str]:
         if claim:
             resources = (claim.get("spec") or {}).get("resources") or {}
             found += storage_warnings(resources, f"{at}.ephemeral.volumeClaimTemplate.spec")
+        found += _overlapping_path_warnings(volume)
     return found
+
+
+def _overlapping_path_warnings(volume: Object) -> list[str]:
+    """Warns about two files of a volume of which one would be the other, or its directory."""
+    prefix = f'volume "{volume.get("name")}"'
+    found = []
+    for kind in ("configMap", "secret", "downwardAPI"):
+        if (volume.get(kind) or {}).get("items"):
+            paths = [(item.get("path") or "", "") for item in volume[kind]["items"]]
+            described = _describe_source(kind, volume[kind])
+            found += [f"{prefix} ({described}): overlapping paths: {pair}" for pair in _overlaps(paths)]
+    if volume.get("projected") in (None, TOKEN_PROJECTION):
+        return found
+    paths = []
+    for source in volume["projected"].get("sources") or ():
+        if not source:
+            found.append(f"{prefix} (Projected) has no sources provided")
+        for kind, part in source.items():
+            items = [part] if kind == "serviceAccountToken" else (part or {}).get("items")
+            paths += [(item.get("path") or "", _describe_source(kind, part)) for item in items or ()]
+    return found + [f"{prefix} (Projected): overlapping paths: {pair}" for pair in _overlaps(paths)]
+
+
+def _describe_source(kind: str, source: Object) -> str:
+    title = kind[0].upper() + kind[1:]
+    name = source.get("name") or source.get("secretName")
+    return f'{title} "{name}"' if name else title
+
+
+def _overlaps(paths: list[tuple[str, str]]) -> Iterator[str]:
+    """Yields a description of each overlapping pair. Each path comes with its source, or with ""."""
+    earlier: list[tuple[str, str]] = []
+    for path, source in paths:
+        directory = path.rstrip("/") + "/"
+        described = show(directory[:-1]) + (f" ({source})" if source else "")
+        for other, other_described in earlier:
+            if other.startswith(directory) or directory.startswith(other):
+                yield f"{described} with {other_described}"
+        earlier.append((directory, described))
 
 
 def _duplicate_warnings(spec: Object, path: str) -> list[str]:
@@ -187,10 +219,17 @@ def _env_warnings(variables: list[Object], path: str) -> list[str]:
 
 def _port_warnings(spec: Object, path: str) -> list[str]:
     found: list[str] = []
+    named: dict[str, str] = {}
     known: dict[str, list[tuple[Object, str]]] = {}
-    for container, at in _containers(spec, path):
+    for container, at in visit_containers(spec, path):
         for index, port in enumerate(container.get("ports") or ()):
             where = f"{at}.ports[{index}]"
+            if port.get("hostIP") and not port.get("hostPort"):
+                found.append(f"{where}: hostIP set without hostPort: {_format_port(port)}")
+            first = named.setdefault(port["name"], where) if port.get("name") else where
+            if first != where:
+                consequence = f"services and probes that select ports by name will use {first}"
+                found.append(f'{where}: duplicate port name "{port["name"]}" with {first}, {consequence}')
             others = known.setdefault(f"{port.get('containerPort', 0)}/{port.get('protocol', 'TCP')}", [])
             found += [
                 f"{where}: {message} port definition with {place}"
@@ -199,6 +238,12 @@ def _port_warnings(spec: Object, path: str) -> list[str]:
             ]
             others.append((port, where))
     return found
+
+
+def _format_port(port: Object) -> str:
+    """Formats a container port like Go's %+v."""
+    numbers = f"HostPort:0 ContainerPort:{port.get('containerPort', 0)}"
+    return f"{{Name:{port.get('name', '')} {numbers} Protocol:{port.get('protocol', '')} HostIP:{port['hostIP']}}}"
 
 
 def _port_conflict(port: Object, other: Object) -> str:

@@ -108,17 +108,19 @@ def _validate_projection(kind: str, part: Object, path: str, at: str, taken: set
 
 
 def _validate_token(part: Object, path: str, at: str) -> list[FieldError]:
-    problems: list[FieldError] = []
-    seconds = part.get("expirationSeconds", 0)
-    if seconds < TOKEN_SECONDS_MIN:
-        message = "may not specify a duration less than 10 minutes"
-        problems.append(invalid(f"{at}.expirationSeconds", seconds, message))
-    if seconds > TOKEN_SECONDS_MAX:
-        message = "may not specify a duration larger than 2^32 seconds"
-        problems.append(invalid(f"{at}.expirationSeconds", seconds, message))
+    problems = validate_token_expiration(part.get("expirationSeconds", 0), f"{at}.expirationSeconds")
     if not part.get("path"):
         return [*problems, required(f"{path}.path")]
     return problems + validate_local_non_reserved_path(part["path"], f"{path}.path")
+
+
+def validate_token_expiration(seconds: int, path: str) -> list[FieldError]:
+    """Validates the lifetime of a ServiceAccount token."""
+    if seconds < TOKEN_SECONDS_MIN:
+        return [invalid(path, seconds, "may not specify a duration less than 10 minutes")]
+    if seconds > TOKEN_SECONDS_MAX:
+        return [invalid(path, seconds, "may not specify a duration larger than 2^32 seconds")]
+    return []
 
 
 def _validate_unique_path(file_path: str | None, taken: set[str], path: str, printed: str) -> list[FieldError]:

@@ -51,7 +51,7 @@ def validate_container_resource_name(name: str, path: str) -> list[FieldError]:
     if "/" not in name:
         if name not in COMPUTE and not name.startswith("hugepages-"):
             problems.append(invalid(path, name, "must be a standard resource for containers"))
-    elif "kubernetes.io/" not in name and name.startswith("requests."):
+    elif "kubernetes.io/" not in name and not is_extended_resource(name):
         problems.append(invalid(path, name, "doesn't follow extended resource name standard"))
     return problems
 
@@ -61,12 +61,18 @@ def is_quota_resource(name: str) -> bool:
     return name in QUOTA or name.startswith(QUOTA_HUGE_PAGES)
 
 
+def is_extended_resource(name: str) -> bool:
+    """Whether a name is that of an extended resource, such as `example.com/gpu`."""
+    is_native = "/" not in name or "kubernetes.io/" in name
+    return not is_native and not name.startswith("requests.") and not qualified_name(f"requests.{name}")
+
+
 def validate_resource_quantity_value(name: str, quantity: Any, path: str) -> list[FieldError]:
     """Validates a quantity: it must not be negative, and must be an integer for some resources."""
     nano = parse(quantity).nano
     printed = canonical(quantity)
     problems = [invalid(path, printed, NOT_NEGATIVE)] if nano < 0 else []
-    is_whole = name in COUNTED or ("/" in name and "kubernetes.io/" not in name)
+    is_whole = name in COUNTED or ("/" in name and is_extended_resource(name))
     if is_whole and nano % 1_000_000_000:
         problems.append(invalid(path, printed, "must be an integer"))
     return problems

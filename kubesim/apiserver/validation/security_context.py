@@ -1,7 +1,5 @@
 """Validation of the security contexts of a Pod and its containers.
 
-Left out: Windows user names, sysctls of host namespaces, and annotations of old releases.
-
 Upstream: ValidateSecurityContext and validatePodSpecSecurityContext in pkg/apis/core/validation.
 """
 
@@ -19,21 +17,29 @@ from kubesim.api.validation.field import (
     invalid,
     not_supported,
     required,
+    too_long,
 )
+from kubesim.apiserver.validation.common import visit_containers
 from kubesim.apiserver.validation.file_paths import validate_local_descending_path
 from kubesim.apiserver.validation.go_pod import internal_struct
+from kubesim.apiserver.validation.pod_os import validate_windows_options
 
-ID_MAX = 0xFFFFFFFF
+ID_MAX = 2**31 - 1
 ID_RULE = f"must be between 0 and {ID_MAX}, inclusive"
 PROFILE_TYPES = ("Localhost", "RuntimeDefault", "Unconfined")
 PROC_MOUNTS = ("Default", "Unmasked")
 CHANGE_POLICIES = ("Always", "OnRootMismatch")
 GROUPS_POLICIES = ("Merge", "Strict")
-SELINUX_POLICIES = ("MountOption", "Recursive")
+SELINUX_POLICIES = ("Recursive",)  # MountOption needs the feature gate SELinuxMount.
+PROFILE_LENGTH_MAX = 4095
 SYSCTL = "([a-z0-9]([-_a-z0-9]*[a-z0-9])?[\\./])*[a-z0-9]([-_a-z0-9]*[a-z0-9])?"
 SYSCTL_LENGTH_MAX = 253
 SYSCTL_RULE = f"must have at most {SYSCTL_LENGTH_MAX} characters and match regex ^{SYSCTL}$"
-WITHOUT_HOST_USERS = "when `pod.Spec.HostUsers` is false"
+WITHOUT_HOST_USERS = "when `hostUsers` is false"
+IPC_SYSCTLS = (
+    "kernel.sem", "kernel.shm", "kernel.shmall", "kernel.shmmax", "kernel.shmmni", "kernel.shm_rmid_forced",
+    "kernel.msg", "kernel.msgmax", "kernel.msgmnb", "kernel.msgmni",
+)  # fmt: skip
 
 _sysctl_match = re.compile(SYSCTL).fullmatch
 
@@ -48,17 +54,22 @@ def validate_pod_spec_security_context(spec: Object, path: str) -> list[FieldErr
     if spec.get("shareProcessNamespace") and spec.get("hostPID"):
         message = "ShareProcessNamespace and HostPID cannot both be enabled"
         problems.append(invalid(f"{at}.shareProcessNamespace", True, message))
-    problems += _validate_sysctls(context.get("sysctls") or (), f"{at}.sysctls")
+    problems += _validate_sysctls(context.get("sysctls") or (), spec, f"{at}.sysctls")
     problems += _validate_choice(context, "fsGroupChangePolicy", at, CHANGE_POLICIES)
-    problems += _validate_seccomp(context, at) + _validate_app_armor(context, at)
+    problems += _validate_seccomp(context, at)
+    if context.get("windowsOptions"):
+        problems += validate_windows_options(context["windowsOptions"], f"{at}.windowsOptions")
+    problems += _validate_app_armor(context, at)
     problems += _validate_choice(context, "supplementalGroupsPolicy", at, GROUPS_POLICIES)
     return problems + _validate_choice(context, "seLinuxChangePolicy", at, SELINUX_POLICIES)
 
 
 def validate_host_users(spec: Object, path: str) -> list[FieldError]:
-    """Validates a Pod with `hostUsers: false`, which cannot use the host's namespaces."""
+    """Validates a Pod with `hostUsers: false`, which cannot use the host's namespaces or block devices."""
     fields = (("hostNetwork", "hostNetwork"), ("hostPID", "HostPID"), ("hostIPC", "HostIPC"))
-    return [forbidden(f"{path}.{shown_as}", WITHOUT_HOST_USERS) for name, shown_as in fields if spec.get(name)]
+    paths = [f"{path}.{shown_as}" for name, shown_as in fields if spec.get(name)]
+    paths += [f"{at}.volumeDevices" for container, at in visit_containers(spec, path) if container.get("volumeDevices")]
+    return [forbidden(at, WITHOUT_HOST_USERS) for at in paths]
 
 
 def validate_security_context(context: Object, path: str, *, host_users: bool) -> list[FieldError]:
@@ -76,6 +87,8 @@ def validate_security_context(context: Object, path: str, *, host_users: bool) -
             problems.append(invalid(path, whole, message + "`privileged` to true"))
         if "CAP_SYS_ADMIN" in ((context.get("capabilities") or {}).get("add") or ()):
             problems.append(invalid(path, whole, message + "`capabilities.Add` CAP_SYS_ADMIN"))
+    if context.get("windowsOptions"):
+        problems += validate_windows_options(context["windowsOptions"], f"{path}.windowsOptions")
     return problems + _validate_app_armor(context, path)
 
 
@@ -126,6 +139,8 @@ def _validate_app_armor(context: Object, path: str) -> list[FieldError]:
     if kind == "Localhost":
         if local is not None and local != local.strip():
             return [invalid(f"{at}.localhostProfile", local, "must not be padded with whitespace")]
+        if len(local or "") > PROFILE_LENGTH_MAX:
+            return [too_long(f"{at}.localhostProfile", PROFILE_LENGTH_MAX)]
         return [] if local else [required(f"{at}.localhostProfile", "must be set when AppArmor type is Localhost")]
     if kind in PROFILE_TYPES:
         message = "can only be set when AppArmor type is Localhost"
@@ -135,7 +150,7 @@ def _validate_app_armor(context: Object, path: str) -> list[FieldError]:
     return [not_supported(f"{at}.type", kind, PROFILE_TYPES)]
 
 
-def _validate_sysctls(sysctls: Any, path: str) -> list[FieldError]:
+def _validate_sysctls(sysctls: Any, spec: Object, path: str) -> list[FieldError]:
     problems: list[FieldError] = []
     seen: set[str] = set()
     for index, sysctl in enumerate(sysctls):
@@ -147,5 +162,10 @@ def _validate_sysctls(sysctls: Any, path: str) -> list[FieldError]:
             problems.append(invalid(at, name, SYSCTL_RULE))
         elif name in seen:
             problems.append(duplicate(at, name))
+        dotted = name.replace("/", ".")
+        if spec.get("hostNetwork") and dotted.startswith("net."):
+            problems.append(invalid(at, name, "may not be specified when 'hostNetwork' is true"))
+        if spec.get("hostIPC") and (dotted in IPC_SYSCTLS or dotted.startswith("fs.mqueue.")):
+            problems.append(invalid(at, name, "may not be specified when 'hostIPC' is true"))
         seen.add(name)
     return problems

@@ -6,6 +6,7 @@ Upstream: ValidatePersistentVolumeClaimSpec and ValidatePersistentVolumeClaimTem
 from __future__ import annotations
 
 from kubesim.api.errors import FieldError
+from kubesim.api.meta import with_fields
 from kubesim.api.quantity import canonical, parse
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import each, forbidden, invalid, not_supported, required
@@ -79,4 +80,17 @@ def _validate_data_source(spec: Object, path: str) -> list[FieldError]:
             problems += each(f"{at}.apiGroup", group, dns_subdomain(group))
         if source.get("namespace"):
             problems += each(f"{at}.namespace", source["namespace"], dns_label(source["namespace"]))
+    source = spec.get("dataSource")
+    reference = spec.get("dataSourceRef")
+    if source is not None and reference is not None:
+        # Upstream passes the path of the field as the value, which prints as an empty object.
+        if reference.get("namespace"):
+            problems.append(invalid(path, {}, "may not be specified when dataSourceRef.namespace is specified"))
+        elif source != without_namespace(reference):
+            problems.append(invalid(path, {}, "must match dataSourceRef"))
     return problems
+
+
+def without_namespace(reference: Object) -> Object:
+    """Converts a `dataSourceRef` to a `dataSource`."""
+    return with_fields(reference, {"namespace": None})

@@ -1,20 +1,31 @@
 """Validation of a Pod's volumes, and of its containers' volume mounts and devices.
 
-Left out: the details of the sources that v1.36 no longer mounts.
+Network and cloud storage is in volume_plugins.py.
 Upstream: ValidateVolumes, validateVolumeSource, ValidateVolumeMounts and ValidateVolumeDevices in
 pkg/apis/core/validation.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from typing import Any
 
 from kubesim.api.errors import FieldError
 from kubesim.api.quantity import parse
 from kubesim.api.stored import Object
-from kubesim.api.validation.field import duplicate, each, forbidden, invalid, missing, not_supported, required
+from kubesim.api.validation.field import (
+    duplicate,
+    each,
+    forbidden,
+    invalid,
+    missing,
+    not_supported,
+    required,
+    show,
+    too_long,
+)
 from kubesim.api.validation.metadata import dns_label, dns_subdomain
+from kubesim.apiserver.validation.common import validate_enum, validate_required_fields
 from kubesim.apiserver.validation.file_paths import (
     validate_local_descending_path,
     validate_path_no_backsteps,
@@ -26,6 +37,12 @@ from kubesim.apiserver.validation.projections import (
     validate_secret_volume_source,
 )
 from kubesim.apiserver.validation.volume_claim import validate_persistent_volume_claim_template
+from kubesim.apiserver.validation.volume_plugins import (
+    ISCSI_TOO_LONG,
+    Rule,
+    is_iscsi_interface_too_long,
+    validate_plugin_source,
+)
 
 HOST_PATH_TYPES = (
     "", "BlockDevice", "CharDevice", "Directory", "DirectoryOrCreate", "File", "FileOrCreate", "Socket",
@@ -41,16 +58,10 @@ SOURCES = (
     "flexVolume", "configMap", "azureFile", "vsphereVolume", "photonPersistentDisk", "portworxVolume", "azureDisk",
     "storageos", "projected", "scaleIO", "csi", "ephemeral", "image",
 )  # fmt: skip
-REQUIRED_FIELDS = {
-    "gitRepo": ("repository",), "gcePersistentDisk": ("pdName",), "awsElasticBlockStore": ("volumeID",),
-    "iscsi": ("targetPortal", "iqn"), "glusterfs": ("endpoints", "path"), "persistentVolumeClaim": ("claimName",),
-    "rbd": ("monitors", "image"), "cinder": ("volumeID",), "cephfs": ("monitors",), "flexVolume": ("driver",),
-    "azureFile": ("secretName", "shareName"), "vsphereVolume": ("volumePath",), "photonPersistentDisk": ("pdID",),
-    "portworxVolume": ("volumeID",), "azureDisk": ("diskName", "diskURI"), "storageos": ("volumeName",),
-    "scaleIO": ("gateway", "system", "volumeName"), "quobyte": ("registry", "volume"),
-}  # fmt: skip
 
-Rule = Callable[[Object, str], list[FieldError]]
+# Upstream misspells these two in the error about a second source.
+MISSPELLED = {"cephfs": "cephFS", "downwardAPI": "downwarAPI"}
+
 PROPAGATIONS = ("Bidirectional", "HostToContainer", "None")
 RECURSIVE = ("Disabled", "Enabled", "IfPossible")
 BLOCK_SOURCES = ("persistentVolumeClaim", "ephemeral")
@@ -88,22 +99,21 @@ def _validate_single_source(volume: Object, at: str, pod_name: str) -> list[Fiel
     given = [kind for kind in SOURCES if volume.get(kind) is not None]
     if not given:
         return [required(at, NO_TYPE)]
-    problems = validate_volume_source(given[0], volume[given[0]], at, is_pod=bool(pod_name))
-    name = volume.get("name")
-    if given[0] == "ephemeral" and pod_name and name:
+    kind = given[0]
+    name = volume.get("name") or ""
+    if kind in RULES:
+        problems = RULES[kind](volume[kind], f"{at}.{kind}")
+    else:
+        problems = validate_plugin_source(kind, volume[kind], at, persistent=False)
+    if kind == "image" and pod_name:  # In a template, a controller may fill in the reference later.
+        problems = validate_required_fields(volume[kind], f"{at}.image", "reference") + problems
+    if kind == "ephemeral" and pod_name and name:
         claim = f"{pod_name}-{name}"
-        problems += each(f"{at}.name", name, (f'PVC name "{claim}": {message}' for message in dns_subdomain(claim)))
-    return problems + [forbidden(f"{at}.{kind}", ONE_TYPE) for kind in given[1:]]
-
-
-def validate_volume_source(kind: str, source: Object, at: str, *, is_pod: bool = True) -> list[FieldError]:
-    """Validates one volume source."""
-    path = f"{at}.persistentDisk" if kind == "gcePersistentDisk" else f"{at}.{kind}"
-    problems = [required(f"{path}.{name}") for name in REQUIRED_FIELDS.get(kind, ()) if not source.get(name)]
-    if kind == "image" and not is_pod:
-        return _validate_pull_policy(source, path)
-    rule = RULES.get(kind)
-    return problems + rule(source, path) if rule is not None else problems
+        messages = [f"PVC name {show(claim)}: {message}" for message in dns_subdomain(claim)]
+        problems += each(f"{at}.name", name, messages)
+    if "iscsi" in given and is_iscsi_interface_too_long(volume["iscsi"], name):
+        problems.append(invalid(f"{at}.name", name, ISCSI_TOO_LONG))
+    return problems + [forbidden(f"{at}.{MISSPELLED.get(other, other)}", ONE_TYPE) for other in given[1:]]
 
 
 def _validate_empty_directory(source: Object, path: str) -> list[FieldError]:
@@ -122,21 +132,11 @@ def validate_host_path(source: Object, path: str) -> list[FieldError]:
     return problems
 
 
-def validate_nfs(source: Object, path: str) -> list[FieldError]:
-    """Validates an NFS volume."""
-    problems = [required(f"{path}.{name}") for name in ("server", "path") if not source.get(name)]
-    if not (source.get("path") or "").startswith("/"):
-        problems.append(invalid(f"{path}.path", source.get("path") or "", "must be an absolute path"))
-    return problems
-
-
 def validate_csi_driver_name(name: str, path: str) -> list[FieldError]:
     """Validates the name of a CSI driver."""
-    problems = [] if name else [required(path)]
-    if len(name) > DRIVER_LENGTH_MAX:
-        problems.append(
-            FieldError("FieldValueTooLong", path, f"Too long: may not be more than {DRIVER_LENGTH_MAX} bytes")
-        )
+    if not name:
+        return [required(path)]
+    problems = [too_long(path, DRIVER_LENGTH_MAX)] if len(name) > DRIVER_LENGTH_MAX else []
     return problems + each(path, name, dns_subdomain(name.lower()))
 
 
@@ -157,20 +157,16 @@ def _validate_ephemeral(source: Object, path: str) -> list[FieldError]:
 
 
 def _validate_image(source: Object, path: str) -> list[FieldError]:
-    problems = [] if source.get("reference") else [required(f"{path}.reference")]
-    return problems + _validate_pull_policy(source, path)
+    return validate_enum(f"{path}.pullPolicy", source.get("pullPolicy"), PULL_POLICIES)
 
 
-def _validate_pull_policy(source: Object, path: str) -> list[FieldError]:
-    policy = source.get("pullPolicy") or ""
-    if policy in PULL_POLICIES:
-        return []
-    where = f"{path}.pullPolicy"
-    return [not_supported(where, policy, PULL_POLICIES) if policy else required(where)]
+def _validate_claim_reference(source: Object, path: str) -> list[FieldError]:
+    return validate_required_fields(source, path, "claimName")
 
 
 def _validate_git(source: Object, path: str) -> list[FieldError]:
-    return validate_local_descending_path(source.get("directory") or "", f"{path}.directory")
+    problems = validate_required_fields(source, path, "repository")
+    return problems + validate_local_descending_path(source.get("directory") or "", f"{path}.directory")
 
 
 RULES: dict[str, Rule] = {
@@ -178,7 +174,7 @@ RULES: dict[str, Rule] = {
     "hostPath": validate_host_path,
     "gitRepo": _validate_git,
     "secret": validate_secret_volume_source,
-    "nfs": validate_nfs,
+    "persistentVolumeClaim": _validate_claim_reference,
     "downwardAPI": validate_downward_api_volume_source,
     "configMap": validate_config_map_volume_source,
     "projected": validate_projected_volume_source,
@@ -200,7 +196,7 @@ def validate_volume_mounts(container: Object, path: str, volumes: Volumes) -> li
     seen: set[str] = set()
     for index, mount in enumerate(mounts):
         problems += _validate_mount(mount, f"{path}.volumeMounts[{index}]", volumes, seen, device_paths)
-        problems += _validate_mount_options(mount, container, f"{path}.volumeMounts")
+        problems += _validate_mount_options(mount, container, f"{path}.volumeMounts", index)
     return problems + _validate_devices(devices, f"{path}.volumeDevices", volumes, mount_paths)
 
 
@@ -225,16 +221,17 @@ def _validate_mount(
     return problems
 
 
-def _validate_mount_options(mount: Object, container: Object, path: str) -> list[FieldError]:
-    """Validates the options of a mount. Upstream omits the mount's index from these field paths."""
+def _validate_mount_options(mount: Object, container: Object, path: str, index: int) -> list[FieldError]:
+    """Validates the options of a mount. Upstream omits the mount's index from most of these field paths."""
     problems: list[FieldError] = []
     sub_path = mount.get("subPath") or ""
     expression = mount.get("subPathExpr") or ""
-    problems += validate_local_descending_path(sub_path, f"{path}.subPath")
+    if sub_path:
+        problems += validate_local_descending_path(sub_path, f"{path}.subPath")
     if expression:
         if sub_path:
             message = "subPathExpr and subPath are mutually exclusive"
-            problems.append(invalid(f"{path}.subPathExpr", expression, message))
+            problems.append(invalid(f"{path}[{index}].subPathExpr", expression, message))
         problems += validate_local_descending_path(expression, f"{path}.subPathExpr")
     propagation = mount.get("mountPropagation")
     if propagation is not None:

@@ -107,7 +107,8 @@ def test_what_is_set_is_never_changed():
 @pytest.mark.parametrize(
     ("image", "policy"),
     [
-        ("nginx", "Always"), ("nginx:latest", "Always"), ("nginx:1.25", "IfNotPresent"), ("", "Always"),
+        ("nginx", "Always"), ("nginx:latest", "Always"), ("nginx:1.25", "IfNotPresent"), ("", "IfNotPresent"),
+        ("Nginx", "IfNotPresent"), ("my app:latest", "IfNotPresent"),
         ("registry:5000/nginx", "Always"), ("registry:5000/nginx:2", "IfNotPresent"),
         ("nginx@sha256:ab", "IfNotPresent"), ("nginx:latest@sha256:ab", "Always"),
         ("nginx:1@sha256:ab", "IfNotPresent"),

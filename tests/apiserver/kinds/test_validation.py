@@ -11,6 +11,7 @@ from kubesim.apiserver.kinds.autoscaling import validate_horizontal_pod_autoscal
 from kubesim.apiserver.kinds.core.config_map import validate_config_map
 from kubesim.apiserver.kinds.core.endpoints import validate_endpoints
 from kubesim.apiserver.kinds.core.persistent_volume import validate_persistent_volume
+from kubesim.apiserver.kinds.core.service_ip_families import init_ip_families
 from kubesim.apiserver.kinds.core.service_rules import (
     get_warnings_for_service,
     validate_service,
@@ -35,8 +36,8 @@ def texts(problems: list[FieldError]) -> list[str]:
 @pytest.mark.parametrize(
     ("spec", "words"),
     [
-        ({"clusterIP": "bad"}, 'spec.clusterIPs[0]: Invalid value: "bad": must be a valid IP address, (e.g. 10.9.8.7 '
-                               "or 2001:db8::ffff)"),
+        ({"clusterIP": "bad", "clusterIPs": ["bad"]},
+         'spec.clusterIPs[0]: Invalid value: "bad": must be a valid IP address, (e.g. 10.9.8.7 or 2001:db8::ffff)'),
         ({"externalIPs": ["127.0.0.1"], "externalTrafficPolicy": "Cluster"},
          'spec.externalIPs[0]: Invalid value: "127.0.0.1": may not be in the loopback range (127.0.0.0/8, ::1/128)'),
         ({"ipFamilies": ["IPv5"]},
@@ -51,7 +52,8 @@ def texts(problems: list[FieldError]) -> list[str]:
 )  # fmt: skip
 def test_a_service_that_cannot_be_is_refused(spec: dict[str, Any], words: str) -> None:
     """Teaches: addresses, families, affinity and traffic of a Service."""
-    assert texts(validate_service({**SERVICE, **spec})) == [words]
+    _, problems = init_ip_families({**SERVICE, **spec}, {})
+    assert texts(problems or validate_service({**SERVICE, **spec})) == [words]
 
 
 def test_a_service_keeps_its_address_and_hears_of_oddities() -> None:

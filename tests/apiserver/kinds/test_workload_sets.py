@@ -99,7 +99,8 @@ def test_the_data_of_a_revision_never_change() -> None:
     assert said(strategy.validate_update({**old, "data": {"a": 2}}, old)) == [
         'data: Invalid value: {"a":2}: field is immutable'
     ]
-    assert said(strategy.validate({"metadata": {}, "revision": -1})) == [
+    new = {"metadata": {}, "revision": -1}
+    assert said(strategy.validate(new) + strategy.validate_create(new)) == [
         "revision: Invalid value: -1: must be greater than or equal to 0",
         "data: Required value: data is mandatory",
     ]

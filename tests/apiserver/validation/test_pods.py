@@ -48,7 +48,7 @@ def problems(spec: dict[str, Any] | None = None, **container: Any) -> list[str]:
           "terminationGracePeriodSeconds (30)"]),
         ({"volumeDevices": [{"name": "d", "devicePath": "/dev/x"}]}, [f'{C}.volumeDevices[0].name: Not found: "d"']),
         ({"securityContext": {"runAsUser": -1, "seccompProfile": {"type": "Localhost"}}},
-         [f"{C}.securityContext.runAsUser: Invalid value: -1: must be between 0 and 4294967295, inclusive",
+         [f"{C}.securityContext.runAsUser: Invalid value: -1: must be between 0 and 2147483647, inclusive",
           f"{C}.securityContext.seccompProfile.localhostProfile: Required value: must be set when seccomp type is "
           "Localhost"]),
     ],

@@ -10,7 +10,7 @@ from typing import Any
 from kubesim.api.errors import FieldError
 from kubesim.api.meta import controller_of
 from kubesim.api.stored import Object
-from kubesim.api.validation.field import IMMUTABLE, NOT_NEGATIVE, invalid, required
+from kubesim.api.validation.field import IMMUTABLE, invalid, not_negative, required
 from kubesim.apiserver.kinds.columns import AGE, NAME, NONE, Column, Moment, Printer
 from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.registry.strategy import Strategy
@@ -20,10 +20,14 @@ class ControllerRevisionStrategy(Strategy):
     """The strategy for ControllerRevisions: the data is immutable, the revision number is not."""
 
     def validate(self, obj: Object) -> list[FieldError]:
-        """The revision must not be negative, and the data is required."""
-        number = obj.get("revision", 0)
-        problems = [invalid("revision", number, NOT_NEGATIVE)] if number < 0 else []
-        return problems if obj.get("data") is not None else [*problems, required("data", "data is mandatory")]
+        """The revision must not be negative."""
+        return not_negative("revision", obj.get("revision"))
+
+    def validate_create(self, obj: Object) -> list[FieldError]:
+        """The data must be an object."""
+        if obj.get("data") is None:
+            return [required("data", "data is mandatory")]
+        return [] if isinstance(obj["data"], dict) else [required("data", "data must be a valid JSON object")]
 
     def validate_update(self, obj: Object, old: Object) -> list[FieldError]:
         """The data is immutable."""

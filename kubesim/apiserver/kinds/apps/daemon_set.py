@@ -6,14 +6,15 @@ Upstream: pkg/apis/apps/{v1/defaults.go,validation}, pkg/registry/apps/daemonset
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import Any, ClassVar
 
 from kubesim.api.errors import FieldError
 from kubesim.api.selectors import label_selector
 from kubesim.api.services import TEMPLATE_GENERATION
 from kubesim.api.stored import Object
-from kubesim.api.validation.field import invalid, not_supported, required
-from kubesim.apiserver.defaulting import add_missing_fields, fill_defaults, map_field_or_empty
+from kubesim.api.validation.field import Struct, invalid, not_supported, required
+from kubesim.apiserver.defaulting import add_missing_fields, fill_defaults, fill_unset, map_field_or_empty
 from kubesim.apiserver.kinds.apps.workload import (
     EMPTY,
     MISMATCH,
@@ -23,10 +24,10 @@ from kubesim.apiserver.kinds.apps.workload import (
     TEMPLATE,
     WorkloadStrategy,
     is_not_more_than_100_percent,
+    is_zero_or_invalid,
     validate_nonnegative_field,
     validate_pod_template_spec_for_workload,
     validate_positive_int_or_percent,
-    with_struct_value,
 )
 from kubesim.apiserver.kinds.columns import (
     AGE,
@@ -63,7 +64,7 @@ def _default_strategy(strategy: Object) -> Object:
     if strategy["type"] != "RollingUpdate":
         return strategy
     return map_field_or_empty(
-        strategy, "rollingUpdate", lambda part: fill_defaults(part, {"maxUnavailable": 1, "maxSurge": 0})
+        strategy, "rollingUpdate", lambda part: fill_unset(part, {"maxUnavailable": 1, "maxSurge": 0})
     )
 
 
@@ -85,6 +86,10 @@ class DaemonSetStrategy(WorkloadStrategy):
         if before != after:
             generation += 1
         _set_template_generation(obj, str(generation))
+
+    def warnings_on_update(self, obj: Object, old: Object) -> Sequence[str]:
+        """Returns warnings about the template, if it changed."""
+        return () if _template_generation(obj) == _template_generation(old) else super().warnings_on_update(obj, old)
 
     def validate(self, obj: Object) -> list[FieldError]:
         """Validates the selector, the template and the update strategy."""
@@ -111,11 +116,8 @@ def _validate_selector(spec: Object) -> list[FieldError]:
     selector: Object | None = spec.get("selector")
     labels = ((spec.get("template") or {}).get("metadata") or {}).get("labels")
     problems = validate_label_selector(selector, "spec.selector")
-    try:
-        if not label_selector(selector).matches(labels):
-            problems.append(invalid(f"{TEMPLATE}.metadata.labels", labels, MISMATCH))
-    except ValueError:
-        pass  # `validate_label_selector` has already reported the error.
+    if not problems and not label_selector(selector).matches(labels):
+        problems.append(invalid(f"{TEMPLATE}.metadata.labels", labels, MISMATCH))
     if selector is not None and is_empty(selector):
         problems.append(invalid("spec.selector", selector_as_go_struct(selector), EMPTY.format("daemonset")))
     return problems
@@ -128,8 +130,9 @@ def _validate_update_strategy(strategy: Object) -> list[FieldError]:
     if kind == ON_DELETE:
         return []
     if kind != ROLLING:
-        problem = not_supported(path, "", (ROLLING, ON_DELETE))
-        return [with_struct_value(problem, {"Type": kind, "RollingUpdate": None})]
+        if rolling is not None:
+            rolling = {"MaxUnavailable": rolling.get("maxUnavailable", 0), "MaxSurge": rolling.get("maxSurge", 0)}
+        return [not_supported(path, Struct(Type=kind, RollingUpdate=rolling), (ROLLING, ON_DELETE))]
     if rolling is None:
         return [required(f"{path}.rollingUpdate")]
     values = {name: rolling.get(name, 0) for name in ("maxUnavailable", "maxSurge")}
@@ -137,7 +140,7 @@ def _validate_update_strategy(strategy: Object) -> list[FieldError]:
     for check in (validate_positive_int_or_percent, is_not_more_than_100_percent):
         for name, value in values.items():
             problems += check(value, f"{path}.rollingUpdate.{name}")
-    zeros = [value in (0, "0%") for value in values.values()]
+    zeros = [is_zero_or_invalid(value) for value in values.values()]
     if not any(zeros):
         message = "may not be set when maxUnavailable is non-zero"
         problems.append(invalid(f"{path}.rollingUpdate.maxSurge", values["maxSurge"], message))

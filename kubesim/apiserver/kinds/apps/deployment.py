@@ -11,7 +11,7 @@ from typing import Any, ClassVar
 from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import Struct, forbidden, invalid, not_supported, required
-from kubesim.apiserver.defaulting import add_missing_fields, fill_defaults, map_field_or_empty
+from kubesim.apiserver.defaulting import add_missing_fields, fill_defaults, fill_unset, map_field_or_empty
 from kubesim.apiserver.kinds.apps.workload import (
     ROLLING_BY_DEFAULT,
     WorkloadStrategy,
@@ -57,7 +57,7 @@ def _default_strategy(strategy: Object) -> Object:
     strategy = fill_defaults(strategy, ROLLING_BY_DEFAULT)
     if strategy["type"] != "RollingUpdate":
         return strategy
-    return map_field_or_empty(strategy, "rollingUpdate", lambda part: fill_defaults(part, _ROLLING_UPDATE_DEFAULTS))
+    return map_field_or_empty(strategy, "rollingUpdate", lambda part: fill_unset(part, _ROLLING_UPDATE_DEFAULTS))
 
 
 class DeploymentStrategy(WorkloadStrategy):
@@ -73,7 +73,7 @@ class DeploymentStrategy(WorkloadStrategy):
     def validate(self, obj: Object) -> list[FieldError]:
         """Validates the replicas, the selector, the template and the rollout strategy."""
         spec: Object = obj.get("spec") or {}
-        problems = validate_nonnegative_field(spec, "replicas") + validate_selector_and_template(spec, "ReplicaSet")
+        problems = validate_nonnegative_field(spec, "replicas") + validate_selector_and_template(spec)
         problems += _validate_deployment_strategy(spec.get("strategy") or {}, "spec.strategy")
         for name in ("minReadySeconds", "revisionHistoryLimit", "progressDeadlineSeconds"):
             problems += validate_nonnegative_field(spec, name)

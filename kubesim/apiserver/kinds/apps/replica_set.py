@@ -48,7 +48,7 @@ class ReplicaSetStrategy(WorkloadStrategy):
         """Validates the replicas, and that the selector matches the template."""
         spec: Object = obj.get("spec") or {}
         problems = validate_nonnegative_field(spec, "replicas") + validate_nonnegative_field(spec, "minReadySeconds")
-        return problems + validate_selector_and_template(spec, "ReplicaSet")
+        return problems + validate_selector_and_template(spec)
 
 
 def _cells(replica_set: Object, _now: Moment) -> list[Any]:

@@ -9,30 +9,52 @@ from collections.abc import Sequence
 from typing import Any, ClassVar
 
 from kubesim.api.errors import FieldError
+from kubesim.api.meta import with_fields
 from kubesim.api.stored import Object
-from kubesim.api.validation.field import NOT_NEGATIVE, Problems, forbidden, invalid, not_supported, required
+from kubesim.api.validation.field import (
+    NOT_NEGATIVE,
+    Problems,
+    Struct,
+    forbidden,
+    invalid,
+    not_negative,
+    not_supported,
+    required,
+)
 from kubesim.api.validation.metadata import dns_label
-from kubesim.apiserver.defaulting import add_missing_fields, fill_defaults, map_field_items, map_field_or_empty
+from kubesim.apiserver.defaulting import (
+    add_missing_fields,
+    fill_defaults,
+    fill_unset,
+    map_field,
+    map_field_items,
+    map_field_or_empty,
+)
 from kubesim.apiserver.kinds.apps.workload import (
-    EMPTY,
     ON_DELETE,
     ROLLING,
     ROLLING_BY_DEFAULT,
+    TEMPLATE,
     WorkloadStrategy,
     is_not_more_than_100_percent,
+    is_zero_or_invalid,
+    validate_long_running,
     validate_nonnegative_field,
     validate_positive_int_or_percent,
-    validate_selector_and_template,
-    with_struct_value,
+    validate_selector,
 )
 from kubesim.apiserver.kinds.columns import AGE, CONTAINERS, IMAGES, NAME, Column, Moment, Printer, spec_of, status_of
 from kubesim.apiserver.kinds.core.persistent_volume_claim import default_claim
 from kubesim.apiserver.kinds.core.pod_defaults import default_template
 from kubesim.apiserver.kinds.kind import Kind
+from kubesim.apiserver.validation.common import validate_optional_name
+from kubesim.apiserver.validation.pod import validate_pod_template_spec
 from kubesim.apiserver.validation.pod_warnings import storage_warnings
+from kubesim.apiserver.validation.volume_claim import validate_persistent_volume_claim_spec
 
 _DEFAULTS = {"replicas": 1, "revisionHistoryLimit": 10, "podManagementPolicy": "OrderedReady"}
 _RETAIN = {"whenDeleted": "Retain", "whenScaled": "Retain"}
+_CLAIM_TYPE = {"kind": "PersistentVolumeClaim", "apiVersion": "v1"}
 POLICIES = ("Retain", "Delete")
 ALL_REVISIONS = "a negative value retains all historical revisions; a value >= 0 is recommended"
 MUTABLE_FIELDS = ("replicas", "ordinals", "template", "updateStrategy", "revisionHistoryLimit",
@@ -61,14 +83,18 @@ def _default_spec(spec: Object) -> Object:
 
 
 def _default_strategy(strategy: Object) -> Object:
-    strategy = fill_defaults(strategy, ROLLING_BY_DEFAULT)
-    if strategy["type"] != "RollingUpdate":
+    """`rollingUpdate` is only added together with the default type."""
+    if not strategy.get("type"):
+        strategy = fill_defaults(strategy, {**ROLLING_BY_DEFAULT, "rollingUpdate": {}})
+    if strategy["type"] != ROLLING:
         return strategy
-    return map_field_or_empty(strategy, "rollingUpdate", lambda part: fill_defaults(part, {"partition": 0}))
+    return map_field(strategy, "rollingUpdate", lambda part: fill_unset(part, {"partition": 0}))
 
 
 def _default_claim_template(claim: Object) -> Object:
-    return default_claim(add_missing_fields(claim, {"kind": "PersistentVolumeClaim", "apiVersion": "v1"}))
+    if not claim.items() >= _CLAIM_TYPE.items():
+        claim = {**claim, **_CLAIM_TYPE}
+    return default_claim(add_missing_fields(claim, {"metadata": {}}))
 
 
 class StatefulSetStrategy(WorkloadStrategy):
@@ -83,33 +109,23 @@ class StatefulSetStrategy(WorkloadStrategy):
         return dns_label(name)
 
     def validate(self, obj: Object) -> list[FieldError]:
-        """Validates the policies, ordinals, selector and template."""
+        """Validates a new StatefulSet."""
         spec: Object = obj.get("spec") or {}
-        problems = _validate_pod_management(spec) + _validate_update_strategy(spec.get("updateStrategy") or {})
-        problems += _validate_retention(spec.get("persistentVolumeClaimRetentionPolicy") or {})
-        for name in ("replicas", "minReadySeconds"):
-            problems += validate_nonnegative_field(spec, name)
-        start = (spec.get("ordinals") or {}).get("start", 0)
-        if start < 0:
-            problems.append(invalid("spec.ordinals.start", start, NOT_NEGATIVE))
-        if spec.get("serviceName"):
-            problems += [
-                invalid("spec.serviceName", spec["serviceName"], message) for message in dns_label(spec["serviceName"])
-            ]
-        return problems + validate_selector_and_template(
-            _with_claim_volumes(spec), "StatefulSet", EMPTY.format("statefulset")
-        )
+        problems: list[FieldError] = []
+        for index, claim in enumerate(spec.get("volumeClaimTemplates") or ()):
+            at = f"spec.volumeClaimTemplates[{index}].spec"
+            problems += validate_persistent_volume_claim_spec(claim.get("spec") or {}, at)
+        problems += validate_optional_name("spec.serviceName", spec.get("serviceName") or None, dns_label)
+        return problems + _validate_spec(spec)
 
     def warnings_on_create(self, obj: Object) -> Sequence[str]:
         """Returns warnings about the template, the PVC templates and the revision history limit."""
         spec: Object = obj.get("spec") or {}
-        return [*super().warnings_on_create(obj), *_warnings(spec)]
+        return [*super().warnings_on_create(obj), *_warnings(spec, "")]
 
     def warnings_on_update(self, obj: Object, old: Object) -> Sequence[str]:
-        """Returns the same warnings as on create, if the spec changed."""
-        if obj["metadata"].get("generation") == old["metadata"].get("generation"):
-            return ()
-        return self.warnings_on_create(obj)
+        """Returns the same warnings as on create, but about the template only if the spec changed."""
+        return [*super().warnings_on_update(obj, old), *_warnings(obj.get("spec") or {}, ".Spec")]
 
     def validate_update(self, obj: Object, old: Object) -> list[FieldError]:
         """Only the fields in `MUTABLE_FIELDS` can change."""
@@ -117,30 +133,46 @@ class StatefulSetStrategy(WorkloadStrategy):
         before = old.get("spec") or {}
         if spec is before:
             return []
-        problems = self.validate(obj)
+        problems = _validate_spec(spec)
+        if problems and _validate_spec(before):  # An invalid stored template must not block scaling.
+            problems = _validate_spec(spec, with_pod_spec=False)
         fixed = [
             name for name in {**before, **spec} if name not in MUTABLE_FIELDS and spec.get(name) != before.get(name)
         ]
         return [*problems, forbidden("spec", IMMUTABLE_SPEC)] if fixed else problems
 
 
-def _with_claim_volumes(spec: Object) -> Object:
-    """Returns the spec with a volume for each PVC template, as in the Pods that the controller creates."""
-    claims = [(claim.get("metadata") or {}).get("name") for claim in spec.get("volumeClaimTemplates") or ()]
-    if not claims:
-        return spec
+def _validate_spec(spec: Object, *, with_pod_spec: bool = True) -> list[FieldError]:
+    """Validates all fields but `serviceName` and the PVC templates, which are only validated on create."""
     template: Object = spec.get("template") or {}
-    pod: Object = template.get("spec") or {}
-    volumes = [volume for volume in pod.get("volumes") or () if volume.get("name") not in claims]
-    volumes += [{"name": name, "persistentVolumeClaim": {"claimName": name}} for name in claims]
-    return {**spec, "template": {**template, "spec": {**pod, "volumes": volumes}}}
+    problems = _validate_pod_management(spec) + _validate_update_strategy(spec.get("updateStrategy") or {})
+    problems += _validate_retention(spec.get("persistentVolumeClaimRetentionPolicy") or {})
+    for name in ("replicas", "minReadySeconds"):
+        problems += validate_nonnegative_field(spec, name)
+    problems += not_negative("spec.ordinals.start", (spec.get("ordinals") or {}).get("start"))
+    selector_problems, is_well_formed = validate_selector(spec, "statefulset", "")
+    problems += selector_problems
+    if is_well_formed and with_pod_spec:
+        problems += validate_pod_template_spec(_effective_template(spec), TEMPLATE)
+    return problems + validate_long_running(template, "StatefulSet")
 
 
-def _warnings(spec: Object) -> list[str]:
+def _effective_template(spec: Object) -> Object:
+    """Returns the template as the controller uses it: it adds a volume for each PVC, and replaces the hostname."""
+    names = [(claim.get("metadata") or {}).get("name") for claim in spec.get("volumeClaimTemplates") or ()]
+    template: Object = spec.get("template") or {}
+    volumes = [{"name": name, "persistentVolumeClaim": {"claimName": name}} for name in dict.fromkeys(names)]
+    volumes += [
+        volume for volume in (template.get("spec") or {}).get("volumes") or () if volume.get("name") not in names
+    ]
+    return with_fields(template, {"volumes": volumes, "hostname": None, "subdomain": None}, "spec")
+
+
+def _warnings(spec: Object, claim_suffix: str) -> list[str]:
     found = []
     for index, claim in enumerate(spec.get("volumeClaimTemplates") or ()):
         resources = (claim.get("spec") or {}).get("resources") or {}
-        found += storage_warnings(resources, f"spec.volumeClaimTemplates[{index}]")
+        found += storage_warnings(resources, f"spec.volumeClaimTemplates[{index}]{claim_suffix}")
     if (spec.get("revisionHistoryLimit") or 0) < 0:
         found.append(f"spec.revisionHistoryLimit: {ALL_REVISIONS}")
     return found
@@ -159,18 +191,16 @@ def _validate_update_strategy(strategy: Object) -> list[FieldError]:
     path = "spec.updateStrategy"
     kind = strategy.get("type", "")
     rolling = strategy.get("rollingUpdate")
+    if rolling is not None:
+        printed = Struct(Partition=rolling.get("partition", 0), MaxUnavailable=rolling.get("maxUnavailable"))
+    else:
+        printed = None
     if kind == ON_DELETE:
         message = f"only allowed for updateStrategy '{ROLLING}'"
-        printed = {
-            "Partition": (rolling or {}).get("partition", 0),
-            "MaxUnavailable": (rolling or {}).get("maxUnavailable"),
-        }
-        return (
-            [with_struct_value(invalid(f"{path}.rollingUpdate", "", message), printed)] if rolling is not None else []
-        )
+        return [] if printed is None else [invalid(f"{path}.rollingUpdate", printed, message)]
     if kind != ROLLING:
-        problem = invalid(path, "", f"must be '{ROLLING}' or '{ON_DELETE}'")
-        return [with_struct_value(problem, {"Type": kind, "RollingUpdate": None})] if kind else [required(path)]
+        message = f"must be '{ROLLING}' or '{ON_DELETE}'"
+        return [invalid(path, Struct(Type=kind, RollingUpdate=printed), message) if kind else required(path)]
     if rolling is None:
         return []
     partition = rolling.get("partition", 0)
@@ -178,7 +208,7 @@ def _validate_update_strategy(strategy: Object) -> list[FieldError]:
     problems = [invalid(f"{path}.rollingUpdate.partition", partition, NOT_NEGATIVE)] if partition < 0 else []
     if unavailable is not None:
         problems += validate_positive_int_or_percent(unavailable, f"{path}.rollingUpdate.maxUnavailable")
-        if unavailable in (0, "0%"):
+        if is_zero_or_invalid(unavailable):
             problems.append(invalid(f"{path}.rollingUpdate.maxUnavailable", unavailable, "cannot be 0"))
         problems += is_not_more_than_100_percent(unavailable, f"{path}.rollingUpdate.maxUnavailable")
     return problems
@@ -187,7 +217,7 @@ def _validate_update_strategy(strategy: Object) -> list[FieldError]:
 def _validate_retention(policy: Object) -> list[FieldError]:
     path = "spec.persistentVolumeClaimRetentionPolicy"
     return [
-        not_supported(f"{path}.{name}", policy[name], sorted(POLICIES))
+        not_supported(f"{path}.{name}", policy[name], POLICIES)
         for name in ("whenDeleted", "whenScaled")
         if name in policy and policy[name] not in POLICIES
     ]

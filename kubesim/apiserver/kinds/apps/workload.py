@@ -11,8 +11,6 @@ import re
 from collections.abc import Sequence
 from typing import Any, ClassVar
 
-import orjson
-
 from kubesim.api.errors import FieldError
 from kubesim.api.selectors import label_selector
 from kubesim.api.stored import Object
@@ -32,10 +30,11 @@ NOT_PERCENT = (
     "validation is '[0-9]+%')"
 )
 MISMATCH = "`selector` does not match template `labels`"
-SELECTOR_EMPTY = "empty selector is invalid for deployment"
 ROLLING = "RollingUpdate"
 ON_DELETE = "OnDelete"
 EMPTY = "empty selector is invalid for {}"
+
+_nonzero_match = re.compile("0*[1-9][0-9]*%|[-+]?0*[1-9][0-9]*").fullmatch
 
 
 class WorkloadStrategy(Strategy):
@@ -71,30 +70,37 @@ class WorkloadStrategy(Strategy):
         return template_warnings((obj.get("spec") or {}).get("template") or {}, TEMPLATE)
 
 
-def validate_selector_and_template(spec: Object, kind: str, empty: str = SELECTOR_EMPTY) -> list[FieldError]:
-    """Validates a required selector and the template that it must match."""
-    problems = []
+def validate_selector_and_template(spec: Object) -> list[FieldError]:
+    """Validates the selector of a Deployment or ReplicaSet and, if that is well-formed, the template."""
+    problems, is_well_formed = validate_selector(spec, "deployment", "invalid label selector")
+    if is_well_formed:
+        problems += validate_pod_template_spec_for_workload(spec.get("template") or {}, "ReplicaSet")
+    return problems
+
+
+def validate_selector(spec: Object, kind: str, malformed: str) -> tuple[list[FieldError], bool]:
+    """Validates a required selector, and that it matches the template. Also returns whether it is well-formed."""
     selector: Object | None = spec.get("selector")
-    template: Object = spec.get("template") or {}
-    labels = (template.get("metadata") or {}).get("labels")
+    labels = ((spec.get("template") or {}).get("metadata") or {}).get("labels")
+    if problems := validate_label_selector(selector, "spec.selector"):
+        return [*problems, invalid("spec.selector", selector_as_go_struct(selector), malformed)], False
     if selector is None:
         problems.append(required("spec.selector"))
+    elif is_empty(selector):
+        problems.append(invalid("spec.selector", selector_as_go_struct(selector), EMPTY.format(kind)))
+    if not label_selector(selector).matches(labels):
         problems.append(invalid(f"{TEMPLATE}.metadata.labels", labels, MISMATCH))
-    else:
-        problems += validate_label_selector(selector, "spec.selector")
-        if is_empty(selector):
-            problems.append(invalid("spec.selector", selector_as_go_struct(selector), empty))
-        try:
-            if not is_empty(selector) and not label_selector(selector).matches(labels):
-                problems.append(invalid(f"{TEMPLATE}.metadata.labels", labels, MISMATCH))
-        except ValueError:
-            return [*problems, invalid("spec.selector", selector_as_go_struct(selector), "invalid label selector")]
-    return problems + validate_pod_template_spec_for_workload(template, kind)
+    return problems, True
 
 
 def validate_pod_template_spec_for_workload(template: Object, kind: str) -> list[FieldError]:
-    """Validates the template of long-running Pods: `restartPolicy` must be Always, and there is no deadline."""
-    problems = validate_pod_template_spec(template, TEMPLATE)
+    """Validates the template of long-running Pods."""
+    return validate_pod_template_spec(template, TEMPLATE) + validate_long_running(template, kind)
+
+
+def validate_long_running(template: Object, kind: str) -> list[FieldError]:
+    """The `restartPolicy` of a template must be Always, and it must have no deadline."""
+    problems = []
     spec: Object = template.get("spec") or {}
     policy = spec.get("restartPolicy", "")
     if policy != "Always":
@@ -126,13 +132,8 @@ def is_not_more_than_100_percent(value: Any, path: str) -> list[FieldError]:
 
 
 def is_zero_or_invalid(value: Any) -> bool:
-    """Whether a number or percentage is zero or not valid."""
-    return value == 0 or (isinstance(value, str) and (not PERCENT.fullmatch(value) or not int(value[:-1])))
-
-
-def with_struct_value(problem: FieldError, printed: Object) -> FieldError:
-    """Puts a struct into an error's message, with its fields in declaration order, as Go prints it."""
-    return problem._replace(message=problem.message.replace('""', orjson.dumps(printed).decode(), 1))
+    """Whether a number or percentage is zero or cannot be parsed. Upstream also parses a number in a string."""
+    return not value or (isinstance(value, str) and not _nonzero_match(value))
 
 
 def replicas_cells(obj: Object) -> list[Any]:

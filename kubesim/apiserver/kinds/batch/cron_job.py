@@ -15,7 +15,8 @@ from kubesim.api.stored import Object
 from kubesim.api.validation.field import invalid, not_supported, required
 from kubesim.apiserver.defaulting import add_missing_fields, fill_defaults, map_field_or_empty
 from kubesim.apiserver.kinds.apps.workload import POD_NAMES, validate_nonnegative_field
-from kubesim.apiserver.kinds.batch.job import validate_job_spec
+from kubesim.apiserver.kinds.batch.job import default_job_template_spec
+from kubesim.apiserver.kinds.batch.job_rules import job_spec_warnings, validate_job_spec
 from kubesim.apiserver.kinds.columns import (
     AGE,
     NAME,
@@ -29,10 +30,10 @@ from kubesim.apiserver.kinds.columns import (
     status_of,
     wide,
 )
-from kubesim.apiserver.kinds.core.pod_defaults import default_template
 from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.registry.strategy import Strategy
-from kubesim.apiserver.validation.pod_warnings import name_warnings, template_warnings
+from kubesim.apiserver.validation.pod_warnings import name_warnings
+from kubesim.apiserver.validation.selectors import selector_as_go_struct
 
 _DEFAULTS = {
     "concurrencyPolicy": "Allow",
@@ -55,7 +56,7 @@ def default_cron_job(obj: Object) -> Object:
 
 def _default_job_template(part: Object) -> Object:
     part = add_missing_fields(part, {"metadata": {}})
-    return map_field_or_empty(part, "spec", lambda spec: map_field_or_empty(spec, "template", default_template))
+    return map_field_or_empty(part, "spec", default_job_template_spec)
 
 
 class CronJobStrategy(Strategy):
@@ -90,20 +91,25 @@ class CronJobStrategy(Strategy):
             problems.append(not_supported("spec.concurrencyPolicy", policy, CONCURRENCY))
         job = (spec.get("jobTemplate") or {}).get("spec") or {}
         problems += validate_job_spec(job, "spec.jobTemplate.spec")
-        if "selector" in job:
+        if job.get("selector") is not None:
             message = "`selector` will be auto-generated"
-            problems.append(invalid("spec.jobTemplate.spec.selector", job["selector"], message))
+            problems.append(invalid("spec.jobTemplate.spec.selector", selector_as_go_struct(job["selector"]), message))
+        if job.get("manualSelector"):
+            problems.append(not_supported("spec.jobTemplate.spec.manualSelector", True, ("nil", "false")))
         for field in ("successfulJobsHistoryLimit", "failedJobsHistoryLimit"):
             problems += validate_nonnegative_field(spec, field)
-        name = obj["metadata"].get("name", "")
-        if len(name) > CRON_JOB_NAME_MAX:
-            problems.append(invalid("metadata.name", name, f"must be no more than {CRON_JOB_NAME_MAX} characters"))
         return problems
+
+    def validate_create(self, obj: Object) -> list[FieldError]:
+        """The name must leave room for the timestamp that the names of its Jobs end in."""
+        name = obj["metadata"].get("name") or ""
+        if len(name) <= CRON_JOB_NAME_MAX:
+            return []
+        return [invalid("metadata.name", name, f"must be no more than {CRON_JOB_NAME_MAX} characters")]
 
 
 def _job_template_warnings(obj: Object) -> list[str]:
-    template = obj["spec"]["jobTemplate"]["spec"]["template"]
-    return template_warnings(template, "spec.jobTemplate.spec.template")
+    return job_spec_warnings(obj["spec"]["jobTemplate"]["spec"], "spec.jobTemplate.spec")
 
 
 def validate_time_zone(zone: str) -> str:

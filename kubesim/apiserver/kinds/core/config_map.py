@@ -35,9 +35,11 @@ class ConfigMapStrategy(Strategy):
             if not obj.get("immutable"):
                 problems.append(forbidden("immutable", IMMUTABLE_WHEN_SET))
             problems += [
-                forbidden(name, IMMUTABLE_WHEN_SET) for name in ("data", "binaryData") if obj.get(name) != old.get(name)
+                forbidden(name, IMMUTABLE_WHEN_SET)
+                for name in ("data", "binaryData")
+                if (obj.get(name) or {}) != (old.get(name) or {})
             ]
-        if any(obj.get(name) is not old.get(name) for name in ("data", "binaryData")):
+        if any(obj.get(name) is not old.get(name) for name in ("data", "binaryData", "type")):
             problems += self.validate(obj)
         return problems
 

@@ -5,16 +5,17 @@ Upstream: pkg/apis/core/v1/defaults.go, ValidateLimitRange in pkg/apis/core/vali
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Any, ClassVar
 
 from kubesim.api.errors import FieldError
 from kubesim.api.quantity import canonical, parse
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import duplicate, forbidden, invalid, required
 from kubesim.api.validation.metadata import qualified_name
-from kubesim.apiserver.defaulting import map_field, map_field_items
+from kubesim.apiserver.defaulting import add_missing_fields, map_field_items, map_field_or_empty
 from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.registry.strategy import Strategy
+from kubesim.apiserver.validation.container_resources import is_overcommit_allowed
 from kubesim.apiserver.validation.resource_names import validate_container_resource_name, validate_resource_name
 
 POD = "Pod"
@@ -49,11 +50,22 @@ def default_limit_range(obj: Object) -> Object:
             return limit
         return {**limit, **{name: value for name, value in result.items() if value}}
 
-    return map_field(obj, "spec", lambda spec: map_field_items(spec, "limits", item))
+    def spec(part: Object) -> Object:
+        return map_field_items(add_missing_fields(part, {"limits": None}), "limits", item)
+
+    return map_field_or_empty(obj, "spec", spec)
 
 
 class LimitRangeStrategy(Strategy):
     """The strategy for LimitRanges."""
+
+    allow_create_on_update: ClassVar[bool] = True
+
+    def prepare_for_create(self, obj: Object) -> None:
+        """Names a LimitRange without a name after its UID."""
+        super().prepare_for_create(obj)
+        if not obj["metadata"].get("name"):
+            obj["metadata"]["name"] = obj["metadata"]["uid"]
 
     def validate(self, obj: Object) -> list[FieldError]:
         """Each type can appear once, and its bounds must be consistent."""
@@ -117,7 +129,7 @@ def _validate_bounds(name: str, values: dict[str, Any], path: str) -> list[Field
             message = f"ratio {ratio} is greater than max/min = {nano['max'] / nano['min']:f}"
             problems.append(invalid(at, ratio, message))
     if (
-        not _is_overcommit_allowed(name)
+        not is_overcommit_allowed(name)
         and "default" in nano
         and nano.get("defaultRequest") not in (None, nano["default"])
     ):
@@ -126,11 +138,6 @@ def _validate_bounds(name: str, values: dict[str, Any], path: str) -> list[Field
         message = f"default value {default} must equal to defaultRequest value {request} in {name}"
         problems.append(invalid(f"{path}.defaultRequest[{name}]", request, message))
     return problems
-
-
-def _is_overcommit_allowed(name: str) -> bool:
-    """Whether a resource is a native one other than huge pages."""
-    return ("/" not in name or "kubernetes.io/" in name) and not name.startswith("hugepages-")
 
 
 LIMIT_RANGE = Kind(default_limit_range, LimitRangeStrategy)

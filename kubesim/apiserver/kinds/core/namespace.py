@@ -9,10 +9,11 @@ from __future__ import annotations
 
 from typing import Any
 
+from kubesim.api.errors import FieldError
 from kubesim.api.meta import with_fields
 from kubesim.api.stored import Object
-from kubesim.api.validation.field import Problems
-from kubesim.api.validation.metadata import dns_label
+from kubesim.api.validation.field import Problems, each, invalid
+from kubesim.api.validation.metadata import STANDARD_FINALIZERS, dns_label, qualified_name
 from kubesim.apiserver.defaulting import add_missing_fields, fill_defaults, map_field_or_empty
 from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Moment, Printer, status_of
 from kubesim.apiserver.kinds.kind import Kind
@@ -58,6 +59,16 @@ class NamespaceStrategy(Strategy):
         super().prepare_for_update(obj, old)
         reset_field(obj, old, "spec")
         self._set_name_label(obj)
+
+    def validate_create(self, obj: Object) -> list[FieldError]:
+        """Validates `spec.finalizers`."""
+        problems = []
+        for name in obj["spec"]["finalizers"]:
+            problems += each("spec.finalizers", name, qualified_name(name))
+            if "/" not in name and name not in STANDARD_FINALIZERS:
+                message = "name is neither a standard finalizer name nor is it fully qualified"
+                problems.append(invalid("spec.finalizers", name, message))
+        return problems
 
     def prepare_for_finalize(self, obj: Object, old: Object) -> None:
         """Changes `spec.finalizers` only."""

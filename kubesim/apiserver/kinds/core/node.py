@@ -5,16 +5,18 @@ Upstream: pkg/apis/core/v1/defaults.go, pkg/registry/core/node, printNode.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import Any, ClassVar
 
 from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
-from kubesim.api.validation.field import forbidden
+from kubesim.api.validation.field import forbidden, invalid
 from kubesim.apiserver.defaulting import add_missing_fields, fill_defaults, map_field
 from kubesim.apiserver.kinds.columns import AGE, NAME, NONE, UNKNOWN, Column, Moment, Printer, spec_of, status_of, wide
 from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.registry.strategy import Strategy
-from kubesim.apiserver.validation.addresses import validate_cidr
+from kubesim.apiserver.validation.addresses import get_warnings_for_cidr, parse_cidr, validate_cidr
+from kubesim.apiserver.validation.resource_names import validate_resource_quantity_value
 from kubesim.apiserver.validation.scheduling import validate_taints
 
 # The status fields that Go serializes even when no kubelet has set them.
@@ -25,24 +27,36 @@ _STATUS: Object = {
          "kubeProxyVersion", "operatingSystem", "architecture"), "",
     ),
 }  # fmt: skip
+EXTERNAL_ID_DEPRECATED = "spec.externalID: this field is deprecated, and is unused by Kubernetes"
 ROLE_PREFIX = "node-role.kubernetes.io/"
 ROLE_LABEL = "kubernetes.io/role"
 
 
 def default_node(obj: Object) -> Object:
-    """Defaults the allocatable resources to the capacity."""
+    """Defaults the allocatable resources to the capacity, and keeps `podCIDR` and `podCIDRs` consistent."""
 
     def status(part: Object) -> Object:
         capacity = part.get("capacity")
         return fill_defaults(part, {"allocatable": capacity}) if capacity else part
 
-    return map_field(add_missing_fields(obj, {"spec": {}, "status": _STATUS}), "status", status)
+    obj = add_missing_fields(obj, {"spec": {}, "status": _STATUS})
+    return map_field(map_field(obj, "spec", _default_pod_cidrs), "status", status)
+
+
+def _default_pod_cidrs(spec: Object) -> Object:
+    """`podCIDR` is the first of `podCIDRs`. If they differ, the older field takes precedence."""
+    single = spec.get("podCIDR")
+    cidrs = spec.get("podCIDRs")
+    if single:
+        return spec if cidrs and cidrs[0] == single else {**spec, "podCIDRs": [single]}
+    return {**spec, "podCIDR": cidrs[0]} if cidrs and cidrs[0] else spec
 
 
 class NodeStrategy(Strategy):
     """The strategy for Nodes. Unlike most kinds, a Node keeps the status that it is created with."""
 
     accepts_status: ClassVar[bool] = True
+    disabled_fields: ClassVar[tuple[str, ...]] = ("spec.configSource",)  # Dynamic kubelet configuration was removed.
 
     def validate_update(self, obj: Object, old: Object) -> list[FieldError]:
         """podCIDRs and providerID cannot change once they are set."""
@@ -50,20 +64,53 @@ class NodeStrategy(Strategy):
         before = old.get("spec") or {}
         if spec is before:
             return []
-        problems = []
-        for name, printed in (("podCIDR", "podCIDRs"), ("providerID", "providerID")):
+        problems = _validate_spec(spec)
+        before = _default_pod_cidrs(before)
+        for name in ("podCIDRs", "providerID"):
             if before.get(name) and spec.get(name) != before[name]:
-                message = f'node updates may not change {name} except from "" to valid'
-                problems.append(forbidden(f"spec.{printed}", message))
-        return problems + validate_taints(spec.get("taints") or [], "metadata.taints")
+                message = f'node updates may not change {name.removesuffix("s")} except from "" to valid'
+                problems.append(forbidden(f"spec.{name}", message))
+        if (spec.get("externalID") or "") != (before.get("externalID") or ""):
+            problems.append(forbidden("spec.externalID", "may not be updated"))
+        return problems
 
     def validate(self, obj: Object) -> list[FieldError]:
-        """Validates the taints and Pod CIDRs."""
-        spec: Object = obj.get("spec") or {}
-        problems = validate_taints(spec.get("taints") or [], "metadata.taints")
-        for index, text in enumerate(spec.get("podCIDRs") or ()):
-            problems += validate_cidr(text, f"spec.podCIDRs[{index}]")
+        """Validates the taints, the Pod CIDRs and the resources."""
+        problems = _validate_spec(obj.get("spec") or {})
+        for part in ("capacity", "allocatable"):
+            for name, quantity in (status_of(obj).get(part) or {}).items():
+                problems += validate_resource_quantity_value(name, quantity, f"status.{part}.{name}")
         return problems
+
+    def warnings_on_create(self, obj: Object) -> Sequence[str]:
+        """Returns warnings about the deprecated `externalID`, and about CIDRs that are not in canonical form."""
+        spec = spec_of(obj)
+        found = [EXTERNAL_ID_DEPRECATED] if spec.get("externalID") else []
+        for index, text in enumerate(spec.get("podCIDRs") or ()):
+            found += get_warnings_for_cidr(text, f"spec.podCIDRs[{index}]")
+        return found
+
+    def warnings_on_update(self, obj: Object, old: Object) -> Sequence[str]:
+        """Returns the same warnings as on create."""
+        del old
+        return self.warnings_on_create(obj)
+
+
+def _validate_spec(spec: Object) -> list[FieldError]:
+    problems = validate_taints(spec.get("taints") or [], "metadata.taints")
+    cidrs = spec.get("podCIDRs") or []
+    for index, text in enumerate(cidrs):
+        problems += validate_cidr(text, f"spec.podCIDRs[{index}]")
+    if len(cidrs) < 2:
+        return problems
+    malformed = [index for index, text in enumerate(cidrs) if parse_cidr(text) is None]
+    if malformed:
+        cause = f"invalid CIDR[{malformed[0]}]: <nil> (invalid CIDR address: {cidrs[malformed[0]]})"
+        message = f"Internal error: invalid PodCIDRs. failed to check with dual stack with error:{cause}"
+        problems.append(FieldError("InternalError", "spec.podCIDRs", message))
+    if malformed or len({":" in text for text in cidrs}) != len(cidrs):
+        problems.append(invalid("spec.podCIDRs", cidrs, "may specify no more than one CIDR for each IP family"))
+    return problems
 
 
 def find_node_roles(node: Object) -> list[str]:

@@ -2,40 +2,73 @@
 
 Upstream: pkg/apis/core/v1/defaults.go, ValidatePersistentVolumeSpec in pkg/apis/core/validation,
 pkg/api/persistentvolume/util.go, pkg/registry/core/persistentvolume, printPersistentVolume.
-Left out: the details of the sources that v1.36 no longer mounts.
 """
 
 from __future__ import annotations
 
 from collections.abc import Sequence
+from posixpath import normpath
 from typing import Any, ClassVar
 
 from kubesim.api.errors import FieldError
-from kubesim.api.quantity import canonical, parse
+from kubesim.api.meta import field, with_fields
+from kubesim.api.quantity import canonical, parse, value
 from kubesim.api.services import STORAGE_CLASS_ANNOTATION
 from kubesim.api.stored import Object
-from kubesim.api.validation.field import IMMUTABLE, each, forbidden, invalid, not_supported, required
+from kubesim.api.validation.field import IMMUTABLE, each, forbidden, invalid, not_supported, required, show
 from kubesim.api.validation.metadata import dns_label, dns_subdomain
-from kubesim.apiserver.defaulting import fill_defaults, map_field_or_empty
+from kubesim.apiserver.defaulting import fill_defaults, fill_unset, map_field_or_empty
 from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Moment, Printer, spec_of, status_of, wide
+from kubesim.apiserver.kinds.core.pod_defaults import default_volume_sources
 from kubesim.apiserver.kinds.kind import Kind
-from kubesim.apiserver.registry.strategy import Strategy
+from kubesim.apiserver.registry.strategy import ClockedStrategy
+from kubesim.apiserver.validation.common import validate_immutable, validate_required_fields, validate_required_name
 from kubesim.apiserver.validation.file_paths import validate_path_no_backsteps
-from kubesim.apiserver.validation.go_pod import diff
+from kubesim.apiserver.validation.go_pod import diff, internal_value
 from kubesim.apiserver.validation.go_pod import internal_struct as go_struct
+from kubesim.apiserver.validation.pod_warnings import VOLUME_NAMES, VOLUMES, node_term_warnings
 from kubesim.apiserver.validation.selectors import validate_node_selector
 from kubesim.apiserver.validation.volume_claim import NOT_POSITIVE, validate_access_modes, validate_volume_mode
-from kubesim.apiserver.validation.volumes import NO_TYPE, ONE_TYPE, validate_csi_driver_name, validate_volume_source
+from kubesim.apiserver.validation.volume_plugins import (
+    ISCSI_TOO_LONG,
+    is_iscsi_interface_too_long,
+    validate_plugin_source,
+)
+from kubesim.apiserver.validation.volumes import (
+    MISSPELLED,
+    NO_TYPE,
+    ONE_TYPE,
+    validate_csi_driver_name,
+    validate_host_path,
+)
 
-# The fields of the spec that are not volume sources.
-NOT_A_SOURCE = ("capacity", "accessModes", "claimRef", "persistentVolumeReclaimPolicy", "storageClassName",
-                "mountOptions", "volumeMode", "nodeAffinity", "volumeAttributesClassName")  # fmt: skip
+TRANSITION_TIME = "lastPhaseTransitionTime"
+ATTRIBUTES_CLASS = "volumeAttributesClassName"
 RECLAIM_POLICIES = ("Delete", "Recycle", "Retain")
 SOURCES = (
     "hostPath", "gcePersistentDisk", "awsElasticBlockStore", "glusterfs", "flocker", "nfs", "rbd", "quobyte", "cephfs",
     "iscsi", "cinder", "fc", "flexVolume", "azureFile", "vsphereVolume", "photonPersistentDisk", "portworxVolume",
     "azureDisk", "scaleIO", "local", "storageos", "csi",
 )  # fmt: skip
+WITHOUT_MOUNT_OPTIONS = (
+    "hostPath",
+    "flocker",
+    "fc",
+    "flexVolume",
+    "portworxVolume",
+    "scaleIO",
+    "local",
+    "storageos",
+    "csi",
+)
+DEPRECATED_SOURCES = ("cephfs", "photonPersistentDisk", "scaleIO", "storageos", "glusterfs", "rbd")
+STABLE_LABELS = {
+    "failure-domain.beta.kubernetes.io/zone": "topology.kubernetes.io/zone",
+    "failure-domain.beta.kubernetes.io/region": "topology.kubernetes.io/region",
+    "beta.kubernetes.io/os": "kubernetes.io/os",
+    "beta.kubernetes.io/arch": "kubernetes.io/arch",
+    "beta.kubernetes.io/instance-type": "node.kubernetes.io/instance-type",
+}
 SECRETS = ("controllerPublishSecretRef", "controllerExpandSecretRef", "nodePublishSecretRef", "nodeExpandSecretRef")
 OPTIONS_ANNOTATION = "volume.beta.kubernetes.io/mount-options"
 CLASS_DEPRECATED = 'deprecated since v1.8; use "storageClassName" attribute instead'
@@ -48,12 +81,17 @@ SHORT_MODES = {"ReadWriteOnce": "RWO", "ReadOnlyMany": "ROX", "ReadWriteMany": "
 
 def default_persistent_volume(obj: Object) -> Object:
     """Sets the defaults of a PersistentVolume."""
-    spec = {"persistentVolumeReclaimPolicy": "Retain", "volumeMode": "Filesystem"}
-    obj = map_field_or_empty(obj, "spec", lambda part: fill_defaults(part, spec))
+    obj = map_field_or_empty(obj, "spec", default_persistent_volume_spec)
     return map_field_or_empty(obj, "status", lambda status: fill_defaults(status, {"phase": "Pending"}))
 
 
-class VolumeStrategy(Strategy):
+def default_persistent_volume_spec(spec: Object) -> Object:
+    """Sets the defaults of a PersistentVolume's spec."""
+    spec = fill_defaults(spec, {"persistentVolumeReclaimPolicy": "Retain"})
+    return default_volume_sources(fill_unset(spec, {"volumeMode": "Filesystem"}))
+
+
+class VolumeStrategy(ClockedStrategy):
     """The strategy for PersistentVolumes."""
 
     returns_deleted: ClassVar[bool] = True
@@ -61,34 +99,77 @@ class VolumeStrategy(Strategy):
     def prepare_for_create(self, obj: Object) -> None:
         """Sets the phase to Pending. The PersistentVolume controller changes it later."""
         super().prepare_for_create(obj)
-        obj["status"] = {"phase": "Pending"}
+        obj["status"] = {"phase": "Pending", TRANSITION_TIME: self.now()}
+
+    def prepare_for_status_update(self, obj: Object, old: Object) -> None:
+        """Records when the phase changes, unless the client sets that time."""
+        super().prepare_for_status_update(obj, old)
+        status = status_of(obj)
+        before = status_of(old)
+        time = status.get(TRANSITION_TIME) or before.get(TRANSITION_TIME)
+        if status.get("phase") != before.get("phase") and time == before.get(TRANSITION_TIME):
+            time = self.now()
+        obj["status"] = with_fields(status, {TRANSITION_TIME: time})
 
     def validate(self, obj: Object) -> list[FieldError]:
         """Validates the capacity, the source and the other fields."""
-        return validate_persistent_volume(obj.get("spec") or {})
+        problems = validate_persistent_volume(obj.get("spec") or {}, obj["metadata"].get("name") or "")
+        return problems + _validate_mount_options_annotation(obj)
 
     def warnings_on_create(self, obj: Object) -> Sequence[str]:
         """Returns warnings about deprecated fields."""
         return get_warnings_for_persistent_volume(obj)
 
+    def warnings_on_update(self, obj: Object, old: Object) -> Sequence[str]:
+        """Returns the same warnings as on create."""
+        del old
+        return get_warnings_for_persistent_volume(obj)
+
     def validate_update(self, obj: Object, old: Object) -> list[FieldError]:
-        """The source cannot change."""
+        """The source, the volume mode and the node affinity cannot change."""
         spec = obj.get("spec") or {}
-        before = old.get("spec") or {}
-        if spec == before:
-            return []
-        problems = self.validate(obj)
-        sources = [{name: part[name] for name in part if name not in NOT_A_SOURCE} for part in (before, spec)]
-        if sources[0] != sources[1]:
-            printed = diff(*(go_struct(source, "PersistentVolumeSource") for source in sources))
-            message = f"spec.persistentvolumesource is immutable after creation\n{printed}"
-            problems.append(forbidden("spec.persistentvolumesource", message))
-        if spec.get("volumeMode") != before.get("volumeMode"):
-            problems.append(invalid("volumeMode", spec.get("volumeMode"), IMMUTABLE))
+        if spec == old.get("spec"):
+            return _validate_mount_options_annotation(obj)
+        before = default_persistent_volume_spec(old.get("spec") or {})  # Earlier releases set fewer defaults.
+        problems = self.validate(obj) + _validate_source_update(spec, before)
+        problems += validate_immutable("volumeMode", spec.get("volumeMode"), before.get("volumeMode"))
+        affinity = spec.get("nodeAffinity")
+        if before.get("nodeAffinity") is not None and _with_stable_labels(affinity) != _with_stable_labels(
+            before["nodeAffinity"]
+        ):
+            message = f"{IMMUTABLE}, except for updating from beta label to GA"
+            problems.append(invalid("nodeAffinity", internal_value(affinity, "*core.v1.VolumeNodeAffinity"), message))
+        if before.get(ATTRIBUTES_CLASS) is not None and spec.get(ATTRIBUTES_CLASS) is None:
+            problems.append(forbidden(f"spec.{ATTRIBUTES_CLASS}", "update from non-nil value to nil is forbidden"))
         return problems
 
 
-def validate_persistent_volume(spec: Object) -> list[FieldError]:
+def _validate_source_update(spec: Object, old: Object) -> list[FieldError]:
+    if old.get("csi") and spec.get("csi") and old["csi"].get("controllerExpandSecretRef") is None:
+        spec = with_fields(spec, {"controllerExpandSecretRef": None}, "csi")  # It can be added later.
+    printed = diff(*(go_struct(part, "PersistentVolumeSource") for part in (old, spec)))
+    message = f"spec.persistentvolumesource is immutable after creation\n{printed}"
+    return [forbidden("spec.persistentvolumesource", message)] if printed else []
+
+
+def _with_stable_labels(affinity: Object | None) -> str:
+    """Returns a node affinity as text, with each beta label replaced by its successor."""
+    text = show(affinity)
+    for beta, stable in STABLE_LABELS.items():
+        text = text.replace(f'"key":"{beta}"', f'"key":"{stable}"')
+    return text
+
+
+def _validate_mount_options_annotation(obj: Object) -> list[FieldError]:
+    if OPTIONS_ANNOTATION not in (obj["metadata"].get("annotations") or {}):
+        return []
+    if any(spec_of(obj).get(kind) is not None for kind in SOURCES if kind not in WITHOUT_MOUNT_OPTIONS):
+        return []
+    message = "may not specify mount options for this volume type"
+    return [forbidden(f"metadata.annotations.{OPTIONS_ANNOTATION}", message)]
+
+
+def validate_persistent_volume(spec: Object, volume_name: str = "") -> list[FieldError]:
     """Validates the capacity, the source and the other fields."""
     problems = validate_access_modes(spec, "spec", "")
     capacity: Object = spec.get("capacity") or {}
@@ -97,6 +178,8 @@ def validate_persistent_volume(spec: Object) -> list[FieldError]:
     if list(capacity) != ["storage"]:
         problems.append(not_supported("spec.capacity", capacity or None, ("storage",)))
     for name, amount in sorted(capacity.items()):
+        if parse(amount).nano < 0:
+            problems.append(invalid(f"spec.capacity[{name}]", value(amount), "must be a valid resource quantity"))
         if parse(amount).nano <= 0:
             problems.append(invalid(f"spec.capacity[{name}]", canonical(amount), NOT_POSITIVE))
     policy = spec.get("persistentVolumeReclaimPolicy")
@@ -109,49 +192,62 @@ def validate_persistent_volume(spec: Object) -> list[FieldError]:
             problems.append(required(at, "must specify required node constraints"))
         else:
             problems += validate_node_selector(nodes["required"], at)
-    problems += _validate_volume_source(spec)
-    if (spec.get("hostPath") or {}).get("path") == "/" and policy == "Recycle":
+    problems += validate_persistent_volume_source(spec, "spec", volume_name)
+    if normpath(field(spec, "hostPath.path") or "") in ("/", "//") and policy == "Recycle":
         message = "may not be 'recycle' for a hostPath mount of '/'"
         problems.append(forbidden("spec.persistentVolumeReclaimPolicy", message))
     if storage_class := spec.get("storageClassName"):
         problems += each("spec.storageClassName", storage_class, dns_subdomain(storage_class))
-    return problems + validate_volume_mode(spec, "spec")
+    problems += validate_volume_mode(spec, "spec")
+    if spec.get(ATTRIBUTES_CLASS) is not None:
+        at = f"spec.{ATTRIBUTES_CLASS}"
+        problems += validate_required_name(at, spec[ATTRIBUTES_CLASS], dns_subdomain, "an empty string is disallowed")
+        if spec.get("csi") is None:
+            problems.append(required("spec.csi", f"has to be specified when using {ATTRIBUTES_CLASS}"))
+    return problems
 
 
-def _validate_volume_source(spec: Object) -> list[FieldError]:
+def validate_persistent_volume_source(spec: Object, path: str, volume_name: str) -> list[FieldError]:
+    """Validates the volume source in the PersistentVolume spec at `path`."""
     given = [kind for kind in SOURCES if spec.get(kind) is not None]
     if not given:
-        return [required("spec", NO_TYPE)]
+        return [required(path, NO_TYPE)]
     kind = given[0]
     source: Object = spec[kind]
-    if kind == "local":
-        problems = _validate_local(source, has_nodes=spec.get("nodeAffinity") is not None)
+    if kind == "hostPath":
+        problems = validate_host_path(source, f"{path}.hostPath")
+    elif kind == "local":
+        problems = _validate_local(spec, path)
     elif kind == "csi":
-        problems = _validate_csi(source)
+        problems = _validate_csi(source, f"{path}.csi")
     else:
-        problems = validate_volume_source(kind, source, "spec")
-    return problems + [forbidden(f"spec.{other}", ONE_TYPE) for other in given[1:]]
+        problems = validate_plugin_source(kind, source, path, persistent=True)
+    if kind == "iscsi" and is_iscsi_interface_too_long(source, volume_name):
+        problems.append(invalid(f"{path}.iscsi.targetportal", source.get("targetPortal") or "", ISCSI_TOO_LONG))
+    for other in given[1:]:
+        if other == "flexVolume":  # Upstream accepts it beside an earlier source.
+            problems += validate_plugin_source(other, spec[other], path, persistent=True)
+        else:
+            problems.append(forbidden(f"{path}.{MISSPELLED.get(other, other)}", ONE_TYPE))
+    return problems
 
 
-def _validate_local(source: Object, *, has_nodes: bool) -> list[FieldError]:
-    at = "spec.local.path"
-    path = source.get("path") or ""
-    problems = validate_path_no_backsteps(path, at) if path else [required(at)]
-    return problems if has_nodes else [*problems, required("spec.nodeAffinity", "Local volume requires node affinity")]
+def _validate_local(spec: Object, path: str) -> list[FieldError]:
+    problems = validate_required_fields(spec["local"], f"{path}.local", "path")
+    problems += validate_path_no_backsteps(spec["local"].get("path") or "", f"{path}.local.path")
+    if spec.get("nodeAffinity") is None:
+        problems.append(required(f"{path}.nodeAffinity", "Local volume requires node affinity"))
+    return problems
 
 
-def _validate_csi(source: Object) -> list[FieldError]:
-    problems = validate_csi_driver_name(source.get("driver") or "", "spec.csi.driver")
-    if not source.get("volumeHandle"):
-        problems.append(required("spec.csi.volumeHandle"))
+def _validate_csi(source: Object, path: str) -> list[FieldError]:
+    problems = validate_csi_driver_name(source.get("driver") or "", f"{path}.driver")
+    problems += validate_required_fields(source, path, "volumeHandle")
     for name in SECRETS:
         secret = source.get(name)
-        if secret is None:
-            continue
-        for field, rule in (("name", dns_subdomain), ("namespace", dns_label)):
-            at = f"spec.csi.{name}.{field}"
-            value = secret.get(field) or ""
-            problems += each(at, value, rule(value)) if value else [required(at)]
+        if secret is not None:
+            problems += validate_required_name(f"{path}.{name}.name", secret.get("name"), dns_subdomain)
+            problems += validate_required_name(f"{path}.{name}.namespace", secret.get("namespace"), dns_label)
     return problems
 
 
@@ -165,7 +261,11 @@ def get_warnings_for_persistent_volume(obj: Object) -> list[str]:
     ]
     if (obj.get("spec") or {}).get("persistentVolumeReclaimPolicy") == "Recycle":
         found.append(f"spec.persistentVolumeReclaimPolicy: {RECYCLE_DEPRECATED}")
-    return found
+    terms = "spec.nodeAffinity.required.nodeSelectorTerms"
+    for index, term in enumerate(field(obj, terms) or ()):
+        found += node_term_warnings(term, f"{terms}[{index}]", check_values=False)
+    deprecated = [kind for kind in DEPRECATED_SOURCES if spec_of(obj).get(kind) is not None]
+    return found + [f"spec.{VOLUME_NAMES.get(kind, kind)}: {VOLUMES[kind]}" for kind in deprecated]
 
 
 def _cells(volume: Object, _now: Moment) -> list[Any]:

@@ -14,8 +14,8 @@ from kubesim.api.meta import field, with_fields
 from kubesim.api.quantity import milli
 from kubesim.api.services import STORAGE_CLASS_ANNOTATION
 from kubesim.api.stored import Object
-from kubesim.api.validation.field import IMMUTABLE, forbidden, invalid
-from kubesim.apiserver.defaulting import add_missing_fields, fill_defaults, map_field_or_empty
+from kubesim.api.validation.field import forbidden
+from kubesim.apiserver.defaulting import add_missing_fields, fill_defaults, fill_unset, map_field_or_empty
 from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Moment, Printer, spec_of, status_of, wide
 from kubesim.apiserver.kinds.core.persistent_volume import (
     access_modes,
@@ -24,11 +24,15 @@ from kubesim.apiserver.kinds.core.persistent_volume import (
 )
 from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.registry.strategy import Strategy
+from kubesim.apiserver.validation.common import validate_immutable
 from kubesim.apiserver.validation.go_pod import diff
 from kubesim.apiserver.validation.go_pod import internal_struct as go_struct
 from kubesim.apiserver.validation.pod_warnings import storage_warnings
-from kubesim.apiserver.validation.volume_claim import validate_persistent_volume_claim_spec
+from kubesim.apiserver.validation.volume_claim import validate_persistent_volume_claim_spec, without_namespace
 
+ATTRIBUTES_CLASS = "volumeAttributesClassName"
+# The groups and kinds that `dataSource` supports without `dataSourceRef`.
+LEGACY_DATA_SOURCES = (("", "PersistentVolumeClaim"), ("snapshot.storage.k8s.io", "VolumeSnapshot"))
 CLAIM_IMMUTABLE = (
     "spec is immutable after creation except resources.requests and volumeAttributesClassName for bound claims"
 )
@@ -39,7 +43,7 @@ def default_claim(obj: Object) -> Object:
     obj = map_field_or_empty(
         obj,
         "spec",
-        lambda spec: add_missing_fields(fill_defaults(spec, {"volumeMode": "Filesystem"}), {"resources": {}}),
+        lambda spec: add_missing_fields(fill_unset(spec, {"volumeMode": "Filesystem"}), {"resources": {}}),
     )
     return map_field_or_empty(obj, "status", lambda status: fill_defaults(status, {"phase": "Pending"}))
 
@@ -50,11 +54,15 @@ class ClaimStrategy(Strategy):
     returns_deleted: ClassVar[bool] = True
 
     def prepare_for_create(self, obj: Object) -> None:
-        """Sets the phase to Pending, and drops a cross-namespace data source, whose feature gate is off in v1.36."""
+        """Sets the phase to Pending, and normalizes the data source."""
         super().prepare_for_create(obj)
-        if field(obj, "spec.dataSourceRef.namespace"):
-            obj["spec"] = with_fields(obj["spec"], {"dataSourceRef": None})
+        obj["spec"] = _normalize_data_sources(obj.get("spec") or {}, {})
         obj["status"] = {"phase": "Pending"}
+
+    def prepare_for_update(self, obj: Object, old: Object) -> None:
+        """Normalizes the data source."""
+        super().prepare_for_update(obj, old)
+        obj["spec"] = _normalize_data_sources(obj.get("spec") or {}, old.get("spec") or {})
 
     def validate(self, obj: Object) -> list[FieldError]:
         """Validates the spec."""
@@ -62,33 +70,25 @@ class ClaimStrategy(Strategy):
 
     def validate_update(self, obj: Object, old: Object) -> list[FieldError]:
         """`volumeName` and `storageClassName` can be set once. A bound PVC can change its size and attributes class."""
-        requested = obj.get("spec") or {}
-        before = old.get("spec") or {}
-        if requested == before:
-            return []
-        problems = self.validate(obj)
-        spec = requested
-        status = obj.get("status") or {}
-        if not before.get("volumeName"):
-            before = with_fields(before, {"volumeName": spec.get("volumeName")})
-        annotated = (old["metadata"].get("annotations") or {}).get(STORAGE_CLASS_ANNOTATION)
-        if before.get("storageClassName") is None and annotated in (None, spec.get("storageClassName")):
-            before = with_fields(before, {"storageClassName": spec.get("storageClassName")})
-        if status.get("phase") == "Bound":
-            spec = _with_requests_of(spec, before)
-            if spec.get("volumeAttributesClassName") is not None:
-                spec = with_fields(spec, {"volumeAttributesClassName": before.get("volumeAttributesClassName")})
-        if spec != before:
-            printed = diff(*(go_struct(part, "PersistentVolumeClaimSpec") for part in (before, spec)))
-            problems.append(forbidden("spec", f"{CLAIM_IMMUTABLE}\n{printed}"))
+        spec = obj.get("spec") or {}
+        before = _normalize_data_sources(old.get("spec") or {}, old.get("spec") or {})
+        problems = _validate_class_annotation(obj, old)
+        if spec == before:
+            return problems
+        problems += self.validate(obj) + _validate_immutable_fields(spec, before, old)
+        status = status_of(old)
         sizes = [
-            milli(part.get("storage", 0))
-            for part in (_requests(requested), _requests(before), status.get("capacity") or {})
+            milli(part.get("storage", 0)) for part in (_requests(spec), _requests(before), status.get("capacity") or {})
         ]
         if sizes[0] < sizes[1] and sizes[0] <= sizes[2]:
             problems.append(forbidden("spec.resources.requests.storage", "field can not be less than status.capacity"))
-        if requested.get("volumeMode") != before.get("volumeMode"):
-            problems.append(invalid("volumeMode", requested.get("volumeMode"), IMMUTABLE))
+        problems += validate_immutable("volumeMode", spec.get("volumeMode"), before.get("volumeMode"))
+        attributes = spec.get(ATTRIBUTES_CLASS)
+        is_applied = status.get("currentVolumeAttributesClassName") is not None
+        if is_applied and not attributes and attributes != before.get(ATTRIBUTES_CLASS):
+            value = "nil" if attributes is None else "empty string"
+            message = f"update to {value} is forbidden when status.currentVolumeAttributesClassName is not nil"
+            problems.append(forbidden(f"spec.{ATTRIBUTES_CLASS}", message))
         return problems
 
     def warnings_on_create(self, obj: Object) -> Sequence[str]:
@@ -100,6 +100,52 @@ class ClaimStrategy(Strategy):
         """Returns the same warnings as on create."""
         del old
         return self.warnings_on_create(obj)
+
+
+def _normalize_data_sources(spec: Object, old: Object) -> Object:
+    """Returns the spec with the same source in `dataSource` and `dataSourceRef`, and without unsupported sources."""
+    source = spec.get("dataSource")
+    reference = spec.get("dataSourceRef")
+    if source is None and reference is None:
+        return spec
+    if reference is not None and reference.get("namespace") and old.get("dataSourceRef") is None:
+        reference = None  # The feature gate CrossNamespaceVolumeDataSource is off.
+    if reference is None and source is not None:
+        is_supported = (source.get("apiGroup") or "", source.get("kind")) in LEGACY_DATA_SOURCES
+        if not is_supported and not old.get("dataSource") and not old.get("dataSourceRef"):
+            source = None
+        reference = source
+    elif reference is not None and source is None and not reference.get("namespace"):
+        source = without_namespace(reference)
+    return with_fields(spec, {"dataSource": source, "dataSourceRef": reference})
+
+
+def _class_annotation(claim: Object) -> str | None:
+    annotations: dict[str, str] = claim["metadata"].get("annotations") or {}
+    return annotations.get(STORAGE_CLASS_ANNOTATION)
+
+
+def _validate_class_annotation(obj: Object, old: Object) -> list[FieldError]:
+    """The deprecated annotation is immutable, but it can be replaced with `storageClassName`."""
+    annotation = _class_annotation(obj)
+    before = _class_annotation(old)
+    is_replaced = field(old, "spec.storageClassName") is None and field(obj, "spec.storageClassName") == before
+    if annotation is None and is_replaced:
+        return []
+    return validate_immutable(f"metadata.annotations.{STORAGE_CLASS_ANNOTATION}", annotation or "", before or "")
+
+
+def _validate_immutable_fields(spec: Object, before: Object, old: Object) -> list[FieldError]:
+    if not before.get("volumeName"):
+        before = with_fields(before, {"volumeName": spec.get("volumeName")})
+    if before.get("storageClassName") is None and _class_annotation(old) in (None, spec.get("storageClassName")):
+        spec = with_fields(spec, {"storageClassName": None})
+    if status_of(old).get("phase") == "Bound":
+        spec = with_fields(_with_requests_of(spec, before), {ATTRIBUTES_CLASS: before.get(ATTRIBUTES_CLASS)})
+    if spec == before:
+        return []
+    printed = diff(*(go_struct(part, "PersistentVolumeClaimSpec") for part in (before, spec)))
+    return [forbidden("spec", f"{CLAIM_IMMUTABLE}\n{printed}")] if printed else []
 
 
 def _requests(spec: Object) -> Object:

@@ -29,13 +29,20 @@ from kubesim.apiserver.kinds.columns import (
     containers,
 )
 from kubesim.apiserver.kinds.core.pod_cache import PodDecoder, PodSpecCache
-from kubesim.apiserver.kinds.core.pod_defaults import default_pod, default_template
+from kubesim.apiserver.kinds.core.pod_defaults import default_pod, default_pod_spec, default_template
 from kubesim.apiserver.kinds.core.pod_printer import POD_PRINTER
 from kubesim.apiserver.kinds.kind import Kind
-from kubesim.apiserver.registry.strategy import Strategy, reset_field
+from kubesim.apiserver.registry.strategy import ClockedStrategy, Strategy, reset_field
 from kubesim.apiserver.validation.pod import validate_pod_only_fields, validate_pod_spec, validate_pod_template_spec
+from kubesim.apiserver.validation.pod_annotations import (
+    validate_annotations_match_fields,
+    validate_pod_annotations,
+    validate_pod_annotations_update,
+    with_app_armor_fields,
+)
 from kubesim.apiserver.validation.pod_update import validate_pod_update
 from kubesim.apiserver.validation.pod_warnings import name_warnings, pod_warnings, template_warnings
+from kubesim.sim import Clock
 
 GATED = {
     "type": "PodScheduled",
@@ -43,7 +50,6 @@ GATED = {
     "reason": "SchedulingGated",
     "message": "Scheduling is blocked due to non-empty scheduling gates",
     "lastProbeTime": None,
-    "lastTransitionTime": None,
 }
 GUARANTEED = "Guaranteed"
 BURSTABLE = "Burstable"
@@ -53,7 +59,7 @@ REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
 PREFERRED = "preferredDuringSchedulingIgnoredDuringExecution"
 
 
-class PodStrategy(Strategy):
+class PodStrategy(ClockedStrategy):
     """The strategy for Pods."""
 
     reset_fields: ClassVar[Mapping[str, tuple[str, ...]]] = {
@@ -62,8 +68,8 @@ class PodStrategy(Strategy):
     returns_deleted: ClassVar[bool] = True
     pod_spec: ClassVar[str] = "spec"
 
-    def __init__(self, resource: Resource) -> None:
-        super().__init__(resource)
+    def __init__(self, resource: Resource, clock: Clock | None = None) -> None:
+        super().__init__(resource, clock)
         self._spec_cache = PodSpecCache()
 
     def prepare_for_create(self, obj: Object) -> None:
@@ -73,9 +79,11 @@ class PodStrategy(Strategy):
         qos = self._spec_cache.qos_class(spec, lambda: compute_pod_qos(spec))
         obj["status"] = {"phase": "Pending", "qosClass": qos}
         if spec.get("schedulingGates"):
-            obj["status"]["conditions"] = [dict(GATED)]
+            obj["status"]["conditions"] = [{**GATED, "lastTransitionTime": self.now()}]
         if spec.get("affinity") or spec.get("topologySpreadConstraints"):
             obj["spec"] = merge_label_keys(spec, obj["metadata"].get("labels") or {})
+        if spec and obj["metadata"].get("annotations"):
+            obj["spec"] = with_app_armor_fields(obj["spec"], obj["metadata"]["annotations"])
 
     def prepare_for_status_update(self, obj: Object, old: Object) -> None:
         """Reverts changes to the owner references, and keeps the QoS class if the update omits it."""
@@ -103,6 +111,15 @@ class PodStrategy(Strategy):
             problems.append(forbidden("spec.nodeName", message))
         return problems
 
+    def validate_create(self, obj: Object) -> list[FieldError]:
+        """Validates the annotations that Kubernetes interprets."""
+        annotations = obj["metadata"].get("annotations")
+        if not annotations:
+            return []
+        spec = obj.get("spec") or {}
+        problems = validate_pod_annotations(annotations, spec, "metadata.annotations")
+        return problems + validate_annotations_match_fields(annotations, spec, "spec")
+
     def warnings_on_create(self, obj: Object) -> Sequence[str]:
         """Returns warnings about the name and the spec."""
         spec = obj.get("spec") or {}
@@ -116,10 +133,15 @@ class PodStrategy(Strategy):
         """Only a few fields may change."""
         spec = obj.get("spec") or {}
         before = old.get("spec") or {}
+        annotations = obj["metadata"].get("annotations") or {}
+        old_annotations = old["metadata"].get("annotations") or {}
+        problems: list[FieldError] = []
+        if annotations != old_annotations:
+            problems += validate_pod_annotations_update(annotations, old_annotations, spec)
         if spec is before or spec == before:
-            return []
-        problems = validate_pod_spec(spec, "spec", obj["metadata"]["name"]) + validate_pod_only_fields(spec)
-        return problems + validate_pod_update(spec, before)
+            return problems
+        problems += validate_pod_spec(spec, "spec", old["metadata"]["name"]) + validate_pod_only_fields(spec)
+        return problems + validate_pod_update(spec, default_pod_spec(before))  # Earlier releases set fewer defaults.
 
     def validate_status_update(self, obj: Object, old: Object) -> list[FieldError]:
         """The QoS class is immutable."""
@@ -208,6 +230,10 @@ class PodTemplateStrategy(Strategy):
     def warnings_on_create(self, obj: Object) -> Sequence[str]:
         """Returns warnings about the template."""
         return template_warnings(obj.get("template") or {}, "template")
+
+    def warnings_on_update(self, obj: Object, old: Object) -> Sequence[str]:
+        """Returns warnings about the template, if it changed."""
+        return () if obj.get("template") == old.get("template") else self.warnings_on_create(obj)
 
 
 def _template_cells(template: Object, _now: Moment) -> list[Any]:

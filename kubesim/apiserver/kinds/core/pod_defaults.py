@@ -8,6 +8,8 @@ Upstream: pkg/apis/core/v1/defaults.go.
 
 from __future__ import annotations
 
+import re
+from functools import lru_cache
 from typing import Any
 
 from kubesim.api.quota.amounts import container_total, texts
@@ -15,6 +17,7 @@ from kubesim.api.stored import Object
 from kubesim.apiserver.defaulting import (
     add_missing_fields,
     fill_defaults,
+    fill_unset,
     map_field,
     map_field_items,
     map_field_or_empty,
@@ -37,6 +40,16 @@ _CONTAINER_LISTS = ("containers", "initContainers", "ephemeralContainers")
 _STATUS_LISTS = ("containerStatuses", "initContainerStatuses", "ephemeralContainerStatuses")
 COMPUTE = ("cpu", "memory")
 HUGE_PAGES = "hugepages-"
+REPOSITORY_LENGTH_MAX = 255
+
+_COMPONENT = "[a-z0-9]+(?:(?:[._]|__|-+)[a-z0-9]+)*"
+_HOST_LABEL = "[a-zA-Z0-9](?:[a-zA-Z0-9-]*[a-zA-Z0-9])?"
+_REGISTRY = rf"(?:{_HOST_LABEL}(?:\.{_HOST_LABEL})*|\[[a-fA-F0-9:]+\])(?::[0-9]+)?"
+_reference_match = re.compile(
+    rf"(?P<name>(?:{_REGISTRY}/)?{_COMPONENT}(?:/{_COMPONENT})*)(?::(?P<tag>\w[\w.-]{{0,127}}))?(?P<digest>@.+)?",
+    re.ASCII,
+).fullmatch
+_image_id_match = re.compile("[a-f0-9]{64}").fullmatch
 
 
 def default_pod(obj: Object) -> Object:
@@ -57,9 +70,9 @@ def default_template(obj: Object) -> Object:
 def default_pod_spec(spec: Object) -> Object:
     """Sets the defaults that Pods and templates share."""
     spec = fill_defaults(spec, _SPEC)
-    if "serviceAccountName" in spec and spec.get("serviceAccount") != spec["serviceAccountName"]:
+    if spec.get("serviceAccountName") and spec.get("serviceAccount") != spec["serviceAccountName"]:
         spec = {**spec, "serviceAccount": spec["serviceAccountName"]}  # The deprecated alias.
-    elif spec.get("serviceAccount") and "serviceAccountName" not in spec:
+    elif spec.get("serviceAccount") and not spec.get("serviceAccountName"):
         spec = {**spec, "serviceAccountName": spec["serviceAccount"]}
     for name in _CONTAINER_LISTS:
         spec = map_field_items(spec, name, _default_container)
@@ -68,6 +81,8 @@ def default_pod_spec(spec: Object) -> Object:
 
 def _default_spec_of_pod(spec: Object) -> Object:
     spec = fill_defaults(default_pod_spec(spec), {"enableServiceLinks": True})
+    if spec["terminationGracePeriodSeconds"] < 0:
+        spec = {**spec, "terminationGracePeriodSeconds": 1}
     host_network = bool(spec.get("hostNetwork"))
     for name in ("containers", "initContainers"):
         spec = map_field_items(spec, name, _default_requests_from_limits)
@@ -105,11 +120,19 @@ def _default_container(container: Object) -> Object:
     return map_field(container, "lifecycle", _default_lifecycle)
 
 
+@lru_cache(maxsize=1024)
 def image_pull_policy(image: str) -> str:
-    """Returns Always for the tag `latest`, which is implied without a tag or digest, and IfNotPresent otherwise."""
-    name, at_sign, _digest = image.partition("@")
-    _repository, colon, tag = name.rpartition("/")[2].partition(":")
-    latest = tag == "latest" if colon else not at_sign
+    """Returns Always for the tag `latest`, which is implied without a tag or digest, and IfNotPresent otherwise.
+
+    An invalid reference has no tag.
+    """
+    match = _reference_match(image)
+    if match is None or _image_id_match(image):
+        return "IfNotPresent"
+    is_official = "/" not in match["name"]
+    if len(match["name"]) > REPOSITORY_LENGTH_MAX - (len("library/") if is_official else 0):
+        return "IfNotPresent"
+    latest = match["tag"] == "latest" if match["tag"] else not match["digest"]
     return "Always" if latest else "IfNotPresent"
 
 
@@ -133,6 +156,7 @@ def _default_env_var(variable: Object) -> Object:
 
 def _default_references(holder: Object) -> Object:
     holder = map_field(holder, "fieldRef", _default_field_reference)
+    holder = map_field(holder, "fileKeyRef", lambda reference: fill_unset(reference, {"optional": False}))
     return map_field(holder, "resourceFieldRef", lambda reference: add_missing_fields(reference, {"divisor": "0"}))
 
 
@@ -140,14 +164,10 @@ def _default_field_reference(reference: Object) -> Object:
     return fill_defaults(reference, {"apiVersion": "v1"})
 
 
-def _default_downward_item(item: Object) -> Object:
-    return _default_references(item)
-
-
 def _default_projected_source(source: Object) -> Object:
     source = map_field(source, "serviceAccountToken", lambda token: fill_defaults(token, {"expirationSeconds": 3600}))
     return map_field(
-        source, "downwardAPI", lambda projection: map_field_items(projection, "items", _default_downward_item)
+        source, "downwardAPI", lambda projection: map_field_items(projection, "items", _default_references)
     )
 
 
@@ -156,7 +176,7 @@ def _default_projected(source: Object) -> Object:
 
 
 def _default_downward(source: Object) -> Object:
-    return map_field_items(fill_defaults(source, _MODE), "items", _default_downward_item)
+    return map_field_items(fill_defaults(source, _MODE), "items", _default_references)
 
 
 def _default_mode(source: Object) -> Object:
@@ -169,7 +189,7 @@ def _default_image(source: Object) -> Object:
 
 def _default_ephemeral(source: Object) -> Object:
     def spec(claim: Object) -> Object:
-        return fill_defaults(claim, {"volumeMode": "Filesystem"})
+        return fill_unset(claim, {"volumeMode": "Filesystem"})
 
     def claim_template(part: Object) -> Object:
         return map_field_or_empty(add_missing_fields(part, {"metadata": {}}), "spec", spec)
@@ -182,11 +202,11 @@ _VOLUME_SOURCES = {
     "secret": _default_mode,
     "projected": _default_projected,
     "downwardAPI": _default_downward,
-    "hostPath": lambda source: add_missing_fields(source, {"type": ""}),
+    "hostPath": lambda source: fill_unset(source, {"type": ""}),
     "image": _default_image,
     "ephemeral": _default_ephemeral,
     "iscsi": lambda source: fill_defaults(source, {"iscsiInterface": "default"}),
-    "azureDisk": lambda source: add_missing_fields(
+    "azureDisk": lambda source: fill_unset(
         source, {"cachingMode": "ReadWrite", "fsType": "ext4", "readOnly": False, "kind": "Shared"}
     ),
     "scaleIO": lambda source: fill_defaults(source, {"storageMode": "ThinProvisioned", "fsType": "xfs"}),
@@ -195,11 +215,19 @@ _VOLUME_SOURCES = {
 
 
 def _default_volume(volume: Object) -> Object:
-    for name in volume:
+    if all(source is None for name, source in volume.items() if name != "name"):
+        return {**volume, "emptyDir": {}}
+    return default_volume_sources(volume)
+
+
+def default_volume_sources(holder: Object) -> Object:
+    """Sets the defaults of the sources in a Pod's volume or in the spec of a PersistentVolume."""
+    result = holder
+    for name in holder:
         function = _VOLUME_SOURCES.get(name)
         if function is not None:
-            return map_field(volume, name, function)
-    return volume if len(volume) > 1 else {**volume, "emptyDir": {}}
+            result = map_field(result, name, function)
+    return result
 
 
 def _default_requests_from_limits(container: Object) -> Object:
@@ -234,6 +262,7 @@ def default_pod_level_resources(spec: Object) -> Object:
     if limits:
         of_containers = texts(container_total(spec, "requests"))
         asked = {name: of_containers[name] for name in COMPUTE if name in of_containers}
-        requests = {**limits, **asked, **requests}
-    result = {**own, **({"limits": limits} if limits else {}), "requests": requests}
+        supported = {name: limit for name, limit in limits.items() if name in COMPUTE or name.startswith(HUGE_PAGES)}
+        requests = {**supported, **asked, **requests}
+    result = {**own, **{name: part for name, part in (("limits", limits), ("requests", requests)) if part}}
     return spec if result == own else {**spec, "resources": result}

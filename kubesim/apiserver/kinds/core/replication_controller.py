@@ -5,10 +5,11 @@ Upstream: pkg/apis/core/{v1/defaults.go,validation}, pkg/registry/core/replicati
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any, ClassVar
 
 from kubesim.api.errors import FieldError
+from kubesim.api.meta import field, with_fields
 from kubesim.api.selectors import equality_selector
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import invalid, required
@@ -28,15 +29,15 @@ from kubesim.apiserver.kinds.kind import Kind
 
 def default_replication_controller(obj: Object) -> Object:
     """Sets the defaults of a ReplicationController. The selector and labels default to the template's labels."""
-    labels = ((obj.get("spec") or {}).get("template") or {}).get("metadata", {}).get("labels")
+    labels = field(obj, "spec.template.metadata.labels")
 
     def spec(part: Object) -> Object:
         part = fill_defaults(map_field(part, "template", default_template), {"replicas": 1})
         return part if part.get("selector") or not labels else {**part, "selector": labels}
 
     obj = map_field_or_empty(add_missing_fields(obj, {"status": {"replicas": 0}}), "spec", spec)
-    if labels and not obj["metadata"].get("labels"):
-        obj = {**obj, "metadata": {**obj["metadata"], "labels": labels}}
+    if labels and not field(obj, "metadata.labels"):
+        obj = with_fields(obj, {"labels": labels}, "metadata")
     return obj
 
 
@@ -45,6 +46,10 @@ class ReplicationControllerStrategy(WorkloadStrategy):
 
     has_fixed_selector: ClassVar[bool] = False
     orphans_by_default: ClassVar[bool] = True
+
+    def warnings_on_update(self, obj: Object, old: Object) -> Sequence[str]:
+        """For this kind, upstream warns about the old template instead of the new one."""
+        return super().warnings_on_update({**obj, "spec": old.get("spec")}, old)
 
     def validate(self, obj: Object) -> list[FieldError]:
         """Validates the same fields as for a ReplicaSet, in upstream's order for this kind."""

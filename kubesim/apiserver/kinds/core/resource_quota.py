@@ -5,10 +5,11 @@ Upstream: ValidateResourceQuota in pkg/apis/core/validation, pkg/registry/core/r
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from typing import Any, ClassVar
 
 from kubesim.api.errors import FieldError
+from kubesim.api.quantity import parse
 from kubesim.api.quota.evaluator import (
     BEST_EFFORT,
     CROSS_NAMESPACE_POD_AFFINITY,
@@ -29,6 +30,7 @@ from kubesim.apiserver.defaulting import add_missing_fields
 from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Moment, Printer, status_of
 from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.registry.strategy import Strategy
+from kubesim.apiserver.validation.go_pod import internal_value
 from kubesim.apiserver.validation.resource_names import (
     is_quota_resource,
     validate_resource_quantity_value,
@@ -49,7 +51,7 @@ ONLY_EXISTS = (BEST_EFFORT, NOT_BEST_EFFORT, TERMINATING, NOT_TERMINATING, CROSS
 OPPOSITES = ((BEST_EFFORT, NOT_BEST_EFFORT), (TERMINATING, NOT_TERMINATING))
 NOT_FOR = "unsupported scope applied to resource"
 MUST_EXIST = (
-    "must be 'Exist' when scope is any of ResourceQuotaScopeTerminating, ResourceQuotaScopeNotTerminating, "
+    "must be 'Exists' when scope is any of ResourceQuotaScopeTerminating, ResourceQuotaScopeNotTerminating, "
     "ResourceQuotaScopeBestEffort, ResourceQuotaScopeNotBestEffort or ResourceQuotaScopeCrossNamespacePodAffinity"
 )
 
@@ -75,6 +77,19 @@ class ResourceQuotaStrategy(Strategy):
                 name, hard[name], path
             )
         return problems + _validate_scopes(spec, sorted(hard)) + _validate_scope_selector(spec, sorted(hard))
+
+    def warnings_on_create(self, obj: Object) -> Sequence[str]:
+        """Warns if the quota for requests is higher than that for limits."""
+        hard: Object = (obj.get("spec") or {}).get("hard") or {}
+        found = []
+        for name in ("cpu", "memory", "ephemeral-storage"):
+            limit = f"limits.{name}"
+            request = f"requests.{name}"
+            if request not in hard and name != "ephemeral-storage":
+                request = name
+            if request in hard and limit in hard and parse(hard[request]).nano > parse(hard[limit]).nano:
+                found.append(f"ResourceQuota {request} ({hard[request]}) should be less than {limit} ({hard[limit]})")
+        return found
 
     def validate_update(self, obj: Object, old: Object) -> list[FieldError]:
         """Scopes cannot change."""
@@ -119,7 +134,10 @@ def _validate_scope_selector(spec: Object, hard: list[str]) -> list[FieldError]:
         scope = expression.get("scopeName", "")
         if scope not in SCOPES:
             problems.append(invalid(f"{path}.scopeName", scope, "unsupported scope"))
-        problems += [invalid(path, selector, NOT_FOR) for _ in _unsupported_resources(scope, hard)]
+        problems += [
+            invalid(path, internal_value(selector, "core.v1.ScopeSelector"), NOT_FOR)
+            for _ in _unsupported_resources(scope, hard)
+        ]
         problems += _validate_operator(scope, expression, path)
     names = [expression.get("scopeName", "") for expression in expressions]
     return problems + _validate_no_conflicting_scopes(names, path, spec.get("scopes"))

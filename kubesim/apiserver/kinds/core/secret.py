@@ -19,13 +19,14 @@ from kubesim.apiserver.kinds.core.config_map import BYTES_MAX, ConfigMapStrategy
 from kubesim.apiserver.kinds.kind import Kind
 
 TLS = "kubernetes.io/tls"
+SSH_AUTH = "kubernetes.io/ssh-auth"
 OPAQUE = "Opaque"
 SERVICE_ACCOUNT_TOKEN = "kubernetes.io/service-account-token"
 ACCOUNT_NAME = "kubernetes.io/service-account.name"
 # The required data keys of each type.
 KEYS = {
     "kubernetes.io/tls": ("tls.crt", "tls.key"),
-    "kubernetes.io/ssh-auth": ("ssh-privatekey",),
+    SSH_AUTH: ("ssh-privatekey",),
     "kubernetes.io/dockercfg": (".dockercfg",),
     "kubernetes.io/dockerconfigjson": (".dockerconfigjson",),
 }
@@ -65,6 +66,11 @@ class SecretStrategy(ConfigMapStrategy):
         missing = (CERTIFICATE_MISSING, KEY_MISSING)
         return [message for text, message in zip(texts, missing, strict=True) if b"-----BEGIN " not in text][:1]
 
+    def warnings_on_update(self, obj: Object, old: Object) -> Sequence[str]:
+        """Returns the same warnings as on create."""
+        del old
+        return self.warnings_on_create(obj)
+
     def validate(self, obj: Object) -> list[FieldError]:
         """Validates the data, including the keys that the type requires."""
         type_ = obj.get("type", OPAQUE)
@@ -72,6 +78,8 @@ class SecretStrategy(ConfigMapStrategy):
         problems = validate_secret_data(data)
         wrong_keys = len(problems)
         problems += [required(f"data[{key}]") for key in KEYS.get(type_, ()) if key not in data]
+        if type_ == SSH_AUTH and data.get(KEYS[SSH_AUTH][0]) == "":
+            problems.append(required(f"data[{KEYS[SSH_AUTH][0]}]"))
         if type_ == BASIC_AUTH and not any(key in data for key in BASIC_KEYS):
             problems += [required(f"data[{key}]") for key in BASIC_KEYS]
         if type_ == SERVICE_ACCOUNT_TOKEN:

@@ -10,18 +10,24 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from contextlib import suppress
-from ipaddress import IPv4Network
+from ipaddress import IPv4Address, IPv4Network
 from random import Random
 from typing import Any, ClassVar, Self
 
-from kubesim.api.errors import FieldError, InternalError
+from kubesim.api.errors import ApiError, FieldError, InternalError, InvalidError
 from kubesim.api.errors import invalid as invalid_object_error
-from kubesim.api.meta import with_fields
+from kubesim.api.meta import field, with_fields
 from kubesim.api.resources import Resource
 from kubesim.api.stored import Object, Stored
 from kubesim.api.validation.field import Problems, forbidden, invalid
 from kubesim.api.validation.metadata import dns_label
-from kubesim.apiserver.defaulting import add_missing_fields, fill_defaults, map_field_items, map_field_or_empty
+from kubesim.apiserver.defaulting import (
+    add_missing_fields,
+    fill_defaults,
+    fill_unset,
+    map_field_items,
+    map_field_or_empty,
+)
 from kubesim.apiserver.kinds.columns import (
     AGE,
     NAME,
@@ -40,6 +46,7 @@ from kubesim.apiserver.kinds.core.service_allocation import (
     AddressPool,
     Pool,
     PoolError,
+    allows_node_ports,
     drop_type_dependent_fields,
     needs_cluster_ip,
     needs_health_check_node_port,
@@ -47,10 +54,11 @@ from kubesim.apiserver.kinds.core.service_allocation import (
     patch_allocated_values,
     type_of,
 )
+from kubesim.apiserver.kinds.core.service_ip_families import init_ip_families
 from kubesim.apiserver.kinds.core.service_rules import (
     get_warnings_for_service,
-    validate_cluster_ips_related_fields,
     validate_service,
+    validate_service_annotations,
     validate_service_update,
 )
 from kubesim.apiserver.kinds.kind import Kind
@@ -59,6 +67,7 @@ from kubesim.sim import Simulation
 
 AFFINITY_SECONDS = 10800
 SERVICE_NETWORK = IPv4Network("10.96.0.0/12")
+HEALTH_CHECK_PORT = "spec.healthCheckNodePort"
 NODE_PORT_FIRST = 30000
 NODE_PORT_LAST = 32767
 NODE_PORT_FIRST_DYNAMIC = 30086
@@ -71,16 +80,16 @@ def default_service(obj: Object) -> Object:
 
 def _default_spec(spec: Object) -> Object:
     spec = fill_defaults(spec, {"sessionAffinity": "None", "type": "ClusterIP"})
-    if spec["sessionAffinity"] == "ClientIP":
-        spec = fill_defaults(spec, {"sessionAffinityConfig": {"clientIP": {"timeoutSeconds": AFFINITY_SECONDS}}})
-    elif "sessionAffinityConfig" in spec:
+    if spec["sessionAffinity"] == "ClientIP" and field(spec, "sessionAffinityConfig.clientIP.timeoutSeconds") is None:
+        spec = {**spec, "sessionAffinityConfig": {"clientIP": {"timeoutSeconds": AFFINITY_SECONDS}}}
+    elif spec["sessionAffinity"] == "None" and "sessionAffinityConfig" in spec:
         spec = {name: value for name, value in spec.items() if name != "sessionAffinityConfig"}
     spec = map_field_items(spec, "ports", _default_port)
     exposed = spec["type"] in ("NodePort", "LoadBalancer")
     if exposed or (spec["type"] == "ClusterIP" and spec.get("externalIPs")):
         spec = fill_defaults(spec, {"externalTrafficPolicy": "Cluster"})
     if exposed or spec["type"] == "ClusterIP":
-        spec = fill_defaults(spec, {"internalTrafficPolicy": "Cluster"})
+        spec = fill_unset(spec, {"internalTrafficPolicy": "Cluster"})
     if spec["type"] == "LoadBalancer":
         spec = fill_defaults(spec, {"allocateLoadBalancerNodePorts": True})
     return spec
@@ -96,6 +105,7 @@ class ServiceStrategy(Strategy):
 
     returns_deleted: ClassVar[bool] = True
     uses_pools: ClassVar[bool] = True
+    allow_create_on_update: ClassVar[bool] = True
 
     def __init__(self, resource: Resource, random: Random, network: IPv4Network = SERVICE_NETWORK) -> None:
         super().__init__(resource)
@@ -125,24 +135,59 @@ class ServiceStrategy(Strategy):
                 with suppress(PoolError):
                     self._ports.allocate(port)
 
+    def begin_write(self, obj: Object, old: Object | None, *, dry_run: bool) -> None:
+        """Keeps allocated values that an update omits, sets the IP families, and checks the requested IP and ports.
+
+        Upstream allocates before it validates, so these errors take precedence over all others.
+        """
+        spec: Object = obj.get("spec") or {}
+        before: Object = {} if old is None else old["spec"]
+        if spec is before:
+            return
+        if old is not None:
+            spec = patch_allocated_values(spec, before)
+        spec, problems = init_ip_families(_normalize_cluster_ips(spec, before), before)
+        if problems:
+            raise self._invalid(obj, *problems)
+        obj["spec"] = spec if needs_cluster_ip(spec) else with_fields(spec, {"internalTrafficPolicy": None})
+        address = spec.get("clusterIP") or HEADLESS
+        if address != HEADLESS and needs_cluster_ip(spec) and not before.get("clusterIP"):
+            self._check_address(obj, address, dry_run=dry_run)
+        if allows_node_ports(spec):
+            self._release_values("", self._allocate_requested_ports(obj, old, dry_run=dry_run))
+
+    def _check_address(self, obj: Object, address: str, *, dry_run: bool) -> None:
+        try:
+            self._allocate_address(obj, dict(obj["spec"]), "")
+        except InvalidError:
+            if not dry_run or IPv4Address(address) in SERVICE_NETWORK:
+                raise
+            # A dry run uses another allocator upstream, which has a different message.
+            cause = (
+                f"the provided IP ({address}) is not in the valid range. The range of valid IPs is {SERVICE_NETWORK}"
+            )
+            problem = invalid("spec.clusterIPs", [address], f"failed to allocate IP {address}: {cause}")
+            raise self._invalid(obj, problem) from None
+        self._release_values(address, [])
+
     def prepare_for_update(self, obj: Object, old: Object) -> None:
-        """Keeps allocated values that the update leaves out, and clears fields that the new type does not need."""
+        """Clears the fields that the new type does not need."""
         super().prepare_for_update(obj, old)
         spec = obj.get("spec") or {}
         before = old["spec"]
-        changed = drop_type_dependent_fields(
-            patch_allocated_values(_normalize_cluster_ips(spec, before), before), before
-        )
-        if changed is not spec:
-            obj["spec"] = changed
+        if spec is before:
+            return
+        obj["spec"] = drop_type_dependent_fields(spec, before)
         status = obj.get("status") or {}
-        if status.get("loadBalancer") and type_of(changed) != LOAD_BALANCER:
+        if status.get("loadBalancer") and type_of(spec) != LOAD_BALANCER:
             obj["status"] = {**status, "loadBalancer": {}}
 
+    def _invalid(self, obj: Object, *problems: FieldError) -> InvalidError:
+        return invalid_object_error(self.resource, obj["metadata"].get("name") or "", list(problems))
+
     def validate(self, obj: Object) -> list[FieldError]:
-        """Validates the cluster IPs first, and the remaining fields if those are valid."""
-        spec: Object = obj.get("spec") or {}
-        return validate_cluster_ips_related_fields(spec) or validate_service(spec)
+        """Validates the annotations and the spec."""
+        return validate_service_annotations(obj) + validate_service(obj.get("spec") or {})
 
     def warnings_on_create(self, obj: Object) -> Sequence[str]:
         """Returns warnings about the Service."""
@@ -155,9 +200,10 @@ class ServiceStrategy(Strategy):
 
     def validate_update(self, obj: Object, old: Object) -> list[FieldError]:
         """The address cannot change, unless the new type has none."""
+        problems = validate_service_annotations(obj)
         if obj.get("spec") is old["spec"]:
-            return []
-        return validate_service_update(obj.get("spec") or {}, old["spec"])
+            return problems
+        return problems + validate_service_update(obj.get("spec") or {}, old["spec"])
 
     def prepare_for_status_update(self, obj: Object, old: Object) -> None:
         """Defaults the `ipMode` of each load balancer IP to VIP."""
@@ -174,23 +220,28 @@ class ServiceStrategy(Strategy):
         """Only Services of type LoadBalancer can have ingress addresses."""
         balancer: Object = (obj.get("status") or {}).get("loadBalancer") or {}
         if balancer.get("ingress") and type_of(obj.get("spec") or {}) != LOAD_BALANCER:
-            message = 'may only be used when `spec.type` is "LoadBalancer"'
+            message = "may only be used when `spec.type` is 'LoadBalancer'"
             return [forbidden("status.loadBalancer.ingress", message)]
         return []
 
-    def allocate(self, obj: Object, old: Object | None) -> None:
+    def allocate(self, obj: Object, old: Object | None, *, dry_run: bool = False) -> None:
         """Allocates the address and node ports of the Service."""
         spec: Object = dict(obj.get("spec") or {})
-        held_address, held_ports = _allocated_values(old) if old is not None else ("", [])
+        held_address = _allocated_values(old or {})[0]
+        requested = self._allocate_requested_ports(obj, old, dry_run=dry_run) if allows_node_ports(spec) else []
         try:
             if needs_cluster_ip(spec):
                 self._allocate_address(obj, spec, held_address)
             if needs_node_ports(spec):
-                spec["ports"] = self._allocate_ports(obj, spec.get("ports") or [], held_ports)
+                spec["ports"] = self._with_node_ports(spec.get("ports") or [], share=old is None)
             if needs_health_check_node_port(spec) and not spec.get("healthCheckNodePort"):
                 spec["healthCheckNodePort"] = self._ports.allocate_next()
         except PoolError as error:
+            self._release_values("", requested)
             raise InternalError(f"failed to allocate a serviceIP: {error}") from None
+        except ApiError:
+            self._release_values("", requested)
+            raise
         if spec != obj.get("spec"):
             obj["spec"] = spec
 
@@ -216,41 +267,64 @@ class ServiceStrategy(Strategy):
             try:
                 self._addresses.allocate(address)
             except PoolError as error:
-                problem = invalid("spec.clusterIPs", [address], str(error))
-                raise invalid_object_error(self.resource, obj["metadata"]["name"], [problem]) from None
+                raise self._invalid(obj, invalid("spec.clusterIPs", [address], str(error))) from None
         spec["clusterIP"] = address
         spec["clusterIPs"] = [address]
-        spec.setdefault("ipFamilies", ["IPv4"])
-        spec.setdefault("ipFamilyPolicy", "SingleStack")
 
-    def _allocate_ports(self, obj: Object, ports: list[Object], held: list[int]) -> list[Object]:
-        given = []
-        for index, port in enumerate(ports):
-            requested = port.get("nodePort")
-            if not requested:
-                given.append({**port, "nodePort": self._ports.allocate_next()})
+    def _allocate_requested_ports(self, obj: Object, old: Object | None, *, dry_run: bool) -> list[int]:
+        """Allocates all node ports that the Service names and that `old` does not hold, or none. Returns them."""
+        spec: Object = obj["spec"]
+        held = _allocated_values(old or {})[1]
+        requests = [
+            (f"spec.ports[{index}].nodePort", port.get("nodePort"))
+            for index, port in enumerate(spec.get("ports") or ())
+        ]
+        if needs_health_check_node_port(spec):
+            requests.append((HEALTH_CHECK_PORT, spec.get("healthCheckNodePort")))
+        allocated: list[int] = []
+        for path, number in requests:
+            is_shared = number in allocated and path != HEALTH_CHECK_PORT  # TCP and UDP can use the same number.
+            if not number or number in held or is_shared:
                 continue
-            at = f"spec.ports[{index}].nodePort"
-            name = obj["metadata"]["name"]
-            if not NODE_PORT_FIRST <= requested <= NODE_PORT_LAST:
-                valid = f"The range of valid ports is {NODE_PORT_FIRST}-{NODE_PORT_LAST}"
-                message = f"provided port is not in the valid range. {valid}"
-                raise invalid_object_error(self.resource, name, [invalid(at, requested, message)])
-            if requested not in held:
-                try:
-                    self._ports.allocate(requested)
-                except PoolError:
-                    message = "provided port is already allocated"
-                    raise invalid_object_error(self.resource, name, [invalid(at, requested, message)]) from None
-            given.append(port)
-        return given
+            if problem := self._try_node_port(number, dry_run=dry_run):
+                self._release_values("", allocated)
+                if path == HEALTH_CHECK_PORT:
+                    message = f"failed to allocate requested HealthCheck NodePort {number}: {problem}"
+                    raise InternalError(f"Internal error occurred: {message}")
+                raise self._invalid(obj, invalid(path, number, problem))
+            allocated.append(number)
+        return allocated
+
+    def _try_node_port(self, number: int, *, dry_run: bool) -> str:
+        """Allocates a node port, or returns why it is not available. Upstream's dry run does not check the range."""
+        if not dry_run and not NODE_PORT_FIRST <= number <= NODE_PORT_LAST:
+            valid = f"{NODE_PORT_FIRST}-{NODE_PORT_LAST}"
+            return f"provided port is not in the valid range. The range of valid ports is {valid}"
+        try:
+            self._ports.allocate(number)
+        except PoolError:
+            return "provided port is already allocated"
+        return ""
+
+    def _with_node_ports(self, ports: list[Object], *, share: bool) -> list[Object]:
+        """Gives each port a node port. With `share`, ports with the same number get the same one."""
+        by_number = {port.get("port"): port["nodePort"] for port in reversed(ports) if port.get("nodePort")}
+        result = []
+        for port in ports:
+            shared = by_number.get(port.get("port")) if share else None
+            node_port = port.get("nodePort") or shared or self._ports.allocate_next()
+            by_number.setdefault(port.get("port"), node_port)
+            result.append({**port, "nodePort": node_port})
+        return result
 
 
 def _normalize_cluster_ips(spec: Object, before: Object) -> Object:
     """The spec with `clusterIPs` adjusted if only `clusterIP` has changed."""
     address = spec.get("clusterIP")
     addresses = spec.get("clusterIPs")
-    if address == before.get("clusterIP") or not addresses or addresses != before.get("clusterIPs"):
+    if address and not addresses and address == before.get("clusterIP"):
+        return {**spec, "clusterIPs": before["clusterIPs"]}
+    if address == before.get("clusterIP") or (addresses or None) != before.get("clusterIPs"):
         return spec
     if address:
         return {**spec, "clusterIPs": [address]}

@@ -36,11 +36,16 @@ def type_of(spec: Object) -> str:
 
 def needs_cluster_ip(spec: Object) -> bool:
     """Whether the Service has a `clusterIP`, which can be "None"."""
-    return type_of(spec) in (CLUSTER_IP, NODE_PORT, LOAD_BALANCER)
+    return type_of(spec) != EXTERNAL_NAME
+
+
+def allows_node_ports(spec: Object) -> bool:
+    """Whether the Service can have node ports."""
+    return type_of(spec) in (NODE_PORT, LOAD_BALANCER)
 
 
 def needs_node_ports(spec: Object) -> bool:
-    """Whether the Service needs node ports."""
+    """Whether every port of the Service needs a node port."""
     kind = type_of(spec)
     return kind == NODE_PORT or (kind == LOAD_BALANCER and spec.get("allocateLoadBalancerNodePorts") is not False)
 
@@ -68,8 +73,8 @@ def drop_type_dependent_fields(spec: Object, old: Object) -> Object:
         if spec.get("clusterIP") == old.get("clusterIP") and spec.get("clusterIPs") == old.get("clusterIPs"):
             clear("clusterIP", "clusterIPs")
         clear(*ADDRESS_FIELDS)
-    if needs_node_ports(old) and not needs_node_ports(spec) and _node_ports(spec) == _node_ports(old):
-        changes["ports"] = [with_fields(port, {"nodePort": None}) for port in spec.get("ports") or ()]
+    if allows_node_ports(old) and not allows_node_ports(spec) and _node_ports(spec) <= _node_ports(old):
+        changes["ports"] = [with_fields(port, {"nodePort": None}) for port in spec.get("ports") or ()] or None
     if needs_health_check_node_port(old) and not needs_health_check_node_port(spec):
         clear("healthCheckNodePort")
     if type_of(old) == LOAD_BALANCER != type_of(spec):
@@ -85,10 +90,8 @@ def patch_allocated_values(spec: Object, old: Object) -> Object:
     if needs_cluster_ip(old) and needs_cluster_ip(spec):
         if not spec.get("clusterIP") and "clusterIP" in old:
             changes["clusterIP"] = old["clusterIP"]
-        address = changes.get("clusterIP", spec.get("clusterIP"))
-        if not spec.get("clusterIPs") and address == old.get("clusterIP") and "clusterIPs" in old:
+        if not spec.get("clusterIPs") and "clusterIPs" in old:
             changes["clusterIPs"] = old["clusterIPs"]
-        changes |= {name: old[name] for name in ADDRESS_FIELDS if name in old and not spec.get(name)}
     if needs_node_ports(old) and needs_node_ports(spec):
         ports = _with_node_ports(spec.get("ports") or [], old.get("ports") or [])
         if ports != (spec.get("ports") or []):
@@ -98,8 +101,8 @@ def patch_allocated_values(spec: Object, old: Object) -> Object:
     return with_fields(spec, changes) if changes else spec
 
 
-def _node_ports(spec: Object) -> list[int]:
-    return sorted(port["nodePort"] for port in spec.get("ports") or () if port.get("nodePort"))
+def _node_ports(spec: Object) -> set[int]:
+    return {port["nodePort"] for port in spec.get("ports") or () if port.get("nodePort")}
 
 
 def _with_node_ports(ports: list[Object], old: list[Object]) -> list[Object]:

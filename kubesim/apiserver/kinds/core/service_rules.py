@@ -1,7 +1,7 @@
 """Validation of Services and their updates, and warnings.
 
-Left out: annotations of old releases. Upstream: ValidateService and ValidateServiceUpdate in
-pkg/apis/core/validation, initIPFamilyFields in pkg/registry/core/service/storage, pkg/api/service/warnings.go.
+The cluster IPs and IP families are validated earlier, in service_ip_families.py.
+Upstream: ValidateService and ValidateServiceUpdate in pkg/apis/core/validation, pkg/api/service/warnings.go.
 """
 
 from __future__ import annotations
@@ -32,6 +32,7 @@ from kubesim.apiserver.kinds.core.service_allocation import (
     needs_health_check_node_port,
 )
 from kubesim.apiserver.validation.addresses import (
+    get_warnings_for_cidr,
     get_warnings_for_ip,
     validate_cidr,
     validate_ip,
@@ -42,12 +43,13 @@ from kubesim.apiserver.validation.containers import PROTOCOLS
 AFFINITIES = ("ClientIP", "None")
 TRAFFIC_POLICIES = ("Cluster", "Local")
 DISTRIBUTIONS = ("PreferClose", "PreferSameZone", "PreferSameNode")
-FAMILIES = ("IPv4", "IPv6")
-FAMILY_POLICIES = ("PreferDualStack", "RequireDualStack", "SingleStack")
 AFFINITY_SECONDS_MAX = 86400
 ONLY_LOAD_BALANCER = f"may only be used when `type` is '{LOAD_BALANCER}'"
 NOT_EXTERNAL_NAME = "may not be set for ExternalName services"
 NOT_ONCE_SET = "may not change once set"
+TOPOLOGY_HINTS = "service.kubernetes.io/topology-aware-hints"
+TOPOLOGY_MODE = "service.kubernetes.io/topology-mode"
+SOURCE_RANGES = "service.beta.kubernetes.io/load-balancer-source-ranges"
 HEALTH = f"may only be set when `type` is '{LOAD_BALANCER}' and `externalTrafficPolicy` is 'Local'"
 
 
@@ -59,71 +61,6 @@ def is_headless(spec: Object) -> bool:
 def cluster_ips(spec: Object) -> list[str]:
     """Returns `clusterIPs`, or `clusterIP` as a list if that is not set yet."""
     return list(spec.get("clusterIPs") or ([spec["clusterIP"]] if spec.get("clusterIP") else []))
-
-
-def validate_cluster_ips_related_fields(spec: Object) -> list[FieldError]:
-    """Validates the cluster IPs and IP families. This runs before anything is allocated."""
-    if spec.get("type") == EXTERNAL_NAME:
-        return []
-    problems: list[FieldError] = []
-    given = cluster_ips(spec)
-    first = spec.get("clusterIP") or ""
-    if spec.get("clusterIPs") and first != given[0]:
-        message = "first value must match `clusterIP`" if first else "must be empty when `clusterIP` is not specified"
-        problems.append(invalid("spec.clusterIPs", given, message))
-    families = spec.get("ipFamilies") or []
-    for index, family in enumerate(families):
-        at = f"spec.ipFamilies[{index}]"
-        if family not in FAMILIES:
-            problems.append(not_supported(at, family, FAMILIES))
-        if family in families[:index]:
-            problems.append(duplicate(at, family))
-    policy = spec.get("ipFamilyPolicy")
-    if policy not in (None, *FAMILY_POLICIES):
-        problems.append(not_supported("spec.ipFamilyPolicy", policy, FAMILY_POLICIES))
-    errors = []
-    for index, address in enumerate(given):
-        if index == 0 and address == HEADLESS:
-            if len(given) > 1:
-                errors.append(invalid("spec.clusterIPs", given, "'None' must be the first and only value"))
-        else:
-            errors += validate_ip(address, f"spec.clusterIPs[{index}]")
-    problems += errors
-    if len(given) > 2:
-        problems.append(invalid("spec.clusterIPs", given, "may only hold up to 2 values"))
-    if not errors:
-        problems += _validate_ips_match_families(given, families)
-    return problems or _validate_single_stack(spec, families)
-
-
-def _validate_ips_match_families(given: list[str], families: list[str]) -> list[FieldError]:
-    problems = []
-    kinds = ["IPv6" if ":" in address else "IPv4" for address in given]
-    if len(given) > 1 and len(set(kinds)) == 1:
-        message = "may specify no more than one IP for each IP family"
-        problems.append(invalid("spec.clusterIPs", given, message))
-    if given == [HEADLESS]:
-        return problems
-    for index, (address, kind, family) in enumerate(zip(given, kinds, families, strict=False)):
-        if kind != family:
-            message = f"expected an {family} value as indicated by `ipFamilies[{index}]`"
-            problems.append(invalid(f"spec.clusterIPs[{index}]", address, message))
-    return problems
-
-
-def _validate_single_stack(spec: Object, families: list[str]) -> list[FieldError]:
-    """Rejects IPv6 and dual-stack, because the cluster only has IPv4."""
-    if is_headless(spec) and not spec.get("selector"):
-        return []
-    problems = []
-    policy = spec.get("ipFamilyPolicy")
-    if policy == "RequireDualStack":
-        message = "this cluster is not configured for dual-stack services"
-        problems.append(invalid("spec.ipFamilyPolicy", policy, message))
-    for index, family in enumerate(families):
-        if family != FAMILIES[0]:
-            problems.append(invalid(f"spec.ipFamilies[{index}]", family, "not configured on this cluster"))
-    return problems
 
 
 def validate_service(spec: Object) -> list[FieldError]:
@@ -139,7 +76,7 @@ def validate_service(spec: Object) -> list[FieldError]:
     for index, entry in enumerate(ports):
         problems += _validate_port(entry, f"spec.ports[{index}]", names, needs_name=len(ports) > 1)
     problems += validate_labels(spec.get("selector") or {}, "spec.selector")
-    problems += _validate_session_affinity(spec) + validate_cluster_ips_related_fields(spec)
+    problems += _validate_session_affinity(spec)
     for index, address in enumerate(spec.get("externalIPs") or ()):
         at = f"spec.externalIPs[{index}]"
         problems += validate_ip(address, at) or validate_non_special_ip(address, at)
@@ -157,6 +94,27 @@ def validate_service(spec: Object) -> list[FieldError]:
     return problems + _validate_traffic_policies(spec, kind)
 
 
+def validate_service_annotations(obj: Object) -> list[FieldError]:
+    """Validates the annotations that Kubernetes interprets."""
+    annotations = obj["metadata"].get("annotations")
+    if not annotations:
+        return []
+    spec: Object = obj.get("spec") or {}
+    problems = []
+    mode = annotations.get(TOPOLOGY_MODE)
+    if mode is not None and annotations.get(TOPOLOGY_HINTS, mode) != mode:
+        message = f"must match annotations[{TOPOLOGY_HINTS}] when both are specified"
+        problems.append(invalid(f"metadata.annotations[{TOPOLOGY_MODE}]", mode, message))
+    if SOURCE_RANGES in annotations and not spec.get("loadBalancerSourceRanges"):
+        at = f"metadata.annotations[{SOURCE_RANGES}]"
+        ranges = annotations[SOURCE_RANGES].strip()
+        if spec.get("type") != LOAD_BALANCER:
+            problems.append(forbidden(at, ONLY_LOAD_BALANCER))
+        for text in ranges.split(",") if ranges else ():
+            problems += validate_cidr(text.strip(), at)
+    return problems
+
+
 def _validate_type(spec: Object, kind: str, *, headless: bool) -> list[FieldError]:
     if kind in (LOAD_BALANCER, NODE_PORT):
         message = f"may not be set to 'None' for {kind} services"
@@ -169,7 +127,7 @@ def _validate_type(spec: Object, kind: str, *, headless: bool) -> list[FieldErro
         ("ipFamilies", spec.get("ipFamilies")),
         ("ipFamilyPolicy", spec.get("ipFamilyPolicy")),
     ):
-        if value:
+        if value not in (None, []):
             problems.append(forbidden(f"spec.{name}", NOT_EXTERNAL_NAME))
     domain = (spec.get("externalName") or "").removesuffix(".")
     at = "spec.externalName"
@@ -282,26 +240,14 @@ def validate_service_update(spec: Object, old: Object) -> list[FieldError]:
     """Validates an update from `old` to `spec`. The cluster IPs are immutable."""
     problems: list[FieldError] = []
     kinds = [each_.get("type") for each_ in (spec, old)]
-    if EXTERNAL_NAME not in kinds and not (is_headless(spec) and is_headless(old)):
-        problems += _validate_unchanged(
-            "clusterIPs", cluster_ips(spec), cluster_ips(old), "primary clusterIP can not be unset"
-        )
-        if is_headless(spec) == is_headless(old):
-            families, before = (each_.get("ipFamilies") or [] for each_ in (spec, old))
-            problems += _validate_unchanged("ipFamilies", families, before, "primary ipFamily can not be unset")
+    if EXTERNAL_NAME not in kinds and cluster_ips(spec)[:1] != cluster_ips(old)[:1]:
+        problems.append(invalid("spec.clusterIPs[0]", cluster_ips(spec), NOT_ONCE_SET))
     if kinds == [LOAD_BALANCER, LOAD_BALANCER] and spec.get("loadBalancerClass") != old.get("loadBalancerClass"):
         problems.append(invalid("spec.loadBalancerClass", spec.get("loadBalancerClass"), NOT_ONCE_SET))
     ports = [each_.get("healthCheckNodePort") for each_ in (spec, old)]
     if needs_health_check_node_port(spec) and needs_health_check_node_port(old) and ports[0] != ports[1]:
         problems.append(forbidden("spec.healthCheckNodePort", "field is immutable"))
     return problems + validate_service(spec)
-
-
-def _validate_unchanged(name: str, now: list[str], before: list[str], unset: str) -> list[FieldError]:
-    if before and not now:
-        return [invalid(f"spec.{name}[0]", None, unset)]
-    changed = [index for index, (old, new) in enumerate(zip(before, now, strict=False)) if old != new]
-    return [invalid(f"spec.{name}[{index}]", now, NOT_ONCE_SET) for index in changed]
 
 
 def get_warnings_for_service(obj: Object) -> list[str]:
@@ -311,11 +257,8 @@ def get_warnings_for_service(obj: Object) -> list[str]:
     headless = is_headless(spec) and spec.get("type") == CLUSTER_IP
     external = spec.get("externalIPs") or ()
     found = []
-    if "service.kubernetes.io/topology-aware-hints" in (obj["metadata"].get("annotations") or {}):
-        found.append(
-            "annotation service.kubernetes.io/topology-aware-hints is deprecated, please use "
-            "service.kubernetes.io/topology-mode instead"
-        )
+    if TOPOLOGY_HINTS in (obj["metadata"].get("annotations") or {}):
+        found.append(f"annotation {TOPOLOGY_HINTS} is deprecated, please use {TOPOLOGY_MODE} instead")
     if headless:
         if spec.get("loadBalancerIP"):
             found.append("spec.loadBalancerIP is ignored for headless services")
@@ -329,6 +272,8 @@ def get_warnings_for_service(obj: Object) -> list[str]:
         found.append("spec.externalIPs is deprecated and may no longer be implemented in some clusters")
     if spec.get("loadBalancerIP"):
         found += get_warnings_for_ip(spec["loadBalancerIP"], "spec.loadBalancerIP")
+    for index, text in enumerate(spec.get("loadBalancerSourceRanges") or ()):
+        found += get_warnings_for_cidr(text, f"spec.loadBalancerSourceRanges[{index}]")
     if kind == EXTERNAL_NAME and external:
         found.append(f'spec.externalIPs is ignored when spec.type is "{EXTERNAL_NAME}"')
     if kind != EXTERNAL_NAME and spec.get("externalName"):

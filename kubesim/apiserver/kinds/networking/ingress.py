@@ -5,7 +5,6 @@ Upstream: pkg/apis/networking/{v1/defaults.go,validation}, pkg/registry/networki
 
 from __future__ import annotations
 
-import re
 from collections.abc import Sequence
 from typing import Any
 
@@ -24,7 +23,7 @@ from kubesim.api.validation.field import (
     too_long,
 )
 from kubesim.api.validation.metadata import dns_label, dns_subdomain, path_segment, wildcard_subdomain
-from kubesim.apiserver.defaulting import add_missing_fields, fill_defaults, map_field
+from kubesim.apiserver.defaulting import add_missing_fields, fill_unset, map_field
 from kubesim.apiserver.kinds.columns import (
     AGE,
     NAME,
@@ -40,6 +39,7 @@ from kubesim.apiserver.kinds.columns import (
 from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.registry.strategy import Strategy
 from kubesim.apiserver.validation.addresses import parse_address
+from kubesim.apiserver.validation.common import validate_domain_prefixed_path
 
 IS_DEFAULT = ("ingressclass.kubernetes.io/is-default-class",)
 PATH_TYPES = ("Exact", "ImplementationSpecific", "Prefix")
@@ -48,8 +48,6 @@ NOT_AT_END = ("/..", "/.")
 ABSOLUTE = "must be an absolute path"
 SCOPES = ("Cluster", "Namespace")
 CONTROLLER_LENGTH_MAX = 250
-HTTP_PATH = r"[A-Za-z0-9/\-._~%!$&'()*+,;=:]+"
-_http_path_match = re.compile(HTTP_PATH).fullmatch
 
 
 def default_ingress(obj: Object) -> Object:
@@ -63,7 +61,7 @@ def default_ingress_class(obj: Object) -> Object:
     return map_field(
         add_missing_fields(obj, {"spec": {}}),
         "spec",
-        lambda spec: map_field(spec, "parameters", lambda part: fill_defaults(part, parameters)),
+        lambda spec: map_field(spec, "parameters", lambda part: fill_unset(part, parameters)),
     )
 
 
@@ -81,7 +79,8 @@ class IngressStrategy(Strategy):
 
     def warnings_on_create(self, obj: Object) -> Sequence[str]:
         """Warns about the deprecated annotation for the class."""
-        if INGRESS_CLASS_ANNOTATION not in (obj["metadata"].get("annotations") or {}):
+        annotations = obj["metadata"].get("annotations") or {}
+        if INGRESS_CLASS_ANNOTATION not in annotations or spec_of(obj).get("ingressClassName") is not None:
             return ()
         return (f"annotation \"{INGRESS_CLASS_ANNOTATION}\" is deprecated, please use 'spec.ingressClassName' instead",)
 
@@ -206,18 +205,8 @@ def validate_ingress_class(spec: Object) -> list[FieldError]:
     """Validates the spec of an IngressClass."""
     at = "spec.controller"
     controller = spec.get("controller") or ""
-    problems = [] if controller else [required(at)]
-    if controller:
-        if len(controller) > CONTROLLER_LENGTH_MAX:
-            problems.append(too_long(at, CONTROLLER_LENGTH_MAX))
-        domain, _, rest = controller.partition("/")
-        if not domain or not rest:
-            problems.append(invalid(at, controller, 'must be a domain-prefixed path (such as "acme.io/foo")'))
-        else:
-            problems += each(at, domain, dns_subdomain(domain))
-            if not _http_path_match(rest):
-                message = f"Invalid path (regex used for validation is '{HTTP_PATH}')"
-                problems.append(invalid(at, rest, message))
+    problems = [too_long(at, CONTROLLER_LENGTH_MAX)] if len(controller) > CONTROLLER_LENGTH_MAX else []
+    problems += validate_domain_prefixed_path(at, controller)
     parameters = spec.get("parameters")
     return problems + (_validate_parameters(parameters, "spec.parameters") if parameters is not None else [])
 

@@ -5,18 +5,20 @@ Upstream: pkg/apis/networking/{v1/defaults.go,validation}, printNetworkPolicy.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import Any
 
 from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import each, forbidden, invalid, not_supported, port_name, port_number, required
-from kubesim.apiserver.defaulting import fill_defaults, map_field_items, map_field_or_empty
+from kubesim.apiserver.defaulting import fill_unset, map_field_items, map_field_or_empty
 from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Moment, Printer, selector_text, spec_of
 from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.registry.strategy import Strategy
-from kubesim.apiserver.validation.addresses import parse_cidr, validate_cidr
+from kubesim.apiserver.validation.addresses import get_warnings_for_cidr, parse_cidr, validate_cidr
 from kubesim.apiserver.validation.selectors import validate_label_selector
 
+DIRECTIONS = (("ingress", "from"), ("egress", "to"))
 TYPES = ("Ingress", "Egress")
 PROTOCOLS = ("TCP", "UDP", "SCTP")
 
@@ -35,7 +37,7 @@ def default_network_policy(obj: Object) -> Object:
 
 
 def _default_rule(rule: Object) -> Object:
-    return map_field_items(rule, "ports", lambda port: fill_defaults(port, {"protocol": "TCP"}))
+    return map_field_items(rule, "ports", lambda port: fill_unset(port, {"protocol": "TCP"}))
 
 
 class NetworkPolicyStrategy(Strategy):
@@ -45,11 +47,29 @@ class NetworkPolicyStrategy(Strategy):
         """Validates selector, peers, ports and policy types."""
         return validate_network_policy(obj.get("spec") or {})
 
+    def warnings_on_create(self, obj: Object) -> Sequence[str]:
+        """Returns warnings about CIDRs that are not in canonical form."""
+        found = []
+        for direction, peers in DIRECTIONS:
+            for index, rule in enumerate(spec_of(obj).get(direction) or ()):
+                for number, peer in enumerate(rule.get(peers) or ()):
+                    block = peer.get("ipBlock") or {}
+                    at = f"spec.{direction}[{index}].{peers}[{number}].ipBlock"
+                    found += get_warnings_for_cidr(block.get("cidr") or "", f"{at}.cidr")
+                    for position, cidr in enumerate(block.get("except") or ()):
+                        found += get_warnings_for_cidr(cidr, f"{at}.except[{position}]")
+        return found
+
+    def warnings_on_update(self, obj: Object, old: Object) -> Sequence[str]:
+        """Returns the same warnings as on create."""
+        del old
+        return self.warnings_on_create(obj)
+
 
 def validate_network_policy(spec: Object) -> list[FieldError]:
     """Validates the spec of a NetworkPolicy."""
     problems = validate_label_selector(spec.get("podSelector"), "spec.podSelector")
-    for direction, peers in (("ingress", "from"), ("egress", "to")):
+    for direction, peers in DIRECTIONS:
         for index, rule in enumerate(spec.get(direction) or ()):
             at = f"spec.{direction}[{index}]"
             for number, port in enumerate(rule.get("ports") or ()):
@@ -84,7 +104,7 @@ def _validate_port(entry: Object, path: str) -> list[FieldError]:
     problems += each(f"{path}.port", port, port_number(port))
     if end is not None:
         if end < port:
-            problems.append(invalid(at, end, "must be greater than or equal to `port`"))
+            problems.append(invalid(at, port, "must be greater than or equal to `port`"))
         problems += each(at, end, port_number(end))
     return problems
 

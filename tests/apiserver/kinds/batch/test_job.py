@@ -6,7 +6,8 @@ from typing import Any
 
 import pytest
 
-from kubesim.apiserver.kinds.batch.job import is_suspended_and_inactive, validate_job_spec, validate_job_spec_update
+from kubesim.apiserver.kinds.batch.job import is_suspended_and_inactive
+from kubesim.apiserver.kinds.batch.job_rules import validate_job_spec, validate_job_spec_update
 
 POD: dict[str, Any] = {
     "restartPolicy": "Never", "dnsPolicy": "Default",
@@ -28,10 +29,11 @@ def problems(pod: dict[str, Any] = POD, **spec: Any) -> list[str]:
     [
         ({"parallelism": -1}, "spec.parallelism: Invalid value: -1: must be greater than or equal to 0"),
         ({"completionMode": "Some"},
-         'spec.completionMode: Unsupported value: "Some": supported values: "Indexed", "NonIndexed"'),
+         'spec.completionMode: Unsupported value: "Some": supported values: "NonIndexed", "Indexed"'),
         ({"completionMode": "Indexed"}, "spec.completions: Required value: when completion mode is Indexed"),
         ({"backoffLimitPerIndex": 1}, "spec.backoffLimitPerIndex: Invalid value: 1: requires indexed completion mode"),
-        ({"maxFailedIndexes": 1}, "spec.backoffLimitPerIndex: Required value: when maxFailedIndexes is specified"),
+        ({"maxFailedIndexes": 1, "completionMode": "Indexed", "completions": 1},
+         "spec.backoffLimitPerIndex: Required value: when maxFailedIndexes is specified"),
         ({"podReplacementPolicy": "X"},
          'spec.podReplacementPolicy: Unsupported value: "X": supported values: "Failed", "TerminatingOrFailed"'),
         ({"podFailurePolicy": {"rules": [{**RULE, "onExitCodes": {**CODES, "values": [0]}}]}},
