@@ -9,6 +9,8 @@ from typing import TYPE_CHECKING
 import click
 
 from kubesim.cli.compare_runs import (
+    REAL,
+    SUFFIX,
     RealRuns,
     compared,
     connect,
@@ -59,11 +61,10 @@ def load_lessons(request: RealRuns) -> dict[str, Loaded]:
 
 def lesson_results(request: RealRuns, lessons: dict[str, Loaded], rules: Rules, directory: Path) -> list[LessonResult]:
     """Records both sides of each lesson in a subdirectory of `directory`, and compares them."""
-    from kubesim.cli.run import write_trace
     from kubesim.history.compare.lesson_results import LessonResult
 
     directories = {name: run_directories(directory / name) for name in lessons}
-    replayed = {} if request.recorded else replay_lessons(request, lessons)
+    replayed = {} if request.recorded else replay_lessons(request, lessons, directory)
     results = []
     for name, loaded in lessons.items():
         real, simulated = directories[name]
@@ -72,9 +73,6 @@ def lesson_results(request: RealRuns, lessons: dict[str, Loaded], rules: Rules, 
         elif replayed[name].skipped or replayed[name].error:
             results.append(LessonResult(name, skipped=replayed[name].skipped, problem=replayed[name].error))
             continue
-        else:
-            for number, recording in enumerate(replayed[name].recordings, 1):
-                write_trace(real / f"{number}.jsonl.gz", recording)
         try:
             simulate_beside(loaded, real, simulated)
             results.append(LessonResult(name, compared((str(real),), (str(simulated),), rules)))
@@ -83,15 +81,19 @@ def lesson_results(request: RealRuns, lessons: dict[str, Loaded], rules: Rules, 
     return results
 
 
-def replay_lessons(request: RealRuns, lessons: dict[str, Loaded]) -> dict[str, Replayed]:
+def replay_lessons(request: RealRuns, lessons: dict[str, Loaded], directory: Path) -> dict[str, Replayed]:
     """Replays the lessons on the real cluster."""
     from kubesim.cli.real_options import print_message, until_interrupted
+    from kubesim.cli.run import write_trace
     from kubesim.interop.realcluster.batch import Batch
 
     results: dict[str, Replayed] = {}
 
+    def save(name: str, run: int, recording: bytes) -> None:
+        write_trace(directory / name / REAL / f"{run}{SUFFIX}", recording)
+
     async def replay(sim: Simulation) -> int:
-        batch = Batch(sim, access, options, lessons, print_message)
+        batch = Batch(sim, access, options, lessons, print_message, save)
         await batch.run(parallel=request.parallel, runs=request.runs)
         results.update(batch.results)
         return 0

@@ -11,7 +11,7 @@ spec:
   replayable: true
   replay:
     standIns:
-      "example.com/shop:1": {image: "busybox:1.36", command: [sh, -c, "trap 'exit 0' TERM; sleep 3600 & wait"]}
+      "example.com/shop:1": {image: "busybox:1.36", command: [sh, -c, 'trap "exit 0" TERM; sleep 3600 & wait']}
   cluster:
     nodes: 1
   until: 2m

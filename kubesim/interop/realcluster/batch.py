@@ -35,9 +35,8 @@ class Demand(msgspec.Struct, frozen=True):
 
 
 class Replayed(msgspec.Struct):
-    """The recordings of one scenario, or why there are none."""
+    """Why a scenario has no recordings. Both fields are empty if it has."""
 
-    recordings: list[bytes] = []
     skipped: str = ""  # Why this cluster cannot run it.
     error: str = ""  # Why its replay was aborted.
 
@@ -58,17 +57,21 @@ def next_to_start(waiting: Sequence[Demand], running: Sequence[Demand], free_mil
 
 
 class Batch:
-    """The replays of several scenarios. `tell` receives the progress, and each message only once."""
+    """The replays of several scenarios. `tell` receives the progress, each message only once.
+
+    `save` receives each recording as soon as it is complete, with the name of its scenario and the number of the run.
+    """
 
     def __init__(
         self, sim: Simulation, access: Access, options: Options, scenarios: Mapping[str, Loaded],
-        tell: Callable[[str], None],
+        tell: Callable[[str], None], save: Callable[[str, int, bytes], None],
     ) -> None:  # fmt: skip
         self._sim = sim
         self._access = access
         self._options = options
         self._scenarios = scenarios
         self._print = tell
+        self._save = save
         self._told: set[str] = set()
         self._running: list[Demand] = []
         self._finished = asyncio.Event()
@@ -115,8 +118,8 @@ class Batch:
     async def _replay(self, demand: Demand, runs: int) -> None:
         result = self.results[demand.name]
         try:
-            for _ in range(runs):
-                result.recordings.append(await self._record(demand.name))
+            for run in range(1, runs + 1):
+                self._save(demand.name, run, await self._record(demand.name))
             self._print(f"{demand.name}: finished")
         except (RealClusterError, ScenarioError, NotReachedError) as error:
             result.error = str(error)

@@ -267,11 +267,16 @@ def test_a_batch_skips_aborts_and_records_each_scenario_separately(tmp_path: Pat
     async def main() -> None:
         async with playground(tmp_path) as here:
             scenarios = {name: here.scenario(head % spec) for name, spec in specs.items()}
-            batch = Batch(Simulation(3), here.access, here.options, scenarios, here.told.append)
+            saved: list[tuple[str, int, bytes]] = []
+            batch = Batch(
+                Simulation(3), here.access, here.options, scenarios, here.told.append, lambda *run: saved.append(run)
+            )
             await batch.run(parallel=2)
             assert batch.results["large"].skipped.startswith("needs 3 schedulable nodes, and the cluster has 2")
             assert 'pods "nothing" not found' in batch.results["rejected"].error
-            lines = list(decode_lines(batch.results["pulls"].recordings[0].splitlines()))
+            ((name, number, recording),) = saved
+            assert (name, number) == ("pulls", 1)
+            lines = list(decode_lines(recording.splitlines()))
             assert [node["images"] for node in lines[0]["meta"]["replay"]["nodes"]] == [["nginx"], ["nginx"]]
             assert {line["name"] for line in lines if line.get("kind") == "Pod"} == {"a"}
             assert here.told.index("pulling nginx before the clock starts") < next(
