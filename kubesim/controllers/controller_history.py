@@ -6,6 +6,9 @@ old revision.
 
 The name of a StatefulSet's revision is a hash of that patch as Go encodes it, so it is the same as on a real cluster. A
 DaemonSet uses the hash of `deployment/revision.py` instead.
+
+Left out: applying newer defaults to an old revision before comparing it, which matters only after a cluster upgrade.
+A conflict while renumbering a revision fails the sync, instead of being retried within it.
 Upstream: pkg/controller/history, and getPatch in pkg/controller/{statefulset,daemon}.
 """
 
@@ -25,7 +28,14 @@ from kubesim.api.views import ControllerRevision, StatefulSet
 from kubesim.client.client import Client
 from kubesim.client.informer import Informer
 from kubesim.controllers.deployment.revision import FNV_OFFSET, FNV_PRIME
-from kubesim.controllers.ownership import ORPHANS, ControllerRefManager, index_orphans, is_controlled_by, plan_claims
+from kubesim.controllers.ownership import (
+    Claims,
+    ControllerRefManager,
+    get_controlled,
+    get_orphans,
+    index_by_controller,
+    plan_claims,
+)
 from kubesim.controllers.workload_decisions import Decide, kind_and_name
 from kubesim.sim import Effect, Rule
 from kubesim.sim.chance import NAME_ALPHABET
@@ -105,35 +115,38 @@ class ControllerHistory:
         self._client = client
         self._revisions = revisions
         self._ref_manager = ControllerRefManager(client, decide, owners, CONTROLLER_REVISIONS)
-        index_orphans(revisions)
+        index_by_controller(revisions)
 
     async def claim(self, owner: Stored, selector: Selector) -> list[Stored]:
-        """Adopts orphaned revisions, and returns all revisions of the owner in order."""
-        owned = self._revisions.by_index("controller", owner.uid)
-        orphans = self._revisions.by_index(ORPHANS, owner.namespace)
-        orphans = [orphan for orphan in orphans if selector.matches(orphan.metadata.labels)] if orphans else []
-        if orphans and (deleted := owner.metadata.deletion_timestamp):
-            raise ConflictError(
-                f"can't adopt ControllerRevisions: {owner.namespace}/{owner.name} has just been deleted at {deleted}"
-            )
-        if orphans:
-            claims = plan_claims(owner, selector, (), orphans)
-            owned = (*owned, *await self._ref_manager.claim(owner, claims))
-        return sorted_revisions(owned)
+        """Adopts and releases revisions, as a DaemonSet does, and returns the owned ones in order."""
+        return sorted_revisions(await self._ref_manager.claim(owner, self._plan_claims(owner, selector)))
+
+    async def adopt_orphan_revisions(self, owner: Stored, selector: Selector) -> list[Stored]:
+        """Like `claim`, for a StatefulSet. It ignores an owned revision that no longer matches, but keeps owning it."""
+        deleted = owner.metadata.deletion_timestamp
+        orphans = get_orphans(self._revisions, owner.namespace)
+        if deleted and any(selector.matches(orphan.metadata.labels) for orphan in orphans):
+            raise ConflictError(f"can't adopt ControllerRevisions: {owner.key} has just been deleted at {deleted}")
+        claims = self._plan_claims(owner, selector)._replace(release=())
+        return sorted_revisions(await self._ref_manager.claim(owner, claims))
+
+    def _plan_claims(self, owner: Stored, selector: Selector) -> Claims:
+        owned = get_controlled(self._revisions, owner)
+        return plan_claims(owner, selector, owned, get_orphans(self._revisions, owner.namespace))
 
     async def create(self, owner: Stored, number: int, collisions: int) -> tuple[Stored, int]:
         """Creates the revision for a StatefulSet's current template. Returns it and the new collision count."""
-        labels = owner.view(StatefulSet).spec.template.metadata.labels
         patch = get_patch(owner.object)
+        # A collision changes only the name, not the label.
+        labels = {**owner.view(StatefulSet).spec.template.metadata.labels, HASH_LABEL: revision_hash(patch, collisions)}
         while True:
-            hash_ = revision_hash(patch, collisions)
-            name = f"{owner.name}-{hash_}"
-            revision = new_revision(owner.object, name, {**labels, HASH_LABEL: hash_}, patch, number)
+            name = f"{owner.name}-{revision_hash(patch, collisions)}"
+            revision = new_revision(owner.object, name, labels, patch, number)
             try:
                 return await self._client.create(CONTROLLER_REVISIONS, revision, owner.namespace), collisions
             except AlreadyExistsError:
                 existing = await self._client.get(CONTROLLER_REVISIONS, name, owner.namespace)
-                if data_of(existing) == patch and is_controlled_by(existing, owner):
+                if data_of(existing) == patch:
                     return existing, collisions
                 collisions += 1
 

@@ -2,6 +2,9 @@
 
 After each sync, the CronJob is requeued for its next scheduled time. A Job's name contains its scheduled time, so a
 repeated sync cannot create the same Job twice. `cron_job_schedule.py` calculates the times.
+
+Left out: the periodic resync of the informers, every 12 to 24 hours. On a real cluster it restarts a CronJob that has
+stopped because the name of its Job was taken. A Job is deleted with a precondition on its UID, which upstream omits.
 Upstream: pkg/controller/cronjob/cronjob_controllerv2.go.
 """
 
@@ -38,6 +41,7 @@ from kubesim.controllers.ownership import is_controlled_by, is_namespace_termina
 from kubesim.controllers.workload_decisions import BLOCKERS_MAX
 from kubesim.sim import Decision
 
+BY_CONTROLLER_NAME = "controller name"
 LATE_SECONDS = 5  # A run that starts later than this is explained as a missed one.
 ALREADY_ACTIVE = "Not starting job because prior execution is running and concurrency policy is Forbid"
 MANY_MISSED = "too many missed start times. Set or decrease .spec.startingDeadlineSeconds or check clock skew"
@@ -55,16 +59,16 @@ class CronJobController(Controller):
         self._cron_jobs = self.informers.of(CRON_JOBS)
         self._jobs = self.informers.of(JOBS)
         self._cron_jobs.add_handler(on_add=self.enqueue, on_update=self._update_cron_job, on_delete=self.enqueue)
-        self._jobs.add_handler(
-            on_add=self._job_changed, on_update=lambda _, new: self._job_changed(new), on_delete=self._job_changed
-        )
+        self._jobs.add_index(BY_CONTROLLER_NAME, _index_by_controller_name)
+        self._jobs.add_handler(on_add=self._job_changed, on_update=self._update_job, on_delete=self._job_changed)
 
     async def reconcile(self, key: str) -> None:
         """Syncs one CronJob: deletes old Jobs, updates `status.active`, and creates the Job that is due."""
         cron_job = self._cron_jobs.get(key)
         if cron_job is None:
             return
-        jobs = self._jobs.by_index("controller", cron_job.uid)
+        # Jobs are found by their controller's name, so those of a deleted CronJob of the same name count too.
+        jobs = self._jobs.by_index(BY_CONTROLLER_NAME, key)
         sync = _CronJobSync(self, cron_job, self._now())
         error: Exception | None = None
         try:
@@ -102,6 +106,10 @@ class CronJobController(Controller):
         if seconds is not None:
             self.queue.add_after(new.key, seconds)
 
+    def _update_job(self, old: Stored, new: Stored) -> None:
+        self._job_changed(old)  # The Job may have had another owner.
+        self._job_changed(new)
+
     def _job_changed(self, job: Stored) -> None:
         owner = resolve_controller_ref(self._cron_jobs, job.namespace, job.metadata.controller)
         if owner is not None:
@@ -109,6 +117,11 @@ class CronJobController(Controller):
 
     def _now(self) -> datetime:
         return datetime.fromtimestamp(self.sim.clock.unix_seconds(), UTC)
+
+
+def _index_by_controller_name(job: Stored) -> tuple[str, ...]:
+    controller = job.metadata.controller
+    return () if controller is None else (f"{job.namespace}/{controller.name}",)
 
 
 class _CronJobSync:
@@ -310,9 +323,6 @@ class _CronJobSync:
     async def _delete_job(self, job: Stored) -> bool:
         try:
             await self._client.delete(JOBS, job.name, job.namespace, propagation_policy="Background", uid=job.uid)
-        except NotFoundError:
-            self._delete_from_active_list(job.uid)  # The Job was already deleted, and the cache is stale.
-            return True
         except (ApiError, TransportError) as error:
             self._event("Warning", "FailedDelete", f"Deleted job: {error}")
             return False

@@ -147,5 +147,5 @@ def parse_time(timestamp: str) -> datetime:
 
 
 def format_rfc3339(moment: datetime) -> str:
-    """Formats a time as RFC 3339, with Z for UTC and an offset for other time zones."""
-    return moment.strftime("%Y-%m-%dT%H:%M:%SZ") if moment.tzinfo is UTC else moment.isoformat(timespec="seconds")
+    """Formats a time as RFC 3339, with Z for an offset of 0."""
+    return moment.isoformat(timespec="seconds").replace("+00:00", "Z")

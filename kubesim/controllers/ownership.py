@@ -8,13 +8,13 @@ Upstream: pkg/controller/controller_ref_manager.go.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from typing import NamedTuple
 
-from kubesim.api.errors import ApiError, InvalidError, NotFoundError
+from kubesim.api.errors import ApiError, InvalidError, NotFoundError, TransportError
 from kubesim.api.meta import owner_reference
-from kubesim.api.resources import Resource
+from kubesim.api.resources import STATEFUL_SETS, Resource
 from kubesim.api.selectors import Selector
 from kubesim.api.stored import Object, Stored
 from kubesim.api.views import OwnerReference
@@ -24,7 +24,8 @@ from kubesim.controllers.controller import RetryLaterError
 from kubesim.controllers.workload_decisions import Decide, kind_and_name
 from kubesim.sim import Effect, Rule
 
-ORPHANS = "orphans"  # Indexes the objects without a controller by namespace.
+BY_CONTROLLER = "controller reference"  # Indexes objects by namespace and controller, and orphans by namespace.
+SYNC_ERRORS = (ApiError, TransportError, RetryLaterError)  # The errors after which a sync is retried.
 
 
 class Claims(NamedTuple):
@@ -35,14 +36,27 @@ class Claims(NamedTuple):
     release: Sequence[Stored]
 
 
-def index_orphans(informer: Informer) -> None:
-    """Adds the ORPHANS index, unless another controller has already added it to the shared informer."""
-    if not informer.has_index(ORPHANS):
-        informer.add_index(ORPHANS, _index_orphan)
+def index_by_controller(informer: Informer) -> None:
+    """Adds the index for `get_controlled` and `get_orphans`, unless the shared informer already has it."""
+    if not informer.has_index(BY_CONTROLLER):
+        informer.add_index(BY_CONTROLLER, _controller_index_key)
 
 
-def _index_orphan(stored: Stored) -> tuple[str, ...]:
-    return () if stored.metadata.controller else (stored.namespace,)
+def _controller_index_key(stored: Stored) -> tuple[str]:
+    controller = stored.metadata.controller
+    if controller is None:
+        return (stored.namespace,)
+    return (f"{stored.namespace}/{controller.kind}/{controller.name}/{controller.uid}",)
+
+
+def get_controlled(informer: Informer, owner: Stored) -> Sequence[Stored]:
+    """Returns the objects in the owner's namespace whose controller reference has the owner's kind, name and UID."""
+    return informer.by_index(BY_CONTROLLER, f"{owner.namespace}/{owner.object['kind']}/{owner.name}/{owner.uid}")
+
+
+def get_orphans(informer: Informer, namespace: str) -> Sequence[Stored]:
+    """Returns the objects in a namespace that have no controller."""
+    return informer.by_index(BY_CONTROLLER, namespace)
 
 
 def is_controlled_by(stored: Stored, owner: Stored) -> bool:
@@ -98,31 +112,50 @@ def plan_claims(owner: Stored, selector: Selector, owned: Iterable[Stored], orph
 class ControllerRefManager:
     """Adopts and releases `dependents` by patching their owner references.
 
-    `finalizers` are added to an object on adoption and removed on release.
+    `finalizers` are added to an object on adoption and removed on release. `on_write` is called with the owner and
+    the patched object.
     """
 
     def __init__(
-        self, client: Client, decide: Decide, owners: Resource, dependents: Resource, *, finalizers: Sequence[str] = ()
+        self,
+        client: Client,
+        decide: Decide,
+        owners: Resource,
+        dependents: Resource,
+        *,
+        finalizers: Sequence[str] = (),
+        on_write: Callable[[Stored, Stored], None] | None = None,
     ) -> None:
         self._finalizers = finalizers
+        self._on_write = on_write
         self._client = client
         self._decide = decide
         self._owners = owners
         self._dependents = dependents
 
     async def claim(self, owner: Stored, claims: Claims) -> list[Stored]:
-        """Applies the claims, and returns the kept objects followed by the adopted ones."""
+        """Applies the claims, and returns the kept objects followed by the adopted ones.
+
+        A failed patch does not prevent the others. The first error is raised at the end.
+        """
         claimed = list(claims.keep)
+        errors: list[Exception] = []
+        for stored in claims.release:
+            try:
+                await self._release(owner, stored)
+            except SYNC_ERRORS as error:
+                errors.append(error)
         if claims.adopt:
             await self._check_can_adopt(owner)
         for orphan in claims.adopt:
-            with self._decide(orphan, ADOPTED(owner=kind_and_name(owner))):
-                adopted = await self._adopt(owner, orphan)
-            if adopted is not None:
-                claimed.append(adopted)
-        for stored in claims.release:
-            with self._decide(stored, RELEASED(owner=kind_and_name(owner))):
-                await self._release(owner, stored)
+            try:
+                claimed.append(await self._adopt(owner, orphan))
+            except NotFoundError:
+                continue  # The orphan was deleted in the meantime.
+            except SYNC_ERRORS as error:
+                errors.append(error)
+        if errors:
+            raise errors[0]
         return claimed
 
     async def _check_can_adopt(self, owner: Stored) -> None:
@@ -134,24 +167,28 @@ class ControllerRefManager:
         if deleted := fresh.metadata.deletion_timestamp:
             raise RetryLaterError(f"{key} has just been deleted at {deleted}")
 
-    async def _adopt(self, owner: Stored, orphan: Stored) -> Stored | None:
+    async def _adopt(self, owner: Stored, orphan: Stored) -> Stored:
         metadata: Object = {"ownerReferences": [owner_reference(owner.object)], "uid": orphan.uid}
         if self._finalizers:
             metadata["finalizers"] = list(self._finalizers)
-        patch = {"metadata": metadata}
-        try:
-            return await self._client.patch(self._dependents, orphan.name, patch, orphan.namespace)
-        except NotFoundError:
-            return None  # The orphan was deleted in the meantime.
+        with self._decide(orphan, ADOPTED(owner=kind_and_name(owner))):
+            return await self._patch(owner, orphan, metadata)
 
     async def _release(self, owner: Stored, stored: Stored) -> None:
         delete_directive = {"$patch": "delete", "uid": owner.uid}
         metadata: Object = {"uid": stored.uid, "ownerReferences": [delete_directive]}
         if self._finalizers:
             metadata["$deleteFromPrimitiveList/finalizers"] = list(self._finalizers)
-        patch = {"metadata": metadata}
-        with suppress(NotFoundError, InvalidError):  # The object was deleted or replaced in the meantime.
-            await self._client.patch(self._dependents, stored.name, patch, stored.namespace)
+        decision = RELEASED(owner=kind_and_name(owner), checks_name=self._owners is STATEFUL_SETS)
+        # The patch fails if the object was deleted or replaced in the meantime.
+        with suppress(NotFoundError, InvalidError), self._decide(stored, decision):
+            await self._patch(owner, stored, metadata)
+
+    async def _patch(self, owner: Stored, stored: Stored, metadata: Object) -> Stored:
+        patched = await self._client.patch(self._dependents, stored.name, {"metadata": metadata}, stored.namespace)
+        if self._on_write is not None:
+            self._on_write(owner, patched)
+        return patched
 
 
 ADOPTED = Rule(
@@ -167,8 +204,9 @@ RELEASED = Rule(
     "ownership.released",
     Effect.ACTS,
     brief="the labels no longer match: {owner} releases it",
-    text="{owner} released {kind} {name}, because its labels no longer matched the selector. A released {kind} is not "
-    "deleted, but no longer counts for {owner}.",
+    text="{owner} released {kind} {name}, because its labels no longer matched the selector{checks_name:? or its name "
+    "was not the StatefulSet's name and an ordinal|}. A released {kind} is not deleted, but no longer counts for "
+    "{owner}.",
     remedy="Restore the labels, and {owner} adopts the {kind} again.",
     controlled_by="metadata.labels, the owner's spec.selector",
 )

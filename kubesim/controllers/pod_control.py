@@ -1,12 +1,13 @@
 """Creates and deletes Pods on behalf of their owner, and records Events on the owner.
 
+Left out: parallel requests. The Pods of a batch are created or deleted one after the other.
 Upstream: RealPodControl in pkg/controller/controller_utils.go, and slowStartBatch in pkg/controller/replicaset.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from typing import Any
+from typing import Any, NamedTuple
 
 from kubesim.api.errors import ApiError, NotFoundError, TransportError
 from kubesim.api.meta import owner_reference
@@ -16,11 +17,19 @@ from kubesim.client.client import Client
 from kubesim.client.events import EventRecorder
 from kubesim.client.informer import Informer
 from kubesim.controllers.consistency import ConsistencyStore
+from kubesim.controllers.controller import RetryLaterError
 from kubesim.controllers.expectations import Expectations
-from kubesim.controllers.ownership import is_namespace_terminating
+from kubesim.controllers.ownership import SYNC_ERRORS, is_namespace_terminating
 from kubesim.controllers.workload_decisions import Decide, Victim
 
 SLOW_START_INITIAL_BATCH = 1
+
+
+class Creations(NamedTuple):
+    """The number of Pods that were requested without an error, and the first error."""
+
+    pods: int
+    error: Exception | None
 
 
 class PodControl:
@@ -42,8 +51,8 @@ class PodControl:
         self._consistency = consistency
         self._expectations = expectations
 
-    async def create_pods(self, owner: Stored, pods: Sequence[Object]) -> Exception | None:
-        """Creates Pods in batches of 1, 2, 4 and so on, and returns the first error.
+    async def create_pods(self, owner: Stored, pods: Sequence[Object]) -> Creations:
+        """Creates Pods in batches of 1, 2, 4 and so on.
 
         This slow start stops after the first batch with a failure, so that an exhausted quota does not cause hundreds
         of rejected requests. The caller must have set the expectations.
@@ -54,7 +63,7 @@ class PodControl:
             for pod in pods[tried : tried + batch]:
                 try:
                     await self.create(owner, pod)
-                except (ApiError, TransportError) as error:
+                except SYNC_ERRORS as error:
                     if not is_namespace_terminating(error):
                         failed += 1
                         first_error = first_error or error
@@ -63,7 +72,7 @@ class PodControl:
                 break
         # Pods that failed or were skipped will never appear in the cache, so stop expecting them.
         self._expectations.creation_observed(owner.key, len(pods) - tried + failed)
-        return first_error
+        return Creations(tried - failed, first_error)
 
     async def delete_pods(self, owner: Stored, victims: Sequence[Victim]) -> Exception | None:
         """Deletes Pods and returns the first error. The caller must have set the expectations."""
@@ -72,7 +81,7 @@ class PodControl:
             try:
                 with self._decide(pod, decision):
                     await self.delete(owner, pod)
-            except (ApiError, TransportError) as error:
+            except SYNC_ERRORS as error:
                 self._expectations.deletion_observed(owner.key, pod.key)
                 if not isinstance(error, NotFoundError):
                     first_error = first_error or error
@@ -80,27 +89,27 @@ class PodControl:
 
     async def create(self, owner: Stored, pod: Object) -> Stored:
         """Creates one Pod."""
+        if not pod["metadata"].get("labels"):
+            raise RetryLaterError("unable to create pods, no labels")
         try:
             created = await self._client.create(PODS, pod, owner.namespace)
         except (ApiError, TransportError) as error:
             if not is_namespace_terminating(error):
                 self._recorder.event(owner, "Warning", "FailedCreate", f"Error creating: {error}")
             raise
-        self._consistency.wrote_at(owner.key, self._pods, created.revision)
+        self.record_write(owner, created)
         self._recorder.event(owner, "Normal", "SuccessfulCreate", f"Created pod: {created.name}")
         return created
 
     async def delete(self, owner: Stored, pod: Stored) -> None:
         """Deletes one Pod, with the grace period from its spec."""
         try:
-            remaining = await self._client.delete(PODS, pod.name, pod.namespace)
+            await self._client.delete(PODS, pod.name, pod.namespace)
         except NotFoundError:
             raise
         except (ApiError, TransportError) as error:
             self._recorder.event(owner, "Warning", "FailedDelete", f"Error deleting: {error}")
-            raise
-        if remaining is not None:
-            self._consistency.wrote_at(owner.key, self._pods, remaining.revision)
+            raise RetryLaterError(f"unable to delete pods: {error}") from error
         self._recorder.event(owner, "Normal", "SuccessfulDelete", f"Deleted pod: {pod.name}")
 
     async def patch(self, owner_key: str, pod: Stored, patch: Object) -> None:
@@ -110,6 +119,13 @@ class PodControl:
         except NotFoundError:
             return
         self._consistency.wrote_at(owner_key, self._pods, patched.revision)
+
+    def record_write(self, owner: Stored, pod: Stored) -> None:
+        """Delays the owner's next sync until the cache contains this version of the Pod.
+
+        Deletions are not recorded, because upstream's client does not return a deleted object.
+        """
+        self._consistency.wrote_at(owner.key, self._pods, pod.revision)
 
 
 def slow_start_batches(count: int) -> Iterator[int]:

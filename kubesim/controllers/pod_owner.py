@@ -5,6 +5,8 @@ controller reference changes, both the old and the new owner are enqueued. An or
 enqueues every owner whose selector matches it, so that one of them adopts it.
 
 Deployments own Pods only through ReplicaSets, and Jobs track theirs with a finalizer, so neither uses this class.
+Left out: the periodic resync of the informers, every 12 to 24 hours. A StatefulSet's status update is retried like a
+ReplicaSet's, once, where upstream tries five times.
 Upstream: addPod, updatePod and deletePod in pkg/controller/{replicaset,daemon,statefulset}.
 """
 
@@ -21,16 +23,21 @@ from kubesim.api.views import DaemonSetSpec, Pod, ReplicaSetSpec, StatefulSetSpe
 from kubesim.controllers.consistency import ConsistencyStore
 from kubesim.controllers.controller import Controller, ControllerContext
 from kubesim.controllers.expectations import Expectations
-from kubesim.controllers.ownership import index_orphans, is_same_controller, resolve_controller_ref
+from kubesim.controllers.ownership import (
+    ControllerRefManager,
+    index_by_controller,
+    is_same_controller,
+    resolve_controller_ref,
+)
+from kubesim.controllers.pod_control import PodControl
 from kubesim.controllers.pods import is_pod_ready
-
-SKEW_SECONDS = 1  # Timestamps have a resolution of one second, so requeue one second late.
 
 
 class PodOwnerController(Controller):
     """A controller for a `resource` whose objects own Pods. The queue holds the keys of these owners."""
 
     resource: ClassVar[Resource]
+    availability_skew_seconds: ClassVar[int] = 0  # Added to minReadySeconds when a Pod becomes ready.
 
     def __init__(self, context: ControllerContext) -> None:
         super().__init__(context)
@@ -38,7 +45,13 @@ class PodOwnerController(Controller):
         self.pods = self.informers.of(PODS)
         self.expectations = Expectations(self.sim.clock.now)
         self.consistency = ConsistencyStore()
-        index_orphans(self.pods)
+        self.pod_control = PodControl(
+            self.client, self.decide, self.recorder, self.pods, self.consistency, self.expectations
+        )
+        self.ref_manager = ControllerRefManager(
+            self.client, self.decide, self.resource, PODS, on_write=self.pod_control.record_write
+        )
+        index_by_controller(self.pods)
         self.pods.add_handler(on_add=self._add_pod, on_update=self._update_pod, on_delete=self._delete_pod)
 
     def subject_of(self, key: str) -> str:
@@ -70,7 +83,7 @@ class PodOwnerController(Controller):
             return
         reference = pod.metadata.controller
         if reference is None:
-            self._enqueue_matching_owners(pod)
+            self.enqueue_matching_owners(pod)
             return
         owner = resolve_controller_ref(self.sets, pod.namespace, reference)
         if owner is not None:
@@ -80,13 +93,6 @@ class PodOwnerController(Controller):
     def _update_pod(self, old: Stored, new: Stored) -> None:
         if not len(self.sets):
             return  # Fast path: four controllers receive every Pod event, and most have no objects.
-        labels_changed = old.metadata.labels != new.metadata.labels
-        if new.metadata.deletion_timestamp:
-            # A terminating Pod no longer counts as a replica, so it can be replaced during its grace period.
-            self._delete_pod(new)
-            if labels_changed:
-                self._delete_pod(old)
-            return
         old_reference = old.metadata.controller
         reference = new.metadata.controller
         controller_changed = not is_same_controller(old_reference, reference)
@@ -95,9 +101,15 @@ class PodOwnerController(Controller):
             and (old_owner := resolve_controller_ref(self.sets, old.namespace, old_reference)) is not None
         ):
             self.enqueue(old_owner)
+        if new.metadata.deletion_timestamp:
+            # A terminating Pod no longer counts as a replica, so it can be replaced during its grace period.
+            self._delete_pod(new)
+            if controller_changed:
+                self._delete_pod(old)
+            return
         if reference is None:
-            if labels_changed or controller_changed:
-                self._enqueue_matching_owners(new)
+            if controller_changed or old.metadata.labels != new.metadata.labels:
+                self.enqueue_matching_owners(new)
             return
         owner = resolve_controller_ref(self.sets, new.namespace, reference)
         if owner is None:
@@ -106,7 +118,7 @@ class PodOwnerController(Controller):
         min_ready_seconds = self.spec_of(owner).min_ready_seconds
         if min_ready_seconds > 0 and is_pod_ready(new.view(Pod)) and not is_pod_ready(old.view(Pod)):
             # No event is sent when a ready Pod becomes available, so schedule a sync for that moment.
-            self.queue.add_after(owner.key, min_ready_seconds + SKEW_SECONDS)
+            self.queue.add_after(owner.key, min_ready_seconds + self.availability_skew_seconds)
 
     def _delete_pod(self, pod: Stored) -> None:
         owner = resolve_controller_ref(self.sets, pod.namespace, pod.metadata.controller)
@@ -114,7 +126,10 @@ class PodOwnerController(Controller):
             self.expectations.deletion_observed(owner.key, pod.key)
             self.enqueue(owner)
 
-    def _enqueue_matching_owners(self, orphan: Stored) -> None:
+    def enqueue_matching_owners(self, orphan: Stored) -> None:
+        """Enqueues the owners that could adopt an object."""
+        if not orphan.metadata.labels:
+            return
         for owner in self.sets.list(orphan.namespace):
             if self.selector_of(owner).matches(orphan.metadata.labels):
                 self.enqueue(owner)

@@ -1,4 +1,4 @@
-"""Chooses the Pods to delete when a ReplicaSet scales down.
+"""Chooses the Pods to delete when a ReplicaSet or a Job scales down.
 
 The first rule that distinguishes two Pods decides. The controller prefers to delete the Pod that:
 
@@ -8,30 +8,34 @@ The first rule that distinguishes two Pods decides. The controller prefers to de
 4. has the lower pod-deletion-cost annotation,
 5. shares its node with more related Pods,
 6. has been ready for a shorter time,
-7. has more container restarts,
+7. has more restarts of a regular container, or else of a sidecar,
 8. was created later.
 
 Times are compared on a base-2 logarithmic scale, and the UID breaks ties. Always deleting the newest Pod would empty
 the node that joined last. As upstream, the comparison is not transitive when some ready times are equal and others only
 similar. Sorting by UID first keeps the result deterministic.
-Upstream: ActivePodsWithRanks in pkg/controller/controller_utils.go.
+
+A Job uses a simpler order, without rules 4 and 5 and with exact times.
+Upstream: ActivePodsWithRanks and ActivePods in pkg/controller/controller_utils.go.
 """
 
 from __future__ import annotations
 
 import math
+import re
 from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
 from functools import cmp_to_key
 from typing import Any, NamedTuple
 
 from kubesim.api.stored import Stored
-from kubesim.api.views import Pod
-from kubesim.controllers.pods import get_pod_ready_condition, is_pod_active
+from kubesim.api.views import ContainerStatus, Pod
+from kubesim.controllers.pods import get_pod_ready_condition, is_pod_active, sidecar_statuses
 from kubesim.controllers.workload_decisions import Victim
-from kubesim.sim import NANOSECONDS_PER_SECOND, Effect, Rule, parse_timestamp
+from kubesim.sim import NANOSECONDS_PER_SECOND, Decision, Effect, Rule, parse_timestamp
 
 DELETION_COST_ANNOTATION = "controller.kubernetes.io/pod-deletion-cost"
+DELETION_COST_FORMAT = re.compile("0|[1-9][0-9]*|-[0-9]+")
 PHASE_ORDER = {"Pending": 0, "Unknown": 1, "Running": 2}
 
 
@@ -39,8 +43,8 @@ class Candidate(NamedTuple):
     """The properties of a Pod that the ranking compares. The Pod with the lower `rank` is deleted first."""
 
     rank: tuple[bool, int, bool, int, int]  # Rules 1 to 5.
-    ready_since: float | None
-    restarts: int
+    ready_since: float | None  # Infinite if the Ready condition has no time, so that the Pod counts as the newest.
+    restarts: tuple[int, int]  # The maximum of the regular containers, and that of the sidecars.
     created: float
     uid: str
 
@@ -71,6 +75,34 @@ def get_pods_to_delete(
     return victims
 
 
+def get_job_pods_to_delete(pods: Sequence[Stored], count: int, *, owner: str, desired: int) -> list[Victim]:
+    """Selects `count` Pods of a Job to delete, in the order of `sort_active_pods`."""
+    surplus: dict[str, Any] = {"owner": owner, "actual": len(pods), "desired": desired}
+    if count >= len(pods):
+        return [Victim(pod, ALL_PODS(**surplus)) for pod in pods]
+    ranked = sort_active_pods(pods)
+    return [Victim(pod, _decide_job_victim(pod, ranked[count], surplus)) for pod in ranked[:count]]
+
+
+def sort_active_pods(pods: Iterable[Stored]) -> list[Stored]:
+    """Sorts the Pods of a Job so that the one with the least progress comes first."""
+    return sorted(pods, key=_active_pods_key)
+
+
+def _active_pods_key(stored: Stored) -> tuple[float, ...]:
+    """Returns one number for each of ACTIVE_PODS_RULES."""
+    pod = _make_candidate(stored.view(Pod), Counter())
+    regular, sidecar = pod.restarts
+    return (*pod.rank[:3], -(pod.ready_since or 0), -regular, -sidecar, -pod.created)
+
+
+def _decide_job_victim(victim: Stored, kept: Stored, surplus: dict[str, Any]) -> Decision:
+    criteria = zip(ACTIVE_PODS_RULES, _active_pods_key(victim), _active_pods_key(kept), strict=True)
+    rule = next((rule for rule, mine, other in criteria if mine != other), JOB_TIE)
+    values = _compared_values(rule, *(_make_candidate(pod.view(Pod), Counter()) for pod in (victim, kept)))
+    return rule(kept=kept.name, **surplus, **values)
+
+
 def _compared_values(rule: Rule, victim: Candidate, survivor: Candidate) -> dict[str, Any]:
     """Returns the numbers that a rule compared, if its criterion is a number."""
     if rule is DELETION_COST:
@@ -78,7 +110,9 @@ def _compared_values(rule: Rule, victim: Candidate, survivor: Candidate) -> dict
     if rule is CROWDED_NODE:
         return {"on_node": -victim.rank[4], "kept_on_node": -survivor.rank[4]}
     if rule is MORE_RESTARTS:
-        return {"restarts": victim.restarts, "kept_restarts": survivor.restarts}
+        counts = zip(victim.restarts, survivor.restarts, strict=True)
+        restarts, kept_restarts = next(pair for pair in counts if pair[0] != pair[1])
+        return {"restarts": restarts, "kept_restarts": kept_restarts}
     return {}
 
 
@@ -93,16 +127,21 @@ def _make_candidate(pod: Pod, siblings: Counter[str]) -> Candidate:
         deletion_cost(pod),
         -siblings[pod.spec.node_name],
     )
-    ready_since = parse_timestamp(ready.last_transition_time) if ready is not None and is_ready else None
-    restarts = max((status.restart_count for status in pod.status.container_statuses), default=0)
+    ready_since = None
+    if ready is not None and is_ready:
+        ready_since = parse_timestamp(ready.last_transition_time) if ready.last_transition_time else math.inf
+    restarts = (_max_restarts(pod.status.container_statuses), _max_restarts(sidecar_statuses(pod)))
     return Candidate(rank, ready_since, restarts, parse_timestamp(pod.metadata.creation_timestamp), pod.metadata.uid)
+
+
+def _max_restarts(statuses: Iterable[ContainerStatus]) -> int:
+    return max((status.restart_count for status in statuses), default=0)
 
 
 def deletion_cost(pod: Pod) -> int:
     """Returns the pod-deletion-cost annotation, or 0 if it is missing or not a 32-bit integer."""
     text = pod.metadata.annotations.get(DELETION_COST_ANNOTATION, "0")
-    digits = text[1:] if text.startswith("-") else text
-    if not digits.isascii() or not digits.isdigit() or (len(digits) > 1 and digits.startswith("0")):
+    if not DELETION_COST_FORMAT.fullmatch(text):
         return 0
     cost = int(text)
     return cost if -(2**31) <= cost < 2**31 else 0
@@ -123,7 +162,7 @@ def _compare_by_rule(first: Candidate, second: Candidate, now: float) -> tuple[i
         order = age_bucket(first.ready_since, now) - age_bucket(second.ready_since, now)
         return (order, READY_FOR_LESS_TIME) if order else (by_uid, TIE)
     if first.restarts != second.restarts:
-        return second.restarts - first.restarts, MORE_RESTARTS
+        return -1 if first.restarts > second.restarts else 1, MORE_RESTARTS
     order = age_bucket(first.created, now) - age_bucket(second.created, now)
     return (order, NEWER) if order else (by_uid, TIE)
 
@@ -135,13 +174,13 @@ def age_bucket(since: float, now: float) -> int:
 
 
 SELECTED = "{owner} had {actual:#active Pod} and needed {desired}. Its controller selected Pod {name} for deletion"
-COST_FIELD = "the annotation controller.kubernetes.io/pod-deletion-cost"
+COST_FIELD = "the annotation controller.kubernetes.io/pod-deletion-cost, except for the Pods of a Job"
 ALL_PODS = Rule(
     "pod-ranking.all",
     Effect.ACTS,
     brief="{owner} needs no Pods",
     text=SELECTED + ".",
-    controlled_by="the owner's spec.replicas",
+    controlled_by="the owner's spec.replicas, or a Job's spec.parallelism",
 )
 UNSCHEDULED = Rule(
     "pod-ranking.unscheduled",
@@ -205,4 +244,11 @@ TIE = Rule(
     + " because the UID broke a tie with Pods such as {kept}. Ages of the same order of magnitude count as equal.",
     controlled_by=COST_FIELD,
 )
+JOB_TIE = Rule(
+    "pod-ranking.job-tie",
+    Effect.ACTS,
+    brief="selected for scale-down: equal rank",
+    text=SELECTED + ". It ranked equally with Pod {kept}, so the choice was arbitrary.",
+)
+ACTIVE_PODS_RULES = (UNSCHEDULED, EARLIER_PHASE, NOT_READY, READY_FOR_LESS_TIME, MORE_RESTARTS, MORE_RESTARTS, NEWER)
 RANK_RULES = (UNSCHEDULED, EARLIER_PHASE, NOT_READY, DELETION_COST, CROWDED_NODE)  # As in `Candidate.rank`.

@@ -9,7 +9,7 @@ from collections.abc import Iterable
 
 from kubesim.api.resources import PODS
 from kubesim.api.stored import Stored
-from kubesim.api.views import Pod, PodCondition
+from kubesim.api.views import ContainerStatus, Pod, PodCondition
 from kubesim.client.informer import Informer, Informers
 from kubesim.sim import parse_timestamp
 
@@ -41,6 +41,12 @@ def is_pod_ready(pod: Pod) -> bool:
     """Whether the Pod's Ready condition is True."""
     condition = get_pod_ready_condition(pod)
     return condition is not None and condition.status == "True"
+
+
+def sidecar_statuses(pod: Pod) -> list[ContainerStatus]:
+    """Returns the statuses of the sidecars: the init containers with the restart policy Always."""
+    sidecars = [container.name for container in pod.spec.init_containers if container.restart_policy == "Always"]
+    return [status for status in pod.status.init_container_statuses if status.name in sidecars]
 
 
 def seconds_until_available(pod: Pod, min_ready_seconds: int, now: float) -> float | None:

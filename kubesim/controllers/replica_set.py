@@ -11,21 +11,21 @@ Upstream: pkg/controller/replicaset/replica_set.go.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from typing import ClassVar
 
 import msgspec
 
 from kubesim.api.meta import field
-from kubesim.api.resources import PODS, REPLICA_SETS
+from kubesim.api.resources import REPLICA_SETS
 from kubesim.api.selectors import Selector
 from kubesim.api.stored import Stored
-from kubesim.api.views import ReplicaSet, ReplicaSetSpec, deref
+from kubesim.api.views import LabelSelector, ReplicaSet, ReplicaSetSpec, deref
 from kubesim.controllers.controller import ControllerContext
 from kubesim.controllers.expectations import EXPECTATIONS_BRIEF, EXPECTATIONS_REMEDY, EXPECTATIONS_TEXT
 from kubesim.controllers.oversized import creations_allowed, wait_if_oversized
-from kubesim.controllers.ownership import ORPHANS, ControllerRefManager, plan_claims
-from kubesim.controllers.pod_control import PodControl, get_pod_from_template
+from kubesim.controllers.ownership import get_controlled, get_orphans, plan_claims
+from kubesim.controllers.pod_control import get_pod_from_template
 from kubesim.controllers.pod_owner import PodOwnerController
 from kubesim.controllers.pod_ranking import get_pods_to_delete
 from kubesim.controllers.replica_cache import Replica, SelectorCache, classify_owned_pods
@@ -53,10 +53,6 @@ class ReplicaSetController(PodOwnerController):
 
     def __init__(self, context: ControllerContext) -> None:
         super().__init__(context)
-        self.pod_control = PodControl(
-            self.client, self.decide, self.recorder, self.pods, self.consistency, self.expectations
-        )
-        self._ref_manager = ControllerRefManager(self.client, self.decide, self.resource, PODS)
         self._selectors = SelectorCache(super().selector_of)
         self.sets.add_handler(
             on_add=self.enqueue, on_update=self._update_replica_set, on_delete=self._delete_replica_set
@@ -93,12 +89,12 @@ class ReplicaSetController(PodOwnerController):
     async def _claim_pods(self, owner: Stored) -> tuple[list[Stored], int]:
         """Adopts and releases Pods. Returns the active Pods of the ReplicaSet and the number of terminating ones."""
         selector = self.selector_of(owner)
-        active, terminating, all_match = classify_owned_pods(self.pods.by_index("controller", owner.uid), selector)
-        orphans = [pod for pod in self.pods.by_index(ORPHANS, owner.namespace) if pod.derived(Replica).is_active]
+        active, terminating, all_match = classify_owned_pods(get_controlled(self.pods, owner), selector)
+        orphans = [pod for pod in get_orphans(self.pods, owner.namespace) if pod.derived(Replica).is_active]
         if all_match and not orphans:
             return active, terminating  # There is nothing to release or adopt.
         claims = plan_claims(owner, selector, active, orphans)
-        return await self._ref_manager.claim(owner, claims), terminating
+        return await self.ref_manager.claim(owner, claims), terminating
 
     async def _manage_replicas(self, owner: Stored, active: Sequence[Stored]) -> Exception | None:
         """Creates or deletes Pods to reach the desired number, and returns the first error."""
@@ -110,18 +106,25 @@ class ReplicaSetController(PodOwnerController):
         with self.decide(owner, plan.decision):
             if plan.create:
                 self.expectations.expect_creations(owner.key, plan.create)
-                return await self.pod_control.create_pods(owner, [get_pod_from_template(owner.object)] * plan.create)
+                pods = [get_pod_from_template(owner.object)] * plan.create
+                return (await self.pod_control.create_pods(owner, pods)).error
             if plan.delete:
                 self.expectations.expect_deletions(owner.key, [victim.pod.key for victim in plan.delete])
                 return await self.pod_control.delete_pods(owner, plan.delete)
         return None
 
-    def _get_indirectly_related_pods(self, owner: Stored) -> Iterator[Stored]:
-        """Yields the Pods of all ReplicaSets of the same Deployment, so that a scale-down keeps them spread out."""
+    def _get_indirectly_related_pods(self, owner: Stored) -> Iterable[Stored]:
+        """Returns the Pods that any ReplicaSet of the same Deployment selects, whether it owns them or not."""
         controller = owner.metadata.controller
         siblings = self.sets.by_index("controller", controller.uid) if controller else ()
+        related: dict[str, Stored] = {}
         for sibling in siblings:
-            yield from self.pods.by_index("controller", sibling.uid)
+            selector = self.selector_of(sibling)
+            required = deref(self.spec_of(sibling).selector, LabelSelector()).match_labels
+            for pod in self.pods.labelled(sibling.namespace, required):
+                if selector.matches(pod.metadata.labels):
+                    related[pod.uid] = pod
+        return related.values()
 
     async def _throttle(self, desired: int, actual: int) -> None:
         """Paces the syncs of a large ReplicaSet, because simulated requests take no time."""

@@ -2,6 +2,9 @@
 
 It reuses the ReplicaSet controller, as upstream does. There are two differences: the selector is a plain map of labels,
 and the status does not count terminating Pods.
+
+Left out: upstream syncs a ReplicationController even from a cache that is older than its own last write. Here it waits
+for the cache, like a ReplicaSet.
 Upstream: pkg/controller/replication.
 """
 

@@ -2,6 +2,9 @@
 
 Before deleting a Job, it rereads it from the API server, because a user may have extended the TTL. The garbage
 collector deletes the Job's Pods.
+
+Left out: upstream's retries for a Job whose final condition has no time. That Job is kept there too. The deletion has
+a precondition on the resourceVersion, while upstream checks only the UID.
 Upstream: pkg/controller/ttlafterfinished.
 """
 
@@ -63,7 +66,7 @@ class TTLAfterFinishedController(Controller):
                 self.decide(job, WAITING(ttl_seconds=job.view(Job).spec.ttl_seconds_after_finished, wait_seconds=left))
         elif job.metadata.deletion_timestamp:
             self.sim.decisions.resolve(self.client.name, job, BEING_DELETED())
-        elif finished_condition(job) is not None:
+        elif finished_condition(job) is not None and job.view(Job).spec.ttl_seconds_after_finished is None:
             self.decide(job, NO_TTL())
 
     def _seconds_left(self, job: Stored) -> float | None:
@@ -71,6 +74,8 @@ class TTLAfterFinishedController(Controller):
         seconds = job.view(Job).spec.ttl_seconds_after_finished
         finished = finished_condition(job)
         if seconds is None or finished is None or job.metadata.deletion_timestamp:
+            return None
+        if not finished.last_transition_time:
             return None
         return seconds - self.sim.clock.since(finished.last_transition_time)
 

@@ -121,7 +121,19 @@ def test_when_all_must_go_nobody_is_ranked() -> None:
 
 
 @pytest.mark.parametrize(
-    ("text", "cost"), [("7", 7), ("-7", -7), ("", 0), ("007", 0), ("+7", 0), ("x", 0), ("2147483648", 0)]
+    ("text", "cost"),
+    [
+        ("7", 7),
+        ("-7", -7),
+        ("", 0),
+        ("007", 0),
+        ("-007", -7),
+        ("-2147483648", -(2**31)),
+        ("2147483647", 2**31 - 1),
+        ("+7", 0),
+        ("x", 0),
+        ("2147483648", 0),
+    ],
 )
 def test_a_deletion_cost_must_be_a_plain_number_of_32_bits(text: str, cost: int) -> None:
     """Teaches: a malformed annotation counts as none."""
@@ -139,7 +151,7 @@ candidates = st.builds(
     Candidate,
     st.tuples(st.booleans(), st.integers(0, 2), st.booleans(), st.integers(-1, 1), st.integers(-2, 0)),
     st.sampled_from([None, NOW - 3600, NOW - 3500, NOW - 10]),
-    st.integers(0, 2),
+    st.tuples(st.integers(0, 2), st.integers(0, 1)),
     st.sampled_from([NOW - 3600, NOW - 3500, NOW - 10]),
     st.uuids().map(str),
 )
@@ -166,6 +178,6 @@ def test_the_ranking_is_an_order_when_ready_times_are_equal(three: list[Candidat
 @given(st.permutations(range(6)), st.lists(candidates, min_size=6, max_size=6, unique_by=lambda one: one.uid))
 def test_the_order_of_the_cache_does_not_decide(shuffled: list[int], six: list[Candidate]) -> None:
     """Teaches: two controllers with the same Pods choose the same ones."""
-    pods = [pod(one.uid, cost=str(one.rank[3]), restarts=one.restarts) for one in six]
+    pods = [pod(one.uid, cost=str(one.rank[3]), restarts=one.restarts[0]) for one in six]
     again = [pods[index] for index in shuffled]
     assert pods_to_delete(pods, 3, pods, NOW) == pods_to_delete(again, 3, again, NOW)

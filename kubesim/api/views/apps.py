@@ -198,6 +198,7 @@ class DaemonSetStatus(View, frozen=True):
 
     collision_count: int | None = None
     number_misscheduled: int = 0
+    observed_generation: int = 0
 
 
 class DaemonSet(ApiObject, frozen=True):

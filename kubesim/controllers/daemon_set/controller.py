@@ -3,7 +3,8 @@
 The desired state is not a number but a list of nodes, so the controller also watches nodes. `nodes.py` decides which
 nodes are eligible, and `plan.py` decides which Pods to create and delete.
 
-Left out: relabeling Pods when two revisions of the same template are merged.
+Left out: upstream's separate queue for node events, which are handled directly here. Expected deletions are tracked by
+Pod, not as a count, and a terminating Pod is not deleted again.
 Upstream: daemon_controller.go and update.go in pkg/controller/daemon.
 """
 
@@ -13,8 +14,7 @@ from collections.abc import Sequence
 
 import msgspec
 
-from kubesim.api.resources import CONTROLLER_REVISIONS, DAEMON_SETS, NODES, PODS
-from kubesim.api.selectors import Selector
+from kubesim.api.resources import CONTROLLER_REVISIONS, DAEMON_SETS, NODES
 from kubesim.api.services import CONTROLLER_REVISION_HASH
 from kubesim.api.stored import Object, Stored
 from kubesim.api.views import DaemonSet, DaemonSetSpec, Node, Pod
@@ -28,8 +28,14 @@ from kubesim.controllers.daemon_set.nodes import (
     node_should_run_daemon_pod,
 )
 from kubesim.controllers.daemon_set.waiting import decide_eligibility, decide_without_step
-from kubesim.controllers.ownership import ORPHANS, ControllerRefManager, plan_claims
-from kubesim.controllers.pod_control import PodControl
+from kubesim.controllers.ownership import (
+    SYNC_ERRORS,
+    get_controlled,
+    get_orphans,
+    is_same_controller,
+    plan_claims,
+    resolve_controller_ref,
+)
 from kubesim.controllers.pod_owner import PodOwnerController
 from kubesim.controllers.pods import NODE_INDEX, pods_by_node
 
@@ -53,21 +59,22 @@ class DaemonSetController(PodOwnerController):
     event_source = "daemonset-controller"
     workers = 2
     resource = DAEMON_SETS
+    availability_skew_seconds = 1
 
     def __init__(self, context: ControllerContext) -> None:
         super().__init__(context)
         self.nodes = self.informers.of(NODES)
         pods_by_node(self.informers)
-        self.pod_control = PodControl(
-            self.client, self.decide, self.recorder, self.pods, self.consistency, self.expectations
-        )
-        self._ref_manager = ControllerRefManager(self.client, self.decide, DAEMON_SETS, PODS)
-        self._history = DaemonHistory(self.client, self.decide, self.informers.of(CONTROLLER_REVISIONS))
-        self._failed_pods: dict[tuple[str, int, str], FailedPodsBackoff] = {}  # By uid, generation and node.
+        revisions = self.informers.of(CONTROLLER_REVISIONS)
+        self._history = DaemonHistory(self.client, self.decide, revisions, self._claim_pods)
+        self._failed_pods: dict[tuple[str, int, str], FailedPodsBackoff] = {}  # By uid, observed generation, node.
         self.sets.add_handler(
             on_add=self.enqueue, on_update=lambda _, new: self.enqueue(new), on_delete=self._delete_daemon_set
         )
         self.nodes.add_handler(on_add=self._node_changed, on_update=self._node_updated)
+        revisions.add_handler(
+            on_add=self._add_history, on_update=self._update_history, on_delete=self._enqueue_history_owner
+        )
 
     # -- one sync -------------------------------------------------------------------------------------
 
@@ -85,85 +92,81 @@ class DaemonSetController(PodOwnerController):
         if owner.metadata.deletion_timestamp:
             self.decide(owner, rules.BEING_DELETED())
             return
-        selector = self.selector_of(owner)
-        current, old = await self._history.construct_history(owner, selector)
+        current, old = await self._history.construct_history(owner, self.selector_of(owner))
         daemon = plan.Daemon(
             owner, current.metadata.labels.get(CONTROLLER_REVISION_HASH, ""), self.sim.clock.unix_seconds()
         )
         nodes = {node.name: node_should_run_daemon_pod(owner, node) for node in self.nodes.list()}
         needs_sync = self.expectations.satisfied_expectations(key)
         self.decide(owner, decide_eligibility(nodes))
-        error = None
-        if not needs_sync:
+        error: Exception | None = None
+        if needs_sync:
+            try:
+                await self._update_daemon_set(daemon, nodes, old)
+            except SYNC_ERRORS as raised:
+                error = raised  # The status is updated after an error too.
+                self.decide(owner, rules.REQUEST_FAILED(error=str(error)))
+        else:
             self.decide(owner, rules.EXPECTATIONS(pending=self.expectations.pending(key)))
-        elif error := await self._manage(owner, daemon, nodes, selector, old):
-            self.decide(owner, rules.REQUEST_FAILED(error=str(error)))
-        await self._update_status(owner, daemon, nodes, await self._claim_pods(owner, selector), observed=needs_sync)
+        await self._update_status(owner, daemon, nodes, await self._claim_pods(owner), observed=needs_sync)
         await self.simulate_sync_duration(len(nodes))
         if error is not None:
             raise error
 
-    async def _manage(
-        self,
-        owner: Stored,
-        daemon: plan.Daemon,
-        nodes: dict[str, NodeEligibility],
-        selector: Selector,
-        old: Sequence[Stored],
-    ) -> Exception | None:
-        pods = await self._claim_pods(owner, selector)
+    async def _update_daemon_set(
+        self, daemon: plan.Daemon, nodes: dict[str, NodeEligibility], old: Sequence[Stored]
+    ) -> None:
+        """Ensures one Pod on each eligible node. If that needs no request, takes a step of the rolling update."""
+        owner = daemon.owner
+        pods = await self._claim_pods(owner)
         by_node = plan.group_by_node(pods)
         step = plan.plan_nodes(daemon, nodes, by_node, lambda node: self._may_replace_failed_pod(owner, node))
         for reason, pod in step.terminated:
             self._record_terminated_pod(owner, reason, pod)
-        error = await self._sync_nodes(owner, daemon, step)
-        if error is not None:
-            return error
+        await self._sync_nodes(daemon, step)
         update = plan.NodePlan([], [], [])
-        if (
-            self.expectations.satisfied_expectations(owner.key)
-            and self.spec_of(owner).update_strategy.type == "RollingUpdate"
-        ):
-            by_node = plan.group_by_node(await self._claim_pods(owner, selector))
+        is_rolling = self.spec_of(owner).update_strategy.type == "RollingUpdate"
+        if is_rolling and self.expectations.satisfied_expectations(owner.key):
+            by_node = plan.group_by_node(await self._claim_pods(owner))
             update = plan.plan_rolling_update(daemon, nodes, by_node)
-            error = await self._sync_nodes(owner, daemon, update)
+            await self._sync_nodes(daemon, update)
         if not (step.create or step.delete or update.create or update.delete):
             retry_seconds = self.queue.seconds_until_added(owner.key) or None
             self.decide(
                 owner, decide_without_step(daemon, nodes, by_node, step, update.limit, retry_seconds=retry_seconds)
             )
-        if error is None:
-            await self._history.cleanup_history(owner, old, pods)
-        return error
+        await self._history.cleanup_history(owner, old, pods)
 
-    async def _claim_pods(self, owner: Stored, selector: Selector) -> list[Stored]:
+    async def _claim_pods(self, owner: Stored) -> list[Stored]:
         """Adopts and releases Pods, and returns the owned ones."""
-        owned = self.pods.by_index("controller", owner.uid)
-        orphans = self.pods.by_index(ORPHANS, owner.namespace)
-        return await self._ref_manager.claim(owner, plan_claims(owner, selector, owned, orphans))
+        owned = get_controlled(self.pods, owner)
+        orphans = get_orphans(self.pods, owner.namespace)
+        return await self.ref_manager.claim(owner, plan_claims(owner, self.selector_of(owner), owned, orphans))
 
-    async def _sync_nodes(self, owner: Stored, daemon: plan.Daemon, step: plan.NodePlan) -> Exception | None:
+    async def _sync_nodes(self, daemon: plan.Daemon, step: plan.NodePlan) -> None:
+        """Creates and deletes the Pods of a plan, and then raises the first error."""
+        owner = daemon.owner
         create = step.create[:BURST_REPLICAS]
         delete = step.delete[:BURST_REPLICAS]
         self.expectations.set_expectations(owner.key, len(create), [victim.pod.key for victim in delete])
         if not create and not delete:
-            return None
+            return
         if step.limit is None:
             decision = rules.SYNC_NODES(create=len(create), delete=len(delete))
         else:
             decision = rules.ROLLING_UPDATE(create=len(create), delete=len(delete), **step.limit._asdict())
         with self.decide(owner, decision):
-            create_error = await self.pod_control.create_pods(
-                owner, [new_daemon_pod(owner, node, daemon.hash) for node in create]
-            )
+            pods = [new_daemon_pod(owner, node, daemon.hash) for node in create]
+            creations = await self.pod_control.create_pods(owner, pods)
         delete_error = await self.pod_control.delete_pods(owner, delete)
-        return create_error or delete_error
+        if error := creations.error or delete_error:
+            raise error
 
     # -- terminated Pods ------------------------------------------------------------------------------
 
     def _may_replace_failed_pod(self, owner: Stored, node: str) -> bool:
         """Whether the backoff for failed Pods on this node has expired. Each replacement doubles the backoff."""
-        key = (owner.uid, owner.metadata.generation, node)
+        key = (owner.uid, owner.view(DaemonSet).status.observed_generation, node)
         backoff = self._failed_pods.get(key)
         now = self.sim.clock.unix_seconds()
         if backoff is None or now - backoff.since > 2 * BACK_OFF_SECONDS_MAX:
@@ -216,10 +219,31 @@ class DaemonSetController(PodOwnerController):
     def _delete_daemon_set(self, owner: Stored) -> None:
         self.expectations.delete_expectations(owner.key)
         self._failed_pods = {key: failed for key, failed in self._failed_pods.items() if key[0] != owner.uid}
+        self.enqueue(owner)
+
+    def _add_history(self, revision: Stored) -> None:
+        if revision.metadata.deletion_timestamp:
+            self._enqueue_history_owner(revision)
+        elif revision.metadata.controller is None:
+            self.enqueue_matching_owners(revision)
+
+    def _update_history(self, old: Stored, new: Stored) -> None:
+        controller_changed = not is_same_controller(old.metadata.controller, new.metadata.controller)
+        if controller_changed:
+            self._enqueue_history_owner(old)
+        if new.metadata.controller is not None:
+            self._enqueue_history_owner(new)
+        elif controller_changed or old.metadata.labels != new.metadata.labels:
+            self.enqueue_matching_owners(new)
+
+    def _enqueue_history_owner(self, revision: Stored) -> None:
+        owner = resolve_controller_ref(self.sets, revision.namespace, revision.metadata.controller)
+        if owner is not None:
+            self.enqueue(owner)
 
     def _node_updated(self, old: Stored, new: Stored) -> None:
         # Ignore heartbeats: eligibility depends only on the node's name, labels and taints.
-        if old.view(Node).spec != new.view(Node).spec or old.metadata.labels != new.metadata.labels:
+        if old.view(Node).spec.taints != new.view(Node).spec.taints or old.metadata.labels != new.metadata.labels:
             self._node_changed(new)
 
     def _node_changed(self, node: Stored) -> None:

@@ -45,9 +45,9 @@ def daemon_tolerations(spec: Object) -> list[Object]:
     tolerations: list[Object] = list(spec.get("tolerations") or ())
     for key, effect in added:
         toleration = {"key": key, "operator": "Exists", "effect": effect}
-        same = [index for index, old in enumerate(tolerations) if _covers(old, key, effect)]
-        if same:
-            tolerations[same[0]] = toleration
+        if any(_covers(old, key, effect) for old in tolerations):
+            # This removes a tolerationSeconds that the template has set.
+            tolerations = [toleration if _covers(old, key, effect) else old for old in tolerations]
         else:
             tolerations.append(toleration)
     return tolerations

@@ -14,6 +14,7 @@ import msgspec
 from kubesim.api.services import CONTROLLER_REVISION_HASH, TEMPLATE_GENERATION
 from kubesim.api.stored import Object, Stored
 from kubesim.api.views import DaemonSet, Pod, RollingUpdateDaemonSet
+from kubesim.controllers.controller import RetryLaterError
 from kubesim.controllers.daemon_set import rules
 from kubesim.controllers.daemon_set.nodes import GENERATION_LABEL, NodeEligibility, get_target_node_name
 from kubesim.controllers.deployment.plan import get_scaled_value
@@ -167,11 +168,13 @@ def plan_rolling_update(daemon: Daemon, nodes: Mapping[str, NodeEligibility], po
     """Plans the next step of a rolling update: old Pods to delete and, with maxSurge, nodes that get a second Pod."""
     desired = [node for node, eligibility in nodes.items() if eligibility.should_run]
     surge = get_scaled_value(daemon.surge, len(desired), round_up=True)
-    unavailable = get_scaled_value(daemon.rolling_update.max_unavailable or 1, len(desired), round_up=True)
+    unavailable = get_scaled_value(daemon.rolling_update.max_unavailable or 0, len(desired), round_up=True)
     all_pods = {**pods, **{node: pods.get(node, ()) for node in desired}}
     if surge:
         return _plan_surge(daemon, nodes, all_pods, surge)
-    return _plan_without_surge(daemon, all_pods, unavailable or 1)
+    if desired and not unavailable:
+        unavailable = 1  # Otherwise the update could never make progress.
+    return _plan_without_surge(daemon, all_pods, unavailable)
 
 
 def _plan_without_surge(daemon: Daemon, pods: PodsOfNodes, unavailable_max: int) -> NodePlan:
@@ -188,37 +191,44 @@ def _plan_without_surge(daemon: Daemon, pods: PodsOfNodes, unavailable_max: int)
             if not daemon.is_available(new):
                 unavailable += 1
         elif old is not None and not daemon.is_available(old):
-            replaced.append(old)
-        elif old is not None and unavailable < unavailable_max:
+            replaced.append(old)  # It is replaced regardless of the limit, but still counts against it.
+            unavailable += 1
+        elif old is not None:
             candidates.append(old)
     delete = daemon.victims([*replaced, *candidates[: max(0, unavailable_max - unavailable)]], rules.POD_OUTDATED)
     return NodePlan([], delete, [], limit=UpdateLimit("maxUnavailable", unavailable_max, unavailable))
 
 
 def _plan_surge(daemon: Daemon, nodes: Mapping[str, NodeEligibility], pods: PodsOfNodes, surge_max: int) -> NodePlan:
-    surging = 0
+    surging = available = 0
     delete: list[Stored] = []
-    allowed: list[str] = []
+    allowed: list[str] = []  # Replacing an unavailable Pod does not count against maxSurge.
     candidates: list[str] = []
+    misscheduled: list[Stored] = []  # Available old Pods on nodes that get no new Pod.
     for node, node_pods in pods.items():
         pair = _find_updated_pods_on_node(daemon, node_pods)
         if pair is None:
             surging += 1
             continue
         new, old = pair
-        if old is None or (
-            new is None
-            and not nodes.get(node, NodeEligibility(should_run=False, should_continue_running=False)).should_run
-        ):
+        serving = old or new
+        is_available = serving is not None and daemon.is_available(serving)
+        if is_available:
+            available += 1
+        if old is None:
             continue
-        if new is None and daemon.is_available(old):
-            candidates.append(node)
-        elif new is None:
-            allowed.append(node)  # Replacing an unavailable Pod does not count against maxSurge.
-        elif not daemon.is_available(old) or daemon.is_available(new):
+        if new is not None and daemon.is_available(new):
             delete.append(old)
-        else:
+        elif new is not None:
             surging += 1
+        elif node not in nodes:  # The update resumes when the Pod garbage collector has deleted the node's Pods.
+            raise RetryLaterError(f'couldn\'t get node for nodeName "{node}": node "{node}" not found')
+        elif nodes[node].should_run:
+            (candidates if is_available else allowed).append(node)
+        else:
+            (misscheduled if is_available else delete).append(old)
+    spare = available - sum(eligibility.should_run for eligibility in nodes.values())
+    delete += misscheduled[: max(0, spare)]
     create = [*allowed, *candidates[: max(0, surge_max - surging)]]
     limit = UpdateLimit("maxSurge", surge_max, surging)
     return NodePlan(create, daemon.victims(delete, rules.POD_OUTDATED), [], limit=limit)

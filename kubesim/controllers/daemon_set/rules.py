@@ -105,8 +105,8 @@ EXPECTATIONS = Rule(
 REQUEST_FAILED = Rule(
     "daemonset.request-failed",
     Effect.WAITS,
-    brief="a Pod could not be created or deleted",
-    text="The last attempt to create or delete a Pod of DaemonSet {name} failed. That attempt returned: {error}",
+    brief="the Pods could not be updated",
+    text="The last attempt to update the Pods or revisions of DaemonSet {name} failed. That attempt returned: {error}",
     remedy="Fix that error if it still applies. The controller notices the fix only at its next retry.",
 )
 BEING_DELETED = Rule(

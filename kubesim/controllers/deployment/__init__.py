@@ -2,7 +2,7 @@
 
 Read `controller.py` (one sync), `plan.py` (the maxSurge and maxUnavailable arithmetic) and `status.py` (the
 conditions). `rollout.py` and `new_replica_set.py` make the API requests, and `revision.py` numbers the revisions. Skip
-`go_structs.py`, which only reproduces upstream's template hash.
+`go_structs.py`, which only reproduces upstream's template hash, and the deprecated `rollback.py`.
 Upstream: pkg/controller/deployment.
 """
 

@@ -3,8 +3,6 @@
 A Deployment never creates Pods. It has one ReplicaSet per Pod template, and a rollout moves replicas from the old
 ReplicaSets to the new one. Each sync takes a single step. When the ReplicaSets report the result in their status, that
 watch event triggers the next step. The controller keeps no state between syncs, so a rollout continues after a restart.
-
-Left out: `spec.rollbackTo` of the old extensions API. kubectl performs rollbacks on the client side.
 Upstream: pkg/controller/deployment.
 """
 
@@ -12,6 +10,7 @@ from __future__ import annotations
 
 from typing import ClassVar
 
+from kubesim.api.errors import ApiError
 from kubesim.api.resources import DEPLOYMENTS, PODS, REPLICA_SETS
 from kubesim.api.selectors import Selector, label_selector
 from kubesim.api.stored import Stored
@@ -20,12 +19,15 @@ from kubesim.controllers.controller import Controller, ControllerContext
 from kubesim.controllers.deployment import plan, rules
 from kubesim.controllers.deployment import status as progress
 from kubesim.controllers.deployment.new_replica_set import sync_new_replica_set
+from kubesim.controllers.deployment.rollback import get_rollback_to, rollback
 from kubesim.controllers.deployment.rollout import Rollout, size_of
 from kubesim.controllers.deployment.waiting import SKEW_SECONDS, decide_progress, decide_without_step
 from kubesim.controllers.ownership import (
-    ORPHANS,
     ControllerRefManager,
-    index_orphans,
+    get_controlled,
+    get_orphans,
+    index_by_controller,
+    is_namespace_terminating,
     is_same_controller,
     plan_claims,
     resolve_controller_ref,
@@ -49,7 +51,8 @@ class DeploymentController(Controller):
         self.sets = self.informers.of(REPLICA_SETS)
         self.pods = self.informers.of(PODS)
         self._ref_manager = ControllerRefManager(self.client, self.decide, DEPLOYMENTS, REPLICA_SETS)
-        index_orphans(self.sets)
+        index_by_controller(self.sets)
+        index_by_controller(self.pods)
         self.deployments.add_handler(
             on_add=self.enqueue, on_update=lambda _, new: self.enqueue(new), on_delete=self.enqueue
         )
@@ -65,12 +68,19 @@ class DeploymentController(Controller):
         deployment = self.deployments.get(key)
         if deployment is None:
             return  # The Deployment was deleted. The garbage collector deletes its ReplicaSets.
+        try:
+            await self._sync_deployment(deployment)
+        except ApiError as error:
+            if not is_namespace_terminating(error):  # A retry cannot succeed in a namespace that is being deleted.
+                raise
+
+    async def _sync_deployment(self, deployment: Stored) -> None:
         selector = selector_of(deployment)
         if selector.empty:
             await self._reject_empty_selector(deployment)
             return
-        owned = self.sets.by_index("controller", deployment.uid)
-        claims = plan_claims(deployment, selector, owned, self.sets.by_index(ORPHANS, deployment.namespace))
+        owned = get_controlled(self.sets, deployment)
+        claims = plan_claims(deployment, selector, owned, get_orphans(self.sets, deployment.namespace))
         sets = await self._ref_manager.claim(deployment, claims)
         rollout = Rollout(self.client, self.decide, self.recorder, self.sim.clock, deployment, sets)
         if deployment.metadata.deletion_timestamp:
@@ -81,6 +91,9 @@ class DeploymentController(Controller):
             return
         is_paused = rollout.spec.paused
         await rollout.check_paused_conditions(paused=is_paused)
+        if not is_paused and (number := get_rollback_to(deployment)) is not None:
+            await rollback(rollout, number)
+            return
         if not is_paused:
             await sync_new_replica_set(rollout, create=False)
         if is_paused or rollout.is_scaling_event():
@@ -109,7 +122,8 @@ class DeploymentController(Controller):
             if not scaled:
                 self.decide(rollout.deployment, decide_without_step(rollout))
             self._decide_progress(rollout, None)
-            await rollout.cleanup_deployment()
+            if get_rollback_to(rollout.deployment) is None:  # A pending rollback may need an old ReplicaSet.
+                await rollout.cleanup_deployment()
         await rollout.sync_status(check_progress=False)
 
     async def _rollout_rolling(self, rollout: Rollout) -> None:
@@ -153,7 +167,7 @@ class DeploymentController(Controller):
 
     def _old_pods_running(self, rollout: Rollout) -> Decision | None:
         """Returns a decision to wait if an old Pod may still have running containers. Terminating Pods count too."""
-        old = [pod for stored in rollout.old for pod in self.pods.by_index("controller", stored.uid)]
+        old = [pod for stored in rollout.old for pod in get_controlled(self.pods, stored)]
         if running := [pod for pod in old if not is_pod_terminal(pod.view(Pod))]:
             return rules.RECREATE_WAITS(old_pods=len(running), waits_for=blockers("Pod", running))
         if reported := sum(stored.view(ReplicaSet).status.replicas for stored in rollout.old):
@@ -224,8 +238,8 @@ class DeploymentController(Controller):
         deployment = resolve_controller_ref(self.deployments, pod.namespace, replica_set.metadata.controller)
         if deployment is None or deployment.view(Deployment).spec.strategy.type != "Recreate":
             return
-        siblings = self.sets.by_index("controller", deployment.uid)
-        if not any(self.pods.by_index("controller", sibling.uid) for sibling in siblings):
+        siblings = get_controlled(self.sets, deployment)
+        if not any(get_controlled(self.pods, sibling) for sibling in siblings):
             self.enqueue(deployment)
 
 

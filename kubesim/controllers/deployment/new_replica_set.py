@@ -5,6 +5,8 @@ Upstream: getNewReplicaSet in pkg/controller/deployment/sync.go.
 
 from __future__ import annotations
 
+from contextlib import suppress
+
 from kubesim.api.errors import AlreadyExistsError, ApiError, TransportError
 from kubesim.api.meta import owner_reference, with_fields
 from kubesim.api.resources import REPLICA_SETS
@@ -15,6 +17,8 @@ from kubesim.controllers.deployment import plan, revision, rules
 from kubesim.controllers.deployment import status as progress
 from kubesim.controllers.deployment.rollout import Rollout
 from kubesim.controllers.ownership import is_controlled_by, is_namespace_terminating
+
+NAME_MAX = 253
 
 
 async def sync_new_replica_set(rollout: Rollout, *, create: bool) -> None:
@@ -86,7 +90,7 @@ def build_replica_set(rollout: Rollout, number: int) -> Object:
     template = deployment.object["spec"]["template"]
     selector = deployment.object["spec"]["selector"]
     hash_ = revision.compute_hash(template, rollout.status.collision_count)
-    name = f"{deployment.name}-{hash_}"
+    name = f"{deployment.name[: NAME_MAX - len(hash_) - 1]}-{hash_}"
     replicas = rollout.replicas
     if rollout.is_rolling:
         replicas = plan.plan_new_set(rollout.limits, plan.SetSize(name, "", 0), rollout.total)
@@ -129,5 +133,6 @@ async def _report_create_failure(rollout: Rollout, replica_set: Object, error: E
         return
     message = f'Failed to create new replica set "{replica_set["metadata"]["name"]}": {error}'
     if progress.has_progress_deadline(rollout.deployment):
-        await rollout.write_status(rollout.with_progressing("False", progress.REPLICA_SET_CREATE_ERROR, message))
+        with suppress(ApiError, TransportError):  # The retry reports the failure again.
+            await rollout.write_status(rollout.with_progressing("False", progress.REPLICA_SET_CREATE_ERROR, message))
     rollout.recorder.event(rollout.deployment, "Warning", progress.REPLICA_SET_CREATE_ERROR, message)

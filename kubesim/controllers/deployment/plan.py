@@ -99,6 +99,9 @@ def plan_old_sets(limits: Limits, new: SetSize, old: Sequence[SetSize]) -> list[
 
     Unavailable Pods of the new ReplicaSet count against maxUnavailable. Otherwise a new revision that never becomes
     ready would take down the old one.
+
+    An old ReplicaSet that reports more available Pods than its spec requests has not caught up with its last
+    scale-down. Its surplus Pods would be counted as spare, so the plan stops there.
     """
     sizes = {size.name: size.replicas for size in sort_by_creation(old) if size.replicas > 0}
     available = {size.name: size.available for size in old}
@@ -108,7 +111,9 @@ def plan_old_sets(limits: Limits, new: SetSize, old: Sequence[SetSize]) -> list[
         return []
     steps: list[Scale] = []
     for name in sizes:
-        cleaned = min(budget, max(sizes[name] - available[name], 0))
+        cleaned = min(budget, sizes[name] - available[name])
+        if budget > 0 and cleaned < 0:
+            return steps
         if cleaned > 0:
             budget -= cleaned
             sizes[name] -= cleaned

@@ -11,10 +11,13 @@ Upstream: util/deployment_util.go in pkg/controller/deployment, and pkg/util/has
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Mapping, Sequence
+from contextlib import suppress
 
 import orjson
 
+from kubesim.api import quantity
 from kubesim.api.services import DEPLOYMENT_REVISION, LAST_APPLIED
 from kubesim.api.stored import Object, Stored
 from kubesim.controllers.deployment.go_structs import UnknownFieldError, dump
@@ -27,6 +30,8 @@ MAX_REPLICAS = "deployment.kubernetes.io/max-replicas"
 ROLLBACK_TO = "deprecated.deployment.rollback.to"
 NOT_COPIED = (LAST_APPLIED, DEPLOYMENT_REVISION, REVISION_HISTORY, DESIRED_REPLICAS, MAX_REPLICAS, ROLLBACK_TO)
 REVISION_HISTORY_CHARACTERS_MAX = 2000
+INTEGER = re.compile("[+-]?[0-9]{1,19}")
+QUANTITY_FIELDS = ("limits", "requests", "overhead", "sizeLimit", "divisor")  # A quantity, or a map of quantities.
 
 FNV_OFFSET = 2166136261
 FNV_PRIME = 16777619
@@ -55,7 +60,25 @@ def fnv32a(data: bytes) -> int:
 
 def equal_ignore_hash(first: Object, second: Object) -> bool:
     """Whether two Pod templates are equal, ignoring the pod-template-hash label."""
-    return first.get("spec") == second.get("spec") and _comparable_metadata(first) == _comparable_metadata(second)
+    is_same_spec = _is_semantically_equal(first.get("spec"), second.get("spec"))
+    return is_same_spec and _comparable_metadata(first) == _comparable_metadata(second)
+
+
+def _is_semantically_equal(first: object, second: object, *, is_quantity: bool = False) -> bool:
+    """Compares JSON values, and quantities by their amount: changing 1Gi to 1073741824 starts no rollout."""
+    if first == second:
+        return True
+    if isinstance(first, list) and isinstance(second, list):
+        return len(first) == len(second) and all(map(_is_semantically_equal, first, second))
+    if isinstance(first, dict) and isinstance(second, dict) and first.keys() == second.keys():
+        return all(
+            _is_semantically_equal(first[name], second[name], is_quantity=is_quantity or name in QUANTITY_FIELDS)
+            for name in first
+        )
+    if is_quantity and isinstance(first, str) and isinstance(second, str):
+        with suppress(ValueError):  # A user's map, such as a nodeSelector, can have a key of the same name.
+            return quantity.milli(first) == quantity.milli(second)
+    return False
 
 
 def find_new_replica_set(template: Object, sets: Iterable[Stored]) -> Stored | None:
@@ -87,7 +110,7 @@ def new_replica_set_annotations(
     old_text = current.get(DEPLOYMENT_REVISION, "")
     old = parse_int(old_text)
     if old is None and old_text:
-        return annotations  # The annotation is not a number. Upstream leaves it unchanged.
+        return dict(current)  # The revision is not a number, so upstream does not update the ReplicaSet.
     if (old or 0) >= revision:
         return annotations
     annotations[DEPLOYMENT_REVISION] = str(revision)
@@ -113,10 +136,13 @@ def replicas_annotations(desired: int, maximum: int) -> dict[str, str]:
 
 def parse_int(text: str | None) -> int | None:
     """Parses an annotation as an integer. Returns None if it is missing or invalid."""
-    try:
-        return int(text) if text is not None else None
-    except ValueError:
-        return None
+    return int(text) if text is not None and INTEGER.fullmatch(text) else None
+
+
+def parse_replicas(text: str | None) -> int | None:
+    """Parses an annotation as a number of replicas. Returns None unless it is a non-negative 32-bit integer."""
+    number = parse_int(text)
+    return number if number is not None and 0 <= number < 2**31 else None
 
 
 def with_hash_label(labels: Mapping[str, str] | None, hash_: str) -> dict[str, str]:

@@ -1,16 +1,21 @@
 """The state of one Deployment sync, and the API requests that change it.
 
 `Rollout` holds the Deployment and its ReplicaSets as this sync last read or wrote them, so that each step sees the
-result of the previous one. Upstream, the second status update of a sync fails with a conflict and the next sync repeats
-it. Here it succeeds.
+result of the previous one.
+
+Left out: the conflicts that upstream causes by writing an object twice in one sync from the same cached copy, after
+which the next sync repeats the write. Here the second write succeeds. An old ReplicaSet is deleted only if it is
+unchanged, while upstream sets no precondition.
 Upstream: sync.go and progress.go in pkg/controller/deployment.
 """
 
 from __future__ import annotations
 
 from collections.abc import Sequence
+from contextlib import suppress
 from typing import Any
 
+from kubesim.api.errors import NotFoundError
 from kubesim.api.meta import with_fields
 from kubesim.api.resources import DEPLOYMENTS, REPLICA_SETS
 from kubesim.api.services import DEPLOYMENT_REVISION
@@ -182,7 +187,8 @@ class Rollout:
     async def _delete_replica_set(self, stored: Stored) -> None:
         """Deletes a ReplicaSet, with a precondition on its resourceVersion: a rollback may have scaled it up."""
         version = stored.metadata.resource_version
-        await self.client.delete(REPLICA_SETS, stored.name, stored.namespace, resource_version=version)
+        with suppress(NotFoundError):
+            await self.client.delete(REPLICA_SETS, stored.name, stored.namespace, resource_version=version)
 
     # -- status ---------------------------------------------------------------------------------------
 
@@ -251,8 +257,8 @@ def size_of(stored: Stored) -> plan.SetSize:
         created=view.metadata.creation_timestamp,
         replicas=view.spec.replicas if view.spec.replicas is not None else 1,
         available=view.status.available_replicas,
-        desired_before=revision.parse_int(annotations.get(revision.DESIRED_REPLICAS)),
-        max_before=revision.parse_int(annotations.get(revision.MAX_REPLICAS)) or 0,
+        desired_before=revision.parse_replicas(annotations.get(revision.DESIRED_REPLICAS)),
+        max_before=revision.parse_replicas(annotations.get(revision.MAX_REPLICAS)) or 0,
     )
 
 

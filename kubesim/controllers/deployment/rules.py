@@ -49,6 +49,14 @@ ROLLING_UPDATE_WAITS = Rule(
     "rollout undo deployment/{name}`. A higher maxUnavailable lets old Pods go first.",
     controlled_by=LIMITS,
 )
+OLD_STATUS_STALE = Rule(
+    "deployment.old-status-stale",
+    Effect.WAITS,
+    brief="an old ReplicaSet has not scaled down yet: wait",
+    text="The rolling update of Deployment {name} is waiting for {waits_for}, whose status still counts available Pods "
+    "that its last scale-down removes. A further scale-down based on that count could exceed maxUnavailable.",
+    remedy="The ReplicaSet controller deletes those Pods, and then updates the ReplicaSet's status.",
+)
 
 # -- Recreate -----------------------------------------------------------------------------------------
 
@@ -189,6 +197,14 @@ ROLLBACK = Rule(
     text="The Pod template of Deployment {name} matched its old ReplicaSet {replica_set}, so the controller reused "
     "that ReplicaSet and renumbered it from revision {previous} to {revision}.",
     controlled_by="spec.template",
+)
+ROLLBACK_REQUESTED = Rule(
+    "deployment.rollback-requested",
+    Effect.ACTS,
+    brief="rollback annotation: {is_restored:?restore revision|nothing to restore for revision} {revision}",
+    text="An annotation requested a rollback of Deployment {name} to revision {revision}. The controller removed the "
+    "annotation{is_restored:? and restored that Pod template|, but found no other Pod template with that revision}.",
+    controlled_by="the annotation deprecated.deployment.rollback.to",
 )
 HISTORY_LIMIT = Rule(
     "deployment.history.limit",

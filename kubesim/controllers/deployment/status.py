@@ -81,7 +81,9 @@ def calculate_status(
         "unavailableReplicas": max(0, desired - available),
     }
     status: Object = {name: count for name, count in counts.items() if count}
-    status["terminatingReplicas"] = sum(view.status.terminating_replicas or 0 for view in views)
+    # The sum is unknown if a ReplicaSet has been synced by a controller that does not count terminating Pods.
+    if not any(view.status.observed_generation and view.status.terminating_replicas is None for view in views):
+        status["terminatingReplicas"] = sum(view.status.terminating_replicas or 0 for view in views)
     if available >= limits.available_min:
         texts = "True", "MinimumReplicasAvailable", "Deployment has minimum availability."
     else:

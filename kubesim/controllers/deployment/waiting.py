@@ -27,6 +27,8 @@ def decide_without_step(rollout: Rollout) -> Decision:
         "new_available": size.available,
         **rollout.numbers(),
     }
+    if stale := [stored for stored in rollout.old if 0 < size_of(stored).replicas < size_of(stored).available]:
+        return rules.OLD_STATUS_STALE(waits_for=blockers("ReplicaSet", stale))
     if has_old_replicas:
         return rules.ROLLING_UPDATE_WAITS(waits_for=blockers("ReplicaSet", [new]), **values)
     if size.available < size.replicas:

@@ -11,7 +11,8 @@ from collections.abc import Sequence
 
 import msgspec
 
-from kubesim.api.views import Pod
+from kubesim.api.views import ContainerStatus, Pod
+from kubesim.controllers.pods import sidecar_statuses
 from kubesim.sim import parse_timestamp
 
 BASE_SECONDS = 10.0
@@ -49,17 +50,25 @@ def new_backoff_record(previous: BackoffRecord, succeeded: Sequence[Pod], failed
 
 
 def get_finished_time(pod: Pod) -> float:
-    """Returns when a Pod finished: when its last container exited, or else it became unready or was deleted."""
-    ends = [
-        status.state.terminated.finished_at
-        for status in pod.status.container_statuses
-        if status.state is not None and status.state.terminated is not None and status.state.terminated.finished_at
-    ]
-    if ends and len(ends) == len(pod.status.container_statuses):
-        return max(parse_timestamp(end) for end in ends)
+    """Returns when a Pod finished: when its last container or sidecar exited, or it became unready or was deleted."""
+    ends = _finish_times(pod.status.container_statuses) or []
+    sidecar_ends = _finish_times(sidecar_statuses(pod))
+    if sidecar_ends is not None and (ends or sidecar_ends):
+        return max(ends + sidecar_ends)
     for condition in pod.status.conditions:
         if condition.type == "Ready" and condition.status == "False" and condition.last_transition_time:
             return parse_timestamp(condition.last_transition_time)
     if pod.metadata.deletion_timestamp:
         return parse_timestamp(pod.metadata.deletion_timestamp) - (pod.metadata.deletion_grace_period_seconds or 0)
     return parse_timestamp(pod.metadata.creation_timestamp)
+
+
+def _finish_times(statuses: Sequence[ContainerStatus]) -> list[float] | None:
+    """Returns when each container exited, or None if any has not."""
+    times = []
+    for status in statuses:
+        terminated = status.state.terminated if status.state else None
+        if terminated is None or not terminated.finished_at:
+            return None
+        times.append(parse_timestamp(terminated.finished_at))
+    return times

@@ -2,6 +2,9 @@
 
 A Job runs Pods until enough have succeeded or too many have failed. A Pod event enqueues the Job with a delay of one
 second, so that the events of many Pods are batched into one sync.
+
+Left out: Workloads and PodGroups, whose feature gate is disabled. Expected deletions are tracked by Pod, not as a
+count. Before a Pod whose Job is not in the cache loses its finalizer, the Job is also looked up on the API server.
 Upstream: pkg/controller/job/job_controller.go.
 """
 
@@ -14,7 +17,7 @@ from kubesim.api.meta import with_fields
 from kubesim.api.resources import JOBS, PODS
 from kubesim.api.selectors import label_selector
 from kubesim.api.stored import Stored
-from kubesim.api.views import Job, Pod
+from kubesim.api.views import Job
 from kubesim.client.rate_limit import ItemExponentialFailureRateLimiter, RateLimiter
 from kubesim.client.workqueue import WorkQueue
 from kubesim.controllers.consistency import ConsistencyStore
@@ -24,24 +27,23 @@ from kubesim.controllers.job import rules
 from kubesim.controllers.job.backoff import BackoffRecord
 from kubesim.controllers.job.conditions import COMPLETE, SUCCESS_CRITERIA_MET, SUSPENDED, JobOutcome, finished_condition
 from kubesim.controllers.job.conditions import ensure_job_condition_status as with_job_condition
-from kubesim.controllers.job.plan import plan_pods
+from kubesim.controllers.job.plan import BATCH_SECONDS, plan_pods
 from kubesim.controllers.job.pod_control import JobPodControl
 from kubesim.controllers.job.state import FINALIZER, JobState
 from kubesim.controllers.job.status import StatusTracker
 from kubesim.controllers.ownership import (
-    ORPHANS,
     ControllerRefManager,
+    get_controlled,
     get_live_object,
-    index_orphans,
+    get_orphans,
+    index_by_controller,
     is_same_controller,
     plan_claims,
     resolve_controller_ref,
 )
-from kubesim.controllers.pods import is_pod_terminal
 from kubesim.controllers.workload_decisions import Victim, blockers
 from kubesim.sim import Tasks
 
-BATCH_SECONDS = 1.0
 TOO_MANY_SUCCEEDED = "Too many succeeded pods running after completion count reached"
 CONTROLLER_NAME = "kubernetes.io/job-controller"
 NO_JOB = ""  # The owner key for writes to Pods that have no Job.
@@ -64,12 +66,17 @@ class JobController(Controller):
         self._job_pods = JobPodControl(
             self.client, self.decide, self.recorder, self._pods, self._expectations, self._consistency
         )
-        self._ref_manager = ControllerRefManager(self.client, self.decide, JOBS, PODS, finalizers=(FINALIZER,))
+        self._ref_manager = ControllerRefManager(
+            self.client, self.decide, JOBS, PODS, finalizers=(FINALIZER,), on_write=self._job_pods.record_write
+        )
         self._backoff_records: dict[str, BackoffRecord] = {}
         # Job key → UIDs of Pods whose finalizer was removed, but is still in the cache.
         self._finalizer_expectations: dict[str, dict[str, None]] = {}
-        self._orphans: WorkQueue[str] = WorkQueue(self.sim, f"{self.name}/orphans")  # Pods without a Job.
-        index_orphans(self._pods)
+        # The keys of Pods that may have no Job.
+        self._orphans: WorkQueue[str] = WorkQueue(
+            self.sim, f"{self.name}/orphans", rate_limiter=self.make_rate_limiter()
+        )
+        index_by_controller(self._pods)
         self._jobs.add_handler(on_add=self.enqueue, on_update=self._job_updated, on_delete=self._job_deleted)
         self._pods.add_handler(on_add=self._pod_added, on_update=self._pod_updated, on_delete=self._pod_deleted)
 
@@ -140,10 +147,8 @@ class JobController(Controller):
 
     async def _get_pods_for_job(self, job: Stored) -> list[Stored]:
         selector = label_selector(job.view(Job).spec.selector)
-        orphans = [pod for pod in self._pods.by_index(ORPHANS, job.namespace) if not is_pod_terminal(pod.view(Pod))]
-        return await self._ref_manager.claim(
-            job, plan_claims(job, selector, self._pods.by_index("controller", job.uid), orphans)
-        )
+        claims = plan_claims(job, selector, get_controlled(self._pods, job), get_orphans(self._pods, job.namespace))
+        return await self._ref_manager.claim(job, claims)
 
     async def _reconcile_pods(
         self, state: JobState, tracker: StatusTracker, *, satisfied: bool
@@ -295,7 +300,7 @@ class JobController(Controller):
         reference = pod.metadata.controller
         if reference is None:
             return True
-        if reference.kind != JOBS.kind:
+        if (reference.api_version, reference.kind) != (JOBS.api_version, JOBS.kind):
             return False
         job = resolve_controller_ref(self._jobs, pod.namespace, reference)
         job = job or await get_live_object(self.client, JOBS, pod.namespace, reference.name, reference.uid)
@@ -313,7 +318,7 @@ class JobController(Controller):
         else:
             self.enqueue(job)
         if finished_condition(job) is not None:
-            for pod in self._pods.by_index("controller", job.uid):
+            for pod in get_controlled(self._pods, job):
                 self._enqueue_orphan_pod(pod)
         started = job.view(Job).status.start_time
         limit = job.view(Job).spec.active_deadline_seconds
@@ -321,8 +326,9 @@ class JobController(Controller):
             self.queue.add_after(job.key, limit - self.sim.clock.since(started))
 
     def _job_deleted(self, job: Stored) -> None:
+        self._clear_job_state(job.key)  # The next sync may already find a new Job of the same name.
         self.enqueue(job)
-        for pod in self._pods.by_index("controller", job.uid):
+        for pod in get_controlled(self._pods, job):
             self._enqueue_orphan_pod(pod)
 
     def _pod_added(self, pod: Stored) -> None:
@@ -334,51 +340,44 @@ class JobController(Controller):
         if job is not None:
             self._expectations.creation_observed(job.key)
             self._enqueue_sync_job_batched(job)
-        elif reference is None or reference.kind == JOBS.kind:
-            self._handle_orphan(pod)
+        elif reference is None:
+            self._enqueue_orphan_pod(pod)
+            self._enqueue_matching_jobs(pod)
 
     def _pod_updated(self, old: Stored, pod: Stored) -> None:
         if pod.metadata.deletion_timestamp:
             self._handle_pod_deletion(pod, is_final=False)
             return
-        before = old.metadata.controller
         reference = pod.metadata.controller
-        if (
-            not is_same_controller(before, reference)
-            and (old_job := resolve_controller_ref(self._jobs, old.namespace, before)) is not None
-        ):
-            self._finalizer_removal_observed(old_job.key, pod)
-            self._enqueue_sync_job_batched(old_job)
-        job = resolve_controller_ref(self._jobs, pod.namespace, reference)
-        if job is not None:
-            if FINALIZER not in pod.metadata.finalizers:
-                self._finalizer_removal_observed(job.key, pod)
-            self._enqueue_sync_job_batched(job)
-        elif reference is None or reference.kind == JOBS.kind:
-            self._handle_orphan(pod)
+        controller_changed = not is_same_controller(old.metadata.controller, reference)
+        for each in (old.metadata.controller, reference) if controller_changed else (reference,):
+            if (job := resolve_controller_ref(self._jobs, pod.namespace, each)) is not None:
+                if FINALIZER not in pod.metadata.finalizers:
+                    self._finalizer_removal_observed(job.key, pod)
+                self._enqueue_sync_job_batched(job)
+        if reference is None:
+            self._enqueue_orphan_pod(pod)
+            if controller_changed or old.metadata.labels != pod.metadata.labels:
+                self._enqueue_matching_jobs(pod)
 
     def _pod_deleted(self, pod: Stored) -> None:
         self._handle_pod_deletion(pod, is_final=True)
 
     def _handle_pod_deletion(self, pod: Stored, *, is_final: bool) -> None:
-        reference = pod.metadata.controller
-        job = resolve_controller_ref(self._jobs, pod.namespace, reference)
-        if job is None:
-            if not is_final and (reference is None or reference.kind == JOBS.kind):
-                self._enqueue_orphan_pod(pod)
+        job = resolve_controller_ref(self._jobs, pod.namespace, pod.metadata.controller)
+        if job is None or finished_condition(job) is not None:
+            self._enqueue_orphan_pod(pod)  # No sync of a Job will remove the finalizer.
             return
         self._expectations.deletion_observed(job.key, pod.key)
         if is_final or FINALIZER not in pod.metadata.finalizers:
             self._finalizer_removal_observed(job.key, pod)
         self._enqueue_sync_job_batched(job)
 
-    def _handle_orphan(self, pod: Stored) -> None:
-        """Queues a Pod without a Job for finalizer removal, and enqueues the Jobs that could adopt it."""
-        self._enqueue_orphan_pod(pod)
-        if pod.metadata.controller is None:
-            for job in self._jobs.list(pod.namespace):
-                if label_selector(job.view(Job).spec.selector).matches(pod.metadata.labels):
-                    self._enqueue_sync_job_batched(job)
+    def _enqueue_matching_jobs(self, orphan: Stored) -> None:
+        """Enqueues the Jobs that could adopt a Pod."""
+        for job in self._jobs.list(orphan.namespace):
+            if label_selector(job.view(Job).spec.selector).matches(orphan.metadata.labels):
+                self._enqueue_sync_job_batched(job)
 
     def _finalizer_removal_observed(self, key: str, pod: Stored) -> None:
         self._finalizer_expectations.get(key, {}).pop(pod.uid, None)

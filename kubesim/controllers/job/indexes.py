@@ -8,10 +8,12 @@ Upstream: pkg/controller/job/indexed_job_utils.go.
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
+from itertools import groupby
 from typing import Any
 
 from kubesim.api.meta import with_fields
 from kubesim.api.stored import Object, Stored
+from kubesim.controllers.pod_ranking import sort_active_pods
 
 COMPLETION_INDEX = "batch.kubernetes.io/job-completion-index"  # An annotation and a label.
 FAILURE_COUNT = "batch.kubernetes.io/job-index-failure-count"
@@ -19,6 +21,7 @@ IGNORED_FAILURE_COUNT = "batch.kubernetes.io/job-index-ignored-failure-count"
 INDEX_VARIABLE = "JOB_COMPLETION_INDEX"
 NAME_MAX = 63
 RANDOM_SUFFIX = 5
+INT32_DIGITS = 10
 
 Intervals = list[tuple[int, int]]  # Sorted (first, last) pairs, both inclusive.
 
@@ -26,7 +29,7 @@ Intervals = list[tuple[int, int]]  # Sorted (first, last) pairs, both inclusive.
 def get_completion_index(pod: Stored) -> int | None:
     """Returns the Pod's completion index, or None if it has none."""
     text = pod.metadata.annotations.get(COMPLETION_INDEX, "")
-    return int(text) if text.isascii() and text.isdecimal() else None
+    return int(text) if text.isascii() and text.isdecimal() and len(text) <= INT32_DIGITS else None
 
 
 def by_completion_index(pod: Stored) -> int:
@@ -97,17 +100,19 @@ def first_pending_indexes(taken: Intervals, active: Iterable[int], count: int, c
 
 
 def split_duplicate_index_pods(pods: Sequence[Stored], completions: int) -> tuple[list[Stored], list[Stored]]:
-    """Splits active Pods into those with a missing, out-of-range or duplicate index, and the rest."""
+    """Splits active Pods into those with a missing, out-of-range or duplicate index, and the rest.
+
+    Of several Pods with the same index, the one with the most progress is kept.
+    """
     surplus: list[Stored] = []
     rest: list[Stored] = []
-    seen: dict[int, None] = {}
-    for pod in sorted(pods, key=by_completion_index):
-        index = get_completion_index(pod)
-        if index is None or index >= completions or index in seen:
-            surplus.append(pod)
-        else:
-            seen[index] = None
-            rest.append(pod)
+    for index, group in groupby(sorted(pods, key=by_completion_index), key=by_completion_index):
+        same = list(group)
+        if len(same) > 1:
+            same = sort_active_pods(same)
+        if 0 <= index < completions:
+            rest.append(same.pop())
+        surplus += same
     return surplus, rest
 
 
@@ -115,8 +120,13 @@ def failure_counts(pod: Stored) -> tuple[int, int]:
     """Returns how often the Pod's index failed before: counted failures, and failures that the policy ignores."""
     annotations = pod.metadata.annotations
     texts = (annotations.get(FAILURE_COUNT, "0"), annotations.get(IGNORED_FAILURE_COUNT, "0"))
-    counted, ignored = (int(text) if text.isdecimal() else 0 for text in texts)
+    counted, ignored = (_parse_count(text) for text in texts)
     return counted, ignored
+
+
+def _parse_count(text: str) -> int:
+    is_valid = text.isascii() and text.isdecimal() and len(text) <= INT32_DIGITS and int(text) < 2**31
+    return int(text) if is_valid else 0
 
 
 def indexed_pod(pod: Object, job_name: str, index: int, counts: tuple[int, int] | None) -> Object:

@@ -25,11 +25,12 @@ from kubesim.controllers.job.indexes import (
 from kubesim.controllers.job.policies import match_pod_failure_policy
 from kubesim.controllers.job.state import JobState
 from kubesim.controllers.oversized import creations_allowed
-from kubesim.controllers.pod_ranking import get_pods_to_delete
+from kubesim.controllers.pod_ranking import get_job_pods_to_delete
 from kubesim.controllers.workload_decisions import Victim, blockers
 from kubesim.sim import Decision
 
 BURST_PODS = 500  # A sync creates or deletes at most this many Pods.
+BATCH_SECONDS = 1.0  # The delay that batches Pod events into one sync. No backoff ends sooner.
 
 
 class JobPlan(msgspec.Struct, frozen=True):
@@ -45,10 +46,10 @@ def plan_pods(state: JobState, now: float) -> JobPlan:
     active = len(state.active)
     if state.is_suspended:
         decision = rules.POD_OF_SUSPENDED_JOB(job=state.job.name)
-        victims = [Victim(victim.pod, decision) for victim in active_pods_for_removal(state, 0, now)]
+        victims = [Victim(victim.pod, decision) for victim in active_pods_for_removal(state, 0)]
         return JobPlan(rules.SUSPENDED(), delete=victims)
     desired = desired_active_pods(state)
-    if surplus := active_pods_for_removal(state, desired, now)[:BURST_PODS]:
+    if surplus := active_pods_for_removal(state, desired)[:BURST_PODS]:
         return JobPlan(rules.DELETE_SURPLUS(desired=desired, active=active, count=len(surplus)), delete=surplus)
     missing = desired - active
     if missing <= 0:
@@ -65,7 +66,7 @@ def plan_pods(state: JobState, now: float) -> JobPlan:
                 failed=state.failed,
                 limit=state.backoff_limit,
                 last_failure=state.last_failure(),
-                wait_seconds=wait,
+                wait_seconds=max(wait, BATCH_SECONDS),
             )
         )
     missing = min(missing, BURST_PODS, creations_allowed(desired, active))
@@ -105,7 +106,7 @@ def desired_active_pods(state: JobState) -> int:
     return max(0, min(state.completions - state.succeeded, parallelism))
 
 
-def active_pods_for_removal(state: JobState, desired: int, now: float) -> list[Victim]:
+def active_pods_for_removal(state: JobState, desired: int) -> list[Victim]:
     """Returns the Pods to delete so that at most `desired` remain: those with a duplicate index first, then by rank."""
     duplicates: list[Stored] = []
     rest: Sequence[Stored] = state.active
@@ -114,20 +115,14 @@ def active_pods_for_removal(state: JobState, desired: int, now: float) -> list[V
     surplus = [Victim(pod, rules.POD_WITH_SURPLUS_INDEX(job=state.job.name)) for pod in duplicates]
     count = len(state.active) - desired - len(surplus)
     if count > 0:
-        surplus += get_pods_to_delete(rest, count, (), now, owner=f"Job {state.job.name}", desired=desired)
+        surplus += get_job_pods_to_delete(rest, count, owner=f"Job {state.job.name}", desired=desired)
     return surplus
 
 
 def indexes_to_create(state: JobState, count: int, now: float) -> JobPlan:
     """Plans Pods for the next pending indexes. With `backoffLimitPerIndex`, skips indexes that are in backoff."""
-    active_indexes = [index for pod in state.active if (index := get_completion_index(pod)) is not None]
-    if state.only_replace_failed_pods:
-        active_indexes += [
-            index
-            for pod in state.pods
-            if pod.metadata.deletion_timestamp and not state.is_failed(pod)
-            if (index := get_completion_index(pod)) is not None
-        ]
+    busy = [*state.active, *state.terminating_pods()] if state.only_replace_failed_pods else state.active
+    active_indexes = [index for pod in busy if (index := get_completion_index(pod)) is not None]
     taken = with_indexes([*state.succeeded_indexes, *(state.failed_indexes or ())], ())
     indexes = first_pending_indexes(taken, active_indexes, count, state.completions or 0)
     if not indexes:
@@ -139,7 +134,10 @@ def indexes_to_create(state: JobState, count: int, now: float) -> JobPlan:
         return _create_pods(state, ready)
     soonest = min(waits, key=waits.__getitem__)
     decision = rules.INDEX_BACK_OFF(
-        index=soonest, limit=state.per_index_limit, last_failure=state.last_failure(), wait_seconds=waits[soonest]
+        index=soonest,
+        limit=state.per_index_limit,
+        last_failure=state.last_failure(),
+        wait_seconds=max(waits[soonest], BATCH_SECONDS),
     )
     return JobPlan(decision)
 

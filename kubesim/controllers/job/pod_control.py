@@ -1,5 +1,6 @@
 """Creates and deletes the Pods of Jobs, and removes their tracking finalizer.
 
+Left out: upstream also subtracts a ready Pod from `status.ready` when its deletion has failed.
 Upstream: deleteActivePods, deleteJobPods and removeTrackingFinalizerFromPods in pkg/controller/job/job_controller.go.
 """
 
@@ -9,7 +10,7 @@ from collections.abc import Sequence
 
 import msgspec
 
-from kubesim.api.errors import ApiError, NotFoundError, TransportError
+from kubesim.api.errors import NotFoundError
 from kubesim.api.meta import with_fields
 from kubesim.api.stored import Object, Stored
 from kubesim.api.views import Pod
@@ -21,8 +22,8 @@ from kubesim.controllers.expectations import Expectations
 from kubesim.controllers.job.indexes import indexed_pod
 from kubesim.controllers.job.plan import get_new_index_failure_counts
 from kubesim.controllers.job.state import FINALIZER, JobState
-from kubesim.controllers.ownership import is_namespace_terminating
-from kubesim.controllers.pod_control import PodControl, get_pod_from_template, slow_start_batches
+from kubesim.controllers.ownership import SYNC_ERRORS
+from kubesim.controllers.pod_control import PodControl, get_pod_from_template
 from kubesim.controllers.pods import is_pod_ready
 from kubesim.controllers.workload_decisions import Decide, Victim
 
@@ -58,33 +59,17 @@ class JobPodControl:
         job = state.job
         self._expectations.expect_creations(job.key, len(indexes))
         base = with_tracking_finalizer(get_pod_from_template(job.object))
-        pending = list(indexes)
-        created = tried = 0
-        first_error: Exception | None = None
-        for batch in slow_start_batches(len(indexes)):
-            for _ in range(batch):
-                index = pending.pop(0)
-                tried += 1
-                pod = (
-                    base
-                    if index is None
-                    else indexed_pod(base, job.name, index, get_new_index_failure_counts(state, index))
-                )
-                try:
-                    await self._control.create(job, pod)
-                    created += 1
-                except (ApiError, TransportError) as error:
-                    if not is_namespace_terminating(error):
-                        first_error = first_error or error
-                    self._expectations.creation_observed(job.key)
-            if first_error is not None:
-                break
-        self._expectations.creation_observed(job.key, len(indexes) - tried)
-        return BatchResult(created, 0, first_error)
+        pods = [
+            base if index is None else indexed_pod(base, job.name, index, get_new_index_failure_counts(state, index))
+            for index in indexes
+        ]
+        creations = await self._control.create_pods(job, pods)
+        return BatchResult(creations.pods, error=creations.error)
 
     async def delete(self, job: Stored, victims: Sequence[Victim], *, release: bool) -> BatchResult:
         """Deletes Pods. With `release`, removes their finalizer first, so that they do not count as failed."""
-        self._expectations.expect_deletions(job.key, [victim.pod.key for victim in victims])
+        if release:  # The Pods of a finished Job are not replaced, so their deletion needs no expectations.
+            self._expectations.expect_deletions(job.key, [victim.pod.key for victim in victims])
         deleted = ready = 0
         first_error: Exception | None = None
         for pod, decision in victims:
@@ -95,7 +80,7 @@ class JobPodControl:
                     await self._control.delete(job, pod)
             except NotFoundError:
                 self._expectations.deletion_observed(job.key, pod.key)
-            except (ApiError, TransportError) as error:
+            except SYNC_ERRORS as error:
                 self._expectations.deletion_observed(job.key, pod.key)
                 first_error = first_error or error
                 continue
@@ -103,6 +88,10 @@ class JobPodControl:
             if is_pod_ready(pod.view(Pod)):
                 ready += 1
         return BatchResult(deleted, ready, first_error)
+
+    def record_write(self, job: Stored, pod: Stored) -> None:
+        """Delays the Job's next sync until the cache contains this version of the Pod."""
+        self._control.record_write(job, pod)
 
     async def release(self, job_key: str, pod: Stored) -> None:
         """Removes the tracking finalizer, unless the Pod does not have it or has been deleted."""

@@ -56,8 +56,8 @@ def match_on_exit_codes(rule: PodFailurePolicyRule, pod: Pod) -> str:
 
 def match_on_pod_conditions(rule: PodFailurePolicyRule, pod: Pod) -> str:
     """Returns a message about the Pod condition that matches the rule, or "" if there is none."""
-    for pattern in rule.on_pod_conditions:
-        for condition in pod.status.conditions:
+    for condition in pod.status.conditions:
+        for pattern in rule.on_pod_conditions:
             if (condition.type, condition.status) == (pattern.type, pattern.status or "True"):
                 return f"Pod {pod.metadata.namespace}/{pod.metadata.name} has condition {condition.type}"
     return ""
@@ -68,7 +68,9 @@ def match_success_policy(policy: SuccessPolicy | None, completions: int, succeed
     for number, rule in enumerate(policy.rules if policy else ()):
         if rule.succeeded_indexes is not None:
             required = parse_indexes(rule.succeeded_indexes, completions)
-            is_met = count_common_indexes(required, succeeded) >= deref(rule.succeeded_count, count_indexes(required))
+            total = count_indexes(required)
+            needed = min(deref(rule.succeeded_count, total), total)
+            is_met = total > 0 and count_common_indexes(required, succeeded) >= needed
         else:
             is_met = rule.succeeded_count is not None and count_indexes(succeeded) >= rule.succeeded_count
         if is_met and succeeded:

@@ -250,9 +250,15 @@ class JobState:
             if self.failed_indexes is not None and has_index(self.failed_indexes, index):
                 continue
             previous = delayed.get(index)
-            if previous is None or sum(failure_counts(previous)) <= sum(failure_counts(pod)):
+            if previous is None or _is_later_attempt(pod, previous):
                 delayed[index] = pod
         return delayed
+
+
+def _is_later_attempt(pod: Stored, other: Stored) -> bool:
+    """Whether a failed Pod has at least the failure count of another Pod of its index, and did not finish earlier."""
+    has_higher_count = sum(failure_counts(pod)) >= sum(failure_counts(other))
+    return has_higher_count and get_finished_time(pod.view(Pod)) >= get_finished_time(other.view(Pod))
 
 
 def pod_views(pods: Sequence[Stored]) -> list[Pod]:

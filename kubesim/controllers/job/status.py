@@ -30,7 +30,6 @@ from kubesim.controllers.job.indexes import (
     format_indexes,
     get_completion_index,
     has_index,
-    with_indexes,
 )
 from kubesim.controllers.job.policies import match_pod_failure_policy
 from kubesim.controllers.job.state import JobState
@@ -67,7 +66,7 @@ class StatusTracker:
                 self.reached_uncounted_limit = True
                 break
         if state.indexed:
-            self._update_indexes(new_indexes)
+            self._update_indexes()
         self._add_interim_condition(now)
 
     def clean_uncounted_pods_without_finalizers(self, uids_with_finalizer: Collection[str]) -> None:
@@ -145,11 +144,10 @@ class StatusTracker:
             state.uncounted_failed.append(pod.uid)
             self.is_changed = True
 
-    def _update_indexes(self, new_indexes: dict[int, None]) -> None:
+    def _update_indexes(self) -> None:
         state = self.state
         before = state.view.status
-        succeeded = with_indexes(state.previous_indexes, new_indexes)
-        completed = format_indexes(succeeded)
+        completed = format_indexes(state.succeeded_indexes)
         self.is_changed |= completed != before.completed_indexes
         if completed:
             state.status["completedIndexes"] = completed
@@ -158,7 +156,7 @@ class StatusTracker:
         if state.failed_indexes is not None:
             failed = state.status["failedIndexes"] = format_indexes(state.failed_indexes)
             self.is_changed |= failed != before.failed_indexes
-        state.status["succeeded"] = count_indexes(succeeded)
+        state.status["succeeded"] = count_indexes(state.succeeded_indexes)
 
     def _add_interim_condition(self, now: str) -> None:
         outcome = self.state.outcome

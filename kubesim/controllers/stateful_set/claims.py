@@ -8,14 +8,15 @@ Upstream: stateful_pod_control.go and stateful_set_utils.go in pkg/controller/st
 
 from __future__ import annotations
 
-from kubesim.api.errors import AlreadyExistsError, ApiError, NotFoundError, TransportError
+from kubesim.api.errors import AlreadyExistsError, ApiError, TransportError
 from kubesim.api.meta import owner_reference, with_fields
 from kubesim.api.resources import PERSISTENT_VOLUME_CLAIMS
 from kubesim.api.stored import Object, Stored
-from kubesim.api.views import StatefulSet
+from kubesim.api.views import OwnerReference, StatefulSet
 from kubesim.client.client import Client
 from kubesim.client.events import EventRecorder
 from kubesim.client.informer import Informer
+from kubesim.controllers.consistency import ConsistencyStore
 from kubesim.controllers.controller import RetryLaterError
 from kubesim.controllers.stateful_set import rules
 from kubesim.controllers.stateful_set.pods import claim_names, get_ordinal, new_claim, ordinals
@@ -23,28 +24,32 @@ from kubesim.controllers.workload_decisions import Decide
 from kubesim.sim import Decision
 
 DELETE = "Delete"
+RETAIN = "Retain"
+CONFLICTING_CONTROLLER = (  # The spelling is upstream's.
+    "PersistentVolumeClaim {} has a conflicting OwnerReference that acts as a manging controller, the retention policy "
+    "is ignored for this claim"
+)
 
 
 class ClaimControl:
-    """Creates PVCs and maintains their owner references.
+    """Creates PVCs and maintains their owner references."""
 
-    The methods take the Pod's name, and also the Pod once it exists. Until then it cannot own a PVC.
-    """
-
-    def __init__(self, client: Client, decide: Decide, recorder: EventRecorder, claims: Informer) -> None:
+    def __init__(
+        self, client: Client, decide: Decide, recorder: EventRecorder, claims: Informer, consistency: ConsistencyStore
+    ) -> None:
+        self._consistency = consistency
         self._client = client
         self._decide = decide
         self._recorder = recorder
         self._claims = claims
 
-    async def create_missing(self, owner: Stored, pod_name: str, pod: Stored | None = None) -> None:
-        """Creates the missing PVCs of a Pod, and updates the owner references of all of them."""
+    async def create_missing(self, owner: Stored, pod_name: str) -> None:
+        """Creates the missing PVCs of a Pod."""
         errors = []
         for volume, name in claim_names(owner, pod_name).items():
             errors += await self._create(owner, pod_name, volume, name)
         if errors:
             raise RetryLaterError(errors[0] if len(errors) == 1 else f"[{', '.join(errors)}]")
-        await self.update_pod_claim_for_retention_policy(owner, pod_name, pod)
 
     async def _create(self, owner: Stored, pod_name: str, volume: str, name: str) -> list[str]:
         cached = self._claims.get(f"{owner.namespace}/{name}")
@@ -53,21 +58,23 @@ class ClaimControl:
         subject = f"PersistentVolumeClaim {owner.namespace}/{name}"
         try:
             with self._decide(subject, rules.PVC_CREATED(owner=owner.name, pod=pod_name)):
-                await self._client.create(PERSISTENT_VOLUME_CLAIMS, new_claim(owner, volume, name), owner.namespace)
-        except AlreadyExistsError:
-            return []  # The cache is stale.
+                claim = new_claim(owner, volume, name)
+                created = await self._client.create(PERSISTENT_VOLUME_CLAIMS, claim, owner.namespace)
         except (ApiError, TransportError) as error:
-            message = f"Create Claim {name} for Pod {pod_name} in StatefulSet {owner.name}"
-            self._recorder.event(owner, "Warning", "FailedCreate", f"{message} failed error: {error}")
+            if not isinstance(error, AlreadyExistsError):  # The retry finds that PVC in the cache.
+                message = f"Create Claim {name} for Pod {pod_name} in StatefulSet {owner.name}"
+                self._recorder.event(owner, "Warning", "FailedCreate", f"{message} failed error: {error}")
             return [f"failed to create PVC {name}: {error}"]
+        self._consistency.wrote_at(owner.key, self._claims, created.revision)
         message = f"Create Claim {name} Pod {pod_name} in StatefulSet {owner.name} success"
         self._recorder.event(owner, "Normal", "SuccessfulCreate", message)
         return []
 
     def pod_claim_is_stale(self, owner: Stored, pod_name: str) -> bool:
         """Whether a PVC is owned by a previous Pod of this name, so that the garbage collector will delete it."""
-        return any(
-            reference.kind == "Pod" and reference.name == pod_name
+        _, when_scaled = retention_policy(owner)
+        return when_scaled == DELETE and any(
+            _identity(reference) == ("v1", "Pod", pod_name)
             for claim in self._cached_claims(owner, pod_name)
             for reference in claim.metadata.owner_references
         )
@@ -75,22 +82,26 @@ class ClaimControl:
     def claims_match_retention_policy(self, owner: Stored, pod: Stored) -> bool:
         """Whether the owner references of a Pod's PVCs match the retention policy."""
         return all(
-            desired_owner_references(owner, pod.name, pod, claim) is None
-            for claim in self._cached_claims(owner, pod.name)
+            desired_owner_references(owner, pod, claim) is None for claim in self._cached_claims(owner, pod.name)
         )
 
-    async def update_pod_claim_for_retention_policy(self, owner: Stored, pod_name: str, pod: Stored | None) -> None:
+    async def update_pod_claim_for_retention_policy(self, owner: Stored, pod: Stored) -> None:
         """Updates the owner references of a Pod's PVCs to match the retention policy."""
-        for claim in self._cached_claims(owner, pod_name):
-            owners = desired_owner_references(owner, pod_name, pod, claim)
+        for claim in self._cached_claims(owner, pod.name):
+            if has_unexpected_controller(owner, pod, claim):
+                message = CONFLICTING_CONTROLLER.format(claim.name)
+                self._recorder.event(owner, "Warning", "ConflictingController", message)
+            owners = desired_owner_references(owner, pod, claim)
             if owners is None:
                 continue
             changed = with_fields(claim.object, {"ownerReferences": owners or None}, "metadata")
             try:
                 with self._decide(claim, _retention_decision(owner, owners)):
-                    await self._client.update(PERSISTENT_VOLUME_CLAIMS, changed)
-            except NotFoundError:
-                continue  # The PVC was deleted in the meantime.
+                    updated = await self._client.update(PERSISTENT_VOLUME_CLAIMS, changed)
+            except (ApiError, TransportError) as error:
+                message = f"could not update claim {claim.name} for delete policy ownerRefs: {error}"
+                raise RetryLaterError(message) from error
+            self._consistency.wrote_at(owner.key, self._claims, updated.revision)
 
     def _cached_claims(self, owner: Stored, pod_name: str) -> list[Stored]:
         names = claim_names(owner, pod_name).values()
@@ -98,32 +109,62 @@ class ClaimControl:
 
 
 def _retention_decision(owner: Stored, references: list[Object]) -> Decision:
-    policy = owner.view(StatefulSet).spec.persistent_volume_claim_retention_policy
+    when_deleted, when_scaled = retention_policy(owner)
     names = [f"{reference['kind']} {reference['name']}" for reference in references]
     return rules.PVC_RETENTION(
         owner=owner.name,
-        when_deleted=(policy and policy.when_deleted) or "Retain",
-        when_scaled=(policy and policy.when_scaled) or "Retain",
+        when_deleted=when_deleted,
+        when_scaled=when_scaled,
         deleted_with=" and ".join(names) or "no other object",
     )
 
 
-def desired_owner_references(owner: Stored, pod_name: str, pod: Stored | None, claim: Stored) -> list[Object] | None:
-    """Returns the new owner references of a PVC, or None if they are correct or another object controls the PVC."""
-    spec = owner.view(StatefulSet).spec
-    policy = spec.persistent_volume_claim_retention_policy
-    ours = {("StatefulSet", owner.name), ("Pod", pod_name)}
-    controller = claim.metadata.controller
-    if controller is not None and (controller.kind, controller.name) not in ours:
+def retention_policy(owner: Stored) -> tuple[str, str]:
+    """Returns `whenDeleted` and `whenScaled`."""
+    policy = owner.view(StatefulSet).spec.persistent_volume_claim_retention_policy
+    if policy is None:
+        return RETAIN, RETAIN
+    return policy.when_deleted or RETAIN, policy.when_scaled or RETAIN
+
+
+def desired_owner_references(owner: Stored, pod: Stored, claim: Stored) -> list[Object] | None:
+    """Returns the new owner references of a Pod's PVC, or None if they need no change."""
+    uids = _own_uids(owner, pod)
+    references = claim.metadata.owner_references
+    own = [reference for reference in references if _identity(reference) in uids]
+    if any(reference.uid != uids[_identity(reference)] for reference in own):
+        return None  # An earlier StatefulSet or Pod of the same name owns the PVC, so it is about to be deleted.
+    controller = None if has_unexpected_controller(owner, pod, claim) else _desired_controller(owner, pod)
+    desired = [] if controller is None else [controller]
+    if [(reference.uid, bool(reference.controller)) for reference in own] == [(each.uid, True) for each in desired]:
         return None
-    new: list[Object] = []
-    if policy and policy.when_scaled == DELETE and get_ordinal(pod_name) not in ordinals(spec):
-        if pod is None:
-            return None  # The Pod does not exist yet, so it cannot be an owner.
-        new = [owner_reference(pod.object)]
-    elif policy and policy.when_deleted == DELETE:
-        new = [owner_reference(owner.object)]
-    before: list[Object] = claim.object["metadata"].get("ownerReferences") or []
-    others = [reference for reference in before if (reference["kind"], reference["name"]) not in ours]
-    after = [*others, *new]
-    return None if after == before else after
+    before = zip(references, claim.object["metadata"].get("ownerReferences") or (), strict=True)
+    others = [obj for reference, obj in before if _identity(reference) not in uids]
+    return [*others, *(owner_reference(each.object) for each in desired)]
+
+
+def has_unexpected_controller(owner: Stored, pod: Stored, claim: Stored) -> bool:
+    """Whether a Delete policy cannot apply, because the PVC belongs to another controller or to a predecessor."""
+    if DELETE not in retention_policy(owner):
+        return False
+    uids = _own_uids(owner, pod)
+    return any(
+        reference.uid != uids[_identity(reference)] if _identity(reference) in uids else reference.controller
+        for reference in claim.metadata.owner_references
+    )
+
+
+def _desired_controller(owner: Stored, pod: Stored) -> Stored | None:
+    """Returns the object with which the Pod's PVCs are to be deleted, if any."""
+    when_deleted, when_scaled = retention_policy(owner)
+    if when_scaled == DELETE and get_ordinal(pod.name) not in ordinals(owner.view(StatefulSet).spec):
+        return pod
+    return owner if when_deleted == DELETE else None
+
+
+def _own_uids(owner: Stored, pod: Stored) -> dict[tuple[str, str, str], str]:
+    return {("apps/v1", "StatefulSet", owner.name): owner.uid, ("v1", "Pod", pod.name): pod.uid}
+
+
+def _identity(reference: OwnerReference) -> tuple[str, str, str]:
+    return reference.api_version, reference.kind, reference.name

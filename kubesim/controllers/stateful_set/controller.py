@@ -1,6 +1,8 @@
 """The sync loop of the StatefulSet controller: finds the revisions and Pods of a StatefulSet, and updates its status.
 
-`sync.py` creates and deletes the Pods.
+`sync.py` creates and deletes the Pods. As upstream, no PVC or ControllerRevision event causes a sync.
+
+Left out: upstream also deletes old revisions when the sync has failed to write a revision or the status.
 Upstream: stateful_set.go and stateful_set_control.go in pkg/controller/statefulset.
 """
 
@@ -8,18 +10,24 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from kubesim.api.resources import CONTROLLER_REVISIONS, PERSISTENT_VOLUME_CLAIMS, PODS, STATEFUL_SETS
+from kubesim.api.resources import CONTROLLER_REVISIONS, PERSISTENT_VOLUME_CLAIMS, STATEFUL_SETS
 from kubesim.api.selectors import Selector
 from kubesim.api.stored import Object, Stored
 from kubesim.api.views import StatefulSet, StatefulSetSpec, deref
 from kubesim.controllers import controller_history as history
 from kubesim.controllers.controller import ControllerContext
 from kubesim.controllers.oversized import wait_if_oversized
-from kubesim.controllers.ownership import ORPHANS, ControllerRefManager, plan_claims
+from kubesim.controllers.ownership import get_controlled, get_orphans, plan_claims
 from kubesim.controllers.pod_owner import PodOwnerController
 from kubesim.controllers.stateful_set.claims import ClaimControl
 from kubesim.controllers.stateful_set.pods import get_pod_revision, is_member_of
-from kubesim.controllers.stateful_set.status import Revisions, complete_rolling_update, inconsistent_status, omit_empty
+from kubesim.controllers.stateful_set.status import (
+    Revisions,
+    complete_rolling_update,
+    inconsistent_status,
+    next_availability_check,
+    omit_empty,
+)
 from kubesim.controllers.stateful_set.sync import StatefulSetSync
 
 
@@ -33,10 +41,9 @@ class StatefulSetController(PodOwnerController):
     def __init__(self, context: ControllerContext) -> None:
         super().__init__(context)
         self.revisions = self.informers.of(CONTROLLER_REVISIONS)
-        self._ref_manager = ControllerRefManager(self.client, self.decide, STATEFUL_SETS, PODS)
         self._history = history.ControllerHistory(self.client, self.decide, STATEFUL_SETS, self.revisions)
         self._claims = ClaimControl(
-            self.client, self.decide, self.recorder, self.informers.of(PERSISTENT_VOLUME_CLAIMS)
+            self.client, self.decide, self.recorder, self.informers.of(PERSISTENT_VOLUME_CLAIMS), self.consistency
         )
         self.sets.add_handler(on_add=self.enqueue, on_update=lambda _, new: self.enqueue(new), on_delete=self.enqueue)
 
@@ -54,7 +61,7 @@ class StatefulSetController(PodOwnerController):
             return  # The StatefulSet was deleted. The garbage collector deletes its Pods.
         self.consistency.ensure_ready(key)
         selector = self.selector_of(owner)
-        all_revisions = await self._history.claim(owner, selector)
+        all_revisions = await self._history.adopt_orphan_revisions(owner, selector)
         pods = await self._claim_pods(owner, selector)
         current, update, collisions = await self._get_stateful_set_revisions(owner, all_revisions)
         names = Revisions(current.name, update.name, collisions)
@@ -63,25 +70,28 @@ class StatefulSetController(PodOwnerController):
         sync = StatefulSetSync(
             self.client, self.decide, self.recorder, self._claims, owner, names, templates, pods, now
         )
-        error = await sync.run(requeue_seconds=self.queue.seconds_until_added(key))
+        error = await sync.run()
         for pod in sync.written_pods:
-            self.consistency.wrote_at(key, self.pods, pod.revision)
-        status = await self._update_status(owner, sync.status())
+            self.pod_control.record_write(owner, pod)
+        await self._update_status(owner, sync.status())
         await self._truncate_history(owner, pods, all_revisions, names)
         await self.simulate_sync_duration(len(pods))
         await wait_if_oversized(len(sync.ordinals), len(pods))
         if error is not None:
             raise error
-        if sync.min_ready_seconds > 0 and status["availableReplicas"] != len(sync.ordinals):
-            self.queue.add_after(key, sync.min_ready_seconds)
+        if sync.min_ready_seconds and (seconds := next_availability_check(pods, sync.min_ready_seconds, now)):
+            self.queue.add_after(key, seconds)
 
     async def _claim_pods(self, owner: Stored, selector: Selector) -> list[Stored]:
         """Adopts and releases Pods, and returns the owned ones. A Pod must match both the selector and the name."""
-        owned = self.pods.by_index("controller", owner.uid)
-        orphans = [pod for pod in self.pods.by_index(ORPHANS, owner.namespace) if is_member_of(owner.name, pod)]
+        owned = get_controlled(self.pods, owner)
+        orphans = [pod for pod in get_orphans(self.pods, owner.namespace) if is_member_of(owner.name, pod)]
         claims = plan_claims(owner, selector, owned, orphans)
-        claims = claims._replace(keep=[pod for pod in claims.keep if is_member_of(owner.name, pod)])
-        return await self._ref_manager.claim(owner, claims)
+        if foreign := [pod for pod in claims.keep if not is_member_of(owner.name, pod)]:
+            claims = claims._replace(keep=[pod for pod in claims.keep if pod not in foreign])
+            if not owner.metadata.deletion_timestamp:
+                claims = claims._replace(release=[*claims.release, *foreign])
+        return await self.ref_manager.claim(owner, claims)
 
     async def _get_stateful_set_revisions(
         self, owner: Stored, all_revisions: Sequence[Stored]
@@ -105,12 +115,11 @@ class StatefulSetController(PodOwnerController):
         current = next((revision for revision in all_revisions if revision.name == status.current_revision), update)
         return current, update, collisions
 
-    async def _update_status(self, owner: Stored, status: Object) -> Object:
+    async def _update_status(self, owner: Stored, status: Object) -> None:
         """Updates the status if it has changed."""
         status = complete_rolling_update(self.spec_of(owner), status)
         if inconsistent_status(status, owner.object.get("status") or {}):
             await self.write_status(owner, {"status": omit_empty(status)})
-        return status
 
     async def _truncate_history(
         self, owner: Stored, pods: Sequence[Stored], all_revisions: Sequence[Stored], revisions: Revisions
@@ -119,5 +128,7 @@ class StatefulSetController(PodOwnerController):
         used = {revisions.current, revisions.update, *(get_pod_revision(pod) for pod in pods)}
         old = [revision for revision in all_revisions if revision.name not in used]
         limit = deref(self.spec_of(owner).revision_history_limit, 10)
+        if limit < 0:
+            return  # A negative limit keeps all revisions.
         for revision in old[: max(0, len(old) - limit)]:
             await self._history.truncate(owner, revision, limit)

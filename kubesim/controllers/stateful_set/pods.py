@@ -20,7 +20,7 @@ POD_INDEX_LABEL = "apps.kubernetes.io/pod-index"
 def get_ordinal(name: str) -> int:
     """Returns the ordinal at the end of a Pod name, or -1 if there is none."""
     _, dash, number = name.rpartition("-")
-    return int(number) if dash and number.isdecimal() else -1
+    return int(number) if dash and number.isdecimal() and int(number) < 2**31 else -1
 
 
 def is_member_of(set_name: str, pod: Stored) -> bool:
@@ -69,15 +69,13 @@ def claim_names(owner: Stored, pod_name: str) -> dict[str, str]:
 
 
 def new_claim(owner: Stored, volume: str, name: str) -> Object:
-    """Builds the PVC for a volume from the volume claim template of that name."""
+    """Builds the PVC for a volume: a copy of the volume claim template of that name, with the selector's labels."""
     spec = owner.view(StatefulSet).spec
     templates = zip(spec.volume_claim_templates, owner.object["spec"]["volumeClaimTemplates"], strict=True)
     template_metadata, template = {view.metadata.name: (view.metadata, obj) for view, obj in templates}[volume]
-    metadata: Object = {"name": name, "namespace": owner.namespace}
+    metadata: Object = {**template["metadata"], "name": name, "namespace": owner.namespace}
     if labels := {**template_metadata.labels, **(spec.selector.match_labels if spec.selector else {})}:
         metadata["labels"] = labels
-    if template_metadata.annotations:
-        metadata["annotations"] = template_metadata.annotations
     return {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": metadata, "spec": template.get("spec", {})}
 
 
@@ -96,7 +94,8 @@ def with_storage(owner: Stored, pod: Object) -> Object:
 def identity_matches(owner: Stored, pod: Stored) -> bool:
     """Whether the Pod's name and labels match its identity."""
     # The pod-index label is not checked: Pods created before Kubernetes added it do not have it.
-    return is_member_of(owner.name, pod) and pod.metadata.labels.get(POD_NAME_LABEL) == pod.name
+    name = f"{owner.name}-{get_ordinal(pod.name)}"
+    return pod.name == name == pod.metadata.labels.get(POD_NAME_LABEL)
 
 
 def storage_matches(owner: Stored, pod: Stored) -> bool:

@@ -10,7 +10,8 @@ from collections.abc import Iterable
 import msgspec
 
 from kubesim.api.stored import Object, Stored
-from kubesim.api.views import StatefulSetSpec, deref
+from kubesim.api.views import Pod, StatefulSetSpec, deref
+from kubesim.controllers.pods import seconds_until_available
 from kubesim.controllers.stateful_set.pods import (
     get_pod_revision,
     is_created,
@@ -55,6 +56,12 @@ def compute_replica_status(
     status["updateRevision"] = revisions.update
     status["collisionCount"] = revisions.collisions
     return status
+
+
+def next_availability_check(pods: Iterable[Stored], min_ready_seconds: int, now: float) -> float | None:
+    """Returns the time until the next ready Pod becomes available, or None if no Pod is waiting for that."""
+    waits = (seconds_until_available(pod.view(Pod), min_ready_seconds, now) for pod in pods)
+    return min((wait for wait in waits if wait is not None and wait > 0), default=None)
 
 
 def complete_rolling_update(spec: StatefulSetSpec, status: Object) -> Object:

@@ -6,12 +6,16 @@ policy, a sync does not wait.
 
 A Pod cannot be replaced until it is fully deleted, because its replacement has the same name. On a failed node, that
 requires a force deletion. This guarantees that at most one Pod has each identity.
+
+Left out: `maxUnavailable`, whose feature gate is disabled, and the cap of 500 on a slow-start batch. A conflict while
+updating a Pod or PVC fails the sync, instead of being retried within it. A Pod is never available unless it is Running.
 Upstream: updateStatefulSet in pkg/controller/statefulset/stateful_set_control.go.
 """
 
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Sequence
+from contextlib import suppress
 from itertools import islice
 from typing import Any, TypeVar
 
@@ -23,9 +27,10 @@ from kubesim.api.stored import Object, Stored
 from kubesim.api.views import Pod, StatefulSet, deref
 from kubesim.client.client import Client
 from kubesim.client.events import EventRecorder
-from kubesim.controllers.controller import RetryLaterError
 from kubesim.controllers.oversized import creations_allowed
+from kubesim.controllers.ownership import SYNC_ERRORS
 from kubesim.controllers.pod_control import slow_start_batches
+from kubesim.controllers.pods import seconds_until_available
 from kubesim.controllers.stateful_set import pods as identity
 from kubesim.controllers.stateful_set import rules
 from kubesim.controllers.stateful_set.claims import ClaimControl
@@ -35,7 +40,6 @@ from kubesim.sim import Decision, DecisionScope, Rule
 
 Failure = Exception | None
 Item = TypeVar("Item")
-ERRORS = (ApiError, TransportError, RetryLaterError)
 
 
 class StatefulSetSync:
@@ -68,11 +72,10 @@ class StatefulSetSync:
         self.revisions = revisions
         self._templates = templates  # The templates of the current revision and the update revision.
         self._now = now
-        self._requeue_seconds = 0.0
         self.spec = owner.view(StatefulSet).spec
         self.min_ready_seconds = self.spec.min_ready_seconds
         self.ordered = self.spec.pod_management_policy != "Parallel"
-        # The API server's responses for the Pods that this sync created or deleted.
+        # The API server's responses for the Pods that this sync created or updated.
         self.written_pods: list[Stored] = []
         self.deleted_for_update = 0
         self.ordinals = identity.ordinals(self.spec)
@@ -99,18 +102,14 @@ class StatefulSetSync:
         status["currentReplicas"] -= self.deleted_for_update
         return status
 
-    async def run(self, *, requeue_seconds: float = 0.0) -> Failure:
-        """Takes every step that is possible now, and returns the first error.
-
-        `requeue_seconds` is the time until a sync that is already queued with a delay, or 0 if there is none.
-        """
-        self._requeue_seconds = min(requeue_seconds or self.min_ready_seconds, self.min_ready_seconds)
+    async def run(self) -> Failure:
+        """Takes every step that is possible now, and returns the first error."""
         if self.owner.metadata.deletion_timestamp:
             self._decide(self.owner, rules.BEING_DELETED())
             return None
         try:
             await self._take_steps()
-        except ERRORS as error:
+        except SYNC_ERRORS as error:
             self._decide(self.owner, rules.REQUEST_FAILED(error=str(error)))
             return error
         if not self._has_acted:
@@ -143,7 +142,7 @@ class StatefulSetSync:
             for item in items[position : position + batch]:
                 try:
                     await work(item)
-                except ERRORS as error:
+                except SYNC_ERRORS as error:
                     first_error = first_error or error
             if first_error is not None:
                 raise first_error
@@ -164,7 +163,8 @@ class StatefulSetSync:
                 await self._delete_stateful_pod(pod, rules.REPLACE_TERMINATED, phase=pod.view(Pod).status.phase)
             return True  # The replacement can be created only after the API server has removed this Pod.
         if pod.view(Pod).status.phase == "Pending":
-            await self._claims.create_missing(self.owner, pod.name, pod)
+            await self._claims.create_missing(self.owner, pod.name)  # A user may have deleted a PVC.
+            await self._apply_retention_policy(pod)
         if self.ordered and (identity.is_terminating(pod) or not self._is_available(pod)):
             self._wait_for(pod)
             return True
@@ -184,10 +184,11 @@ class StatefulSetSync:
                 created = await self._client.create(PODS, pod, self.owner.namespace)
         except AlreadyExistsError:
             raise
-        except ERRORS as error:
+        except SYNC_ERRORS as error:
             self._record_pod_event("Create", name, error)
             raise
         self.written_pods.append(created)
+        await self._apply_retention_policy(created)
         self._record_pod_event("Create", created.name)
         return self.ordered
 
@@ -209,29 +210,40 @@ class StatefulSetSync:
     async def _update_stateful_pod(self, pod: Stored) -> None:
         """Restores a Pod's identity labels and volumes, and the owner references of its PVCs."""
         owner = self.owner
+        matches_policy = self._claims.claims_match_retention_policy(owner, pod)
         changed = pod.object
         if not identity.identity_matches(owner, pod):
-            labels = {**pod.metadata.labels, **identity.identity_labels(pod.name)}
-            changed = with_fields(changed, {"labels": labels}, "metadata")
-        if not identity.storage_matches(owner, pod):
-            changed = identity.with_storage(owner, changed)
-            await self._claims.create_missing(owner, pod.name, pod)
-        if not self._claims.claims_match_retention_policy(owner, pod):
-            await self._claims.update_pod_claim_for_retention_policy(owner, pod.name, pod)
-        if changed is pod.object:
+            name = f"{owner.name}-{identity.get_ordinal(pod.name)}"
+            labels = {**pod.metadata.labels, **identity.identity_labels(name)}
+            changed = with_fields(changed, {"name": name, "labels": labels}, "metadata")
+        matches_storage = identity.storage_matches(owner, pod)
+        if changed is pod.object and matches_storage and matches_policy:
             return
         try:
-            await self._client.update(PODS, changed)
-        except (ApiError, TransportError) as error:
+            if not matches_storage:
+                changed = identity.with_storage(owner, changed)
+                await self._claims.create_missing(owner, pod.name)
+            if not matches_policy:
+                await self._claims.update_pod_claim_for_retention_policy(owner, pod)
+            # As upstream, the update is sent and reported even if only a PVC has changed.
+            self.written_pods.append(await self._client.update(PODS, changed))
+        except SYNC_ERRORS as error:
             self._record_pod_event("Update", pod.name, error)
             raise
         self._record_pod_event("Update", pod.name)
+
+    async def _apply_retention_policy(self, pod: Stored) -> None:
+        try:
+            await self._claims.update_pod_claim_for_retention_policy(self.owner, pod)
+        except SYNC_ERRORS as error:
+            self._record_pod_event("Update", pod.name, error)
+            raise
 
     # -- surplus and outdated Pods --------------------------------------------------------------------
 
     async def _update_claim_owners(self, pod: Stored) -> bool:
         if not self._claims.claims_match_retention_policy(self.owner, pod):
-            await self._claims.update_pod_claim_for_retention_policy(self.owner, pod.name, pod)
+            await self._claims.update_pod_claim_for_retention_policy(self.owner, pod)
         return False
 
     async def _process_condemned(self, pod: Stored) -> bool:
@@ -249,11 +261,7 @@ class StatefulSetSync:
         return next((pod for pod in pods if pod is None or self._is_unavailable(pod)), None)
 
     async def _rolling_update_step(self) -> None:
-        """Deletes the outdated Pod with the highest ordinal, once all Pods above it are updated and available.
-
-        Pods are updated one at a time: `maxUnavailable` requires the MaxUnavailableStatefulSet feature gate, which is
-        disabled.
-        """
+        """Deletes the outdated Pod with the highest ordinal, once all Pods above it are updated and available."""
         if self.spec.update_strategy.type == "OnDelete":
             return
         pods = dict(self.replicas)
@@ -273,15 +281,11 @@ class StatefulSetSync:
     async def _delete_stateful_pod(self, pod: Stored, rule: Rule, **values: Any) -> None:
         decision = rule(owner=self.owner.name, pod=pod.name, **values)
         try:
-            with self._act(decision), self._decide(pod, decision):
-                remaining = await self._client.delete(PODS, pod.name, pod.namespace)
-        except NotFoundError:
-            return
+            with self._act(decision), self._decide(pod, decision), suppress(NotFoundError):
+                await self._client.delete(PODS, pod.name, pod.namespace)
         except (ApiError, TransportError) as error:
             self._record_pod_event("Delete", pod.name, error)
             raise
-        if remaining is not None:
-            self.written_pods.append(remaining)
         self._record_pod_event("Delete", pod.name)
 
     # -- decisions ------------------------------------------------------------------------------------
@@ -299,9 +303,8 @@ class StatefulSetSync:
         if identity.is_terminating(pod):
             return rules.POD_TERMINATING(pod=pod.name, waits_for=waits_for)
         if identity.is_running_and_ready(pod):
-            return rules.MIN_READY_SECONDS(
-                pod=pod.name, min_ready_seconds=self.min_ready_seconds, wait_seconds=self._requeue_seconds
-            )
+            seconds = seconds_until_available(pod.view(Pod), self.min_ready_seconds, self._now)
+            return rules.MIN_READY_SECONDS(pod=pod.name, min_ready_seconds=self.min_ready_seconds, wait_seconds=seconds)
         outdated = self._outdated_pods()
         if not self.ordered:
             return rules.UPDATE_WAITS(pod=pod.name, outdated=len(outdated), waits_for=waits_for)

@@ -62,7 +62,7 @@ async def test_a_broken_pod_blocks_a_stateful_set_until_it_is_deleted(sim):
         await change(world, STATEFUL_SETS, replicas=1)
         deciding(sim, "Pod default/web-1", "statefulset.scale-down", replicas=1)
         await change(world, STATEFUL_SETS, replicas=2, minReadySeconds=60)
-        assert deciding(sim, STATEFUL, "statefulset.min-ready-seconds", pod="web-0").decision.wait_seconds == 60
+        assert deciding(sim, STATEFUL, "statefulset.min-ready-seconds", pod="web-0").decision.wait_seconds == 54
         await world.nodes.write(world.all(PODS)[0], {"phase": "Failed"})
         await world.run_for(2)
         decided(sim, STATEFUL, "statefulset.replace-terminated", phase="Failed")
