@@ -16,6 +16,7 @@ from __future__ import annotations
 
 from typing import Any, ClassVar, NamedTuple
 
+from kubesim.api.go_text import go_quote
 from kubesim.api.resources import Resource
 
 
@@ -189,12 +190,12 @@ class TransportError(Exception):
 
 def not_found(resource: Resource, name: str) -> NotFoundError:
     """`pods "x" not found`."""
-    return NotFoundError(f'{resource.qualified} "{name}" not found', _details(resource, name))
+    return NotFoundError(f"{resource.qualified} {go_quote(name)} not found", _details(resource, name))
 
 
 def already_exists(resource: Resource, name: str) -> AlreadyExistsError:
     """`pods "x" already exists`."""
-    return AlreadyExistsError(f'{resource.qualified} "{name}" already exists', _details(resource, name))
+    return AlreadyExistsError(f"{resource.qualified} {go_quote(name)} already exists", _details(resource, name))
 
 
 OBJECT_WAS_MODIFIED = "the object has been modified; please apply your changes to the latest version and try again"
@@ -202,13 +203,13 @@ OBJECT_WAS_MODIFIED = "the object has been modified; please apply your changes t
 
 def conflict(resource: Resource, name: str, why: str = OBJECT_WAS_MODIFIED) -> ConflictError:
     """`Operation cannot be fulfilled on pods "x": …`."""
-    message = f'Operation cannot be fulfilled on {resource.qualified} "{name}": {why}'
+    message = f"Operation cannot be fulfilled on {resource.qualified} {go_quote(name)}: {why}"
     return ConflictError(message, _details(resource, name))
 
 
 def forbidden(resource: Resource, name: str, why: str) -> ForbiddenError:
     """`pods "x" is forbidden: …`."""
-    named = f'{resource.qualified} "{name}"' if name else resource.qualified
+    named = f"{resource.qualified} {go_quote(name)}" if name else resource.qualified
     return ForbiddenError(f"{named} is forbidden: {why}", _details(resource, name))
 
 
@@ -220,7 +221,7 @@ def invalid(resource: Resource, name: str, problems: list[FieldError]) -> Invali
     details: dict[str, Any] = {"name": name, "group": resource.group, "kind": resource.kind}
     details["causes"] = [{"reason": p.reason, "message": p.message, "field": p.field} for p in problems]
     kind = f"{resource.kind}.{resource.group}" if resource.group else resource.kind
-    return InvalidError(f'{kind} "{name}" is invalid: {text}', {k: v for k, v in details.items() if v})
+    return InvalidError(f"{kind} {go_quote(name)} is invalid: {text}", {k: v for k, v in details.items() if v})
 
 
 ERRORS_BY_REASON: dict[str, type[ApiError]] = {kind.reason: kind for kind in ApiError.__subclasses__()}

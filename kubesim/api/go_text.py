@@ -1,4 +1,4 @@
-"""Formats values like Go's %v, as error messages and kubectl's templates do."""
+"""Formats values like Go's %v and %q, as error messages and kubectl's templates do."""
 
 from __future__ import annotations
 
@@ -6,6 +6,28 @@ from typing import Any
 
 GO_TYPES = {dict: "map[string]interface {}", list: "[]interface {}", str: "string", bool: "bool", int: "int64",
             float: "float64", type(None): "<nil>"}  # fmt: skip
+ESCAPES = {"\a": r"\a", "\b": r"\b", "\f": r"\f", "\n": r"\n", "\r": r"\r", "\t": r"\t", "\v": r"\v",
+           '"': r"\"", "\\": r"\\"}  # fmt: skip
+# Go's JSON encoder escapes these characters, for use with `str.translate`.
+HTML_ESCAPES = str.maketrans({"<": "\\u003c", ">": "\\u003e", "&": "\\u0026", "\u2028": "\\u2028", "\u2029": "\\u2029"})
+
+
+def go_quote(text: str) -> str:
+    """Formats a string as Go's %q does."""
+    if text.isprintable() and '"' not in text and "\\" not in text:
+        return f'"{text}"'
+    return f'"{"".join(map(_escape, text))}"'
+
+
+def _escape(character: str) -> str:
+    if character in ESCAPES:
+        return ESCAPES[character]
+    if character.isprintable():
+        return character
+    code = ord(character)
+    if code < 0x80:
+        return f"\\x{code:02x}"
+    return f"\\u{code:04x}" if code <= 0xFFFF else f"\\U{code:08x}"
 
 
 def go_text(value: Any) -> str:

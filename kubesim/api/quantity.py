@@ -2,8 +2,8 @@
 
 On the wire a quantity is a string or a number. `milli` and `value` convert it to an integer, rounded away from zero.
 `canonical` formats it as the real server stores it: without a fraction, in the largest exact unit of its original
-format (binary, decimal or exponent). All arithmetic is exact, in integer nano units, and cached. Upstream preserves
-unusual spellings such as `+5` or `1.500`; here they become canonical too.
+format (binary, decimal or exponent). All arithmetic is exact, in integer nano units, and cached. `stored_quantity`
+keeps the spellings that upstream mistakes for canonical, such as `+5` or `1.500`.
 
 Upstream: k8s.io/apimachinery/pkg/api/resource/quantity.go.
 """
@@ -22,14 +22,16 @@ DECIMAL_EXPONENT = "DecimalExponent"  # e3, E-6
 
 FORMAT_WRONG = "quantities must match the regular expression '^([+-]?[0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$'"
 SUFFIX_WRONG = "unable to parse quantity's suffix"
-NUMBER_WRONG = "unable to parse numeric part of quantity"
 
 NANO = 10**9  # The smallest unit that is stored.
 MAXIMUM = (2**63 - 1) * NANO
 EXPONENT_MAX = 99  # Limits the computation; far above any realistic quantity.
 CACHE_SIZE = 8192
+# The numbers of digits up to which upstream parses a quantity as a 64-bit integer.
+DECIMAL_DIGITS_MAX = 18
+BINARY_DIGITS_MAX = 14
 
-_PATTERN = re.compile(r"([+-]?)([0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)")
+_PATTERN = re.compile(r"(?=.)([+-]?)([0-9]*)\.?([0-9]*)([eEinumkKMGTP]*[-+]?[0-9]*)")
 _EXPONENT = re.compile(r"[eE]([-+]?[0-9]+)")
 _DECIMAL_SUFFIXES = {"n": -9, "u": -6, "m": -3, "": 0, "k": 3, "M": 6, "G": 9, "T": 12, "P": 15, "E": 18}
 _BINARY_SUFFIXES = {"Ki": 10, "Mi": 20, "Gi": 30, "Ti": 40, "Pi": 50, "Ei": 60}
@@ -62,12 +64,9 @@ def parse(quantity: WireQuantity) -> Amount:
     match = _PATTERN.fullmatch(str(quantity))  # The pattern also accepts Python's float format.
     if match is None:
         raise ValueError(FORMAT_WRONG)
-    sign, number, suffix = match.groups()
+    sign, whole, fraction, suffix = match.groups()
     format_, base, power = _interpret(suffix)
-    whole, _, fraction = number.partition(".")
-    if "." in fraction or not whole + fraction:
-        raise ValueError(NUMBER_WRONG)
-    nano = _scale(int(whole + fraction), len(fraction), base, power)
+    nano = _scale(int(whole + fraction or "0"), len(fraction), base, power)
     if format_ == BINARY_SI:
         nano = min(nano, MAXIMUM)
         if 0 < nano < NANO:
@@ -87,6 +86,36 @@ def canonical_resource(quantity: WireQuantity) -> str:
     nano, format_ = parse(quantity)
     unit = NANO // 1000
     return format_amount(Amount(_divide_away(nano, unit) * unit, format_))
+
+
+def stored_quantity(quantity: WireQuantity) -> str:
+    """The text that the server stores for a quantity in a request."""
+    text = str(quantity).strip()
+    return text if _keeps_spelling(text, -9) else canonical(text)
+
+
+def stored_resource(quantity: WireQuantity) -> str:
+    """`stored_quantity` for resource lists, whose precision is 1m."""
+    text = str(quantity).strip()
+    return text if _keeps_spelling(text, -3) else canonical_resource(text)
+
+
+@lru_cache(CACHE_SIZE)
+def _keeps_spelling(text: str, smallest_power: int) -> bool:
+    """Whether upstream's parser keeps the text, because its digits cannot be written with a larger unit."""
+    match = _PATTERN.fullmatch(text)
+    if match is None:
+        return False
+    _, whole, fraction, suffix = match.groups()
+    format_, _, power = _interpret(suffix)
+    whole = whole.lstrip("0")
+    digits = whole + fraction
+    if not whole:
+        return False
+    if format_ == BINARY_SI:
+        return not fraction and len(whole) + power * 3 // 10 <= BINARY_DIGITS_MAX and int(whole) % 8 != 0
+    power -= len(fraction)
+    return len(digits) <= DECIMAL_DIGITS_MAX and power >= smallest_power and power % 3 == 0 and digits[-3:] != "000"
 
 
 def format_quantity(thousandths: int, format_: str = DECIMAL_SI) -> str:

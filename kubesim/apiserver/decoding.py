@@ -20,10 +20,13 @@ import orjson
 from kubesim.api.errors import ApiError, BadRequestError, invalid
 from kubesim.api.go_text import json_type
 from kubesim.api.patch import go_text
+from kubesim.api.patch.strategic_merge_patch import consumed_patch
 from kubesim.api.resources import BY_KIND, Resource
 from kubesim.api.schema import WARN, DecodeError, Node, Schema
+from kubesim.api.schema.node import LEFT_OUT
 from kubesim.api.schema.quick import is_fine
 from kubesim.api.schema.schema import cannot_be_handled
+from kubesim.api.schema.zero_values import with_zero_values
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import invalid as invalid_field
 from kubesim.api.wire import STRATEGIC_MERGE_PATCH, Request
@@ -57,7 +60,7 @@ class Decoder:
         if not isinstance(body, dict):
             raise BadRequestError(f"the object provided is unrecognized (must be of type {self.resource.kind})")
         check_kind(self.resource, body, self.api_version)
-        return self.complete(body, context, self.default)
+        return self.complete(body, context, self._set_defaults)
 
     def complete(self, body: Object, context: RequestContext, default: Default | None) -> Object:
         """Checks the fields of a body against the schema and applies `default`."""
@@ -65,26 +68,34 @@ class Decoder:
             checked = self._check_fields(body, context)
         except DecodeError as error:
             raise cannot_be_handled(self.resource, error) from None
-        obj: Object = {"kind": self.resource.kind, "apiVersion": self.api_version, **checked}
+        obj: Object = {"kind": self.resource.kind, "apiVersion": self.api_version, "metadata": {}, **checked}
         return _order_fields(default(obj)) if default is not None else obj
 
     def decode_update(self, wanted: Object, old: Object, context: RequestContext) -> Object:
         """Decodes and defaults the top-level fields that differ from `old`. The result is a shallow copy."""
         obj = dict(wanted)
-        changed = [name for name, value in wanted.items() if old.get(name) is not value]
-        if changed:
+        changed = [name for name, value in wanted.items() if old.get(name, LEFT_OUT) is not value]
+        if changed or context.request.options.duplicate_fields:
             self._decode_fields(obj, changed, old, context)
-            if self.default is not None and changed != ["metadata"]:
-                obj = dict(self.default(obj))
+        if changed not in ([], ["metadata"]) or len(obj) < len(old):
+            obj.setdefault("metadata", {})
+            obj = dict(self._set_defaults(obj, old))
         return obj
 
     def decode_status(self, wanted: Object, old: Object, context: RequestContext) -> Object:
         """Like `decode_update`, but without defaulting, since a status update ignores the spec."""
         obj = dict(wanted)
-        changed = [name for name, value in wanted.items() if old.get(name) is not value]
+        changed = [name for name, value in wanted.items() if old.get(name, LEFT_OUT) is not value]
         if changed:
             self._decode_fields(obj, changed, old, context)
         return obj
+
+    def _set_defaults(self, obj: Object, old: Object | None = None) -> Object:
+        """Sets defaults and Go's zero values. Defaults come first, because they leave few zero values to add."""
+        if self.default is not None:
+            obj = self.default(obj)
+        completed = obj if self.node is None else with_zero_values(self.node, obj, old or {})
+        return completed if completed is obj or self.default is None else self.default(completed)
 
     def _decode_fields(self, obj: Object, names: Sequence[str], old: Object, context: RequestContext) -> None:
         """Decodes the named fields in place. Only fields that fail the quick check go through the full decoder."""
@@ -103,7 +114,7 @@ class Decoder:
             try:
                 checked = self._check_fields(suspect, context)
             except DecodeError as error:
-                raise decode_error(self.resource, context.request, obj, error) from None
+                raise decode_error(self.resource, context.request, obj, old, error) from None
             for name in suspect:
                 if name in checked:
                     obj[name] = checked[name]
@@ -116,22 +127,21 @@ class Decoder:
         duplicates = options.duplicate_fields
         if self.node is None or (not duplicates and is_fine(self.node, obj)):
             return obj
-        decoded = self.schema.decode(self.api_version, self.resource.kind, obj, mode, duplicates)
+        decode = self.schema.convert if context.request.patch_type == STRATEGIC_MERGE_PATCH else self.schema.decode
+        decoded = decode(self.api_version, self.resource.kind, obj, mode, duplicates)
         context.warnings.extend(decoded.warnings)
         return decoded.object
 
 
-def decode_error(resource: Resource, request: Request, wanted: Object, error: DecodeError) -> ApiError:
+def decode_error(resource: Resource, request: Request, wanted: Object, old: Object, error: DecodeError) -> ApiError:
     """The error for an update or patch that does not decode. For a patch, it quotes the patch or its result."""
     if request.verb != "patch":
         return cannot_be_handled(resource, error)
     if request.patch_type == STRATEGIC_MERGE_PATCH:
-        value = go_text(request.body)
-        detail = error.conversion
+        value = go_text(consumed_patch(old, request.body, Schema.load().node(resource)))
     else:
         value = orjson.dumps(wanted, option=orjson.OPT_SORT_KEYS).decode()
-        detail = str(error)
-    return invalid(NO_KIND, "", [invalid_field("patch", value, detail)])
+    return invalid(NO_KIND, "", [invalid_field("patch", value, str(error))])
 
 
 def _order_fields(obj: Object) -> Object:
@@ -144,8 +154,8 @@ def _order_fields(obj: Object) -> Object:
 
 def check_kind(resource: Resource, body: Object, expected: str) -> None:
     """Raises BadRequestError if the body's kind is not the resource's, or its apiVersion is not `expected`."""
-    kind = body.get("kind", resource.kind)
-    api_version = body.get("apiVersion", expected)
+    kind = resource.kind if body.get("kind") in (None, "") else body["kind"]
+    api_version = expected if body.get("apiVersion") in (None, "") else body["apiVersion"]
     if (kind, api_version) == (resource.kind, expected):
         return
     for name, value in (("apiVersion", api_version), ("kind", kind)):

@@ -15,7 +15,7 @@ import asyncio
 from functools import cache
 from typing import Any
 
-from kubesim.api.errors import ApiError, ConflictError, NotFoundError, TransportError
+from kubesim.api.errors import ApiError, ConflictError, InvalidError, NotFoundError, TransportError
 from kubesim.api.resources import PODS
 from kubesim.api.types import struct
 from kubesim.client.client import Client
@@ -131,6 +131,8 @@ class StatusManager:
         except (NotFoundError, ConflictError):
             return True  # The Pod was deleted, or replaced by another with the same name.
         except (ApiError, TransportError) as error:
+            if is_uid_mismatch(error):
+                return True
             self._sim.trace.emit("pod_status_failed", pod=pod.stored.key, error=str(error))
             return False
         return True
@@ -141,6 +143,12 @@ class StatusManager:
             api_pod = pod.mirror or pod.stored
             patch = {"metadata": {"uid": api_pod.uid}, "status": changes}
             await self._client.patch(PODS, pod.stored.name, patch, pod.stored.namespace, subresource="status")
+
+
+def is_uid_mismatch(error: Exception) -> bool:
+    """Whether a patch was rejected because its Pod has been replaced by another with the same name."""
+    causes = (error.details or {}).get("causes", ()) if isinstance(error, InvalidError) else ()
+    return any(cause.get("field") == "metadata.uid" for cause in causes)
 
 
 def readiness(status: dict[str, Any]) -> str:

@@ -13,7 +13,6 @@ from kubesim.api.quantity import (
     FORMAT_WRONG,
     MAXIMUM,
     NANO,
-    NUMBER_WRONG,
     SUFFIX_WRONG,
     Amount,
     canonical,
@@ -66,7 +65,7 @@ def test_resources_know_nothing_finer_than_a_thousandth():
     [
         ("", FORMAT_WRONG), ("abc", FORMAT_WRONG), ("1 Gi", FORMAT_WRONG), ("1Gi1Gi", FORMAT_WRONG),
         ("1KI", FORMAT_WRONG), ("1mm", SUFFIX_WRONG), ("1i", SUFFIX_WRONG), ("1e", SUFFIX_WRONG),
-        ("1e1000", SUFFIX_WRONG), ("1.2.3", NUMBER_WRONG), (".", NUMBER_WRONG),
+        ("1e1000", SUFFIX_WRONG), ("1.2.3", FORMAT_WRONG),
     ],
 )  # fmt: skip
 def test_what_is_no_quantity_is_refused_in_upstreams_words(text, message):

@@ -55,7 +55,8 @@ def test_every_row_of_the_table_of_kinds_has_a_schema(schema):
          "string into Go struct field ResourceRequirements.spec.containers.resources.limits of type v1.ResourceList"),
         ({"apiVersion": "v1", "kind": "Pod", "metadata": "x"},
          "string into Go struct field Pod.metadata of type v1.ObjectMeta"),
-        (pod({"livenessProbe": {"httpGet": {"port": True}}}), "bool into Go value of type int32"),
+        (pod({"livenessProbe": {"httpGet": {"port": True}}}),
+         "bool into Go struct field HTTPGetAction.spec.containers.livenessProbe.httpGet.port of type int32"),
     ],
 )  # fmt: skip
 def test_a_wrong_type_is_reported_as_gos_decoder_does(schema, obj, message):
@@ -218,9 +219,9 @@ def test_the_converters_words_differ_from_the_decoders(schema):
         "cannot restore map from string": {"data": "x"},
         "cannot restore slice from map": {"metadata": {"finalizers": {}}},
         "cannot restore struct from: slice": {"metadata": []},
-        "cannot convert map[string]interface {} to bool": {"immutable": {}},
+        "unrecognized type: bool": {"immutable": {}},
     }
     for words, fields in cases.items():
         with pytest.raises(DecodeError) as caught:
-            schema.decode("v1", "ConfigMap", {"apiVersion": "v1", "kind": "ConfigMap", **fields})
-        assert caught.value.conversion == words
+            schema.convert("v1", "ConfigMap", {"apiVersion": "v1", "kind": "ConfigMap", **fields})
+        assert str(caught.value) == words

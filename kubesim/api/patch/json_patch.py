@@ -1,13 +1,15 @@
 """JSON patch (RFC 6902), an atomic list of operations, and JSON merge patch (RFC 7386).
 
 Each operation copies only the containers on its path. The real server does not say which operation failed or why
-(`REFUSED`); here the reason is the error's cause. As in upstream's library, negative list indexes count from the end.
+(`REFUSED`); here the reason is the error's cause. Upstream's library deviates from the RFC: negative list indexes
+count from the end, and a missing member of an object can be replaced, copied or tested, where it counts as null.
 
 Upstream: gopkg.in/evanphx/json-patch and k8s.io/apiserver/pkg/endpoints/handlers/patch.go.
 """
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable
 from typing import Any
 
@@ -16,7 +18,6 @@ import orjson
 from kubesim.api.errors import BadRequestError, InvalidError, RequestEntityTooLargeError
 from kubesim.api.go_json import nests_too_deep
 from kubesim.api.go_text import json_type
-from kubesim.api.meta import merged
 from kubesim.api.stored import Object
 
 OPERATIONS_MAX = 10_000
@@ -25,15 +26,14 @@ COPIED_BYTES_MAX = 3 * 1024 * 1024
 REFUSED = "the server rejected our request due to an error in our request"
 OPERATIONS_TYPE = "[]handlers.jsonPatchOp"
 
-_MISSING = object()
+INDEX = re.compile("[+-]?[0-9]+")
+
 Edit = Callable[[Any, str], Any]  # (container, last name of the path) → changed copy of the container
 
 
 def apply_json_patch(obj: Object, operations: Any) -> Object:
     """The patched object. Raises InvalidError if an operation fails, and BadRequestError for a malformed patch."""
-    if not isinstance(operations, list):
-        into = f"Go value of type {OPERATIONS_TYPE}"
-        raise BadRequestError(f"error decoding patch: json: cannot unmarshal {json_type(operations)} into {into}")
+    _check_types(operations)
     if len(operations) > OPERATIONS_MAX:
         raise RequestEntityTooLargeError(
             f"The allowed maximum operations in a JSON patch is {OPERATIONS_MAX}, got {len(operations)}"
@@ -56,10 +56,30 @@ def apply_json_patch(obj: Object, operations: Any) -> Object:
     return result
 
 
+def _check_types(operations: Any) -> None:
+    """Raises BadRequestError if the patch cannot be decoded into a list of operations."""
+    if not isinstance(operations, list):
+        raise _undecodable(operations, f"value of type {OPERATIONS_TYPE}")
+    for operation in operations:
+        if operation is None:
+            continue
+        if not isinstance(operation, dict):
+            raise _undecodable(operation, f"value of type {OPERATIONS_TYPE[2:]}")
+        for name, value in operation.items():
+            if name in ("op", "path", "from") and not isinstance(value, str | None):
+                raise _undecodable(value, f"struct field jsonPatchOp.{name} of type string")
+
+
+def _undecodable(value: Any, target: str) -> BadRequestError:
+    return BadRequestError(f"error decoding patch: json: cannot unmarshal {json_type(value)} into Go {target}")
+
+
 def _apply(document: Any, operation: Any) -> Any:
     """Applies one operation."""
     name = operation["op"]
     path = _tokens(operation["path"])
+    if not path and name not in ("replace", "test"):
+        raise LookupError(f"{name} needs a path")
     if name == "add":
         return _edit(document, path, _adder(operation.get("value")))
     if name == "remove":
@@ -69,6 +89,8 @@ def _apply(document: Any, operation: Any) -> Any:
     if name == "test":
         return _test(document, path, operation.get("value"))
     source = _tokens(operation["from"])
+    if not source:
+        raise LookupError(f"{name} needs a source")
     if name == "copy":
         return _edit(document, path, _adder(_get(document, source)))
     if name == "move":
@@ -79,19 +101,19 @@ def _apply(document: Any, operation: Any) -> Any:
 
 def _tokens(path: str) -> list[str]:
     """The parts of a JSON pointer."""
-    if not path:
+    if path == "":
         return []
-    if not path.startswith("/"):
+    if "/" not in path:
         raise ValueError(f"{path} is not a JSON pointer")
-    return [token.replace("~1", "/").replace("~0", "~") for token in path[1:].split("/")]
+    return [token.replace("~1", "/").replace("~0", "~") for token in path.split("/")[1:]]
 
 
 def _get(document: Any, path: list[str]) -> Any:
-    """The value at a path; LookupError if there is none."""
+    """The value at a path, or None for a missing member of an object. LookupError if its parent is missing."""
     value = document
     for token in path:
         if isinstance(value, dict):
-            value = value[token]
+            value = value.get(token)
         elif isinstance(value, list):
             value = value[_index(token, len(value))]
         else:
@@ -130,9 +152,9 @@ def _adder(value: Any) -> Edit:
 def _replacer(value: Any) -> Edit:
     def replace(container: Any, token: str) -> Any:
         if isinstance(container, dict):
-            if token not in container:
-                raise LookupError(f"nothing to replace at {token}")
             return {**container, token: value}
+        if not isinstance(container, list):
+            raise LookupError(f"cannot replace {token} in a scalar")
         index = _index(token, len(container))
         return [*container[:index], value, *container[index + 1 :]]
 
@@ -144,25 +166,24 @@ def _remove(container: Any, token: str) -> Any:
         if token not in container:
             raise LookupError(f"nothing to remove at {token}")
         return {name: value for name, value in container.items() if name != token}
+    if not isinstance(container, list):
+        raise LookupError(f"cannot remove {token} from a scalar")
     index = _index(token, len(container))
     return [*container[:index], *container[index + 1 :]]
 
 
 def _test(document: Any, path: list[str], wanted: Any) -> Any:
     """Returns the document unchanged if the value at the path is the expected one. A missing value equals null."""
-    try:
-        found = _get(document, path)
-    except LookupError:
-        found = _MISSING
-    if found is _MISSING and wanted is None:
-        return document
-    if found != wanted or json_type(found) != json_type(wanted):
+    found = orjson.dumps(_get(document, path), option=orjson.OPT_SORT_KEYS)
+    if found != orjson.dumps(wanted, option=orjson.OPT_SORT_KEYS):  # As text, since Python has 1 == True.
         raise ValueError(f"testing path {'/'.join(path)} failed")
     return document
 
 
 def _index(token: str, length: int) -> int:
     """A list index within bounds; a negative one counts from the end."""
+    if not INDEX.fullmatch(token):
+        raise LookupError(f"{token} is not an index")
     index = int(token)
     if not -length <= index < length:
         raise LookupError(f"index {index} is out of bounds")
@@ -172,6 +193,24 @@ def _index(token: str, length: int) -> int:
 def apply_merge_patch(obj: Object, patch: Any) -> Object:
     """The patched object, which shares its unchanged parts with `obj`."""
     if not isinstance(patch, dict):
-        into = "Go value of type map[string]interface {}"
-        raise BadRequestError(f"error decoding patch: json: cannot unmarshal {json_type(patch)} into {into}")
-    return merged(obj, patch)
+        raise _undecodable(patch, "value of type map[string]interface {}")
+    return _merge(obj, patch)
+
+
+def _merge(target: Any, patch: Object) -> Object:
+    result = dict(target) if isinstance(target, dict) else {}
+    for name, value in patch.items():
+        if value is None:
+            result.pop(name, None)
+        elif isinstance(value, dict):
+            result[name] = _merge(result.get(name), value)
+        else:
+            result[name] = without_null_members(value) if isinstance(value, list) else value
+    return result
+
+
+def without_null_members(value: Any) -> Any:
+    """Removes the null members of all objects in a value. Unlike RFC 7386, upstream also does so within lists."""
+    if isinstance(value, dict):
+        return {name: without_null_members(part) for name, part in value.items() if part is not None}
+    return [without_null_members(item) for item in value] if isinstance(value, list) else value

@@ -15,6 +15,7 @@ from typing import Any
 
 from kubesim.api.errors import ApiError, BadRequestError, InvalidError
 from kubesim.api.go_text import go_text, go_type, json_type
+from kubesim.api.patch.json_patch import without_null_members
 from kubesim.api.schema import Node, Schema
 from kubesim.api.stored import Object
 
@@ -24,7 +25,6 @@ ORDER_PREFIX = "$setElementOrder/"
 
 BAD_RETAIN_KEYS = "invalid patch format of retainKeys"
 BAD_DELETE_LIST = "invalid patch format of primitive list"
-BAD_ORDER_LIST = "invalid patch format of setElementOrder list"
 
 
 def apply_strategic_merge_patch(obj: Object, patch: Any, schema: Schema, gvk: tuple[str, str]) -> Object:
@@ -55,9 +55,42 @@ def merge_map(original: Object, patch: Object, node: Node | None) -> Object:
             result.pop(name, None)
         elif type(value) is str:  # Most values are strings, so skip the call for them.
             result[name] = value
+        elif type(value) is dict and DIRECTIVE in value and _original(result, name, node) is None:
+            result.pop(name, None)  # A directive has no effect on an absent field, not even `replace`.
         else:
-            result[name] = _merge_value(result.get(name), name, value, node)
+            result[name] = _merge_value(result.get(name) or _original(result, name, node), name, value, node)
     return result
+
+
+def _original(original: Object, name: str, node: Node | None) -> Any:
+    """The value of a field as Go has it: a struct that is not a pointer is never absent."""
+    child = node.fields.get(name) if node is not None else None
+    return original.get(name, {} if child is not None and child.zero == {} else None)
+
+
+def consumed_patch(original: Object, patch: Object, node: Node | None) -> Object:
+    """The patch as upstream prints it in an error: its merge removes the parts that it has processed."""
+    if DIRECTIVE in patch:
+        return _directive(patch) if patch[DIRECTIVE] == "replace" else patch
+    return {
+        name: _consumed_value(_original(original, name, node), value, node.child(name) if node else None)
+        for name, value in patch.items()
+        if name != RETAIN_KEYS and not name.startswith(ORDER_PREFIX) and ORDER_PREFIX + name not in patch
+    }
+
+
+def _consumed_value(original: Any, value: Any, node: Node | None) -> Any:
+    if type(original) is not type(value):
+        return without_null_members(value)
+    if isinstance(value, dict) and not (node and "replace" in node.patch_strategies):
+        return consumed_patch(original, value, node)
+    if not (isinstance(value, list) and node and node.merges_list and node.merge_key):
+        return value
+    items = []
+    for item in value:
+        at = None if DIRECTIVE in item else _find(original, node.merge_key, item.get(node.merge_key))
+        items.append(item if at is None else consumed_patch(original[at], item, node.item))
+    return items
 
 
 def _merge_value(original: Any, name: str, value: Any, node: Node | None) -> Any:
@@ -69,7 +102,7 @@ def _merge_value(original: Any, name: str, value: Any, node: Node | None) -> Any
     if isinstance(value, list) and isinstance(original, list):
         child = _child(node, name)
         return _merge_list(original, value, child) if child is not None and child.merges_list else value
-    return without_directives(value)
+    return _added_value(value)
 
 
 def _merge_list(original: list[Any], patch: list[Any], node: Node | None) -> list[Any]:
@@ -92,10 +125,9 @@ def _merge_ordered(result: Object, patch: Object, directive: str, node: Node | N
     order = patch[directive]
     items = patch.get(name)
     original = result.get(name)
-    if not isinstance(order, list):
-        raise BadRequestError(BAD_ORDER_LIST)
-    if not isinstance(items or [], list) or not isinstance(original or [], list):
-        raise BadRequestError(BAD_ORDER_LIST)
+    for given in (order, patch.get(name, []), original or []):
+        if not isinstance(given, list):
+            raise ApiError(f"expected a []interface {{}}, but received a {go_type(given)}")
     child = _child(node, name)
     key = child.merge_key if child is not None else ""
     check_set_order(items or [], order, key)
@@ -107,7 +139,9 @@ def _merge_ordered(result: Object, patch: Object, directive: str, node: Node | N
     if name not in patch:
         merged = original or []
     elif name not in result:
-        merged = without_directives(items or [])
+        merged = _without_directives(items or [])
+    elif child is None or not child.merges_list:
+        merged = items or []
     else:
         merged = _merge_list(original or [], items or [], child)
     result[name] = order_items(merged, order, original or [], key)
@@ -172,18 +206,12 @@ ListOfMaps = list[Any]
 Merge = Callable[[Object, Object], Object]
 
 
-class WrongItemError(ApiError):
-    """A list in the patch has items of the wrong type. Upstream returns this message with status 500."""
-
-    code = 400
-
-
 def check_one_type(original: list[Any], patch: list[Any]) -> None:
     """Raises an error unless all items of the lists have the same type."""
     if isinstance((original or patch)[0], list):
         raise InvalidError(NO_LISTS_OF_LISTS)
     if len({*map(type, original), *map(type, patch)}) > 1:
-        raise WrongItemError(f"list element types are not identical: {go_text([original, patch])}")
+        raise ApiError(f"list element types are not identical: {go_text([original, patch])}")
 
 
 def merge_scalars(original: list[Any], patch: list[Any]) -> list[Any]:
@@ -202,7 +230,7 @@ def merge_maps(original: ListOfMaps, patch: ListOfMaps, key: str, merge: Merge) 
         wanted = _key_of(change, key)
         at = _find(merged, key, wanted)
         if at is None:
-            merged.append(without_directives(change))
+            merged.append(change)
         else:
             merged[at] = merge(merged[at], change)
     return order_items(merged, changes, remaining, key)
@@ -242,7 +270,7 @@ def check_set_order(patch: list[Any], order: list[Any], key: str) -> None:
     """Raises an error unless `$setElementOrder` lists all items of the patch list, in the same order."""
     if not patch or not order:
         return
-    items = [item for item in patch if not (isinstance(item, dict) and DIRECTIVE in item)]
+    items = [item for item in patch if not _has_directive(item)]
     remaining = iter([_identity(item, key) for item in order])
     for item in items:
         identity = _identity(item, key)
@@ -251,15 +279,18 @@ def check_set_order(patch: list[Any], order: list[Any], key: str) -> None:
             raise ApiError(f"The order in patch list:\n{texts[0]}\n doesn't match $setElementOrder list:\n{texts[1]}\n")
 
 
-def without_directives(value: Any) -> Any:
-    """A value that the patch adds, without its directives and nulls."""
-    if _is_plain(value):
-        return value
+def _added_value(value: Any) -> Any:
+    """The value for a field that the original does not have."""
+    return value if _is_plain(value) else _without_directives(without_null_members(value))
+
+
+def _without_directives(value: Any) -> Any:
+    """Removes the objects that have a `$patch` directive from a value."""
     if isinstance(value, list):
-        return [without_directives(item) for item in value if not _deletes(item)]
-    return {
-        name: without_directives(part) for name, part in value.items() if part is not None and not name.startswith("$")
-    }
+        return [_without_directives(item) for item in value if not _has_directive(item)]
+    if isinstance(value, dict):
+        return {name: _without_directives(part) for name, part in value.items() if not _has_directive(part)}
+    return value
 
 
 def _is_plain(value: Any) -> bool:
@@ -308,7 +339,7 @@ def _merged_in_order(original: ListOfMaps, patch: ListOfMaps, order: ListOfMaps,
     if not key or len(merged) != len(original) or len(changes) != len(patch) or names.keys() != {*merged, *changes}:
         return None
     for name, change in changes.items():
-        merged[name] = merge_map(merged[name], change, node.item) if name in merged else without_directives(change)
+        merged[name] = merge_map(merged[name], change, node.item) if name in merged else change
     return [merged[name] for name in names]
 
 
@@ -320,8 +351,8 @@ def _places(items: list[Any], key: str) -> dict[Any, int]:
     return places
 
 
-def _deletes(item: Any) -> bool:
-    return isinstance(item, dict) and item.get(DIRECTIVE) == "delete"
+def _has_directive(value: Any) -> bool:
+    return isinstance(value, dict) and DIRECTIVE in value
 
 
 def _special_items(original: ListOfMaps, patch: ListOfMaps, key: str) -> tuple[ListOfMaps, ListOfMaps]:
@@ -342,7 +373,7 @@ def _special_items(original: ListOfMaps, patch: ListOfMaps, key: str) -> tuple[L
             raise ApiError("merging lists cannot yet be specified in the patch")
         else:
             raise ApiError(f"unknown patch type: {go_text(directive)} in map: {go_text(item)}")
-    return (without_directives(changes), []) if replace else (remaining, changes)
+    return (changes, []) if replace else (remaining, changes)
 
 
 def _find(items: ListOfMaps, key: str, wanted: Any) -> int | None:
@@ -354,7 +385,7 @@ def _find(items: ListOfMaps, key: str, wanted: Any) -> int | None:
 
 def _key_of(item: Any, key: str) -> Any:
     if not isinstance(item, dict):
-        raise WrongItemError(f"expected a map[string]interface {{}}, but received a {go_type(item)}")
+        raise ApiError(f"expected a map[string]interface {{}}, but received a {go_type(item)}")
     if key not in item:
         raise ApiError(f"map: {go_text(item)} does not contain declared merge key: {key}")
     return item[key]

@@ -54,6 +54,7 @@ class Node:
         "typed_parts",
         "walk",
         "zero",
+        "zero_plan",
     )
 
     def __init__(self, kind: str, go_type: str) -> None:
@@ -76,6 +77,7 @@ class Node:
         # Caches that the API server's `managed_fields.fieldset` fills on first use.
         self.typed_parts: dict[str, Any] | None = None
         self.walk: Any = None
+        self.zero_plan: Any = None  # A cache that `zero_values` fills.
         self._always: dict[str, Any] | None = None
 
     def child(self, name: str) -> Node | None:

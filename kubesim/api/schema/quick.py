@@ -11,7 +11,7 @@ from collections.abc import Callable
 from functools import lru_cache
 from typing import Any
 
-from kubesim.api.quantity import CACHE_SIZE, canonical, canonical_resource
+from kubesim.api.quantity import CACHE_SIZE, stored_quantity, stored_resource
 from kubesim.api.schema.node import (
     BOOL,
     BYTES,
@@ -50,6 +50,8 @@ def quick_of(node: Node) -> Quick:
         quick = _schema_or_other(node)
     elif node.kind == INT32 and node.drops_zero:
         quick = _int32_but_zero
+    elif node.kind == INT64 and node.drops_zero:
+        quick = _int64_but_zero
     else:
         quick = _SCALARS.get(node.kind, _anything)
     return _or_null(quick) if node.keeps_null and not isinstance(quick, type) else quick
@@ -175,6 +177,14 @@ def _int32(value: Any) -> bool:
     return type(value) is int and -INT32_LIMIT <= value < INT32_LIMIT
 
 
+def _int64(value: Any) -> bool:
+    return type(value) is int and -INT64_LIMIT <= value < INT64_LIMIT
+
+
+def _int64_but_zero(value: Any) -> bool:
+    return value != 0 and _int64(value)
+
+
 def _int32_but_zero(value: Any) -> bool:
     return value != 0 and _int32(value)
 
@@ -206,7 +216,7 @@ def _canonical_resource(value: Any) -> bool:
 @lru_cache(CACHE_SIZE)
 def _is_canonical(value: str) -> bool:
     try:
-        return canonical(value) == value
+        return stored_quantity(value) == value
     except ValueError:
         return False
 
@@ -214,7 +224,7 @@ def _is_canonical(value: str) -> bool:
 @lru_cache(CACHE_SIZE)
 def _is_canonical_resource(value: str) -> bool:
     try:
-        return canonical_resource(value) == value
+        return stored_resource(value) == value
     except ValueError:
         return False
 
@@ -227,7 +237,7 @@ _SCALARS: dict[str, Quick] = {
     STRING: str,
     BOOL: bool,
     INT32: _int32,
-    INT64: int,
+    INT64: _int64,
     FLOAT: _float,
     BYTES: is_canonical_bytes,
     TIME: _time,

@@ -9,12 +9,17 @@ import binascii
 import re
 from datetime import UTC, datetime
 
+from kubesim.api.go_text import go_quote
+
 TIME_LAYOUT = "2006-01-02T15:04:05Z07:00"
 MICRO_TIME_LAYOUT = "2006-01-02T15:04:05.000000Z07:00"
 
+# A valid date and time of day. February 29 is left to the parser.
+_DAY = r"(?:0[1-9]|1[0-2])-(?:0[1-9]|1\d|2[0-8])|(?:0[13-9]|1[0-2])-(?:29|30)|(?:0[13578]|1[02])-31"
+_SECOND = rf"[1-9]\d{{3}}-(?:{_DAY})T(?:[01]\d|2[0-3]):[0-5]\d:[0-5]\d"
 # Whether a text is already in canonical form.
-is_canonical_time = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ", re.ASCII).fullmatch
-is_canonical_micro_time = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{6}Z", re.ASCII).fullmatch
+is_canonical_time = re.compile(rf"{_SECOND}Z", re.ASCII).fullmatch
+is_canonical_micro_time = re.compile(rf"{_SECOND}\.\d{{6}}Z", re.ASCII).fullmatch
 
 # The elements of Go's layout, each with what it accepts.
 _ELEMENTS = (
@@ -26,12 +31,12 @@ _BASE64 = frozenset("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456
 
 def canonical_time(text: str) -> str:
     """RFC 3339 in UTC, with whole seconds. Raises ValueError with Go's message if it is invalid."""
-    return _parse(text, TIME_LAYOUT).strftime("%Y-%m-%dT%H:%M:%SZ")
+    return _parse(text, TIME_LAYOUT).isoformat(timespec="seconds").replace("+00:00", "Z")
 
 
 def canonical_micro_time(text: str) -> str:
     """RFC 3339 in UTC with exactly six decimals."""
-    return _parse(text, MICRO_TIME_LAYOUT).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
+    return _parse(text, MICRO_TIME_LAYOUT).isoformat(timespec="microseconds").replace("+00:00", "Z")
 
 
 def canonical_bytes(text: str) -> str:
@@ -58,7 +63,9 @@ def _parse(text: str, layout: str) -> datetime:
     for element, pattern in _ELEMENTS:
         match = re.match(pattern, rest, re.ASCII)
         if match is None:
-            raise ValueError(f'parsing time "{text}" as "{layout}": cannot parse "{rest}" as "{element}"')
+            raise ValueError(
+                f'parsing time {go_quote(text)} as "{layout}": cannot parse {go_quote(rest)} as "{element}"'
+            )
         rest = rest[match.end() :]
     if rest:
         raise ValueError(f'parsing time "{text}": extra text: "{rest}"')
@@ -66,6 +73,8 @@ def _parse(text: str, layout: str) -> datetime:
     shortened = re.sub(r"(\.\d{6})\d+", r"\1", text)
     try:
         return datetime.fromisoformat(shortened).astimezone(UTC)
+    except OverflowError as error:
+        raise ValueError(f'parsing time "{text}": year out of range') from error
     except ValueError as error:
         raise ValueError(f'parsing time "{text}": {str(error).split(" must", maxsplit=1)[0]} out of range') from error
 

@@ -37,7 +37,7 @@ from kubesim.api.schema.node import (
     Quick,
 )
 from kubesim.api.schema.quick import is_fine, quick_object, quick_of
-from kubesim.api.schema.walk import DecodeError, Walk
+from kubesim.api.schema.walk import Conversion, DecodeError, Walk
 from kubesim.api.stored import Object
 from kubesim.api.types import Field, is_atomic, is_struct, shown, struct_of, underlying
 
@@ -108,11 +108,19 @@ class Schema:
         if node is None or (not duplicates and is_fine(node, obj)):
             return Decoded(obj)
         walk = Walk()
-        made = walk.value(node, obj)
-        complaints = [f'unknown field "{path}"' for path in walk.unknown] + list(duplicates)
-        if complaints and mode == STRICT:
-            raise DecodeError(f"strict decoding error: {', '.join(complaints)}")
-        return Decoded(made, tuple(complaints) if mode != IGNORE else ())
+        made = walk.root(node, obj)
+        return _decoded(made, [*walk.unknown_fields(), *duplicates], mode)
+
+    def convert(
+        self, api_version: str, kind: str, obj: Object, mode: str = WARN, duplicates: tuple[str, ...] = ()
+    ) -> Decoded:
+        """Like `decode`, for the result of a strategic merge patch or a server-side apply; see `Conversion`."""
+        node = self.kind(api_version, kind)
+        if node is None or (not duplicates and is_fine(node, obj)):
+            return Decoded(obj)
+        walk = Conversion()
+        made = walk.root(node, obj)
+        return _decoded(made, [*duplicates, *sorted(walk.unknown_fields())], mode)
 
     def check(self, resource: Resource, obj: Object, mode: str = WARN) -> list[str]:
         """The warnings of `decode`. Raises BadRequestError with upstream's message if the object cannot be decoded."""
@@ -133,6 +141,12 @@ class Schema:
     def definition(self, name: str) -> Definition:
         """One definition as upstream publishes it, by full name; what `/openapi/v3` serves."""
         return definition(type_named(name))
+
+
+def _decoded(obj: Object, strict_errors: list[str], mode: str) -> Decoded:
+    if strict_errors and mode == STRICT:
+        raise DecodeError(f"strict decoding error: {', '.join(strict_errors)}")
+    return Decoded(obj, tuple(strict_errors) if mode != IGNORE else ())
 
 
 def cannot_be_handled(resource: Resource, error: DecodeError) -> BadRequestError:
@@ -172,6 +186,7 @@ _SCALARS = {"string": STRING, "bool": BOOL, "int32": INT32, "int64": INT64, "flo
 TIMES = ("meta.v1.Time", "meta.v1.MicroTime")
 DROPPED = (STRING, BOOL, INT32, INT64, LIST, MAP)
 ZEROS: dict[str, Any] = {"string": "", "bool": False, "int32": 0, "int64": 0, "float64": 0}
+MARSHALLED_ZEROS = {"resource.Quantity": "0", "intstr.IntOrString": 0}  # Structs, so omitempty has no effect.
 # An empty list without omitempty is written as null. These are the only such lists that can be empty in a valid object.
 NULL_LISTS = frozenset(
     (
@@ -273,6 +288,8 @@ def _zero_of(field: Field) -> Any:
     simple = underlying(field.type)
     if is_struct(simple):
         return {}
+    if simple in MARSHALLED_ZEROS:
+        return MARSHALLED_ZEROS[simple]
     if _keeps_null(field):
         return None
     return LEFT_OUT if field.omitempty else ZEROS.get(simple)

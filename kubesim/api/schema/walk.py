@@ -4,7 +4,7 @@ It has the effect of decoding into Go structs and encoding again. Unknown fields
 empty optional fields are removed, and quantities, times and bytes become canonical. A value of the wrong type raises
 Go's decoding error. Values that pass the fast checks are shared, not copied.
 
-Upstream: sigs.k8s.io/json.
+Upstream: sigs.k8s.io/json, and k8s.io/apimachinery/pkg/runtime/converter.go.
 """
 
 from __future__ import annotations
@@ -12,7 +12,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any, NamedTuple
 
-from kubesim.api.quantity import FORMAT_WRONG, canonical, canonical_resource
+from kubesim.api.go_text import go_quote, go_type, json_type
+from kubesim.api.quantity import FORMAT_WRONG, stored_quantity, stored_resource
 from kubesim.api.schema.node import (
     ANY,
     BOOL,
@@ -35,18 +36,24 @@ from kubesim.api.schema.quick import INT32_LIMIT, INT64_LIMIT, is_fine
 from kubesim.api.schema.scalars import canonical_bytes, canonical_micro_time, canonical_time
 
 LIMITS = {INT32: INT32_LIMIT, INT64: INT64_LIMIT}
+UNMARSHALLED = (QUANTITY, INT_OR_STRING, TIME, MICRO_TIME)
+JSON_TYPES: dict[str, tuple[type, ...]] = {
+    STRING: (str,), BYTES: (str,), BOOL: (bool,), INT32: (int,), INT64: (int,), FLOAT: (int, float),
+}  # fmt: skip
+SCALAR_ZEROS = {STRING: "", BYTES: "", BOOL: False, INT32: 0, INT64: 0, FLOAT: 0, QUANTITY: "0"}
+CONTAINERS = {OBJECT: "struct from:", MAP: "map from", LIST: "slice from", BYTES: "slice from"}
+# The conversions that the Go language allows but the converter rejects.
+CONVERTIBLE = (("int64", STRING), ("float64", INT32), ("float64", INT64))
 
 
 class DecodeError(ValueError):
-    """An object cannot be decoded as its kind; the text is that of the upstream JSON decoder.
+    """An object cannot be decoded as its kind; the text is upstream's."""
 
-    `conversion` is what upstream says instead when the object comes out of a strategic merge patch.
-    """
+    path = ""  # The path of the invalid field, with indexes, if a single field caused the error.
 
-    def __init__(self, message: str, conversion: str = "") -> None:
-        super().__init__(message)
-        self.conversion = conversion or message
-        self.path = ""  # The path of the invalid field, with indexes, if a single field caused the error.
+
+class MismatchError(DecodeError):
+    """A value has the wrong type. Go's decoder continues, and reports the first one if nothing else fails."""
 
 
 class Place(NamedTuple):
@@ -67,10 +74,11 @@ class Place(NamedTuple):
 
 
 class Walk:
-    """One full pass. `unknown` collects the paths of unknown fields, in order."""
+    """One full pass of the JSON decoder."""
 
     def __init__(self) -> None:
-        self.unknown: list[str] = []
+        self._unknown: list[str] = []
+        self._first_mismatch: MismatchError | None = None
         self._by_kind: dict[str, Callable[[Node, Any, Place], Any]] = {
             OBJECT: self._object,
             MAP: self._map,
@@ -79,141 +87,166 @@ class Walk:
             SCHEMA_OR_OTHER: self._schema_or_other,
         }
 
-    def value(self, node: Node, value: Any, place: Place = Place()) -> Any:  # noqa: B008 (immutable)
+    def root(self, node: Node, value: Any) -> Any:
+        """The canonical form of a whole object."""
+        result = self._value(node, value, Place())
+        if self._first_mismatch is not None:
+            raise self._first_mismatch
+        return result
+
+    def unknown_fields(self) -> list[str]:
+        """A message for each unknown field, in the order of the document."""
+        return [f"unknown field {go_quote(path)}" for path in self._unknown]
+
+    def _value(self, node: Node, value: Any, place: Place) -> Any:
         """The canonical form of a value that is not null."""
-        walk = self._by_kind.get(node.kind)
         try:
-            return walk(node, value, place) if walk else _scalar(node, value, place)
+            return self._by_kind.get(node.kind, self._scalar)(node, value, place)
         except DecodeError as error:
             error.path = error.path or place.path
-            raise
+            if not isinstance(error, MismatchError):
+                raise
+            self._first_mismatch = self._first_mismatch or error
+            return None
 
     def _object(self, node: Node, value: Any, place: Place) -> Any:
         if type(value) is not dict:
-            raise _mismatch(node, value, place)
+            raise self._mismatch(node, value, place)
         result: dict[str, Any] = {}
         for name, part in value.items():
             child = node.fields.get(name)
             at = place.at(node.struct, name)
             if child is None:
-                self.unknown.append(at.path)
+                self._unknown.append(at.path)
             elif part is None:
                 if child.keeps_null:
                     result[name] = None
             elif is_fine(child, part):
                 result[name] = part
             else:
-                made = self.value(child, part, at)
+                made = self._value(child, part, at)
                 if made or not child.drops_zero:
                     result[name] = made
         return result
 
     def _map(self, node: Node, value: Any, place: Place) -> Any:
         if type(value) is not dict:
-            raise _mismatch(node, value, place)
+            raise self._mismatch(node, value, place)
         item = node.item
         assert item is not None
         result: dict[str, Any] = {}
         for name, part in value.items():
             if item.kind == QUANTITY:
-                result[name] = _quantity(part, canonical_resource)
+                result[name] = _quantity(part, stored_resource)
             else:
-                result[name] = _zero(item) if part is None else self.value(item, part, place.item(f".{name}"))
+                result[name] = _zero(item) if part is None else self._value(item, part, place.item(f".{name}"))
         return result
 
     def _list(self, node: Node, value: Any, place: Place) -> Any:
         if type(value) is not list:
-            raise _mismatch(node, value, place)
+            raise self._mismatch(node, value, place)
         item = node.item
         assert item is not None
         return [
-            _zero(item) if part is None else self.value(item, part, place.item(f"[{index}]"))
+            _zero(item) if part is None else self._value(item, part, place.item(f"[{index}]"))
             for index, part in enumerate(value)
         ]
 
     def _schema_or_other(self, node: Node, value: Any, place: Place) -> Any:
         if type(value) is list:
             return [
-                self._object(node, part, place.item(f"[{index}]")) if type(part) is dict else part
+                part if type(part) is str else self._object(node, part or {}, place.item(f"[{index}]"))
                 for index, part in enumerate(value)
             ]
         return value if type(value) is bool else self._object(node, value, place)
+
+    def _scalar(self, node: Node, value: Any, place: Place) -> Any:
+        kind = node.kind
+        if kind in UNMARSHALLED:
+            return _unmarshal(kind, value, place)
+        if type(value) not in JSON_TYPES[kind] or (kind in LIMITS and not -LIMITS[kind] <= value < LIMITS[kind]):
+            raise self._mismatch(node, value, place)
+        try:
+            return canonical_bytes(value) if kind == BYTES else value
+        except ValueError as error:
+            raise self._base64_error(error) from None
+
+    def _mismatch(self, node: Node, value: Any, place: Place) -> DecodeError:
+        return MismatchError(_cannot_unmarshal(value, node.go_type, place, is_integer=node.kind in LIMITS))
+
+    def _base64_error(self, error: ValueError) -> DecodeError:
+        return MismatchError(str(error))
+
+
+class Conversion(Walk):
+    """One full pass of the converter from maps to structs, which has other messages and converts numbers as Go does.
+
+    A float without a fraction is accepted as an integer, and an integer that is too large overflows.
+    """
+
+    def _scalar(self, node: Node, value: Any, place: Place) -> Any:
+        if node.kind in UNMARSHALLED:
+            return _unmarshal(node.kind, value, Place())
+        if node.kind in LIMITS and (type(value) is int or (type(value) is float and value.is_integer())):
+            limit = LIMITS[node.kind]
+            return (int(value) + limit) % (2 * limit) - limit
+        return super()._scalar(node, value, place)
+
+    def _mismatch(self, node: Node, value: Any, place: Place) -> DecodeError:
+        del place
+        found = {dict: "map", list: "slice"}.get(type(value)) or go_type(value)
+        if container := CONTAINERS.get(node.kind):
+            return DecodeError(f"cannot restore {container} {found}")
+        if (found, node.kind) in CONVERTIBLE:
+            return DecodeError(f"cannot convert {found} to {node.go_type}")
+        return DecodeError(f"unrecognized type: {node.kind}")
+
+    def _base64_error(self, error: ValueError) -> DecodeError:
+        return DecodeError(f"error decoding from json: {error}")
 
 
 def _keep(_node: Node, value: Any, _place: Place) -> Any:
     return value
 
 
-def _scalar(node: Node, value: Any, place: Place) -> Any:
-    kind = node.kind
-    if kind in LIMITS:
-        if type(value) is not int or not -LIMITS[kind] <= value < LIMITS[kind]:
-            raise _mismatch(node, value, place, number=value)
-        return value
+def _unmarshal(kind: str, value: Any, place: Place) -> Any:
+    """Decodes a value whose Go type has its own UnmarshalJSON method."""
     if kind == QUANTITY:
-        return _quantity(value, canonical)
+        return _quantity(value, stored_quantity)
     if kind == INT_OR_STRING:
         if type(value) is str or (type(value) is int and -INT32_LIMIT <= value < INT32_LIMIT):
             return value
-        raise DecodeError(f"json: cannot unmarshal {_json_type(value, value)} into Go value of type int32")
-    if kind in (BOOL, FLOAT):
-        if type(value) in ((bool,) if kind == BOOL else (int, float)):
-            return value
-        raise _mismatch(node, value, place)
+        raise DecodeError(_cannot_unmarshal(value, "int32", place, is_integer=True))
     if type(value) is not str:
-        if kind in (TIME, MICRO_TIME):
-            place = Place()  # A custom unmarshaller does not know the location of its value.
-        raise _mismatch(node, value, place)
-    return _text(kind, value)
-
-
-def _text(kind: str, value: str) -> str:
-    if kind == STRING:
-        return value
-    canonical_form = {TIME: canonical_time, MICRO_TIME: canonical_micro_time, BYTES: canonical_bytes}[kind]
+        raise DecodeError(_cannot_unmarshal(value, "string", place, is_integer=False))
     try:
-        return canonical_form(value)
+        return canonical_time(value) if kind == TIME else canonical_micro_time(value)
     except ValueError as error:
         raise DecodeError(str(error)) from error
 
 
-def _quantity(value: Any, canonical_form: Callable[[Any], str]) -> str:
+def _quantity(value: Any, stored_form: Callable[[Any], str]) -> str:
     if value is None:
         return "0"
     if type(value) not in (str, int, float):
         raise DecodeError(FORMAT_WRONG)
     try:
-        return canonical_form(value)
+        return stored_form(value)
     except ValueError as error:
         raise DecodeError(str(error)) from error
 
 
-def _mismatch(node: Node, value: Any, place: Place, number: Any = None) -> DecodeError:
-    """Go's error for a value of a wrong type."""
+def _cannot_unmarshal(value: Any, wanted: str, place: Place, *, is_integer: bool) -> str:
+    """Go's message for a value of a wrong type. It includes a number that does not fit an integer field."""
+    found = json_type(value)
+    if is_integer and found == "number":
+        found = f"number {value}"
     into = f"struct field {place.struct}.{place.go_path}" if place.struct else "value"
-    message = f"json: cannot unmarshal {_json_type(value, number)} into Go {into} of type {node.go_type}"
-    return DecodeError(message, _conversion(node, value))
-
-
-def _conversion(node: Node, value: Any) -> str:
-    """The error of the converter from maps to structs for a value of a wrong type."""
-    kinds = {dict: "map", list: "slice", str: "string", bool: "bool", int: "int64", float: "float64"}
-    found = kinds.get(type(value), "invalid")
-    wanted = {OBJECT: "struct from:", MAP: "map from", LIST: "slice from"}.get(node.kind)
-    if wanted:
-        return f"cannot restore {wanted} {found}"
-    types = {"map": "map[string]interface {}", "slice": "[]interface {}"}
-    return f"cannot convert {types.get(found, found)} to {node.go_type}"
-
-
-def _json_type(value: Any, number: Any = None) -> str:
-    """The type name in Go's decoding errors. It includes the value of a number that does not fit an integer field."""
-    if type(value) in (int, float):
-        return "number" if number is None else f"number {number}"
-    return {str: "string", bool: "bool", list: "array", dict: "object"}.get(type(value), "null")
+    return f"json: cannot unmarshal {found} into Go {into} of type {wanted}"
 
 
 def _zero(node: Node) -> Any:
     """What a null item of a list or map becomes: Go's zero value."""
-    zeros: dict[str, Any] = {OBJECT: {}, MAP: None, LIST: None, STRING: "", BOOL: False, QUANTITY: "0"}
-    return zeros.get(node.kind, 0 if node.kind in (INT32, INT64, FLOAT) else None)
+    if node.kind in (OBJECT, MAP, SCHEMA_OR_OTHER):
+        return {}
+    return [] if node.kind == LIST else SCALAR_ZEROS.get(node.kind)

@@ -16,6 +16,7 @@ from typing import Any
 import orjson
 
 from kubesim.api.errors import FieldError
+from kubesim.api.go_text import HTML_ESCAPES, go_quote
 
 IMMUTABLE = "field is immutable"
 NOT_NEGATIVE = "must be greater than or equal to 0"
@@ -96,14 +97,17 @@ def each(field: str, value: Any, problems: Iterable[str]) -> list[FieldError]:
 def show(value: Any) -> str:
     """Formats a value for an error message: a string in quotes, anything else as Go's JSON."""
     if isinstance(value, str):
-        return orjson.dumps(value).decode()
-    option = None if isinstance(value, Struct | list) and _has_struct(value) else orjson.OPT_SORT_KEYS
-    text = orjson.dumps(value, option=option).decode()
-    return text.replace("<", "\\u003c").replace(">", "\\u003e").replace("&", "\\u0026")
+        return go_quote(value)
+    return orjson.dumps(_in_go_order(value)).decode().translate(HTML_ESCAPES)
 
 
-def _has_struct(value: Any) -> bool:
-    return isinstance(value, Struct) or any(isinstance(item, Struct) for item in value)
+def _in_go_order(value: Any) -> Any:
+    """Sorts the keys of all maps in a value. Everything in a `Struct` keeps its order."""
+    if isinstance(value, Struct):
+        return value
+    if isinstance(value, dict):
+        return {key: _in_go_order(value[key]) for key in sorted(value)}
+    return [_in_go_order(item) for item in value] if isinstance(value, list | tuple) else value
 
 
 def _with_detail(what: str, detail: str) -> str:

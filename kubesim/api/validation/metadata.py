@@ -8,14 +8,14 @@ k8s.io/apimachinery/pkg/util/validation.
 
 from __future__ import annotations
 
-import json
 import re
 from collections.abc import Callable, Mapping
 from functools import lru_cache
 from typing import Any
 
 from kubesim.api.errors import FieldError
-from kubesim.api.validation.field import IMMUTABLE, Problems, each, forbidden, invalid, required, too_long
+from kubesim.api.go_text import go_quote
+from kubesim.api.validation.field import IMMUTABLE, Problems, Struct, each, forbidden, invalid, required, too_long
 
 ANNOTATIONS_BYTES_MAX = 256 * 1024
 FOREGROUND = "foregroundDeletion"
@@ -86,12 +86,11 @@ NameRule = Callable[[str], Problems]
 Metadata = Mapping[str, Any]
 
 
-def validate_metadata(metadata: Metadata, name_rule: NameRule, *, namespaced: bool) -> list[FieldError]:
-    """Validates the metadata of a new object."""
-    problems = [
-        invalid("metadata.generateName", metadata["generateName"], problem)
-        for problem in (name_rule(_prefix_as_name(metadata["generateName"])) if metadata.get("generateName") else ())
-    ]
+def validate_metadata(
+    metadata: Metadata, name_rule: NameRule, *, namespaced: bool, strict_finalizers: bool = True
+) -> list[FieldError]:
+    """Validates the metadata of a new object. With `strict_finalizers`, a custom finalizer needs a domain prefix."""
+    problems = _validate_generate_name(metadata, name_rule)
     name = metadata.get("name")
     if not name:
         problems.append(required("metadata.name", "name or generateName is required"))
@@ -101,20 +100,34 @@ def validate_metadata(metadata: Metadata, name_rule: NameRule, *, namespaced: bo
         problems.append(required("metadata.namespace"))
     elif not namespaced and metadata.get("namespace"):
         problems.append(forbidden("metadata.namespace", "not allowed on this type"))
-    return problems + _validate_maps(metadata, {})
+    return problems + _validate_collections(metadata, {}, strict_finalizers)
 
 
-def validate_metadata_update(metadata: Metadata, old: Metadata) -> list[FieldError]:
-    """Validates an update of metadata. Unchanged fields are not checked again."""
+def validate_metadata_update(
+    metadata: Metadata, old: Metadata, name_rule: NameRule | None = None, *, strict_finalizers: bool = True
+) -> list[FieldError]:
+    """Validates an update of metadata. Unchanged fields are not checked again. `name_rule` applies to generateName."""
     if metadata is old:
         return []
     problems = []
+    if metadata.get("generateName") != old.get("generateName"):
+        problems += _validate_generate_name(metadata, path_segment)
+        problems += _validate_generate_name(metadata, name_rule) if name_rule else ()
     if old.get("deletionTimestamp"):
         problems += _no_new_finalizers(metadata.get("finalizers") or [], old.get("finalizers") or [])
     for name in IMMUTABLE_FIELDS:
         if metadata.get(name) != old.get(name):
             problems.append(invalid(f"metadata.{name}", metadata.get(name), IMMUTABLE))
-    return problems + _validate_maps(metadata, old)
+    return problems + _validate_collections(metadata, old, strict_finalizers)
+
+
+def _validate_generate_name(metadata: Metadata, name_rule: NameRule) -> list[FieldError]:
+    prefix = metadata.get("generateName")
+    if not prefix:
+        return []
+    # A prefix may end in a dash. Upstream then also skips the character before it.
+    as_name = prefix[:-2] + "a" if len(prefix) > 1 and prefix.endswith("-") else prefix
+    return each("metadata.generateName", prefix, name_rule(as_name))
 
 
 def validate_labels(labels: Mapping[str, Any], field: str) -> list[FieldError]:
@@ -126,7 +139,7 @@ def validate_labels(labels: Mapping[str, Any], field: str) -> list[FieldError]:
     return problems
 
 
-def _validate_maps(metadata: Metadata, old: Metadata) -> list[FieldError]:
+def _validate_collections(metadata: Metadata, old: Metadata, strict_finalizers: bool) -> list[FieldError]:
     problems: list[FieldError] = []
     if (labels := metadata.get("labels")) and labels != old.get("labels"):
         problems += validate_labels(labels, "metadata.labels")
@@ -135,7 +148,7 @@ def _validate_maps(metadata: Metadata, old: Metadata) -> list[FieldError]:
     if (owners := metadata.get("ownerReferences")) and owners != old.get("ownerReferences"):
         problems += _validate_owners(owners)
     if (finalizers := metadata.get("finalizers")) and finalizers != old.get("finalizers"):
-        problems += _validate_finalizers(finalizers, is_new=not old)
+        problems += _validate_finalizers(finalizers, strict=strict_finalizers)
     return problems
 
 
@@ -154,47 +167,57 @@ def _validate_owners(owners: list[dict[str, Any]]) -> list[FieldError]:
     problems = []
     controller = ""
     for owner in owners:
-        for name, words in (("apiVersion", "version must not be empty"), ("kind", "must not be empty"),
-                            ("name", "must not be empty"), ("uid", "must not be empty")):  # fmt: skip
-            if not owner.get(name):
-                problems.append(invalid(f"{field}.{name}", owner.get(name, ""), words))
-        if (owner.get("apiVersion"), owner.get("kind")) == ("v1", "Event"):
-            problems.append(
-                _invalid_owners(field, _owner_in_go(owner), "/v1, Kind=Event is disallowed from being an owner")
-            )
+        api_version = owner.get("apiVersion", "")
+        if api_version.count("/") > 1 or not api_version.rpartition("/")[2]:
+            problems.append(invalid(f"{field}.apiVersion", api_version, "version must not be empty"))
+        empty = [name for name in ("kind", "name", "uid") if not owner.get(name)]
+        problems += [invalid(f"{field}.{name}", "", "must not be empty") for name in empty]
+        if api_version in ("v1", "/v1") and owner.get("kind") == "Event":
+            problems.append(invalid(field, _owner_in_go(owner), "/v1, Kind=Event is disallowed from being an owner"))
         if owner.get("controller"):
             this = f"{owner.get('kind', '')}/{owner.get('name', '')}"
             if controller:
                 words = f'{ONE_CONTROLLER} Found "true" in references for {controller} and {this}'
-                problems.append(_invalid_owners(field, [_owner_in_go(each) for each in owners], words))
+                problems.append(invalid(field, [_owner_in_go(each) for each in owners], words))
             controller = controller or this
     return problems
 
 
-def _owner_in_go(owner: dict[str, Any]) -> dict[str, Any]:
+def _owner_in_go(owner: dict[str, Any]) -> Struct:
     """An owner reference with its fields in Go's order, including the four that are never omitted."""
     always = {name: owner.get(name, "") for name in OWNER_FIELDS[:4]}
-    return always | {name: owner[name] for name in OWNER_FIELDS[4:] if owner.get(name) is not None}
+    return Struct(always | {name: owner[name] for name in OWNER_FIELDS[4:] if owner.get(name) is not None})
 
 
-def _invalid_owners(field: str, value: Any, words: str) -> FieldError:
-    shown = json.dumps(value, separators=(",", ":"))
-    return FieldError("FieldValueInvalid", field, f"Invalid value: {shown}: {words}")
-
-
-def _validate_finalizers(finalizers: list[str], *, is_new: bool) -> list[FieldError]:
+def _validate_finalizers(finalizers: list[str], *, strict: bool) -> list[FieldError]:
     problems = []
-    if is_new:
-        for finalizer in finalizers:
-            problems += [invalid("metadata.finalizers", finalizer, problem) for problem in qualified_name(finalizer)]
-        if FOREGROUND in finalizers and ORPHAN in finalizers:
-            words = f"finalizer {ORPHAN} and {FOREGROUND} cannot be both set"
-            problems.append(invalid("metadata.finalizers", finalizers, words))
+    for finalizer in finalizers:
+        problems += each("metadata.finalizers", finalizer, qualified_name(finalizer))
+    if FOREGROUND in finalizers and ORPHAN in finalizers:
+        words = f"finalizer {ORPHAN} and {FOREGROUND} cannot be both set"
+        problems.append(invalid("metadata.finalizers", finalizers, words))
     for index, finalizer in enumerate(finalizers):
-        if "/" not in finalizer and finalizer not in STANDARD_FINALIZERS:
+        if strict and _lacks_domain(finalizer):
             words = "name is neither a standard finalizer name nor is it fully qualified"
             problems.append(invalid(f"metadata.finalizers[{index}]", finalizer, words))
     return problems
+
+
+def finalizer_warnings(metadata: Metadata, old: Metadata) -> list[str]:
+    """The warnings about a custom resource's new finalizers that have no domain prefix."""
+    added = set(metadata.get("finalizers") or ()).difference(old.get("finalizers") or ())
+    warnings = []
+    for finalizer in sorted(filter(_lacks_domain, added)):
+        hint = " including a path (/)" if "." in finalizer else ""
+        warnings.append(
+            f"metadata.finalizers: {go_quote(finalizer)}: prefer a domain-qualified finalizer name{hint} "
+            "to avoid accidental conflicts with other finalizer writers"
+        )
+    return warnings
+
+
+def _lacks_domain(finalizer: str) -> bool:
+    return "/" not in finalizer and finalizer not in STANDARD_FINALIZERS
 
 
 def _no_new_finalizers(finalizers: list[str], old: list[str]) -> list[FieldError]:
@@ -204,11 +227,6 @@ def _no_new_finalizers(finalizers: list[str], old: list[str]) -> list[FieldError
     listed = ", ".join(f'"{finalizer}"' for finalizer in new)
     words = f"no new finalizers can be added if the object is being deleted, found new finalizers []string{{{listed}}}"
     return [forbidden("metadata.finalizers", words)]
-
-
-def _prefix_as_name(prefix: str) -> str:
-    """A prefix may end in characters that a name may not end in."""
-    return prefix[:-1] + "a" if prefix.endswith("-") else prefix
 
 
 @lru_cache(maxsize=2048)
@@ -253,19 +271,20 @@ def qualified_name(name: str) -> Problems:
     """Validates a label or annotation key: `example.com/name` or `name`."""
     prefix, slash, rest = name.rpartition("/")
     if prefix.count("/"):
-        return (
-            "a valid label key must consist of alphanumeric characters, '-', '_' or '.', and must start and end with "
-            "an alphanumeric character with an optional DNS subdomain prefix and '/' (e.g. 'example.com/MyName')",
-        )
+        suffix = "with an optional DNS subdomain prefix and '/' (e.g. 'example.com/MyName')"
+        return (f"a valid label key {QUALIFIED_RULE} {suffix}",)
     problems: list[str] = []
     if slash and not prefix:
         problems.append("prefix part must be non-empty")
     elif slash:
-        problems.extend(f"prefix part {problem}" for problem in dns_subdomain(prefix))
+        if len(prefix.encode()) > SUBDOMAIN_LENGTH_MAX:
+            problems.append(f"prefix part must be no more than {SUBDOMAIN_LENGTH_MAX} bytes")
+        if not _subdomain_match(prefix):
+            problems.append(f"prefix part {SUBDOMAIN_RULE}")
     if not rest:
         problems.append("name part must be non-empty")
-    elif len(rest) > LABEL_LENGTH_MAX:
-        problems.append(f"name part must be no more than {LABEL_LENGTH_MAX} characters")
+    elif len(rest.encode()) > LABEL_LENGTH_MAX:
+        problems.append(f"name part must be no more than {LABEL_LENGTH_MAX} bytes")
     if not _qualified_match(rest):
         problems.append(f"name part {QUALIFIED_RULE}")
     return tuple(problems)
@@ -275,7 +294,7 @@ def qualified_name(name: str) -> Problems:
 def label_value(value: str) -> Problems:
     """Validates a label value."""
     problems: Problems = ()
-    if len(value) > LABEL_LENGTH_MAX:
+    if len(value.encode()) > LABEL_LENGTH_MAX:
         problems = (f"must be no more than {LABEL_LENGTH_MAX} bytes",)
     return problems if _value_match(value) else (*problems, VALUE_RULE)
 

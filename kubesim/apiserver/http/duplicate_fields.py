@@ -9,15 +9,16 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterator
+from contextlib import suppress
 from typing import Any
 
 import yaml
 
 from kubesim.api import go_yaml
 from kubesim.api.errors import BadRequestError
-from kubesim.api.wire import (
-    APPLY_PATCH,
-)
+from kubesim.api.protobuf import MEDIA_TYPE as PROTOBUF
+from kubesim.api.wire import APPLY_PATCH, JSON_PATCH
+from kubesim.apiserver.http.body import YAML_TYPES
 
 STRICT = "Strict"
 IGNORE = "Ignore"
@@ -33,8 +34,14 @@ def duplicate_fields(body: bytes, content_type: str, validation: str) -> tuple[s
     """Returns an error message for each duplicate field. Raises BadRequestError for a strict YAML apply."""
     if validation == IGNORE:
         return ()
-    if not body.lstrip().startswith(b"{"):
-        return _yaml_duplicates(body, validation) if content_type == APPLY_PATCH else ()
+    if content_type == JSON_PATCH:
+        return tuple(f"json patch {message}" for message in _json_duplicates(body))
+    if content_type in YAML_TYPES:
+        return _yaml_duplicates(body, content_type, validation)
+    return () if content_type == PROTOBUF else _json_duplicates(body)
+
+
+def _json_duplicates(body: bytes) -> tuple[str, ...]:
     found = False
 
     def build_object(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
@@ -65,13 +72,16 @@ def _duplicate_paths(value: Any, path: str) -> Iterator[str]:
             yield from _duplicate_paths(item, below)
 
 
-def _yaml_duplicates(body: bytes, validation: str) -> tuple[str, ...]:
-    lines = "".join(f"\n  line {line}: key {json.dumps(key)} already set in map" for line, key in _duplicate_keys(body))
-    if not lines:
-        return ()
-    message = f"error converting YAML to JSON: yaml: unmarshal errors:{lines}"
-    if validation == STRICT:
-        raise BadRequestError(f"error strict decoding YAML: {message}")
+def _yaml_duplicates(body: bytes, content_type: str, validation: str) -> tuple[str, ...]:
+    with suppress(ValueError):  # Most clients send JSON, for which the slow YAML parser is not needed.
+        if body.lstrip().startswith(b"{") and not _json_duplicates(body):
+            return ()
+    lines = tuple(f"line {line}: key {json.dumps(key)} already set in map" for line, key in _duplicate_keys(body))
+    if not lines or validation != STRICT:
+        return lines
+    message = "\n  ".join(("yaml: unmarshal errors:", *lines))
+    if content_type == APPLY_PATCH:
+        raise BadRequestError(f"error strict decoding YAML: error converting YAML to JSON: {message}")
     return (message,)
 
 

@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import orjson
 
+from kubesim.api.go_text import HTML_ESCAPES
 from kubesim.api.meta import with_fields
 from kubesim.api.services import LAST_APPLIED
 from kubesim.api.stored import Object
@@ -28,7 +29,6 @@ from kubesim.apiserver.managed_fields.fieldset import (
 )
 
 KUBECTL = "kubectl"
-_HTML = str.maketrans({"<": "\\u003c", ">": "\\u003e", "&": "\\u0026", "\u2028": "\\u2028", "\u2029": "\\u2029"})
 
 
 def allowed_conflicts_from_last_applied(node: TypeNode, live: Object, api_version: str) -> FieldSet:
@@ -54,7 +54,7 @@ def with_last_applied(obj: Object, config: Object) -> Object:
     if LAST_APPLIED in (metadata.get("annotations") or {}):
         annotations = {name: text for name, text in metadata["annotations"].items() if name != LAST_APPLIED}
         bare = with_fields(config, {"annotations": annotations}, "metadata")
-    text = orjson.dumps(bare, option=orjson.OPT_SORT_KEYS).decode().translate(_HTML) + "\n"
+    text = orjson.dumps(bare, option=orjson.OPT_SORT_KEYS).decode().translate(HTML_ESCAPES) + "\n"
     annotations = {**obj["metadata"]["annotations"], LAST_APPLIED: text}
     if sum(len(name) + len(part) for name, part in annotations.items()) > ANNOTATIONS_BYTES_MAX:
         del annotations[LAST_APPLIED]

@@ -12,13 +12,14 @@ from __future__ import annotations
 import re
 from typing import Any
 
-from kubesim.api.errors import ApiError, BadRequestError, already_exists, invalid
+from kubesim.api.errors import ApiError, already_exists, invalid
 from kubesim.api.resources import Resource
 from kubesim.api.stored import Object, Stored
-from kubesim.api.validation.metadata import validate_metadata
+from kubesim.api.validation.metadata import finalizer_warnings, validate_metadata
 from kubesim.api.wire import Response
 from kubesim.apiserver.access import RequestContext
 from kubesim.apiserver.explanation import Explanation, Rejection
+from kubesim.apiserver.registry.object_meta import dedup_owner_references, ensure_namespace_matches_request
 from kubesim.apiserver.registry.registry import Registry, dry_run_result
 from kubesim.apiserver.storage import OutdatedError
 from kubesim.sim import Effect, Rule
@@ -34,6 +35,7 @@ SYSTEM_FIELDS = ("uid", "creationTimestamp", "deletionTimestamp", "deletionGrace
 async def create(registry: Registry, context: RequestContext) -> Response:
     """Creates an object from the request body."""
     obj = _decode(registry, context, context.request.body)
+    dedup_owner_references(obj["metadata"], context, after_admission=False)
     registry.tracker.track_create(context, obj)
     return await create_decoded(registry, context, obj)
 
@@ -56,6 +58,7 @@ async def create_decoded(registry: Registry, context: RequestContext, obj: Objec
         await registry.catch_up()
         obj = registry.admission.mutate(context, obj, None)
     obj = await registry.admission.call_mutating_webhooks(context, obj, None)
+    dedup_owner_references(obj["metadata"], context, after_admission=True)
 
     generated = _fill_system_fields(registry.resource.kind, context, obj)
     dry_run = bool(context.request.options.dry_run)
@@ -63,6 +66,8 @@ async def create_decoded(registry: Registry, context: RequestContext, obj: Objec
     registry.strategy.prepare_for_create(obj)
     _validate(registry, context, obj)
     context.warnings.extend(registry.strategy.warnings_on_create(obj))
+    if registry.resource.custom:
+        context.warnings.extend(finalizer_warnings(obj["metadata"], {}))
     registry.strategy.canonicalize(obj)
 
     registry.admission.validate(context, obj, None)
@@ -111,19 +116,6 @@ def _decode(registry: Registry, context: RequestContext, body: Any) -> Object:
     return obj
 
 
-def ensure_namespace_matches_request(resource: Resource, metadata: Object, namespace: str) -> None:
-    """Sets the object's namespace from the URL. Raises BadRequestError if the object names a different one."""
-    if not resource.namespaced:
-        metadata.pop("namespace", None)  # Many ClusterRole manifests have one, and upstream drops it.
-        return
-    in_body = metadata.setdefault("namespace", namespace) or namespace
-    if in_body != namespace:
-        raise BadRequestError("the namespace of the provided object does not match the namespace sent on the request")
-    if not namespace:
-        raise BadRequestError("an empty namespace may not be set during creation")
-    metadata["namespace"] = namespace
-
-
 def _fill_system_fields(kind: str, context: RequestContext, obj: Object) -> bool:
     """Sets the UID, the creation timestamp and any generated name. Returns whether the name was generated."""
     metadata = obj["metadata"]
@@ -144,7 +136,9 @@ def _validate(registry: Registry, context: RequestContext, obj: Object) -> None:
     resource = registry.resource
     strategy = registry.strategy
     metadata = obj["metadata"]
-    problems = validate_metadata(metadata, strategy.validate_name, namespaced=resource.namespaced)
+    problems = validate_metadata(
+        metadata, strategy.validate_name, namespaced=resource.namespaced, strict_finalizers=strategy.strict_finalizers
+    )
     problems += strategy.validate(obj) + strategy.validate_create(obj)
     if problems:
         error = invalid(resource, metadata.get("name", ""), problems)

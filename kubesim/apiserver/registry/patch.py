@@ -23,7 +23,7 @@ from kubesim.api.errors import (
 from kubesim.api.go_text import json_type
 from kubesim.api.patch import apply_json_patch, apply_merge_patch, apply_strategic_merge_patch
 from kubesim.api.resources import Resource
-from kubesim.api.schema import DecodeError
+from kubesim.api.schema import IGNORE, DecodeError
 from kubesim.api.stored import Object, Stored
 from kubesim.api.validation.field import required
 from kubesim.api.wire import APPLY_PATCH, JSON_PATCH, MERGE_PATCH, STRATEGIC_MERGE_PATCH, Response
@@ -31,6 +31,7 @@ from kubesim.apiserver.access import RequestContext
 from kubesim.apiserver.managed_fields.applying import apply as apply_configuration
 from kubesim.apiserver.managed_fields.applying import object_gvknn
 from kubesim.apiserver.registry.create import create_applied
+from kubesim.apiserver.registry.object_meta import check_name, ensure_namespace_matches_request
 from kubesim.apiserver.registry.registry import Registry
 from kubesim.apiserver.registry.update import BeforeUpdate, before_status_update, before_update, guaranteed_update
 
@@ -76,6 +77,8 @@ async def _apply_or_create(registry: Registry, context: RequestContext) -> Respo
             why = f"uid mismatch: the provided object specified uid {uid}, and no existing object was found"
             raise conflict(registry.resource, context.request.name, why)
         obj["metadata"].pop("resourceVersion", None)
+        ensure_namespace_matches_request(registry.resource, obj["metadata"], context.request.namespace)
+        check_name(obj["metadata"], context.request.name)
         try:
             return await create_applied(registry, context, obj)
         except AlreadyExistsError:
@@ -91,11 +94,10 @@ def server_side_apply(registry: Registry, context: RequestContext, live: Object)
     resource = registry.resource
     try:
         if not resource.custom:
-            registry.decoder.schema.decode(*resource.gvk, obj, "Ignore")
+            obj = registry.decoder.schema.convert(*resource.gvk, obj, IGNORE).object
     except DecodeError as error:
         message = f"failed to convert new object ({object_gvknn(config)}) to proper version ({resource.api_version})"
-        raise ApiError(f"{message}: {error.conversion}") from None
-    _check_name(context, obj["metadata"])
+        raise ApiError(f"{message}: {error}") from None
     return obj
 
 
@@ -108,15 +110,6 @@ def applied_configuration(context: RequestContext) -> Object:
         message = f"json: cannot unmarshal {json_type(body)} into Go value of type map[string]interface {{}}"
         raise BadRequestError(f"error decoding YAML: {message}")
     return body
-
-
-def _check_name(context: RequestContext, metadata: Object) -> None:
-    request = context.request
-    name = metadata.setdefault("name", request.name)
-    if name != request.name:
-        raise BadRequestError(f"the name of the object ({name}) does not match the name on the URL ({request.name})")
-    if request.namespace and metadata.get("namespace", request.namespace) != request.namespace:
-        raise BadRequestError("the namespace of the provided object does not match the namespace sent on the request")
 
 
 def apply_patch(registry: Registry, current: Stored, body: Any, patch_type: str) -> Object:

@@ -33,6 +33,11 @@ from kubesim.apiserver.registry.disabled_fields import (
 )
 from kubesim.sim import Clock, Simulation
 
+# The built-in groups whose kinds accept a finalizer without a domain prefix, as custom resources do.
+LENIENT_FINALIZER_GROUPS = (
+    "admissionregistration.k8s.io", "apiextensions.k8s.io", "apiregistration.k8s.io", "node.k8s.io", "policy",
+)  # fmt: skip
+
 
 class Strategy:
     """The rules of one kind. The base class serves kinds that have no specific rules."""
@@ -67,6 +72,7 @@ class Strategy:
     def __init__(self, resource: Resource) -> None:
         self.resource = resource
         self.has_status = "status" in resource.subresources
+        self.strict_finalizers = not resource.custom and resource.group not in LENIENT_FINALIZER_GROUPS
 
     @cached_property
     def _disabled(self) -> tuple[Path, ...]:

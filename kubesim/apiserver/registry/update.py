@@ -14,22 +14,25 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from kubesim.api.errors import ApiError, BadRequestError, FieldError, conflict, invalid, not_found
+from kubesim.api.errors import ApiError, FieldError, conflict, invalid, not_found
 from kubesim.api.resources import Resource
 from kubesim.api.stored import Object, Stored
 from kubesim.api.validation.field import invalid as invalid_field
-from kubesim.api.validation.metadata import validate_metadata_update
+from kubesim.api.validation.metadata import finalizer_warnings, validate_metadata_update
 from kubesim.api.wire import Response
 from kubesim.apiserver.access import RequestContext
 from kubesim.apiserver.admission.webhooks import WebhooksNeededError
 from kubesim.apiserver.managed_fields.entries import equal_ignoring_timestamps
 from kubesim.apiserver.registry.create import create
 from kubesim.apiserver.registry.delete_status import record_pending_deletion, record_removal
+from kubesim.apiserver.registry.object_meta import check_name, dedup_owner_references, ensure_namespace_matches_request
 from kubesim.apiserver.registry.registry import Registry, dry_run_result
 from kubesim.apiserver.storage import OutdatedError, Storage
 
 ATTEMPTS_MAX = 5
-KEPT_WHEN_ABSENT = ("name", "namespace", "uid", "creationTimestamp")
+SET_BY_SERVER = ("resourceVersion", "generation", "creationTimestamp", "selfLink")
+# The kinds whose update also applies their own name rule to generateName.
+REVALIDATED_KINDS = frozenset(("Pod", "LimitRange", "Node"))
 
 # Computes the requested object from the current one.
 UpdateFunction = Callable[[Stored], Object]
@@ -154,8 +157,10 @@ def before_update(registry: Registry, context: RequestContext, requested: Object
         strategy.prepare_for_update(obj, old)
 
     validate = strategy.validate_update
-    obj = _admit_and_validate(registry, context, requested, decoded, old, prepare, validate)
+    obj = _admit_and_validate(registry, context, decoded, old, prepare, validate)
     context.warnings.extend(strategy.warnings_on_update(obj, old))
+    if registry.resource.custom:
+        context.warnings.extend(finalizer_warnings(obj["metadata"], old["metadata"]))
     return obj
 
 
@@ -165,53 +170,54 @@ def before_status_update(registry: Registry, context: RequestContext, requested:
     decoded = registry.decoder.decode_status(requested, old, context)
     prepare = strategy.prepare_for_status_update
     validate = strategy.validate_status_update
-    return _admit_and_validate(registry, context, requested, decoded, old, prepare, validate)
+    return _admit_and_validate(registry, context, decoded, old, prepare, validate)
 
 
 def _admit_and_validate(
     registry: Registry,
     context: RequestContext,
-    requested: Object,
     decoded: Object,
     old: Object,
     prepare: Callable[[Object, Object], None],
     validate: Callable[[Object, Object], list[FieldError]],
 ) -> Object:
     same_metadata = decoded.get("metadata") is old["metadata"]
-    obj = prepare_metadata(registry, decoded, old)
+    obj = prepare_metadata(registry, context, decoded, old)
     if not context.managed_fields_updated:
         registry.tracker.track_update(context, obj, old, same_metadata=same_metadata)
     obj = registry.admission.mutate(context, obj, old)
+    dedup_owner_references(obj["metadata"], context, after_admission=True)
     prepare(obj, old)
     problems = validate(obj, old)
-    if requested.get("metadata") is not old["metadata"] or problems:
-        problems = validate_metadata_update(obj["metadata"], old["metadata"]) + problems
+    if not same_metadata or problems:
+        problems = _validate_metadata(registry, obj["metadata"], old["metadata"]) + problems
     if problems:
         raise invalid(registry.resource, context.request.name, problems)
     registry.admission.validate(context, obj, old)
     return obj
 
 
+def _validate_metadata(registry: Registry, metadata: Object, old: Object) -> list[FieldError]:
+    strategy = registry.strategy
+    name_rule = strategy.validate_name if registry.resource.kind in REVALIDATED_KINDS else None
+    return validate_metadata_update(metadata, old, name_rule, strict_finalizers=strategy.strict_finalizers)
+
+
 def request_object(registry: Registry, context: RequestContext) -> Object:
     """Returns the body of a PUT, after checking that its name and namespace match the URL."""
     request = context.request
     body: Object = request.body
-    if not isinstance(body, dict):
-        raise BadRequestError(f"the object provided is unrecognized (must be of type {registry.resource.kind})")
-    metadata: Any = body.get("metadata") or {}
-    if not isinstance(metadata, dict):
-        registry.decoder.decode(body, context)  # Raises a more specific error.
-        raise BadRequestError(f"the object provided is unrecognized (must be of type {registry.resource.kind})")
-    name = metadata.get("name", request.name)
-    if name != request.name:
-        raise BadRequestError(f"the name of the object ({name}) does not match the name on the URL ({request.name})")
-    if registry.resource.namespaced and metadata.get("namespace", request.namespace) != request.namespace:
-        raise BadRequestError("the namespace of the provided object does not match the namespace sent on the request")
+    metadata: Any = body.get("metadata") if isinstance(body, dict) else None
+    name = metadata.get("name") if isinstance(metadata, dict) else None
+    if name != request.name or metadata.get("namespace", request.namespace) != request.namespace:
+        decoded = dict(registry.decoder.decode(body, context).get("metadata") or {})  # Its errors take precedence.
+        ensure_namespace_matches_request(registry.resource, decoded, request.namespace)
+        check_name(decoded, request.name)
     return body
 
 
-def prepare_metadata(registry: Registry, obj: Object, old: Object) -> Object:
-    """Copies the new object's metadata, checks its resourceVersion and UID, and restores the system fields."""
+def prepare_metadata(registry: Registry, context: RequestContext, obj: Object, old: Object) -> Object:
+    """Copies the new object's metadata, checks its identity and resourceVersion, and restores the system fields."""
     if "kind" not in obj or "apiVersion" not in obj:
         obj["kind"] = registry.resource.kind
         obj["apiVersion"] = registry.resource.api_version
@@ -220,15 +226,16 @@ def prepare_metadata(registry: Registry, obj: Object, old: Object) -> Object:
     metadata = obj["metadata"] = dict(given or {})
     if given is old_metadata:
         return obj
-    if not registry.resource.namespaced:
-        metadata.pop("namespace", None)  # As on create.
+    request = context.request
+    ensure_namespace_matches_request(registry.resource, metadata, request.namespace)
+    check_name(metadata, request.name)
+    uid = metadata.setdefault("uid", old_metadata["uid"])
+    if request.verb == "update":
+        if uid != old_metadata["uid"]:  # In a patch, another UID is not a precondition but a validation error.
+            raise uid_conflict(registry.storage, registry.resource, old_metadata, uid)
+        dedup_owner_references(metadata, context, after_admission=False)
     _check_resource_version(registry.resource, registry.strategy.allow_unconditional_update, metadata, old_metadata)
-    if (uid := metadata.get("uid")) and uid != old_metadata["uid"]:
-        raise uid_conflict(registry.storage, registry.resource, old_metadata, uid)
-    for name in KEPT_WHEN_ABSENT:
-        if not metadata.get(name) and name in old_metadata:
-            metadata[name] = old_metadata[name]
-    for name in ("resourceVersion", "generation"):
+    for name in SET_BY_SERVER:
         if name in old_metadata:
             metadata[name] = old_metadata[name]
         else:
@@ -259,7 +266,8 @@ def _check_resource_version(
 
 def uid_conflict(storage: Storage, resource: Resource, metadata: Object, uid: str) -> ApiError:
     """The error for a request whose UID belongs to an earlier object with the same name."""
-    key = storage.prefix + (f"{metadata['namespace']}/{metadata['name']}" if resource.namespaced else metadata["name"])
+    name = f"{metadata['namespace']}/{metadata['name']}" if resource.namespaced else metadata["name"]
+    key = storage.prefix.removeprefix("/registry") + name
     return conflict(
         resource,
         metadata["name"],

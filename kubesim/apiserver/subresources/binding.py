@@ -18,7 +18,7 @@ from kubesim.api.stored import Object, Stored
 from kubesim.api.validation.field import not_supported, required
 from kubesim.api.wire import Response
 from kubesim.apiserver.access import RequestContext
-from kubesim.apiserver.registry.create import ensure_namespace_matches_request
+from kubesim.apiserver.registry.object_meta import ensure_namespace_matches_request
 from kubesim.apiserver.registry.registry import Registry
 from kubesim.apiserver.registry.update import guaranteed_update, uid_conflict
 

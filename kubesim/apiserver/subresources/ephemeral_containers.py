@@ -52,7 +52,7 @@ def admit_spec_update(
     """Admits the old Pod with a new spec. Shared by the subresources that update a part of the spec."""
     if problems:
         raise invalid(registry.resource, context.request.name, problems)
-    obj = prepare_metadata(registry, {**old, "metadata": decoded.get("metadata") or {}}, old)
+    obj = prepare_metadata(registry, context, {**old, "metadata": decoded.get("metadata") or {}}, old)
     obj["metadata"] = dict(old["metadata"])  # The resourceVersion has been checked; metadata changes are ignored.
     obj["spec"] = spec
     if context.managed_fields_updated:

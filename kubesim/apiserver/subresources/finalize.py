@@ -26,7 +26,7 @@ async def finalize(registry: Registry, context: RequestContext) -> Response:
 def _before_update(registry: Registry, context: RequestContext, wanted: Object, old: Object) -> Object:
     strategy = registry.strategy
     assert isinstance(strategy, NamespaceStrategy), "only namespaces are finalized"
-    obj = prepare_metadata(registry, registry.decoder.decode_update(wanted, old, context), old)
+    obj = prepare_metadata(registry, context, registry.decoder.decode_update(wanted, old, context), old)
     registry.tracker.track_update(context, obj, old)
     strategy.prepare_for_finalize(obj, old)
     if problems := validate_metadata_update(obj["metadata"], old["metadata"]):

@@ -15,8 +15,9 @@ from typing import Any
 
 import msgspec
 
+from kubesim.api.go_text import HTML_ESCAPES
 from kubesim.api.stored import Object
-from kubesim.api.types import is_struct, struct, underlying
+from kubesim.api.types import is_struct, shown, struct, underlying
 from kubesim.api.validation.field import Struct
 
 # The fields of internal types in order. Fields that are not listed do not exist there.
@@ -38,13 +39,20 @@ PhotonPersistentDisk Projected PortworxVolume ScaleIO StorageOS CSI Ephemeral Im
     "core.v1.PersistentVolumeSource": """
 GCEPersistentDisk AWSElasticBlockStore HostPath Glusterfs NFS RBD Quobyte ISCSI FlexVolume Cinder CephFS FC Flocker
 AzureFile VsphereVolume AzureDisk PhotonPersistentDisk PortworxVolume ScaleIO Local StorageOS CSI""",
+    "autoscaling.v2.ContainerResourceMetricSource": "Name Container Target",
+}
+# Pointers in the versioned type that are plain values in the internal type.
+NO_POINTERS = {
+    "core.v1.ServiceAccountTokenProjection": ("ExpirationSeconds",),
+    "apps.v1.RollingUpdateStatefulSetStrategy": ("Partition",),
+    "apps.v1.RollingUpdateDaemonSet": ("MaxUnavailable", "MaxSurge"),
+    "apps.v1.RollingUpdateDeployment": ("MaxUnavailable", "MaxSurge"),
 }
 # These are fields of the spec in v1, but of the security context in the internal type.
 HOST_FIELDS = ("hostNetwork", "hostPID", "hostIPC", "shareProcessNamespace", "hostUsers")
 ZEROS: dict[str, Any] = {
     "string": "", "bool": False, "int32": 0, "int64": 0, "resource.Quantity": "0", "intstr.IntOrString": 0,
 }  # fmt: skip
-NO_POINTERS = ("core.v1.ServiceAccountTokenProjection", "ExpirationSeconds")
 CONTEXT_LINES = 3
 
 
@@ -56,55 +64,65 @@ class Field(msgspec.Struct, frozen=True):
     type: str
 
 
-def internal_pod_spec(spec: Object) -> Object:
+def internal_pod_spec(spec: Object) -> Struct:
     """Converts a Pod's spec."""
-    host = {name: spec[name] for name in HOST_FIELDS if name in spec}
-    context = spec.get("securityContext")
-    if host or context is not None:
-        spec = {**spec, "securityContext": {**(context or {}), **host}}
     return internal_struct(spec, "PodSpec")
 
 
-def internal_ephemeral_container(container: Object) -> Object:
+def internal_pod_template(template: Object) -> Struct:
+    """Converts a Pod template."""
+    return internal_struct(template, "PodTemplateSpec")
+
+
+def internal_ephemeral_container(container: Object) -> Struct:
     """Converts an ephemeral container."""
     return internal_struct(container, "EphemeralContainer")
 
 
-def internal_struct(value: Object, name: str) -> Object:
-    """Converts a struct of the core group."""
-    return _struct(value, f"core.v1.{name}")
-
-
-def internal_pod_template(template: Object) -> Struct:
-    """Converts a Pod template, whose internal type embeds the metadata."""
-    metadata = _value(template.get("metadata") or {}, "meta.v1.ObjectMeta")
-    return Struct(metadata, Spec=internal_pod_spec(template.get("spec") or {}))
+def internal_struct(value: Object, name: str) -> Struct:
+    """Converts a struct: `PodSpec` of the core group, or a qualified one such as `batch.v1.PodFailurePolicy`."""
+    return _struct(value, name if "." in name else f"core.v1.{name}")
 
 
 def internal_value(value: Any, type_: str) -> Any:
-    """Converts a value of any Go type, such as `*batch.v1.SuccessPolicy`, for an error message."""
-    converted = _value(value, type_)
-    return Struct(converted) if isinstance(converted, dict) else converted
-
-
-def _struct(value: Object, type_: str) -> Object:
-    fields = fields_of(type_)
-    if type_.startswith("meta.v1."):  # These types have no internal version, and keep their JSON tags.
-        given = [field for field in fields if value.get(field.json) not in (None, [], {})]
-        return {field.json: _value(value[field.json], field.type) for field in given}
-    return {field.name: _value(value.get(field.json), field.type) for field in fields}
-
-
-def _value(value: Any, type_: str) -> Any:
-    if type_[0] not in "*[" and is_struct(type_):
+    """Converts a value of any type, such as `*meta.v1.LabelSelector` or `[]core.v1.Taint`, for an error message."""
+    if is_struct(type_):
         return _struct(value or {}, type_)
     if value is None:
         return ZEROS.get(type_)
     if type_.startswith("*"):
-        return _value(value, underlying(type_[1:]))
-    if isinstance(value, list):
-        return [_value(item, underlying(type_[2:])) for item in value]
-    return dict(sorted(value.items())) if isinstance(value, dict) else value
+        return internal_value(value, underlying(type_[1:]))
+    if type_.startswith("[]") and type(value) is list:
+        return [internal_value(item, underlying(type_[2:])) for item in value]
+    if type_.startswith("map["):
+        return {key: value[key] for key in sorted(value)}
+    return value
+
+
+def _struct(value: Object, type_: str) -> Struct:
+    if type_.startswith("meta."):
+        return _struct_with_tags(value, type_)
+    if type_ == "core.v1.PodSpec":
+        value = _with_host_fields_moved(value)
+    result = Struct()
+    for field in fields_of(type_):
+        converted = internal_value(value.get(field.json), field.type)
+        result.update(converted if field.name == "ObjectMeta" else {field.name: converted})  # It is embedded.
+    return result
+
+
+def _struct_with_tags(value: Object, type_: str) -> Struct:
+    """The types of meta.v1 have no internal version, so their JSON names and omitempty apply."""
+    return Struct(
+        (name, internal_value(value.get(name), underlying(field.type)))
+        for name, field in shown(type_).items()
+        if not field.omitempty or value.get(name) not in (None, [], {})
+    )
+
+
+def _with_host_fields_moved(spec: Object) -> Object:
+    host = {name: spec[name] for name in HOST_FIELDS if name in spec}
+    return {**spec, "securityContext": {**(spec.get("securityContext") or {}), **host}} if host else spec
 
 
 @cache
@@ -122,13 +140,17 @@ def _versioned_fields(type_: str) -> list[Field]:
         if field.inline:
             fields += fields_of(field.type)
         else:
-            simple = underlying(field.type.removeprefix("*") if (type_, field.name) == NO_POINTERS else field.type)
+            is_value = field.name in NO_POINTERS.get(type_, ())
+            simple = underlying(field.type.removeprefix("*") if is_value else field.type)
             fields.append(Field(field.name, field.json, simple))
     return fields
 
 
 def diff(old: Any, new: Any) -> str:
     """Returns a unified diff of two values as JSON, without the file header, as upstream prints it."""
-    before, after = (json.dumps(value, indent=1, ensure_ascii=False).splitlines() for value in (old, new))
-    lines = list(unified_diff(before, after, n=CONTEXT_LINES, lineterm=""))[2:]
+    lines = list(unified_diff(_json_lines(old), _json_lines(new), n=CONTEXT_LINES, lineterm=""))[2:]
     return "".join(f"{line}\n" for line in lines)
+
+
+def _json_lines(value: Any) -> list[str]:
+    return json.dumps(value, indent=1, ensure_ascii=False).translate(HTML_ESCAPES).split("\n")

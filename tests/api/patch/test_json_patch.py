@@ -53,18 +53,23 @@ def test_what_a_patch_does_not_touch_is_shared():
         op("test", "/data/b", value="nope"),
         op("test", "/list/0", value=True),
         op("remove", "/data/zzz"),
-        op("replace", "/data/zzz", value=1),
+        op("replace", "/nope/x", value=1),
+        op("replace", "/data/a/0", value=1),
+        op("test", "/nope/x", value=None),
+        op("test", "/list/3", value=None),
+        op("add", "", value={}),
+        op("add", "/list/ 1", value=1),
         op("replace", "/list/3", value=1),
         op("add", "/nope/x", value=1),
         op("add", "/list/5", value=1),
         op("add", "/list/x", value=1),
         op("add", "/data/a/b", value=1),
-        op("copy", "/x", **{"from": "/nope"}),
+        op("move", "/x", **{"from": "/nope"}),
         op("bogus", "/data"),
         op("remove", "data"),
         op("replace", "", value=[]),
         {"path": "/data"},
-        "nonsense",
+        None,
     ],
 )
 def test_an_operation_that_does_not_apply_refuses_the_whole_patch_without_a_word_why(operation):
@@ -73,6 +78,26 @@ def test_an_operation_that_does_not_apply_refuses_the_whole_patch_without_a_word
         apply_json_patch(DATA, [op("add", "/data/x", value=1), operation])
     assert caught.value.message == "the server rejected our request due to an error in our request"
     assert caught.value.code == 422
+
+
+def test_a_missing_member_can_be_replaced_copied_and_tested():
+    """Teaches: upstream's library deviates from RFC 6902 here."""
+    assert apply_json_patch({}, [op("replace", "/a", value=1)]) == {"a": 1}
+    assert apply_json_patch({}, [op("copy", "/a", **{"from": "/b"})]) == {"a": None}
+    assert apply_json_patch({}, [op("test", "/a", value=None)]) == {}
+
+
+@pytest.mark.parametrize(
+    ("operation", "message"),
+    [
+        ("add", "string into Go value of type handlers.jsonPatchOp"),
+        (op("add", 5), "number into Go struct field jsonPatchOp.path of type string"),
+    ],
+)
+def test_an_operation_with_a_wrong_type_is_a_bad_request(operation, message):
+    with pytest.raises(BadRequestError) as caught:
+        apply_json_patch(DATA, [operation])
+    assert caught.value.message == f"error decoding patch: json: cannot unmarshal {message}"
 
 
 def test_a_patch_must_be_a_list_of_not_too_many_operations():

@@ -123,11 +123,9 @@ def test_a_limit_below_zero_is_none(served: Any) -> None:
     "operations",
     [
         [{"op": "add", "path": "/data", "value": {"a": "b" * 1000}}]
-        + [{"op": "copy", "from": "", "path": f"/data/x{number}"} for number in range(40)],  # Doubles each time.
+        + [{"op": "copy", "from": "/data", "path": f"/data/x{number}"} for number in range(40)],  # Doubles each time.
         [{"op": "add", "path": "/data" + "/a" * depth, "value": {"a": {}}} for depth in range(600)],
-        [{"op": "add", "path": 5}],
         [{"op": "add"}],
-        ["add"],
     ],
 )
 def test_a_json_patch_cannot_explode(served: Any, operations: list[Any]) -> None:

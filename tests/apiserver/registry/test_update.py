@@ -95,16 +95,11 @@ async def test_status_and_the_rest_change_through_different_doors(sim: Simulatio
 
 
 async def test_the_identity_of_an_object_is_for_life(sim: Simulation, boot: Any) -> None:
-    """Teaches: fields that only the server sets are immutable; left out they are kept."""
+    """Teaches: the server keeps the fields that only it sets, whether a client changes or omits them."""
     async with boot(sim) as api:
         made = await api.create(CONFIG_MAPS, {"metadata": {"name": "a"}})
         old = with_fields(made.object, {"creationTimestamp": "2000-01-01T00:00:00Z"}, "metadata")
-        with pytest.raises(InvalidError) as refusal:
-            await api.update(CONFIG_MAPS, old)
-        assert str(refusal.value) == (
-            'ConfigMap "a" is invalid: metadata.creationTimestamp: Invalid value: "2000-01-01T00:00:00Z": '
-            "field is immutable"
-        )
+        assert await api.update(CONFIG_MAPS, old) is made
         changed = await api.update(CONFIG_MAPS, {"metadata": {"name": "a"}, "data": {"k": "v"}})
         assert changed.uid == made.uid
         assert changed.object["metadata"]["creationTimestamp"] == made.object["metadata"]["creationTimestamp"]
@@ -118,7 +113,7 @@ async def test_another_uid_means_another_object(sim: Simulation, boot: Any) -> N
             await api.update(CONFIG_MAPS, {"metadata": {"name": "a", "uid": "other"}, "data": {"k": "v"}})
         assert str(refusal.value) == (
             'Operation cannot be fulfilled on configmaps "a": StorageError: invalid object, Code: 4, '
-            "Key: /registry/configmaps/default/a, ResourceVersion: 0, AdditionalErrorMsg: "
+            "Key: /configmaps/default/a, ResourceVersion: 0, AdditionalErrorMsg: "
             f"Precondition failed: UID in precondition: other, UID in object meta: {made.uid}"
         )
 

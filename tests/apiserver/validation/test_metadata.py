@@ -60,7 +60,7 @@ def test_keys_may_have_a_prefix() -> None:
     assert qualified_name("/a") == ("prefix part must be non-empty",)
     assert qualified_name("A/a") == (f"prefix part {SUBDOMAIN_RULE}",)
     assert qualified_name("a/") == ("name part must be non-empty", f"name part {QUALIFIED_RULE}")
-    assert qualified_name("a" * 64) == ("name part must be no more than 63 characters",)
+    assert qualified_name("a" * 64) == ("name part must be no more than 63 bytes",)
     assert qualified_name("a/b/c")[0].startswith("a valid label key must consist of")
 
 

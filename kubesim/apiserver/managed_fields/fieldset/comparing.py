@@ -236,24 +236,31 @@ def item_element(node: Node, index: int, item: Any) -> str:
         raise TypedError(f": element {index}: associative list with keys may not have {what}")
     try:
         if len(keys) == 1:
-            name = keys[0]
-            return key_element(name, item[name])
-        return item_keys_element(keys, *[item[name] if name in item else _default(node, name, index) for name in keys])
-    except KeyError:
-        name = keys[0]
-        return key_element(name, _default(node, name, index))
-    except TypeError:  # The key is not a scalar.
-        return keys_element({name: item.get(name) for name in keys})
+            return key_element(keys[0], item[keys[0]])
+        return item_keys_element(keys, *[item[name] for name in keys])
+    except (KeyError, TypeError):  # A key is missing, or is not a scalar.
+        return keys_element(_keys_with_defaults(node, index, item))
 
 
-def _default(node: Node, name: str, index: int) -> Any:
-    field = node.item.fields.get(name) if node.item is not None else None
-    if field is None or field.default is LEFT_OUT:
+def _keys_with_defaults(node: Node, index: int, item: dict[str, Any]) -> dict[str, Any]:
+    """The key fields of an item. A missing one has its default or Go's zero value, or is left out."""
+    fields = node.item.fields if node.item is not None else {}
+    keys = {}
+    for name in node.list_map_keys:
+        field = fields.get(name)
+        if name in item:
+            keys[name] = item[name]
+        elif field is not None and field.default is not LEFT_OUT:
+            keys[name] = field.default
+        elif field is not None and type(field.zero) in SCALARS:
+            keys[name] = field.zero
+    if not keys:
+        names = " ".join(f'"{name}"' for name in node.list_map_keys)
         raise TypedError(
-            f": element {index}: associative list with keys has an element that omits key field "
-            f'"{name}" (and doesn\'t have default value)'
+            f": element {index}: associative list with keys has an element that omits all key fields [{names}] "
+            "(and doesn't have default values for any key fields)"
         )
-    return field.default
+    return keys
 
 
 def _set_element(index: int, item: Any) -> str:

@@ -22,6 +22,7 @@ from typing import Any
 
 import orjson
 
+from kubesim.api.go_text import HTML_ESCAPES, go_quote
 from kubesim.api.schema.node import ANY, INT_OR_STRING, LIST, MAP, OBJECT, QUANTITY, SCHEMA_OR_OTHER, Node
 
 CACHE_SIZE = 4096  # Elements contain IPs and UIDs, so the caches need a limit.
@@ -29,8 +30,6 @@ FIELD = "f:"
 KEY = "k:"
 VALUE = "v:"
 INDEX = "i:"
-# Go's JSON encoder escapes these characters for HTML.
-_HTML = {ord("<"): "\\u003c", ord(">"): "\\u003e", ord("&"): "\\u0026", 0x2028: "\\u2028", 0x2029: "\\u2029"}
 # The order among kinds of elements, and of values: numbers, strings, booleans, lists, maps, null.
 _ORDER = {FIELD: 0, KEY: 1, VALUE: 2, INDEX: 3}
 _VALUE_ORDER: dict[type, int] = {int: 0, float: 0, str: 1, bool: 2, list: 3, dict: 4}
@@ -136,14 +135,14 @@ def element_text(element: str) -> str:
 
 def _format_value(value: Any) -> str:
     if isinstance(value, str):
-        return orjson.dumps(value).decode()
+        return go_quote(value)
     if isinstance(value, bool):
         return "true" if value else "false"
     return orjson.dumps(value).decode()
 
 
 def _json(value: Any) -> str:
-    return orjson.dumps(value, option=orjson.OPT_SORT_KEYS).decode().translate(_HTML)
+    return orjson.dumps(value, option=orjson.OPT_SORT_KEYS).decode().translate(HTML_ESCAPES)
 
 
 def _value_key(value: Any) -> tuple[int, Any]:

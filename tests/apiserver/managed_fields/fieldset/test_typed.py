@@ -87,9 +87,8 @@ def test_atomic_parts_are_owned_as_a_whole(pod: Node) -> None:
             '.spec.containers: duplicate entries for key [name="c"]',
         ),
         (
-            with_containers({"image": "i"}),
-            ".spec.containers: element 0: associative list with keys has an element that omits key field "
-            '"name" (and doesn\'t have default value)',
+            with_containers({"image": "i"}, {"image": "j"}),  # A missing key has Go's zero value.
+            '.spec.containers: duplicate entries for key [name=""]',
         ),
         ({"spec": {"containers": {"a": [1]}}}, ".spec.containers: expected list, got &{map[a:[1]]}"),
         ({"spec": "x"}, ".spec: expected map, got &{x}"),
