@@ -32,7 +32,10 @@ from kubesim.apiserver.storage import OutdatedError, Storage
 ATTEMPTS_MAX = 5
 SET_BY_SERVER = ("resourceVersion", "generation", "creationTimestamp", "selfLink")
 # The kinds whose update also applies their own name rule to generateName.
-REVALIDATED_KINDS = frozenset(("Pod", "LimitRange", "Node"))
+REVALIDATED_KINDS = frozenset(
+    ("ConfigMap", "EndpointSlice", "Ingress", "Job", "LimitRange", "Namespace", "Node", "PersistentVolume",
+     "PersistentVolumeClaim", "Pod", "Secret", "ServiceAccount", "StorageClass")
+)  # fmt: skip
 
 # Computes the requested object from the current one.
 UpdateFunction = Callable[[Stored], Object]
