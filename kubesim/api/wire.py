@@ -73,6 +73,7 @@ class Options(msgspec.Struct, frozen=True):
     field_validation: str = ""  # "", Strict, Warn or Ignore; "" means Warn, as the real server's default
     duplicate_fields: tuple[str, ...] = ()  # Errors for duplicate fields, found before the body was decoded.
     force: bool = False
+    over_http: bool = False  # The request came from outside the process.
 
 
 NO_OPTIONS = Options()

@@ -22,7 +22,7 @@ from kubesim.api.go_text import json_type
 from kubesim.api.patch import go_text
 from kubesim.api.patch.strategic_merge_patch import consumed_patch
 from kubesim.api.resources import BY_KIND, Resource
-from kubesim.api.schema import WARN, DecodeError, Node, Schema
+from kubesim.api.schema import WARN, Decoded, DecodeError, Node, Schema
 from kubesim.api.schema.node import LEFT_OUT
 from kubesim.api.schema.quick import is_fine
 from kubesim.api.schema.schema import cannot_be_handled
@@ -60,7 +60,10 @@ class Decoder:
         if not isinstance(body, dict):
             raise BadRequestError(f"the object provided is unrecognized (must be of type {self.resource.kind})")
         check_kind(self.resource, body, self.api_version)
-        return self.complete(body, context, self._set_defaults)
+        obj = self.complete(body, context, self._set_defaults)
+        if "status" in body:
+            self._complete_status(obj, context)
+        return obj
 
     def complete(self, body: Object, context: RequestContext, default: Default | None) -> Object:
         """Checks the fields of a body against the schema and applies `default`."""
@@ -88,7 +91,13 @@ class Decoder:
         changed = [name for name, value in wanted.items() if old.get(name, LEFT_OUT) is not value]
         if changed:
             self._decode_fields(obj, changed, old, context)
+            self._complete_status(obj, context)
         return obj
+
+    def _complete_status(self, obj: Object, context: RequestContext) -> None:
+        """Adds the zero values to a status from an external client. Built-in components write complete ones."""
+        if context.request.options.over_http and self.node is not None and obj.get("status") is not None:
+            obj["status"] = with_zero_values(self.node.fields["status"], obj["status"], {})
 
     def _set_defaults(self, obj: Object, old: Object | None = None) -> Object:
         """Sets defaults and Go's zero values. Defaults come first, because they leave few zero values to add."""
@@ -131,6 +140,18 @@ class Decoder:
         decoded = decode(self.api_version, self.resource.kind, obj, mode, duplicates)
         context.warnings.extend(decoded.warnings)
         return decoded.object
+
+
+def decode_unstored(resource: Resource, request: Request) -> Decoded:
+    """Decodes a body that is never stored, such as an Eviction or a review."""
+    if not isinstance(request.body, dict):
+        raise BadRequestError(f"the object provided is unrecognized (must be of type {resource.kind})")
+    options = request.options
+    mode = options.field_validation or WARN
+    try:
+        return Schema.load().decode(resource.api_version, resource.kind, request.body, mode, options.duplicate_fields)
+    except DecodeError as error:
+        raise cannot_be_handled(resource, error) from None
 
 
 def decode_error(resource: Resource, request: Request, wanted: Object, old: Object, error: DecodeError) -> ApiError:

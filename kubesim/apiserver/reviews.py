@@ -12,6 +12,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
+import msgspec
+
 from kubesim.api.errors import BadRequestError, FieldError, MethodNotSupportedError, UnauthorizedError, invalid
 from kubesim.api.resources import Resource
 from kubesim.api.stored import Object
@@ -20,6 +22,7 @@ from kubesim.api.wire import BearerToken, Request, Response
 from kubesim.apiserver.auth.attributes import Attributes
 from kubesim.apiserver.auth.policy_rule import object_of
 from kubesim.apiserver.auth.users import BadTokenError, User
+from kubesim.apiserver.decoding import decode_unstored
 from kubesim.apiserver.server import UNKNOWN_METHOD, ApiServer
 
 AUTHORIZATION = "authorization.k8s.io"
@@ -39,14 +42,13 @@ def handle_review(server: ApiServer, request: Request) -> Response:
     user = server.check_access(request)
     if request.verb != "create":
         raise MethodNotSupportedError(UNKNOWN_METHOD)
-    if not isinstance(request.body, dict):
-        raise BadRequestError(f"the object provided is unrecognized (must be of type {resource.kind})")
-    warnings = server.schema.check(resource, request.body, request.options.field_validation or "Warn")
+    decoded, warnings = decode_unstored(resource, request)
+    request = msgspec.structs.replace(request, body=decoded)
     body = {name: value for name, value in request.body.items() if name not in ("status", "metadata")}
     metadata: Object = {name: value for name, value in (request.body.get("metadata") or {}).items() if value}
     status = HANDLERS[resource.plural](server, user, request, metadata)
     head = {"kind": resource.kind, "apiVersion": resource.api_version, "metadata": metadata}
-    return Response(201, status={**head, **body, "status": status}, warnings=tuple(warnings))
+    return Response(201, status={**head, **body, "status": status}, warnings=warnings)
 
 
 def _spec(request: Request) -> Object:

@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 from kubesim.api.schema.node import ANY, LIST, OBJECT, Node
 from kubesim.api.stored import Object
 
-# The server manages both, and they are written too often to be traversed.
+# Metadata has no zero values that matter. The status is completed separately, because it is written so often.
 SKIPPED = ("metadata", "status")
 
 

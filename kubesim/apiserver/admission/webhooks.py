@@ -19,6 +19,7 @@ from typing import Any
 from kubesim.api.errors import ApiError, BadRequestError, InternalError, forbidden
 from kubesim.api.patch import apply_json_patch
 from kubesim.api.resources import MUTATING_WEBHOOKS, VALIDATING_WEBHOOKS, Resource
+from kubesim.api.schema import IGNORE, DecodeError, Schema
 from kubesim.api.stored import Object
 from kubesim.apiserver.admission.matching import EQUIVALENT, is_exempt, matches_rules, matches_selectors
 from kubesim.apiserver.admission.plugin import DELETE, AdmissionPlugin, Attributes, Target
@@ -189,9 +190,11 @@ def _compile_or_error(expression: str) -> Program | str:
 
 
 def _apply_patch(attributes: Attributes, operations: list[Any], kind: Kind) -> bool:
+    gvk = attributes.obj.get("apiVersion", ""), attributes.obj.get("kind", "")
     try:
         patched = apply_json_patch(attributes.obj, operations)
-    except ApiError as error:
+        patched = Schema.load().decode(*gvk, patched, IGNORE).object
+    except (ApiError, DecodeError) as error:
         raise _internal_error(str(error.__cause__ or error)) from None
     patched = kind.with_defaults({**patched, "metadata": dict(patched.get("metadata") or {})})
     if patched == attributes.obj:

@@ -20,6 +20,7 @@ from kubesim.api.wire import Response
 from kubesim.apiserver.access import RequestContext
 from kubesim.apiserver.auth.policy_rule import quote_slice
 from kubesim.apiserver.auth.users import CREDENTIAL_ID, BadTokenError, User, service_account_user
+from kubesim.apiserver.decoding import decode_unstored
 from kubesim.apiserver.registry.registry import Registry
 from kubesim.sim import NANOSECONDS_PER_SECOND, Simulation
 from kubesim.sim.clock import format_seconds
@@ -53,11 +54,9 @@ class ServiceAccountTokens:
 
     async def request(self, registry: Registry, context: RequestContext) -> Response:
         """Handles a TokenRequest: POST to serviceaccounts/NAME/token."""
-        body = context.request.body
+        body, warnings = decode_unstored(TOKEN_REQUESTS, context.request)
         name = context.request.name
         namespace = context.request.namespace
-        if not isinstance(body, dict):
-            raise BadRequestError("the object provided is unrecognized (must be of type TokenRequest)")
         given: Object = body.get("metadata") or {}
         for field, wanted in (("name", name), ("namespace", namespace)):
             if given.get(field, wanted) not in ("", wanted):
@@ -89,7 +88,7 @@ class ServiceAccountTokens:
             "spec": {**spec, "boundObjectRef": spec.get("boundObjectRef")},
             "status": {"token": make_token(self.signer, claims), "expirationTimestamp": expiry},
         }
-        return Response(201, status=token_request)
+        return Response(201, status=token_request, warnings=warnings)
 
     def _bound_object_claims(self, account: str, namespace: str, reference: Object | None) -> dict[str, Object]:
         """The claims about the object that the token is bound to."""

@@ -39,7 +39,7 @@ from kubesim.apiserver.http.non_resource import TEXT, NonResourceHandler
 from kubesim.apiserver.http.paths import RequestInfo, is_in_built_in_version, parse_path
 from kubesim.apiserver.http.response_pacer import CHUNKS_PER_TURN, ResponsePacer
 from kubesim.apiserver.http.response_writer import Revise, unchanged, write_response
-from kubesim.apiserver.http.timeouts import RequestTimeouts
+from kubesim.apiserver.http.timeouts import RequestTimeouts, check_timeout
 from kubesim.apiserver.http.watch import WatchHandler
 from kubesim.apiserver.server import UNKNOWN_RESOURCE, ApiServer
 from kubesim.sim.wall_timers import WallTimers
@@ -157,6 +157,7 @@ class RequestHandler:
         return await self._resource(request, target, credential, audit_id)
 
     async def _non_resource(self, request: web.BaseRequest, credential: Credential) -> HttpResponse:
+        check_timeout(request.query.get("timeout", ""))
         check_allowed(self._server, credential, [Attributes(_verb(request), path=request.path)])
         with self._timeouts.reading():
             await read_body(request)
@@ -186,6 +187,7 @@ class RequestHandler:
             call = await self._api.read_call(request, target, credential)
         if call.request.verb == "watch":
             return await self._watches.watch(request, call, audit_id)
+        check_timeout(request.query.get("timeout", ""))
         if call.request.verb == "list" and self._is_large(call.request):
             await self._pacer.wait_for_turn(LARGE_LIST_CHUNKS)  # A selector or a later page scans every object.
         send = None if self._intercept is None else self._intercept(request, self._api.send)

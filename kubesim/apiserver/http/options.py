@@ -50,6 +50,7 @@ def parse_options(verb: str, query: Query, patch_type: str = "") -> Options:
         field_manager=_first_value(query, "fieldManager"),
         field_validation=_first_value(query, "fieldValidation"),
         force=is_set(query, "force"),
+        over_http=True,
     )
 
 

@@ -2,6 +2,7 @@
 
 The real server times out every request except a watch after a minute. Here the clock can also be paused, and a request
 that needs virtual time would then never finish, so it fails after ten seconds with an explanation.
+Left out: a shorter limit that a client asks for; the `timeout` parameter is only validated.
 Upstream: k8s.io/apiserver/pkg/server/filters/timeout.go, maxinflight.go.
 """
 
@@ -11,7 +12,8 @@ import asyncio
 from types import TracebackType
 from typing import Self
 
-from kubesim.api.errors import ApiError, ServerTimeoutError, TooManyRequestsError
+from kubesim.api.cron import CronError, duration_seconds
+from kubesim.api.errors import ApiError, BadRequestError, ServerTimeoutError, TooManyRequestsError
 from kubesim.sim import SimLoop
 from kubesim.sim.loop import Mode
 from kubesim.sim.wall_timers import WallTimer, WallTimers, wall_time
@@ -23,6 +25,15 @@ IN_FLIGHT_MAX = 600  # Upstream allows 400 reads and 200 writes.
 TIMEOUT = "Timeout: request did not complete within the allotted timeout"
 PAUSED = "the clock is paused, and this request needs time to pass; run `kubesim resume` or `kubesim step`"
 TOO_MANY = "Too many requests, please try again later."
+
+
+def check_timeout(text: str) -> None:
+    """Raises BadRequestError if the `timeout` parameter of a request is not a Go duration."""
+    try:
+        if text:
+            duration_seconds(text)
+    except CronError as error:
+        raise BadRequestError(f"invalid timeout specified in the request URL - {error}") from None
 
 
 class RequestTimeouts:

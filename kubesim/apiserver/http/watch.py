@@ -13,7 +13,7 @@ import msgspec
 from aiohttp import HttpVersion11, web
 
 from kubesim.api.errors import ApiError
-from kubesim.api.stored import Object, Stored
+from kubesim.api.stored import Object
 from kubesim.api.wire import BOOKMARK, WatchEvent, WatchStream
 from kubesim.apiserver.http import encoding, protobuf
 from kubesim.apiserver.http.api import ResourceCall, ResourceHandler, to_storage_version
@@ -181,7 +181,7 @@ class WatchEncoder:
         return b"".join(self._table_line(event) for event in events)
 
     def _table_line(self, event: WatchEvent) -> bytes:
-        rows: list[Stored] = [] if event.type == BOOKMARK else [event.stored]
+        rows = [] if event.type == BOOKMARK else [event.stored]
         metadata: Object = {"resourceVersion": str(event.stored.revision)}
         obj = table(
             self._printer,
@@ -191,5 +191,8 @@ class WatchEncoder:
             include=self._call.include,
             headers=self._headers,
         )
+        if event.type == BOOKMARK:  # Its row carries the annotation that ends the initial events.
+            cells = [""] * len(self._printer.definitions())
+            obj["rows"] = [{"cells": cells, "object": encoding.partial_metadata(event.stored)}]
         self._headers = False
         return encoding.encode({"type": event.type, "object": obj})

@@ -7,7 +7,7 @@
 
 If the object does not change, only the entries are updated, without a new timestamp. Two managers that apply the same
 value share the field.
-Left out: API versions with different fields, and duplicate YAML keys.
+Left out: API versions with different fields.
 Upstream: FieldManager.Apply in k8s.io/apimachinery/pkg/util/managedfields, Updater.Apply in
 sigs.k8s.io/structured-merge-diff/v6/merge.
 """
@@ -70,11 +70,13 @@ def apply(tracker: FieldTracker, context: RequestContext, live: Object, config: 
     check_configuration(tracker, config)
     _check_type(tracker.node, config)
     manager = context.request.options.field_manager
-    entries = _entries(tracker, context, live)
     bare = _without_entries(live)
     force = context.request.options.force
     try:
+        entries = _entries(tracker, context, live)
         applied = _apply(tracker, context, bare, config, entries, force=force)
+    except TypedError as error:
+        raise ApiError(f"failed to create typed live object ({object_gvknn(live)}){error}") from None
     except ApplyConflictError as error:
         if manager != KUBECTL:
             raise

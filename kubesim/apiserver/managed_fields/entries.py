@@ -61,7 +61,7 @@ def identity_of(entry: Entry) -> Identity:
 def is_updater(entry: Entry, manager: str, version: str, subresource: str) -> bool:
     """Whether an entry belongs to this manager, with operation Update."""
     return bool(
-        entry["manager"] == manager
+        entry.get("manager", "") == manager
         and entry["operation"] == UPDATE
         and entry["apiVersion"] == version
         and entry.get("subresource", "") == subresource

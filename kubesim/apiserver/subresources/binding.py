@@ -18,6 +18,7 @@ from kubesim.api.stored import Object, Stored
 from kubesim.api.validation.field import not_supported, required
 from kubesim.api.wire import Response
 from kubesim.apiserver.access import RequestContext
+from kubesim.apiserver.decoding import decode_unstored
 from kubesim.apiserver.registry.object_meta import ensure_namespace_matches_request
 from kubesim.apiserver.registry.registry import Registry
 from kubesim.apiserver.registry.update import guaranteed_update, uid_conflict
@@ -26,20 +27,18 @@ from kubesim.apiserver.registry.update import guaranteed_update, uid_conflict
 async def bind_named_pod(registry: Registry, context: RequestContext) -> Response:
     """Handles a POST to `bindings`, which has already been authorized, as one to the `binding` of the named Pod."""
     request = context.request
-    if not isinstance(request.body, dict):
-        raise BadRequestError("the object provided is unrecognized (must be of type Binding)")
-    warnings = registry.decoder.schema.check(BINDINGS, request.body, request.options.field_validation or "Warn")
-    metadata = dict(request.body.get("metadata") or {})
+    metadata = dict(decode_unstored(BINDINGS, request).object.get("metadata") or {})
     ensure_namespace_matches_request(BINDINGS, metadata, request.namespace)
     if not metadata.get("name"):
         raise BadRequestError("Name parameter required.")
     context.request = msgspec.structs.replace(request, resource=PODS, name=metadata["name"], subresource="binding")
-    return msgspec.structs.replace(await bind(registry, context), warnings=tuple(warnings))
+    return await bind(registry, context)
 
 
 async def bind(registry: Registry, context: RequestContext) -> Response:
     """Assigns the Pod to the node of the Binding."""
-    binding = registry.admission.mutate(context, context.request.body, None)
+    body, warnings = decode_unstored(BINDINGS, context.request)
+    binding = registry.admission.mutate(context, body, None)
     target = binding.get("target") or {}
     name = context.request.name
     if target.get("kind", "Node") not in ("Node", ""):
@@ -56,9 +55,8 @@ async def bind(registry: Registry, context: RequestContext) -> Response:
         return assign_pod(registry, context, current, target["name"], metadata)
 
     await guaranteed_update(registry, context, compute, lambda _registry, _context, updated, _old: updated)
-    return Response(
-        201, status={"kind": "Status", "apiVersion": "v1", "metadata": {}, "status": "Success", "code": 201}
-    )
+    status = {"kind": "Status", "apiVersion": "v1", "metadata": {}, "status": "Success", "code": 201}
+    return Response(201, status=status, warnings=warnings)
 
 
 def assign_pod(

@@ -14,10 +14,11 @@ from typing import Any
 from kubesim.api.disruption import with_allowed_condition
 from kubesim.api.errors import ApiError, BadRequestError, ConflictError, not_found
 from kubesim.api.meta import with_fields
-from kubesim.api.resources import POD_DISRUPTION_BUDGETS
+from kubesim.api.resources import POD_DISRUPTION_BUDGETS, Resource
 from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import Response
 from kubesim.apiserver.access import API_SERVER_NAME, RequestContext
+from kubesim.apiserver.decoding import decode_unstored
 from kubesim.apiserver.explanation import Explanation, Rejection
 from kubesim.apiserver.registry.delete import delete_with
 from kubesim.apiserver.registry.registry import Registry
@@ -31,12 +32,13 @@ from kubesim.apiserver.subresources.eviction_plan import (
 from kubesim.sim import Effect, Rule
 from kubesim.sim.decision_log import current_decision
 
+EVICTION = Resource("policy", "v1", "Eviction", "")
 TRIES_MAX = 20
 
 
 async def evict(registry: Registry, context: RequestContext) -> Response:
     """Deletes the Pod with the Eviction's deleteOptions, if its PDB allows a disruption."""
-    eviction = context.request.body or {}
+    eviction, warnings = decode_unstored(EVICTION, context.request)
     if (eviction.get("metadata") or {}).get("name", context.request.name) != context.request.name:
         raise BadRequestError("name in URL does not match name in Eviction object")
     options: Object = dict(eviction.get("deleteOptions") or {})
@@ -59,9 +61,8 @@ async def evict(registry: Registry, context: RequestContext) -> Response:
                 raise still_processing_error(plan.budget["metadata"]["name"]) from error
             if not tries_left:
                 raise
-    return Response(
-        201, status={"kind": "Status", "apiVersion": "v1", "metadata": {}, "status": "Success", "code": 201}
-    )
+    status = {"kind": "Status", "apiVersion": "v1", "metadata": {}, "status": "Success", "code": 201}
+    return Response(201, status=status, warnings=warnings)
 
 
 def _is_dry_run(options: Object, context: RequestContext) -> bool:

@@ -222,4 +222,4 @@ def _to_parent_entries(entries: Entries, of_scale: Entries, tracker: FieldTracke
 
 
 def _key(entry: Entry) -> tuple[str, str, str]:
-    return entry["manager"], entry["operation"], entry.get("subresource", "")
+    return entry.get("manager", ""), entry["operation"], entry.get("subresource", "")
