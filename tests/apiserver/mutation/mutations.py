@@ -11,10 +11,12 @@ from kubesim.api.schema import node as kinds
 from kubesim.api.stored import Object
 
 REMOVE = object()
-ANYTHING: list[Any] = [None, None, None, "", "a", "7", 0, -1, 1.5, 2**31, 2**63, True, [], {}, [None], [{}], [[]], ["a"],
-                       {"a": None}, {"a": {}}, {"a": "b"}, {"$patch": "replace"}, [{"$patch": "delete"}]]  # fmt: skip
+ANYTHING: list[Any] = [
+    None, None, None, "", "a", "7", 0, -1, 1.5, 2**31, 2**63, True, [], {}, [None], [{}], [[]], ["a"], {"a": None},
+    {"a": {}}, {"a": "b"}, {"$patch": "replace"}, [{"$patch": "delete"}],
+]  # fmt: skip
 SCALARS: dict[str, list[Any]] = {
-    kinds.STRING: ["", "web", "it", "default", "a/b", "a/b/c", "*", "é\n", "a" * 300, "192.0.2.0/24", "::1", "None", ".a["],
+    kinds.STRING: ["", "it", "default", "a/b", "a/b/c", "*", "é\n", "a" * 300, "192.0.2.0/24", "::1", "None", ".a["],
     kinds.BOOL: [True, False],
     kinds.INT32: [0, 1, 80, -1, 2**31 - 1],
     kinds.INT64: [0, 1, -1, 2**63 - 1, -(2**63)],

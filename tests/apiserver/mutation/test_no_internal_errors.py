@@ -44,9 +44,9 @@ VERBS = ("POST", "PUT", "DELETE", MERGE_PATCH, STRATEGIC_MERGE_PATCH, JSON_PATCH
 DELETE_OPTIONS = {"apiVersion": "v1", "kind": "DeleteOptions", "propagationPolicy": "Orphan", "dryRun": ["All"]}
 # A real API server also responds to these mistakes with a 500.
 UPSTREAM_500 = re.compile(
-    r"failed to (create typed (patch|live) object|convert new object)|resourceVersion should not be set|strconv\.ParseUint"
-    r"|list element types are not identical|does not contain declared merge key|unknown patch type|expected a "
-    r"|unable to find api field|cannot merge lists without merge key|the spec replicas field|\.spec\.replicas accessor error"
+    r"failed to (create typed (patch|live) object|convert new object)|resourceVersion should not be set"
+    r"|strconv\.ParseUint|list element types are not identical|does not contain declared merge key|unknown patch type"
+    r"|^expected a |unable to find api field|cannot merge lists without merge key|the spec replicas field"
 )
 
 
