@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from kubesim.api.custom_resources import rows_of
-from kubesim.api.resources import BY_KIND, CUSTOM_RESOURCE_DEFINITIONS, Resource
+from kubesim.api.resources import BY_KIND, CUSTOM_RESOURCE_DEFINITIONS, RESOURCES, Resource
 from kubesim.api.stored import Stored
 from kubesim.client.informer import Informers
 
@@ -37,6 +37,11 @@ class CustomKinds:
                 if (custom.api_version, custom.kind) == (api_version, kind):
                     return custom
         return None
+
+    def find_in_group(self, group: str, kind: str) -> Resource | None:
+        """Returns the resource of a kind in the preferred version of its API group, or None if it is not served."""
+        builtin = next((each for each in RESOURCES if (each.group, each.kind) == (group, kind)), None)
+        return builtin or next((each for each in self.resources() if (each.group, each.kind) == (group, kind)), None)
 
     def watch(self, on_added: ResourceHandler, on_removed: ResourceHandler) -> None:
         """Calls `on_added` when a custom resource starts being served, and `on_removed` when it stops."""

@@ -6,8 +6,6 @@ With a percentage or `maxUnavailable`, that minimum is derived from the replicas
 The API server enforces the PDB: each eviction decrements `disruptionsAllowed` and lists the Pod in
 `status.disruptedPods`, where it does not count as healthy. If the Pod is not deleted within two minutes, it counts
 again, and its DisruptionTarget condition is reset to False.
-
-Left out: the scale subresource of custom resources.
 Upstream: pkg/controller/disruption.
 """
 
@@ -19,22 +17,22 @@ from kubesim.api.disruption import SYNC_FAILED, with_condition
 from kubesim.api.errors import ApiError, ConflictError, NotFoundError, TransportError
 from kubesim.api.meta import with_fields
 from kubesim.api.resources import (
-    BY_KIND,
     DEPLOYMENTS,
     POD_DISRUPTION_BUDGETS,
     PODS,
     REPLICA_SETS,
     REPLICATION_CONTROLLERS,
     STATEFUL_SETS,
-    Resource,
 )
 from kubesim.api.selectors import Selector, label_selector, text_in_go
 from kubesim.api.services import DISRUPTION_TARGET
 from kubesim.api.stored import Object, Stored
 from kubesim.api.views import OwnerReference, PodDisruptionBudget, Scale
 from kubesim.client.events import NORMAL, WARNING
+from kubesim.client.rate_limit import BASE_DELAY_SECONDS
 from kubesim.client.workqueue import WorkQueue
 from kubesim.controllers.controller import Controller, ControllerContext
+from kubesim.controllers.custom_kinds import CustomKinds
 from kubesim.controllers.disruption_status import (
     SCALE_UNKNOWN,
     build_disrupted_pod_map,
@@ -46,10 +44,11 @@ from kubesim.controllers.disruption_status import (
     seconds_until_stale,
 )
 from kubesim.controllers.ownership import resolve_controller_ref
-from kubesim.controllers.pod_conditions import status_patch, with_pod_condition
+from kubesim.controllers.pod_conditions import with_pod_condition
 from kubesim.sim import Tasks
 
 SCALABLE_RESOURCES = (REPLICATION_CONTROLLERS, DEPLOYMENTS, REPLICA_SETS, STATEFUL_SETS)
+LEGACY_GROUP = "extensions"  # Old owner references may still name ReplicaSets and Deployments in this API group.
 
 
 class ExpectedPodCountError(Exception):
@@ -68,7 +67,10 @@ class DisruptionController(Controller):
         super().__init__(context)
         self._pdbs = self.informers.of(POD_DISRUPTION_BUDGETS)
         self._pods = self.informers.of(PODS)
-        self._owners = {resource.gvk: self.informers.of(resource) for resource in SCALABLE_RESOURCES}
+        self._owners = {(each.group, each.kind): self.informers.of(each) for each in SCALABLE_RESOURCES}
+        for resource in (DEPLOYMENTS, REPLICA_SETS):
+            self._owners[LEGACY_GROUP, resource.kind] = self.informers.of(resource)
+        self._kinds = CustomKinds(self.informers)
         self._stale: WorkQueue[str] = WorkQueue(context.sim, f"{self.name}/stale")
         self._pdbs.add_handler(on_add=self.enqueue, on_update=lambda _old, new: self.enqueue(new))
         self._pods.add_handler(
@@ -84,17 +86,23 @@ class DisruptionController(Controller):
     async def reconcile(self, key: str) -> None:
         """Syncs one PDB: counts its Pods, and updates the status if it has changed."""
         pdb = self._pdbs.get(key)
-        if pdb is not None:
-            pods = self._get_pods_for_pdb(pdb)
+        if pdb is None:
+            return
+        pods = self._get_pods_for_pdb(pdb)
+        try:
             await self._try_sync(pdb, pods)
-            await self.simulate_sync_duration(len(pods))
+        except ConflictError:
+            raise  # The API server has just admitted an eviction, or the cache is stale. Count again.
+        except (ApiError, TransportError) as error:
+            await self._fail_safe(pdb, str(error))
+        await self.simulate_sync_duration(len(pods))
 
     async def _try_sync(self, pdb: Stored, pods: list[Stored]) -> None:
         if not pods:
             self.recorder.event(pdb, NORMAL, "NoPods", "No matching pods found")
         view = pdb.view(PodDisruptionBudget)
         try:
-            expected = get_expected_pod_count(view.spec, len(pods), self._get_expected_scale(pdb, pods))
+            expected = get_expected_pod_count(view.spec, len(pods), await self._get_expected_scale(pdb, pods))
         except ExpectedPodCountError as error:
             message = f"Failed to calculate the number of expected pods: {error}"
             self.recorder.event(pdb, WARNING, "CalculateExpectedPodCountFailed", message)
@@ -103,10 +111,11 @@ class DisruptionController(Controller):
             return
         disrupted = build_disrupted_pod_map(pods, view.status.disrupted_pods, self.sim.clock.unix_seconds())
         for pod in disrupted.overdue:
-            message = f"Pod was expected by PDB {pdb.namespace}/{pdb.name} to be deleted but it wasn't"
+            # Upstream prints the namespace twice, instead of the PDB's name.
+            message = f"Pod was expected by PDB {pdb.namespace}/{pdb.namespace} to be deleted but it wasn't"
             self.recorder.event(pod, WARNING, "NotDeleted", message)
         if disrupted.recheck_seconds is not None:
-            self.queue.add_after(pdb.key, disrupted.recheck_seconds)
+            self.queue.add_after(pdb.key, disrupted.recheck_seconds + BASE_DELAY_SECONDS)
         unhealthy = find_unhealthy_pods(pods, disrupted.pods)
         healthy = len(pods) - len(unhealthy)
         status = new_status(pdb, expected, healthy, disrupted.pods, self.sim.clock.timestamp())
@@ -115,11 +124,10 @@ class DisruptionController(Controller):
                 await self._write_pdb_status(pdb, status)
 
     async def _fail_safe(self, pdb: Stored, message: str) -> None:
-        """Allows no disruptions while the expected number of Pods is unknown."""
+        """Allows no disruptions while the status cannot be calculated or written."""
         status = {**(pdb.object.get("status") or {}), "disruptionsAllowed": 0}
         status = with_condition(status, "False", SYNC_FAILED, message, self.sim.clock.timestamp())
-        if status != pdb.object.get("status"):
-            await self._write_pdb_status(pdb, status)
+        await self._write_pdb_status(pdb, status)
 
     async def _write_pdb_status(self, pdb: Stored, status: Object) -> None:
         await self.client.update_status(POD_DISRUPTION_BUDGETS, with_fields(pdb.object, {"status": status}))
@@ -132,7 +140,7 @@ class DisruptionController(Controller):
         matches = pdb.derived(selector_of).matches
         return [pod for pod in labelled if matches(pod.metadata.labels)]
 
-    def _get_expected_scale(self, pdb: Stored, pods: list[Stored]) -> int:
+    async def _get_expected_scale(self, pdb: Stored, pods: list[Stored]) -> int:
         """Returns the total replicas of the Pods' controllers. Records an Event if a Pod has no controller."""
         spec = pdb.view(PodDisruptionBudget).spec
         if not needs_scale(spec):
@@ -144,7 +152,7 @@ class DisruptionController(Controller):
             if reference is None:
                 unmanaged = True
             elif reference.uid not in scales:
-                uid, replicas = self._owner_scale(pod, reference)
+                uid, replicas = self._get_cached_scale(pod, reference) or await self._get_scale(pod, reference)
                 scales[reference.uid] = 0  # Skip this owner's other Pods. Only the top-level owner counts.
                 scales[uid] = replicas
         if unmanaged:
@@ -159,20 +167,36 @@ class DisruptionController(Controller):
             )
         return sum(scales.values())
 
-    def _owner_scale(self, pod: Stored, reference: OwnerReference) -> tuple[str, int]:
-        """Returns the UID and replicas of a Pod's top-level controller: the Deployment, not its ReplicaSet."""
-        informer = self._owners.get((reference.api_version, reference.kind))
-        if informer is None:
-            raise ExpectedPodCountError(unscalable_owner_message(reference))
-        owner = resolve_controller_ref(informer, pod.namespace, reference)
+    def _get_cached_scale(self, pod: Stored, reference: OwnerReference) -> tuple[str, int] | None:
+        """Returns the UID and replicas of a Pod's built-in controller: the Deployment, not its ReplicaSet."""
+        owner = self._get_cached_owner(pod.namespace, reference)
         if owner is None:
-            raise ExpectedPodCountError(f'found no controllers for pod "{pod.name}"')
+            return None
         parent = owner.metadata.controller
-        if informer.resource == REPLICA_SETS and parent is not None and parent.kind == DEPLOYMENTS.kind:
-            deployment = resolve_controller_ref(self._owners[DEPLOYMENTS.gvk], pod.namespace, parent)
-            if deployment is not None:
-                owner = deployment
+        if reference.kind == REPLICA_SETS.kind and parent is not None and parent.kind == DEPLOYMENTS.kind:
+            owner = self._get_cached_owner(pod.namespace, parent) or owner
         return owner.uid, owner.view(Scale).spec.replicas  # Every scalable resource has the fields of a Scale.
+
+    def _get_cached_owner(self, namespace: str, reference: OwnerReference) -> Stored | None:
+        informer = self._owners.get((reference.api_version.rpartition("/")[0], reference.kind))
+        return None if informer is None else resolve_controller_ref(informer, namespace, reference)
+
+    async def _get_scale(self, pod: Stored, reference: OwnerReference) -> tuple[str, int]:
+        """Returns the UID and replicas of any other controller, such as a custom resource, from its `scale`."""
+        resource = self._kinds.find(reference.api_version, reference.kind)
+        if resource is None:
+            raise ExpectedPodCountError(f'no matches for kind "{reference.kind}" in version "{reference.api_version}"')
+        if "scale" not in resource.subresources:
+            raise ExpectedPodCountError(f"{resource.qualified} does not implement the scale subresource")
+        try:
+            scale = await self.client.get(resource, reference.name, pod.namespace, subresource="scale")
+        except NotFoundError:
+            scale = None
+        except (ApiError, TransportError) as error:
+            raise ExpectedPodCountError(str(error)) from error
+        if scale is None or scale.uid != reference.uid:
+            raise ExpectedPodCountError(f'found no controllers for pod "{pod.name}"')
+        return scale.uid, scale.view(Scale).spec.replicas
 
     # -- informer handlers ----------------------------------------------------------------------------
 
@@ -226,20 +250,10 @@ class DisruptionController(Controller):
         if seconds > 0:
             self._stale.add_after(key, seconds)
             return
-        condition = {"type": DISRUPTION_TARGET, "status": "False"}
-        after = with_pod_condition(pod.object, condition, self.sim.clock.timestamp())
-        patch = status_patch(pod.object, after)
-        await self.client.patch(PODS, pod.name, patch, pod.namespace, subresource="status")
+        condition = {"type": DISRUPTION_TARGET, "observedGeneration": pod.metadata.generation, "status": "False"}
+        await self.client.update_status(PODS, with_pod_condition(pod.object, condition, self.sim.clock.timestamp()))
 
 
 def selector_of(pdb: Stored) -> Selector:
     """Returns the PDB's selector. A missing selector matches no Pods."""
     return label_selector(pdb.view(PodDisruptionBudget).spec.selector)
-
-
-def unscalable_owner_message(reference: OwnerReference) -> str:
-    """Returns the error message for an owner whose replicas cannot be read."""
-    resource: Resource | None = BY_KIND.get((reference.api_version, reference.kind))
-    if resource is None:
-        return f'no matches for kind "{reference.kind}" in version "{reference.api_version}"'
-    return f"{resource.qualified} does not implement the scale subresource"

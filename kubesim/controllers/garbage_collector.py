@@ -8,6 +8,8 @@ There are three propagation policies:
 
 The graph (`owner_graph.py`) is built from informers and can be stale. So before it deletes an object, the garbage
 collector reads the object and its owners from the API server.
+
+Left out: watching the resources of extension API servers.
 Upstream: pkg/controller/garbagecollector.
 """
 
@@ -15,13 +17,19 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Iterable, Sequence
+from contextlib import suppress
+from functools import partial
 from typing import NamedTuple
 
-from kubesim.api.errors import ConflictError, NotFoundError
+from msgspec.structs import replace
+
+from kubesim.api.errors import ApiError, ConflictError, NotFoundError, TransportError
 from kubesim.api.resources import RESOURCES, Resource
 from kubesim.api.stored import Object, Stored
 from kubesim.api.views import OwnerReference
-from kubesim.api.wire import MERGE_PATCH, STRATEGIC_MERGE_PATCH
+from kubesim.api.wire import MERGE_PATCH
+from kubesim.client.events import WARNING
+from kubesim.client.retry import DEFAULT_BACKOFF, retry_on_conflict
 from kubesim.controllers import garbage_collector_rules as rules
 from kubesim.controllers.blockers import blocker_names
 from kubesim.controllers.controller import Controller, ControllerContext, RetryLaterError
@@ -39,7 +47,6 @@ from kubesim.controllers.owner_graph import (
 from kubesim.sim import Decision
 
 ABSENT_OWNERS_MAX = 500
-FINALIZER_TRIES_MAX = 5
 # The delay of a real request. It lets the owner's controller see the orphaned dependents before the owner is deleted.
 ORPHANED_SECONDS = 0.001
 TO_ORPHAN = "orphan/"  # The prefix of a queue key for an owner whose dependents are to be orphaned.
@@ -49,9 +56,9 @@ PROPAGATION = {ORPHAN: "Orphan", FOREGROUND: "Foreground"}
 class ClassifiedReferences(NamedTuple):
     """An object's owner references, classified by the state of the owner."""
 
-    solid: Sequence[OwnerReference]  # The owner exists.
-    dangling: Sequence[OwnerReference]  # The owner does not exist.
-    waiting: Sequence[OwnerReference]  # The owner is waiting for its dependents in a foreground deletion.
+    solid: list[OwnerReference]  # The owner exists.
+    dangling: list[OwnerReference]  # The owner does not exist.
+    waiting: list[OwnerReference]  # The owner is waiting for its dependents in a foreground deletion.
 
 
 class GarbageCollector(Controller):
@@ -64,8 +71,9 @@ class GarbageCollector(Controller):
     def __init__(self, context: ControllerContext) -> None:
         super().__init__(context)
         self._graph = OwnerGraph()
-        # A cache of deleted owners. It cannot go stale, because UIDs are never reused.
-        self._absent_owners: dict[str, None] = {}
+        # A cache of owners that do not exist. It cannot go stale, because UIDs are never reused. The UID alone is
+        # not enough as a key: a reference with the right UID may have the wrong name or namespace.
+        self._absent_owners: dict[Identity, None] = {}
         self._kinds = CustomKinds(self.informers)
         for resource in RESOURCES:
             if is_collectable(resource):
@@ -96,20 +104,20 @@ class GarbageCollector(Controller):
         node = self._graph.nodes.get(key)
         if node is None or (node.is_being_deleted and not node.is_deleting_dependents):
             return  # Its dependents are processed when the deletion completes.
-        if self._is_unresolvable(node.identity):
+        identity = node.identity
+        if self._is_unresolvable(identity):
             return
-        live = await self._get_object(node.identity)
+        live = await self._get_object(identity)
         if live is None:
-            self._remember_absent(key)
-            self._enqueue_work(self._graph.remove_object(key))
-            return
-        if node.is_deleting_dependents:
+            self._remember_absent(identity)
+            self._enqueue_work(self._graph.remove_absent(identity))
+        elif node.is_deleting_dependents:
             await self._process_deleting_dependents_item(node, live)
-            return
-        if live.metadata.owner_references:
-            await self._attempt_to_delete_item(
-                node, live, await self._classify_references(node.identity, live.metadata.owner_references)
-            )
+        elif owners := await self._classify_references(live):
+            await self._attempt_to_delete_item(node, live, owners)
+        if node.is_virtual and node.dependents and self._graph.nodes.get(key) is node:
+            # No watch event would report the deletion of this owner, so it has to be polled.
+            raise RetryLaterError(f"{name_of(node.identity)} has not been observed yet")
 
     def subject_of(self, key: str) -> str:
         """Returns the object with a UID, unless it is only known from an owner reference."""
@@ -128,41 +136,34 @@ class GarbageCollector(Controller):
             if any(dependent.is_deleting_dependents for dependent in node.dependents.values()):
                 await self._unblock_owners(node.identity, live)  # Breaks a possible ownership cycle.
             with self.decide(live, decide_deletion(owners)):
-                await self._delete_object(node.identity, "Foreground")
+                await self._delete_object(node.identity, live, "Foreground")
         else:
             finalizers = live.metadata.finalizers
             policy = next((PROPAGATION[name] for name in (ORPHAN, FOREGROUND) if name in finalizers), "Background")
             with self.decide(live, decide_deletion(owners)):
-                await self._delete_object(node.identity, policy)
+                await self._delete_object(node.identity, live, policy)
 
-    async def _classify_references(
-        self, identity: Identity, references: Iterable[OwnerReference]
-    ) -> ClassifiedReferences:
-        owners = ClassifiedReferences([], [], [])
-        for reference in references:
-            owner_identity = identity_of_owner(reference, identity.namespace)
-            owner = await self._get_owner(owner_identity)
-            if self._is_unresolvable(owner_identity):
-                # An invalid reference never causes a deletion.
-                owners = owners._replace(solid=[*owners.solid, reference])
-            elif owner is None:
-                owners = owners._replace(dangling=[*owners.dangling, reference])
-            elif is_deleting(owner, FOREGROUND):
-                owners = owners._replace(waiting=[*owners.waiting, reference])
-            else:
-                owners = owners._replace(solid=[*owners.solid, reference])
-        return owners
-
-    async def _get_owner(self, owner_identity: Identity) -> Stored | None:
-        """Reads an owner from the API server, unless it is known to be deleted. Returns None if it does not exist."""
-        if owner_identity.uid in self._absent_owners or self._is_unresolvable(owner_identity):
+    async def _classify_references(self, live: Stored) -> ClassifiedReferences | None:
+        """Looks up an object's owners. Returns None if it has none, or if one of them cannot be looked up."""
+        if not live.metadata.owner_references:
             return None
-        owner = await self._get_object(owner_identity)
-        known = self._graph.nodes.get(owner_identity.uid)
-        is_elsewhere = known is not None and known.is_outside(owner_identity.namespace)
-        if owner is None and not is_elsewhere:  # Its dependents in its own namespace must not be deleted.
-            self._remember_absent(owner_identity.uid)
-        return owner
+        owners = ClassifiedReferences([], [], [])
+        for reference in live.metadata.owner_references:
+            identity = identity_of_owner(reference, live.namespace)
+            if identity in self._absent_owners or replace(identity, namespace="") in self._absent_owners:
+                owners.dangling.append(reference)
+                continue
+            if self._is_unresolvable(identity):
+                return None
+            owner = await self._get_object(identity)
+            if owner is None:
+                self._remember_absent(identity)
+                owners.dangling.append(reference)
+            elif is_deleting(owner, FOREGROUND):
+                owners.waiting.append(reference)
+            else:
+                owners.solid.append(reference)
+        return owners
 
     async def _get_object(self, identity: Identity) -> Stored | None:
         """Reads an object from the API server. Returns None if it does not exist or has a different UID."""
@@ -194,9 +195,15 @@ class GarbageCollector(Controller):
         if node is None:
             return
         orphaned = rules.ORPHAN_DEPENDENT(owner=f"{node.identity.kind} {node.identity.name}")
+        errors = []
         for dependent in list(node.dependents.values()):
-            with self.decide(name_of(dependent.identity), orphaned):
-                await self._delete_owner_references(dependent.identity, [uid])
+            try:
+                with self.decide(name_of(dependent.identity), orphaned):
+                    await self._delete_owner_references(dependent.identity, [uid])
+            except (ApiError, TransportError) as error:
+                errors.append(error)  # The other dependents are still orphaned.
+        if errors:
+            raise errors[0]
         await asyncio.sleep(ORPHANED_SECONDS)
         with self.decide(name_of(node.identity), rules.DEPENDENTS_ORPHANED()):
             await self._remove_finalizer(node.identity, ORPHAN)
@@ -208,10 +215,8 @@ class GarbageCollector(Controller):
             return
         removed = [{"$patch": "delete", "uid": uid} for uid in owners]
         patch = {"metadata": {"ownerReferences": removed, "uid": identity.uid}}
-        try:
+        with suppress(NotFoundError):
             await self.client.patch(self._resource(identity), identity.name, patch, identity.namespace)
-        except NotFoundError:
-            return
 
     async def _delete_owner_references_by_merge_patch(self, identity: Identity, owners: Sequence[str]) -> None:
         """Removes owner references with a JSON merge patch, since custom resources have no strategic merge patch."""
@@ -219,57 +224,70 @@ class GarbageCollector(Controller):
         if live is None:
             return
         kept = [reference for reference in owners_of(live) if reference["uid"] not in owners]
-        version = live.metadata.resource_version
-        patch = {"metadata": {"ownerReferences": kept or None, "uid": identity.uid, "resourceVersion": version}}
-        await self.client.patch(
-            self._resource(identity), identity.name, patch, identity.namespace, patch_type=MERGE_PATCH
-        )
+        await self._patch_metadata(identity, live, {"ownerReferences": kept or None})
 
     async def _unblock_owners(self, identity: Identity, live: Stored) -> None:
-        references = [{**owner, "blockOwnerDeletion": False} for owner in owners_of(live)]
-        patch = {"metadata": {"ownerReferences": references, "uid": identity.uid}}
+        """Sets `blockOwnerDeletion: false` in an object's owner references."""
         resource = self._resource(identity)
-        patch_type = MERGE_PATCH if resource.custom else STRATEGIC_MERGE_PATCH
-        await self.client.patch(resource, identity.name, patch, identity.namespace, patch_type=patch_type)
+        if resource.custom:
+            references = [{**owner, "blockOwnerDeletion": False} for owner in owners_of(live)]
+            await self._patch_metadata(identity, live, {"ownerReferences": references})
+        elif blocking := [owner for owner in owners_of(live) if owner.get("blockOwnerDeletion")]:
+            references = [{**owner, "blockOwnerDeletion": False} for owner in blocking]
+            patch = {"metadata": {"ownerReferences": references, "uid": identity.uid}}
+            await self.client.patch(resource, identity.name, patch, identity.namespace)
 
     async def _remove_finalizer(self, identity: Identity, finalizer: str) -> None:
-        for tries_left in reversed(range(FINALIZER_TRIES_MAX)):
+        async def attempt() -> None:
             live = await self._get_object(identity)
-            if live is None:
-                return
-            if finalizer not in live.metadata.finalizers:
-                return
-            remaining = [name for name in live.metadata.finalizers if name != finalizer]
-            patch = {"metadata": {"resourceVersion": live.metadata.resource_version, "finalizers": remaining}}
-            resource = self._resource(identity)
+            if live is not None and finalizer in live.metadata.finalizers:
+                remaining = [name for name in live.metadata.finalizers if name != finalizer]
+                await self._patch_metadata(identity, live, {"finalizers": remaining})
+
+        await retry_on_conflict(DEFAULT_BACKOFF, attempt)
+
+    async def _patch_metadata(self, identity: Identity, live: Stored, fields: Object) -> None:
+        """Replaces fields of an object's metadata, if it still exists. Raises ConflictError if it has changed."""
+        patch = {"metadata": {"resourceVersion": live.metadata.resource_version, **fields}}
+        resource = self._resource(identity)
+        with suppress(NotFoundError):
+            await self.client.patch(resource, identity.name, patch, identity.namespace, patch_type=MERGE_PATCH)
+
+    async def _delete_object(self, identity: Identity, live: Stored, policy: str) -> None:
+        """Deletes an object, unless its owners have changed since `live` was read: it may have been adopted."""
+        resource = self._resource(identity)
+        delete = partial(self.client.delete, resource, live.name, live.namespace, propagation_policy=policy)
+        with suppress(NotFoundError):
             try:
-                await self.client.patch(resource, identity.name, patch, identity.namespace, patch_type=MERGE_PATCH)
-            except NotFoundError:
-                return
+                await delete(uid=live.uid, resource_version=live.metadata.resource_version)
             except ConflictError:
-                if not tries_left:
+                latest = await self._get_object(identity)
+                if latest is None or owners_of(latest) != owners_of(live):
                     raise
-            else:
-                return
+                await delete(uid=live.uid)  # Otherwise an object that changes often could never be deleted.
 
-    async def _delete_object(self, identity: Identity, policy: str) -> None:
-        try:
-            await self.client.delete(
-                self._resource(identity), identity.name, identity.namespace, propagation_policy=policy, uid=identity.uid
-            )
-        except NotFoundError:
-            return
-
-    def _remember_absent(self, uid: str) -> None:
+    def _remember_absent(self, identity: Identity) -> None:
         if len(self._absent_owners) >= ABSENT_OWNERS_MAX:
             del self._absent_owners[next(iter(self._absent_owners))]
-        self._absent_owners[uid] = None
+        self._absent_owners[identity] = None
 
     def _enqueue_work(self, work: GraphWork) -> None:
+        for dependent, owner_uid in work.cross_namespace:
+            self._report_invalid_namespace_owner_ref(dependent.identity, dependent.reference_to(owner_uid))
         for uid in work.to_delete:
             self.queue.add(uid)
         for uid in work.to_orphan:
             self.queue.add(TO_ORPHAN + uid)
+
+    def _report_invalid_namespace_owner_ref(self, dependent: Identity, owner: OwnerReference) -> None:
+        namespace = dependent.namespace
+        about = {"kind": dependent.kind, "name": dependent.name, "uid": dependent.uid}
+        about["apiVersion"] = dependent.api_version
+        if namespace:
+            about["namespace"] = namespace
+        reference = f"[{owner.api_version}/{owner.kind}, namespace: {namespace}, name: {owner.name}, uid: {owner.uid}]"
+        message = f'ownerRef {reference} does not exist in namespace "{namespace}"'
+        self.recorder.event(about, WARNING, "OwnerRefInvalidNamespace", message)
 
     def _object_added(self, stored: Stored) -> None:
         self._enqueue_work(self._graph.add_object(stored))
@@ -281,7 +299,7 @@ class GarbageCollector(Controller):
         uid = stored.uid
         node = self._graph.nodes.get(uid)
         if node is not None and node.dependents:
-            self._remember_absent(uid)
+            self._remember_absent(node.identity)
         self._enqueue_work(self._graph.remove_object(uid))
 
 

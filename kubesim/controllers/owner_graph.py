@@ -4,8 +4,8 @@ Each node is an object. If an owner reference names an object that has not been 
 whose existence has to be verified. Every update of the graph returns the UIDs of the objects that may have to be
 deleted or to orphan their dependents.
 
-Left out: dependents that refer to the same owner UID with different coordinates, and the Event about an owner in
-another namespace.
+The graph is keyed by UID, but a reference is valid only if its kind and name are right too, and if the owner is
+cluster-scoped or in the dependent's namespace. An invalid reference must never affect the owner's other dependents.
 Upstream: graph.go and graph_builder.go in pkg/controller/garbagecollector.
 """
 
@@ -22,7 +22,7 @@ FOREGROUND = "foregroundDeletion"
 ORPHAN = "orphan"
 
 
-class Identity(msgspec.Struct, frozen=True):
+class Identity(msgspec.Struct, frozen=True, order=True):
     """The API version, kind, namespace, name and UID of an object."""
 
     api_version: str
@@ -37,17 +37,24 @@ class OwnerNode:
 
     __slots__ = ("dependents", "identity", "is_being_deleted", "is_deleting_dependents", "is_virtual", "owners")
 
-    def __init__(self, identity: Identity, owners: Sequence[OwnerReference] = (), *, is_virtual: bool = False) -> None:
+    def __init__(self, identity: Identity, *, is_virtual: bool = False) -> None:
         self.identity = identity
-        self.owners = owners
+        self.owners: Sequence[OwnerReference] = ()
         self.dependents: dict[str, OwnerNode] = {}  # By uid, in order of arrival.
         self.is_virtual = is_virtual
         self.is_being_deleted = False
         self.is_deleting_dependents = False  # It is in foreground deletion, waiting for its dependents.
 
-    def is_outside(self, namespace: str) -> bool:
-        """Whether the object is known to be in another namespace, so that it cannot own objects in this one."""
-        return not self.is_virtual and bool(namespace) and self.identity.namespace not in ("", namespace)
+    def reference_to(self, uid: str) -> OwnerReference:
+        """Returns the object's reference to one of its owners."""
+        return next(owner for owner in self.owners if owner.uid == uid)
+
+    def refers_to(self, owner: Identity) -> bool:
+        """Whether the object's reference with the owner's UID also has the owner's kind, name and namespace."""
+        if owner.namespace not in ("", self.identity.namespace):
+            return False
+        reference = self.reference_to(owner.uid)
+        return (reference.api_version, reference.kind, reference.name) == (owner.api_version, owner.kind, owner.name)
 
     def blocking_dependents(self) -> list[OwnerNode]:
         """Returns the dependents with `blockOwnerDeletion`, which a foreground deletion waits for."""
@@ -60,10 +67,11 @@ class OwnerNode:
 
 
 class GraphWork(msgspec.Struct, frozen=True):
-    """The UIDs to enqueue after a graph update, in order."""
+    """The UIDs to enqueue after a graph update, in order, and the invalid references to report."""
 
     to_delete: Sequence[str] = ()
     to_orphan: Sequence[str] = ()
+    cross_namespace: Sequence[tuple[OwnerNode, str]] = ()  # Dependents, and the UID of an owner in another namespace.
 
 
 NO_WORK = GraphWork()
@@ -78,17 +86,14 @@ class OwnerGraph:
     def add_object(self, stored: Stored) -> GraphWork:
         """Handles an add event."""
         node = self.nodes.get(stored.uid)
-        if node is not None:
-            node.is_virtual = False
-            node.identity = identity_of(stored)
-            invalid = [uid for uid, each in node.dependents.items() if node.is_outside(each.identity.namespace)]
-            return merge_work(
-                GraphWork(invalid), self._process_transitions(node, stored, was_waiting=False, was_orphaning=False)
-            )
-        node = self.nodes[stored.uid] = OwnerNode(identity_of(stored), stored.metadata.owner_references)
-        to_delete = self._add_dependent_to_owners(node, node.owners)
+        if node is None:
+            node = self.nodes[stored.uid] = OwnerNode(identity_of(stored))
+            return self._process_transitions(node, stored, was_waiting=False, was_orphaning=False)
+        node.is_virtual = False
+        node.identity = identity_of(stored)
         return merge_work(
-            GraphWork(to_delete), self._process_transitions(node, stored, was_waiting=False, was_orphaning=False)
+            *(check_reference(dependent, node) for dependent in node.dependents.values()),
+            self._process_transitions(node, stored, was_waiting=False, was_orphaning=False),
         )
 
     def update_object(self, old: Stored, stored: Stored) -> GraphWork:
@@ -103,7 +108,7 @@ class OwnerGraph:
         ):
             return NO_WORK
         node = self.nodes.get(stored.uid)
-        if node is None:
+        if node is None or node.is_virtual:
             return self.add_object(stored)
         was_waiting = is_deleting(old, FOREGROUND)
         was_orphaning = is_deleting(old, ORPHAN)
@@ -123,26 +128,47 @@ class OwnerGraph:
                     to_delete.append(owner.identity.uid)
         return GraphWork(to_delete)
 
+    def remove_absent(self, absent: Identity) -> GraphWork:
+        """Handles the API server's answer that there is no object with this identity.
+
+        That says nothing about an object with the same UID and another kind, name or namespace. So a virtual node
+        stays while other references to its UID remain, and takes the next of their identities to be verified.
+        """
+        node = self.nodes.get(absent.uid)
+        if node is None:
+            return NO_WORK
+        matching = [uid for uid, dependent in node.dependents.items() if dependent.refers_to(absent)]
+        if not node.is_virtual:
+            return self.remove_object(absent.uid) if node.identity == absent else GraphWork(matching)
+        alternates = sorted(
+            identity_of_owner(dependent.reference_to(absent.uid), dependent.identity.namespace)
+            for dependent in node.dependents.values()
+            if not dependent.refers_to(absent)
+        )
+        if not alternates:
+            return self.remove_object(absent.uid)
+        node.identity = next((identity for identity in alternates if identity > absent), alternates[0])
+        return GraphWork(matching)
+
     def _process_transitions(
         self, node: OwnerNode, stored: Stored, was_waiting: bool, was_orphaning: bool
     ) -> GraphWork:
         """Updates a node's owners, and detects the start of a foreground or orphan deletion."""
-        to_delete = self._change_owners(node, stored.metadata.owner_references)
-        to_orphan: list[str] = []
+        work = self._change_owners(node, stored.metadata.owner_references)
         if stored.metadata.deletion_timestamp:
             node.is_being_deleted = True
         if is_deleting(stored, ORPHAN) and not was_orphaning:
-            to_orphan.append(node.identity.uid)
+            return merge_work(work, GraphWork(to_orphan=[stored.uid]))
         if is_deleting(stored, FOREGROUND) and not was_waiting:
             node.is_deleting_dependents = True
-            to_delete += [*node.dependents, node.identity.uid]
-        return GraphWork(to_delete, to_orphan)
+            return merge_work(work, GraphWork([*node.dependents, stored.uid]))
+        return work
 
-    def _change_owners(self, node: OwnerNode, owners: Sequence[OwnerReference]) -> list[str]:
+    def _change_owners(self, node: OwnerNode, owners: Sequence[OwnerReference]) -> GraphWork:
         before = node.owners
         node.owners = owners
         if before == owners:
-            return []
+            return NO_WORK
         old_owners = {owner.uid: owner for owner in before}
         new_owners = {owner.uid: owner for owner in owners}
         unblocked = [
@@ -153,29 +179,35 @@ class OwnerGraph:
         for uid in old_owners:
             if uid not in new_owners and uid in self.nodes:
                 self.nodes[uid].dependents.pop(node.identity.uid, None)
-        to_check = self._add_dependent_to_owners(
-            node, [owner for uid, owner in new_owners.items() if uid not in old_owners]
-        )
+        added = [
+            self._add_dependent_to_owner(node, owner) for uid, owner in new_owners.items() if uid not in old_owners
+        ]
         waiting = [uid for uid in unblocked if uid in self.nodes and self.nodes[uid].is_deleting_dependents]
-        return [*waiting, *to_check]
+        return merge_work(GraphWork(waiting), *added)
 
-    def _add_dependent_to_owners(self, node: OwnerNode, owners: Sequence[OwnerReference]) -> list[str]:
-        """Adds a node to the dependents of its owners. Returns the UIDs to verify.
+    def _add_dependent_to_owner(self, node: OwnerNode, reference: OwnerReference) -> GraphWork:
+        """Adds an edge. An unknown owner becomes a virtual node, which has to be verified."""
+        owner = self.nodes.get(reference.uid)
+        if owner is None:
+            identity = identity_of_owner(reference, node.identity.namespace)
+            owner = self.nodes[reference.uid] = OwnerNode(identity, is_virtual=True)
+            work = GraphWork([reference.uid])
+        else:
+            work = check_reference(node, owner)
+        owner.dependents[node.identity.uid] = node
+        return work
 
-        Those are the unknown owners, which become virtual nodes, and the node itself if a reference is invalid.
-        """
-        to_check = []
-        for reference in owners:
-            uid = reference.uid
-            owner = self.nodes.get(uid)
-            if owner is None:
-                identity = identity_of_owner(reference, node.identity.namespace)
-                owner = self.nodes[uid] = OwnerNode(identity, is_virtual=True)
-                to_check.append(uid)
-            elif owner.is_outside(node.identity.namespace):
-                to_check.append(node.identity.uid)
-            owner.dependents[node.identity.uid] = node
-        return to_check
+
+def check_reference(dependent: OwnerNode, owner: OwnerNode) -> GraphWork:
+    """Enqueues a dependent whose reference disagrees with what is known about the owner."""
+    known = owner.identity
+    is_other_namespace = known.namespace != dependent.identity.namespace
+    if owner.is_virtual:  # The owner's namespace is only that of its first dependent.
+        is_valid = dependent.refers_to(known) and not is_other_namespace
+        return NO_WORK if is_valid else GraphWork([dependent.identity.uid])
+    if known.namespace and is_other_namespace:
+        return GraphWork([dependent.identity.uid], cross_namespace=[(dependent, known.uid)])
+    return NO_WORK if dependent.refers_to(known) else GraphWork([dependent.identity.uid])
 
 
 def identity_of(stored: Stored) -> Identity:
@@ -195,6 +227,10 @@ def is_deleting(stored: Stored, finalizer: str) -> bool:
     return bool(stored.metadata.deletion_timestamp) and finalizer in stored.metadata.finalizers
 
 
-def merge_work(first: GraphWork, second: GraphWork) -> GraphWork:
-    """Concatenates two results."""
-    return GraphWork([*first.to_delete, *second.to_delete], [*first.to_orphan, *second.to_orphan])
+def merge_work(*parts: GraphWork) -> GraphWork:
+    """Concatenates results."""
+    return GraphWork(
+        [uid for part in parts for uid in part.to_delete],
+        [uid for part in parts for uid in part.to_orphan],
+        [reference for part in parts for reference in part.cross_namespace],
+    )

@@ -7,7 +7,8 @@ Every 20 s it deletes:
 - orphaned Pods, whose node has been missing for 40 s and is confirmed missing by the API server,
 - terminating Pods that were never scheduled.
 
-Each Pod is marked Failed first, and then deleted with a grace period of 0.
+Each Pod is marked Failed first, and then deleted with a grace period of 0. Unlike upstream, the deletion has the
+UID as a precondition, so a stale cache cannot delete a new Pod with the same name.
 Upstream: pkg/controller/podgc.
 """
 
@@ -156,7 +157,7 @@ def with_failure(pod: Stored, message: str, timestamp: str) -> Object:
     failed = pod.object
     if message:
         failed = with_pod_condition(failed, disruption_target(pod, "DeletionByPodGC", message), timestamp)
-    return with_fields(failed, {"phase": "Failed"}, "status")
+    return with_fields(failed, {"phase": "Failed", "observedGeneration": pod.metadata.generation}, "status")
 
 
 def plan_terminated(pods: Iterable[Stored], limit: int) -> list[Stored]:

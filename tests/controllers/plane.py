@@ -3,15 +3,16 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from types import TracebackType
 from typing import Any, Self
 
+from kubesim.api.errors import ForbiddenError
 from kubesim.api.meta import with_fields
 from kubesim.api.resources import EVENTS, LEASES, NODES, PODS, SERVICE_ACCOUNTS, Resource
 from kubesim.api.stored import Object, Stored
 from kubesim.api.tokens import KeyedSigner, Trust
-from kubesim.api.wire import ClientCertificate, Options
+from kubesim.api.wire import ClientCertificate, Options, Request, Response, WatchStream
 from kubesim.apiserver import ApiServer
 from kubesim.client.client import Client
 from kubesim.client.in_process import InProcessTransport
@@ -32,21 +33,71 @@ class Plane:
     """`async with Plane(sim, controllers) as plane:`; `seen` is every version of Nodes, Pods and watched kinds."""
 
     def __init__(
-        self, sim: Simulation, controllers: Sequence[type[Controller]], watched: Sequence[Resource] = (NODES, PODS)
+        self,
+        sim: Simulation,
+        controllers: Sequence[type[Controller]],
+        watched: Sequence[Resource] = (NODES, PODS),
+        trust: Trust | None = None,
     ) -> None:
         self.sim = sim
         self.server = ApiServer(sim, Member(sim))
         self.client = self.client_for("test")
-        trust = Trust(KeyedSigner(b"key"), CERTIFICATE)
+        trust = trust or Trust(KeyedSigner(b"key"), CERTIFICATE)
         self.manager = ControllerManager(sim, self.client_for, controllers=controllers, leader_elect=False, trust=trust)
         self.watched = watched
         self.informers = Informers(sim, self.client)
         self.seen: list[tuple[float, str, Stored]] = []
         self.tasks = Tasks("plane")
         self.beats: dict[str, asyncio.Task[None]] = {}
+        self.requests: list[tuple[float, Request]] = []  # Those of the controllers.
+        self._hooks: list[tuple[str, Resource, Callable[[], Awaitable[object]]]] = []
 
     def client_for(self, name: str) -> Client:
-        return Client(InProcessTransport(self.sim, self.server, source=name or "manager"), name, ADMIN)
+        return Client(InProcessTransport(self.sim, self, source=name or "manager"), name, ADMIN)
+
+    async def handle(self, request: Request) -> Response:
+        if request.user_agent != "test":
+            self.requests.append((round(self.sim.clock.now(), 6), request))
+            for hook in self._hooks:
+                if hook[:2] == (request.verb, request.resource):
+                    self._hooks.remove(hook)
+                    await hook[2]()
+                    break
+        return await self.server.handle(request)
+
+    async def watch(self, request: Request) -> WatchStream:
+        return await self.server.watch(request)
+
+    # -- faults -------------------------------------------------------------------------------------------
+
+    def before(self, verb: str, resource: Resource, action: Callable[[], Awaitable[object]]) -> None:
+        """Runs `action` just before the API server handles a controller's next such request."""
+        self._hooks.append((verb, resource, action))
+
+    def refuse(self, verb: str, resource: Resource, times: int = 1, error: Exception | None = None) -> None:
+        """Fails the controllers' next such requests."""
+
+        async def fail() -> None:
+            raise error or ForbiddenError("refused")
+
+        for _ in range(times):
+            self.before(verb, resource, fail)
+
+    async def freeze_caches(self, seconds: float) -> None:
+        """Holds back the controllers' watch events from now on, for this long."""
+        await asyncio.sleep(0.001)
+        link = self.sim.network.link("apiserver", "manager")
+        held = link.held = self.sim.loop.create_future()
+
+        def release() -> None:
+            link.held = None
+            held.set_result(None)
+
+        self.sim.loop.call_later(seconds, release)
+
+    def sent(self, verb: str, resource: Resource) -> list[float]:
+        """When the controllers sent such requests."""
+        return [time for time, request in self.requests if (request.verb, request.resource) == (verb, resource)]
 
     async def __aenter__(self) -> Self:
         await self.server.start()
