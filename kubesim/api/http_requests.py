@@ -65,8 +65,8 @@ def query_of(request: Request) -> Query:
     verb = request.verb
     if verb in COLLECTIONS:
         return _of_collection(options, is_watch=verb == "watch")
-    if verb not in WRITES:
-        return []
+    if verb not in WRITES:  # Only a request for a custom metric has these.
+        return _given(("labelSelector", options.label_selector), ("metricLabelSelector", options.metric_label_selector))
     query = [("dryRun", "All")] if options.dry_run else []
     query += _given(("fieldManager", options.field_manager), ("fieldValidation", options.field_validation))
     return [*query, ("force", "true")] if options.force else query

@@ -74,6 +74,7 @@ class Options(msgspec.Struct, frozen=True):
     duplicate_fields: tuple[str, ...] = ()  # Errors for duplicate fields, found before the body was decoded.
     force: bool = False
     over_http: bool = False  # The request came from outside the process.
+    metric_label_selector: str = ""  # Selects among the series of a custom metric.
 
 
 NO_OPTIONS = Options()

@@ -42,6 +42,7 @@ class HorizontalPodAutoscalerBehavior(View, frozen=True):
 class MetricTarget(View, frozen=True):
     """The target of a metric: a total value, an average per Pod, or a percentage of the Pods' requests."""
 
+    type: str = ""
     average_utilization: int | None = None
     average_value: Quantity | None = None
     value: Quantity | None = None

@@ -38,6 +38,7 @@ def parse_options(verb: str, query: Query, patch_type: str = "") -> Options:
     _validate_options(verb, problems, dry_run, _first_value(query, "fieldValidation"))
     return Options(
         label_selector=_first_value(query, "labelSelector"),
+        metric_label_selector=_first_value(query, "metricLabelSelector"),
         field_selector=_first_value(query, "fieldSelector"),
         limit=max(parse_integer(query, "limit") or 0, 0),
         continue_=_first_value(query, "continue"),

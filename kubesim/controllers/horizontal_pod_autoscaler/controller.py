@@ -2,6 +2,8 @@
 
 Metrics cannot be watched, so this controller polls: it syncs each HPA every 15 s, starting 15 s after the HPA is
 created. It reads and writes the `scale` subresource of the target, so it does not need to know the target's schema.
+
+Left out: scaling to and from zero replicas, because the feature gate HPAScaleToZero is disabled by default.
 Upstream: pkg/controller/podautoscaler/horizontal.go.
 """
 
@@ -9,20 +11,24 @@ from __future__ import annotations
 
 import math
 from collections.abc import Hashable, Sequence
+from typing import NoReturn
 
 import msgspec
 from msgspec.structs import replace
 
-from kubesim.api.errors import ApiError, NotFoundError, TransportError
+from kubesim.api.errors import ApiError, ConflictError, NotFoundError, TransportError
 from kubesim.api.meta import with_fields
-from kubesim.api.resources import HORIZONTAL_POD_AUTOSCALERS, PODS, RESOURCES, Resource
+from kubesim.api.resources import HORIZONTAL_POD_AUTOSCALERS, PODS, Resource
 from kubesim.api.selectors import parse_label_selector
 from kubesim.api.stored import Object, Stored
 from kubesim.api.views import CrossVersionObjectReference, HorizontalPodAutoscaler, Scale, deref
 from kubesim.client.pod_groups import Labels, PodGroups
 from kubesim.client.rate_limit import RateLimiter
+from kubesim.client.retry import DEFAULT_RETRY, retry_on_conflict
 from kubesim.controllers.controller import Controller, ControllerContext, RetryLaterError
+from kubesim.controllers.custom_kinds import CustomKinds
 from kubesim.controllers.horizontal_pod_autoscaler import rules
+from kubesim.controllers.horizontal_pod_autoscaler.custom_metrics import ScaleTarget
 from kubesim.controllers.horizontal_pod_autoscaler.decisions import decide_metrics_failure, decide_replicas
 from kubesim.controllers.horizontal_pod_autoscaler.limits import (
     PERIOD_SECONDS_MAX,
@@ -31,7 +37,7 @@ from kubesim.controllers.horizontal_pod_autoscaler.limits import (
     ScalingHistory,
     set_condition_in_list,
 )
-from kubesim.controllers.horizontal_pod_autoscaler.metrics_reader import MetricsReader, ScaleTarget
+from kubesim.controllers.horizontal_pod_autoscaler.metrics_reader import MetricsReader
 from kubesim.sim import Decision, DecisionScope
 
 SYNC_SECONDS = 15.0  # --horizontal-pod-autoscaler-sync-period
@@ -63,7 +69,7 @@ class FixedItemIntervalRateLimiter:
 
 
 class Recommendation(msgspec.Struct, frozen=True):
-    """The replica count to scale to. `reason` is "" if no scaling is needed."""
+    """The replica count to scale to, and the reason for the Event."""
 
     replicas: int
     reason: str
@@ -83,6 +89,7 @@ class HorizontalPodAutoscalerController(Controller):
         super().__init__(context)
         self._autoscalers = self.informers.of(HORIZONTAL_POD_AUTOSCALERS)
         self._pods = self.informers.of(PODS)
+        self.kinds = CustomKinds(self.informers)
         self._histories: dict[str, ScalingHistory] = {}
         self._groups: PodGroups | None = None
         # HPA key → its selector, and the Pod groups that it matches.
@@ -99,6 +106,7 @@ class HorizontalPodAutoscalerController(Controller):
         """Syncs one HPA: scales its target if necessary, updates its status, and requeues it."""
         autoscaler = self._autoscalers.get(key)
         if autoscaler is None:
+            self._histories.pop(key, None)
             return
         sync = _AutoscalerSync(self, autoscaler)
         try:
@@ -152,7 +160,6 @@ class HorizontalPodAutoscalerController(Controller):
 
     def _delete_hpa(self, autoscaler: Stored) -> None:
         self.decide(*_about_target(autoscaler, rules.RELEASED()))
-        self._histories.pop(autoscaler.key, None)
         self._forget_selector(autoscaler.key)
 
 
@@ -176,7 +183,7 @@ class _AutoscalerSync:
         history = self._controller.history_of(self._autoscaler.key, current)
         recommendation = await self._recommend(scale, current, history)
         scope = self._decide(recommendation.decision)
-        if recommendation.reason:
+        if recommendation.replicas != current:
             with scope:
                 await self._rescale(resource, scale, recommendation)
             history.store_scale_event(self._spec.behavior, current, recommendation.replicas, self._clock.now())
@@ -190,18 +197,16 @@ class _AutoscalerSync:
         obj = with_fields(self._autoscaler.object, {"status": self._status})
         try:
             await self._client.update_status(HORIZONTAL_POD_AUTOSCALERS, obj)
-        except NotFoundError:
-            return
         except (ApiError, TransportError) as error:
             self._event("Warning", "FailedUpdateStatus", str(error))
             raise
 
     async def _get_scale(self) -> tuple[Resource, Stored]:
         target = self._spec.scale_target_ref
-        resource = resource_of(target)
+        group = target.api_version.rpartition("/")[0]
+        resource = self._controller.kinds.find_in_group(group, target.kind)
         try:
             if resource is None:
-                group = target.api_version.rpartition("/")[0]
                 raise NotFoundError(f'no matches for kind "{target.kind}" in group "{group}"')
             scale = await self._client.get(resource, target.name, self._autoscaler.namespace, subresource="scale")
         except (ApiError, TransportError) as error:
@@ -215,7 +220,7 @@ class _AutoscalerSync:
     async def _recommend(self, scale: Stored, current: int, history: ScalingHistory) -> Recommendation:
         minimum = deref(self._spec.min_replicas, 1)
         maximum = self._spec.max_replicas
-        if current == 0 and minimum != 0:
+        if current == 0:
             self._set_condition(SCALING_ACTIVE, DISABLED)
             return Recommendation(0, "", [], rules.DISABLED())
         if not minimum <= current <= maximum:
@@ -229,14 +234,18 @@ class _AutoscalerSync:
     async def _recommend_by_metrics(self, scale: Stored, current: int, history: ScalingHistory) -> Recommendation:
         target = self._target(scale, current)
         now = self._clock.unix_seconds()
-        reader = MetricsReader(self._client, self._controller.recorder, self._autoscaler, target, now)
+        reader = MetricsReader(
+            self._client, self._controller.kinds, self._controller.recorder, self._autoscaler, target, now
+        )
         result = await reader.compute_replicas_for_metrics()
         self._set_condition(SCALING_ACTIVE, result.active)
         if result.replicas is None:
             self._decide(decide_metrics_failure(result.failed, len(self._spec.metrics), result.error))
             self._fail(current, result.error, result.statuses)
-        desired = result.replicas or 0
-        reason = f"{result.name} above target" if desired > current else "All metrics below target"
+        desired = max(0, result.replicas)
+        reason = ""  # An earlier, higher recommendation can still cause a scale-up.
+        if desired != current:
+            reason = f"{result.name} above target" if desired > current else "All metrics below target"
         normalized = history.normalize_desired_replicas(self._spec, current, desired, self._clock.now())
         self._set_condition(ABLE_TO_SCALE, normalized.able_to_scale)
         self._set_condition(SCALING_LIMITED, normalized.scaling_limited)
@@ -245,9 +254,7 @@ class _AutoscalerSync:
         decision = decide_replicas(self._spec, *result.highest, current, normalized, stabilized)
         if decision.rule is rules.RATE_LIMITED:
             decision = replace(decision, wait_seconds=self._rate_limit_seconds(history, current, desired))
-        return Recommendation(
-            normalized.replicas, reason if normalized.replicas != current else "", result.statuses, decision
-        )
+        return Recommendation(normalized.replicas, reason, result.statuses, decision)
 
     def _rate_limit_seconds(self, history: ScalingHistory, current: int, desired: int) -> float | None:
         """Returns the time until the first sync at which the scaling policies allow a change; None if they never do."""
@@ -270,31 +277,35 @@ class _AutoscalerSync:
         status = scale.view(Scale).status
         text = status.selector
         if not text:
-            self._event("Warning", "SelectorRequired", "selector is required")
-            self._set_condition(SCALING_ACTIVE, NO_SELECTOR)
-            self._decide(rules.INVALID_SELECTOR(error="selector is required"))
-            self._fail(current, "selector is required", [])
-        pods, hpa_keys = self._controller.selected_by(self._autoscaler, text)
+            self._reject_selector(current, "SelectorRequired", "selector is required", NO_SELECTOR)
+        try:
+            pods, hpa_keys = self._controller.selected_by(self._autoscaler, text)
+        except ValueError as error:  # A custom resource can report any text as its selector.
+            message = f"couldn't convert selector into a corresponding internal selector object: {error}"
+            self._reject_selector(current, "InvalidSelector", message)
         if len(hpa_keys) > 1:
-            names = " ".join("{" + key.replace("/", " ") + "}" for key in hpa_keys)
-            message = f"pods by selector {text} are controlled by multiple HPAs: [{names}]"
-            self._event("Warning", "AmbiguousSelector", message)
-            self._set_condition(SCALING_ACTIVE, ConditionValue("False", "AmbiguousSelector", message))
-            self._decide(rules.INVALID_SELECTOR(error=message))
-            self._fail(current, message, [])
+            message = f"pods by selector {text} are controlled by multiple HPAs: [{' '.join(hpa_keys)}]"
+            self._reject_selector(current, "AmbiguousSelector", message)
         return ScaleTarget(self._autoscaler.namespace, text, pods, current, status.replicas)
+
+    def _reject_selector(
+        self, current: int, reason: str, message: str, condition: ConditionValue | None = None
+    ) -> NoReturn:
+        self._event("Warning", reason, message)
+        self._set_condition(SCALING_ACTIVE, condition or ConditionValue("False", reason, message))
+        self._decide(rules.INVALID_SELECTOR(error=message))
+        self._fail(current, message, [])
 
     async def _rescale(self, resource: Resource, scale: Stored, recommendation: Recommendation) -> None:
         try:
-            changed = with_fields(scale.object, {"replicas": recommendation.replicas}, "spec")
-            await self._client.update(resource, changed, subresource="scale")
+            await self._update_scale(resource, scale, recommendation.replicas)
         except (ApiError, TransportError) as error:
             message = f"New size: {recommendation.replicas}; reason: {recommendation.reason}; error: {error}"
             self._decide(rules.SCALE_FAILED(verb="update", error=str(error)))
             self._event("Warning", "FailedRescale", message)
             message = f"the HPA controller was unable to update the target scale: {error}"
             self._set_condition(ABLE_TO_SCALE, ConditionValue("False", "FailedUpdateScale", message))
-            self._set_status(scale.view(Scale).spec.replicas, self._desired_before, None)
+            self._set_status(scale.view(Scale).spec.replicas, self._desired_before, recommendation.metrics)
             raise
         message = f"the HPA controller was able to update the target scale to {recommendation.replicas}"
         self._set_condition(ABLE_TO_SCALE, ConditionValue("True", "SucceededRescale", message))
@@ -302,18 +313,30 @@ class _AutoscalerSync:
             "Normal", "SuccessfulRescale", f"New size: {recommendation.replicas}; reason: {recommendation.reason}"
         )
 
-    def _fail(self, current: int, error: str, metrics: list[Object]) -> None:
+    async def _update_scale(self, resource: Resource, scale: Stored, replicas: int) -> None:
+        """Writes the replicas. Any change to the target, even to its status, causes a conflict and a retry."""
+
+        async def attempt() -> None:
+            nonlocal scale
+            changed = with_fields(scale.object, {"replicas": replicas}, "spec")
+            try:
+                await self._client.update(resource, changed, subresource="scale")
+            except ConflictError:
+                scale = await self._client.get(resource, scale.name, scale.namespace, subresource="scale")
+                raise
+
+        await retry_on_conflict(DEFAULT_RETRY, attempt)
+
+    def _fail(self, current: int, error: str, metrics: list[Object]) -> NoReturn:
         """Records an Event and aborts the sync."""
         self._set_status(current, self._desired_before, metrics)
         self._event("Warning", "FailedComputeMetricsReplicas", error)
         raise RetryLaterError(f"failed to compute desired number of replicas based on listed metrics: {error}")
 
-    def _set_status(self, current: int, desired: int, metrics: list[Object] | None) -> None:
-        """Sets the replica counts in the status. If `metrics` is None, the current metrics are kept."""
+    def _set_status(self, current: int, desired: int, metrics: list[Object]) -> None:
         self._status["currentReplicas"] = current
         self._status["desiredReplicas"] = desired
-        if metrics is not None:
-            self._status["currentMetrics"] = metrics or None
+        self._status["currentMetrics"] = metrics or None
 
     def _set_condition(self, type_: str, value: ConditionValue) -> None:
         self._status["conditions"] = set_condition_in_list(
@@ -343,9 +366,3 @@ def _about_target(autoscaler: Stored, decision: Decision) -> tuple[str, Decision
     target = _target_of(autoscaler)
     decision = msgspec.structs.replace(_with_names(autoscaler, decision), part=autoscaler.name)
     return f"{target.kind} {autoscaler.namespace}/{target.name}", decision
-
-
-def resource_of(target: CrossVersionObjectReference) -> Resource | None:
-    """Returns the resource with the target's group and kind, in any version."""
-    group = target.api_version.rpartition("/")[0]
-    return next((resource for resource in RESOURCES if (resource.group, resource.kind) == (group, target.kind)), None)

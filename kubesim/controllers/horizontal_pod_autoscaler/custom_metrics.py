@@ -2,6 +2,8 @@
 
 A `value` target is compared with the metric itself. An `averageValue` target is compared with the metric divided by the
 number of Pods.
+
+Left out: the overflow of 32-bit and 64-bit integers, also for the average over 0 Pods.
 Upstream: GetMetricReplicas, GetObjectMetricReplicas and GetExternalMetricReplicas in replica_calculator.go, and
 computeStatusForPodsMetric and its siblings in horizontal.go, in pkg/controller/podautoscaler.
 """
@@ -10,18 +12,19 @@ from __future__ import annotations
 
 import math
 from collections.abc import Sequence
+from typing import NamedTuple
 
 from kubesim.api.quantity import format_quantity, milli
-from kubesim.api.selectors import label_selector, text_in_go
+from kubesim.api.selectors import text_in_go
 from kubesim.api.stored import Object, Stored
 from kubesim.api.views import (
-    CrossVersionObjectReference,
     ExternalMetricSource,
     ObjectMetricSource,
     Pod,
     PodsMetricSource,
 )
 from kubesim.client.client import Client
+from kubesim.controllers.custom_kinds import CustomKinds
 from kubesim.controllers.horizontal_pod_autoscaler.metrics_client import (
     MetricsError,
     get_external_metric,
@@ -41,6 +44,16 @@ MetricResult = tuple[Proposal, Object, str]  # The proposal, the entry for `stat
 NO_VALUE = "invalid {} metric source: neither a value target nor an average value target was set"
 
 
+class ScaleTarget(NamedTuple):
+    """The scale target: its Pods, their selector, and the replicas in its spec and in its status."""
+
+    namespace: str
+    selector: str
+    pods: Sequence[Stored]
+    replicas: int
+    status_replicas: int
+
+
 class CustomMetricsReader:
     """Reads custom and external metrics for one scale target.
 
@@ -48,22 +61,11 @@ class CustomMetricsReader:
     """
 
     def __init__(
-        self,
-        client: Client,
-        namespace: str,
-        selector: str,
-        pods: Sequence[Stored],
-        replicas: int,
-        status_replicas: int,
-        tolerances: Tolerances,
-        now: float,
+        self, client: Client, kinds: CustomKinds, target: ScaleTarget, tolerances: Tolerances, now: float
     ) -> None:
         self._client = client
-        self._namespace = namespace
-        self._selector = selector
-        self._pods = pods
-        self._replicas = replicas
-        self._status_replicas = status_replicas
+        self._kinds = kinds
+        self._target = target
         self._tolerances = tolerances
         self._now = now
 
@@ -72,11 +74,11 @@ class CustomMetricsReader:
         name = source.metric.name
         target = milli(source.target.average_value or 0)
         try:
-            metrics = await get_raw_metric(self._client, self._namespace, self._selector, name)
+            metrics = await get_raw_metric(self._client, self._target.namespace, self._target.selector, source.metric)
         except MetricsError as error:
             raise MetricsError(f"unable to get metric {name}: {error}") from error
         proposal = calc_plain_metric_replicas(
-            self._pods, metrics, target, "", self._replicas, self._tolerances, self._now
+            self._target.pods, metrics, target, "", self._target.replicas, self._tolerances, self._now
         )
         current = {"averageValue": format_quantity(proposal.usage.average)}
         status = {"metric": raw_source["metric"], "current": current}
@@ -88,17 +90,14 @@ class CustomMetricsReader:
         name = source.metric.name
         target = source.target
         identity = {"describedObject": raw_source["describedObject"], "metric": raw_source["metric"]}
-        if target.value is not None:
-            usage = await self._get_object_metric(described, name)
+        if target.type == "Value" and target.value is not None:
+            usage = await self._get_object_metric(source)
             proposal = self._get_usage_ratio_replica_count(usage, milli(target.value))
             status = {**identity, "current": {"value": format_quantity(usage)}}
             return proposal, {"type": "Object", "object": status}, f"{described.kind} metric {name}"
-        if target.average_value is None:
+        if target.type != "AverageValue" or target.average_value is None:
             raise MetricsError(NO_VALUE.format("object"))
-        try:
-            usage = await self._get_object_metric(described, name)
-        except MetricsError as error:
-            raise MetricsError(f"failed to get {name} object metric: {error}") from error
+        usage = await self._get_object_metric(source, context=f"failed to get {name} object metric: ")
         proposal = self._get_per_pod_replica_count(usage, milli(target.average_value))
         status = {**identity, "current": {"averageValue": format_quantity(proposal.usage.average)}}
         description = f"external metric {name}({text_in_go(source.metric.selector)})"
@@ -110,52 +109,53 @@ class CustomMetricsReader:
         selector = source.metric.selector
         target = source.target
         description = f"external metric {name}({text_in_go(selector)})"
-        if target.average_value is None and target.value is None:
-            raise MetricsError(NO_VALUE.format("external"))
-        try:
-            query = str(label_selector(selector)) if selector else ""
-            values = await get_external_metric(self._client, self._namespace, name, query)
-        except MetricsError as error:
-            message = f"unable to get external metric {self._namespace}/{name}/{text_in_go(selector)}: {error}"
-            what = f"external metric {name}" if target.average_value is None else f"{name} external metric"
-            raise MetricsError(f"failed to get {what}: {message}") from error
-        usage = sum(values)
         if target.average_value is not None:
+            usage = await self._get_external_metric(source, context=f"failed to get {name} external metric: ")
             proposal = self._get_per_pod_replica_count(usage, milli(target.average_value))
             current = {"averageValue": format_quantity(proposal.usage.average)}
-        else:
-            proposal = self._get_usage_ratio_replica_count(usage, milli(target.value or 0))
+        elif target.value is not None:
+            context = f"failed to get external metric {name}: "
+            usage = await self._get_external_metric(source, context=context)
+            proposal = self._get_usage_ratio_replica_count(usage, milli(target.value), context=context)
             current = {"value": format_quantity(usage)}
-        return (
-            proposal,
-            {"type": "External", "external": {"metric": raw_source["metric"], "current": current}},
-            description,
-        )
+        else:
+            raise MetricsError(NO_VALUE.format("external"))
+        status = {"metric": raw_source["metric"], "current": current}
+        return proposal, {"type": "External", "external": status}, description
 
-    async def _get_object_metric(self, described: CrossVersionObjectReference, name: str) -> int:
+    async def _get_object_metric(self, source: ObjectMetricSource, *, context: str = "") -> int:
+        namespace = self._target.namespace
+        described = source.described_object
         try:
-            return await get_object_metric(self._client, self._namespace, described, name)
+            return await get_object_metric(self._client, self._kinds, namespace, described, source.metric)
         except MetricsError as error:
-            where = f"{described.kind} on {self._namespace} {described.name}"
-            raise MetricsError(f"unable to get metric {name}: {where}/{error}") from error
+            message = f"unable to get metric {source.metric.name}: {described.kind} on {namespace} {described.name}"
+            raise MetricsError(f"{message}/{error}", context=context) from error
 
-    def _get_usage_ratio_replica_count(self, usage: int, target: int) -> Proposal:
+    async def _get_external_metric(self, source: ExternalMetricSource, *, context: str) -> int:
+        """Returns the sum of all series of an external metric."""
+        namespace = self._target.namespace
+        metric = source.metric
+        try:
+            return sum(await get_external_metric(self._client, namespace, metric))
+        except MetricsError as error:
+            message = f"unable to get external metric {namespace}/{metric.name}/{text_in_go(metric.selector)}: {error}"
+            raise MetricsError(message, context=context) from error
+
+    def _get_usage_ratio_replica_count(self, usage: int, target: int, *, context: str = "") -> Proposal:
         ratio = usage / target
         current_usage = Usage(ratio, None, usage)
-        if self._replicas == 0:
-            return Proposal(math.ceil(ratio), current_usage, Basis.FORMULA, 1)
         if self._tolerances.is_within(ratio):
-            return Proposal(self._replicas, current_usage, Basis.TOLERANCE)
-        if not self._pods:
-            raise MetricsError(
-                "unable to calculate ready pods: no pods returned by selector while calculating replica count"
-            )
-        views = [pod.view(Pod) for pod in self._pods]
+            return Proposal(self._target.replicas, current_usage, Basis.TOLERANCE)
+        if not self._target.pods:
+            message = "unable to calculate ready pods: no pods returned by selector while calculating replica count"
+            raise MetricsError(message, context=context)
+        views = [pod.view(Pod) for pod in self._target.pods]
         ready = sum(view.status.phase == "Running" and is_pod_ready(view) for view in views)
         return Proposal(math.ceil(ratio * ready), current_usage, Basis.FORMULA, ready)
 
     def _get_per_pod_replica_count(self, usage: int, target: int) -> Proposal:
-        replicas = self._status_replicas
+        replicas = self._target.status_replicas
         ratio = usage / (target * replicas) if replicas else math.inf
         average = math.ceil(usage / replicas) if replicas else usage
         current_usage = Usage(ratio, None, average)

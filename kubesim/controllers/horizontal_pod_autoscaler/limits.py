@@ -171,7 +171,7 @@ class ScalingHistory:
             removed = self._get_replicas_change_per_period(policy.period_seconds, now, up=False)
             start = current - added + removed
             change = policy.value if up else -policy.value
-            share = start * (100 + change) / 100
+            share = start * (1 + change / 100)  # With the rounding errors of upstream: 50 + 10% is more than 55.
             if policy.type == "Pods":
                 limits.append(start + change)
             else:

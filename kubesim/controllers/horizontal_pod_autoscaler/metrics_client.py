@@ -19,11 +19,14 @@ from kubesim.api.cron import CronError, duration_seconds
 from kubesim.api.errors import ApiError, NotFoundError, TransportError
 from kubesim.api.extension import CUSTOM_METRICS_GROUP, POD_METRICS, custom_metric_of, external_metric
 from kubesim.api.quantity import milli
-from kubesim.api.resources import BY_KIND
+from kubesim.api.resources import NAMESPACES, PODS
+from kubesim.api.selectors import label_selector
 from kubesim.api.stored import Object
 from kubesim.api.views import CrossVersionObjectReference, PodMetrics
+from kubesim.api.views.autoscaling import MetricIdentifier
 from kubesim.api.wire import Options, Request
 from kubesim.client.client import Client
+from kubesim.controllers.custom_kinds import CustomKinds
 from kubesim.sim import parse_timestamp
 
 NO_EXTERNAL_METRICS = (
@@ -34,6 +37,10 @@ NO_EXTERNAL_METRICS = (
 
 class MetricsError(Exception):
     """A metric is unavailable or unusable. The message appears in Events and conditions."""
+
+    def __init__(self, message: str, *, context: str = "") -> None:
+        super().__init__(message)
+        self.context = context  # Precedes the message in the summary of all failed metrics.
 
 
 class PodMetric(msgspec.Struct, frozen=True):
@@ -93,19 +100,13 @@ NOT_REGISTERED = f"no {CUSTOM} ({CUSTOM_METRICS_GROUP}) registered"
 UNKNOWN_RESOURCE = "the server could not find the requested resource"
 
 
-async def get_raw_metric(client: Client, namespace: str, selector: str, name: str) -> dict[str, PodMetric]:
+async def get_raw_metric(
+    client: Client, namespace: str, selector: str, metric: MetricIdentifier
+) -> dict[str, PodMetric]:
     """Returns a custom metric for each Pod that matches the selector."""
-    items = await _request_custom_metrics(
-        client,
-        Request(
-            "get",
-            custom_metric_of(BY_KIND["v1", "Pod"]),
-            namespace,
-            "*",
-            name,
-            options=Options(label_selector=selector),
-        ),
-    )
+    options = Options(label_selector=selector, metric_label_selector=selector_text(metric))
+    request = Request("get", custom_metric_of(PODS), namespace, "*", metric.name, options=options)
+    items = await _request_custom_metrics(client, request)
     found: dict[str, PodMetric] = {}
     for item in items:
         window = float(item.get("windowSeconds") or 60)
@@ -115,17 +116,27 @@ async def get_raw_metric(client: Client, namespace: str, selector: str, name: st
     return found
 
 
-async def get_object_metric(client: Client, namespace: str, described: CrossVersionObjectReference, name: str) -> int:
+async def get_object_metric(
+    client: Client, kinds: CustomKinds, namespace: str, described: CrossVersionObjectReference, metric: MetricIdentifier
+) -> int:
     """Returns a custom metric of one object, in milli-units."""
-    resource = BY_KIND.get((described.api_version or "v1", described.kind))
+    group = described.api_version.rpartition("/")[0]
+    resource = kinds.find_in_group(group, described.kind)
     if resource is None:
-        group = described.api_version.rpartition("/")[0]
-        raise MetricsError(f'no matches for kind "{described.kind}" in group "{group}"')
+        kind = f"{described.kind}.{group}" if group else described.kind
+        reason = f'no matches for kind "{described.kind}" in group "{group}"'
+        raise MetricsError(f"unable to fetch metrics from {CUSTOM}: unable to map kind {kind} to resource: {reason}")
+    name = namespace if resource == NAMESPACES else described.name  # An HPA cannot read about other namespaces.
     where = namespace if resource.namespaced else ""
-    items = await _request_custom_metrics(
-        client, Request("get", custom_metric_of(resource), where, described.name, name)
-    )
+    options = Options(metric_label_selector=selector_text(metric))
+    request = Request("get", custom_metric_of(resource), where, name, metric.name, options=options)
+    items = await _request_custom_metrics(client, request)
     return milli(items[0]["value"])
+
+
+def selector_text(metric: MetricIdentifier) -> str:
+    """Returns a metric's selector as a query parameter."""
+    return str(label_selector(metric.selector)) if metric.selector else ""
 
 
 async def _request_custom_metrics(client: Client, request: Request) -> list[Object]:
@@ -142,9 +153,10 @@ async def _request_custom_metrics(client: Client, request: Request) -> list[Obje
     return items
 
 
-async def get_external_metric(client: Client, namespace: str, name: str, selector: str) -> list[int]:
+async def get_external_metric(client: Client, namespace: str, metric: MetricIdentifier) -> list[int]:
     """Returns the values of an external metric, in milli-units."""
-    options = Options(label_selector=selector)
+    name = metric.name
+    options = Options(label_selector=selector_text(metric))
     try:
         items = await _request_metrics(client, Request("list", external_metric(name), namespace, options=options))
     except NotFoundError as error:

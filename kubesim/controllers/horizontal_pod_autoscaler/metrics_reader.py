@@ -6,17 +6,17 @@ Upstream: computeReplicasForMetrics in pkg/controller/podautoscaler/horizontal.g
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from typing import NamedTuple
 
 import msgspec
 
-from kubesim.api.quantity import format_quantity, milli
+from kubesim.api.quantity import BINARY_SI, DECIMAL_SI, NANO, format_quantity, milli, parse
 from kubesim.api.stored import Object, Stored
 from kubesim.api.views import HorizontalPodAutoscaler, HorizontalPodAutoscalerBehavior, MetricSpec, MetricTarget
 from kubesim.client.client import Client
 from kubesim.client.events import EventRecorder
-from kubesim.controllers.horizontal_pod_autoscaler.custom_metrics import CustomMetricsReader
+from kubesim.controllers.custom_kinds import CustomKinds
+from kubesim.controllers.horizontal_pod_autoscaler.custom_metrics import CustomMetricsReader, ScaleTarget
 from kubesim.controllers.horizontal_pod_autoscaler.limits import ConditionValue, rules_of
 from kubesim.controllers.horizontal_pod_autoscaler.metrics_client import MetricsError, get_resource_metric
 from kubesim.controllers.horizontal_pod_autoscaler.replica_calculator import (
@@ -37,16 +37,6 @@ REASONS = {
 NO_TARGET = (
     "invalid resource metric source: neither an average utilization target nor an average value (usage) target was set"
 )
-
-
-class ScaleTarget(NamedTuple):
-    """The scale target: its Pods, their selector, and the replicas in its spec and in its status."""
-
-    namespace: str
-    selector: str
-    pods: Sequence[Stored]
-    replicas: int
-    status_replicas: int
 
 
 class MetricsResult(NamedTuple):
@@ -72,7 +62,13 @@ class MetricsReader:
     """Reads the metrics for one sync of an HPA."""
 
     def __init__(
-        self, client: Client, recorder: EventRecorder, autoscaler: Stored, target: ScaleTarget, now: float
+        self,
+        client: Client,
+        kinds: CustomKinds,
+        recorder: EventRecorder,
+        autoscaler: Stored,
+        target: ScaleTarget,
+        now: float,
     ) -> None:
         self._client = client
         self._recorder = recorder
@@ -81,6 +77,7 @@ class MetricsReader:
         self._now = now
         self._spec = autoscaler.view(HorizontalPodAutoscaler).spec
         self._tolerances = tolerances_of(self._spec.behavior)
+        self._custom = CustomMetricsReader(client, kinds, target, self._tolerances, now)
 
     async def compute_replicas_for_metrics(self) -> MetricsResult:
         """Reads every metric, and returns the highest proposal."""
@@ -94,7 +91,7 @@ class MetricsReader:
             try:
                 proposal, status, description = await self._compute_replicas_for_metric(metric, raw_spec)
             except MetricsError as failed:
-                failures.append(self._report_failure(metric, str(failed)))
+                failures.append(self._report_failure(metric, failed))
                 statuses.append({"type": ""})
                 continue
             statuses.append(status)
@@ -127,23 +124,12 @@ class MetricsReader:
             )
             status = {"name": name, "container": container, "current": current}
             return proposal, {"type": metric.type, "containerResource": status}, description
-        target = self._target
-        reader = CustomMetricsReader(
-            self._client,
-            target.namespace,
-            target.selector,
-            target.pods,
-            target.replicas,
-            target.status_replicas,
-            self._tolerances,
-            self._now,
-        )
         if metric.pods is not None:
-            return await reader.pods(metric.pods, raw_spec["pods"])
+            return await self._custom.pods(metric.pods, raw_spec["pods"])
         if metric.object is not None:
-            return await reader.object(metric.object, raw_spec["object"])
+            return await self._custom.object(metric.object, raw_spec["object"])
         assert metric.external is not None, "validation lets no other metric in"
-        return await reader.external(metric.external, raw_spec["external"])
+        return await self._custom.external(metric.external, raw_spec["external"])
 
     async def _compute_status_for_resource_metric(
         self, resource: str, metric_target: MetricTarget, container: str = ""
@@ -176,26 +162,26 @@ class MetricsReader:
             raise MetricsError(
                 f"failed to get {resource} {'usage' if average is not None else 'utilization'}: {error}"
             ) from error
-        current: Object = {"averageValue": format_quantity(proposal.usage.average)}
+        units = BINARY_SI if resource == "memory" else DECIMAL_SI
+        current: Object = {"averageValue": format_quantity(proposal.usage.average, units)}
         if proposal.usage.percent is not None:
             current = {"averageUtilization": proposal.usage.percent, **current}
-        description = f"{resource} container resource" if container else f"{resource} resource"
-        if average is None:
-            description += " utilization (percentage of request)"
-        return proposal, current, description
+        if average is not None:
+            return proposal, current, f"{resource} resource"
+        source = "container resource" if container else "resource"
+        return proposal, current, f"{resource} {source} utilization (percentage of request)"
 
-    def _report_failure(self, metric: MetricSpec, message: str) -> MetricFailure:
+    def _report_failure(self, metric: MetricSpec, error: MetricsError) -> MetricFailure:
         reason = REASONS[metric.type]
-        event_message = message.partition(": ")[2] if metric.type == "External" else message
-        self._recorder.event(self._autoscaler, "Warning", reason, event_message)
-        condition = ConditionValue("False", reason, f"the HPA was unable to compute the replica count: {event_message}")
-        return MetricFailure(condition, f"failed to get {describe_metric(metric)} metric value: {message}")
+        self._recorder.event(self._autoscaler, "Warning", reason, str(error))
+        condition = ConditionValue("False", reason, f"the HPA was unable to compute the replica count: {error}")
+        return MetricFailure(condition, f"failed to get {describe_metric(metric)} metric value: {error.context}{error}")
 
 
 def tolerances_of(behavior: HorizontalPodAutoscalerBehavior | None) -> Tolerances:
     """Returns the tolerances from `spec.behavior`, or the defaults."""
     rules = [rules_of(behavior, up=up) for up in (False, True)] if behavior else []
-    return Tolerances(*(TOLERANCE if rule.tolerance is None else milli(rule.tolerance) / 1000 for rule in rules))
+    return Tolerances(*(TOLERANCE if rule.tolerance is None else parse(rule.tolerance).nano / NANO for rule in rules))
 
 
 def describe_metric(metric: MetricSpec) -> str:
@@ -203,7 +189,7 @@ def describe_metric(metric: MetricSpec) -> str:
     if metric.resource is not None:
         return f"{metric.resource.name} resource"
     if metric.container_resource is not None:
-        return f"{metric.container_resource.name} container"
+        return f"{metric.container_resource.container} container"
     if metric.external is not None:
         return f"{metric.external.metric.name} external"
     return metric.type.lower()

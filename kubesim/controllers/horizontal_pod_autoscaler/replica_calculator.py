@@ -12,13 +12,15 @@ from __future__ import annotations
 import math
 from collections.abc import Callable, Mapping, Sequence
 from enum import Enum, auto
+from functools import cache
 from typing import NamedTuple
 
 import msgspec
 
 from kubesim.api.quantity import milli
+from kubesim.api.scheduling import pod_level_requests, pod_requests
 from kubesim.api.stored import Stored
-from kubesim.api.views import Pod
+from kubesim.api.views import Pod, PodSpec
 from kubesim.controllers.horizontal_pod_autoscaler.metrics_client import MetricsError, PodMetric
 from kubesim.controllers.pods import get_pod_ready_condition
 from kubesim.sim import parse_timestamp
@@ -90,20 +92,22 @@ def get_resource_replicas(
     now: float,
 ) -> Proposal:
     """Calculates the replicas for a target utilization, which is a percentage of the Pods' requests."""
-    requests = calculate_requests(pods, resource, container)
+    # A missing request is reported only if there are Pods with metrics.
+    get_requests = cache(lambda: calculate_requests(pods, resource, container))
     fallback = max(100, target_percent)
 
     def measure(values: Mapping[str, int]) -> Usage:
+        requests = get_requests()
         measured = [name for name in values if name in requests]
         requested = sum(requests[name] for name in measured)
-        if not measured or not requested:
+        if not requested:
             raise MetricsError("no metrics returned matched known pods")
         used = sum(values[name] for name in measured)
         percent = used * 100 // requested
         return Usage(percent / target_percent, percent, used // len(measured))
 
     def fallback_usage(name: str) -> int:
-        return requests[name] * fallback // 100
+        return get_requests()[name] * fallback // 100
 
     return calculate_replicas(pods, metrics, resource, measure, fallback_usage, current, tolerances, now)
 
@@ -200,21 +204,35 @@ def is_starting(pod: Pod, metric: PodMetric, now: float) -> bool:
 
 
 def calculate_requests(pods: Sequence[Stored], resource: str, container: str) -> dict[str, int]:
-    """Returns each Pod's request in milli-units. Raises MetricsError if a container has no request."""
+    """Returns each Pod's request in milli-units. Raises MetricsError if a request is missing."""
     requests: dict[str, int] = {}
-    for stored in pods:
-        spec = stored.view(Pod).spec
-        sidecars = [each for each in spec.init_containers if each.restart_policy == "Always"]
-        if container and all(each.name != container for each in (*spec.containers, *sidecars)):
-            raise MetricsError(f"container {container} not found in Pod {stored.name}")
-        total = 0
-        for each in (*spec.containers, *sidecars):
-            if container and each.name != container:
-                continue
-            request = each.resources.requests.get(resource) if each.resources else None
-            if request is None:
-                where = f"container {each.name} of Pod {stored.name}"
-                raise MetricsError(f"missing request for {resource} in {where}")
-            total += milli(request)
-        requests[stored.name] = total
+    for pod in pods:
+        spec = pod.view(Pod).spec
+        if not container and pod_level_requests(spec):
+            requests[pod.name] = calculate_pod_level_requests(pod.name, spec, resource)
+        else:
+            requests[pod.name] = calculate_pod_requests_from_containers(pod.name, spec, resource, container)
     return requests
+
+
+def calculate_pod_level_requests(name: str, spec: PodSpec, resource: str) -> int:
+    """Returns the request of a Pod with `spec.resources`, whose containers need no requests."""
+    request = pod_requests(spec).get(resource)
+    if request is None:
+        raise MetricsError(f"missing pod-level request for {resource} in Pod {name}")
+    return request if resource == CPU else milli(request)
+
+
+def calculate_pod_requests_from_containers(name: str, spec: PodSpec, resource: str, container: str) -> int:
+    """Returns the total request of a Pod's containers and sidecars, or only that of `container`."""
+    sidecars = [each for each in spec.init_containers if each.restart_policy == "Always"]
+    containers = [each for each in (*spec.containers, *sidecars) if container in ("", each.name)]
+    if not containers:
+        raise MetricsError(f"container {container} not found in Pod {name}")
+    total = 0
+    for each in containers:
+        request = each.resources.requests.get(resource) if each.resources else None
+        if request is None:
+            raise MetricsError(f"missing request for {resource} in container {each.name} of Pod {name}")
+        total += milli(request)
+    return total

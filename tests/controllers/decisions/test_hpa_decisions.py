@@ -93,6 +93,10 @@ async def test_the_hpa_says_why_it_cannot_scale(sim):
         deciding(sim, HPA, "hpa.disabled")
         await world.change(replicas=1)
         await world.run_for(15)
+        deciding(sim, HPA, "hpa.metrics-failed")  # Requests are checked only when a Pod has usable metrics.
+        (pod,) = world.all(PODS)
+        await world.nodes.write(pod, {"startTime": "2024-01-13T08:00:00Z"})
+        await world.run_for(15)
         deciding(sim, HPA, "hpa.missing-request", resource="cpu")
         await world.client.create(HORIZONTAL_POD_AUTOSCALERS, autoscaler("second"))
         await world.run_for(31)
