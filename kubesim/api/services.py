@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
+
 from kubesim.api.stored import Object, Stored
 
 
@@ -44,3 +46,9 @@ SELECTED_NODE = "volume.kubernetes.io/selected-node"
 NODE_LEASE_NAMESPACE = "kube-node-lease"
 DISRUPTION_TARGET = "DisruptionTarget"
 TERMINAL_PHASES = ("Succeeded", "Failed")  # The phases of a Pod that has terminated.
+
+
+def uses_topology_annotation(annotations: Mapping[str, str]) -> bool:
+    """Whether a Service's annotations enable Topology Aware Routing. The deprecated annotation takes precedence."""
+    mode = annotations.get("service.kubernetes.io/topology-mode")
+    return annotations.get("service.kubernetes.io/topology-aware-hints", mode) in ("Auto", "auto")

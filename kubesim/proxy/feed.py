@@ -17,7 +17,7 @@ from collections.abc import Callable, Collection
 from typing import Protocol
 
 from kubesim.api.resources import ENDPOINT_SLICES, NODES, SERVICES
-from kubesim.api.services import SERVICE_NAME, ZONE
+from kubesim.api.services import SERVICE_NAME, ZONE, uses_topology_annotation
 from kubesim.api.stored import Object, Stored
 from kubesim.client.client import Client
 from kubesim.client.informer import Informer, Informers
@@ -119,7 +119,7 @@ class ServiceFeed:
     def _put_service(self, stored: Stored) -> None:
         self._before_change(stored.key)
         self._services[stored.key] = stored
-        if stored.object["spec"].get("trafficDistribution"):
+        if stored.object["spec"].get("trafficDistribution") or uses_topology_annotation(stored.metadata.annotations):
             self._watch_nodes()
         self._after_change(stored.key, stored.revision)
 

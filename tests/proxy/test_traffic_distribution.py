@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from kubesim.api.resources import ENDPOINT_SLICES, PODS
+from kubesim.api.resources import ENDPOINT_SLICES, PODS, SERVICES
 from kubesim.api.stored import Object
 from kubesim.api.traffic import Connection, Reply, kernel_of
 from kubesim.cluster import SimCluster
@@ -84,3 +84,15 @@ async def test_slices_say_for_whom_endpoints_are_meant(cluster: SimCluster) -> N
     await cluster.run_for(5)
     slices = [each for each in cluster.all(ENDPOINT_SLICES) if each.name.startswith("web-")]
     assert not any("hints" in entry for entry in slices[0].object["endpoints"])
+
+
+@pytest.mark.cluster(nodes=NODES)
+async def test_the_topology_annotation_keeps_traffic_in_the_zone(cluster: SimCluster) -> None:
+    metadata = {"name": "web", "annotations": {"service.kubernetes.io/topology-mode": "Auto"}}
+    spec = {"clusterIP": "10.96.7.7", "selector": {"app": "web"}, "ports": [{"port": 80}]}
+    await cluster.client.create(
+        SERVICES, {"apiVersion": "v1", "kind": "Service", "metadata": metadata, "spec": spec}, "default"
+    )
+    await cluster.apply(WEB)
+    await cluster.run_for(20)
+    assert await answering(cluster, "node-1") == {"node-1", "node-3"}

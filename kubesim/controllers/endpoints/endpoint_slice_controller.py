@@ -3,7 +3,9 @@
 `service_endpoints.py` maintains the desired endpoints, `endpoint_slice_tracker.py` provides the actual slices, and
 `endpoint_slice_plan.py` calculates the difference.
 
-Left out: the annotation for topology-aware hints, and the limit on Events per Service.
+A change to a node does not cause a sync, unless it upsets topology hints. It takes effect at the Service's next sync.
+
+Left out: after a failed write, upstream still writes the slices of the other address type.
 Upstream: pkg/controller/endpointslice.
 """
 
@@ -17,7 +19,8 @@ from kubesim.api.meta import with_fields
 from kubesim.api.resources import ENDPOINT_SLICES, NODES
 from kubesim.api.services import LAST_CHANGE_TRIGGER_TIME
 from kubesim.api.stored import Object, Stored
-from kubesim.api.views import Service
+from kubesim.api.views import Node, Service
+from kubesim.client.events import WARNING
 from kubesim.controllers.controller import ControllerContext, RetryLaterError
 from kubesim.controllers.endpoints import rules
 from kubesim.controllers.endpoints.endpoint_slice_plan import (
@@ -32,10 +35,14 @@ from kubesim.controllers.endpoints.pod_endpoint import address_types, zone_of
 from kubesim.controllers.endpoints.selected_pods import UnmatchedSelector
 from kubesim.controllers.endpoints.service_endpoints import ServiceEndpoints
 from kubesim.controllers.endpoints.service_pods import ServicePodsController
+from kubesim.controllers.endpoints.topology_cache import TopologyCache
 from kubesim.controllers.ownership import is_namespace_terminating
+from kubesim.controllers.pods import NODE_INDEX, node_name, pods_by_node
+from kubesim.controllers.taints import is_node_ready
 from kubesim.sim import Decision
 
 SERVICE_INDEX = "endpointslice/service"
+EXTERNAL_CHANGE_SECONDS = 1.0  # Slows down a fight with another client that edits the slices.
 UNMATCHED_MAX = 10  # Every new Pod is compared with the selectors of at most this many Services without Pods.
 
 
@@ -52,13 +59,14 @@ class EndpointSliceController(ServicePodsController):
         self._unmatched: dict[str, tuple[Stored, UnmatchedSelector]] = {}  # By Service key.
         self._pods.add_handler(on_add=self._compare_labels)
         self._nodes = self.informers.of(NODES)
+        self._nodes.add_handler(on_add=self._node_changed, on_update=self._node_updated, on_delete=self._node_changed)
+        self._pods_by_node = pods_by_node(self.informers)
+        self._topology = TopologyCache(self._nodes, self.recorder)
         self._slices = self.informers.of(ENDPOINT_SLICES)
         self._slices.add_index(SERVICE_INDEX, service_keys)
         self._tracker = EndpointSliceTracker(self._slices)
         self._slices.add_handler(
-            on_add=self._slice_changed,
-            on_update=lambda _old, new: self._slice_changed(new),
-            on_delete=self._slice_deleted,
+            on_add=self._slice_changed, on_update=self._slice_updated, on_delete=self._slice_deleted
         )
 
     async def reconcile(self, key: str) -> None:
@@ -68,6 +76,7 @@ class EndpointSliceController(ServicePodsController):
         if service is None:
             self._states.pop(key, None)
             self._tracker.forget(key)
+            self._topology.forget(key)
             return  # The garbage collector deletes the slices.
         view = service.view(Service)
         if view.spec.type == "ExternalName":
@@ -82,17 +91,29 @@ class EndpointSliceController(ServicePodsController):
         selected = partial(self._pods.labelled, service.namespace, view.spec.selector)
         changes = state.update(service, selected, self._pods.get, self._zone_of)
         existing = self._tracker.current_slices(key, self._slices.by_index(SERVICE_INDEX, key))
-        plan = plan_slices(service, address_types(view), existing, state.desired, changes.touched)
+        desired = self._topology.add_hints(service, state.desired)
+        touched = changes.touched if desired is state.desired else None  # Any endpoint's hint may have changed.
+        plan = plan_slices(service, address_types(view), existing, desired, touched)
+        errors = [self._skip_pod(service, state, pod) for pod in changes.pods_without_node]
         state.needs_full_comparison = True  # If a write fails, the next sync has to compare all endpoints.
-        with self.decide(service, self._decide_endpoints(service, state)):
-            await self._write(key, service, plan, changes.trigger_time)
-        state.needs_full_comparison = False
-        if changes.pods_without_node:
-            for pod in changes.pods_without_node:
-                state.pod_changed(pod)
-            raise RetryLaterError(
-                f"skipping Pods for Service {key}: Node Not Found: {', '.join(changes.pods_without_node)}"
-            )
+        try:
+            with self.decide(service, self._decide_endpoints(service, state)):
+                await self._write(key, service, plan, changes.trigger_time)
+            state.needs_full_comparison = False
+        except RetryLaterError as error:
+            errors.append(str(error))
+        if errors:
+            summary = errors[0] if len(errors) == 1 else f"[{', '.join(errors)}]"
+            message = f"Error updating Endpoint Slices for Service {key}: {summary}"
+            self.recorder.event(service, WARNING, "FailedToUpdateEndpointSlices", message)
+            raise RetryLaterError(summary)
+
+    def _skip_pod(self, service: Stored, state: ServiceEndpoints, key: str) -> str:
+        """Marks a Pod whose node does not exist for the retry, and returns the error message."""
+        state.pod_changed(key)
+        pod = self._pods.get(key)
+        assert pod is not None, "the Pod was read from the cache in the same step"
+        return f"skipping Pod {pod.name} for Service {service.key}: Node {node_name(pod)} Not Found"
 
     def _decide_endpoints(self, service: Stored, state: ServiceEndpoints) -> Decision:
         selector = service.view(Service).spec.selector
@@ -112,24 +133,24 @@ class EndpointSliceController(ServicePodsController):
                 self.decide(service, unmatched.decide())
 
     async def _write(self, key: str, service: Stored, plan: SlicePlan, trigger_time: str) -> None:
-        if not any(plan):
-            return
+        """Carries out a plan. Raises RetryLaterError at the first write that fails."""
         to_create = [] if service.metadata.deletion_timestamp else plan.create
+        action = "create"
         try:
             for obj in to_create:
-                self._tracker.record_write(
-                    key, await self.client.create(ENDPOINT_SLICES, with_trigger_time(obj, trigger_time))
-                )
+                created = await self.client.create(ENDPOINT_SLICES, with_trigger_time(obj, trigger_time))
+                self._tracker.record_write(key, created)
             for obj in plan.update:
-                self._tracker.record_write(
-                    key, await self.client.update(ENDPOINT_SLICES, with_trigger_time(obj, trigger_time))
-                )
+                action = f"update {obj['metadata']['name']}"
+                updated = await self.client.update(ENDPOINT_SLICES, with_trigger_time(obj, trigger_time))
+                self._tracker.record_write(key, updated)
             for existing in plan.delete:
+                action = f"delete {existing.name}"
                 await self._delete(key, existing)
         except (ApiError, TransportError) as error:
             self._tracker.forget(key)
             if not is_namespace_terminating(error):
-                raise
+                raise RetryLaterError(f"failed to {action} EndpointSlice for Service {key}: {error}") from error
 
     async def _delete(self, key: str, existing: ExistingSlice) -> None:
         try:
@@ -138,27 +159,45 @@ class EndpointSliceController(ServicePodsController):
             return
         self._tracker.record_deletion(key, existing)
 
-    def _zone_of(self, node_name: str) -> str | None:
-        node = self._nodes.get(node_name)
+    def _zone_of(self, name: str) -> str | None:
+        node = self._nodes.get(name)
         return zone_of(node) if node is not None else None
 
     def enqueue_services(self, pod: Stored, services: Sequence[str]) -> None:
         """Marks the Pod as changed for each of its Services, and enqueues them."""
+        self._mark_pod_changed(pod, services)
+        super().enqueue_services(pod, services)
+
+    def _mark_pod_changed(self, pod: Stored, services: Sequence[str]) -> None:
         for key in services:
             state = self._states.get(key)
             if state is not None:
                 state.pod_changed(pod.key)
-        super().enqueue_services(pod, services)
+
+    def _node_changed(self, node: Stored) -> None:
+        for pod in self._pods_by_node.by_index(NODE_INDEX, node.name):
+            self._mark_pod_changed(pod, self._services_of(pod))
+        for key in self._topology.nodes_changed():
+            self.queue.add(key)
+
+    def _node_updated(self, old: Stored, node: Stored) -> None:
+        if zone_of(old) != zone_of(node) or is_node_ready(old.view(Node)) != is_node_ready(node.view(Node)):
+            self._node_changed(node)
 
     def _slice_changed(self, stored: Stored) -> None:
         for key in service_keys(stored):
             if self._tracker.observe_update(key, stored):
-                self.queue.add(key)
+                self.queue.add_after(key, EXTERNAL_CHANGE_SECONDS)
+
+    def _slice_updated(self, old: Stored, stored: Stored) -> None:
+        if service_keys(old) != service_keys(stored):
+            self._slice_deleted(old)  # After this change of labels, the slice no longer counts for its Service.
+        self._slice_changed(stored)
 
     def _slice_deleted(self, stored: Stored) -> None:
         for key in service_keys(stored):
             if self._tracker.observe_deletion(key, stored):
-                self.queue.add(key)
+                self.queue.add_after(key, EXTERNAL_CHANGE_SECONDS)
 
 
 def service_keys(stored: Stored) -> Sequence[str]:

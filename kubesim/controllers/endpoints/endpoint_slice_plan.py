@@ -4,7 +4,7 @@ Every change to a slice is sent to kube-proxy on every node, so the plan changes
 endpoints stay in their slice. New endpoints go first into slices that change anyway, then into one slice with room for
 all of them, and then into new slices.
 
-Left out: topology-aware hints.
+Left out: upstream orders the ports of a slice by a hash, not by name.
 Upstream: reconciler.go in k8s.io/endpointslice.
 """
 
@@ -202,13 +202,8 @@ def new_slice(service: Stored, group: Group, endpoints: list[Object]) -> Object:
 
 
 def with_endpoints(service: Stored, existing: ExistingSlice, endpoints: list[Object]) -> Object:
-    """Returns an existing slice with these endpoints and the Service's current labels.
-
-    The reserved labels are restored only when the other labels change too.
-    """
-    is_current = existing.labels == without_reserved_labels(service.metadata.labels)
-    labels = existing.stored.metadata.labels if is_current else slice_labels(service)
-    return with_fields(existing.stored.object, {"labels": labels}, "metadata") | {"endpoints": endpoints}
+    """Returns an existing slice with these endpoints and the Service's current labels."""
+    return with_fields(existing.stored.object, {"labels": slice_labels(service)}, "metadata") | {"endpoints": endpoints}
 
 
 def slice_labels(service: Stored) -> dict[str, str]:
@@ -232,7 +227,7 @@ def key_of(endpoint: Endpoint) -> EndpointKey:
 def is_owned(existing: ExistingSlice, service: Stored) -> bool:
     """Whether a slice belongs to this Service, and not to a deleted one with the same name."""
     owners = existing.stored.metadata.owner_references
-    return any((owner.kind, owner.uid) == ("Service", service.uid) for owner in owners)
+    return any((owner.api_version, owner.kind, owner.uid) == ("v1", "Service", service.uid) for owner in owners)
 
 
 def is_same_placeholder(existing: ExistingSlice, placeholder: Object) -> bool:

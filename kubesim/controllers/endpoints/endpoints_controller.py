@@ -14,10 +14,12 @@ from kubesim.api.stored import Object, Stored
 from kubesim.api.views import Pod, Service
 from kubesim.controllers.consistency import ConsistencyStore
 from kubesim.controllers.controller import ControllerContext
-from kubesim.controllers.endpoints.endpoints_plan import MANAGED_BY, MANAGER, desired_subsets, plan_endpoints
+from kubesim.controllers.endpoints.endpoints_plan import desired_subsets, plan_endpoints
+from kubesim.controllers.endpoints.mirroring_plan import LEADER
 from kubesim.controllers.endpoints.service_pods import ServicePodsController
 from kubesim.controllers.ownership import is_namespace_terminating
 from kubesim.controllers.pods import get_pod_ready_condition
+from kubesim.sim import Tasks
 
 
 class EndpointsController(ServicePodsController):
@@ -31,7 +33,11 @@ class EndpointsController(ServicePodsController):
         self._trigger_times: dict[str, tuple[str, Mapping[str, str]]] = {}
         self._consistency = ConsistencyStore()
         self._endpoints = self.informers.of(ENDPOINTS)
-        self._endpoints.add_handler(on_add=self._check_leftover_endpoints, on_delete=self.enqueue)
+        self._endpoints.add_handler(on_delete=self.enqueue)
+
+    def background(self, tasks: Tasks) -> None:
+        """Starts the check for leftover Endpoints."""
+        tasks.spawn(self._check_leftover_endpoints(), "leftovers")
 
     async def reconcile(self, key: str) -> None:
         """Creates, updates or deletes the Endpoints of one Service."""
@@ -78,7 +84,10 @@ class EndpointsController(ServicePodsController):
             return
 
     def _trigger_time(self, service: Stored, pods: Sequence[Stored]) -> str:
-        """Returns the time of the earliest change that has not been written yet, or "" if there is none."""
+        """Returns the time of the earliest change that has not been written yet, or "" if there is none.
+
+        For the first sync, that is the creation of the Service.
+        """
         service_time, pod_times = self._trigger_times.get(service.key, ("", {}))
         created = service.metadata.creation_timestamp
         times = {pod.key: time for pod in pods if (time := ready_time(pod))}
@@ -86,12 +95,13 @@ class EndpointsController(ServicePodsController):
         if created > service_time:
             new_times.append(created)
         self._trigger_times[service.key] = (created, times)
-        return min(new_times, default="")
+        return min(new_times, default="") if service_time else created
 
-    def _check_leftover_endpoints(self, endpoints: Stored) -> None:
-        """Enqueues Endpoints whose Service was deleted while the controller was not running."""
-        if endpoints.metadata.labels.get(MANAGED_BY) == MANAGER and self._services.get(endpoints.key) is None:
-            self.enqueue(endpoints)
+    async def _check_leftover_endpoints(self) -> None:
+        """Enqueues all Endpoints without a Service, since it may have been deleted while no controller was running."""
+        for endpoints in self._endpoints.list():
+            if self._services.get(endpoints.key) is None and LEADER not in endpoints.metadata.annotations:
+                self.enqueue(endpoints)
 
 
 def ready_time(pod: Stored) -> str:

@@ -1,15 +1,17 @@
 """Pure functions that build the Endpoints object of a Service.
 
 Addresses with the same ports share a subset. The order is deterministic, so that unchanged content causes no update:
-addresses are sorted by IP, and ports by the MD5 hash of their Go representation.
+addresses are sorted by IP, and ports by the FNV hash of their Go representation.
+
+Left out: upstream also orders the subsets by such a hash, and accepts existing subsets in any order.
 Upstream: pkg/controller/endpoint, and RepackSubsets in pkg/api/v1/endpoints/util.go.
 """
 
 from __future__ import annotations
 
-import hashlib
 import math
 from collections.abc import Iterable, Mapping, Sequence
+from functools import lru_cache
 from typing import NamedTuple
 
 from kubesim.api.meta import with_fields
@@ -23,6 +25,8 @@ MANAGED_BY = "endpoints.kubernetes.io/managed-by"
 MANAGER = "endpoint-controller"
 OVER_CAPACITY = "endpoints.kubernetes.io/over-capacity"
 ADDRESSES_MAX = 1000
+FNV_OFFSET = 0x6C62272E07BB014262B821756295C58D
+FNV_PRIME = 2**88 + 0x13B
 
 Port = tuple[str, int, str, str]  # Name, number, protocol, application protocol.
 
@@ -104,7 +108,7 @@ def repack_subsets(by_port: Mapping[Port | None, Sequence[Address]]) -> list[Obj
         if ports:
             subset["ports"] = [port_object(port) for port in sorted(ports, key=port_hash)]
         subsets.append(subset)
-    return sorted(subsets, key=lambda subset: hashlib.md5(repr(subset.get("ports")).encode()).digest())
+    return sorted(subsets, key=lambda subset: repr(subset.get("ports")))
 
 
 def port_object(port: Port) -> Object:
@@ -115,15 +119,19 @@ def port_object(port: Port) -> Object:
     return entry | {"appProtocol": application} if application else entry
 
 
-def port_hash(port: Port) -> bytes:
-    """Returns the sort key of a port: the hash of the EndpointPort as Go's spew package prints it."""
+@lru_cache(1024)
+def port_hash(port: Port) -> int:
+    """Returns the sort key of a port: the 128-bit FNV-1a hash of the EndpointPort as Go's spew package prints it."""
     name, number, protocol, application = port
     app_protocol = f"(*string){application}" if application else "(*string)<nil>"
     text = (
         f"(v1.EndpointPort){{Name:(string){name} Port:(int32){number} Protocol:(v1.Protocol){protocol} "
         f"AppProtocol:{app_protocol}}}"
     )
-    return hashlib.md5(text.encode()).digest()
+    value = FNV_OFFSET
+    for byte in text.encode():
+        value = (value ^ byte) * FNV_PRIME % 2**128
+    return value
 
 
 def plan_endpoints(service: Stored, subsets: list[Object], existing: Stored | None, trigger_time: str) -> Object | None:

@@ -1,5 +1,6 @@
 """Pure functions that convert a Pod to an endpoint of a Service: addresses, conditions and ports.
 
+Left out: rewriting IPv6 addresses in their canonical form.
 Upstream: utils.go and util/controller_utils.go in k8s.io/endpointslice.
 """
 
@@ -9,7 +10,7 @@ from collections.abc import Iterable, Sequence
 
 import msgspec
 
-from kubesim.api.services import ZONE
+from kubesim.api.services import ZONE, uses_topology_annotation
 from kubesim.api.stored import Object, Stored
 from kubesim.api.views import Pod, Service, ServicePort
 from kubesim.api.views.discovery import EndpointPort
@@ -99,7 +100,8 @@ def pod_to_endpoint(pod: Pod, service: Service, addresses: Sequence[str], zone: 
         entry["nodeName"] = pod.spec.node_name
     if zone:
         entry["zone"] = zone
-    if hints := topology_hints(service.spec.traffic_distribution, pod.spec.node_name, zone):
+    hints = topology_hints(service.spec.traffic_distribution, pod.spec.node_name, zone)
+    if hints and ready and not uses_topology_annotation(service.metadata.annotations):
         entry["hints"] = hints
     return entry
 
@@ -154,7 +156,10 @@ def port_key(ports: Iterable[EndpointPort]) -> PortKey:
 
 
 def pod_endpoints_changed(old: Stored, new: Stored) -> bool:
-    """Whether a Pod update can change its endpoints. Most status updates cannot."""
+    """Whether a Pod update can change its endpoints. Most status updates cannot.
+
+    Upstream overlooks an unready Pod that reaches a terminal phase, until the Service's next sync.
+    """
     return _endpoint_fields(old.view(Pod)) != _endpoint_fields(new.view(Pod))
 
 

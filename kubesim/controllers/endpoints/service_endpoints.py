@@ -3,7 +3,7 @@
 Upstream recalculates all endpoints on every sync, which would be slow here for a large Service.
 
 This module also calculates the `endpoints.kubernetes.io/last-change-trigger-time` annotation: the time of the earliest
-change that has not been written yet.
+change that has not been written yet, or for the first sync the creation time of the Service.
 Upstream: util/trigger_time_tracker.go in k8s.io/endpointslice.
 """
 
@@ -69,17 +69,18 @@ class ServiceEndpoints:
         pods_without_node: list[str] = []
         view = service.view(Service)
         times = [self._update_pod(key, get(key), view, zone_of, touched, pods_without_node) for key in changed]
-        times.append(self._service_trigger_time(service))
-        trigger_time = min(filter(None, times), default="")
+        trigger_time = self._trigger_time(view.metadata.creation_timestamp, times)
         if self.needs_full_comparison:
             return Changes(None, pods_without_node, trigger_time)
         return Changes(touched, pods_without_node, trigger_time)
 
-    def _service_trigger_time(self, service: Stored) -> str:
-        created = service.view(Service).metadata.creation_timestamp
-        is_new = created > self._service_time
+    def _trigger_time(self, created: str, pod_times: list[str]) -> str:
+        known = self._service_time
         self._service_time = created
-        return created if is_new else ""
+        if not known:
+            return created
+        times = [*pod_times, created] if created > known else pod_times
+        return min(filter(None, times), default="")
 
     def _update_pod(
         self,

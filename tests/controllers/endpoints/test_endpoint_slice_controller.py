@@ -178,10 +178,14 @@ async def test_what_somebody_does_to_a_slice_is_undone(sim: Simulation, plane: A
         (ours,) = await slices(cluster)
         name = ours["metadata"]["name"]
         await cluster.client.merge_patch(ENDPOINT_SLICES, name, {"endpoints": []}, "default")
-        await cluster.at(2)
+        await cluster.at(1.99)
+        assert await states(cluster) == {}
+        await cluster.at(2.01)
         assert list(await states(cluster)) == ["a"]
         await cluster.client.delete(ENDPOINT_SLICES, name, "default")
         await cluster.at(3)
+        assert await slices(cluster) == []
+        await cluster.at(3.02)
         assert list(await states(cluster)) == ["a"]
 
 
