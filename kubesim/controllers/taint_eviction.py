@@ -5,7 +5,8 @@ toleration of 300 s for the not-ready and unreachable taints. So a Pod on a fail
 is tainted, unless the node recovers first. The Pod then stays Terminating, because no kubelet confirms that its
 containers have stopped. Its ReplicaSet replaces it anyway.
 
-This controller deletes Pods directly and does not use the Eviction API, so PodDisruptionBudgets do not apply.
+This controller deletes Pods directly and does not use the Eviction API, so PodDisruptionBudgets do not apply. Unlike
+upstream, it checks the UID, so it never deletes a new Pod with the same name that it has not seen yet.
 Upstream: pkg/controller/tainteviction.
 """
 
@@ -23,7 +24,13 @@ from kubesim.client.workqueue import WorkQueue
 from kubesim.controllers.controller import Controller, ControllerContext
 from kubesim.controllers.pod_conditions import disruption_target, status_patch, with_pod_condition
 from kubesim.controllers.pods import NODE_INDEX, node_name, pods_by_node
-from kubesim.controllers.taints import NOT_READY, UNREACHABLE, get_min_toleration_seconds, get_no_execute_taints
+from kubesim.controllers.taints import (
+    NOT_READY,
+    UNREACHABLE,
+    get_min_toleration_seconds,
+    get_no_execute_taints,
+    tolerates_all,
+)
 from kubesim.sim import NANOSECONDS_PER_SECOND, Decision, Effect, Rule, Tasks
 
 DELETE_TRIES_MAX = 5
@@ -95,33 +102,31 @@ class TaintEvictionController(Controller):
 
     def _process_pod_on_node(self, pod: Stored, taints: tuple[Taint, ...]) -> None:
         """Schedules, reschedules or cancels the eviction of a Pod."""
-        seconds = get_min_toleration_seconds(taints, pod.view(Pod).spec.tolerations)
+        tolerations = pod.view(Pod).spec.tolerations
+        seconds = get_min_toleration_seconds(taints, tolerations)
         if seconds is None:
             self._cancel_eviction(pod.key)
             self._report_no_eviction(pod, taints)
             return
         now_ns = self.sim.loop.now_ns
-        since_ns = now_ns
         scheduled = self._evictions.get(pod.key)
-        if scheduled is not None and seconds > 0:
-            if scheduled.since_ns < now_ns or scheduled.timer is None:
-                return  # An eviction is already scheduled. Do not restart its countdown.
-            since_ns = scheduled.since_ns
-        if scheduled is not None:
-            self._cancel_eviction(pod.key)
+        is_counting = scheduled is not None and (scheduled.since_ns < now_ns or scheduled.timer is None)
+        if is_counting and tolerates_all(taints, tolerations):
+            return  # A countdown that has begun is neither restarted nor shortened.
+        self._cancel_eviction(pod.key)
         node = node_name(pod)
         taint = get_limiting_taint(pod, taints, seconds)
         if seconds == 0:
-            self._evictions[pod.key] = Eviction(since_ns, None, pod, NOT_TOLERATED(node=node, taint=taint))
+            self._evictions[pod.key] = Eviction(now_ns, None, pod, NOT_TOLERATED(node=node, taint=taint))
             self._deletions.add(pod.key)
-        else:
-            timer = self.sim.loop.call_at_ns(
-                since_ns + seconds * NANOSECONDS_PER_SECOND, self._on_toleration_expired, pod.key
-            )
-            self._evictions[pod.key] = Eviction(since_ns, timer, pod, EXPIRED(node=node, taint=taint, seconds=seconds))
+            return
+        expiry_ns = now_ns + seconds * NANOSECONDS_PER_SECOND
+        timer = self.sim.loop.call_at_ns(expiry_ns, self._on_toleration_expired, pod.key)
+        self._evictions[pod.key] = Eviction(now_ns, timer, pod, EXPIRED(node=node, taint=taint, seconds=seconds))
+        if not pod.metadata.deletion_timestamp:
+            waits_for = [f"Node {node}"]
             self.decide(
-                pod,
-                COUNTDOWN(node=node, taint=taint, seconds=seconds, wait_seconds=seconds, waits_for=[f"Node {node}"]),
+                pod, COUNTDOWN(node=node, taint=taint, seconds=seconds, wait_seconds=seconds, waits_for=waits_for)
             )
 
     def _report_no_eviction(self, pod: Stored, taints: tuple[Taint, ...]) -> None:
@@ -155,6 +160,8 @@ class TaintEvictionController(Controller):
                 with self.decide(eviction.pod, eviction.reason) if eviction else nullcontext():
                     await self._evict_pod(key)
             finally:
+                if eviction is not None and self._evictions.get(key) is eviction:
+                    del self._evictions[key]
                 self._deletions.done(key)
 
     async def _evict_pod(self, key: str) -> None:
@@ -170,7 +177,7 @@ class TaintEvictionController(Controller):
                 await asyncio.sleep(DELETE_RETRY_SECONDS)
             else:
                 return
-        if eviction := self._evictions.pop(key, None):
+        if eviction := self._evictions.get(key):
             self.decide(eviction.pod, DELETE_FAILED(attempts=DELETE_TRIES_MAX, error=last_error))
 
     async def _add_condition_and_delete_pod(self, key: str) -> None:

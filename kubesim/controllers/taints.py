@@ -105,6 +105,11 @@ def get_no_execute_taints(taints: Iterable[Taint]) -> tuple[Taint, ...]:
     return tuple(taint for taint in taints if taint.effect == NO_EXECUTE)
 
 
+def tolerates_all(taints: Sequence[Taint], tolerations: Sequence[Toleration]) -> bool:
+    """Whether each taint has a matching toleration, for however long."""
+    return all(any(tolerates(toleration, taint) for toleration in tolerations) for taint in taints)
+
+
 def get_min_toleration_seconds(taints: Sequence[Taint], tolerations: Sequence[Toleration]) -> int | None:
     """Returns how many seconds a Pod may stay on a node with these taints. None means forever.
 

@@ -131,3 +131,44 @@ async def test_pods_of_other_nodes_are_none_of_its_business(sim: Simulation, pla
         await cluster.at(400)
         leaving = [name for name in ("web-1", "web-2", "web-3") if is_leaving(await cluster.get(PODS, name))]
         assert leaving == ["web-1"]
+
+
+async def test_a_running_countdown_is_not_shortened_by_a_toleration(sim: Simulation, plane: Any) -> None:
+    async with plane(sim, CONTROLLERS) as cluster:
+        await cluster.node("node-1", beating=False)
+        await cluster.pod("web", "node-1", tolerations=[FOREVER | {"key": "other", "tolerationSeconds": 0}])
+        await taint(cluster, "node-1", UNREACHABLE)
+        await cluster.at(10)
+        await taint(cluster, "node-1", UNREACHABLE, {"key": "other", "effect": "NoExecute"})
+        await cluster.at(301)
+        assert cluster.story("web", is_leaving)[-1] == (300, True)
+
+
+async def test_a_new_toleration_cancels_the_eviction(sim: Simulation, plane: Any) -> None:
+    async with plane(sim, CONTROLLERS) as cluster:
+        await cluster.node("node-1", beating=False)
+        await cluster.pod("web", "node-1", tolerations=[FOREVER | {"tolerationSeconds": 20}])
+        await taint(cluster, "node-1", UNREACHABLE)
+        await cluster.at(10)
+        tolerations = (await cluster.get(PODS, "web"))["spec"]["tolerations"]
+        await cluster.client.merge_patch(PODS, "web", {"spec": {"tolerations": [FOREVER, *tolerations]}}, "default")
+        await cluster.at(30)
+        assert not is_leaving(await cluster.get(PODS, "web"))
+
+
+async def test_an_eviction_is_tried_five_times_and_again_after_the_next_change(sim: Simulation, plane: Any) -> None:
+    async with plane(sim, CONTROLLERS) as cluster:
+        await cluster.node("node-1", beating=False)
+        await cluster.pod("web", "node-1", tolerations=[FOREVER | {"tolerationSeconds": 20}])
+        cluster.refuse("delete", PODS, times=5)
+        await taint(cluster, "node-1", UNREACHABLE)
+        await cluster.at(30)
+        await taint(cluster, "node-1", UNREACHABLE | {"value": "again"})
+        await cluster.at(60)
+        assert cluster.sent("delete", PODS) == [20, 20.01, 20.02, 20.03, 20.04, 50]
+        assert cluster.sent("patch", PODS) == [20]
+        await taint(cluster, "node-1", UNREACHABLE)  # This starts a countdown for the terminating Pod too.
+        await cluster.at(61)
+        await taint(cluster, "node-1")
+        await cluster.at(62)
+        assert (await cluster.events())[-1][2] == "Cancelling deletion of Pod default/web"

@@ -7,19 +7,22 @@ node's Lease or status has been updated. After 50 s without a heartbeat (`health
 2. queues the node for a NoExecute taint (`tainter.py`), which starts the eviction of its Pods,
 3. marks the node's Pods as not ready, so that Services stop sending traffic to them.
 
-Separately, the workers mirror node conditions as NoSchedule taints, which keep new Pods off the node.
+Separately, the workers mirror node conditions as NoSchedule taints, which keep new Pods off the node, and keep the
+deprecated beta labels for operating system and architecture equal to the stable ones. Unlike upstream, they retry a
+failed write instead of waiting for the node's next update.
 
-Left out: reconciling the beta labels for operating system and architecture.
+Left out: upstream remembers the last heartbeat of a deleted node, and applies it to a new node with the same name.
 Upstream: pkg/controller/nodelifecycle/node_lifecycle_controller.go.
 """
 
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Mapping
 
 from kubesim.api.errors import ApiError, TransportError
 from kubesim.api.resources import LEASES, NODES
-from kubesim.api.stored import Object, Stored
+from kubesim.api.stored import Stored
 from kubesim.api.views import Node
 from kubesim.controllers.consistency import newest_version
 from kubesim.controllers.controller import Controller, ControllerContext, RetryLaterError
@@ -40,10 +43,11 @@ from kubesim.sim import Decision, Tasks, because
 
 UPDATE_TRIES_MAX = 5
 UPDATE_RETRY_SECONDS = 0.02
+BETA_LABELS = {"kubernetes.io/os": "beta.kubernetes.io/os", "kubernetes.io/arch": "beta.kubernetes.io/arch"}
 
 
 class NodeLifecycleController(Controller):
-    """Monitors node health. The queue holds nodes whose NoSchedule taints are outdated, and Pods on unready nodes."""
+    """Monitors node health. The queue holds nodes with outdated taints or labels, and Pods on unready nodes."""
 
     name = "node-lifecycle-controller"
     service_account = "node-controller"
@@ -73,17 +77,30 @@ class NodeLifecycleController(Controller):
         tasks.spawn(self._tainter.run(), "taint")
 
     async def reconcile(self, key: str) -> None:
-        """Updates the NoSchedule taints of a node, or marks a Pod that was bound to an unready node as not ready."""
+        """Updates the NoSchedule taints and labels of a node, or marks a Pod on an unready node as not ready."""
         if "/" in key:
-            pod = self._pods.get(key)
-            if pod is not None and not await self._writer.mark_pods_not_ready([pod]):
-                raise RetryLaterError(f"could not mark Pod {key} not ready")
+            await self._process_pod(key)
             return
         node = self._nodes.get(key)
-        if node is not None:
-            plan = plan_no_schedule_taints(node.view(Node))
-            with self.decide(node, decide_no_schedule(node.view(Node))):
-                await self._writer.swap_taints(key, plan.add, plan.remove)
+        if node is None:
+            return
+        plan = plan_no_schedule_taints(node.view(Node))
+        with self.decide(node, decide_no_schedule(node.view(Node))):
+            await self._writer.swap_taints(key, plan.add, plan.remove)
+        if labels := plan_beta_labels(node.metadata.labels):
+            await self._writer.set_labels(key, labels)
+
+    async def _process_pod(self, key: str) -> None:
+        pod = self._pods.get(key)
+        if pod is None or not self._is_node_not_ready(node_name(pod)):
+            return
+        if not await self._writer.mark_pods_not_ready([pod]):
+            raise RetryLaterError(f"could not mark Pod {key} not ready")
+
+    def _is_node_not_ready(self, name: str) -> bool:
+        """Whether a node had a Ready condition other than True at its last check."""
+        health = self._health.get(name)
+        return health is not None and health.heartbeat is not None and health.ready != "True"
 
     def subject_of(self, key: str) -> str:
         """Returns the Pod or the Node that a key refers to."""
@@ -126,6 +143,7 @@ class NodeLifecycleController(Controller):
                 await self._mark_node_as_reachable(health, rules.NODE_REGISTERED())
         for name in [name for name in self._health if name not in nodes]:
             node = self._health.pop(name).node
+            self._nodes_to_retry.pop(name, None)
             self._reporter.node_deleted(name)
             self._writer.record_node_event(
                 node, "RemovingNode", f"Node {name} event: Removing Node {name} from Controller"
@@ -141,16 +159,12 @@ class NodeLifecycleController(Controller):
         health.observe_node(node, now_ns)
         health.observe_lease(self._leases.get(health.lease_key), now_ns)
         previous_ready = health.ready
-        try:
-            if not await self._try_update_node_health(health):
-                return
-            await self._process_taint_based_eviction(health)
-        except (ApiError, TransportError) as error:
-            self._log_failure(node.name, error)
+        is_updated = await self._try_update_node_health(health)
+        is_tainting_done = is_updated and await self._process_taint_based_eviction(health)
+        self._zones_changed |= zone_entry != (health.zone, health.ready, health.is_counted)
+        self._reporter.node_checked(health, now_ns)
+        if not is_updated:
             return
-        finally:
-            self._zones_changed |= zone_entry != (health.zone, health.ready, health.is_counted)
-            self._reporter.node_checked(health, now_ns)
         if previous_ready == "True" and health.ready != "True":
             self._writer.record_node_event(node, "NodeNotReady", f"Node {node.name} status is now: NodeNotReady")
             await self._mark_pods_not_ready(node.name)
@@ -158,7 +172,7 @@ class NodeLifecycleController(Controller):
             await self._mark_pods_not_ready(node.name)
         else:
             self._nodes_to_retry.pop(node.name, None)
-        health.is_settled = health.ready == "True" and not health.is_overdue(now_ns)
+        health.is_settled = is_tainting_done and health.ready == "True" and not health.is_overdue(now_ns)
 
     async def _try_update_node_health(self, health: NodeHealth) -> bool:
         """Sets the node's conditions to Unknown if its grace period has expired. Returns False if all retries fail."""
@@ -168,7 +182,7 @@ class NodeLifecycleController(Controller):
                 return True
             try:
                 with self.decide(health.node, rules.MARK_UNKNOWN(grace_seconds=health.grace_seconds)):
-                    await self._update_status(health, node)
+                    health.observe_own_write(await self.client.update_status(NODES, node))
             except (ApiError, TransportError):
                 await asyncio.sleep(UPDATE_RETRY_SECONDS)
                 await self._reload_node(health)
@@ -176,30 +190,32 @@ class NodeLifecycleController(Controller):
                 return True
         return False
 
-    async def _update_status(self, health: NodeHealth, node: Object) -> None:
-        written = await self.client.update_status(NODES, node)
-        probe_ns = health.probe_ns
-        health.observe_node(written, self.sim.loop.now_ns)
-        health.probe_ns = probe_ns  # The controller's own write is not a heartbeat.
-
     async def _reload_node(self, health: NodeHealth) -> None:
         try:
             health.observe_node(await self.client.get(NODES, health.node.name), self.sim.loop.now_ns)
         except (ApiError, TransportError):
             return
 
-    async def _process_taint_based_eviction(self, health: NodeHealth) -> None:
-        """Queues a node that is not ready for its NoExecute taint, or removes that taint from a ready node."""
+    async def _process_taint_based_eviction(self, health: NodeHealth) -> bool:
+        """Queues an unready node for its NoExecute taint, or removes it from a ready one. False if a write failed."""
         if health.ready == "True":
-            await self._tainter.mark_node_as_reachable(health.node, health.zone, rules.NODE_RECOVERED())
-        elif health.heartbeat is not None:  # A node that never reported a Ready condition has no Pods to evict.
+            return await self._mark_node_as_reachable(health, rules.NODE_RECOVERED())
+        if health.heartbeat is None:
+            return True  # The node is still in its startup grace period.
+        try:
             await self._tainter.mark_node_for_tainting(health.node, health.zone, health.ready)
+        except (ApiError, TransportError) as error:
+            self._log_failure(health.node.name, error)
+            return False
+        return True
 
-    async def _mark_node_as_reachable(self, health: NodeHealth, reason: Decision) -> None:
+    async def _mark_node_as_reachable(self, health: NodeHealth, reason: Decision) -> bool:
         try:
             await self._tainter.mark_node_as_reachable(health.node, health.zone, reason)
         except (ApiError, TransportError) as error:
             self._log_failure(health.node.name, error)
+            return False
+        return True
 
     def _log_failure(self, name: str, error: Exception) -> None:
         self.sim.trace.emit("reconcile_failed", controller=self.name, key=name, error=str(error))
@@ -253,7 +269,7 @@ class NodeLifecycleController(Controller):
         if health is not None:
             health.is_settled = False
         plan = plan_no_schedule_taints(node.view(Node))
-        if plan.add or plan.remove:
+        if plan.add or plan.remove or plan_beta_labels(node.metadata.labels):
             self.enqueue(node)
 
     def _pod_added(self, pod: Stored) -> None:
@@ -266,6 +282,11 @@ class NodeLifecycleController(Controller):
 
     def _pod_bound(self, pod: Stored, name: str) -> None:
         self._reporter.pod_bound(pod, name)
-        health = self._health.get(name)
-        if health is not None and health.heartbeat is not None and health.ready != "True":
+        if self._is_node_not_ready(name):
             self.enqueue(pod)
+
+
+def plan_beta_labels(labels: Mapping[str, str]) -> dict[str, str]:
+    """Returns the beta labels that are missing or differ from their stable counterparts."""
+    desired = {beta: labels[stable] for stable, beta in BETA_LABELS.items() if stable in labels}
+    return {name: value for name, value in desired.items() if labels.get(name) != value}

@@ -48,7 +48,7 @@ class NodeHealth:
         self.node = node
         self.lease: Stored | None = None
         self.lease_key = f"kube-node-lease/{node.name}"
-        self.renew_time = ""  # The Lease's renewTime.
+        self.renew_time: str | None = None  # The latest renewTime of the Lease since the last status heartbeat.
         self.heartbeat: str | None = None  # The Ready condition's lastHeartbeatTime, or None without that condition.
         self.ready = ""  # The Ready condition's status: "True", "False" or "Unknown".
         self.probe_ns = probe_ns  # When the last heartbeat was observed, by the controller's clock.
@@ -91,7 +91,7 @@ class NodeHealth:
             return
         # Read the raw dict: building a view for every heartbeat would be slow.
         renew_time: str = lease.object["spec"].get("renewTime") or ""
-        if self.renew_time == "" or is_later(renew_time, self.renew_time):
+        if self.renew_time is None or is_later(renew_time, self.renew_time):
             self.renew_time = renew_time
             self.probe_ns = now_ns
 
@@ -109,9 +109,16 @@ class NodeHealth:
             return
         if ready.last_heartbeat_time != self.heartbeat:
             self.probe_ns = now_ns
+            self.renew_time = None  # The node's clock may have been set back.
         self.ready = ready.status
         self.heartbeat = ready.last_heartbeat_time
         self.grace_period_ns = MONITOR_GRACE_PERIOD_NS
+
+    def observe_own_write(self, node: Stored) -> None:
+        """Records the status that the controller has written, which is not a heartbeat."""
+        renew_time = self.renew_time
+        self.observe_node(node, self.probe_ns)
+        self.renew_time = renew_time
 
 
 def new_node_health(node: Stored, now_ns: int, unix_offset_ns: int) -> NodeHealth:
@@ -161,4 +168,4 @@ def is_later(a: str, b: str) -> bool:
     """Whether timestamp `a` is after `b`. Timestamps in the same format are compared as strings, which is faster."""
     if len(a) == len(b):
         return a > b
-    return bool(a) and parse_timestamp_ns(a) > parse_timestamp_ns(b)
+    return bool(a) and (not b or parse_timestamp_ns(a) > parse_timestamp_ns(b))

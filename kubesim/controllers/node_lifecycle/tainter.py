@@ -106,9 +106,10 @@ class NoExecuteTainter:
                 self._has_work.clear()
 
     async def _taint_node(self, name: str) -> bool:
-        node = newest_version(self._nodes.get(name), self._queued_nodes[name])
+        queued = self._queued_nodes.get(name)
+        node = newest_version(self._nodes.get(name), queued) if queued else None
         if node is None:
-            return True
+            return True  # The node was deleted, or it recovered after it had moved to another zone.
         ready = next((c.status for c in node.view(Node).status.conditions if c.type == "Ready"), "")
         plan = TAINTS_BY_READY.get(ready)
         if plan is None:

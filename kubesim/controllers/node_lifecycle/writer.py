@@ -1,4 +1,4 @@
-"""The API requests of the node lifecycle controller that change taints and mark Pods as not ready.
+"""The API requests of the node lifecycle controller that change taints and labels, and mark Pods as not ready.
 
 Upstream: SwapNodeControllerTaint and MarkPodsNotReady in pkg/controller/util/node, and AddOrUpdateTaintOnNode in
 pkg/controller.
@@ -6,27 +6,26 @@ pkg/controller.
 
 from __future__ import annotations
 
-import asyncio
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 
-from kubesim.api.errors import ApiError, ConflictError, NotFoundError, TransportError
+from kubesim.api.errors import ApiError, NotFoundError, TransportError
 from kubesim.api.resources import NODES, PODS
 from kubesim.api.stored import Object, Stored
 from kubesim.api.views import Pod
 from kubesim.client.client import Client
 from kubesim.client.events import EventRecorder
+from kubesim.client.retry import retry_on_conflict
 from kubesim.controllers.node_lifecycle import rules
 from kubesim.controllers.pod_conditions import with_pod_condition
 from kubesim.controllers.pods import get_pod_ready_condition, node_name
 from kubesim.controllers.taints import TaintKey, with_taint, without_taint
 from kubesim.sim import Decision, DecisionScope, Simulation
 
-TAINT_TRIES_MAX = 5
-TAINT_RETRY_SECONDS = 0.1
+TAINT_BACKOFF = (0.1, 0.1, 0.1, 0.1)
 
 
 class NodeWriter:
-    """Writes taints, Pod conditions and Events."""
+    """Writes taints, labels, Pod conditions and Events."""
 
     def __init__(self, client: Client, recorder: EventRecorder, sim: Simulation) -> None:
         self._client = client
@@ -50,16 +49,24 @@ class NodeWriter:
         if remove:
             await self._change_taints(name, lambda taints: _apply_each(without_taint, taints, remove))
 
+    async def set_labels(self, name: str, labels: Mapping[str, str]) -> None:
+        """Adds labels to a node, or changes their values."""
+        await self._client.patch(NODES, name, {"metadata": {"labels": labels}})
+
     async def mark_pods_not_ready(self, pods: Iterable[Stored]) -> bool:
         """Sets Ready=False on the Pods, which removes them from Service endpoints. Returns False if a write failed."""
         is_complete = True
         for pod in pods:
+            current = get_pod_ready_condition(pod.view(Pod))
+            if current is None or current.status == "False":
+                continue
             try:
                 await self._mark_not_ready(pod)
             except NotFoundError:
                 continue  # The Pod was deleted in the meantime.
             except (ApiError, TransportError):
                 is_complete = False
+            self._recorder.event(pod, "Warning", "NodeNotReady", "Node is not ready")
         return is_complete
 
     def record_node_event(self, node: Stored, reason: str, message: str) -> None:
@@ -68,34 +75,23 @@ class NodeWriter:
         self._recorder.event(reference, "Normal", reason, message)
 
     async def _mark_not_ready(self, pod: Stored) -> None:
-        if (current := get_pod_ready_condition(pod.view(Pod))) is None or current.status == "False":
-            return
-        ready = next(condition for condition in pod.object["status"]["conditions"] if condition["type"] == current.type)
+        ready = next(condition for condition in pod.object["status"]["conditions"] if condition["type"] == "Ready")
         changed = with_pod_condition(pod.object, ready | {"status": "False"}, self._clock.timestamp())
         with self.decide(pod, rules.MARK_POD_NOT_READY(node=node_name(pod))):
             await self._client.update_status(PODS, changed)
-        self._recorder.event(pod, "Warning", "NodeNotReady", "Node is not ready")
 
     async def _change_taints(self, name: str, change: Callable[[list[Object]], list[Object]]) -> None:
         """Applies `change` to the node's current taints, and retries after a conflict."""
-        for tries_left in reversed(range(TAINT_TRIES_MAX)):
+
+        async def attempt() -> None:
             node = await self._client.get(NODES, name)
             before: list[Object] = node.object["spec"].get("taints") or []
             after = change(before)
-            if after == before:
-                return
-            patch = {
-                "metadata": {"resourceVersion": node.metadata.resource_version},
-                "spec": {"taints": after or None},
-            }
-            try:
-                await self._client.patch(NODES, name, patch)
-            except ConflictError:
-                if not tries_left:
-                    raise
-                await asyncio.sleep(TAINT_RETRY_SECONDS)
-            else:
-                return
+            if after != before:
+                metadata = {"resourceVersion": node.metadata.resource_version}
+                await self._client.patch(NODES, name, {"metadata": metadata, "spec": {"taints": after or None}})
+
+        await retry_on_conflict(TAINT_BACKOFF, attempt)
 
 
 def _apply_each(

@@ -30,8 +30,9 @@ LARGE_CLUSTER_NODES = 50
 UNHEALTHY_SHARE = 0.55
 NOT_READY_NODES_MIN = 2  # Up to this many not-ready nodes never cause a partial disruption.
 
-REGION_LABELS = ("topology.kubernetes.io/region", "failure-domain.beta.kubernetes.io/region")
-ZONE_LABELS = ("topology.kubernetes.io/zone", "failure-domain.beta.kubernetes.io/zone")
+# If a node has both labels, the deprecated one decides.
+REGION_LABELS = ("failure-domain.beta.kubernetes.io/region", "topology.kubernetes.io/region")
+ZONE_LABELS = ("failure-domain.beta.kubernetes.io/zone", "topology.kubernetes.io/zone")
 EXCLUDED_LABEL = "node.kubernetes.io/exclude-disruption"
 
 
