@@ -113,6 +113,8 @@ class Provisioner(Controller):
             "volumeMode": spec.get("volumeMode", "Filesystem"),
             **self._kind.source(claim),
         }
+        if spec.get("volumeAttributesClassName"):
+            made["volumeAttributesClassName"] = spec["volumeAttributesClassName"]
         if class_.get("mountOptions"):
             made["mountOptions"] = class_["mountOptions"]
         return {"apiVersion": "v1", "kind": "PersistentVolume", "metadata": described, "spec": made}

@@ -1,7 +1,7 @@
 """Matches PersistentVolumes to claims, for the volume controller and for the scheduler's delayed binding.
 
-The best match is the smallest volume that is large enough and has the claim's class, volume mode, access modes and
-selected labels. If a volume is pre-bound to the claim, no other is considered.
+The best match is the smallest volume that is large enough and has the claim's classes, volume mode, access modes and
+selected labels. If a volume is pre-bound to the claim, no other is considered, and its storage class does not matter.
 
 Upstream: pkg/controller/volume/persistentvolume/index.go and volume.FindMatchingVolume in component-helpers.
 """
@@ -49,17 +49,27 @@ def is_for(volume: Object, claim: Object) -> bool:
     return reference.get("uid", "") in ("", metadata["uid"])
 
 
-def mismatch(volume: Object, claim: Object) -> str:
+def mismatch(volume: Object, claim: Object, *, ignores_class: bool = False) -> str:
     """Why the volume that a claim names does not satisfy it; "" if it does."""
+    if "deletionTimestamp" in volume["metadata"]:
+        return f'the volume is marked for deletion "{volume["metadata"]["name"]}"'
     if size(volume["spec"].get("capacity")) < wanted_size(claim):
         return "requested PV is too small"
-    if class_of(volume) != class_of(claim):
+    if class_of(volume) != class_of(claim) and not ignores_class:
         return "storageClassName does not match"
-    if volume["spec"].get("volumeMode", "Filesystem") != claim["spec"].get("volumeMode", "Filesystem"):
+    if volume["spec"].get("volumeAttributesClassName", "") != claim["spec"].get("volumeAttributesClassName", ""):
+        return "volumeAttributesClassName does not match"
+    if volume_mode(volume) != volume_mode(claim):
         return "incompatible volumeMode"
     if not set(claim["spec"].get("accessModes") or ()) <= set(volume["spec"].get("accessModes") or ()):
         return "incompatible accessMode"
     return ""
+
+
+def volume_mode(obj: Object) -> str:
+    """The volumeMode of a claim or a volume."""
+    mode: str = obj["spec"].get("volumeMode", "Filesystem")
+    return mode
 
 
 def matches(claim: Object, volumes: Iterable[Stored], *, only_named: bool = False) -> list[Stored]:
@@ -68,10 +78,8 @@ def matches(claim: Object, volumes: Iterable[Stored], *, only_named: bool = Fals
     free = []
     for stored in volumes:
         volume = stored.object
-        if "deletionTimestamp" in volume["metadata"]:
-            continue
         if volume["spec"].get("claimRef"):
-            if is_for(volume, claim) and not mismatch(volume, claim):
+            if is_for(volume, claim) and not mismatch(volume, claim, ignores_class=True):
                 return [stored]
         elif not only_named and (volume.get("status") or {}).get("phase") == "Available":
             is_selected = selector is None or label_selector(selector).matches(volume["metadata"].get("labels"))

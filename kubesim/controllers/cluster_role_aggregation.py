@@ -12,6 +12,7 @@ from kubesim.api.resources import CLUSTER_ROLES
 from kubesim.api.selectors import label_selector
 from kubesim.api.stored import Object, Stored
 from kubesim.api.views import ClusterRole, LabelSelector
+from kubesim.api.wire import APPLY_PATCH, Options
 from kubesim.controllers.controller import Controller, ControllerContext
 from kubesim.sim import Effect, Rule
 
@@ -37,7 +38,15 @@ class ClusterRoleAggregationController(Controller):
         rules = self._aggregate_rules(role)
         if rules != (role.object.get("rules") or []):
             with self.decide(role, AGGREGATE(rules=len(rules))):
-                await self.client.update(CLUSTER_ROLES, {**role.object, "rules": rules})
+                await self._apply_cluster_roles(role.name, rules)
+
+    async def _apply_cluster_roles(self, name: str, rules: list[Object]) -> None:
+        """Writes the rules with server-side apply, which makes this controller their field manager."""
+        applied: Object = {"apiVersion": CLUSTER_ROLES.api_version, "kind": self.kind, "metadata": {"name": name}}
+        if rules:
+            applied["rules"] = rules
+        options = Options(field_manager=self.name, force=True)
+        await self.client.patch(CLUSTER_ROLES, name, applied, patch_type=APPLY_PATCH, options=options)
 
     def _aggregate_rules(self, role: Stored) -> list[Object]:
         rules: list[Object] = []

@@ -3,6 +3,8 @@
 It first waits 5 s, so that every API server's cache shows the namespace as terminating and rejects new objects. It
 deletes the Pods first, because they may need other objects while they shut down. Once they are gone, it deletes all
 other resources. The Namespace's conditions report what remains because of finalizers or grace periods.
+
+Left out: deleting the objects of extension API servers.
 Upstream: pkg/controller/namespace.
 """
 
@@ -10,11 +12,12 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 
-from kubesim.api.errors import ApiError, ConflictError, NotFoundError
+from kubesim.api.errors import ApiError, NotFoundError
 from kubesim.api.meta import field, with_fields
 from kubesim.api.resources import API_SERVICES, NAMESPACES, PODS, RESOURCES, Resource
 from kubesim.api.stored import Object, Stored
 from kubesim.api.views import APIService, Namespace, Pod
+from kubesim.client.retry import DEFAULT_RETRY, retry_on_conflict
 from kubesim.controllers.blockers import blocker_names
 from kubesim.controllers.controller import Controller, ControllerContext, RetryLaterError
 from kubesim.controllers.custom_kinds import CustomKinds
@@ -25,7 +28,6 @@ from kubesim.sim import Decision, Effect, Rule
 SETTLE_SECONDS = 5.0
 FINALIZER = "kubernetes"
 FINALIZER_ESTIMATE_SECONDS = 15  # The assumed time until another controller removes its finalizer.
-CONFLICTS_MAX = 5
 BACKGROUND: Object = {"kind": "DeleteOptions", "apiVersion": "v1", "propagationPolicy": "Background"}
 Change = Callable[[Stored], Object]
 
@@ -36,7 +38,7 @@ class NamespaceController(Controller):
     name = "namespace-controller"
     kind = "Namespace"
     workers = 10
-    retry_seconds = (5.0, 60.0)
+    retry_seconds = (0.005, 60.0)
 
     def __init__(self, context: ControllerContext) -> None:
         super().__init__(context)
@@ -82,7 +84,7 @@ class NamespaceController(Controller):
         remaining.undiscovered += stale_versions((await self.client.list(API_SERVICES)).items)
         grace_seconds = await self._estimate_graceful_termination(namespace)
         wait_seconds = await self._delete_all_content_for_resource(PODS, name, remaining, grace_seconds)
-        if wait_seconds or remaining.errors:
+        if remaining.objects:
             remaining.resources.clear()  # Upstream does not report remaining content while it waits for the Pods.
             remaining.finalizers.clear()
             return wait_seconds
@@ -98,6 +100,8 @@ class NamespaceController(Controller):
         try:
             await self.client.delete_collection(resource, namespace, body=BACKGROUND)
             items = (await self.client.list(resource, namespace)).items
+        except NotFoundError:
+            return 0  # The CustomResourceDefinition has just been deleted.
         except ApiError as error:
             remaining.errors.append(str(error))
             return grace_seconds
@@ -126,17 +130,15 @@ class NamespaceController(Controller):
 
     async def _update_namespace(self, name: str, change: Change, subresource: str) -> Stored:
         """Applies `change` to the current Namespace and updates it if it differs. Retries after a conflict."""
-        for tries_left in reversed(range(CONFLICTS_MAX)):
+
+        async def attempt() -> Stored:
             before = await self.client.get(NAMESPACES, name)
             after = change(before)
             if after is before.object:
                 return before
-            try:
-                return await self.client.update(NAMESPACES, after, subresource=subresource)
-            except ConflictError:
-                if not tries_left:
-                    raise
-        raise AssertionError("the last try returns or raises")
+            return await self.client.update(NAMESPACES, after, subresource=subresource)
+
+        return await retry_on_conflict(DEFAULT_RETRY, attempt)
 
     def _enqueue_namespace(self, namespace: Stored) -> None:
         if namespace.metadata.deletion_timestamp:
@@ -188,7 +190,7 @@ def with_terminating_phase(namespace: Stored) -> Object:
 
 def without_finalizer(namespace: Stored) -> Object:
     """Returns the Namespace without this controller's finalizer. The API server removes it once none is left."""
-    finalizers = [name for name in namespace.view(Namespace).spec.finalizers if name != FINALIZER]
+    finalizers = sorted(set(namespace.view(Namespace).spec.finalizers) - {FINALIZER})
     return with_fields(namespace.object, {"finalizers": finalizers}, "spec")
 
 

@@ -4,7 +4,7 @@ It runs with `--allocate-node-cidrs`, which kubeadm and minikube set. The first 
 node, so node-1 gets 10.244.1.0/24. The CIDR of a deleted node is reused. If the /16 is exhausted, allocation continues
 with the addresses after it.
 
-Left out: IPv6 and other mask sizes.
+Left out: IPv6 and other mask sizes. Upstream reuses a released CIDR only after it has reached the end of the range.
 Upstream: pkg/controller/nodeipam/ipam/range_allocator.go.
 """
 

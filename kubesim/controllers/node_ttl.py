@@ -1,7 +1,7 @@
 """The TTL controller: tells kubelets how long they may cache Secrets and ConfigMaps, depending on the cluster size.
 
 It sets the annotation `node.alpha.kubernetes.io/ttl` on each node. The size ranges overlap, so that the annotation does
-not flap when the cluster size hovers around a boundary.
+not flap when the cluster size hovers around a boundary. An existing node gets a new value with its next update.
 Upstream: pkg/controller/ttl.
 """
 
@@ -63,21 +63,16 @@ class TTLController(Controller):
     def _add_node(self, node: Stored) -> None:
         self._node_count += 1
         if self._node_count > TTL_BOUNDARIES[self._step].size_max:
-            self._set_step(self._step + 1)
+            self._step += 1
         self.enqueue(node)
 
     def _delete_node(self, _node: Stored) -> None:
         self._node_count -= 1
         if self._node_count < TTL_BOUNDARIES[self._step].size_min:
-            self._set_step(self._step - 1)
+            self._step -= 1
 
     def _update_node(self, _old: Stored, node: Stored) -> None:
         if ttl_of(node) != str(TTL_BOUNDARIES[self._step].seconds):
-            self.enqueue(node)
-
-    def _set_step(self, step: int) -> None:
-        self._step = step
-        for node in self._nodes.list():
             self.enqueue(node)
 
 

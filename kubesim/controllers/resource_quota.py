@@ -111,10 +111,12 @@ class ResourceQuotaController(Controller):
         informer.add_handler(on_add=added, on_update=updated if can_change else None, on_delete=deleted)
 
     def _may_release_quota(self, resource: Resource, old: Object, new: Object) -> bool:
-        """Whether an update can decrease the usage: a Pod has terminated, or a Service's or PVC's spec has changed."""
+        """Whether an update can decrease the usage, for example because a Pod has terminated or was resized."""
         if resource == PODS:
             now = self.sim.clock.unix_seconds()
-            return is_charged(old, now) and not is_charged(new, now)
+            return quota_fields(old) != quota_fields(new) or (is_charged(old, now) and not is_charged(new, now))
+        if resource == PERSISTENT_VOLUME_CLAIMS and old.get("status") != new.get("status"):
+            return True  # The allocated size and the attributes classes count too.
         return bool(old.get("spec") != new.get("spec"))
 
     def _replenish_quota(self, evaluator: Evaluator, namespace: str, delay_seconds: float = 0.0) -> None:
@@ -143,6 +145,13 @@ class ResourceQuotaController(Controller):
             with because("timer resourcequota-controller/resync"):
                 for quota in self._quotas.list():
                     self.enqueue(quota)
+
+
+def quota_fields(pod: Object) -> list[object]:
+    """Returns what changes when a Pod is resized, or when a deadline moves it into the scope Terminating."""
+    status = pod.get("status") or {}
+    containers = (*status.get("initContainerStatuses", ()), *status.get("containerStatuses", ()))
+    return ["activeDeadlineSeconds" in pod["spec"], *(each.get("resources") for each in containers)]
 
 
 def decide_usage(status: Object) -> Decision:

@@ -20,6 +20,7 @@ class CertificateSigningRequestCondition(View, frozen=True):
     """Approved, Denied or Failed."""
 
     type: str = ""
+    last_update_time: str = ""
     message: str = ""
 
 

@@ -52,7 +52,7 @@ class RootCACertificatePublisher(Controller):
                 await self._create(key)
             return
         desired = with_certificate(existing.object, self.trust.authority)
-        if desired != existing.object:
+        if existing.object.get("data") != desired["data"] or not existing.metadata.annotations.get(DESCRIPTION):
             with self.decide(existing, RESTORE()):
                 await self.client.update(CONFIG_MAPS, desired)
 

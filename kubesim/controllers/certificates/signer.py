@@ -3,7 +3,7 @@
 It handles the signers kube-apiserver-client, kube-apiserver-client-kubelet, kubelet-serving and legacy-unknown, and
 ignores CSRs for other signers. Only a served cluster has a CA key to sign with.
 
-Left out: automatic approval of kubelet CSRs.
+Left out: automatic approval of kubelet CSRs, and deleting a CSR early because its certificate has expired.
 Upstream: pkg/controller/certificates/{signer,cleaner}.
 """
 
@@ -17,19 +17,10 @@ from kubesim.api.meta import with_fields
 from kubesim.api.resources import CERTIFICATE_SIGNING_REQUESTS as REQUESTS
 from kubesim.api.stored import Stored
 from kubesim.api.views import CertificateSigningRequest
+from kubesim.controllers.certificates.validation import SIGNERS, parse_subject, validate_request
 from kubesim.controllers.controller import Controller, ControllerContext
-from kubesim.sim import Decision, Effect, Rule, Tasks
+from kubesim.sim import Decision, Effect, Rule, Tasks, parse_timestamp
 
-PREFIX = "kubernetes.io/"
-CLIENT_USAGES = ("key encipherment", "digital signature", "client auth")
-SERVER_USAGES = ("key encipherment", "digital signature", "server auth")
-# Signer name → the allowed key usages (None allows all), and the required one.
-SIGNERS: dict[str, tuple[tuple[str, ...] | None, str]] = {
-    f"{PREFIX}kube-apiserver-client": (CLIENT_USAGES, "client auth"),
-    f"{PREFIX}kube-apiserver-client-kubelet": (CLIENT_USAGES, "client auth"),
-    f"{PREFIX}kubelet-serving": (SERVER_USAGES, "server auth"),
-    f"{PREFIX}legacy-unknown": (None, ""),
-}
 SIGNING_DURATION_SECONDS = 365 * 24 * 3600  # --cluster-signing-duration; also the maximum.
 DURATION_SECONDS_MIN = 600
 CLEAN_SECONDS = 3600.0
@@ -43,6 +34,7 @@ class CertificateSigningController(Controller):
     name = "certificatesigningrequest-signing-controller"
     kind = "CertificateSigningRequest"
     service_account = "certificate-controller"
+    retry_seconds = (0.2, 1000.0)
 
     def __init__(self, context: ControllerContext) -> None:
         super().__init__(context)
@@ -62,11 +54,11 @@ class CertificateSigningController(Controller):
             self.decide(stored, NO_SIGNING_KEY())
             return
         spec = stored.view(CertificateSigningRequest).spec
-        allowed, required = SIGNERS[spec.signer_name]
+        request = b64decode(spec.request)
         try:
-            if allowed is not None and (required not in spec.usages or not set(spec.usages) <= set(allowed)):
-                raise ValueError(f"usages did not match {sorted(allowed)}")
-            text = sign(b64decode(spec.request).decode(), duration_seconds(spec.expiration_seconds), spec.usages)
+            if problem := validate_request(spec.signer_name, parse_subject(request), spec.usages):
+                raise ValueError(problem)
+            text = sign(request.decode(), duration_seconds(spec.expiration_seconds), spec.usages)
         except ValueError as error:
             with self.decide(stored, FAILED(error=str(error))):
                 await self._mark_failed(stored, str(error))
@@ -98,16 +90,25 @@ class CertificateSigningController(Controller):
         while True:
             await asyncio.sleep(CLEAN_SECONDS)
             for stored in self._requests.list():
-                if self._is_expired(stored.view(CertificateSigningRequest)):
+                if is_past_deadline(stored.view(CertificateSigningRequest), self.sim.clock.unix_seconds()):
                     try:
                         with self.decide(stored, EXPIRED()):
                             await self.client.delete(REQUESTS, stored.name)
                     except (ApiError, TransportError) as error:
                         self._handle_error(stored.key, error)
 
-    def _is_expired(self, request: CertificateSigningRequest) -> bool:
-        age = self.sim.clock.since(request.metadata.creation_timestamp)
-        return age > (DECIDED_SECONDS if request.status.conditions else PENDING_SECONDS)
+
+def is_past_deadline(request: CertificateSigningRequest, now: float) -> bool:
+    """Whether a CSR is due for deletion: an hour after it was settled, or after a day of waiting."""
+    if not request.status.conditions:
+        return now - parse_timestamp(request.metadata.creation_timestamp) > PENDING_SECONDS
+    approved_seconds = DECIDED_SECONDS if request.status.certificate else PENDING_SECONDS
+    limits = {"Approved": approved_seconds, "Denied": DECIDED_SECONDS, "Failed": DECIDED_SECONDS}
+    return any(
+        now - parse_timestamp(condition.last_update_time) > limits[condition.type]
+        for condition in request.status.conditions
+        if condition.type in limits and condition.last_update_time
+    )
 
 
 def duration_seconds(requested: int | None) -> int:
@@ -182,6 +183,6 @@ EXPIRED = Rule(
     "csr.expired",
     Effect.ACTS,
     brief="old request: delete",
-    text="The CSR cleaner deleted CertificateSigningRequest {name}, because it was older than 1 hour and decided, "
-    "or older than 24 hours.",
+    text="The CSR cleaner deleted CertificateSigningRequest {name}, because it had been issued, denied or failed for "
+    "1 hour, or had been waiting for 24 hours.",
 )

@@ -8,7 +8,7 @@ The controller and the kubelet communicate through the node's status. The contro
 ready node.
 
 Left out: the 100 ms reconciler loop (this controller reacts to events), in-tree volume plugins, and the backoff of
-individual operations.
+individual operations. A volume whose driver has no CSIDriver object is not attached.
 Upstream: pkg/controller/volume/attachdetach.
 """
 
@@ -24,7 +24,7 @@ from kubesim.api.resources import CSI_DRIVERS, NODES, PERSISTENT_VOLUME_CLAIMS, 
 from kubesim.api.stored import Stored
 from kubesim.api.views import CSIDriver, Node, PersistentVolume, PersistentVolumeClaim, Pod, VolumeAttachment
 from kubesim.controllers.controller import Controller, ControllerContext
-from kubesim.controllers.pods import is_pod_terminal, node_name
+from kubesim.controllers.pods import node_name
 from kubesim.controllers.volume.attach_detach_plan import (
     MULTI_ATTACH,
     NAME_PREFIX,
@@ -35,7 +35,7 @@ from kubesim.controllers.volume.attach_detach_plan import (
     plan_volume,
     unique_name,
 )
-from kubesim.controllers.volume.protection_controllers import CLAIM_INDEX, claims_of, pods_by_claim
+from kubesim.controllers.volume.protection_controllers import CLAIM_INDEX, claims_of, is_pod_terminated, pods_by_claim
 from kubesim.sim import Decision, DecisionScope, Effect, subject_name
 
 VOLUME_INDEX = "spec.source.persistentVolumeName"
@@ -60,13 +60,14 @@ class AttachDetachController(Controller):
         self._attachments = self.informers.of(VOLUME_ATTACHMENTS)
         # Volume → node → the time since which no Pod on that node has needed it.
         self._detach_requested_at: dict[str, dict[str, float]] = {}
-        self._multi_attach_reported: dict[
-            tuple[str, str], None
-        ] = {}  # (volume, node) pairs whose Multi-Attach error has been reported.
+        # (volume, node) pairs whose Multi-Attach error has been reported.
+        self._multi_attach_reported: dict[tuple[str, str], None] = {}
         # (volume, node) pairs whose successful attach has been reported.
         self._attach_reported: dict[tuple[str, str], None] = {}
         # Volume → the objects that wait for it, each with the decision that ends the wait.
         self._waiting: dict[str, list[tuple[Stored, Decision]]] = {}
+        # What remains known of deleted nodes: the volumes that they never unmounted.
+        self._deleted_nodes: dict[str, Stored] = {}
         self._attachments.add_index(VOLUME_INDEX, lambda one: (volume_of(one),))
         self._attachments.add_index(ATTACHMENT_NODE_INDEX, lambda one: (node_of(one),))
         self._pods.add_handler(on_add=self._pod_changed, on_update=self._pod_updated, on_delete=self._pod_changed)
@@ -76,7 +77,7 @@ class AttachDetachController(Controller):
         self._attachments.add_handler(
             on_add=self._attachment_changed, on_update=self._attachment_updated, on_delete=self._attachment_changed
         )
-        self._nodes.add_handler(on_update=self._node_updated, on_delete=self._enqueue_volumes_of_node)
+        self._nodes.add_handler(on_update=self._node_updated, on_delete=self._node_deleted)
 
     # -- one sync -------------------------------------------------------------------------------------
 
@@ -95,7 +96,7 @@ class AttachDetachController(Controller):
         now = self.sim.clock.now()
         since = self._detach_requested_at.get(key, {})
         unneeded = {name: now - since.get(name, now) for name in sorted(attached_nodes)}
-        nodes = {name: self._nodes.get(name) for name in sorted(attached_nodes)}
+        nodes = {name: self._nodes.get(name) or self._deleted_nodes.get(name) for name in sorted(attached_nodes)}
         plan = plan_volume(volume, desired, attachments, nodes, unneeded)
         scopes = self._record_decisions(volume, plan.decisions, desired)
         for attachment in plan.detach:
@@ -156,7 +157,7 @@ class AttachDetachController(Controller):
         if claim is None or claim.view(PersistentVolumeClaim).spec.volume_name != volume.name:
             return desired
         for pod in sorted(self._pods.by_index(CLAIM_INDEX, key), key=lambda one: one.name):
-            if node_name(pod) and not is_pod_terminal(pod.view(Pod)):
+            if node_name(pod) and not is_pod_terminated(pod.view(Pod)):
                 desired.setdefault(node_name(pod), []).append(pod)
         return desired
 
@@ -256,7 +257,7 @@ class AttachDetachController(Controller):
         after = pod.view(Pod)
         if not after.spec.volumes:
             return
-        if not before.spec.node_name or is_pod_terminal(before) != is_pod_terminal(after):
+        if not before.spec.node_name or is_pod_terminated(before) != is_pod_terminated(after):
             self._pod_changed(pod)
 
     def _claim_changed(self, claim: Stored) -> None:
@@ -292,6 +293,13 @@ class AttachDetachController(Controller):
             or before.spec.taints != after.spec.taints
         ):
             self._enqueue_volumes_of_node(node)
+
+    def _node_deleted(self, node: Stored) -> None:
+        self._deleted_nodes.pop(node.name, None)
+        if in_use := node.view(Node).status.volumes_in_use:
+            remains = {"metadata": {"name": node.name}, "status": {"volumesInUse": list(in_use)}}
+            self._deleted_nodes[node.name] = Stored(node.revision, remains)
+        self._enqueue_volumes_of_node(node)
 
     def _enqueue_volumes_of_node(self, node: Stored) -> None:
         for attachment in self._attachments.by_index(ATTACHMENT_NODE_INDEX, node.name):

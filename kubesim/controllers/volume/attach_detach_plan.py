@@ -116,8 +116,8 @@ def decide_attachment(volume: Stored, attachment: Stored) -> Decision:
 def decide_detach(volume: Stored, name: str, node: Stored | None, unneeded_seconds: float) -> Decision:
     """Decides whether a volume that no Pod on the node `name` needs can be detached now.
 
-    A ready node has to unmount the volume first. On a node that is not ready, the volume is force-detached after six
-    minutes. There is no wait if the node is deleted or has the out-of-service taint.
+    A ready node has to unmount the volume first. On a node that is not ready or was deleted, the volume is
+    force-detached after six minutes. There is no wait if the node has the out-of-service taint.
     """
     if node is None or unique_name(volume) not in node.view(Node).status.volumes_in_use:
         return DETACH(volume=volume.name, node=name)
@@ -204,7 +204,7 @@ UNMOUNT_TIMEOUT = Rule(
     text="Volume {volume} stays attached to Node {node}, which is not ready and has not confirmed the unmount. The "
     "attach/detach controller forces the detach in {wait}.",
     remedy="If Node {node} is certainly powered off, the taint node.kubernetes.io/out-of-service detaches the volume "
-    "at once.",
+    "at once. Deleting the Node does not shorten the wait.",
 )
 DETACH = Rule(
     "attach-detach.detach",

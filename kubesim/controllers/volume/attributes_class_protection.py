@@ -2,8 +2,6 @@
 
 An admission plugin adds the finalizer. A PVC uses the class in its spec, the current class of its volume, and the class
 that its volume is being modified to. A PV uses the class in its spec.
-
-Left out: adding the finalizer to classes that were created without it.
 Upstream: pkg/controller/volume/vacprotection.
 """
 
@@ -14,7 +12,7 @@ from kubesim.api.stored import Stored
 from kubesim.api.views import PersistentVolume, PersistentVolumeClaim
 from kubesim.controllers.blockers import blocker_names
 from kubesim.controllers.controller import Controller, ControllerContext
-from kubesim.controllers.volume.protection_controllers import is_deletion_candidate, remove_finalizer
+from kubesim.controllers.volume.protection_controllers import add_finalizer, needs_sync, remove_finalizer
 from kubesim.sim import Effect, Rule
 
 CLASS_FINALIZER = "kubernetes.io/vac-protection"
@@ -22,7 +20,7 @@ CLASS_INDEX = "attributes class"
 
 
 class AttributesClassProtectionController(Controller):
-    """Reconciles VolumeAttributesClasses that are being deleted."""
+    """Reconciles the finalizer of VolumeAttributesClasses."""
 
     name = "volumeattributesclass-protection-controller"
     kind = "VolumeAttributesClass"
@@ -32,7 +30,7 @@ class AttributesClassProtectionController(Controller):
         self._classes = self.informers.of(VOLUME_ATTRIBUTES_CLASSES)
         self._users = (self.informers.of(PERSISTENT_VOLUME_CLAIMS), self.informers.of(PERSISTENT_VOLUMES))
         self._classes.add_handler(
-            on_add=self._enqueue_if_deleting, on_update=lambda _old, new: self._enqueue_if_deleting(new)
+            on_add=self._enqueue_if_needed, on_update=lambda _old, new: self._enqueue_if_needed(new)
         )
         for users, classes_of in zip(self._users, (classes_of_claim, classes_of_volume), strict=True):
             users.add_index(CLASS_INDEX, classes_of)
@@ -43,7 +41,10 @@ class AttributesClassProtectionController(Controller):
     async def reconcile(self, key: str) -> None:
         """Removes the finalizer if the class is not in use."""
         attributes_class = self._classes.get(key)
-        if attributes_class is None or not is_deletion_candidate(attributes_class, CLASS_FINALIZER):
+        if attributes_class is None or not needs_sync(attributes_class, CLASS_FINALIZER):
+            return
+        if not attributes_class.metadata.deletion_timestamp:
+            await add_finalizer(self.client, VOLUME_ATTRIBUTES_CLASSES, attributes_class, CLASS_FINALIZER)
             return
         users = [user for informer in self._users for user in informer.by_index(CLASS_INDEX, key)]
         if users:
@@ -52,14 +53,14 @@ class AttributesClassProtectionController(Controller):
         with self.decide(attributes_class, UNUSED()):
             await remove_finalizer(self.client, VOLUME_ATTRIBUTES_CLASSES, attributes_class, CLASS_FINALIZER)
 
-    def _enqueue_if_deleting(self, attributes_class: Stored) -> None:
-        if is_deletion_candidate(attributes_class, CLASS_FINALIZER):
+    def _enqueue_if_needed(self, attributes_class: Stored) -> None:
+        if needs_sync(attributes_class, CLASS_FINALIZER):
             self.enqueue(attributes_class)
 
     def _user_changed(self) -> None:
         """Enqueues all classes that are being deleted. There are few, and any of them may now be unused."""
         for attributes_class in self._classes.list():
-            self._enqueue_if_deleting(attributes_class)
+            self._enqueue_if_needed(attributes_class)
 
 
 def classes_of_claim(claim: Stored) -> tuple[str, ...]:

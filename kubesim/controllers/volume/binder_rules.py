@@ -32,7 +32,7 @@ def rejection_reason(volume: Stored, claim: Stored) -> str:
         return "is being deleted"
     if reference and not is_for(volume.object, claim.object):
         return describe_claim_ref(volume, claim)
-    if problem := mismatch(volume.object, claim.object):
+    if problem := mismatch(volume.object, claim.object, ignores_class=reference is not None):
         return problem + compare_fields(volume, claim, problem)
     if selector is not None and not label_selector(selector).matches(volume.metadata.labels):
         return "its labels do not match the selector"
@@ -56,7 +56,11 @@ def describe_claim_ref(volume: Stored, claim: Stored) -> str:
 def compare_fields(volume: Stored, claim: Stored, problem: str) -> str:
     """Returns the two values that the message of `mismatch` is about, in brackets."""
     specs = [volume.object["spec"], claim.object["spec"]]
-    if "storageClassName" in problem:
+    if volume.metadata.deletion_timestamp:
+        return ""
+    if "volumeAttributesClassName" in problem:
+        values = [f'"{each.get("volumeAttributesClassName", "")}"' for each in specs]
+    elif "storageClassName" in problem:
         values = [f'"{class_of(each.object)}"' for each in (volume, claim)]
     elif "accessMode" in problem:
         values = [", ".join(each.get("accessModes") or ()) for each in specs]
@@ -96,8 +100,8 @@ BEST_MATCH = Rule(
     Effect.ACTS,
     brief="bind to the smallest matching PV, {volume}",
     text="The PersistentVolume controller bound PVC {name} to PersistentVolume {volume}, because it was the "
-    "smallest available one with the requested class, access modes and size. Matching volumes: {matching}. A PVC "
-    "gets the whole volume, even if it requests less.",
+    "smallest available one with the requested class and size, and with the fewest unneeded access modes. Matching "
+    "volumes: {matching}. A PVC gets the whole volume, even if it requests less.",
     controlled_by="spec.storageClassName, spec.accessModes, spec.resources, spec.volumeMode, spec.selector",
 )
 BIND_RESERVED = Rule(
@@ -268,6 +272,14 @@ RELEASE = Rule(
     brief="PVC {claim} was deleted: Released",
     text="The PersistentVolume controller marked PersistentVolume {name} as Released, because its PVC {claim} had "
     "been deleted.",
+)
+SURPLUS = Rule(
+    "pv.surplus",
+    Effect.ACTS,
+    brief="PVC {claim} is bound to another volume: release",
+    text="The PersistentVolume controller released PersistentVolume {name}, because it was provisioned for PVC "
+    "{claim}, which was bound to another volume.",
+    controlled_by="spec.persistentVolumeReclaimPolicy",
 )
 RETAIN = Rule(
     "pv.retain",

@@ -9,13 +9,14 @@ from __future__ import annotations
 
 from typing import Any
 
-from kubesim.api.errors import AlreadyExistsError, ApiError, TransportError
+from kubesim.api.errors import ApiError, TransportError
 from kubesim.api.meta import owner_reference
-from kubesim.api.resources import PERSISTENT_VOLUME_CLAIMS, PODS
+from kubesim.api.resources import PERSISTENT_VOLUME_CLAIMS
 from kubesim.api.stored import Object, Stored
 from kubesim.api.views import Pod
 from kubesim.controllers.controller import Controller, ControllerContext, RetryLaterError
 from kubesim.controllers.ownership import is_controlled_by
+from kubesim.controllers.volume.protection_controllers import CLAIM_INDEX, pods_by_claim
 from kubesim.sim import Effect, Rule, subject_name
 
 
@@ -28,7 +29,7 @@ class EphemeralVolumeController(Controller):
 
     def __init__(self, context: ControllerContext) -> None:
         super().__init__(context)
-        self._pods = self.informers.of(PODS)
+        self._pods = pods_by_claim(self.informers)
         self._claims = self.informers.of(PERSISTENT_VOLUME_CLAIMS)
         self._pods.add_handler(on_add=self._enqueue_pod)
         self._claims.add_handler(on_delete=self._claim_deleted)
@@ -61,8 +62,6 @@ class EphemeralVolumeController(Controller):
         try:
             with self.decide(pod, CREATE_CLAIM(claim=name, part=volume)):
                 await self.client.create(PERSISTENT_VOLUME_CLAIMS, claim, pod.namespace)
-        except AlreadyExistsError:
-            raise
         except (ApiError, TransportError) as error:
             message = f"ephemeral volume {volume}: create PVC {name}: {error}"
             self.recorder.event(pod, "Warning", "FailedBinding", message)
@@ -73,11 +72,8 @@ class EphemeralVolumeController(Controller):
             self.enqueue(pod)
 
     def _claim_deleted(self, claim: Stored) -> None:
-        owner = claim.metadata.controller
-        if owner is not None and owner.kind == PODS.kind:
-            pod = self._pods.get(f"{claim.namespace}/{owner.name}")
-            if pod is not None and pod.uid == owner.uid:
-                self._enqueue_pod(pod)
+        for pod in self._pods.by_index(CLAIM_INDEX, claim.key):
+            self._enqueue_pod(pod)
 
 
 CREATE_CLAIM = Rule(

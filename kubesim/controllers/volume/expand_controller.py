@@ -1,6 +1,7 @@
 """The expand controller: hands a PVC that requests more than its capacity over to the CSI driver's resizer.
 
-It writes the driver's name into an annotation of the PVC, and records an Event. Only CSI volumes are expanded.
+It records an Event for each larger request. For a CSI volume, it also writes the driver's name into an annotation of
+the PVC, which in a real cluster the resizer does itself. Other volumes are not expanded.
 
 Left out: in-tree volume plugins.
 Upstream: pkg/controller/volume/expand.
@@ -31,7 +32,7 @@ class ExpandController(Controller):
         super().__init__(context)
         self._claims = self.informers.of(PERSISTENT_VOLUME_CLAIMS)
         self._volumes = self.informers.of(PERSISTENT_VOLUMES)
-        self._claims.add_handler(on_add=self._claim_changed, on_update=lambda _, new: self._claim_changed(new))
+        self._claims.add_handler(on_add=self._claim_changed, on_update=self._claim_updated)
 
     async def reconcile(self, key: str) -> None:
         """Annotates a PVC with the name of its resizer."""
@@ -40,21 +41,23 @@ class ExpandController(Controller):
             return
         volume = self._volumes.get(claim.view(PersistentVolumeClaim).spec.volume_name)
         source = volume.view(PersistentVolume).spec.csi if volume else None
+        self.recorder.event(claim, "Normal", "ExternalExpanding", EXTERNAL_EXPANDING_MESSAGE)
         if source is None:
             self.decide(claim, NOT_CSI())
             return
-        self.recorder.event(claim, "Normal", "ExternalExpanding", EXTERNAL_EXPANDING_MESSAGE)
         patch = {"metadata": {"annotations": {RESIZER: source.driver}}}
         with self.decide(claim, WAIT_FOR_RESIZER(driver=source.driver)):
             await self.client.patch(PERSISTENT_VOLUME_CLAIMS, claim.name, patch, claim.namespace, subresource="status")
 
     def _claim_changed(self, claim: Stored) -> None:
-        if not is_growing(claim):
-            self.resolve(claim, LARGE_ENOUGH())
-        elif RESIZER in claim.metadata.annotations:
-            self.decide(claim, WAIT_FOR_RESIZER(driver=claim.metadata.annotations[RESIZER]))
-        else:
+        if is_growing(claim):
             self.enqueue(claim)
+        else:
+            self.resolve(claim, LARGE_ENOUGH())
+
+    def _claim_updated(self, old: Stored, claim: Stored) -> None:
+        if not (is_growing(old) and is_growing(claim)) or wanted_size(claim.object) > wanted_size(old.object):
+            self._claim_changed(claim)
 
 
 def is_growing(claim: Stored) -> bool:

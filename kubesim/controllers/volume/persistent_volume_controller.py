@@ -6,8 +6,8 @@ provisioner of its StorageClass. With WaitForFirstConsumer, it first waits for a
 
 When its PVC is deleted, a PV becomes Released. The Retain policy keeps it, and the Delete policy deletes it.
 
-Left out: in-tree provisioners (all provisioners are external), the Recycle policy, and in-tree deleters other than
-hostPath.
+Left out: in-tree provisioners (all provisioners are external), CSI migration, the Recycle policy, and in-tree
+deleters other than hostPath. A PV that is pre-bound to a PVC is always preferred, even to one with fewer access modes.
 Upstream: pkg/controller/volume/persistentvolume/pv_controller.go.
 """
 
@@ -15,26 +15,37 @@ from __future__ import annotations
 
 import asyncio
 import re
+from contextlib import suppress
 from typing import Any
 
 from kubesim.api.errors import NotFoundError
 from kubesim.api.meta import with_fields
+from kubesim.api.quantity import canonical
 from kubesim.api.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, STORAGE_CLASSES
-from kubesim.api.services import BIND_COMPLETED, BOUND_BY_CONTROLLER, NO_PROVISIONER, PROVISIONED_BY, SELECTED_NODE
+from kubesim.api.services import (
+    BIND_COMPLETED,
+    BOUND_BY_CONTROLLER,
+    NO_PROVISIONER,
+    PROVISIONED_BY,
+    SELECTED_NODE,
+    STORAGE_CLASS_ANNOTATION,
+)
 from kubesim.api.stored import Object, Stored
 from kubesim.api.views import PersistentVolume, PersistentVolumeClaim, Pod, StorageClass
-from kubesim.api.volume_match import annotations_of, class_of, is_for, matches, mismatch
+from kubesim.api.volume_match import annotations_of, class_of, is_for, matches, mismatch, volume_mode
 from kubesim.controllers.blockers import blocker_names
 from kubesim.controllers.controller import Controller, ControllerContext
 from kubesim.controllers.ownership import get_live_object
 from kubesim.controllers.volume import binder_rules as rules
 from kubesim.controllers.volume.binder_rules import describe_candidates
-from kubesim.controllers.volume.protection_controllers import CLAIM_INDEX, pods_by_claim
+from kubesim.controllers.volume.protection_controllers import CLAIM_INDEX, is_pod_terminated, pods_by_claim
 from kubesim.sim import Tasks
 
 PROVISIONER = "volume.kubernetes.io/storage-provisioner"
 PROVISIONER_BETA = "volume.beta.kubernetes.io/storage-provisioner"
 DEFAULT_CLASS = "storageclass.kubernetes.io/is-default-class"
+DEFAULT_CLASS_BETA = "storageclass.beta.kubernetes.io/is-default-class"
+PRE_RESIZE_CAPACITY = "volume.alpha.kubernetes.io/pre-resize-capacity"
 RESYNC_SECONDS = 15
 DELETABLE_HOST_PATH = re.compile("/tmp/.+")
 YES = "yes"
@@ -77,7 +88,7 @@ class PersistentVolumeBinder(Controller):
         )
 
     def background(self, tasks: Tasks) -> None:
-        """Starts the loop that resyncs unbound PVCs every 15 s."""
+        """Starts the loop that resyncs incomplete bindings every 15 s."""
         tasks.spawn(self._resync(), "resync")
 
     async def reconcile(self, key: str) -> None:
@@ -107,8 +118,10 @@ class PersistentVolumeBinder(Controller):
             return
         delay_binding = self._should_delay_binding(claim)
         has_no_class = claim.view(PersistentVolumeClaim).spec.storage_class_name is None
+        has_no_class = has_no_class and STORAGE_CLASS_ANNOTATION not in claim.metadata.annotations
         if volumes := matches(claim.object, self.volumes.open_to(claim), only_named=delay_binding):
-            best = volumes[0]
+            # Volumes with more access modes are kept for the PVCs that need them, even if they are smaller.
+            best = min(volumes, key=lambda volume: len(volume.view(PersistentVolume).spec.access_modes))
             decision = rules.BEST_MATCH(volume=best.name, matching=len(volumes))
             if best.view(PersistentVolume).spec.claim_ref:
                 decision = rules.BIND_RESERVED(volume=best.name)
@@ -118,7 +131,7 @@ class PersistentVolumeBinder(Controller):
             fields = {"storageClassName": default.name}
             with self.decide(claim, rules.USE_DEFAULT_CLASS(storage_class=default.name)):
                 await self.client.update(PERSISTENT_VOLUME_CLAIMS, with_fields(claim.object, fields, "spec"))
-        elif delay_binding:
+        elif delay_binding and SELECTED_NODE not in claim.metadata.annotations:
             self._emit_event_for_unbound_delay_binding_claim(claim)
         elif class_of(claim.object):
             await self._provision_claim(claim)
@@ -146,9 +159,8 @@ class PersistentVolumeBinder(Controller):
         else:
             problem = rules.describe_claim_ref(volume, claim)
             self.decide(claim, rules.NAMED_TAKEN(volume=name, problem=problem, waits_for=blocker_names([volume])))
-            if BOUND_BY_CONTROLLER not in claim.metadata.annotations:
-                message = f'volume "{name}" already bound to a different claim.'
-                self.recorder.event(claim, "Warning", "FailedBinding", message)
+            message = f'volume "{name}" already bound to a different claim.'
+            self.recorder.event(claim, "Warning", "FailedBinding", message)
 
     async def _sync_bound_claim(self, claim: Stored) -> None:
         name = claim.view(PersistentVolumeClaim).spec.volume_name
@@ -156,7 +168,7 @@ class PersistentVolumeBinder(Controller):
         if volume is None:
             with self.decide(claim, rules.LOST()):
                 await self._mark_claim_lost(claim, "ClaimLost", LOST_VOLUME if name else LOST_REFERENCE)
-        elif not volume.view(PersistentVolume).spec.claim_ref or is_for(volume.object, claim.object):
+        elif (reference := volume.view(PersistentVolume).spec.claim_ref) is None or reference.uid == claim.uid:
             self.resolve(claim, rules.BOUND(volume=name))
             await self._bind(volume, claim)
         else:
@@ -165,9 +177,8 @@ class PersistentVolumeBinder(Controller):
 
     async def _mark_claim_lost(self, claim: Stored, reason: str, message: str) -> None:
         if claim.view(PersistentVolumeClaim).status.phase != "Lost":
-            await self.client.update_status(
-                PERSISTENT_VOLUME_CLAIMS, with_fields(claim.object, {"status": {"phase": "Lost"}})
-            )
+            status = {"phase": "Lost", "accessModes": None, "capacity": None, "currentVolumeAttributesClassName": None}
+            await self.client.update_status(PERSISTENT_VOLUME_CLAIMS, with_fields(claim.object, status, "status"))
             self.recorder.event(claim, "Warning", reason, message)
 
     async def _provision_claim(self, claim: Stored) -> None:
@@ -197,15 +208,13 @@ class PersistentVolumeBinder(Controller):
         self.recorder.event(claim, "Normal", "ExternalProvisioning", EXTERNAL.format(provisioner))
 
     def _should_delay_binding(self, claim: Stored) -> bool:
-        """Whether binding has to wait until the scheduler has selected a node."""
-        if SELECTED_NODE in claim.metadata.annotations:
-            return False
+        """Whether binding is left to the scheduler, which selects a PV or a node to provision one for."""
         class_ = self.classes.get(class_of(claim.object))
         return class_ is not None and class_.view(StorageClass).volume_binding_mode == "WaitForFirstConsumer"
 
     def _emit_event_for_unbound_delay_binding_claim(self, claim: Stored) -> None:
         pods = self.pods.by_index(CLAIM_INDEX, claim.key)
-        consumers = sorted(pod.name for pod in pods if is_unscheduled_consumer(pod.view(Pod), claim.name))
+        consumers = sorted(pod.name for pod in pods if is_unscheduled_consumer(pod.view(Pod)))
         storage_class = class_of(claim.object)
         if consumers:
             waits_for = blocker_names(f"Pod {claim.namespace}/{name}" for name in consumers)
@@ -223,7 +232,7 @@ class PersistentVolumeBinder(Controller):
 
     def _default_class(self) -> Stored | None:
         """Returns the newest default StorageClass. Ties are broken by name."""
-        defaults = [one for one in self.classes.list() if one.metadata.annotations.get(DEFAULT_CLASS) == "true"]
+        defaults = [one for one in self.classes.list() if is_default_class(one)]
         by_name = sorted(defaults, key=lambda one: one.name)
         return max(by_name, key=lambda one: one.metadata.creation_timestamp, default=None)
 
@@ -233,8 +242,7 @@ class PersistentVolumeBinder(Controller):
         volume = await self._bind_volume_to_claim(volume, claim)
         await self._update_volume_phase(volume, "Bound")
         claim = await self._bind_claim_to_volume(claim, volume)
-        spec = volume.view(PersistentVolume).spec
-        status: Object = {"phase": "Bound", "accessModes": list(spec.access_modes), "capacity": spec.capacity}
+        status = bound_claim_status(claim, volume)
         old = claim.object.get("status") or {}
         if any(old.get(name) != value for name, value in status.items()):
             await self.client.update_status(PERSISTENT_VOLUME_CLAIMS, with_fields(claim.object, status, "status"))
@@ -278,20 +286,30 @@ class PersistentVolumeBinder(Controller):
             name = reference.name
             uid = reference.uid
             claim = await get_live_object(self.client, PERSISTENT_VOLUME_CLAIMS, namespace, name, uid)
-        if claim is None:
+        volume_name = claim.view(PersistentVolumeClaim).spec.volume_name if claim else ""
+        if claim is None or (volume_name not in ("", volume.name) and is_disposable(volume)):
             if volume.view(PersistentVolume).status.phase not in ("Released", "Failed"):
-                with self.decide(volume, rules.RELEASE(claim=key)):
+                with self.decide(volume, rules.SURPLUS(claim=key) if claim else rules.RELEASE(claim=key)):
                     volume = await self._update_volume_phase(volume, "Released")
             await self._reclaim_volume(volume, key)
-        elif not claim.view(PersistentVolumeClaim).spec.volume_name:
+        elif not volume_name:
             self.decide(volume, rules.RESERVED(claim=key))
-            self.queue.add(f"claim/{claim.key}")
-        elif claim.view(PersistentVolumeClaim).spec.volume_name == volume.name:
+            self._sync_reserved_volume(volume, claim)
+        elif volume_name == volume.name:
             with self.decide(volume, rules.VOLUME_BOUND(claim=key)):
                 await self._update_volume_phase(volume, "Bound")
         else:
             with self.decide(volume, rules.UNBIND(claim=key)):
                 await self._unbind_volume(volume)
+
+    def _sync_reserved_volume(self, volume: Stored, claim: Stored) -> None:
+        """Leaves the binding to the PVC's sync, unless the volume modes rule it out."""
+        if volume_mode(volume.object) == volume_mode(claim.object):
+            self._enqueue_claim(claim)
+            return
+        message = "Cannot bind PersistentVolume{} to requested PersistentVolumeClaim{} due to incompatible volumeMode."
+        self.recorder.event(volume, "Warning", "VolumeMismatch", message.format("", f' "{claim.name}"'))
+        self.recorder.event(claim, "Warning", "VolumeMismatch", message.format(f' "{volume.name}"', ""))
 
     async def _unbind_volume(self, volume: Stored) -> None:
         """Unbinds a PV whose PVC is bound to another PV. If a user set the claimRef, only its UID is removed."""
@@ -368,6 +386,18 @@ class PersistentVolumeBinder(Controller):
             for claim in self.claims.list():
                 if claim.view(PersistentVolumeClaim).status.phase != "Bound":
                     self._enqueue_claim(claim)
+            for volume in self.volumes.list():
+                if self._is_binding_incomplete(volume):
+                    self._enqueue_volume(volume)
+
+    def _is_binding_incomplete(self, volume: Stored) -> bool:
+        """Whether a PV is assigned to a PVC that does not name it. No event about that PVC would sync the PV."""
+        view = volume.view(PersistentVolume)
+        reference = view.spec.claim_ref
+        if reference is None or not reference.uid or view.status.phase in ("Released", "Failed"):
+            return False
+        claim = self.claims.get(f"{reference.namespace}/{reference.name}")
+        return claim is None or claim.view(PersistentVolumeClaim).spec.volume_name != volume.name
 
 
 def storage_subject(key: str) -> str:
@@ -381,7 +411,31 @@ def with_bound_by_controller(obj: Object) -> Object:
     return with_fields(obj, {"annotations": {**annotations_of(obj), BOUND_BY_CONTROLLER: YES}}, "metadata")
 
 
-def is_unscheduled_consumer(pod: Pod, claim: str) -> bool:
-    """Whether a Pod is unscheduled and uses the PVC."""
-    sources = [volume.persistent_volume_claim for volume in pod.spec.volumes]
-    return not pod.spec.node_name and any(source.claim_name == claim for source in sources if source)
+def bound_claim_status(claim: Stored, volume: Stored) -> Object:
+    """Returns the status fields of a bound PVC. After the binding, only a resizer changes its capacity."""
+    spec = volume.view(PersistentVolume).spec
+    phase = claim.view(PersistentVolumeClaim).status.phase
+    status: Object = {"phase": "Bound", "accessModes": list(spec.access_modes)}
+    if phase != "Bound":
+        status["capacity"] = spec.capacity
+        with suppress(KeyError, ValueError):  # The file system of a resized PV may not have been expanded yet.
+            status["capacity"] = {"storage": canonical(volume.metadata.annotations[PRE_RESIZE_CAPACITY])}
+    if phase == "Pending" and spec.volume_attributes_class_name:
+        status["currentVolumeAttributesClassName"] = spec.volume_attributes_class_name
+    return status
+
+
+def is_default_class(storage_class: Stored) -> bool:
+    """Whether a StorageClass is marked as the default."""
+    return any(storage_class.metadata.annotations.get(name) == "true" for name in (DEFAULT_CLASS, DEFAULT_CLASS_BETA))
+
+
+def is_disposable(volume: Stored) -> bool:
+    """Whether a PV was provisioned for one PVC and is to be deleted after use."""
+    policy = volume.view(PersistentVolume).spec.persistent_volume_reclaim_policy
+    return PROVISIONED_BY in volume.metadata.annotations and policy == "Delete"
+
+
+def is_unscheduled_consumer(pod: Pod) -> bool:
+    """Whether a Pod that uses a PVC is waiting to be scheduled."""
+    return not pod.spec.node_name and not is_pod_terminated(pod)

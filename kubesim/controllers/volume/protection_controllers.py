@@ -1,7 +1,7 @@
 """Storage object in use protection: a deleted PVC or PV is kept until it is no longer in use.
 
 An admission plugin adds a finalizer to each PVC and PV, and these controllers remove it. A PVC is in use while a Pod
-uses it, and a PV while it is bound to a PVC.
+uses it, and a PV while it is bound to a PVC. They restore the finalizer if it is removed before the deletion.
 Upstream: pkg/controller/volume/{pvcprotection,pvprotection}.
 """
 
@@ -16,6 +16,7 @@ from kubesim.client.client import Client
 from kubesim.client.informer import Informer, Informers
 from kubesim.controllers.blockers import blocker_names
 from kubesim.controllers.controller import Controller, ControllerContext
+from kubesim.controllers.ownership import is_controlled_by
 from kubesim.controllers.pods import is_pod_terminal
 from kubesim.sim import Effect, Rule
 
@@ -25,7 +26,7 @@ CLAIM_INDEX = "claim"
 
 
 class ClaimProtectionController(Controller):
-    """Reconciles PVCs that are being deleted."""
+    """Reconciles the finalizer of PVCs."""
 
     name = "persistentvolumeclaim-protection-controller"
     kind = "PersistentVolumeClaim"
@@ -36,42 +37,45 @@ class ClaimProtectionController(Controller):
         self._claims = self.informers.of(PERSISTENT_VOLUME_CLAIMS)
         self._pods = pods_by_claim(self.informers)
         self._claims.add_handler(
-            on_add=self._enqueue_if_deleting, on_update=lambda _old, new: self._enqueue_if_deleting(new)
+            on_add=self._enqueue_if_needed, on_update=lambda _old, new: self._enqueue_if_needed(new)
         )
         self._pods.add_handler(on_update=self._pod_updated, on_delete=self._enqueue_claims_of)
 
     async def reconcile(self, key: str) -> None:
         """Removes the finalizer if no Pod uses the PVC."""
         claim = self._claims.get(key)
-        if claim is None or not is_deletion_candidate(claim, CLAIM_FINALIZER):
+        if claim is None or not needs_sync(claim, CLAIM_FINALIZER):
             return
-        users = [pod for pod in self._pods.by_index(CLAIM_INDEX, key) if pod_uses_pvc(pod, key)]
+        if not claim.metadata.deletion_timestamp:
+            await add_finalizer(self.client, PERSISTENT_VOLUME_CLAIMS, claim, CLAIM_FINALIZER)
+            return
+        users = [pod for pod in self._pods.by_index(CLAIM_INDEX, key) if pod_uses_pvc(pod, claim)]
         if not users:  # The cache may be stale.
             live = await self.client.list(PODS, claim.namespace)
-            users = [pod for pod in live.items if pod_uses_pvc(pod, key)]
+            users = [pod for pod in live.items if pod_uses_pvc(pod, claim)]
         if users:
             self.decide(claim, CLAIM_IN_USE(pods=len(users), waits_for=blocker_names(users)))
             return  # The PVC is enqueued again when a Pod is deleted.
         with self.decide(claim, CLAIM_UNUSED()):
             await remove_finalizer(self.client, PERSISTENT_VOLUME_CLAIMS, claim, CLAIM_FINALIZER)
 
-    def _enqueue_if_deleting(self, claim: Stored) -> None:
-        if is_deletion_candidate(claim, CLAIM_FINALIZER):
+    def _enqueue_if_needed(self, claim: Stored) -> None:
+        if needs_sync(claim, CLAIM_FINALIZER):
             self.enqueue(claim)
 
     def _pod_updated(self, _: Stored, pod: Stored) -> None:
-        if pod.view(Pod).spec.volumes and is_pod_terminal(pod.view(Pod)):
+        if pod.view(Pod).spec.volumes and is_pod_terminated(pod.view(Pod)):
             self._enqueue_claims_of(pod)
 
     def _enqueue_claims_of(self, pod: Stored) -> None:
         for key in claims_of(pod):
             claim = self._claims.get(key)
             if claim is not None:
-                self._enqueue_if_deleting(claim)
+                self._enqueue_if_needed(claim)
 
 
 class VolumeProtectionController(Controller):
-    """Reconciles PVs that are being deleted."""
+    """Reconciles the finalizer of PVs."""
 
     name = "persistentvolume-protection-controller"
     kind = "PersistentVolume"
@@ -81,13 +85,16 @@ class VolumeProtectionController(Controller):
         super().__init__(context)
         self._volumes = self.informers.of(PERSISTENT_VOLUMES)
         self._volumes.add_handler(
-            on_add=self._enqueue_if_deleting, on_update=lambda _old, new: self._enqueue_if_deleting(new)
+            on_add=self._enqueue_if_needed, on_update=lambda _old, new: self._enqueue_if_needed(new)
         )
 
     async def reconcile(self, key: str) -> None:
         """Removes the finalizer if the PV is not bound."""
         volume = self._volumes.get(key)
-        if volume is None or not is_deletion_candidate(volume, VOLUME_FINALIZER):
+        if volume is None or not needs_sync(volume, VOLUME_FINALIZER):
+            return
+        if not volume.metadata.deletion_timestamp:
+            await add_finalizer(self.client, PERSISTENT_VOLUMES, volume, VOLUME_FINALIZER)
             return
         view = volume.view(PersistentVolume)
         if view.status.phase == "Bound":
@@ -98,8 +105,8 @@ class VolumeProtectionController(Controller):
         with self.decide(volume, VOLUME_UNUSED()):
             await remove_finalizer(self.client, PERSISTENT_VOLUMES, volume, VOLUME_FINALIZER)
 
-    def _enqueue_if_deleting(self, volume: Stored) -> None:
-        if is_deletion_candidate(volume, VOLUME_FINALIZER):
+    def _enqueue_if_needed(self, volume: Stored) -> None:
+        if needs_sync(volume, VOLUME_FINALIZER):
             self.enqueue(volume)
 
 
@@ -122,7 +129,7 @@ def claims_of(pod: Stored) -> tuple[str, ...]:
     return tuple(keys)
 
 
-def pod_uses_pvc(pod: Stored, key: str) -> bool:
+def pod_uses_pvc(pod: Stored, claim: Stored) -> bool:
     """Whether a Pod prevents the deletion of a PVC.
 
     A Pod that references the PVC by name does so until the Pod object is gone. For an ephemeral volume, it is enough
@@ -130,17 +137,33 @@ def pod_uses_pvc(pod: Stored, key: str) -> bool:
     deleted.
     """
     view = pod.view(Pod)
-    if not view.spec.node_name or key not in claims_of(pod):
+    if not view.spec.node_name or claim.key not in claims_of(pod):
         return False
-    name = key.rpartition("/")[2]
-    claims = [volume.persistent_volume_claim for volume in view.spec.volumes]
+    sources = [volume.persistent_volume_claim for volume in view.spec.volumes]
+    if any(source.claim_name == claim.name for source in sources if source):
+        return True
     is_shut_down = view.metadata.deletion_timestamp and not view.metadata.deletion_grace_period_seconds
-    return any(claim.claim_name == name for claim in claims if claim) or not is_shut_down
+    return is_controlled_by(claim, pod) and not is_shut_down
 
 
-def is_deletion_candidate(stored: Stored, finalizer: str) -> bool:
-    """Whether an object is being deleted and still has `finalizer`."""
-    return bool(stored.metadata.deletion_timestamp) and finalizer in stored.metadata.finalizers
+def is_pod_terminated(pod: Pod) -> bool:
+    """Whether a Pod needs no volumes: it is in a terminal phase, or is being deleted and has no running container."""
+    if is_pod_terminal(pod):
+        return True
+    status = pod.status
+    containers = (*status.init_container_statuses, *status.container_statuses, *status.ephemeral_container_statuses)
+    return bool(pod.metadata.deletion_timestamp) and not any(each.state and each.state.running for each in containers)
+
+
+def needs_sync(stored: Stored, finalizer: str) -> bool:
+    """Whether an object is being deleted and still has `finalizer`, or is not being deleted and lacks it."""
+    return bool(stored.metadata.deletion_timestamp) == (finalizer in stored.metadata.finalizers)
+
+
+async def add_finalizer(client: Client, resource: Resource, stored: Stored, finalizer: str) -> None:
+    """Adds a finalizer to an object."""
+    finalizers = [*stored.metadata.finalizers, finalizer]
+    await client.update(resource, with_fields(stored.object, {"finalizers": finalizers}, "metadata"))
 
 
 async def remove_finalizer(client: Client, resource: Resource, stored: Stored, finalizer: str) -> None:

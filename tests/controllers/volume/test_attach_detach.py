@@ -1,0 +1,128 @@
+"""When a CSI volume is attached to a node and detached from it."""
+
+import pytest
+
+from kubesim.api.resources import CSI_DRIVERS, NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS
+from kubesim.api.resources import VOLUME_ATTACHMENTS as ATTACHMENTS
+from kubesim.api.stored import Stored
+from kubesim.controllers.taints import OUT_OF_SERVICE
+from kubesim.controllers.volume import AttachDetachController, PersistentVolumeBinder
+from kubesim.controllers.volume import attach_detach_plan as plans
+from tests.controllers.requests import create, delete, patch, patch_status
+
+CONTROLLERS = (AttachDetachController, PersistentVolumeBinder)
+CSI = {"driver": "disk.example", "volumeHandle": "h"}
+UNIQUE = "kubernetes.io/csi/disk.example^h"
+USES_DATA = [{"name": "v", "persistentVolumeClaim": {"claimName": "data"}}]
+ON_A = plans.attachment_name("h", "disk.example", "a")
+
+
+def volume(*modes):
+    return Stored(1, {"metadata": {"name": "disk"}, "spec": {"csi": CSI, "accessModes": list(modes)}})
+
+
+def node(ready="True", in_use=UNIQUE, taint="other"):
+    status = {"volumesInUse": [in_use], "conditions": [{"type": "Ready", "status": ready}]}
+    return Stored(1, {"metadata": {"name": "a"}, "spec": {"taints": [{"key": "x"}, {"key": taint}]}, "status": status})
+
+
+def pod(name, namespace="default"):
+    return Stored(1, {"kind": "Pod", "metadata": {"name": name, "namespace": namespace}})
+
+
+@pytest.mark.parametrize(
+    ("stored", "seconds", "rule", "requeue"),
+    [
+        (None, 0, "attach-detach.detach", None),
+        (node(in_use="other"), 0, "attach-detach.detach", None),
+        (node(), 999, "attach-detach.still-mounted", float("inf")),
+        (node("Unknown"), 359, "attach-detach.unmount-timeout", 1),
+        (node("Unknown"), 360, "attach-detach.force-detach", None),
+        (node(taint=OUT_OF_SERVICE), 0, "attach-detach.out-of-service", None),
+    ],
+)
+def test_a_mounted_volume_is_detached_only_from_a_failed_node(stored, seconds, rule, requeue):
+    attachment = Stored(1, {"metadata": {"name": ON_A}, "spec": {"nodeName": "a"}})
+    plan = plans.plan_volume(volume(), {}, [attachment], {"a": stored}, {"a": seconds})
+    assert (plan.decisions["a"].rule.id, plan.requeue_seconds) == (rule, requeue)
+    assert plan.detach == ([] if requeue else [attachment])
+
+
+@pytest.mark.parametrize(
+    ("modes", "attach"), [(["ReadWriteOnce"], ["a"]), (["ReadWriteOnce", "ReadOnlyMany"], ["a", "b"]), ([], ["a", "b"])]
+)
+def test_the_access_modes_decide_whether_several_nodes_get_a_volume(modes, attach):
+    assert plans.plan_volume(volume(*modes), {"b": [pod("b")], "a": [pod("a")]}, [], {}, {}).attach == attach
+
+
+@pytest.mark.parametrize(
+    ("others", "ending"),
+    [
+        ([], "can't be attached to another"),
+        ([pod("a"), pod("b")], "used by pod(s) a, b"),
+        ([pod("a"), pod("b", "other")], "used by pod(s) a and 1 pod(s) in different namespaces"),
+        ([pod("b", "other")], "used by 1 pod(s) in different namespaces"),
+    ],
+)
+def test_the_multi_attach_error_names_only_pods_of_the_same_namespace(others, ending):
+    assert plans.multi_attach_message("disk", pod("web"), others).endswith(ending)
+
+
+async def use_volume(cluster, *, attach_required=True):
+    modes = {"accessModes": ["ReadWriteOnce"]}
+    await create(cluster, PERSISTENT_VOLUMES, "disk", spec={"capacity": {"storage": "1Gi"}, "csi": CSI, **modes})
+    await create(
+        cluster, PERSISTENT_VOLUME_CLAIMS, "data", spec={"resources": {"requests": {"storage": "1Gi"}}, **modes}
+    )
+    await cluster.node("a", beating=False)
+    await cluster.pod("unscheduled", volumes=USES_DATA)
+    await cluster.pod("first", "a", volumes=USES_DATA)
+    await create(cluster, CSI_DRIVERS, "disk.example", spec={"attachRequired": attach_required})
+
+
+async def test_a_volume_moves_to_another_node_after_it_was_unmounted(sim, plane):
+    async with plane(sim, CONTROLLERS) as cluster:
+        await use_volume(cluster)
+        await patch_status(cluster, ATTACHMENTS, ON_A, attachError={"message": "busy"})
+        await patch_status(cluster, ATTACHMENTS, ON_A, attached=True, attachError=None)
+        await patch_status(cluster, NODES, "a", volumesInUse=[UNIQUE])
+        assert (await cluster.get(NODES, "a"))["status"]["volumesAttached"] == [{"name": UNIQUE, "devicePath": ""}]
+        await cluster.pod("second", "b", volumes=USES_DATA)
+        await cluster.at(1)
+        await patch_status(cluster, PODS, "first", phase="Succeeded")
+        assert await cluster.names(ATTACHMENTS) == [ON_A]
+        await patch_status(cluster, NODES, "a", volumesInUse=None)
+        assert await cluster.names(ATTACHMENTS) == [plans.attachment_name("h", "disk.example", "b")]
+        assert "volumesAttached" not in (await cluster.get(NODES, "a"))["status"]
+        assert len(cluster.sent("patch", NODES)) == 2
+        assert await cluster.events() == [
+            ("first", "Warning", 'AttachVolume.Attach failed for volume "disk" : busy', 1),
+            ("first", "Normal", 'AttachVolume.Attach succeeded for volume "disk" ', 1),
+            ("second", "Warning", 'Multi-Attach error for volume "disk" Volume is already used by pod(s) first', 1),
+        ]
+        await delete(cluster, PODS, "second")
+        assert await cluster.names(ATTACHMENTS) == []
+
+
+@pytest.mark.parametrize(("is_deleted", "seconds"), [(True, 361), (False, 100)])
+async def test_the_taint_out_of_service_shortens_the_wait_but_deleting_the_node_does_not(
+    sim, plane, is_deleted, seconds
+):
+    async with plane(sim, CONTROLLERS) as cluster:
+        await use_volume(cluster)
+        await patch_status(cluster, NODES, "a", volumesInUse=[UNIQUE])
+        await cluster.at(1)
+        await delete(cluster, PODS, "first", grace_period_seconds=0)
+        await cluster.at(100)
+        if is_deleted:
+            await delete(cluster, NODES, "a")
+        else:
+            await patch(cluster, NODES, "a", {"spec": {"taints": [{"key": OUT_OF_SERVICE, "effect": "NoExecute"}]}})
+        await cluster.at(400)
+        assert cluster.sent("delete", ATTACHMENTS) == [seconds]
+
+
+async def test_a_driver_can_do_without_attachments(sim, plane):
+    async with plane(sim, CONTROLLERS) as cluster:
+        await use_volume(cluster, attach_required=False)
+        assert await cluster.names(ATTACHMENTS) == []
