@@ -40,14 +40,21 @@ class Checker:
         self._structs = structs
         self._types = Unifier()
         self._errors: list[tuple[int, str]] = []
+        # Both are keyed by the `id` of a node, because equal nodes can have different types.
+        self._node_types: dict[int, Type] = {}
+        self.matched_overloads: dict[int, list[Overload]] = {}
+        self._mixed_lists: set[int] = set()  # The arguments of `format`, whose items may have different types.
 
-    def check(self, node: Node) -> Type:
-        """Returns the expression's type. Raises CompileError with all errors, in source order."""
-        found = self._types.resolve(self._infer(node), final=True)
+    def check(self, node: Node) -> None:
+        """Infers the types of an expression. Raises CompileError with all errors, in source order."""
+        self._infer(node)
         if self._errors:
             ordered = [text for _, text in sorted(self._errors, key=lambda error: error[0])]
             raise CompileError("\n".join(ordered[:ERRORS_MAX]))
-        return found
+
+    def type_of(self, node: Node) -> Type:
+        """The type of a node of the checked expression."""
+        return self._types.resolve(self._node_types[id(node)], final=True)
 
     def _fail(self, at: int, message: str) -> Type:
         error = self._source.error(at, message)
@@ -56,6 +63,10 @@ class Checker:
         return ERROR
 
     def _infer(self, node: Node) -> Type:
+        found = self._node_types[id(node)] = self._infer_by_kind(node)
+        return found
+
+    def _infer_by_kind(self, node: Node) -> Type:
         if isinstance(node, Constant):
             return type_of(node.value)
         if isinstance(node, Ident):
@@ -97,6 +108,7 @@ class Checker:
         if node.function == "_?._":
             operand, field = node.arguments
             assert isinstance(field, Constant), "the parser lets only names follow `.?`"
+            self._infer(field)
             found = self.field(node.at, self._infer(operand), field.value)
             return found if found.name == "optional_type" else optional_of(found)
         arguments = node.arguments
@@ -111,11 +123,13 @@ class Checker:
             else:
                 arguments = (node.target, *arguments)
                 is_member = True
+        if name == "format" and isinstance(arguments[-1] if arguments else None, ListNode):
+            self._mixed_lists.add(id(arguments[-1]))
         types = [self._infer(argument) for argument in arguments]
         if name not in self._functions:
             return self._undeclared(node.at, name)
         self._literal(name, arguments[-1] if arguments else None)
-        return self._overload(node.at, name, is_member, types)
+        return self._overload(node, name, is_member, types)
 
     def _literal(self, name: str, argument: Node | None) -> None:
         """Parses literal timestamps, durations and regular expressions, so that errors are reported at compile time."""
@@ -125,14 +139,16 @@ class Checker:
             except EvaluationError:
                 self._fail(argument.at, f"invalid {name} argument")
 
-    def _overload(self, at: int, name: str, is_member: bool, types: list[Type]) -> Type:
+    def _overload(self, node: Call, name: str, is_member: bool, types: list[Type]) -> Type:
         result: Type | None = None
+        matched = self.matched_overloads[id(node)] = []
         for overload in self._functions[name]:
             if overload.is_member != is_member:
                 continue
             found = self._types.match(overload, types)
             if found is None:
                 continue
+            matched.append(overload)
             if result is None:
                 result = self._types.resolve(found)
             elif result != DYN and self._types.resolve(found) != result:
@@ -141,10 +157,10 @@ class Checker:
             return result
         printed = [str(self._types.resolve(one, final=True)) for one in types]
         text = f"{printed[0]}.({', '.join(printed[1:])})" if is_member else f"({', '.join(printed)})"
-        return self._fail(at, f"found no matching overload for '{name}' applied to '{text}'")
+        return self._fail(node.at, f"found no matching overload for '{name}' applied to '{text}'")
 
     def _list(self, node: ListNode) -> Type:
-        element: Type = self._types.fresh()
+        element = DYN if id(node) in self._mixed_lists else self._types.fresh()
         for at, one in enumerate(node.elements):
             found = self._infer(one)
             if at in node.optional:

@@ -1,8 +1,8 @@
 """The CEL evaluator: turns a syntax tree into a Python function once, which is then called for every object.
 
-Each node and each loop iteration costs one step, and a call costs more for larger arguments. Evaluation stops at the
-cost limit. Upstream computes costs slightly differently (cel-go interpreter/runtimecost.go), so an expensive expression
-fails at a similar point, but not the same one.
+Each variable and each loop iteration costs one step, and a call costs more for larger arguments. Evaluation stops at
+the cost limit. Upstream computes costs slightly differently (cel-go interpreter/runtimecost.go), so an expensive
+expression fails at a similar point, but not the same one.
 
 Upstream: cel-go interpreter/{planner,interpretable}.go.
 """

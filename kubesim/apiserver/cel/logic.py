@@ -24,7 +24,6 @@ def _logic(left: Evaluate, right: Evaluate, *, decided_by: bool, name: str) -> E
     """Builds `&&` or `||`. Either operand can determine the result, even if the other one fails."""
 
     def evaluate(scope: Scope) -> bool:
-        scope.step()
         failure: EvaluationError | None = None
         for side in (left, right):
             try:

@@ -4,43 +4,59 @@ from __future__ import annotations
 
 import base64
 import binascii
-from collections.abc import Mapping
-from typing import Any
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any, NamedTuple
 
 from kubesim.apiserver.cel.errors import EvaluationError
 from kubesim.apiserver.cel.escaping import unescape
-from kubesim.apiserver.cel.functions import overloads
+from kubesim.apiserver.cel.functions import Overload, overloads
 from kubesim.apiserver.cel.functions.times import parse_duration, parse_timestamp
 from kubesim.apiserver.cel.scope import Budget, Evaluate, Scope
+from kubesim.apiserver.cel.tree import Node
 from kubesim.apiserver.cel.types import BYTES, DURATION, TIMESTAMP, Type
 
 COST_MAX = 1_000_000  # Upstream's PerCallLimit.
 
 
+class CheckedExpression(NamedTuple):
+    """A syntax tree with the type of each node, and the overloads that match each call, by the call's `id`."""
+
+    tree: Node
+    type_of: Callable[[Node], Type]
+    overloads: Mapping[int, Sequence[Overload]]
+
+
 class Program:
     """A compiled expression. `result_type` is its inferred type."""
 
-    __slots__ = ("_converters", "_evaluate", "expression", "result_type")
+    __slots__ = ("_converters", "_evaluate", "checked", "expression", "result_type")
 
-    def __init__(self, expression: str, result_type: Type, evaluate: Evaluate, variables: Mapping[str, Type]) -> None:
+    def __init__(
+        self, expression: str, checked: CheckedExpression, evaluate: Evaluate, variables: Mapping[str, Type]
+    ) -> None:
+        self.checked = checked
         self.expression = expression
-        self.result_type = result_type
+        self.result_type = checked.type_of(checked.tree)
         self._evaluate = evaluate
         # Variables that contain timestamps, durations or bytes, which are strings in JSON.
         self._converters = {name: type_ for name, type_ in variables.items() if _needs_conversion(type_)}
 
     def evaluate(self, bindings: Mapping[str, Any], budget: Budget | None = None) -> Any:
-        """Returns the value, or raises EvaluationError. Several evaluations can share a budget."""
+        """Returns the value, or raises EvaluationError. One call costs at most COST_MAX; calls can share a budget."""
         if self._converters:
             bindings = {
                 name: _convert_json(value, self._converters[name]) if name in self._converters else value
                 for name, value in bindings.items()
             }
-        scope = Scope(bindings, Budget(COST_MAX) if budget is None else budget)
+        shared = budget or Budget(COST_MAX)
+        limit = min(COST_MAX, shared.left)
+        call = Budget(limit)
         try:
-            return self._evaluate(scope)
+            return self._evaluate(Scope(bindings, call))
         except RecursionError:
             raise EvaluationError("the expression is nested too deeply") from None
+        finally:
+            shared.left -= limit - call.left
 
 
 def compile(  # noqa: A001 (what cel-go calls it)
@@ -57,8 +73,10 @@ def compile(  # noqa: A001 (what cel-go calls it)
 
     tree, source = parse(expression)
     try:
-        result = Checker(source, variables, overloads(), structs or {}).check(tree)
-        return Program(expression, result, Planner(variables, overloads()).plan(tree), variables)
+        checker = Checker(source, variables, overloads(), structs or {})
+        checker.check(tree)
+        checked = CheckedExpression(tree, checker.type_of, checker.matched_overloads)
+        return Program(expression, checked, Planner(variables, overloads()).plan(tree), variables)
     except RecursionError:
         raise recursion_limit_error(source) from None
 

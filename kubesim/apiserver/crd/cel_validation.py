@@ -2,29 +2,24 @@
 
 A rule sees the value that its schema describes as `self`. A rule that also uses `oldSelf` is a transition rule, and
 applies only to updates that have an old value. A value that an update does not change can keep violating a rule
-(ratcheting).
+(ratcheting), and the client gets a warning. Transition rules and evaluation errors are never ratcheted.
 
-Upstream: pkg/apiserver/schema/cel in k8s.io/apiextensions-apiserver. Left out: the static cost estimate, by which
-upstream rejects some CRDs.
+Upstream: pkg/apiserver/schema/cel in k8s.io/apiextensions-apiserver.
 """
 
 from __future__ import annotations
 
 import re
-from typing import Any
+from collections.abc import Iterator
+from typing import Any, NamedTuple
 
 import msgspec
-import orjson
 
-from kubesim.api.errors import FieldError, InternalError
+from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import duplicate, forbidden, invalid, required, show
 from kubesim.apiserver.cel import (
-    BOOL,
-    DYN,
-    STRING,
     Budget,
-    CompileError,
     CostExceededError,
     EvaluationError,
     Program,
@@ -49,6 +44,30 @@ class CompiledRule(msgspec.Struct, frozen=True):
     is_transition: bool
 
 
+class Change(NamedTuple):
+    """A value of an object, and its value before an update if that is known."""
+
+    path: str
+    value: Any
+    old: Any
+    in_unchanged: bool = False  # Whether it is part of an unchanged value, such as an item of an unchanged list.
+
+    @property
+    def is_unchanged(self) -> bool:
+        """Whether the update keeps the value."""
+        return self.in_unchanged or (self.old is not None and self.old == self.value)
+
+
+class Violations:
+    """The result of evaluating the rules on one object."""
+
+    def __init__(self) -> None:
+        self.errors: list[FieldError] = []
+        self.ratcheted: list[FieldError] = []
+        self.budget = Budget(OBJECT_COST_MAX)
+        self.is_stopped = False  # After a cost limit is exceeded, no further rule runs.
+
+
 class Rules:
     """The compiled rules of a schema and of its child schemas."""
 
@@ -58,25 +77,39 @@ class Rules:
         self._fields = fields
         self._item_rules = every  # The rules of list items or map values.
 
-    def validate(self, obj: Any, old: Any) -> list[FieldError]:
+    def validate(self, obj: Any, old: Any) -> Violations:
         """Returns the violated rules. `old` is the object before an update."""
-        return self._validate(obj, old, "", Budget(OBJECT_COST_MAX))
+        violations = Violations()
+        self._validate(Change("", obj, old), violations)
+        return violations
 
-    def _validate(self, value: Any, old: Any, path: str, budget: Budget) -> list[FieldError]:
-        problems = [problem for rule in self._own for problem in evaluate_rule(rule, value, old, path, budget)]
-        if type(value) is dict:
-            before = old if type(old) is dict else {}
-            for name, part in value.items():
-                rules = self._fields.get(name, self._item_rules)
-                if rules is not None and part is not None:
-                    at = f"{path}.{name}" if path else name
-                    problems += rules._validate(part, before.get(name), at, budget)
-        elif type(value) is list and self._item_rules is not None:
-            known = self._old_items(old)
-            for index, item in enumerate(value):
-                if item is not None:
-                    problems += self._item_rules._validate(item, known.get(self._key(item)), f"{path}[{index}]", budget)
-        return problems
+    def _validate(self, change: Change, violations: Violations) -> None:
+        if change.value is None:
+            return
+        for rule in self._own:
+            if not violations.is_stopped:
+                evaluate_rule(rule, change, self._schema.get("type", ""), violations)
+        for rules, child in self._children(change):
+            rules._validate(child, violations)
+
+    def _children(self, change: Change) -> Iterator[tuple[Rules, Change]]:
+        """The fields, map values or list items that have rules."""
+        path = change.path
+        is_unchanged = change.is_unchanged
+        if type(change.value) is dict:
+            before = change.old if type(change.old) is dict else {}
+            for name, part in change.value.items():
+                if name in self._fields:
+                    yield (
+                        self._fields[name],
+                        Change(f"{path}.{name}" if path else name, part, before.get(name), is_unchanged),
+                    )
+                elif self._item_rules is not None:
+                    yield self._item_rules, Change(f"{path}[{name}]", part, before.get(name), is_unchanged)
+        elif type(change.value) is list and self._item_rules is not None:
+            known = self._old_items(change.old)
+            for index, item in enumerate(change.value):
+                yield self._item_rules, Change(f"{path}[{index}]", item, known.get(self._key(item)), is_unchanged)
 
     def _old_items(self, old: Any) -> dict[str, Any]:
         """Indexes the old items of a map list by key. The items of other lists cannot be correlated."""
@@ -103,36 +136,51 @@ def compile_rules(schema: Object, *, is_root: bool = True) -> Rules | None:
 
 def compile_rule(rule: Object, type_: Type) -> CompiledRule:
     """Compiles one rule. Raises CompileError if it is invalid."""
-    variables = {"self": type_, "oldSelf": optional_of(type_) if rule.get("optionalOldSelf") else type_}
+    variables = variables_of(rule, type_)
     expression = rule.get("messageExpression")
     message = compile(expression, variables) if expression else None
     is_transition = OLD_SELF.search(rule["rule"]) is not None
     return CompiledRule(rule, compile(rule["rule"], variables), message, is_transition)
 
 
-def evaluate_rule(compiled: CompiledRule, value: Any, old: Any, path: str, budget: Budget) -> list[FieldError]:
-    """Evaluates one rule for one value, and returns the violation, if any."""
+def variables_of(rule: Object, type_: Type) -> dict[str, Type]:
+    """The variables of a rule whose `self` has this type."""
+    return {"self": type_, "oldSelf": optional_of(type_) if rule.get("optionalOldSelf") else type_}
+
+
+def evaluate_rule(compiled: CompiledRule, change: Change, type_name: str, violations: Violations) -> None:
+    """Evaluates one rule for one value whose schema has the type `type_name`, and records a violation."""
     rule = compiled.rule
+    old = change.old
     if compiled.is_transition and old is None and not rule.get("optionalOldSelf"):
-        return []
-    if not compiled.is_transition and old is not None and old == value:
-        return []
-    previous = Optional(old is not None, old) if rule.get("optionalOldSelf") else old
-    bindings = {"self": value, "oldSelf": previous}
+        return
+    bindings = {"self": change.value, "oldSelf": Optional(old is not None, old) if rule.get("optionalOldSelf") else old}
     message = (rule.get("message") or rule["rule"]).strip()
+    budget = violations.budget
     try:
         if compiled.program.evaluate(bindings, budget) is True:
-            return []
-    except CostExceededError as error:
-        text = f"'{error}': no further validation rules will be run due to call cost exceeds limit for rule: {message}"
-        return [rule_violation(path, value, text)]
+            return
     except EvaluationError as error:
-        if str(error).startswith("no such overload"):
-            text = "call arguments did not match a supported operator, function or macro signature for rule"
-            return [rule_violation(path, value, f"'{error}': {text}: {message}")]
-        return [rule_violation(path, value, f"{error} evaluating rule: {message}")]
+        violations.is_stopped = isinstance(error, CostExceededError)
+        violations.errors.append(invalid(change.path or "<nil>", type_name, _failure_message(error, message, budget)))
+        return
     detail = _message(compiled, bindings, budget) or (message if rule.get("message") else f"failed rule: {message}")
-    return [_error_for_reason(rule, path + (rule.get("fieldPath") or ""), value, detail)]
+    problem = _error_for_reason(rule, change.path + (rule.get("fieldPath") or ""), change.value, detail)
+    if change.is_unchanged and not compiled.is_transition:
+        violations.ratcheted.append(problem)
+    else:
+        violations.errors.append(problem)
+
+
+def _failure_message(error: EvaluationError, rule: str, budget: Budget) -> str:
+    if budget.left < 0:
+        return "validation failed due to running out of cost budget, no further validation rules will be run"
+    if isinstance(error, CostExceededError):
+        return f"'{error}': no further validation rules will be run due to call cost exceeds limit for rule: {rule}"
+    if str(error).startswith("no such overload"):
+        text = "call arguments did not match a supported operator, function or macro signature for rule"
+        return f"'{error}': {text}: {rule}"
+    return f"{error} evaluating rule: {rule}"
 
 
 def _message(compiled: CompiledRule, bindings: dict[str, Any], budget: Budget) -> str:
@@ -163,76 +211,3 @@ def rule_violation(path: str, value: Any, detail: str) -> FieldError:
     if isinstance(value, dict | list):
         return FieldError("FieldValueInvalid", path or "<nil>", f"Invalid value: {detail}")
     return invalid(path or "<nil>", value, detail)
-
-
-# -- compiling rules when a CRD is written -------------------------------------------------------------
-
-
-def validate_rule_expressions(schema: Object, path: str) -> list[FieldError]:
-    """Returns the compile errors of all rules in a schema."""
-    return _validate_expressions(schema, path, is_root=True, uncorrelatable_path="")
-
-
-def _validate_expressions(schema: Object, path: str, *, is_root: bool, uncorrelatable_path: str) -> list[FieldError]:
-    """Compiles the rules recursively. Below `uncorrelatable_path`, old and new values cannot be paired."""
-    problems: list[FieldError] = []
-    if rules := schema.get(VALIDATIONS):
-        type_ = schema_type(schema, is_resource=is_root)
-        for index, rule in enumerate(rules):
-            problems += _validate_expression(rule, type_, f"{path}.{VALIDATIONS}[{index}]", uncorrelatable_path)
-    for name, field in (schema.get("properties") or {}).items():
-        below = uncorrelatable_path or (path if schema.get("x-kubernetes-map-type") == "atomic" else "")
-        problems += _validate_expressions(field, f"{path}.properties[{name}]", is_root=False, uncorrelatable_path=below)
-    if isinstance(items := schema.get("items"), dict):
-        below = uncorrelatable_path or ("" if schema.get("x-kubernetes-list-type") == "map" else path)
-        problems += _validate_expressions(items, f"{path}.items", is_root=False, uncorrelatable_path=below)
-    if isinstance(additional := schema.get("additionalProperties"), dict):
-        problems += _validate_expressions(
-            additional, f"{path}.additionalProperties", is_root=False, uncorrelatable_path=uncorrelatable_path
-        )
-    return problems
-
-
-def _validate_expression(rule: Object, type_: Type, path: str, uncorrelatable_path: str) -> list[FieldError]:
-    problems = []
-    variables = {"self": type_, "oldSelf": optional_of(type_) if rule.get("optionalOldSelf") else type_}
-    for name, expected, message, what in (
-        ("rule", BOOL, "cel expression must evaluate to a bool", ""),
-        ("messageExpression", STRING, "messageExpression must evaluate to a string", "messageExpression "),
-    ):
-        text = rule.get(name)
-        if not text:
-            continue
-        try:
-            result = compile(text, variables).result_type
-        except CompileError as error:
-            problems.append(_invalid_rule(f"{path}.{name}", rule, f"{what}compilation failed: {error.text}"))
-        except InternalError as error:
-            return [forbidden(f"{path}.{name}", error.message)]
-        else:
-            if result not in (expected, DYN):
-                problems.append(_invalid_rule(f"{path}.{name}", rule, message))
-    if OLD_SELF.search(rule["rule"]):
-        if uncorrelatable_path:
-            message = f"oldSelf cannot be used on the uncorrelatable portion of the schema within {uncorrelatable_path}"
-            problems.append(invalid(f"{path}.rule", rule["rule"], message))
-    elif rule.get("optionalOldSelf") is not None:
-        message = "may not be set if oldSelf is not used in rule"
-        problems.append(invalid(f"{path}.optionalOldSelf", rule["optionalOldSelf"], message))
-    return problems
-
-
-def _invalid_rule(path: str, rule: Object, message: str) -> FieldError:
-    """Builds an error that shows the rule as upstream's internal type prints it."""
-    printed = {
-        "Rule": rule["rule"],
-        "Message": rule.get("message") or "",
-        "MessageExpression": rule.get("messageExpression") or "",
-        "Reason": rule.get("reason"),
-        "FieldPath": rule.get("fieldPath") or "",
-        "OptionalOldSelf": rule.get("optionalOldSelf"),
-    }
-    text = orjson.dumps(printed).decode()
-    for letter in "&<>":
-        text = text.replace(letter, f"\\u{ord(letter):04x}")
-    return FieldError("FieldValueInvalid", path, f"Invalid value: {text}: {message}")

@@ -11,7 +11,7 @@ pkg/registry/customresource and pkg/apiserver/schema/{listtype,objectmeta} in k8
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, Literal
 
@@ -40,6 +40,8 @@ from kubesim.apiserver.crd.structural import (
     EMBEDDED,
     additional_of,
     default,
+    has_embedded,
+    map_embedded,
     properties_of,
     prune,
     validate,
@@ -73,6 +75,7 @@ class CustomDecoder(Decoder):
     def __init__(self, version: CustomVersion, schema: Schema) -> None:
         super().__init__(version.resource, schema)
         self._version = version
+        self._has_embedded = has_embedded(version.schema)
 
     @cached_property
     def node(self) -> Node:
@@ -111,8 +114,10 @@ class CustomDecoder(Decoder):
     def _prune_and_default(self, body: Object, context: RequestContext) -> Object:
         mode = context.request.options.field_validation or WARN
         unknown: list[str] = []
-        body = self._with_metadata(body, mode, unknown)
+        body = self._with_metadata(body, "", mode, unknown)
         schema = self._version.schema
+        if self._has_embedded:
+            body = map_embedded(body, schema, "", lambda part, path: self._with_metadata(part, path, mode, unknown))
         obj: Object = default(prune(body, schema, unknown, is_resource=True), schema)
         messages = [f'unknown field "{path}"' for path in sorted(unknown)]
         messages += context.request.options.duplicate_fields
@@ -124,8 +129,8 @@ class CustomDecoder(Decoder):
         rest = {name: value for name, value in obj.items() if name not in ("kind", "apiVersion")}
         return {"kind": kind, "apiVersion": self._version.storage_api_version, **rest}
 
-    def _with_metadata(self, body: Object, mode: str, unknown: list[str]) -> Object:
-        """The body with canonical metadata."""
+    def _with_metadata(self, body: Object, path: str, mode: str, unknown: list[str]) -> Object:
+        """The resource at `path` with canonical metadata."""
         metadata = body.get("metadata")
         if metadata is None or is_fine(self._metadata, metadata):
             return body
@@ -133,7 +138,8 @@ class CustomDecoder(Decoder):
             decoded = self.schema.decode(*TYPED_METADATA, {"metadata": metadata}, WARN if mode != IGNORE else IGNORE)
         except DecodeError as error:
             raise cannot_be_handled(self.resource, error) from None
-        unknown += [warning.removeprefix('unknown field "').removesuffix('"') for warning in decoded.warnings]
+        fields = [warning.removeprefix('unknown field "').removesuffix('"') for warning in decoded.warnings]
+        unknown += [f"{path}.{field}" if path else field for field in fields]
         result = decoded.object["metadata"]
         return body if result is metadata else {**body, "metadata": result}
 
@@ -188,6 +194,11 @@ class CustomStrategy(Strategy):
         """Validates an update. Unchanged values are accepted (ratcheting)."""
         return self._validate(obj, old)
 
+    def warnings_on_update(self, obj: Object, old: Object) -> Sequence[str]:
+        """Reports the rules that unchanged values violate."""
+        ratcheted = self._rules.validate(obj, old).ratcheted if self._rules is not None else ()
+        return [str(problem) for problem in ratcheted]
+
     def validate_status_update(self, obj: Object, old: Object) -> list[FieldError]:
         """Validates a status update against the whole schema."""
         return self._validate(obj, old)
@@ -198,12 +209,12 @@ class CustomStrategy(Strategy):
         schema = self.version.schema
         problems = validate(obj, schema, "", old) + self._validate_scale(obj)
         problems += validate_embedded(obj, schema)
-        if old is ABSENT or obj != old:
+        if old is ABSENT or not validate_list_sets_and_maps(old, schema):
             problems += validate_list_sets_and_maps(obj, schema)
         if self._rules is not None:
             if any(problem.reason in BLOCKING for problem in problems):
                 return [*problems, invalid("<nil>", None, NOT_CHECKED)]
-            problems += self._rules.validate(obj, None if old is ABSENT else old)
+            problems += self._rules.validate(obj, None if old is ABSENT else old).errors
         return problems
 
     def _validate_scale(self, obj: Object) -> list[FieldError]:

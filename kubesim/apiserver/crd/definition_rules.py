@@ -40,7 +40,7 @@ def validate_definition(definition: Object) -> list[FieldError]:
     name = metadata.get("name")
     if name and name != f"{(spec.get('names') or {}).get('plural', '')}.{spec.get('group', '')}":
         problems.append(invalid("metadata.name", name, NAME_MUST))
-    problems += _validate_spec(spec)
+    problems += _validate_spec(spec, ())
     problems += _validate_stored_versions(definition)
     problems += validate_api_approval({**definition, "spec": spec}, None)
     return problems + _validate_preserve_unknown_fields(spec, {})
@@ -50,7 +50,7 @@ def validate_definition_update(definition: Object, old: Object, *, established: 
     """Validates a changed definition."""
     spec = definition.get("spec") or {}
     before = old["spec"]
-    problems = _validate_spec(spec)
+    problems = _validate_spec(spec, [version.get("schema") for version in before["versions"]])
     names = spec.get("names") or {}
     old_names = before["names"]
     checked = [
@@ -89,7 +89,7 @@ def hoist_shared_fields(spec: Object) -> tuple[Object, list[Object]]:
     return shared, versions
 
 
-def _validate_spec(spec: Object) -> list[FieldError]:
+def _validate_spec(spec: Object, old_schemas: Sequence[Object]) -> list[FieldError]:
     problems = _validate_group(spec.get("group") or "")
     scope = spec.get("scope") or ""
     if not scope:
@@ -102,7 +102,7 @@ def _validate_spec(spec: Object) -> list[FieldError]:
             if not (version.get("schema") or {}).get("openAPIV3Schema"):
                 problems.append(required(f"spec.versions[{index}].schema.openAPIV3Schema"))
     for index, version in enumerate(versions):
-        problems += _validate_version(version, shared, f"spec.versions[{index}]")
+        problems += _validate_version(version, shared, f"spec.versions[{index}]", old_schemas)
     names = [version.get("name") for version in versions]
     if len(set(names)) < len(names):
         problems.append(_invalid_versions_error(versions, "must contain unique version names"))
@@ -111,7 +111,7 @@ def _validate_spec(spec: Object) -> list[FieldError]:
         problems.append(_invalid_versions_error(versions, message))
     problems += _validate_required_names(spec.get("names") or {})
     has_status = any((part.get("subresources") or {}).get("status") is not None for part in (shared, *versions))
-    problems += _validate_shared_fields(shared, has_status)
+    problems += _validate_shared_fields(shared, has_status, old_schemas)
     return problems + validate_conversion(spec.get("conversion"), "spec.conversion")
 
 
@@ -125,10 +125,11 @@ def _validate_group(group: str) -> list[FieldError]:
     return []
 
 
-def _validate_shared_fields(shared: Object, has_status: bool) -> list[FieldError]:
+def _validate_shared_fields(shared: Object, has_status: bool, old_schemas: Sequence[Object]) -> list[FieldError]:
     problems = []
     if schema := (shared.get("schema") or {}).get("openAPIV3Schema"):
-        problems += validate_schema(schema, "spec.validation.openAPIV3Schema", has_status=has_status)
+        is_new = shared["schema"] not in old_schemas
+        problems += validate_schema(schema, "spec.validation.openAPIV3Schema", has_status=has_status, is_new=is_new)
     problems += validate_subresources(shared.get("subresources"), "spec.subresources")
     problems += validate_columns(shared.get("additionalPrinterColumns") or (), "spec.additionalPrinterColumns")
     if fields := shared.get("selectableFields"):
@@ -141,7 +142,7 @@ def _validate_shared_fields(shared: Object, has_status: bool) -> list[FieldError
     return problems
 
 
-def _validate_version(version: Object, shared: Object, path: str) -> list[FieldError]:
+def _validate_version(version: Object, shared: Object, path: str, old_schemas: Sequence[Object]) -> list[FieldError]:
     problems = []
     if messages := dns_1035_label(version.get("name") or ""):
         problems.append(invalid(f"{path}.name", version.get("name", ""), ",".join(messages)))
@@ -150,7 +151,8 @@ def _validate_version(version: Object, shared: Object, path: str) -> list[FieldE
     schema = (version.get("schema") or {}).get("openAPIV3Schema")
     if schema:
         has_status = subresources.get("status") is not None
-        problems += validate_schema(schema, f"{path}.schema.openAPIV3Schema", has_status=has_status)
+        is_new = version["schema"] not in old_schemas
+        problems += validate_schema(schema, f"{path}.schema.openAPIV3Schema", has_status=has_status, is_new=is_new)
     problems += validate_subresources(version.get("subresources"), f"{path}.subresources")
     problems += validate_columns(version.get("additionalPrinterColumns") or (), f"{path}.additionalPrinterColumns")
     if fields := version.get("selectableFields"):

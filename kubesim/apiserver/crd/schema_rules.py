@@ -45,8 +45,8 @@ class SchemaLocation(NamedTuple):
         return self._replace(path=f"{self.path}.{step}", is_root=False)
 
 
-def validate_schema(schema: Object, path: str, *, has_status: bool) -> list[FieldError]:
-    """Validates the schema of one version."""
+def validate_schema(schema: Object, path: str, *, has_status: bool, is_new: bool = True) -> list[FieldError]:
+    """Validates the schema of one version. The cost limits of its rules apply only if it `is_new`."""
     problems = []
     if has_status and (kind := schema.get("type")) and kind != "object":
         message = 'only "object" is allowed as the type at the root of the schema if the status subresource is enabled'
@@ -61,9 +61,9 @@ def validate_schema(schema: Object, path: str, *, has_status: bool) -> list[Fiel
     problems += validate_rules(schema, path)
     if problems or not has_rules(schema):
         return problems
-    from kubesim.apiserver.crd.cel_validation import validate_rule_expressions  # Loads CEL only when needed.
+    from kubesim.apiserver.crd.cel_compilation import validate_rule_expressions  # Loads CEL only when needed.
 
-    return validate_rule_expressions(schema, path)
+    return validate_rule_expressions(schema, path, checks_cost=is_new)
 
 
 def _validate_recursively(schema: Object, place: SchemaLocation) -> list[FieldError]:

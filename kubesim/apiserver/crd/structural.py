@@ -11,7 +11,7 @@ Left out: patternProperties, dependencies and references, which a structural sch
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import Any
 
 from kubesim.api.errors import FieldError
@@ -80,6 +80,26 @@ def _prune_fields(value: Object, schema: Object, unknown: list[str], path: str, 
         changed = changed or updated is not part
         result[name] = updated
     return result if changed else value
+
+
+def has_embedded(schema: Object) -> bool:
+    """Whether a schema contains an embedded resource."""
+    children = (*properties_of(schema).values(), schema.get("items"), schema.get("additionalProperties"))
+    return any(child.get(EMBEDDED) or has_embedded(child) for child in children if isinstance(child, dict))
+
+
+def map_embedded(value: Any, schema: Object, path: str, convert: Callable[[Object, str], Object]) -> Any:
+    """Returns the value with each embedded resource replaced by `convert(resource, path)`."""
+    if type(value) is list:
+        items = schema.get("items") or NO_SCHEMA
+        return [map_embedded(item, items, f"{path}[{index}]", convert) for index, item in enumerate(value)]
+    if type(value) is not dict:
+        return value
+    result = dict(convert(value, path) if schema.get(EMBEDDED) else value)
+    for name, part in result.items():
+        if field := properties_of(schema).get(name, additional_of(schema)):
+            result[name] = map_embedded(part, field, f"{path}.{name}" if path else name, convert)
+    return result
 
 
 def default(value: Any, schema: Object) -> Any:

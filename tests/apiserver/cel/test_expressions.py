@@ -42,6 +42,8 @@ def value(expression: str) -> Any:
         ("object.labels.transformMap(k, v, v + k)", {"a": "ba"}),
         ("has(object.spec.nothing)", False),
         ("object.?spec.?nothing.orValue(7)", 7),
+        ("object[?'ports'][5].orValue(7)", 7),  # An index after an optional one is optional too.
+        ("'%d of %s'.format([self.size, self.tags[0]])", "3 of x"),
         ("object.spec.nothing == 1 || true", True),  # One side decides although the other fails.
         ("[1, 2, 3].sum() + [4, 5].max()", 11),
         ("quantity('1Gi').isGreaterThan(quantity('1000Mi'))", True),

@@ -199,7 +199,7 @@ async def test_rules_are_checked_and_transition_rules_compare_with_the_old_objec
             {"rule": "self.size < 10", "message": "too big"},
             {
                 "rule": "self.size >= oldSelf.size",
-                "messageExpression": "'may not shrink below ' + string(oldSelf.size)",
+                "messageExpression": "'may not shrink below %d'.format([oldSelf.size])",
             },
         ],
     }

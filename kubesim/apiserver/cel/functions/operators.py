@@ -87,7 +87,7 @@ def negate(value: Any) -> Any:
 def index(container: Any, key: Any) -> Any:
     """`container[key]`."""
     if isinstance(container, Optional):
-        return Optional(True, index(container.value, key)) if container.present else container
+        return optional_index(container, key)
     if isinstance(container, Mapping):
         found = find_key(container, key)
         if found is None:
@@ -100,6 +100,19 @@ def index(container: Any, key: Any) -> Any:
             raise EvaluationError(f"index out of bounds: {int(key)}")
         return container[int(key)]
     raise EvaluationError("no such overload: _[_]")
+
+
+def optional_index(container: Any, key: Any) -> Optional:
+    """`container[?key]`. Every index that follows an optional one is optional too."""
+    if isinstance(container, Optional):
+        return optional_index(container.value, key) if container.present else container
+    if isinstance(container, Mapping):
+        found = find_key(container, key)
+        return Optional() if found is None else Optional(True, container[found[0]])
+    if isinstance(container, list | tuple):
+        inside = isinstance(key, int) and 0 <= key < len(container)
+        return Optional(True, container[key]) if inside else Optional()
+    raise EvaluationError("no such overload: _[?_]")
 
 
 def find_key(container: Mapping[Any, Any], key: Any) -> tuple[Any] | None:

@@ -8,7 +8,7 @@ from typing import Any
 
 from kubesim.apiserver.cel.errors import EvaluationError
 from kubesim.apiserver.cel.escaping import unescape
-from kubesim.apiserver.cel.functions.operators import find_key
+from kubesim.apiserver.cel.functions.operators import optional_index
 from kubesim.apiserver.cel.functions.overload import Implementation
 from kubesim.apiserver.cel.values import Optional
 
@@ -21,19 +21,6 @@ def optional_select(container: Any, field: str) -> Optional:
         name = field if field in container else unescape(field)
         return Optional(True, container[name]) if name in container else Optional()
     raise EvaluationError("no such overload: _?._")
-
-
-def optional_index(container: Any, key: Any) -> Optional:
-    """`container[?key]`."""
-    if isinstance(container, Optional):
-        return optional_index(container.value, key) if container.present else container
-    if isinstance(container, Mapping):
-        found = find_key(container, key)
-        return Optional() if found is None else Optional(True, container[found[0]])
-    if isinstance(container, list | tuple):
-        inside = isinstance(key, int) and 0 <= key < len(container)
-        return Optional(True, container[key]) if inside else Optional()
-    raise EvaluationError("no such overload: _[?_]")
 
 
 def _value(optional: Optional) -> Any:
