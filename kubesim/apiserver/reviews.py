@@ -10,7 +10,6 @@ Upstream: pkg/registry/{authorization,authentication}, pkg/apis/authorization/va
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any
 
 import msgspec
 
@@ -21,7 +20,7 @@ from kubesim.api.validation.field import invalid as invalid_field
 from kubesim.api.wire import BearerToken, Request, Response
 from kubesim.apiserver.auth.attributes import Attributes
 from kubesim.apiserver.auth.policy_rule import object_of
-from kubesim.apiserver.auth.users import BadTokenError, User
+from kubesim.apiserver.auth.users import BadTokenError, User, user_info
 from kubesim.apiserver.decoding import decode_unstored
 from kubesim.apiserver.server import UNKNOWN_METHOD, ApiServer
 
@@ -173,18 +172,6 @@ def _token_review(server: ApiServer, _user: User, request: Request, _metadata: O
         return {"user": {}, "error": error.why if isinstance(error, BadTokenError) else "invalid bearer token"}
     status: Object = {"authenticated": True, "user": user_info(user)}
     return {**status, "audiences": list(valid_for)} if valid_for else status
-
-
-def user_info(user: User) -> Object:
-    """A user as an object of the authentication API."""
-    info: dict[str, Any] = {"username": user.name}
-    if user.uid:
-        info["uid"] = user.uid
-    if user.groups:
-        info["groups"] = list(user.groups)
-    if user.extra:
-        info["extra"] = {key: list(values) for key, values in user.extra}
-    return info
 
 
 HANDLERS: dict[str, Callable[[ApiServer, User, Request, Object], Object]] = {

@@ -12,6 +12,7 @@ from typing import Any
 from kubesim.api.resources import NAMESPACES, Resource
 from kubesim.api.stored import Object
 from kubesim.apiserver.admission.plugin import CONNECT, CREATE, DELETE, Attributes
+from kubesim.apiserver.auth.users import user_info
 
 SCALE = ("autoscaling", "v1", "Scale")
 _OPTIONS = {CREATE: "CreateOptions", DELETE: "DeleteOptions"}
@@ -28,7 +29,6 @@ def admission_request(attributes: Attributes, uid: str = "") -> Object:
         kind = (resource.group, resource.version, options_kind(resource, subresource))
     kinds = dict(zip(("group", "version", "kind"), kind, strict=True))
     resources = {"group": resource.group, "version": resource.version, "resource": resource.plural}
-    user = attributes.context.user
     result: Object = {"uid": uid, "kind": kinds, "resource": resources}
     if subresource:
         result["subResource"] = subresource
@@ -40,7 +40,7 @@ def admission_request(attributes: Attributes, uid: str = "") -> Object:
     if namespace := _namespace(attributes):
         result["namespace"] = namespace
     result["operation"] = attributes.operation
-    result["userInfo"] = {"username": user.name, **({"groups": list(user.groups)} if user.groups else {})}
+    result["userInfo"] = user_info(attributes.context.user)
     result["dryRun"] = bool(request.options.dry_run)
     result["options"] = None if attributes.operation == CONNECT else _options(attributes)
     return result

@@ -8,6 +8,7 @@ from __future__ import annotations
 import msgspec
 
 from kubesim.api.errors import UnauthorizedError
+from kubesim.api.stored import Object
 
 AUTHENTICATED = "system:authenticated"
 UNAUTHENTICATED = "system:unauthenticated"
@@ -62,3 +63,15 @@ def node_name(user: User) -> str:
     if NODES in user.groups and user.name.startswith(NODE_PREFIX):
         return user.name[len(NODE_PREFIX) :]
     return ""
+
+
+def user_info(user: User) -> Object:
+    """A user as an object of the authentication API."""
+    info: Object = {"username": user.name}
+    if user.uid:
+        info["uid"] = user.uid
+    if user.groups:
+        info["groups"] = list(user.groups)
+    if user.extra:
+        info["extra"] = {key: list(values) for key, values in user.extra}
+    return info

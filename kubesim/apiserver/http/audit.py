@@ -20,10 +20,9 @@ from kubesim.api.errors import ApiError
 from kubesim.api.stored import Object
 from kubesim.api.wire import Credential
 from kubesim.apiserver.auth.attributes import Attributes
-from kubesim.apiserver.auth.users import User
+from kubesim.apiserver.auth.users import User, user_info
 from kubesim.apiserver.http.credentials import CredentialSource, impersonations
 from kubesim.apiserver.http.paths import RequestInfo, parse_path, verb_of
-from kubesim.apiserver.reviews import user_info
 from kubesim.apiserver.server import ApiServer
 
 Sink = Callable[[bytes], Any]

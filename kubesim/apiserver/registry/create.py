@@ -72,6 +72,8 @@ async def create_decoded(registry: Registry, context: RequestContext, obj: Objec
 
     registry.admission.validate(context, obj, None)
     await registry.admission.reserve(context, obj, None)  # Validating webhooks, then ResourceQuota.
+    if "resourceVersion" in obj["metadata"]:  # Upstream's storage layer checks this, so other errors take precedence.
+        raise ApiError("resourceVersion should not be set on objects to be created")
 
     registry.strategy.allocate(obj, None, dry_run=dry_run)
     warnings = tuple(context.warnings)
@@ -107,9 +109,8 @@ def _decode(registry: Registry, context: RequestContext, body: Any) -> Object:
         body = {name: value for name, value in body.items() if name != "status"}
     obj = registry.decoder.decode(body, context)
     metadata = obj["metadata"] = dict(obj.get("metadata") or {})
-    version = metadata.pop("resourceVersion", None)
-    if version and REVISION.fullmatch(str(version)):  # Upstream ignores a resourceVersion that is not a number.
-        raise ApiError("resourceVersion should not be set on objects to be created")
+    if not REVISION.fullmatch(str(metadata.get("resourceVersion"))):
+        metadata.pop("resourceVersion", None)  # Upstream ignores a resourceVersion that is not a number.
     ensure_namespace_matches_request(resource, metadata, request.namespace)
     for name in SYSTEM_FIELDS:
         metadata.pop(name, None)

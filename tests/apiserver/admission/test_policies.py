@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from typing import Any
 
 import pytest
@@ -13,10 +14,13 @@ from kubesim.api.resources import (
     MUTATING_POLICIES,
     MUTATING_POLICY_BINDINGS,
     NAMESPACES,
+    ROLE_BINDINGS,
+    SERVICE_ACCOUNTS,
     VALIDATING_POLICIES,
     VALIDATING_POLICY_BINDINGS,
 )
 from kubesim.api.stored import Object
+from kubesim.api.wire import BearerToken
 from kubesim.sim import Simulation
 
 DEPLOYMENT_RULE = {
@@ -325,3 +329,25 @@ async def test_a_mutating_policy_must_give_an_object_or_patches(sim: Simulation,
             "spec.mutations[0].jsonPatch: Required value: must be specified when patchType is JSONPatch"
             in error.message
         )
+
+
+async def test_a_policy_sees_the_uid_and_extra_of_the_user(sim: Simulation, boot: Any) -> None:
+    """A policy can restrict a Pod's token to objects that are named after the Pod's node."""
+    async with boot(sim) as api:
+        await api.pod(node="n1")
+        request = {"spec": {"boundObjectRef": {"kind": "Pod", "name": "web"}}}
+        response = await api.call("create", SERVICE_ACCOUNTS, "default", request, subresource="token")
+        token = BearerToken(response.status["status"]["token"])
+        subjects = [{"kind": "ServiceAccount", "name": "default", "namespace": "default"}]
+        role = {"apiGroup": "rbac.authorization.k8s.io", "kind": "ClusterRole", "name": "cluster-admin"}
+        await api.create(ROLE_BINDINGS, {"metadata": {"name": "b"}, "subjects": subjects, "roleRef": role})
+        node = "request.userInfo.extra['authentication.kubernetes.io/node-name'][0]"
+        await rule(
+            api, {"expression": f"request.userInfo.uid != '' && {node} == object.metadata.name", "message": "no"}
+        )
+        await bind(api, "p")
+        await asyncio.sleep(0.01)
+        await api.create(CONFIG_MAPS, config("n1"), credential=token)
+        # Admission runs before the check that a new object has no resourceVersion.
+        other = {"metadata": {"name": "n2", "resourceVersion": "1"}}
+        assert (await refusal(api.create(CONFIG_MAPS, other, credential=token))).message.endswith("denied request: no")
