@@ -90,6 +90,8 @@ def calculate_usage(
 class PodEvaluator(Evaluator):
     """Counts Pods, and their requests and limits."""
 
+    charges_updates = True
+
     def __init__(self) -> None:
         super().__init__(PODS)
         self.names = NAMES
@@ -108,7 +110,7 @@ class PodEvaluator(Evaluator):
         """Matches on the Pod's deadline, QoS class, PriorityClass or affinity."""
         spec = obj.get("spec") or {}
         if scope.name in (TERMINATING, NOT_TERMINATING):
-            return (spec.get("activeDeadlineSeconds") is not None) == (scope.name == TERMINATING)
+            return is_terminating(obj) == (scope.name == TERMINATING)
         if scope.name in (BEST_EFFORT, NOT_BEST_EFFORT):
             return is_best_effort(spec) == (scope.name == BEST_EFFORT)
         if scope.name == PRIORITY_CLASS:
@@ -131,6 +133,11 @@ class PodEvaluator(Evaluator):
                     silent.setdefault(name, set()).add(container.get("name", ""))
         parts = [f"{name} for: {','.join(sorted(silent[name]))}" for name in sorted(silent)]
         return f"must specify {'; '.join(parts)}" if parts else ""
+
+
+def is_terminating(pod: Object) -> bool:
+    """Whether a Pod is in the Terminating scope, which means that it has a deadline."""
+    return (pod.get("spec") or {}).get("activeDeadlineSeconds") is not None
 
 
 def is_charged(pod: Object, now: float) -> bool:
@@ -214,16 +221,18 @@ class ClaimEvaluator(Evaluator):
 
     def in_scope(self, scope: Scope, obj: Object) -> bool:
         """Matches on the claim's requested, current or target VolumeAttributesClass."""
-        if scope.name != VOLUME_ATTRIBUTES_CLASS:
-            return False
-        spec = obj.get("spec") or {}
-        status = obj.get("status") or {}
-        names = (
-            spec.get("volumeAttributesClassName"),
-            status.get("currentVolumeAttributesClassName"),
-            (status.get("modifyVolumeStatus") or {}).get("targetVolumeAttributesClassName"),
-        )
-        return scope.admits([name for name in names if name])
+        return scope.name == VOLUME_ATTRIBUTES_CLASS and scope.admits(attributes_classes(obj))
+
+
+def attributes_classes(claim: Object) -> set[str]:
+    """The requested, current and target VolumeAttributesClass of a PersistentVolumeClaim."""
+    status = claim.get("status") or {}
+    names = (
+        (claim.get("spec") or {}).get("volumeAttributesClassName"),
+        status.get("currentVolumeAttributesClassName"),
+        (status.get("modifyVolumeStatus") or {}).get("targetVolumeAttributesClassName"),
+    )
+    return {name for name in names if name}
 
 
 class ServiceEvaluator(Evaluator):

@@ -29,7 +29,8 @@ from kubesim.api.quota import (
     texts,
     without_zeros,
 )
-from kubesim.api.resources import RESOURCE_QUOTAS, Resource
+from kubesim.api.quota.usage import is_terminating
+from kubesim.api.resources import PODS, RESOURCE_QUOTAS, Resource
 from kubesim.api.stored import Object, Stored
 from kubesim.apiserver.admission.plugin import CREATE, UPDATE, AdmissionPlugin, Attributes, PluginContext, Target
 from kubesim.apiserver.explanation import Explanation
@@ -56,7 +57,7 @@ class ResourceQuota(AdmissionPlugin):
         self._evaluators: dict[Resource, Evaluator | None] = {}
 
     def handles(self, target: Target) -> bool:
-        """Creates, updates of kinds whose usage can grow, and Pod resizes."""
+        """Creates, updates of kinds whose usage or scopes can change, and Pod resizes."""
         evaluator = self._evaluator(target.resource)
         if evaluator is None:
             return False
@@ -67,6 +68,8 @@ class ResourceQuota(AdmissionPlugin):
     async def reserve(self, attributes: Attributes) -> None:
         """Checks all quotas and then records the usage. Retries if a quota was updated concurrently."""
         context = attributes.context
+        if _is_pod_update_within_scopes(attributes):
+            return
         for tries_left in reversed(range(TRIES_MAX)):
             quotas = self.in_namespace(RESOURCE_QUOTAS, context.request.namespace)
             if not quotas:
@@ -110,12 +113,20 @@ class ResourceQuota(AdmissionPlugin):
             interesting.append(quota)
         if not interesting:
             return []
-        return _charges(attributes, interesting, usage_delta(evaluator, attributes))
+        return _charges(attributes, interesting, evaluator)
 
     def _evaluator(self, resource: Resource) -> Evaluator | None:
         if resource not in self._evaluators:
             self._evaluators[resource] = evaluator_for(resource)
         return self._evaluators[resource]
+
+
+def _is_pod_update_within_scopes(attributes: Attributes) -> bool:
+    """Whether a Pod update is free. Apart from a resize, only a new deadline counts: it changes the Pod's scope."""
+    request = attributes.context.request
+    if request.resource != PODS or request.subresource or attributes.old is None:
+        return False
+    return is_terminating(attributes.obj) == is_terminating(attributes.old)
 
 
 def matching_resources(evaluator: Evaluator, quota: Object, obj: Object) -> list[str]:
@@ -126,19 +137,20 @@ def matching_resources(evaluator: Evaluator, quota: Object, obj: Object) -> list
     return []
 
 
-def usage_delta(evaluator: Evaluator, attributes: Attributes) -> Amounts:
-    """Returns the additional usage that the request causes."""
+def usage_delta(evaluator: Evaluator, attributes: Attributes, quota: Object) -> Amounts:
+    """Returns the additional usage of a quota. An object that enters the quota's scope is charged in full."""
     now = attributes.context.sim.clock.unix_ns() / 1e9
     usage = evaluator.usage(attributes.obj, now)
-    if attributes.old is not None:
+    if attributes.old is not None and matching_resources(evaluator, quota, attributes.old):
         usage = subtract_not_below_zero(usage, evaluator.usage(attributes.old, now))
     return without_zeros(usage)
 
 
-def _charges(attributes: Attributes, quotas: list[Stored], usage: Amounts) -> list[Charge]:
+def _charges(attributes: Attributes, quotas: list[Stored], evaluator: Evaluator) -> list[Charge]:
     charges = []
     for quota in quotas:
         status = quota.object["status"]
+        usage = usage_delta(evaluator, attributes, quota.object)
         requested = mask(usage, amounts(status.get("hard")))
         if not requested:
             continue
