@@ -4,8 +4,8 @@ An APIService without a Service is served by this server (Local). One with a Ser
 has a ready endpoint for the port, and the extension server responds to discovery. This is checked whenever one of these
 objects changes, and every 30 s. Unavailable groups stay in discovery, marked as stale.
 
-Left out: autoregistration of the built-in groups, certificates, the headers that identify the user, watches, and
-servers outside the cluster.
+Left out: autoregistration of the built-in groups, certificates, the headers that identify the user, watches,
+servers outside the cluster, and their OpenAPI schemas (a group's document is generated from discovery).
 Upstream: k8s.io/kube-aggregator.
 """
 

@@ -29,6 +29,7 @@ from kubesim.api.resources import (
     SERVICES,
     Resource,
 )
+from kubesim.api.service_cidrs import FINALIZER, networks_of, ready_condition
 from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import Options, Request
 from kubesim.apiserver.access import RequestContext
@@ -41,7 +42,7 @@ from kubesim.apiserver.flow_control import (
     priority_levels,
 )
 from kubesim.apiserver.host import ServerInterface
-from kubesim.apiserver.kinds.core.service import SERVICE_NETWORK
+from kubesim.apiserver.kinds.core.service import SERVICE_NETWORK, ServiceStrategy
 from kubesim.apiserver.kinds.scheduling import SYSTEM_PRIORITY_CLASSES
 from kubesim.apiserver.registry.create import create
 from kubesim.apiserver.storage import OutdatedError
@@ -210,6 +211,21 @@ def sync_node_pods(cache: WatchCache, pods: NodePods) -> None:
     cache.subscribe(pods.set, on_relist)
 
 
+def sync_service_cidrs(server: ServerInterface) -> None:
+    """Lets the server allocate cluster IPs from every ServiceCIDR that is not being deleted."""
+    services = server.registries.get((SERVICES.group, SERVICES.plural))
+    cidrs = server.registries.get((SERVICE_CIDRS.group, SERVICE_CIDRS.plural))
+    if services is None or cidrs is None or not isinstance(strategy := services.strategy, ServiceStrategy):
+        return
+
+    def sync() -> None:
+        usable = [cidr for cidr in cidrs.cache.ordered() if not cidr.metadata.deletion_timestamp]
+        strategy.addresses.set_additional_networks([network for cidr in usable for network in networks_of(cidr.object)])
+
+    sync()
+    cidrs.cache.subscribe(lambda _key, _stored: sync(), sync)
+
+
 def system_objects(now: str, authority: str) -> Iterator[tuple[Resource, Object]]:
     """The objects that only a served cluster stores. `authority` is the certificate of the client CA."""
     for group, versions in API_GROUPS:
@@ -241,17 +257,10 @@ def _api_service(group: str, version: str, now: str) -> Object:
 
 
 def _service_cidr(now: str) -> Object:
-    ready = {
-        "type": "Ready",
-        "status": "True",
-        "lastTransitionTime": now,
-        "reason": "",
-        "message": "Kubernetes Service CIDR is ready",
-    }
     return {
-        "metadata": {"name": "kubernetes", "finalizers": ["networking.k8s.io/service-cidr-finalizer"]},
+        "metadata": {"name": "kubernetes", "finalizers": [FINALIZER]},
         "spec": {"cidrs": [str(SERVICE_NETWORK)]},
-        "status": {"conditions": [ready]},
+        "status": {"conditions": [ready_condition(now, is_ready=True)]},
     }
 
 

@@ -1,6 +1,6 @@
 """The default FlowSchemas and PriorityLevelConfigurations of API Priority and Fairness.
 
-They can be read and edited but have no effect, because this server never queues a request.
+They classify requests (`flow_classification.py`), but this server never queues a request.
 
 Upstream: k8s.io/apiserver/pkg/apis/flowcontrol/bootstrap.
 """
@@ -18,6 +18,7 @@ MANAGER = "user system:kube-controller-manager"
 SCHEDULER = "user system:kube-scheduler"
 SYSTEM_ACCOUNTS = ("account *",)
 ANNOTATIONS = {"apf.kubernetes.io/autoupdate-spec": "true"}
+DANGLING = "Dangling"
 USER = "ByUser"
 NAMESPACE = "ByNamespace"
 
@@ -31,6 +32,8 @@ LIMITED: dict[str, tuple[int, int, tuple[int, int, int] | None]] = {
     "workload-high": (40, 50, (128, 6, 50)),
     "workload-low": (100, 90, (128, 6, 50)),
 }
+
+DEFAULT_LEVELS = ("exempt", *LIMITED)
 
 # A resource rule of a FlowSchema: verbs, API groups, resources, clusterScope.
 Rule = tuple[tuple[str, ...], tuple[str, ...], tuple[str, ...], bool]
@@ -94,15 +97,19 @@ def flow_schemas(now: str) -> Iterator[Object]:
         spec: Object = {"priorityLevelConfiguration": {"name": level}, "matchingPrecedence": precedence}
         if distinguisher:
             spec["distinguisherMethod"] = {"type": distinguisher}
-        text = f'This FlowSchema references the PriorityLevelConfiguration object named "{level}" and it exists'
-        condition = {
-            "type": "Dangling",
-            "status": "False",
-            "lastTransitionTime": now,
-            "reason": "Found",
-            "message": text,
-        }
-        yield _object(name, {**spec, "rules": [rule]}, {"conditions": [condition]})
+        yield _object(name, {**spec, "rules": [rule]}, {"conditions": [dangling_condition(level, now, exists=True)]})
+
+
+def dangling_condition(level: str, now: str, *, exists: bool) -> Object:
+    """The condition of a FlowSchema that tells whether its priority level exists."""
+    outcome = "and it exists" if exists else "but there is no such object"
+    return {
+        "type": DANGLING,
+        "status": str(not exists),
+        "lastTransitionTime": now,
+        "reason": "Found" if exists else "NotFound",
+        "message": f'This FlowSchema references the PriorityLevelConfiguration object named "{level}" {outcome}',
+    }
 
 
 def _object(name: str, spec: Object, status: Object) -> Object:

@@ -57,11 +57,18 @@ from kubesim.apiserver.auth.policy import bootstrap_objects
 from kubesim.apiserver.auth.rbac import RBAC_KINDS, RbacIndex
 from kubesim.apiserver.auth.service_account_tokens import ServiceAccountTokens
 from kubesim.apiserver.auth.users import User
-from kubesim.apiserver.boot import store_boot_objects, store_system_namespaces, sync_node_pods, sync_rbac_index
+from kubesim.apiserver.boot import (
+    store_boot_objects,
+    store_system_namespaces,
+    sync_node_pods,
+    sync_rbac_index,
+    sync_service_cidrs,
+)
 from kubesim.apiserver.crd.catalogue import Catalogue
 from kubesim.apiserver.crd.custom_object import custom_kind, custom_registries, version_of, with_defaults
 from kubesim.apiserver.crd.serving import CrdController
 from kubesim.apiserver.decoding import Decoder
+from kubesim.apiserver.flow_schema_status import FlowSchemaStatusController
 from kubesim.apiserver.kinds.builtin import kind_of
 from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.kubelet_client import KubeletClient
@@ -162,6 +169,7 @@ class ApiServer:
         self.aggregation.start()
         self._tasks.spawn(self._run_periodic_tasks(), "each-minute")
         self._sync_pools()
+        FlowSchemaStatusController(self, self._tasks, stores_defaults=self._writes_policy).start()
         await store_boot_objects(self, self._address, is_served=self._writes_policy)
 
     async def _wait_for_etcd(self) -> None:
@@ -405,6 +413,7 @@ class ApiServer:
                 for stored in registry.cache.ordered():
                     registry.strategy.sync_pools(stored.key, stored)
                 registry.cache.subscribe(registry.strategy.sync_pools)
+        sync_service_cidrs(self)
 
     def _no_route_error(self, request: Request) -> ApiError:
         resource = request.resource

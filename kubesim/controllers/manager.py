@@ -39,6 +39,7 @@ from kubesim.controllers.replica_set import ReplicaSetController
 from kubesim.controllers.replication_controller import ReplicationControllerController
 from kubesim.controllers.resource_quota import ResourceQuotaController
 from kubesim.controllers.service_account import ServiceAccountController, TokensController
+from kubesim.controllers.service_cidr import ServiceCidrController
 from kubesim.controllers.stateful_set import StatefulSetController
 from kubesim.controllers.taint_eviction import TaintEvictionController
 from kubesim.controllers.ttl_after_finished import TTLAfterFinishedController
@@ -87,6 +88,7 @@ ALL_CONTROLLERS: tuple[type[Controller], ...] = (
     ExpandController,
     EphemeralVolumeController,
     TTLController,
+    ServiceCidrController,
 )
 # With --allocate-node-cidrs.
 ALLOCATING_CONTROLLERS: tuple[type[Controller], ...] = (*ALL_CONTROLLERS, NodeIpamController)

@@ -33,6 +33,7 @@ from kubesim.apiserver.http.body import read_body
 from kubesim.apiserver.http.connections import ConnectHandler
 from kubesim.apiserver.http.credentials import CredentialSource, check_allowed, impersonations
 from kubesim.apiserver.http.encoding import encode
+from kubesim.apiserver.http.flow_headers import flow_headers
 from kubesim.apiserver.http.metrics import Metrics
 from kubesim.apiserver.http.negotiation import JSON_TYPE
 from kubesim.apiserver.http.non_resource import TEXT, NonResourceHandler
@@ -116,8 +117,9 @@ class RequestHandler:
 
     async def _handle(self, request: web.BaseRequest, audit_id: str) -> web.StreamResponse:
         received = "" if self._audit is None else self._server.sim.clock.micro_timestamp()
+        headers: dict[str, str] = {}
         try:
-            response = await self._route(request, audit_id)
+            response = await self._route(request, audit_id, headers)
         except ApiError as error:
             response = error_response(error)
             await self._discard_body(request)
@@ -137,6 +139,7 @@ class RequestHandler:
                 self._audit.record(request, audit_id, received, response.code, response.body)
         if isinstance(response, web.StreamResponse):
             return response
+        response = response._replace(headers={**headers, **(response.headers or {})})
         return await write_response(
             request,
             reformat_response(self._revise(request, response), request.headers, request.query.get("pretty", "")),
@@ -149,9 +152,13 @@ class RequestHandler:
         with suppress(ApiError), self._timeouts.reading():
             await read_body(request)
 
-    async def _route(self, request: web.BaseRequest, audit_id: str) -> HttpResponse | web.StreamResponse:
+    async def _route(
+        self, request: web.BaseRequest, audit_id: str, headers: dict[str, str]
+    ) -> HttpResponse | web.StreamResponse:
+        """Calls the handler of a request, and adds the `headers` that an error response needs too."""
         credential = self._credential(request)
         target = parse_path(request.rel_url.raw_path, self._server.catalogue.find)
+        headers.update(flow_headers(self._server, request, target, credential))
         if target is None:
             return await self._non_resource(request, credential)
         return await self._resource(request, target, credential, audit_id)

@@ -1,8 +1,9 @@
 """The health endpoints `/healthz`, `/livez` and `/readyz`.
 
 Each consists of named checks, which `/readyz?verbose` lists and which also have their own paths, such as `/livez/etcd`.
+`/metrics/slis` reports the same checks as metrics.
 
-Upstream: k8s.io/apiserver/pkg/server/healthz.
+Upstream: k8s.io/apiserver/pkg/server/healthz. Left out: the counter kubernetes_healthchecks_total.
 """
 
 from __future__ import annotations
@@ -79,3 +80,14 @@ def health(path: str, query: Mapping[str, Sequence[str]], fails: Callable[[str],
     if failed:
         return 500, "\n".join([*lines, f"{endpoint} check failed\n"])
     return 200, "\n".join([*lines, f"{endpoint} check passed\n"]) if "verbose" in query else "ok"
+
+
+def sli_metrics(fails: Callable[[str], bool]) -> str:
+    """Returns the result of every check in the Prometheus text format."""
+    lines = [
+        "# HELP kubernetes_healthcheck [STABLE] This metric records the result of a single healthcheck.",
+        "# TYPE kubernetes_healthcheck gauge",
+    ]
+    for name, endpoint in sorted((name, endpoint) for endpoint, checks in CHECKS.items() for name in checks):
+        lines.append(f'kubernetes_healthcheck{{name="{name}",type="{endpoint}"}} {0 if fails(name) else 1}')
+    return "\n".join([*lines, ""])

@@ -3,7 +3,7 @@
 Requests from in-process components are counted too, so that dashboards show the traffic of the whole cluster.
 `collectors` add the metrics of those components: as on k3s, one process serves them all.
 
-Left out: admission histograms, response sizes, API Priority and Fairness.
+Left out: admission histograms, response sizes, the queues of API Priority and Fairness.
 Upstream: k8s.io/apiserver/pkg/endpoints/metrics.
 """
 
@@ -13,12 +13,14 @@ from collections.abc import Callable, Iterator, Sequence
 
 import msgspec
 from prometheus_client import CollectorRegistry, Counter, Gauge, Histogram, ProcessCollector, generate_latest
-from prometheus_client.core import Metric, Sample
+from prometheus_client.core import GaugeMetricFamily, Metric, Sample
 from prometheus_client.registry import Collector
 
 from kubesim import KUBERNETES_MINOR, KUBERNETES_VERSION
 from kubesim.api.errors import ApiError
+from kubesim.api.resources import PRIORITY_LEVELS
 from kubesim.api.wire import APPLY_PATCH, Request, Response
+from kubesim.apiserver.flow_classification import nominal_seats
 from kubesim.apiserver.server import ApiServer, RequestHandler
 
 REQUEST = ("verb", "group", "version", "resource", "subresource", "scope", "component")
@@ -150,6 +152,14 @@ class Metrics:
                 with_integer_bound(sample) for sample in metric.samples if not sample.name.endswith("_created")
             ]
             yield metric
+        seats = GaugeMetricFamily(
+            "apiserver_flowcontrol_nominal_limit_seats",
+            "Nominal number of execution seats configured for each priority level",
+            labels=("priority_level",),
+        )
+        for level, count in nominal_seats(self._server.all_latest(PRIORITY_LEVELS)).items():
+            seats.add_metric((level,), count)
+        yield seats
 
 
 def with_integer_bound(sample: Sample) -> Sample:

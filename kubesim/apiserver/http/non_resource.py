@@ -13,7 +13,7 @@ from kubesim.api.tokens import KEYS, issuer_page
 from kubesim.apiserver.http.api import HttpResponse
 from kubesim.apiserver.http.discovery import Discovery
 from kubesim.apiserver.http.encoding import encode, indent
-from kubesim.apiserver.http.health import CHECKS, health
+from kubesim.apiserver.http.health import CHECKS, health, sli_metrics
 from kubesim.apiserver.http.negotiation import (
     DISCOVERY,
     GROUP_DISCOVERY,
@@ -23,7 +23,6 @@ from kubesim.apiserver.http.negotiation import (
     wants_protobuf,
 )
 from kubesim.apiserver.http.openapi import OpenApi
-from kubesim.apiserver.http.openapi_v2 import version_2_protobuf
 from kubesim.apiserver.http.paths import UNKNOWN_METHOD
 from kubesim.apiserver.http.version_info import version_info
 from kubesim.apiserver.server import ApiServer
@@ -69,9 +68,11 @@ class NonResourceHandler:
             return HttpResponse(encode(page), 200, "application/jwk-set+json" if path == KEYS else JSON_TYPE)
         if path == "/metrics" and self._metrics is not None:
             return HttpResponse(self._metrics.text(), 200, METRICS_TYPE)
+        if path == "/metrics/slis":
+            return HttpResponse(sli_metrics(self._fails).encode(), 200, METRICS_TYPE)
         if path == "/openapi/v2":
             if "proto-openapi" in sent.get("Accept", ""):
-                return HttpResponse(version_2_protobuf(), 200, OPENAPI_2_TYPE)
+                return HttpResponse(self._openapi.version_2_protobuf(), 200, OPENAPI_2_TYPE)
             return HttpResponse(self._openapi.version_2(), 200, JSON_TYPE)
         if path == OPENAPI or path.startswith(f"{OPENAPI}/"):
             return self._openapi_page(sent, query, path[len(OPENAPI) + 1 :])

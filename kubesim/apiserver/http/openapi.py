@@ -29,7 +29,9 @@ from kubesim.apiserver.http.openapi_paths import (
     META,
     Paths,
 )
+from kubesim.apiserver.http.openapi_protobuf import encode_document
 from kubesim.apiserver.http.openapi_v2 import (
+    definitions_v2,
     version_2_json,
 )
 
@@ -76,6 +78,17 @@ class OpenApi:
         result = self._documents.get("")
         if result is None or result[0] != wanted:
             result = self._documents[""] = (wanted, version_2_json(map(self.document, paths)))
+        return result[1]
+
+    def version_2_protobuf(self) -> bytes:
+        """`/openapi/v2` in protobuf, with only the custom kinds. Encoding all kinds would block the server too long."""
+        wanted = str(self._catalogue.edition)
+        result = self._documents.get("protobuf")
+        if result is None or result[0] != wanted:
+            customs = [custom for path in self._paths() for custom in self._customs(path.split("/"))]
+            own = {name: definition for custom in customs for name, definition in definitions_of(custom)}
+            definitions = definitions_v2(dict(self._closure(list(own), own)))
+            result = self._documents["protobuf"] = (wanted, encode_document(definitions))
         return result[1]
 
     def hash(self, path: str) -> str:

@@ -1,6 +1,5 @@
 """OpenAPI v2: one JSON document for all group versions, converted from the v3 documents.
 
-Left out: the content of the protobuf form, which kubectl only needs to be able to parse.
 Upstream: k8s.io/kube-openapi/pkg/handler.
 """
 
@@ -15,13 +14,6 @@ from kubesim import KUBERNETES_VERSION
 from kubesim.api.schema.definitions import INT_OR_STRING, QUANTITY
 from kubesim.api.stored import Object
 from kubesim.apiserver.crd.structural import PRESERVE
-
-
-def version_2_protobuf() -> bytes:
-    """An empty `/openapi/v2` in protobuf. kubectl falls back to it for kinds that v3 does not have."""
-    info = b"\x0a\x0aKubernetes" + b"\x12" + bytes([len(KUBERNETES_VERSION)]) + KUBERNETES_VERSION.encode()
-    return b"\x0a\x032.0" + b"\x12" + bytes([len(info)]) + info + b"\x42\x00"
-
 
 PRODUCED = ["application/json", "application/yaml", "application/vnd.kubernetes.protobuf"]
 BUILT_IN = ("io.k8s.api.", "io.k8s.apimachinery.", "io.k8s.apiextensions-apiserver.", "io.k8s.kube-aggregator.")
@@ -40,27 +32,33 @@ BEARER = {"description": "Bearer Token authentication", "type": "apiKey", "name"
 def version_2_json(documents: Iterable[bytes]) -> bytes:
     """Merges v3 documents into one v2 document."""
     paths: Object = {}
-    definitions: Object = {}
+    schemas: Object = {}
     for text in documents:
         document = orjson.loads(text.replace(OLD_REFERENCE, NEW_REFERENCE))
-        definitions.update(document["components"]["schemas"])
+        schemas.update(document["components"]["schemas"])
         paths.update((path, _path(operations)) for path, operations in document["paths"].items())
+    return orjson.dumps(
+        {
+            "swagger": "2.0",
+            "info": {"title": "Kubernetes", "version": KUBERNETES_VERSION},
+            "paths": dict(sorted(paths.items())),
+            "definitions": definitions_v2(schemas),
+            "securityDefinitions": {"BearerToken": BEARER},
+            "security": [{"BearerToken": []}],
+        }
+    )
+
+
+def definitions_v2(schemas: Object) -> Object:
+    """Converts v3 schemas to v2 definitions, sorted by name."""
+    definitions: Object = orjson.loads(orjson.dumps(schemas).replace(OLD_REFERENCE, NEW_REFERENCE))
     for name, definition in STRING_OR_NUMBER_V2.items():
         if name in definitions:
             definitions[name] = {**{k: v for k, v in definitions[name].items() if k == "description"}, **definition}
     for name, definition in definitions.items():
         if not name.startswith(BUILT_IN):
             definitions[name] = custom_schema_v2(definition)
-    return orjson.dumps(
-        {
-            "swagger": "2.0",
-            "info": {"title": "Kubernetes", "version": KUBERNETES_VERSION},
-            "paths": dict(sorted(paths.items())),
-            "definitions": dict(sorted(definitions.items())),
-            "securityDefinitions": {"BearerToken": BEARER},
-            "security": [{"BearerToken": []}],
-        }
-    )
+    return dict(sorted(definitions.items()))
 
 
 def custom_schema_v2(definition: Object) -> Object:

@@ -6,6 +6,8 @@ import re
 from typing import Any
 
 import pytest
+from google.protobuf.empty_pb2 import Empty
+from google.protobuf.unknown_fields import UnknownFieldSet
 
 from kubesim.apiserver.http.openapi_v2 import custom_schema_v2
 
@@ -190,3 +192,38 @@ def test_no_answer_says_which_server_gave_it(served: Any) -> None:
 def test_old_clients_are_told_less_of_custom_kinds(schema: dict[str, Any], shown: dict[str, Any]) -> None:
     """Teaches: kubectl checks manifests by OpenAPI v2, and would refuse what that cannot express."""
     assert custom_schema_v2(schema) == shown
+
+
+def test_health_checks_are_also_served_as_metrics(served: Any) -> None:
+    async def test(http: Any) -> None:
+        lines = (await http.get("/metrics/slis")).splitlines()
+        assert 'kubernetes_healthcheck{name="etcd",type="readyz"} 1' in lines
+
+    served(test)
+
+
+def test_openapi_v2_in_protobuf_has_the_schemas_of_custom_kinds(served: Any) -> None:
+    def fields(message: bytes, number: int) -> list[bytes]:
+        return [field.data for field in UnknownFieldSet(Empty.FromString(message)) if field.field_number == number]
+
+    def by_name(message: bytes) -> dict[bytes, bytes]:
+        return {fields(entry, 1)[0]: fields(entry, 2)[0] for entry in fields(message, 1)}
+
+    async def test(http: Any) -> None:
+        schema = {"type": "object", "required": ["size"], "properties": {"size": {"type": "integer"}}}
+        version = {"name": "v1", "served": True, "storage": True, "schema": {"openAPIV3Schema": schema}}
+        spec = {"group": "a.io", "scope": "Cluster", "names": {"plural": "bs", "kind": "B"}, "versions": [version]}
+        crd = {"apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition", "spec": spec}
+        path = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
+        await http.call("POST", path, {**crd, "metadata": {"name": "bs.a.io"}})
+        accept = {"Accept": "application/com.github.proto-openapi.spec.v2@v1.0+protobuf"}
+        async with http.session.get(f"{http.base}/openapi/v2", headers=accept) as response:
+            definitions = by_name(fields(await response.read(), 9)[0])
+        kind = definitions[b"io.a.v1.B"]
+        properties = by_name(fields(kind, 25)[0])
+        assert fields(kind, 19) == [b"size"]
+        assert fields(fields(properties[b"size"], 22)[0], 1) == [b"integer"]
+        assert fields(properties[b"metadata"], 1)[0].removeprefix(b"#/definitions/") in definitions
+        assert [fields(extension, 1) for extension in fields(kind, 31)] == [[b"x-kubernetes-group-version-kind"]]
+
+    served(test)

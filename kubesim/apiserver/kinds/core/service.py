@@ -109,7 +109,7 @@ class ServiceStrategy(Strategy):
 
     def __init__(self, resource: Resource, random: Random, network: IPv4Network = SERVICE_NETWORK) -> None:
         super().__init__(resource)
-        self._addresses = AddressPool(network, random)
+        self.addresses = AddressPool(network, random)
         self._ports = Pool(NODE_PORT_FIRST, NODE_PORT_LAST, NODE_PORT_FIRST_DYNAMIC, random)
         self._known: dict[str, tuple[str, list[int]]] = {}  # The IP and ports of each stored Service, by key.
 
@@ -128,11 +128,10 @@ class ServiceStrategy(Strategy):
         self._release_values(address, ports)
         if stored is not None:
             address, ports = self._known[key] = _allocated_values(stored.object)
-            with suppress(PoolError):  # This API server allocated it, so it is already in use.
-                if address:
-                    self._addresses.allocate(address)
+            if address:
+                self.addresses.mark_used(address)
             for port in ports:
-                with suppress(PoolError):
+                with suppress(PoolError):  # This API server allocated it, so it is already in use.
                     self._ports.allocate(port)
 
     def begin_write(self, obj: Object, old: Object | None, *, dry_run: bool) -> None:
@@ -255,17 +254,17 @@ class ServiceStrategy(Strategy):
 
     def _release_values(self, address: str, ports: list[int]) -> None:
         if address:
-            self._addresses.release(address)
+            self.addresses.release(address)
         for port in ports:
             self._ports.release(port)
 
     def _allocate_address(self, obj: Object, spec: Object, held: str) -> None:
         address = spec.get("clusterIP") or (spec.get("clusterIPs") or [""])[0]
         if not address:
-            address = self._addresses.allocate_next()
+            address = self.addresses.allocate_next()
         elif address not in (HEADLESS, held):
             try:
-                self._addresses.allocate(address)
+                self.addresses.allocate(address)
             except PoolError as error:
                 raise self._invalid(obj, invalid("spec.clusterIPs", [address], str(error))) from None
         spec["clusterIP"] = address

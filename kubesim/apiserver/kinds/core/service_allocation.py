@@ -12,6 +12,8 @@ patchAllocatedValues and normalizeClusterIPs in storage. Left out: IPv6.
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+from contextlib import suppress
 from ipaddress import IPv4Address, IPv4Network
 from random import Random
 
@@ -125,14 +127,19 @@ class PoolError(Exception):
 
 
 class Pool:
-    """Allocates the numbers from `first` to `last`. Dynamic allocation starts at `first_dynamic`."""
+    """Allocates the numbers from `first` to `last`. Dynamic allocation starts at `first_dynamic`.
 
-    def __init__(self, first: int, last: int, first_dynamic: int, random: Random) -> None:
+    Pools whose ranges can overlap share `used`.
+    """
+
+    def __init__(
+        self, first: int, last: int, first_dynamic: int, random: Random, used: dict[int, None] | None = None
+    ) -> None:
         self.first = first
         self.last = last
         self._first_dynamic = first_dynamic
         self._random = random
-        self._used: dict[int, None] = {}
+        self._used = {} if used is None else used
 
     def allocate_next(self) -> int:
         """Allocates a random free number."""
@@ -159,19 +166,30 @@ class Pool:
 
 
 class AddressPool:
-    """Allocates cluster IPs from the Service CIDR."""
+    """Allocates cluster IPs from the default Service CIDR, and from additional ones when that is full."""
 
     def __init__(self, network: IPv4Network, random: Random) -> None:
-        self.network = network
+        self._random = random
+        self._used: dict[int, None] = {}
+        self._pools = [self._pool_of(network)]
+
+    def set_additional_networks(self, networks: Iterable[IPv4Network]) -> None:
+        """Replaces the additional ranges. Addresses that are in use stay allocated."""
+        self._pools[1:] = [self._pool_of(network) for network in networks if network.num_addresses > 2]
+
+    def _pool_of(self, network: IPv4Network) -> Pool:
         first = int(network.network_address) + 1
         last = int(network.broadcast_address) - 1
         size = last - first
         static = min(max(16, size // 16), 256)  # Upstream: between 16 and 256 addresses are left for the static band.
-        self._pool = Pool(first, last, min(first + static, last), random)
+        return Pool(first, last, min(first + static, last), self._random, self._used)
 
     def allocate_next(self) -> str:
         """Allocates a random free IP."""
-        return str(IPv4Address(self._pool.allocate_next()))
+        for pool in self._pools:
+            with suppress(PoolError):
+                return str(IPv4Address(pool.allocate_next()))
+        raise PoolError("range is full")
 
     def allocate(self, address: str) -> None:
         """Allocates a specific IP. Raises PoolError if it is in use or out of range."""
@@ -179,13 +197,16 @@ class AddressPool:
             number = int(IPv4Address(address))
         except ValueError:
             raise PoolError(f"failed to allocate IP {address}: the provided IP is not valid") from None
-        if not self._pool.first <= number <= self._pool.last:
+        if not any(pool.first <= number <= pool.last for pool in self._pools):
             raise PoolError(f"failed to allocate IP {address}: the provided network does not match the current range")
-        try:
-            self._pool.allocate(number)
-        except PoolError:
-            raise PoolError(f"failed to allocate IP {address}: provided IP is already allocated") from None
+        if number in self._used:
+            raise PoolError(f"failed to allocate IP {address}: provided IP is already allocated")
+        self._used[number] = None
+
+    def mark_used(self, address: str) -> None:
+        """Records the IP of a stored Service, even if its range is no longer usable."""
+        self._used[int(IPv4Address(address))] = None
 
     def release(self, address: str) -> None:
         """Releases an IP."""
-        self._pool.release(int(IPv4Address(address)))
+        self._used.pop(int(IPv4Address(address)), None)
