@@ -21,8 +21,8 @@ def hostname_of(pod: Object, node: str) -> str:
 
 
 def domain_of(pod: Object) -> str:
-    """The domain of the Pod's fully qualified name, or "" if it has no `subdomain`."""
-    subdomain = pod["spec"].get("subdomain")
+    """The domain of the Pod's fully qualified name, or "" without a `subdomain` or with a `hostnameOverride`."""
+    subdomain = "" if pod["spec"].get("hostnameOverride") else pod["spec"].get("subdomain")
     return f"{subdomain}.{pod['metadata']['namespace']}.svc.{DOMAIN}" if subdomain else ""
 
 

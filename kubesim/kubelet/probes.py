@@ -20,10 +20,11 @@ from random import Random
 from kubesim.api.views import ContainerPort, HTTPGetAction, Probe
 from kubesim.kubelet import probe_rules
 from kubesim.kubelet.decisions import KubeletDecisions
+from kubesim.kubelet.http_probe import HttpProbeResult, do_http_probe
 from kubesim.kubelet.pod_events import PodEvents
 from kubesim.kubelet.pod_state import PodState, Stage
 from kubesim.runtime import ContainerRuntime
-from kubesim.runtime.cri import NO_TLS_STATUS, Container, ContainerState, Sandbox
+from kubesim.runtime.cri import Container, ContainerState, Sandbox
 from kubesim.sim import NANOSECONDS_PER_SECOND, Decision, Simulation, because
 
 STARTUP = "startup"
@@ -240,7 +241,11 @@ class ProbeManager:
             sandbox = self._runtime.pod_status(worker.pod.uid).sandbox()
             address = sandbox.ip if sandbox is not None else ""
             if worker.probe.http_get is not None:
-                worker.output = http_failure(self._runtime, worker.container, worker.probe.http_get, address)
+                result = run_http_probe(self._runtime, worker.container, worker.probe.http_get, address)
+                worker.output = result.failure
+                if result.warning:
+                    message = f"{worker.kind.capitalize()} probe warning: {result.warning}"
+                    self._events.warning(worker.pod, worker.container.name, "ProbeWarning", message)
             else:
                 worker.output = port_failure(self._runtime, worker.container, worker.probe, address)
             failed = bool(worker.output)
@@ -434,22 +439,15 @@ def port_failure(runtime: ContainerRuntime, container: Container, probe: Probe, 
     return f'timeout: failed to connect service "{address}:{port}" within {seconds}s: context deadline exceeded'
 
 
-def http_failure(runtime: ContainerRuntime, container: Container, action: HTTPGetAction, address: str) -> str:
-    """The error of an HTTP probe, or "" for a status from 200 to 399. Redirects are not followed."""
-    number = str(resolve_container_port(action.port, container.spec.ports if container.spec is not None else ()))
-    if not number.isdigit() or action.host:
-        return ""
-    path = "/" + action.path.lstrip("/")
-    scheme = (action.scheme or "HTTP").lower()
-    code = runtime.probe_http(container, int(number), path, tls=scheme == "https")
-    if code is None:
-        return ""
-    if code <= 0:
-        where = f"{address}:{number}"
-        no_tls = "http: server gave HTTP response to HTTPS client"
-        detail = no_tls if code == NO_TLS_STATUS else f"dial tcp {where}: connect: connection refused"
-        return f'Get "{scheme}://{where}{path}": {detail}'
-    return "" if 200 <= code < 400 else f"HTTP probe failed with statuscode: {code}"
+def run_http_probe(
+    runtime: ContainerRuntime, container: Container, action: HTTPGetAction, address: str
+) -> HttpProbeResult:
+    """Probes a container of the Pod that has this IP address."""
+    port = str(resolve_container_port(action.port, container.spec.ports if container.spec is not None else ()))
+    if not port.isdigit() or action.host:
+        return HttpProbeResult()
+    url = f"{(action.scheme or 'HTTP').lower()}://{address}:{port}/{action.path.lstrip('/')}"
+    return do_http_probe(partial(runtime.probe_http, container), url)
 
 
 def resolve_container_port(port: int | str | None, ports: Sequence[ContainerPort]) -> int | str | None:

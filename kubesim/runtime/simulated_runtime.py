@@ -107,9 +107,9 @@ class SimulatedRuntime(RuntimeService):
         found = (each for each in (container, *others) if not others or self.running_container(each).listens(port))
         return next(found, container)
 
-    def probe_http(self, container: Container, port: int, path: str, *, tls: bool = False) -> int | None:
-        """The status code of a GET; 0 if the port is closed, None if it does not serve HTTP."""
-        return http_status(self, self._listening(container, port), port, path, tls=tls)
+    def probe_http(self, container: Container, port: int, path: str, *, tls: bool = False) -> HttpAnswer | None:
+        """The response to a GET, with the code 0 if the port is closed; None if it does not serve HTTP."""
+        return http_get(self, self._listening(container, port), port, path, tls=tls)
 
     # -- programs and terminals -----------------------------------------------------------------------
 
@@ -273,15 +273,15 @@ def _fails(container: Container, kind: str, age_seconds: float) -> bool:
     return kind == "readiness" and ends is not None and age_seconds >= ends
 
 
-def http_status(runtime: RuntimeService, container: Container, port: int, path: str, *, tls: bool) -> int | None:
-    """The status code of a GET request; 0 if the port is closed, None if it does not serve HTTP."""
+def http_get(runtime: RuntimeService, container: Container, port: int, path: str, *, tls: bool) -> HttpAnswer | None:
+    """The response to a GET request, with the code 0 if the port is closed; None if it does not serve HTTP."""
     inside = runtime.running_container(container)
     sandbox = runtime.pod_status(container.pod_uid).sandbox()
     page = inside.page(port)
     if page is None:
-        return None if inside.listens(port) else 0
+        return None if inside.listens(port) else HttpAnswer(0, {}, b"")
     if tls and page.tls is None:
-        return NO_TLS_STATUS
+        return HttpAnswer(NO_TLS_STATUS, {}, b"")
     if not tls and page.tls is not None and page.tls.to_plain is not None:
-        return page.tls.to_plain.code
-    return page.answer(HttpRequest("GET", path, HEADERS), sandbox.name if sandbox is not None else "").code
+        return page.tls.to_plain
+    return page.answer(HttpRequest("GET", path, HEADERS), sandbox.name if sandbox is not None else "")

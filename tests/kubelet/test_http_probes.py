@@ -8,6 +8,8 @@ from typing import Any
 
 import pytest
 
+from kubesim.containers.http_message import HttpAnswer
+from kubesim.kubelet.http_probe import do_http_probe
 from kubesim.sim import Simulation
 
 NewWorld = Callable[..., Any]
@@ -77,3 +79,35 @@ async def test_a_port_is_open_where_a_program_listens(
     world.bind(containers=[{"name": "c", "image": image, "command": command, "ports": ports, "readinessProbe": probe}])
     await world.run_until(30)
     assert world.container()["ready"] is ready
+
+
+@pytest.mark.parametrize(
+    ("location", "failure", "warning"),
+    [
+        ("ok", "", ""),
+        ("/broken", "HTTP probe failed with statuscode: 500", ""),
+        ("http://10.0.0.1:81/ok", 'Get "http://10.0.0.1:81/ok": dial tcp 10.0.0.1:81: connect: connection refused', ""),
+        ("/start", 'Get "/start": stopped after 10 redirects', ""),
+        ("http://example.com/broken", "", "Probe terminated redirects, Response body: moved"),
+        ("http://10.0.0.1:x/", "", "Probe terminated redirects, Response body: moved"),
+    ],
+)
+def test_only_redirects_to_the_same_host_are_followed(location: str, failure: str, warning: str) -> None:
+    def get(port: int, path: str, *, tls: bool) -> HttpAnswer:
+        code = {"/start": 302, "/ok": 200, "/broken": 500}[path] if port == 80 and not tls else 0
+        return HttpAnswer(code, {"Location": location}, b"moved")
+
+    assert do_http_probe(get, "http://10.0.0.1:80/start") == (failure, warning)
+
+
+async def test_a_redirect_to_another_host_passes_with_an_event(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    container = probed("/redirect?loc=http://example.com/", 8080, initialDelaySeconds=2)[0]
+    world.bind(
+        containers=[{**container, "image": "registry.k8s.io/e2e-test-images/agnhost:2.53", "args": ["liveness"]}]
+    )
+    await world.run_until(10)
+    assert world.container()["ready"]
+    warnings = {message.strip() for _, _, reason, message in world.events("web") if reason == "ProbeWarning"}
+    body = '<a href="http://example.com/">Found</a>.'
+    assert warnings == {f"Readiness probe warning: Probe terminated redirects, Response body: {body}"}

@@ -93,8 +93,9 @@ def liveness(shell: Shell, _: Flags) -> Program:
         if path_of(request) == "/started":
             return text(f"{seconds}s")
         if path_of(request) == "/redirect":
-            answer = text("", 302)
-            answer.headers["Location"] = query_of(request).get("loc", "")
+            location = query_of(request).get("loc", "")
+            answer = text(f'<a href="{location}">Found</a>.\n\n', 302, HTML)
+            answer.headers["Location"] = location
             return answer
         if path_of(request) != "/healthz":
             return text(NOT_FOUND, 404)
