@@ -68,6 +68,7 @@ class Container:
     message: str = ""
     spec: ContainerSpec | None = None
     environment: Mapping[str, str] | None = None  # The variables at creation; None until they are needed.
+    received_sigterm: bool = False
     requests: int = 0  # The number of requests served.
     # Recent CPU usage of requests and programs, by second.
     cpu_milliseconds: dict[int, float] = field(default_factory=dict)

@@ -118,6 +118,7 @@ class ContainerEnvironment:
     sizes: dict[str, int] = field(default_factory=dict)  # The capacity in bytes of each tmpfs mount.
     target_ports: tuple[int, ...] = ()  # The target ports of the Services that select its Pod.
     running: Callable[[], Sequence[ProcessInfo]] = tuple  # The visible processes of this container and others.
+    received_sigterm: Callable[[], bool] = bool  # Whether the container is being stopped.
 
     @property
     def known(self) -> KnownImage | None:

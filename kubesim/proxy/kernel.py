@@ -202,10 +202,16 @@ class Kernel:
             connection,
             destination=verdict.address,
             port=verdict.port,
-            source=self.address if verdict.masquerade or connection.source.startswith("127.") else connection.source,
+            source=self.address if self._masquerades(connection, verdict) else connection.source,
             translated=verdict.was_translated,
         )
         return await self._deliver(forwarded, hops)
+
+    def _masquerades(self, connection: Connection, verdict: Verdict) -> bool:
+        """Whether the source becomes this node's address. The CNI plugin does that for Pod traffic to another node."""
+        if verdict.masquerade or connection.source.startswith("127."):
+            return True
+        return not connection.arrived and self.routes.node_with_address(verdict.address) not in ("", self.name)
 
     def evaluate(self, connection: Connection) -> Verdict:
         """Evaluates kube-proxy's rules for a connection."""

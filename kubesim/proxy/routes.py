@@ -1,7 +1,8 @@
 """The routes between nodes, as a CNI plugin such as kindnet or flannel (host-gw) sets them up.
 
 Every node has a route to every other node's Pod CIDR via that node's address. Real plugins learn the routes from Node
-objects. Here a route exists as soon as the node does. Left out: overlay networks and the plugin's own Pods.
+objects. Here a route exists as soon as the node does. As with those plugins, traffic from a Pod to the address of
+another node is masqueraded (`kernel.py`). Left out: overlay networks and the plugin's own Pods.
 """
 
 from __future__ import annotations

@@ -103,6 +103,7 @@ class Processes:
 
     async def stop(self, container: Container, timeout_seconds: float, trap: Callable[[Container], None]) -> None:
         """Sends SIGTERM, then SIGKILL after `timeout_seconds`. Returns when the container has exited."""
+        container.received_sigterm = True
         behaviour = container.behaviour
         stop_seconds = behaviour.stop_seconds
         is_heard = stop_seconds is not None or behaviour.has_trap

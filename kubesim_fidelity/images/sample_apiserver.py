@@ -3,8 +3,8 @@
 An APIService makes the cluster's API server forward requests to the Pod that runs it, so `kubectl get flunders` works
 as for built-in kinds. Its data is lost when the container exits.
 
-Upstream: k8s.io/sample-apiserver. Left out: the etcd beside it, v1beta1, admission, watches, field selectors, strategic
-and JSON patches, server-side apply.
+Upstream: k8s.io/sample-apiserver. Left out: the etcd beside it, the differences between its versions, admission,
+watches, field selectors, strategic and JSON patches, server-side apply.
 """
 
 from __future__ import annotations
@@ -26,11 +26,12 @@ from kubesim.containers.shell.shell import Shell
 from kubesim.containers.shell.tools import now
 
 GROUP = "wardle.example.com"
-VERSION = "v1alpha1"
-API_VERSION = f"{GROUP}/{VERSION}"
+VERSIONS = ("v1alpha1", "v1beta1")
 KINDS = {"flunders": "Flunder", "fischers": "Fischer"}
 VERBS = ["create", "delete", "deletecollection", "get", "list", "patch", "update"]
-PATH = re.compile(rf"/apis/{re.escape(API_VERSION)}(?:/namespaces/([^/]+))?/(flunders|fischers)(?:/([^/]+))?")
+PATH = re.compile(
+    rf"/apis/{re.escape(GROUP)}/(?:{'|'.join(VERSIONS)})(?:/namespaces/([^/]+))?/(flunders|fischers)(?:/([^/]+))?"
+)
 PORT = 443
 UNKNOWN_METHOD = "the server does not allow this method on the requested resource"
 
@@ -66,23 +67,25 @@ class SampleApi:
                 return _json(200, _discovery(address.path))
             target = Target(found[2], found[1] or "", found[3] or "")
             if target.name:
-                return self._one(request, target)
-            return self._all(request, target, dict(parse_qsl(address.query)).get("labelSelector", ""))
+                code, body = self._one(request, target)
+            else:
+                code, body = self._all(request, target, dict(parse_qsl(address.query)).get("labelSelector", ""))
+            return _json(code, _in_version(body, address.path.split("/")[3]))
         except RefusalError as refusal:
             code, reason, words = refusal.args
             status = {"metadata": {}, "status": "Failure", "message": words, "reason": reason, "code": code}
             return _json(code, {"kind": "Status", "apiVersion": "v1", **status})
 
-    def _one(self, request: HttpRequest, target: Target) -> HttpAnswer:
+    def _one(self, request: HttpRequest, target: Target) -> tuple[int, Object]:
         old = self._objects.get(target)
         if old is None:
             raise RefusalError(404, "NotFound", f'{target.plural}.{GROUP} "{target.name}" not found')
         if request.method == "DELETE":
             del self._objects[target]
             self._revision += 1
-            return _json(200, _success(target, old["metadata"]["uid"]))
+            return 200, _success(target, old["metadata"]["uid"])
         if request.method == "GET":
-            return _json(200, old)
+            return 200, old
         if request.method not in ("PATCH", "PUT"):
             raise RefusalError(405, "MethodNotAllowed", UNKNOWN_METHOD)
         is_patch = request.method == "PATCH"
@@ -94,9 +97,9 @@ class SampleApi:
             said = f'Operation cannot be fulfilled on {target.plural}.{GROUP} "{target.name}": {words}'
             raise RefusalError(409, "Conflict", said)
         kept = {name: old["metadata"][name] for name in ("name", "uid", "creationTimestamp")}
-        return _json(200, self._store(target, new, kept))
+        return 200, self._store(target, new, kept)
 
-    def _all(self, request: HttpRequest, target: Target, selector: str) -> HttpAnswer:
+    def _all(self, request: HttpRequest, target: Target, selector: str) -> tuple[int, Object]:
         if request.method == "POST":
             return self._create(_decoded(request), target)
         wanted = parse_label_selector(selector)
@@ -112,26 +115,24 @@ class SampleApi:
                 del self._objects[each]
         elif request.method != "GET":
             raise RefusalError(405, "MethodNotAllowed", UNKNOWN_METHOD)
-        head = {"kind": f"{KINDS[target.plural]}List", "apiVersion": API_VERSION}
-        return _json(
-            200, {**head, "metadata": {"resourceVersion": str(self._revision)}, "items": [obj for _, obj in found]}
-        )
+        head = {"kind": f"{KINDS[target.plural]}List", "metadata": {"resourceVersion": str(self._revision)}}
+        return 200, {**head, "items": [obj for _, obj in found]}
 
-    def _create(self, obj: Object, target: Target) -> HttpAnswer:
+    def _create(self, obj: Object, target: Target) -> tuple[int, Object]:
         name = obj["metadata"].get("name") or f"{obj['metadata'].get('generateName', '')}{self._revision:05}"
         target = target._replace(name=name)
         if target in self._objects:
             raise RefusalError(409, "AlreadyExists", f'{target.plural}.{GROUP} "{name}" already exists')
         uid = uuid5(NAMESPACE_URL, f"{self._shell.unix_ns()}/{'/'.join(target)}")
         given = {"name": name, "uid": str(uid), "creationTimestamp": f"{now(self._shell):%Y-%m-%dT%H:%M:%SZ}"}
-        return _json(201, self._store(target, obj, given))
+        return 201, self._store(target, obj, given)
 
     def _store(self, target: Target, obj: Object, given: Object) -> Object:
         self._revision += 1
         if target.namespace:
             given["namespace"] = target.namespace
         metadata = {**obj["metadata"], **given, "resourceVersion": str(self._revision)}
-        head = {"kind": KINDS[target.plural], "apiVersion": API_VERSION, "metadata": metadata}
+        head = {"kind": KINDS[target.plural], "metadata": metadata}
         stored = self._objects[target] = {"spec": {}, "status": {}, **obj, **head}
         return stored
 
@@ -163,21 +164,30 @@ def _decoded(request: HttpRequest) -> Object:
     return {**obj, "metadata": obj.get("metadata") or {}}
 
 
+def _in_version(body: Object, version: str) -> Object:
+    """An object or a list in the requested version."""
+    if body["kind"] == "Status":
+        return body
+    items = {"items": [_in_version(item, version) for item in body["items"]]} if body["kind"].endswith("List") else {}
+    return {**body, "apiVersion": f"{GROUP}/{version}", **items}
+
+
 def _discovery(path: str) -> Object:
     """What the server says that it serves."""
-    version = {"groupVersion": API_VERSION, "version": VERSION}
-    group = {"name": GROUP, "versions": [version], "preferredVersion": version}
+    versions = [{"groupVersion": f"{GROUP}/{version}", "version": version} for version in VERSIONS]
+    group = {"name": GROUP, "versions": versions, "preferredVersion": versions[0]}
     if path == "/apis":
         return {"kind": "APIGroupList", "apiVersion": "v1", "groups": [group]}
     if path == f"/apis/{GROUP}":
         return {"kind": "APIGroup", "apiVersion": "v1", **group}
-    if path != f"/apis/{API_VERSION}":
+    api_version = path.removeprefix("/apis/")
+    if api_version not in (version["groupVersion"] for version in versions):
         raise RefusalError(404, "NotFound", "the server could not find the requested resource")
     resources = [
         {"name": plural, "singularName": kind.lower(), "namespaced": kind == "Flunder", "kind": kind, "verbs": VERBS}
         for plural, kind in KINDS.items()
     ]
-    return {"kind": "APIResourceList", "apiVersion": "v1", "groupVersion": API_VERSION, "resources": resources}
+    return {"kind": "APIResourceList", "apiVersion": "v1", "groupVersion": api_version, "resources": resources}
 
 
 def _success(target: Target, uid: str) -> Object:

@@ -77,3 +77,13 @@ async def test_without_its_pod_the_group_is_unavailable(extended: SimCluster) ->
     assert stored.object["status"]["conditions"][0]["reason"] == "MissingEndpoints"
     with pytest.raises(ApiError, match="currently unable to handle the request"):
         await extended.client.get(FLUNDERS, "a", "default")
+
+
+async def test_an_apiservice_can_register_another_version_of_the_same_server(extended: SimCluster) -> None:
+    await extended.client.create(FLUNDERS, flunder("a"))
+    spec = (await extended.client.get(API_SERVICES, "v1alpha1.wardle.example.com")).object["spec"]
+    beta = {"metadata": {"name": "v1beta1.wardle.example.com"}, "spec": {**spec, "version": "v1beta1"}}
+    await extended.client.create(API_SERVICES, beta)
+    await extended.run_for(1)
+    found = await extended.client.get(Resource(FLUNDERS.group, "v1beta1", "Flunder", "flunders"), "a", "default")
+    assert found.object["apiVersion"] == "wardle.example.com/v1beta1"

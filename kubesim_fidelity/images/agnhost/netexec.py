@@ -114,6 +114,8 @@ class Netexec:
 
     def _readyz(self, _: HttpRequest) -> HttpHandling:
         yield log_line(self._shell, "GET /readyz")
+        if self._shell.environment.received_sigterm():
+            return text("shutting down", 503)
         return text("ok") if self._has_datagrams() else text("", 412)
 
     def _has_datagrams(self) -> bool:

@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 
 from kubesim.addons import Addons
+from kubesim.api.resources import PODS
 
 pytestmark = pytest.mark.cluster(nodes=1, behavior="plausible")
 
@@ -86,3 +87,29 @@ async def test_logs_come_evenly(agnhost: Any) -> None:
     lines = await agnhost.log("web")
     assert (len(lines), agnhost.terminated("web")["exitCode"]) == (10, 0)
     assert " 9 " in lines[-1]
+
+
+async def test_netexec_reports_that_it_is_not_ready_after_sigterm(agnhost: Any) -> None:
+    await agnhost.start("web", "netexec", "--delay-shutdown=20")
+    assert await agnhost.get("web", "/readyz") == (200, "ok")
+    await agnhost.cluster.client.delete(PODS, "web", "default")
+    await agnhost.cluster.run_for(5)
+    assert await agnhost.get("web", "/readyz") == (503, "shutting down")
+
+
+async def test_a_hostname_override_has_no_domain(agnhost: Any) -> None:
+    await agnhost.start("web", "netexec", subdomain="shop", hostnameOverride="legacy")
+    assert await agnhost.run("web", "hostname -f") == "legacy"
+
+
+@pytest.mark.cluster(nodes=2, behavior="plausible")
+async def test_a_pod_is_an_external_client_of_the_node_port_of_another_node(agnhost: Any) -> None:
+    """With externalTrafficPolicy: Local, that node drops the connection unless it has an endpoint."""
+    await agnhost.start("web", "netexec", nodeName="node-1")
+    await agnhost.start("client", "pause", nodeName="node-2")
+    ports = [{"port": 80, "targetPort": 8080, "nodePort": 30080}]
+    await agnhost.cluster.apply(service("web", type="NodePort", externalTrafficPolicy="Local", ports=ports))
+    await agnhost.cluster.run_for(5)
+    first, second = map(agnhost.cluster.pod_network.routes.address_of, ("node-1", "node-2"))
+    assert (await agnhost.run("client", f"curl -s {first}:30080/clientip")).startswith(f"{second}:")
+    assert await agnhost.run("web", f"/agnhost connect --timeout=3s {second}:30080 2>&1") == "TIMEOUT"
