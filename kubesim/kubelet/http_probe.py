@@ -10,8 +10,7 @@ from __future__ import annotations
 from typing import NamedTuple, Protocol
 from urllib.parse import urljoin, urlsplit
 
-from kubesim.containers.http_message import HttpAnswer
-from kubesim.runtime.cri import NO_TLS_STATUS
+from kubesim.runtime.cri import NO_TLS_STATUS, HttpAnswer
 
 REQUESTS_MAX = 10
 BODY_BYTES_MAX = 10 * 1024
