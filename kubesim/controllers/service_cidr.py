@@ -19,7 +19,7 @@ from kubesim.api.stored import Object, Stored
 from kubesim.api.views import Service
 from kubesim.controllers.blockers import blocker_names
 from kubesim.controllers.controller import Controller, ControllerContext
-from kubesim.controllers.volume.protection_controllers import is_deletion_candidate, remove_finalizer
+from kubesim.controllers.volume.protection_controllers import remove_finalizer
 from kubesim.sim import Effect, Rule, parse_timestamp
 
 DELETION_GRACE_SECONDS = 10
@@ -61,7 +61,7 @@ class ServiceCidrController(Controller):
             await self._set_ready(cidr, is_ready=True)
 
     async def _finalize(self, cidr: Stored, deletion_timestamp: str) -> None:
-        if not is_deletion_candidate(cidr, FINALIZER):
+        if FINALIZER not in cidr.metadata.finalizers:
             return
         if users := dependent_services(cidr, self._cidrs.list(), self._services.list()):
             with self.decide(cidr, IN_USE(waits_for=blocker_names(users))):
@@ -89,7 +89,7 @@ class ServiceCidrController(Controller):
     def _enqueue_deleting(self) -> None:
         """Enqueues the ranges that are being deleted. There are few, and any of them may now be unused."""
         for cidr in self._cidrs.list():
-            if is_deletion_candidate(cidr, FINALIZER):
+            if cidr.metadata.deletion_timestamp:
                 self.enqueue(cidr)
 
 
