@@ -244,8 +244,6 @@ class PersistentVolumeBinder(Controller):
         claim = await self._bind_claim_to_volume(claim, volume)
         status = bound_claim_status(claim, volume)
         old = claim.object.get("status") or {}
-        if old.get("phase") == "Pending":  # After the binding, only a resizer changes this field.
-            status["currentVolumeAttributesClassName"] = spec.volume_attributes_class_name or None
         if any(old.get(name) != value for name, value in status.items()):
             await self.client.update_status(PERSISTENT_VOLUME_CLAIMS, with_fields(claim.object, status, "status"))
 
