@@ -10,10 +10,27 @@ own_cgroups() {
   done
 }
 
+# In cgroup v1, the processes of a paused container cannot be killed.
+thaw() {
+  find "$@" -name freezer.state -exec sh -c 'echo THAWED >"$0"' {} \; 2>/dev/null || true
+}
+
+# After a signal, processes may still be running in these cgroups.
+remove_cgroups() {
+  thaw "$@"
+  for _ in $(seq 100); do
+    find "$@" -name cgroup.procs -exec cat {} + 2>/dev/null | xargs -r kill -KILL 2>/dev/null || true
+    find "$@" -depth -type d -delete 2>/dev/null || true
+    ls -d "$@" 2>/dev/null | grep -q . || return 0
+    sleep 0.2
+  done
+  echo "cannot remove the cgroups $*" >&2
+}
+
 outside() {
   mapfile -t parents < <(own_cgroups)
   cgroups=("${parents[@]/%//kubesim-node-$$}")  # Below our own, whose limits still hold.
-  trap 'find "${cgroups[@]}" -depth -type d -delete' EXIT
+  trap 'remove_cgroups "${cgroups[@]}"' EXIT
   mkdir "${cgroups[@]}"
   (
     for cgroup in "${cgroups[@]}"; do
@@ -37,6 +54,7 @@ inside() {
     umount "$hierarchy"
     mount -t "$type" -o "$options" "$type" "$hierarchy"  # Now its root is the new cgroup.
   done
+  trap 'thaw /sys/fs/cgroup' EXIT
   resolver=$(realpath /etc/resolv.conf)  # Often a link into /run.
   for folder in /run /var/lib /var/log /usr/libexec; do mount -t tmpfs tmpfs $folder; done
   mkdir -p /run/covers "$(dirname "$resolver")"

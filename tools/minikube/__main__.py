@@ -1,0 +1,45 @@
+"""The command line: `python -m tools.minikube [--nodes N] COMMAND…`."""
+
+from __future__ import annotations
+
+import argparse
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+from tools.minikube import cluster, images, machine, packages, prerequisites
+
+OWN_NODE = Path(__file__).parents[1] / "own_node.sh"
+
+
+def main() -> int:
+    """Prepares the files, runs itself again in new namespaces, and there starts minikube and the command."""
+    parser = argparse.ArgumentParser(
+        prog="python -m tools.minikube",
+        description="Starts a real minikube, runs a command, and removes the cluster.",
+    )
+    parser.add_argument("--nodes", type=int, choices=(1, 2, 3), default=1, help="the number of nodes (default: 1)")
+    parser.add_argument("command", nargs=argparse.PARSER, help="for example: bash")
+    arguments = parser.parse_args()
+    if problems := prerequisites.problems():
+        sys.exit("\n  ".join(["Cannot start minikube on this machine:", *problems]))
+
+    debian = packages.debian_root()
+    conda = packages.conda_environment()
+    registry = images.registry_directory(debian, conda)
+    if "KUBESIM_OWN_NODE" not in os.environ:
+        os.execv(OWN_NODE, [OWN_NODE, sys.executable, *sys.orig_argv[1:]])
+
+    host = machine.boot(debian, conda, registry)
+    cluster.start(host, arguments.nodes)
+    return cluster.run(host, arguments.command)
+
+
+if __name__ == "__main__":
+    try:
+        sys.exit(main())
+    except (subprocess.CalledProcessError, machine.BootError, OSError) as error:
+        sys.exit(f"error: {error}")
+    except KeyboardInterrupt:
+        sys.exit(130)

@@ -1,0 +1,70 @@
+"""Starts minikube on a new machine, then runs a command. It must run inside tools/own_node.sh."""
+
+from __future__ import annotations
+
+import os
+import subprocess
+from collections.abc import Sequence
+from pathlib import Path
+
+from tools.minikube.machine import HOME, STATE, Machine
+from tools.minikube.packages import KUBERNETES_VERSION
+
+BASE_IMAGE = "localhost/node:latest"
+START_OPTIONS = (
+    f"--kubernetes-version=v{KUBERNETES_VERSION}",
+    "--container-runtime=containerd",
+    "--cache-images=false",
+    "--preload=false",
+    "--embed-certs",
+    "--interactive=false",
+    "--extra-config=kubeadm.ignore-preflight-errors=SystemVerification",
+)
+# Without --force, minikube does not run the podman driver as root.
+PODMAN_OPTIONS = ("--driver=podman", "--force", f"--base-image={BASE_IMAGE}", "--memory=3g")
+# The stand-in for minikube's kicbase image is the machine's root file system before its first boot.
+IMPORT_BASE_IMAGE = f"""
+tar --create --directory=/opt/node . | podman import --quiet \
+  --change 'ENTRYPOINT ["/usr/local/bin/entrypoint"]' --change 'STOPSIGNAL SIGRTMIN+3' - {BASE_IMAGE}
+"""
+# CoreDNS 1.8 does not know the option `disable` of the cache plugin. Without the plugin, it caches nothing.
+REMOVE_DNS_CACHE = """
+kubectl -n kube-system get configmap coredns -o yaml | sed '/^ *cache 30 {/,/}/d' | kubectl replace -f -
+kubectl -n kube-system delete pods -l k8s-app=kube-dns --wait=false
+"""
+
+
+def start(machine: Machine, nodes: int) -> None:
+    """Starts the registry and minikube, and waits until the nodes and the cluster DNS are ready."""
+    machine.run("nginx", "-c", "/etc/nginx/registry.conf")
+    _fill_download_cache()
+    machine.run("minikube", "config", "set", "WantUpdateNotification", "false")
+    machine.run("minikube", "config", "set", "WantNoneDriverWarning", "false")
+    if nodes == 1:
+        machine.run("minikube", "start", "--driver=none", *START_OPTIONS)
+    else:
+        machine.run("bash", "-o", "pipefail", "-c", IMPORT_BASE_IMAGE)
+        machine.run("minikube", "start", *PODMAN_OPTIONS, f"--nodes={nodes}", *START_OPTIONS)
+    machine.run("sh", "-ec", REMOVE_DNS_CACHE)
+    machine.run("kubectl", "wait", "nodes", "--all", "--for=condition=Ready", "--timeout=5m")
+    machine.run("kubectl", "-n", "kube-system", "rollout", "status", "deployment/coredns", "--timeout=5m")
+
+
+def run(machine: Machine, command: Sequence[str]) -> int:
+    """Runs a program of the host as a user of this minikube would, and returns its exit code."""
+    programs = STATE / "bin"
+    programs.mkdir()
+    for program in ("minikube", "sudo"):
+        machine.export(program, programs)
+    environment = {name: value for name, value in os.environ.items() if not name.upper().endswith("_PROXY")}
+    environment["PATH"] = f"{programs}:{environment['PATH']}"
+    environment["KUBECONFIG"] = str(HOME / ".kube/config")
+    environment["MINIKUBE_HOME"] = str(HOME / ".minikube")
+    return subprocess.run(command, env=environment).returncode
+
+
+def _fill_download_cache() -> None:
+    cache = HOME / f".minikube/cache/linux/amd64/v{KUBERNETES_VERSION}"
+    cache.mkdir(parents=True)
+    for program in ("kubeadm", "kubelet", "kubectl"):
+        (cache / program).symlink_to(Path("/opt/conda/bin", program))

@@ -1,0 +1,114 @@
+"""Builds stand-ins for the images that minikube and the lessons pull, from the installed packages.
+
+The fictional images below example.com have no stand-ins, because a user's cluster cannot pull them either.
+"""
+
+from __future__ import annotations
+
+import re
+import subprocess
+from collections.abc import Sequence
+from functools import partial
+from pathlib import Path
+
+from tools.minikube import oci
+from tools.minikube.cache import cached
+from tools.minikube.packages import KUBERNETES_VERSION
+
+STANDINS = Path(__file__).with_name("standins")
+TAGS = {
+    "library/busybox": ("1.36", "1.37", "latest"),
+    "library/nginx": ("1.25", "1.26", "1.27", "1.28", "1.29", "latest"),
+    "library/memcached": ("1.6",),
+    "library/nats": ("2",),
+    "library/postgres": ("16",),
+    "curlimages/curl": ("8.10.1",),
+}
+BUSYBOX_ARCHIVE = """
+mkdir -p bin etc lib64 root tmp var/run
+chmod 755 . bin etc lib64 var var/run
+chmod 1777 tmp
+cp /bin/busybox bin/
+cp /lib64/ld-linux-x86-64.so.2 lib64/  # It loads conda-forge's Kubernetes programs.
+for applet in $(busybox --list); do [ -e "bin/$applet" ] || ln -s busybox "bin/$applet"; done
+cp /usr/share/base-passwd/passwd.master etc/passwd
+cp /usr/share/base-passwd/group.master etc/group
+tar -c .
+"""
+
+
+def registry_directory(debian: Path, conda: Path) -> Path:
+    """The files of a registry with all stand-ins."""
+    sources = (Path(__file__), Path(oci.__file__), *sorted(STANDINS.iterdir()))
+    inputs = (debian.name, conda.name, *(source.read_text() for source in sources))
+    return cached("images", inputs, partial(_build, debian, conda))
+
+
+def _build(debian: Path, conda: Path, directory: Path) -> None:
+    registry = oci.Registry(directory)
+    in_temporary_directory = f'cd "$(mktemp -d)"; trap \'rm -r "$PWD"\' EXIT; {BUSYBOX_ARCHIVE}'
+    busybox = registry.add_blob(_output(debian, "sh", "-ec", in_temporary_directory))
+    _add_control_plane(registry, busybox, conda / "bin")
+    _add_node_images(registry, busybox, debian, conda / "bin")
+    _add_lesson_images(registry, busybox, debian)
+
+
+def _add_control_plane(registry: oci.Registry, busybox: oci.Blob, programs: Path) -> None:
+    for name in ("kube-apiserver", "kube-controller-manager", "kube-scheduler"):
+        component = registry.add_layer({f"usr/local/bin/{name}": programs / name})
+        registry.add_image(f"{name}:v{KUBERNETES_VERSION}", [busybox, component], {})
+    etcd = registry.add_layer({"usr/local/bin/etcd": STANDINS / "etcd.sh", "etcd": programs / "etcd"})
+    registry.add_image("etcd:3.6.5-0", [busybox, etcd], {})
+    coredns = registry.add_layer({"coredns": programs / "coredns"})
+    registry.add_image("coredns/coredns:v1.12.1", [coredns], {"Entrypoint": ["/coredns"]})
+
+
+def _add_node_images(registry: oci.Registry, busybox: oci.Blob, debian: Path, programs: Path) -> None:
+    catatonit = registry.add_blob(_archive(debian, ["/usr/bin/catatonit"]))
+    registry.add_image("pause:3.10.1", [catatonit], {"Entrypoint": ["catatonit", "-P"]})
+
+    commands = [
+        f"/usr/sbin/{name}{suffix}" for name in ("iptables", "ip6tables") for suffix in ("", "-save", "-restore")
+    ]
+    iptables = registry.add_blob(_archive(debian, commands, "/usr/lib/x86_64-linux-gnu/xtables"))
+    proxy = registry.add_layer({"usr/local/bin/kube-proxy": programs / "kube-proxy"})
+    registry.add_image(f"kube-proxy:v{KUBERNETES_VERSION}", [busybox, iptables, proxy], {})
+
+    kubectl = registry.add_layer({"usr/local/bin/kubectl": programs / "kubectl"})
+    kindnet = registry.add_layer({"kindnet": STANDINS / "kindnet.sh"})
+    registry.add_image("kindest/kindnetd:v20260213-ea8e5717", [busybox, kubectl, kindnet], {"Cmd": ["/kindnet"]})
+    provisioner = registry.add_layer({"storage-provisioner": STANDINS / "storage-provisioner.sh"})
+    registry.add_image("k8s-minikube/storage-provisioner:v5", [busybox, kubectl, provisioner], {})
+
+
+def _add_lesson_images(registry: oci.Registry, busybox: oci.Blob, debian: Path) -> None:
+    def add(repository: str, layers: Sequence[oci.Blob], **config: object) -> None:
+        for tag in TAGS[repository]:
+            registry.add_image(f"{repository}:{tag}", [busybox, *layers], config)
+
+    def program(path: str) -> oci.Blob:
+        return registry.add_blob(_archive(debian, [path]))
+
+    site = registry.add_layer(
+        {"etc/nginx/nginx.conf": STANDINS / "nginx.conf", "usr/share/nginx/html/index.html": "Welcome to nginx!\n"}
+    )
+    add("library/busybox", [], Cmd=["sh"])
+    add("library/nginx", [program("/usr/sbin/nginx"), site], Cmd=["nginx", "-g", "daemon off;"], StopSignal="SIGQUIT")
+    add("library/memcached", [program("/usr/bin/memcached")], Cmd=["memcached"], User="11211")
+    add("library/nats", [program("/usr/sbin/nats-server")], Cmd=["nats-server"])
+    add("library/postgres", [], Cmd=["sh", "-c", "trap exit INT; httpd -f -p 5432 & wait"], StopSignal="SIGINT")
+    add("curlimages/curl", [program("/usr/bin/curl")], Cmd=["curl"], User="100")
+
+
+def _archive(debian: Path, programs: Sequence[str], *directories: str) -> bytes:
+    """A tar archive of Debian programs, their shared libraries, and further directories."""
+    # ldd fails for a statically linked program.
+    linked = _output(debian, "sh", "-c", 'ldd "$@" 2>&1 || true', "ldd", *programs).decode()
+    libraries = sorted(set(re.findall(r"(/\S+) \(0x", linked)))
+    paths = [path.removeprefix("/") for path in (*programs, *libraries, *directories)]
+    return _output(debian, "tar", "--create", "--dereference", "--directory=/", *paths)
+
+
+def _output(debian: Path, *command: str) -> bytes:
+    environment = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin"}
+    return subprocess.run(["chroot", debian, *command], env=environment, stdout=subprocess.PIPE, check=True).stdout
