@@ -15,7 +15,7 @@ DEPENDENCY_TESTS := tests/api tests/apiserver/http tests/cli tests/client tests/
 JS_BIN := tools/js/node_modules/.bin
 CHECKED_JS = $(shell git grep --untracked -l '^// @ts-check' -- '*.js')
 
-.PHONY: help demo site quick test lint types layers unit slow js e2e kubelet windows nightly pythons newest bench reference screenshot fmt-js fmt lock clean
+.PHONY: help demo site quick test lint types layers unit slow js e2e kubelet minikube windows nightly pythons newest bench reference screenshot fmt-js fmt lock clean
 .DEFAULT_GOAL := help
 
 help:  ## Show this list
@@ -80,6 +80,12 @@ kubelet: $(VENV)/.dev  ## A real kubelet with containerd joins a served cluster 
 windows: $(VENV)/.dev  ## Run the main commands with Python for Windows, under Wine (needs Debian, root and micromamba)
 	$(BIN)/kubesim run node-failure --quiet --no-ask --trace $(VENV)/linux-trace.jsonl
 	LINUX_TRACE=$(VENV)/linux-trace.jsonl tools/wine.sh -m pytest -v --noconftest tests/e2e/on_windows.py
+
+NODES ?= 1
+LESSONS ?=
+
+minikube: $(VENV)/.run  ## Compare the lessons with a real minikube; NODES=3 for three nodes (needs root)
+	$(BIN)/python -m tools.minikube --nodes $(NODES) tools/minikube/compare.sh $(BIN)/kubesim $(LESSONS)
 
 SCHEDULES ?= 10000
 KILLS ?= 200

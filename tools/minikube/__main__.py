@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import argparse
 import os
+import shlex
 import subprocess
 import sys
 from pathlib import Path
@@ -25,11 +26,12 @@ def main() -> int:
     if problems := prerequisites.problems():
         sys.exit("\n  ".join(["Cannot start minikube on this machine:", *problems]))
 
+    os.umask(0o022)  # The machine's other users need to read its files.
     debian = packages.debian_root()
     conda = packages.conda_environment()
     registry = images.registry_directory(debian, conda)
     if "KUBESIM_OWN_NODE" not in os.environ:
-        os.execv(OWN_NODE, [OWN_NODE, sys.executable, *sys.orig_argv[1:]])
+        os.execv(OWN_NODE, [str(OWN_NODE), sys.executable, *sys.orig_argv[1:]])
 
     host = machine.boot(debian, conda, registry)
     cluster.start(host, arguments.nodes)
@@ -39,7 +41,9 @@ def main() -> int:
 if __name__ == "__main__":
     try:
         sys.exit(main())
-    except (subprocess.CalledProcessError, machine.BootError, OSError) as error:
+    except subprocess.CalledProcessError as error:
+        sys.exit(f"error: `{shlex.join(map(str, error.cmd))}` failed with exit code {error.returncode}")
+    except (machine.BootError, OSError) as error:
         sys.exit(f"error: {error}")
     except KeyboardInterrupt:
         sys.exit(130)

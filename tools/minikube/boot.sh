@@ -9,7 +9,9 @@ images=$4
 root=$state/root
 
 mkdir -p "$state"/{root,upper,work}
-overlay=$(dirname "$(realpath "$0")")/overlay
+# This copy belongs to root, and does not change with the checkout.
+overlay=$state/overlay
+cp -r "$(dirname "$0")/overlay" "$overlay"
 mount -t overlay -o "lowerdir=$overlay:$debian,upperdir=$state/upper,workdir=$state/work" overlay "$root"
 cd "$root"
 mkdir opt/node
@@ -29,6 +31,8 @@ findmnt -rn -t cgroup -o TARGET | while read -r hierarchy; do
   mkdir ".$hierarchy"
   mount --bind "$hierarchy" ".$hierarchy"
 done
+# The lessons check timings, so on a busy host the cgroup of tools/own_node.sh gets the weight of 16 processes.
+echo 16384 >sys/fs/cgroup/cpu/cpu.shares
 
 # The machine gets no disks or other hardware.
 cp -a /dev/{null,zero,full,random,urandom,tty,fd,stdin,stdout,stderr} dev/

@@ -1,4 +1,7 @@
-"""Starts minikube on a new machine, then runs a command. It must run inside tools/own_node.sh."""
+"""Starts minikube on the machine, and runs a command of the host as its user.
+
+One node uses the none driver, which starts fastest. Several nodes are Podman containers.
+"""
 
 from __future__ import annotations
 
@@ -39,7 +42,6 @@ def start(machine: Machine, nodes: int) -> None:
     machine.run("nginx", "-c", "/etc/nginx/registry.conf")
     _fill_download_cache()
     machine.run("minikube", "config", "set", "WantUpdateNotification", "false")
-    machine.run("minikube", "config", "set", "WantNoneDriverWarning", "false")
     if nodes == 1:
         machine.run("minikube", "start", "--driver=none", *START_OPTIONS)
     else:
@@ -54,7 +56,7 @@ def run(machine: Machine, command: Sequence[str]) -> int:
     """Runs a program of the host as a user of this minikube would, and returns its exit code."""
     programs = STATE / "bin"
     programs.mkdir()
-    for program in ("minikube", "sudo"):
+    for program in ("minikube", "sudo"):  # The node driver runs `sudo podman`.
         machine.export(program, programs)
     environment = {name: value for name, value in os.environ.items() if not name.upper().endswith("_PROXY")}
     environment["PATH"] = f"{programs}:{environment['PATH']}"

@@ -33,7 +33,8 @@ class Machine:
 
     def run(self, *arguments: str) -> None:
         """Runs a program on the machine, and raises CalledProcessError if it fails."""
-        subprocess.run(self.command(*arguments), stdin=subprocess.DEVNULL, check=True)
+        if exit_code := subprocess.run(self.command(*arguments), stdin=subprocess.DEVNULL).returncode:
+            raise subprocess.CalledProcessError(exit_code, arguments)
 
     def export(self, program: str, directory: Path) -> None:
         """Writes a script to a directory of the host that runs one of the machine's programs."""
