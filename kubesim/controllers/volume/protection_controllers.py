@@ -150,9 +150,11 @@ def is_pod_terminated(pod: Pod) -> bool:
     """Whether a Pod needs no volumes: it is in a terminal phase, or is being deleted and has no running container."""
     if is_pod_terminal(pod):
         return True
+    if not pod.metadata.deletion_timestamp:
+        return False
     status = pod.status
     containers = (*status.init_container_statuses, *status.container_statuses, *status.ephemeral_container_statuses)
-    return bool(pod.metadata.deletion_timestamp) and not any(each.state and each.state.running for each in containers)
+    return not any(each.state and each.state.running for each in containers)
 
 
 def needs_sync(stored: Stored, finalizer: str) -> bool:
