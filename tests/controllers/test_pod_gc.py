@@ -68,3 +68,22 @@ async def test_pods_stuck_on_a_node_out_of_service_are_freed(sim: Simulation, pl
         await cluster.at(61)
         assert "db-0" not in await cluster.names(PODS)
         assert cluster.story("db-0", fate)[-1] == (60.0, None)
+
+
+async def test_a_node_that_only_the_cache_lacks_keeps_its_pods(sim: Simulation, plane: Any) -> None:
+    async with plane(sim, CONTROLLERS) as cluster:
+        await cluster.pod("web", "late")
+        await cluster.freeze_caches(200)
+        await cluster.node("late", beating=False)
+        await cluster.at(150)
+        assert cluster.sent("get", NODES)
+        assert await cluster.names(PODS) == ["web"]
+
+
+async def test_a_collected_pod_reports_its_generation_as_observed(sim: Simulation, plane: Any) -> None:
+    async with plane(sim, CONTROLLERS) as cluster:
+        await cluster.pod("web", "missing")
+        await cluster.at(70)
+        assert await cluster.names(PODS) == []
+        status = cluster.seen[-1][2].object["status"]
+        assert (status["phase"], status["observedGeneration"]) == ("Failed", 1)
