@@ -55,10 +55,10 @@ class World:
             self._sim = self.run(self._begin())
         return self._sim
 
-    def check(self) -> None:
-        """Checks the cluster's invariants."""
+    def check(self, *, settle: bool = True) -> None:
+        """Checks the cluster's invariants; with `settle=False` only those that hold at every moment."""
         if self._invariants is not None:
-            self.run(self._invariants.check(settle=self._settles))
+            self.run(self._invariants.check(settle=settle and self._settles))
 
     def story(self) -> str:
         """The seed and the cluster's last events; "" if there is no cluster."""
