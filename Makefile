@@ -90,6 +90,7 @@ minikube: $(VENV)/.run  ## Compare the lessons with a real minikube; NODES=3 for
 SCHEDULES ?= 10000
 KILLS ?= 200
 EXAMPLES ?= 1000
+SCENARIOS ?= 50
 MINUTES ?= 30
 DAYS ?= 10
 
@@ -103,6 +104,7 @@ nightly: $(VENV)/.dev  ## Random tests with many more examples (two hours), and 
 	SHELL_EXAMPLES=$(EXAMPLES) $(BIN)/pytest -q --timeout=7200 tests/containers/shell/test_random_scripts.py
 	MUTATION_EXAMPLES=$$(($(EXAMPLES) / 5)) MUTATION_SEED=$$(date +%F) $(BIN)/pytest -q -n 2 --timeout=7200 tests/apiserver/mutation
 	CLUSTER_EXAMPLES=$(EXAMPLES) $(BIN)/pytest -q --timeout=7200 tests/cluster/state_machine
+	$(BIN)/python -m tools.compare_random $(SCENARIOS)
 	WHOLE_LIBRARY=1 $(BIN)/pytest -q -m e2e tests/e2e/test_course.py
 	DASHBOARD_MINUTES=$(MINUTES) $(BIN)/pytest -q -m e2e tests/e2e/test_dashboard_memory.py
 	CLASS_DAYS=$(DAYS) $(BIN)/pytest -q -s -m e2e tests/e2e/test_long_use.py -k class

@@ -10,15 +10,12 @@ from __future__ import annotations
 import asyncio
 import json
 import shutil
-import socket
 import ssl
 import subprocess
-import tempfile
 import time
-from collections.abc import Iterator, Sequence
-from contextlib import ExitStack, contextmanager, suppress
+from collections.abc import Sequence
+from contextlib import suppress
 from datetime import UTC, datetime
-from pathlib import Path
 from typing import Any
 
 import aiohttp
@@ -27,10 +24,9 @@ from benchmarks.https import PODS as REPLICAS
 from benchmarks.https import credentials, lists, megabytes, session
 from benchmarks.measure import Figure, now
 from benchmarks.user import DEPLOYMENTS, PODS, deployment, new_user
-from kubesim.serve.service import certificates
+from tools.real_control_plane import PROGRAMS, real_control_plane
 
 NODES = 500
-PROGRAMS = ("etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler")
 LEASES = "/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases"
 RENEW_SECONDS = 10
 PATIENCE_SECONDS = 600
@@ -44,8 +40,8 @@ def control_plane() -> list[Figure]:
     figures = [placed._replace(better="≥", budget=1200), *others]
     if all(map(shutil.which, PROGRAMS)):
         version = subprocess.check_output(["kube-apiserver", "--version"], text=True).split()[-1]
-        with real_control_plane() as real:
-            figures += asyncio.run(work(f"real {version}", *real))
+        with real_control_plane("--kube-api-qps=5000", "--kube-api-burst=5000") as real:
+            figures += asyncio.run(work(f"real {version}", real.url, real.ssl_context, real.pids))
     return figures
 
 
@@ -126,50 +122,3 @@ def node(name: str) -> dict[str, Any]:
     room = {"cpu": "4", "memory": "16Gi", "pods": "110"}
     status = {"capacity": room, "allocatable": room, "conditions": [{"type": "Ready", "status": "True"}]}
     return {"metadata": {"name": name, "labels": {"kubernetes.io/hostname": name}}, "status": status}
-
-
-@contextmanager
-def real_control_plane() -> Iterator[tuple[str, ssl.SSLContext, list[int]]]:
-    """The four programs on this machine's loopback address: the apiserver's URL, our credentials, their processes."""
-    with tempfile.TemporaryDirectory() as folder, ExitStack() as running:
-        files, port = certificates.ensure(Path(folder)), free_port()
-        url, (etcd, peers) = f"https://127.0.0.1:{port}", (f"http://127.0.0.1:{free_port()}" for _ in range(2))
-        Path(folder, "config").write_text(json.dumps(kubeconfig(url)))
-        component = "--kubeconfig=config --secure-port=0 --leader-elect=false --kube-api-qps=5000 --kube-api-burst=5000"
-        commands = (
-            f"etcd --listen-client-urls={etcd} --advertise-client-urls={etcd} --listen-peer-urls={peers}",
-            f"kube-apiserver --etcd-servers={etcd} --bind-address=127.0.0.1 --secure-port={port}"
-            " --tls-cert-file=apiserver.crt --tls-private-key-file=apiserver.key --authorization-mode=Node,RBAC"
-            " --service-account-issuer=https://kubernetes.default.svc --service-account-key-file=ca.crt"
-            " --service-account-signing-key-file=ca.key --service-cluster-ip-range=10.96.0.0/16"
-            " --client-ca-file=ca.crt --advertise-address=127.0.0.1 --endpoint-reconciler-type=none",
-            f"kube-controller-manager {component}",
-            f"kube-scheduler {component}",
-        )
-        pids, log = [], Path(folder, "log")
-        errors = running.enter_context(log.open("w"))
-        for command in commands:
-            process = subprocess.Popen(command.split(), cwd=folder, stderr=errors)
-            running.enter_context(process)
-            running.callback(process.kill)
-            pids.append(process.pid)
-            time.sleep(3)  # Each needs the one before it.
-            if process.poll() is not None:
-                raise SystemExit(f"{command} has ended:\n{log.read_text()[-1000:]}")
-        context = ssl.create_default_context(cafile=f"{folder}/ca.crt")
-        context.load_cert_chain(files.admin, files.admin_key)
-        yield url, context, pids
-
-
-def kubeconfig(url: str) -> dict[str, Any]:
-    return {
-        "clusters": [{"name": "real", "cluster": {"server": url, "certificate-authority": "ca.crt"}}],
-        "users": [{"name": "admin", "user": {"client-certificate": "admin.crt", "client-key": "admin.key"}}],
-        "contexts": [{"name": "real", "context": {"cluster": "real", "user": "admin"}}],
-        "current-context": "real",
-    }
-
-
-def free_port() -> int:
-    with socket.create_server(("127.0.0.1", 0)) as listening:
-        return int(listening.getsockname()[1])

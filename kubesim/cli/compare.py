@@ -64,10 +64,18 @@ def recording_options(command: Command) -> Command:
     def wrapper(*args: Any, scenario: str | None, selftest: bool, all_lessons: bool, **options: Any) -> Any:
         given = {name: options.pop(name) for name in RealRuns._fields if name != "scenario"}
         has_lessons = all_lessons or bool(given["lessons"])
-        has_runs = bool(scenario) or selftest or has_lessons
+        has_runs = bool(scenario) or selftest or has_lessons or bool(given["random"])
         if not has_runs and any(given[name] for name in NEEDS_SCENARIO):
             raise click.UsageError(
-                "--context, --kubeconfig, --keep and --recorded require --scenario FILE_OR_NAME or --all-lessons"
+                "--context, --kubeconfig, --keep and --recorded require --scenario FILE_OR_NAME, --all-lessons or "
+                "--random N"
+            )
+        if given["seed"] is not None and not given["random"]:
+            raise click.UsageError("--seed requires --random N")
+        if given["random"] and (scenario or selftest or has_lessons or given["recorded"] or options["report"]):
+            raise click.UsageError(
+                "--random generates its scenarios and saves those that differ; omit --scenario, --selftest, "
+                "--recorded, --report and the lessons"
             )
         if selftest and (scenario or given["keep"] or has_lessons or given["recorded"]):
             raise click.UsageError(
@@ -93,13 +101,17 @@ def recording_options(command: Command) -> Command:
                          help="The most lessons that run on the real cluster at one time."),
             click.option("--recorded", is_flag=True,
                          help="Use the recordings of a real minikube that come with kubesim, instead of a cluster."),
+            click.option("--random", type=click.IntRange(1), metavar="N",
+                         help="Compare N generated scenarios, and save the smallest form of each that differs."),
+            click.option("--seed", type=click.IntRange(0),
+                         help="With --random: the seed of the first scenario [default: a new one]."),
             click.option("--context", metavar="NAME", default="", help="With --scenario: the context."),
             click.option("--kubeconfig", metavar="FILE", type=click.Path(path_type=Path),
                          help="With --scenario: the kubeconfig file."),
             click.option("--runs", type=click.IntRange(1, RUNS_MAX), default=1, show_default=True,
                          help="With --scenario: the number of runs on each side."),
             click.option("--keep", metavar="FOLDER", type=click.Path(file_okay=False, path_type=Path),
-                         help="With --scenario: save the recordings in this directory."),
+                         help="Save the recordings in this directory; with --random, the scenarios that differ."),
             click.option("--driver", default="auto", metavar="NAME", help="As for `kubesim replay`."),
             click.option("--allow-context", "allowed", multiple=True, metavar="NAME", help="As for `kubesim replay`."),
             click.option("--allow-disruption", is_flag=True, help="As for `kubesim replay`."),
@@ -166,6 +178,7 @@ def compare(
       kubesim compare --scenario scale-up-and-down --context minikube --runs 3
       kubesim compare --selftest --context minikube --allow-disruption
       kubesim compare --all-lessons --context minikube --report lessons.html
+      kubesim compare --random 20 --context minikube --allow-disruption
       kubesim compare --scenario rolling-update --recorded --report report.html
     """
     from kubesim.history.compare.pair import Rules
@@ -179,6 +192,10 @@ def compare(
         write_page(report, "")  # A path that cannot be written is reported before the work begins.
     is_default = click.get_current_context().get_parameter_source("tolerance") is ParameterSource.DEFAULT
     rules = Rules(tolerance, strict=strict, exact_nodes=exact_nodes, follows_delay=is_default)
+    if request is not None and request.random:
+        from kubesim.cli.compare_random import compare_random
+
+        return compare_random(request, request.random, output=output)
     if request is not None and not request.scenario:
         run = selftest if is_selftest else compare_lessons
         return run(request, rules, report=report, output=output)

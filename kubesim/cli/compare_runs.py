@@ -51,6 +51,8 @@ class RealRuns(NamedTuple):
     lessons: str = ""  # Names with commas between them; "" means all.
     parallel: int = PARALLEL
     recorded: bool = False  # Whether a recording that comes with kubesim replaces the real cluster.
+    random: int | None = None  # The number of scenarios to generate.
+    seed: int | None = None  # The seed of the first of them.
 
 
 @contextmanager

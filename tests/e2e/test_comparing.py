@@ -40,6 +40,20 @@ def test_one_command_plays_on_both_sides_and_compares(behavior: str, cluster: Se
     assert "The two runs match." in page.read_text()
 
 
+def test_a_random_scenario_is_compared_and_a_missing_controller_is_found(cluster: Served) -> None:
+    """The "real" cluster has no ReplicaSet controller. The smallest scenario that shows it has one step."""
+    cluster.kubesim("start", "-p", "demo", "--nodes", "1", "--without", "replicaset-controller")
+    cluster.kubesim("speed", "10", "-p", "demo")
+    kept = cluster.home / "differences"
+    options = ("--random", "2", "--seed", "4", "--context", "demo", "--keep", str(kept))
+    done = cluster.try_(*KUBESIM, "compare", *options, seconds=280)
+    assert done.code == 1, done.output
+    assert "seed 5:\n  kubectl apply -f manifests/cache.yaml\n  ✘ number of pods with app=cache" in done.output
+    assert "✘ 1 of 2 scenarios differ" in done.output
+    assert cluster.try_(*KUBESIM, "run", str(kept / "random-5")).code == 1
+    assert "kubesim-random" not in cluster.kubectl("get", "namespaces")
+
+
 def test_a_live_cluster_is_imported_and_asked(cluster: Served) -> None:
     """Teaches: it is only read; its Pods stand in the copy where they stand here, and its secrets nowhere."""
     cluster.kubesim("start", "-p", "demo")

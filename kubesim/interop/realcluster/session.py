@@ -11,9 +11,9 @@ Closing undoes everything, however the replay ended, and reports the commands fo
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from types import TracebackType
-from typing import Self
+from typing import Self, TypeVar
 
 import msgspec
 
@@ -38,7 +38,7 @@ from kubesim.interop.realcluster.cluster_time import (
 from kubesim.interop.realcluster.drivers import CommandFailedError, Driver, choose, operations
 from kubesim.interop.realcluster.drivers.driver import CONTROL_PLANE, LINK, NODE, run_command
 from kubesim.interop.realcluster.errors import RealClusterError, UnsuitableClusterError
-from kubesim.interop.realcluster.fitting import are_hollow, node_spec, real_nodes
+from kubesim.interop.realcluster.fitting import RealNode, are_hollow, node_spec, real_nodes
 from kubesim.interop.realcluster.journal import Journal, NodeBefore, repair_patch
 from kubesim.interop.realcluster.plan import Plan, fit_plan
 from kubesim.interop.realcluster.preparation import Pull, missing_images, pull_images, reserve_cpu
@@ -51,6 +51,8 @@ from kubesim.lessons.scenario.expectations import TrackedExpectation
 from kubesim.lessons.scenario.runner import StagedRun
 from kubesim.lessons.scenario.schema import Fault
 from kubesim.sim import Simulation, Tasks
+
+Result = TypeVar("Result")
 
 ACCOUNT_SECONDS_MAX = 60.0
 LOST_SECONDS_MAX = 30.0  # A run is aborted after this many real seconds without an API server.
@@ -119,12 +121,16 @@ class Session:
 
     async def plan(self, loaded: Loaded) -> Plan:
         """Plans the replay of a scenario on this cluster."""
+        return fit_plan(loaded, self.driver, await self.read_nodes(), safety.kind_of(self.access))
+
+    async def read_nodes(self) -> list[RealNode]:
+        """The cluster's nodes, with their free resources."""
         try:
             nodes = [item.object for item in (await self.client.list(NODES)).items]
             pods = [item.object for item in (await self.client.list(PODS)).items]
         except (ApiError, TransportError) as error:
             raise RealClusterError(f"the nodes of the cluster cannot be read: {error}") from None
-        return fit_plan(loaded, self.driver, real_nodes(nodes, pods), safety.kind_of(self.access))
+        return real_nodes(nodes, pods)
 
     async def check(self, plan: Plan) -> None:
         """Raises RealClusterError if the plan is impossible or not allowed."""
@@ -159,6 +165,22 @@ class Session:
         everything: bool = False,
     ) -> RunResult:  # fmt: skip
         """Replays the scenario in its own namespace."""
+
+        async def replay(stage: RealStage, description: Object) -> RunResult:
+            played = StagedRun(
+                loaded, narrate, stage, lambda fault: self._inject(plan, fault), trace_to=trace_to,
+                everything=everything,
+            )  # fmt: skip
+            played.server = self.version.text
+            played.recording_meta = {REPLAY: description}
+            for entry in played.judged:
+                allow_slack(entry, self.options.slack_seconds, loaded.scenario.spec.until)
+            return await played.play()
+
+        return await self.run(loaded, plan, replay)
+
+    async def run(self, loaded: Loaded, plan: Plan, work: Callable[[RealStage, Object], Awaitable[Result]]) -> Result:
+        """Prepares the scenario's namespace and nodes, and calls `work` with them and with their description."""
         suffix = self._sim.chance.uid().replace("-", "")[:SUFFIX_DIGITS]
         run = f"{loaded.scenario.metadata.name}-{suffix}"
         self._namespace = safety.run_namespace(loaded.scenario.metadata.name, suffix)
@@ -179,16 +201,9 @@ class Session:
         async with Tasks("stage") as tasks:
             tasks.spawn(stage.observer.run(), "observer")
             await stage.observer.wait_synced()
-            played = StagedRun(
-                loaded, narrate, stage, lambda fault: self._inject(plan, fault), trace_to=trace_to,
-                everything=everything,
-            )  # fmt: skip
-            played.server = self.version.text
-            played.recording_meta = {REPLAY: describe_replay(plan, real_images, failed_pulls)}
-            for entry in played.judged:
-                allow_slack(entry, self.options.slack_seconds, loaded.scenario.spec.until)
             # Not one of `tasks`, whose exceptions end the event loop: a rejected step is an ordinary error.
-            return await self._until_lost(asyncio.ensure_future(played.play()))
+            working = asyncio.ensure_future(work(stage, describe_replay(plan, real_images, failed_pulls)))
+            return await self._until_lost(working)
 
     async def _prepare(self, plan: Plan, images: list[str], run: str) -> list[Pull]:
         """Pulls the images and reserves surplus CPU. Returns the pulls that failed."""
@@ -217,7 +232,7 @@ class Session:
         """The real name of another namespace of this replay."""
         return f"{self._namespace}-{name}"[:LABEL_LENGTH_MAX].rstrip("-")
 
-    async def _until_lost(self, playing: asyncio.Task[RunResult]) -> RunResult:
+    async def _until_lost(self, playing: asyncio.Future[Result]) -> Result:
         """Waits for the result, unless the cluster becomes unreachable first."""
         self._lost.add_done_callback(lambda _: playing.cancel())
         try:

@@ -1,0 +1,139 @@
+"""A test case: a few workloads and a list of kubectl commands, and the smaller cases that it can be shrunk to.
+
+The Pods run the pause image, which starts and stops quickly on every node. A broken revision has a readiness gate that
+nothing sets, so it stays unready with any kubelet.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import NamedTuple
+
+import msgspec
+from msgspec.structs import replace
+
+from kubesim.api.stored import Object
+
+IMAGE = "registry.k8s.io/pause:3.10"
+HOSTNAME = "kubernetes.io/hostname"
+TAINT = "kubesim.dev/random"
+APP = "app"
+VERSION = "version"  # A label of the Pod template that identifies the revision in both clusters.
+FIRST_VERSION = "v1"
+BROKEN_VERSION = "broken"
+BROKEN_GATES = [{"conditionType": "kubesim.dev/never-ready"}]
+
+DEPLOYMENT = "Deployment"
+STATEFUL_SET = "StatefulSet"
+DAEMON_SET = "DaemonSet"
+REPLICA_SET = "ReplicaSet"
+JOB = "Job"
+NAMES = {DEPLOYMENT: "web", STATEFUL_SET: "db", DAEMON_SET: "agent", REPLICA_SET: "cache", JOB: "work"}
+
+
+class Nodes(NamedTuple):
+    """The nodes that a case may use."""
+
+    usable: tuple[str, ...]  # Pods may be pinned to these.
+    disruptable: tuple[str, ...] = ()  # These may be cordoned, drained and given a NoSchedule taint.
+    empty: tuple[str, ...] = ()  # These may get a NoExecute taint, which also evicts the Pods of other namespaces.
+
+
+class Workload(msgspec.Struct, frozen=True):
+    """A workload and the objects that belong to it. The entries of the three mappings are independent options."""
+
+    kind: str
+    replicas: int = 1  # The parallelism of a Job. A DaemonSet ignores it.
+    spec: Object = {}
+    pod_spec: Object = {}
+    companions: dict[str, Object] = {}  # The specs of its Service and its PodDisruptionBudget, by kind.
+
+    @property
+    def name(self) -> str:
+        """The name of the workload and its companions, which is also the `app` label of its Pods."""
+        return NAMES[self.kind]
+
+    @property
+    def reference(self) -> str:
+        """`deployment/web`."""
+        return f"{self.kind.lower()}/{self.name}"
+
+    @property
+    def file(self) -> str:
+        """The path of its manifests in the scenario's directory."""
+        return f"manifests/{self.name}.yaml"
+
+
+class Command(msgspec.Struct, frozen=True):
+    """A kubectl command, and the kind of the workload that it needs, if any."""
+
+    line: str
+    kind: str = ""
+
+
+class Case(msgspec.Struct, frozen=True):
+    """The first step applies all workloads. Each command is one further step."""
+
+    workloads: tuple[Workload, ...]
+    commands: tuple[Command, ...] = ()
+
+    @property
+    def steps(self) -> list[str]:
+        """The kubectl command of each step."""
+        files = " ".join(f"-f {workload.file}" for workload in self.workloads)
+        return [f"apply {files}", *(command.line for command in self.commands)]
+
+    def first_steps(self, count: int) -> Case:
+        """The same case with only its first `count` steps."""
+        return replace(self, commands=self.commands[: count - 1])
+
+
+def manifests_of(workload: Workload) -> list[Object]:
+    """The workload's object, followed by its companions."""
+    labels = {APP: workload.name}
+    pod_spec = {"containers": [{"name": "main", "image": IMAGE}], **workload.pod_spec}
+    spec: Object = {"selector": {"matchLabels": labels}}
+    if workload.kind == JOB:
+        # An evicted Pod counts as failed or succeeded, depending on whether its container has exited by then.
+        pod_spec |= {"restartPolicy": "Never", "tolerations": [{"key": TAINT, "operator": "Exists"}]}
+        spec = {"parallelism": workload.replicas, "completions": 3}
+    elif workload.kind != DAEMON_SET:
+        spec["replicas"] = workload.replicas
+    template = {"metadata": {"labels": {**labels, VERSION: FIRST_VERSION}}, "spec": pod_spec}
+    api_version = "batch/v1" if workload.kind == JOB else "apps/v1"
+    objects = [_object(api_version, workload.kind, workload.name, {**spec, **workload.spec, "template": template})]
+    for kind, companion in workload.companions.items():
+        objects.append(_object("v1" if kind == "Service" else "policy/v1", kind, workload.name, companion))
+    return objects
+
+
+def _object(api_version: str, kind: str, name: str, spec: Object) -> Object:
+    return {"apiVersion": api_version, "kind": kind, "metadata": {"name": name}, "spec": spec}
+
+
+def smaller_cases(case: Case) -> Iterator[Case]:
+    """Yields the cases that are one simplification away, the largest simplifications first."""
+    if len(case.workloads) > 1:
+        for workload in case.workloads:
+            commands = tuple(command for command in case.commands if command.kind in ("", workload.kind))
+            yield Case((workload,), commands)
+    if len(case.commands) > 2:
+        yield replace(case, commands=case.commands[-1:])
+    for index in range(len(case.commands)):
+        yield replace(case, commands=case.commands[:index] + case.commands[index + 1 :])
+    for index, workload in enumerate(case.workloads):
+        for simpler in _simpler_workloads(workload):
+            yield replace(case, workloads=(*case.workloads[:index], simpler, *case.workloads[index + 1 :]))
+
+
+def _simpler_workloads(workload: Workload) -> Iterator[Workload]:
+    yield from (replace(workload, companions=fewer) for fewer in _without_one(workload.companions))
+    yield from (replace(workload, pod_spec=fewer) for fewer in _without_one(workload.pod_spec))
+    yield from (replace(workload, spec=fewer) for fewer in _without_one(workload.spec))
+    if workload.kind != DAEMON_SET:
+        yield from (replace(workload, replicas=replicas) for replicas in range(1, workload.replicas))
+
+
+def _without_one(options: Object) -> Iterator[Object]:
+    for omitted in options:
+        yield {name: value for name, value in options.items() if name != omitted}

@@ -1,0 +1,126 @@
+"""Runs the steps of a case on a real or a simulated cluster, and lets the cluster settle after each one.
+
+Steps have no fixed times, so a slow cluster only takes longer. A real step ends early once it matches the prediction.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Sequence
+
+from msgspec.structs import replace
+
+from kubesim.api.errors import ApiError
+from kubesim.api.stored import Object
+from kubesim.history.recording import Change
+from kubesim.interop.random_comparison.prediction import Prediction, StepResult, differences, predict
+from kubesim.interop.random_comparison.state import KINDS, NAMESPACE, objects_of, state_of
+from kubesim.kubectl import Kubectl, KubectlError
+from kubesim.lessons.scenario import Loaded
+from kubesim.lessons.scenario.nodes import cluster_of
+from kubesim.lessons.scenario.runner import Stage
+from kubesim.scheduler import SchedulerConfiguration
+from kubesim.scheduler.config.configuration import Profile
+from kubesim.sim import run
+
+MATCH_QUIET_SECONDS = 2.0  # Longer than the Job controller's batching, and than minReadySeconds in the cases.
+CAREFUL_QUIET_SECONDS = 5.0
+QUIET_SECONDS = 15.0  # Longer than the scheduler's maximum back-off.
+STEP_SECONDS_MAX = 180.0
+
+
+class UnsettledError(Exception):
+    """A cluster was still changing, or a Pod still starting or stopping, at the time limit of a step."""
+
+
+class StepRunner:
+    """Runs commands on one cluster."""
+
+    def __init__(self, stage: Stage, loaded: Loaded) -> None:
+        self._stage = stage
+        self._kubectl = Kubectl(stage.client, loaded.folder)
+        self._changed_at = 0.0
+        stage.observer.listen(self._on_change)
+
+    async def run(self, line: str, prediction: Prediction | None = None, match_quiet_seconds: float = 0) -> StepResult:
+        """Runs a command and waits until nothing changes. A state that matches the prediction needs less quiet time."""
+        clock = self._stage.sim.clock
+        began = clock.now()
+        error = await self._run_command(line)
+        self._changed_at = returned = clock.now()
+        while clock.now() - returned < STEP_SECONDS_MAX:
+            changed_at = self._changed_at
+            state = state_of(self._stage.observer.latest)
+            matches = prediction is not None and not differences(prediction, error, state)
+            due = changed_at + (match_quiet_seconds if matches else QUIET_SECONDS)
+            if clock.now() >= due and not self._pods_in_transition():
+                return StepResult(error, state, changed_at - began)
+            await asyncio.sleep(QUIET_SECONDS if prediction is None else match_quiet_seconds / 4)
+        waiting = "".join(f"; Pod {pod} is still starting or stopping" for pod in self._pods_in_transition()[:1])
+        raise UnsettledError(f"not settled {STEP_SECONDS_MAX:g} s after `kubectl {line}`{waiting}")
+
+    async def _run_command(self, line: str) -> str:
+        try:
+            await self._kubectl.run(line)
+        except (ApiError, KubectlError) as error:
+            return str(error)
+        return ""
+
+    def _on_change(self, change: Change) -> None:
+        if change.kind in KINDS and change.new.namespace == NAMESPACE:
+            self._changed_at = self._stage.sim.clock.now()
+
+    def _pods_in_transition(self) -> list[str]:
+        return [pod.name for pod in objects_of(self._stage.observer.latest, "Pod") if _waits_for_kubelet(pod.object)]
+
+
+def _waits_for_kubelet(pod: Object) -> bool:
+    is_starting = pod.get("status", {}).get("phase") == "Pending"
+    return bool(pod["spec"].get("nodeName")) and (is_starting or "deletionTimestamp" in pod["metadata"])
+
+
+def commands_of(loaded: Loaded) -> list[str]:
+    """The command of each step."""
+    return [step.kubectl[0] for step in loaded.scenario.spec.steps]
+
+
+async def run_predicted(
+    stage: Stage, loaded: Loaded, predictions: Sequence[Prediction], *, careful: bool
+) -> list[StepResult]:
+    """Runs the predicted steps, up to and including the first that differs. `careful` waits longer after each."""
+    runner = StepRunner(stage, loaded)
+    results = []
+    for line, prediction in zip(commands_of(loaded), predictions, strict=False):
+        result = await runner.run(line, prediction, CAREFUL_QUIET_SECONDS if careful else MATCH_QUIET_SECONDS)
+        results.append(result)
+        if differences(prediction, result.error, result.state):
+            break
+    return results
+
+
+def simulate(loaded: Loaded, runs: int) -> list[Prediction]:
+    """Predicts the steps from several simulated runs, of which the first is the scenario as `kubesim run` runs it."""
+    return predict([_simulate_once(loaded, number) for number in range(runs)])
+
+
+def _simulate_once(loaded: Loaded, number: int) -> list[StepResult]:
+    """Later runs vary what kubesim cannot know about a real cluster.
+
+    They shuffle simultaneous events and delay the controllers' caches. They also place Pods on any feasible node,
+    because a real scheduler's scores depend on the Pods of other namespaces.
+    """
+
+    async def main() -> list[StepResult]:
+        varied = {"scheduler": _scheduler_without_scores(), "without": ["leader-election"]} if number else {}
+        async with cluster_of(loaded.scenario, loaded.scenario.spec.seed + number, loaded.folder, **varied) as cluster:
+            if number % 3 == 2:
+                cluster.faults.lag("controller-manager", 0.02)
+            runner = StepRunner(cluster, loaded)
+            return [await runner.run(line) for line in commands_of(loaded)]
+
+    return run(main, permute_seed=number or None)
+
+
+def _scheduler_without_scores() -> SchedulerConfiguration:
+    plugins = tuple(replace(plugin, weight=0) for plugin in Profile().plugins)
+    return SchedulerConfiguration(profiles=(Profile(plugins=plugins),))

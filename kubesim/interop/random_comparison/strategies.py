@@ -1,0 +1,192 @@
+"""Hypothesis strategies for cases: workloads, scaling, rollouts, deletions, taints, PDBs and affinity."""
+
+from __future__ import annotations
+
+import json
+import shlex
+
+from hypothesis import HealthCheck, Phase, given, seed, settings
+from hypothesis import strategies as st
+
+from kubesim.api.stored import Object
+from kubesim.interop.random_comparison.case import (
+    APP,
+    BROKEN_GATES,
+    BROKEN_VERSION,
+    DAEMON_SET,
+    DEPLOYMENT,
+    HOSTNAME,
+    JOB,
+    NAMES,
+    REPLICA_SET,
+    STATEFUL_SET,
+    TAINT,
+    VERSION,
+    Case,
+    Command,
+    Nodes,
+    Workload,
+)
+
+REPLICAS_MAX = 4
+COMMANDS_MIN = 3
+COMMANDS_MAX = 7
+DRAIN_SECONDS = 40  # A drain retries every 5 s, so a PDB that allows any eviction lets it finish in time.
+ROLLED_OUT = (DEPLOYMENT, STATEFUL_SET, DAEMON_SET)
+KINDS = (DEPLOYMENT, DEPLOYMENT, STATEFUL_SET, DAEMON_SET, REPLICA_SET, JOB)  # Deployments have the most rules.
+
+
+def generate_case(nodes: Nodes, number: int) -> Case:
+    """The case of this seed."""
+    drawn: list[Case] = []
+
+    # Hypothesis always begins with the simplest example, so the second one is the first random one.
+    @seed(number)
+    @settings(
+        max_examples=2, database=None, deadline=None, phases=[Phase.generate], suppress_health_check=list(HealthCheck)
+    )
+    @given(cases(nodes))
+    def collect(case: Case) -> None:
+        drawn.append(case)
+
+    collect()
+    return drawn[-1]
+
+
+@st.composite
+def cases(draw: st.DrawFn, nodes: Nodes) -> Case:
+    """One or two workloads, and commands that act on them and on the nodes."""
+    kinds = draw(st.lists(st.sampled_from(KINDS), min_size=1, max_size=2, unique=True))
+    chosen = tuple(draw(workloads(kind, nodes)) for kind in kinds)
+    commands: list[Command] = []
+    for _ in range(draw(st.integers(COMMANDS_MIN, COMMANDS_MAX))):
+        workload = draw(st.sampled_from(chosen))
+        choices = [changes(workload), changes(workload), deletions(workload)]
+        if nodes.disruptable:
+            choices.append(node_commands(workload, nodes))
+        commands += draw(draw(st.sampled_from(choices)))
+    return Case(chosen, tuple(commands))
+
+
+def workloads(kind: str, nodes: Nodes) -> st.SearchStrategy[Workload]:
+    """A workload of this kind."""
+    labels = {APP: NAMES[kind]}
+    companions = {"Service": st.just({"selector": labels, "ports": [{"port": 80}]})}
+    if kind not in (DAEMON_SET, JOB):  # A PDB cannot read the scale of these.
+        companions["PodDisruptionBudget"] = budgets(labels)
+    return st.builds(
+        Workload,
+        kind=st.just(kind),
+        replicas=st.integers(1, REPLICAS_MAX),
+        spec=st.fixed_dictionaries({}, optional=spec_options(kind)),
+        pod_spec=st.fixed_dictionaries({}, optional=placement_options(kind, nodes)),
+        companions=st.fixed_dictionaries({}, optional=companions),
+    )
+
+
+def budgets(labels: Object) -> st.SearchStrategy[Object]:
+    """The spec of a PodDisruptionBudget."""
+    return st.builds(
+        lambda field, amount: {"selector": {"matchLabels": labels}, field: amount},
+        st.sampled_from(["minAvailable", "maxUnavailable"]),
+        st.sampled_from([1, 2, "50%"]),
+    )
+
+
+def spec_options(kind: str) -> dict[str, st.SearchStrategy[object]]:
+    """The optional fields of a workload's spec."""
+    if kind == JOB:
+        return {"completionMode": st.just("Indexed"), "suspend": st.just(True)}
+    if kind == REPLICA_SET:
+        return {"minReadySeconds": st.just(1)}
+    options: dict[str, st.SearchStrategy[object]] = {"revisionHistoryLimit": st.sampled_from([0, 1])}
+    if kind == DEPLOYMENT:
+        limits = [(1, 0), (0, 1), (2, 1), ("50%", "50%")]
+        options["strategy"] = st.sampled_from([{"type": "Recreate"}, *(_rolling(*each) for each in limits)])
+    elif kind == DAEMON_SET:
+        limits = [(1, 0), (0, 2), (0, "50%")]
+        options["updateStrategy"] = st.sampled_from([{"type": "OnDelete"}, *(_rolling(*each) for each in limits)])
+    else:
+        options["updateStrategy"] = st.sampled_from([{"type": "OnDelete"}, {"rollingUpdate": {"partition": 1}}])
+        options["podManagementPolicy"] = st.just("Parallel")
+        options["ordinals"] = st.just({"start": 2})
+    return options
+
+
+def _rolling(surge: object, unavailable: object) -> Object:
+    return {"type": "RollingUpdate", "rollingUpdate": {"maxSurge": surge, "maxUnavailable": unavailable}}
+
+
+def placement_options(kind: str, nodes: Nodes) -> dict[str, st.SearchStrategy[object]]:
+    """The optional fields of a Pod's spec that constrain its placement."""
+    required = "requiredDuringSchedulingIgnoredDuringExecution"
+    own_pods = [{"topologyKey": HOSTNAME, "labelSelector": {"matchLabels": {APP: NAMES[kind]}}}]
+    node_terms = st.builds(
+        lambda operator, node: [{"matchExpressions": [{"key": HOSTNAME, "operator": operator, "values": [node]}]}],
+        st.sampled_from(["In", "NotIn"] if len(nodes.usable) > 1 else ["In"]),
+        st.sampled_from(nodes.usable),
+    )
+    affinities = [node_terms.map(lambda terms: {"nodeAffinity": {required: {"nodeSelectorTerms": terms}}})]
+    if kind != DAEMON_SET:
+        affinities += [st.just({field: {required: own_pods}}) for field in ("podAntiAffinity", "podAffinity")]
+    options: dict[str, st.SearchStrategy[object]] = {"affinity": st.one_of(affinities)}
+    if nodes.disruptable and kind != JOB:
+        options["tolerations"] = st.just([{"key": TAINT, "operator": "Exists", "effect": "NoSchedule"}])
+    return options
+
+
+def changes(workload: Workload) -> st.SearchStrategy[list[Command]]:
+    """Scales the workload, or begins, undoes, pauses or resumes a rollout."""
+    target = workload.reference
+    replicas = st.integers(0, REPLICAS_MAX)
+    choices = []
+    if workload.kind == JOB:
+        choices.append(replicas.map(lambda count: _patch(target, {"parallelism": count})))
+        choices.append(st.booleans().map(lambda suspend: _patch(target, {"suspend": suspend})))
+    elif workload.kind != DAEMON_SET:
+        choices.append(replicas.map(lambda count: f"scale {target} --replicas={count}"))
+    if workload.kind != JOB:
+        versions = st.sampled_from(["v2", "v3", BROKEN_VERSION, BROKEN_VERSION])
+        choices.append(versions.map(lambda version: _patch(target, _template_of(version))))
+    if workload.kind in ROLLED_OUT:
+        verbs = ["undo", "undo", "pause", "resume"] if workload.kind == DEPLOYMENT else ["undo"]
+        choices.append(st.sampled_from(verbs).map(lambda verb: f"rollout {verb} {target}"))
+    return st.one_of(choices).map(lambda line: [Command(line, workload.kind)])
+
+
+def _template_of(version: str) -> Object:
+    gates = BROKEN_GATES if version == BROKEN_VERSION else None
+    return {"template": {"metadata": {"labels": {VERSION: version}}, "spec": {"readinessGates": gates}}}
+
+
+def _patch(target: str, spec: Object) -> str:
+    return f"patch {target} -p {shlex.quote(json.dumps({'spec': spec}, separators=(',', ':')))}"
+
+
+def deletions(workload: Workload) -> st.SearchStrategy[list[Command]]:
+    """Deletes the workload and creates it again, or deletes its dependents."""
+    sequences = [
+        [f"delete {workload.reference} --cascade={policy} --wait=false", f"apply -f {workload.file}"]
+        for policy in ("background", "foreground", "orphan")
+    ]
+    if workload.kind != JOB:
+        sequences += [[f"delete pods -l {APP}={workload.name} --wait=false"]] * 2
+    if workload.kind == DEPLOYMENT:
+        sequences.append([f"delete replicasets -l {APP}={workload.name} --wait=false"])
+    return st.sampled_from(sequences).map(lambda lines: [Command(line, workload.kind) for line in lines])
+
+
+@st.composite
+def node_commands(draw: st.DrawFn, workload: Workload, nodes: Nodes) -> list[Command]:
+    """Cordons, taints or drains a node, and may undo that in the next step."""
+    node = draw(st.sampled_from(nodes.disruptable))
+    uncordon = Command(f"uncordon {node}")
+    untaint = Command(f"taint node {node} {TAINT}-")
+    effects = ["NoSchedule", "NoExecute"] if node in nodes.empty else ["NoSchedule"]
+    pairs = [(Command(f"taint node {node} {TAINT}=true:{effect} --overwrite"), untaint) for effect in effects]
+    pairs.append((Command(f"cordon {node}"), uncordon))
+    if workload.kind not in (DAEMON_SET, JOB):
+        drain = f"drain {node} --pod-selector {APP}={workload.name} --force --timeout={DRAIN_SECONDS}s"
+        pairs.append((Command(drain, workload.kind), uncordon))
+    disruption, undo = draw(st.sampled_from(pairs))
+    return [disruption, undo] if draw(st.booleans()) else [disruption]

@@ -1,0 +1,98 @@
+"""Starts a real etcd, kube-apiserver, kube-controller-manager and kube-scheduler on loopback, without nodes."""
+
+from __future__ import annotations
+
+import json
+import socket
+import ssl
+import subprocess
+import tempfile
+import time
+import urllib.request
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager, suppress
+from pathlib import Path
+from typing import NamedTuple
+
+from kubesim.serve.service import certificates
+
+PROGRAMS = ("etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler")
+CONTEXT = "real"
+START_SECONDS_MAX = 180
+
+
+class ControlPlane(NamedTuple):
+    """A running control plane, and the credentials of its administrator."""
+
+    url: str
+    kubeconfig: Path
+    ssl_context: ssl.SSLContext
+    pids: list[int]
+
+
+@contextmanager
+def real_control_plane(*component_flags: str) -> Iterator[ControlPlane]:
+    """Runs the four programs from PATH. `component_flags` are passed to the controller manager and the scheduler."""
+    with tempfile.TemporaryDirectory() as name, ExitStack() as running:
+        directory = Path(name)
+        files = certificates.ensure(directory)
+        port = free_port()
+        context = ssl.create_default_context(cafile=directory / "ca.crt")
+        context.load_cert_chain(files.admin, files.admin_key)
+        plane = ControlPlane(f"https://127.0.0.1:{port}", directory / "config", context, [])
+        plane.kubeconfig.write_text(json.dumps(kubeconfig(plane.url)))
+        log = running.enter_context((directory / "log").open("w"))
+        processes = []
+
+        def start(command: str, *flags: str) -> None:
+            process = subprocess.Popen([*command.split(), *flags], cwd=directory, stderr=log)
+            running.enter_context(process)
+            running.callback(process.kill)
+            processes.append(process)
+            plane.pids.append(process.pid)
+
+        etcd = f"http://127.0.0.1:{free_port()}"
+        start(f"etcd --listen-client-urls={etcd} --advertise-client-urls={etcd}",
+              f"--listen-peer-urls=http://127.0.0.1:{free_port()}")  # fmt: skip
+        start(
+            f"kube-apiserver --etcd-servers={etcd} --bind-address=127.0.0.1 --secure-port={port}"
+            " --tls-cert-file=apiserver.crt --tls-private-key-file=apiserver.key --authorization-mode=Node,RBAC"
+            " --service-account-issuer=https://kubernetes.default.svc --service-account-key-file=ca.crt"
+            " --service-account-signing-key-file=ca.key --service-cluster-ip-range=10.96.0.0/16"
+            " --client-ca-file=ca.crt --advertise-address=127.0.0.1 --endpoint-reconciler-type=none"
+        )
+        wait_for(plane, "/readyz", processes)
+        for component in ("kube-controller-manager", "kube-scheduler"):
+            start(f"{component} --kubeconfig=config --secure-port=0 --leader-elect=false", *component_flags)
+        wait_for(plane, "/api/v1/namespaces/default/serviceaccounts/default", processes)
+        yield plane
+
+
+def wait_for(plane: ControlPlane, path: str, processes: list[subprocess.Popen[bytes]]) -> None:
+    """Waits until a GET of this path succeeds. Exits with the end of the log if a program has exited."""
+    opener = urllib.request.build_opener(
+        urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=plane.ssl_context)
+    )
+    deadline = time.monotonic() + START_SECONDS_MAX
+    while time.monotonic() < deadline and all(process.poll() is None for process in processes):
+        with suppress(OSError), opener.open(plane.url + path, timeout=10):
+            return
+        time.sleep(0.5)
+    log = plane.kubeconfig.with_name("log").read_text()
+    raise SystemExit(f"the control plane has not started:\n{log[-1000:]}")
+
+
+def kubeconfig(url: str) -> dict[str, object]:
+    """The administrator's kubeconfig. Its paths are relative to the directory with the certificates."""
+    return {
+        "clusters": [{"name": CONTEXT, "cluster": {"server": url, "certificate-authority": "ca.crt"}}],
+        "users": [{"name": "admin", "user": {"client-certificate": "admin.crt", "client-key": "admin.key"}}],
+        "contexts": [{"name": CONTEXT, "context": {"cluster": CONTEXT, "user": "admin"}}],
+        "current-context": CONTEXT,
+    }
+
+
+def free_port() -> int:
+    """A loopback port that is not in use."""
+    with socket.create_server(("127.0.0.1", 0)) as listening:
+        return int(listening.getsockname()[1])
