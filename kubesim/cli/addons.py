@@ -7,6 +7,7 @@ from pathlib import Path
 import click
 
 from kubesim.cli.completion_items import names_in
+from kubesim.cli.minikube_commands import note_addon
 from kubesim.cli.service_options import output_option, print_json, profile_options
 from kubesim.serve.service.control.client import ask
 from kubesim.serve.service.profile import existing_profile
@@ -55,6 +56,8 @@ def enable(name: str, profile_name: str, home: Path) -> None:
     Example:
       kubesim addons enable metrics-server
     """
+    if note_addon(name):
+        return
     ask(existing_profile(home, profile_name), "POST", f"addons/{name}/enable")
     click.echo(f"addon {name} is enabled")
 
@@ -69,5 +72,7 @@ def disable(name: str, profile_name: str, home: Path) -> None:
     Example:
       kubesim addons disable metrics-server
     """
+    if note_addon(name):
+        return
     ask(existing_profile(home, profile_name), "POST", f"addons/{name}/disable")
     click.echo(f"addon {name} is disabled")

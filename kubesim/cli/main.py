@@ -49,6 +49,7 @@ GROUPS = {
         "kubectl": ("kubesim.cli.kubectl:kubectl", "Run kubectl against a cluster."),
         "shell": ("kubesim.cli.shell:shell", "Open a simulated shell with a built-in kubectl."),
         "service": ("kubesim.cli.service:service", "Open a Service, or list all Services."),
+        "tunnel": ("kubesim.cli.tunnel:tunnel", "Open LoadBalancer Services and Ingresses locally."),
         "ip": ("kubesim.cli.profile:ip", "Print a node's IP address."),
         "node": ("kubesim.cli.node:node", "List, add, stop, start and delete nodes."),
         "ssh": ("kubesim.cli.ssh:ssh", "Open a shell on a node."),
@@ -100,6 +101,20 @@ GROUPS = {
     },
 }
 ALIASES = {"unpause": "resume"}  # Accepted, but not listed.
+# minikube's commands that have no effect here. They are accepted, but not listed.
+WITHOUT_EFFECT = {
+    "config": "kubesim.cli.minikube_commands:config",
+    "docker-env": "kubesim.cli.minikube_commands:docker_env",
+    "podman-env": "kubesim.cli.minikube_commands:docker_env",
+}
+# minikube's other commands, and what replaces them.
+REPLACED = {
+    "cache": "use `kubesim image load IMAGE`",
+    "cp": "use `kubesim ssh NODE` to create files on a node",
+    "mount": "a simulated node cannot read this machine's files; use `kubectl create configmap --from-file`",
+    "update-context": "`kubesim start` updates the kubeconfig",
+}
+IGNORES_PROFILE = ("completion", "list", "profile", "version", *WITHOUT_EFFECT)  # As in minikube.
 TABLE = {name: row for group in GROUPS.values() for name, row in group.items()}
 COMMANDS = {name: target for name, (target, _) in TABLE.items()}
 SUMMARIES = {name: summary for name, (_, summary) in TABLE.items()}
@@ -139,7 +154,7 @@ class Commands(click.Group):
         """Imports the command."""
         if ctx.meta.get(LISTS) and cmd_name in SUMMARIES:
             return click.Command(cmd_name, short_help=SUMMARIES[cmd_name])
-        target = COMMANDS.get(ALIASES.get(cmd_name, cmd_name))
+        target = COMMANDS.get(ALIASES.get(cmd_name, cmd_name)) or WITHOUT_EFFECT.get(cmd_name)
         if target is None:
             return None
         module, _, attribute = target.partition(":")
@@ -149,14 +164,20 @@ class Commands(click.Group):
     def resolve_command(
         self, ctx: click.Context, args: list[str]
     ) -> tuple[str | None, click.Command | None, list[str]]:
-        """Suggests the closest command for a misspelled one."""
-        if args and args[0] not in COMMANDS and args[0] not in ALIASES:
+        """Suggests the closest command for a misspelled one, and passes a leading -p on to the command."""
+        if args and args[0] in REPLACED:
+            ctx.fail(f'kubesim does not have minikube\'s command "{args[0]}"; {REPLACED[args[0]]}')
+        if args and args[0] not in (*COMMANDS, *ALIASES, *WITHOUT_EFFECT):
             import difflib
 
             near = difflib.get_close_matches(args[0], COMMANDS, n=1)
             hint = f'; did you mean "{near[0]}"?' if near else "; `kubesim --help` lists the commands"
             ctx.fail(f'unknown command "{args[0]}"{hint}')
-        return super().resolve_command(ctx, args)
+        name, command, rest = super().resolve_command(ctx, args)
+        profile = ctx.params.get("leading_profile")
+        if profile is not None and command is not None and name not in IGNORES_PROFILE:
+            rest = with_profile(ctx, command, rest, profile)
+        return name, command, rest
 
     def invoke(self, ctx: click.Context) -> Any:
         """Runs the command. A closed pipe (less, head) is not a failure."""
@@ -165,6 +186,18 @@ class Commands(click.Group):
         except BrokenPipeError:
             os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())  # Discards the buffered output.
             return 0
+
+
+def with_profile(ctx: click.Context, command: click.Command, arguments: list[str], profile: str) -> list[str]:
+    """Inserts -p after the name of the command or subcommand that has this option."""
+    if any("--profile" in parameter.opts for parameter in command.params):
+        return ["--profile", profile, *arguments]
+    if not isinstance(command, click.Group):
+        ctx.fail(f"the command `{command.name}` does not use a profile; omit -p")
+    subcommand = command.get_command(ctx, arguments[0]) if arguments else None
+    if subcommand is None:
+        return arguments  # The group prints its help or an error.
+    return [arguments[0], *with_profile(ctx, subcommand, arguments[1:], profile)]
 
 
 def show_version(ctx: click.Context, _: click.Parameter, wanted: bool) -> None:
@@ -180,7 +213,8 @@ def show_version(ctx: click.Context, _: click.Parameter, wanted: bool) -> None:
 @click.option(
     "--version", is_flag=True, is_eager=True, expose_value=False, callback=show_version, help="Print the version."
 )
-def kubesim() -> None:
+@click.option("-p", "--profile", "leading_profile", metavar="PROFILE", help="The same as -p after the command.")
+def kubesim(**_: str | None) -> None:
     """A Kubernetes cluster simulator that runs in one process, in virtual time.
 
     \b

@@ -230,5 +230,33 @@ def load(name: str, profile_name: str, home: Path) -> None:
     Example:
       kubesim image load shop:dev
     """
+    load_image(name, profile_name, home)
+
+
+@image.command("build")
+@click.argument("context", metavar="PATH")
+@click.option("-t", "--tag", "name", metavar="IMAGE", required=True, help="The name of the image.")
+@click.option(
+    "-f", "--file", "--build-opt", "--build-env", "-n", "--node", multiple=True, hidden=True, expose_value=False
+)
+@click.option("--all", is_flag=True, hidden=True, expose_value=False)
+@profile_options
+def build(context: str, name: str, profile_name: str, home: Path) -> None:
+    """Put an image of this name on every node, as `minikube image build` would. The Dockerfile is not read.
+
+    \b
+    Example:
+      kubesim image build -t shop:1 .
+    """
+    load_image(name, profile_name, home)
+    click.echo(
+        f"Nothing in {context} was built, because containers are simulated. To define how they behave, run "
+        f"`kubesim registry publish {name} --behavior FILE`, and then this command again.",
+        err=True,
+    )
+
+
+def load_image(name: str, profile_name: str, home: Path) -> None:
+    """Loads an image onto every node, and prints the nodes."""
     loaded = ask(existing_profile(home, profile_name), "POST", "images", {"name": name})
     click.echo(f"{loaded['name']} is on {', '.join(loaded['nodes']) or 'no node, because the cluster has none'}")

@@ -9,18 +9,22 @@ import click
 
 from kubesim.cli.completion_items import names_in
 from kubesim.cli.service_options import output_option, print_json, print_table, profile_options
+from kubesim.cli.service_ports import ServicePort, tcp_ports
 from kubesim.serve.service import ServiceError
 from kubesim.serve.service.control.client import ask
 from kubesim.serve.service.profile import existing_profile
 
 
 @click.command(short_help="Open a Service, or list all Services.")
-@click.argument("name", metavar="NAME|list", shell_complete=names_in("/api/v1/services"))
+@click.argument("name", metavar="NAME|list", required=False, shell_complete=names_in("/api/v1/services"))
 @click.option("-n", "--namespace", help="The Service's namespace [default: default; for list: all].")
+@click.option("--all", "everything", is_flag=True, help="Open all Services of the namespace.")
 @click.option("--url", is_flag=True, help="Print the URL instead of opening a browser.")
 @profile_options
 @output_option
-def service(name: str, namespace: str | None, profile_name: str, home: Path, output: str, *, url: bool) -> None:
+def service(
+    name: str | None, namespace: str | None, profile_name: str, home: Path, output: str, *, everything: bool, url: bool
+) -> None:
     """Open a Service in the browser, or list all Services.
 
     The URL is a local port that works until Ctrl-C. kube-proxy's rules choose a Pod for each connection, so the URL
@@ -29,27 +33,42 @@ def service(name: str, namespace: str | None, profile_name: str, home: Path, out
     \b
     Example:
       kubesim service web --url
+      kubesim service --all
       kubesim service list
     """
+    if everything == (name is not None):
+        raise click.UsageError("specify either the name of a Service, `list` or --all")
     profile = existing_profile(home, profile_name)
     if name == "list":
         show(services(ask(profile, "GET", "/api/v1/services")["items"], namespace), output)
         return
-    namespace = namespace or "default"
-    found = ask(profile, "GET", f"/api/v1/namespaces/{namespace}/services/{name}")
-    if found["spec"]["type"] == "ExternalName":
-        raise ServiceError(f'the Service "{name}" is only a DNS alias for {found["spec"]["externalName"]}')
-    ports = [port["port"] for port in found["spec"].get("ports") or () if port["protocol"] == "TCP"]
-    if not ports:
-        raise ServiceError(f'the Service "{name}" has no TCP port')
+    path = f"/api/v1/namespaces/{namespace or 'default'}/services"
+    if name is None:
+        found = [each for each in ask(profile, "GET", path)["items"] if each["metadata"]["name"] != "kubernetes"]
+        ports = [port for each in found for port in tcp_ports(each)]
+        if not ports:
+            raise ServiceError(f'the namespace "{namespace or "default"}" has no Service with a TCP port')
+    else:
+        ports = ports_to_open(ask(profile, "GET", f"{path}/{name}"))
     from kubesim.cli.service_tunnel import run_tunnels
 
-    def announce(address: str) -> None:
-        click.echo(address)
+    def announce(port: ServicePort, address: str) -> None:
+        click.echo(address if url or name else f"{port.text}: {address}")
         if not url:
             click.launch(address)
 
-    run_tunnels(profile, namespace, name, ports, announce)
+    run_tunnels(profile, lambda: ports, announce)
+
+
+def ports_to_open(found: dict[str, Any]) -> list[ServicePort]:
+    """The TCP ports of a Service that the user named. Raises ServiceError if it has none."""
+    name = found["metadata"]["name"]
+    if found["spec"]["type"] == "ExternalName":
+        raise ServiceError(f'the Service "{name}" is only a DNS alias for {found["spec"]["externalName"]}')
+    ports = tcp_ports(found)
+    if not ports:
+        raise ServiceError(f'the Service "{name}" has no TCP port')
+    return ports
 
 
 def services(items: list[dict[str, Any]], namespace: str | None) -> list[dict[str, Any]]:

@@ -1,16 +1,17 @@
-"""The local ports of `kubesim service`: each TCP connection is relayed to the cluster over its own WebSocket."""
+"""The local ports of `kubesim service` and `kubesim tunnel`. Each connection is relayed over a separate WebSocket."""
 
 from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Sequence
-from contextlib import AsyncExitStack, closing, suppress
+from contextlib import suppress
 from typing import NoReturn
 
 import aiohttp
 import click
 
 from kubesim.api.session import STDERR, STDIN
+from kubesim.cli.service_ports import ServicePort
 from kubesim.client.http.sessions import PROTOCOLS
 from kubesim.serve.service.control.client import PREFIX, admin_context
 from kubesim.serve.service.errors import StoppedError
@@ -23,39 +24,52 @@ POLL_SECONDS = 1.0
 HALF_CLOSED_SECONDS = 5.0
 
 
-def run_tunnels(
-    profile: Profile, namespace: str, name: str, ports: Sequence[int], announce: Callable[[str], None]
-) -> NoReturn:
-    """Opens a local port for each Service port and announces its URL. Raises StoppedError when the cluster stops."""
-    settings = profile.settings()
-    control = f"https://{HOST}:{settings.control_port or settings.port}{PREFIX}"
-    tunnels = [f"{control}namespaces/{namespace}/services/{name}/tunnel/{port}" for port in ports]
+Ports = Callable[[], Sequence[ServicePort]]
+Announce = Callable[[ServicePort, str], None]
+
+
+def run_tunnels(profile: Profile, ports: Ports, announce: Announce, *, same_ports: bool = False) -> NoReturn:
+    """Keeps a local port open for each of the current `ports`. Raises StoppedError when the cluster stops.
+
+    With `same_ports`, the local port has the number of the Service's port if it is available.
+    """
     with asyncio.Runner() as runner:
-        runner.run(serve_while_running(profile, tunnels, announce))
+        runner.run(serve_while_running(profile, ports, announce, same_ports=same_ports))
     raise StoppedError(f'profile "{profile.name}" has stopped; `kubesim start -p {profile.name}` starts it')
 
 
-async def serve_while_running(profile: Profile, tunnels: Sequence[str], announce: Callable[[str], None]) -> None:
+async def serve_while_running(profile: Profile, ports: Ports, announce: Announce, *, same_ports: bool) -> None:
     """Accepts connections until the cluster's process ends."""
     pid = profile.pid()
+    settings = profile.settings()
+    control = f"https://{HOST}:{settings.control_port or settings.port}{PREFIX}"
+    servers: dict[ServicePort, asyncio.Server] = {}
     # No limit: connections that a browser opens in advance must not delay the others.
     connector = aiohttp.TCPConnector(ssl=admin_context(profile), limit=0)
-    async with aiohttp.ClientSession(connector=connector) as pool, Tasks("tunnel") as tasks, AsyncExitStack() as stack:
-        for tunnel in tunnels:
-            server = stack.enter_context(closing(await listen(pool, tunnel, tasks)))
-            announce(f"http://{HOST}:{server.sockets[0].getsockname()[1]}")
-        while True:
-            await asyncio.sleep(POLL_SECONDS)
-            if pid is None or profile.pid() != pid:
-                return
+    async with aiohttp.ClientSession(connector=connector) as pool, Tasks("tunnel") as tasks:
+        try:
+            while pid is not None and profile.pid() == pid:
+                current = await asyncio.to_thread(ports)
+                for removed in servers.keys() - set(current):
+                    servers.pop(removed).close()
+                for port in (each for each in current if each not in servers):
+                    tunnel = f"{control}namespaces/{port.namespace}/services/{port.name}/tunnel/{port.port}"
+                    servers[port] = await listen(pool, tunnel, tasks, port.port if same_ports else 0)
+                    announce(port, f"http://{HOST}:{servers[port].sockets[0].getsockname()[1]}")
+                await asyncio.sleep(POLL_SECONDS)
+        finally:
+            for server in servers.values():
+                server.close()
 
 
-async def listen(pool: aiohttp.ClientSession, tunnel: str, tasks: Tasks) -> asyncio.Server:
-    """Opens a free local port whose connections are relayed to the URL `tunnel`."""
+async def listen(pool: aiohttp.ClientSession, tunnel: str, tasks: Tasks, preferred_port: int) -> asyncio.Server:
+    """Opens a local port whose connections are relayed to the URL `tunnel`: the preferred one, or else a free one."""
 
     def accept(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         tasks.spawn(relay(pool, tunnel, reader, writer), "relay")
 
+    with suppress(OSError):
+        return await asyncio.start_server(accept, HOST, preferred_port)
     return await asyncio.start_server(accept, HOST, 0)
 
 

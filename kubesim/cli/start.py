@@ -18,6 +18,7 @@ from kubesim.cli.etcd_options import etcd_port_option
 from kubesim.cli.etcd_servers import check_etcd_servers, etcd_servers_options
 from kubesim.cli.main import INTERRUPTED
 from kubesim.cli.many_nodes import advise_numpy
+from kubesim.cli.minikube_commands import note_addon
 from kubesim.cli.service_options import SPEED, classroom_options, profile_options
 from kubesim.serve.service import ServiceError, daemon, kubeconfig
 from kubesim.serve.service.profile import NEW_ADDONS, STARTING, Profile, Settings
@@ -65,6 +66,7 @@ class MemoryType(click.ParamType[str]):
 def addon_names(ctx: click.Context, param: click.Parameter, value: tuple[str, ...]) -> tuple[str, ...] | None:
     """Parses `--addons a,b --addons c`; None if no addon is given."""
     names = tuple(dict.fromkeys(name for names in value for name in names.split(",") if name))
+    names = tuple(name for name in names if not note_addon(name))
     if names:
         from kubesim.addons import ADDONS
 

@@ -43,6 +43,7 @@ class Answer(msgspec.Struct, frozen=True, rename="camel", forbid_unknown_fields=
     until_seconds: float | None = None
     port: int | None = None  # None: on every port of the container.
     every: int = 1  # Applies to every nth request, for intermittent errors.
+    from_request: int = 1  # Applies from this request on.
 
 
 class Dependency(msgspec.Struct, frozen=True, rename="camel", forbid_unknown_fields=True):

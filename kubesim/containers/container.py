@@ -70,6 +70,7 @@ class Container:
     environment: Mapping[str, str] | None = None  # The variables at creation; None until they are needed.
     received_sigterm: bool = False
     requests: int = 0  # The number of requests served.
+    http_responses: int = 0  # Unlike `requests`, this includes the responses to probes.
     # Recent CPU usage of requests and programs, by second.
     cpu_milliseconds: dict[int, float] = field(default_factory=dict)
     held_bytes: int = 0  # Memory allocated by simulated programs.

@@ -2,7 +2,8 @@
 
 The rows are in `images/*.json`, one image per line; docs/containers.md explains the fields and how to add a row. A
 row's key is a suffix of the repository path, and the longest match wins: `bitnami/redis` takes precedence over
-`redis`. Rows are decoded on first use, because a cluster runs few images.
+`redis`. A key with a tag, such as `luksa/kubia:v3`, describes one tag that differs. Rows are decoded on first use,
+because a cluster runs few images.
 
 Sizes are the rounded compressed sizes that a kubelet with containerd reports for amd64. Times and memory usage are
 those of an idle program.
@@ -176,7 +177,7 @@ def known_image(image: str) -> KnownImage | None:
         _, slash, path = path.partition("/")
         if not slash:
             return None
-    found = _variant(row(path), tag)
+    found = _variant(row(path + tag if path + tag in table() else path), tag)
     is_that = "/" in path or repository.startswith(LIBRARY)  # Other images of this name may differ.
     return msgspec.structs.replace(
         found, version=version_of(tag, found.version), name=path.rpartition("/")[2],

@@ -370,7 +370,7 @@ class RunningContainer:
             return self._unknown_page()
         if known.serves == "httpd":
             return Page(file_server(self.files, HTDOCS, f"Apache/{known.version} (Unix)"), combined)
-        found = page_of_image(known, self.container.environment or {}, port, self._age_seconds())
+        found = page_of_image(known, self.container.environment or {}, port, self._age_seconds(), self._count_response)
         if found is not None and port % 1000 == TLS_PORT:
             return found._replace(tls=Tls(lambda _: "", GO_WANTS_TLS))
         is_configured = port not in known.ports or port == KUBELET_PORT or bool(listener.words)  # Maybe for TLS.
@@ -411,6 +411,10 @@ class RunningContainer:
         """Whether the program has finished starting and listens."""
         container = self.container
         return self._age_seconds() >= container.behaviour.ready_after_seconds
+
+    def _count_response(self) -> int:
+        self.container.http_responses += 1
+        return self.container.http_responses
 
     def _age_seconds(self) -> float:
         return (self._clock.now_ns() - self.container.started_ns) / NANOSECONDS_PER_SECOND

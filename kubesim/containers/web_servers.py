@@ -164,15 +164,17 @@ SERVERS: dict[str, Page] = {
 }
 
 
-def page_of_image(known: KnownImage, variables: Mapping[str, str], port: int, seconds: float) -> Page | None:
-    """The HTTP handler of an image's program; None if it does not serve HTTP."""
+def page_of_image(
+    known: KnownImage, variables: Mapping[str, str], port: int, seconds: float, number: Callable[[], int]
+) -> Page | None:
+    """The HTTP handler of an image's program; None if it does not serve HTTP. `number` counts its requests from 1."""
     if known.serves in SERVERS:
         return SERVERS[known.serves]
     if not known.http:
         return None
 
     def answer(request: HttpRequest, hostname: str) -> HttpAnswer:
-        found = answer_of(known.http, request.path, port, seconds)
+        found = answer_of(known.http, request.path, port, seconds, number())
         if found is None:
             return HttpAnswer(404, {"Content-Type": "text/plain; charset=utf-8"}, b"404 page not found\n")
         asked = "".join(f"{name.title()}: {value}\n" for name, value in request.headers.items())
@@ -200,6 +202,7 @@ def answer_of(
         and each.after_seconds <= seconds
         and (each.until_seconds is None or seconds < each.until_seconds)
         and number % each.every == 0
+        and number >= each.from_request
     ]
     return max(fitting, key=lambda each: (len(each.path), each.every > 1)) if fitting else None
 

@@ -65,7 +65,7 @@ ELSEWHERE = words(
 )
 NO_TAG = "404"  # Kubernetes' conformance tests need `webserver:404` to fail.
 # Publishers whose versions the table of well-known images lists. Other publishers may reuse the same image names.
-PUBLISHERS = ("google-samples", "jocatalin", "k8s.gcr.io", "kicbase", "registry.k8s.io")
+PUBLISHERS = ("dockercoins", "google-samples", "jocatalin", "k8s.gcr.io", "kicbase", "registry.k8s.io")
 # Names that teachers use for nonexistent images. They either say so explicitly …
 DENIAL = re.compile(
     r"(?:^|-|image|img)(?:(?:non?|not|never|do(?:es|id)?nt|(?:does|do|did)-?not)-?exist|not-?(?:a-?)?(?:real|valid)"

@@ -174,3 +174,37 @@ def test_yaml_has_the_data_of_json(call: Call, home: Path, words: str) -> None:
     text = call(*words.split(), "-o", "yaml").out
     assert text[0] not in "[{"
     assert yaml.safe_load(text) == json.loads(call(*words.split(), "-o", "json").out)
+
+
+@pytest.mark.parametrize("leading", [("-p", "lesson"), ("--profile=lesson",), ("-plesson",)])
+def test_the_profile_may_come_before_the_command(
+    leading: tuple[str, ...], call: Call, running: Profile, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("KUBESIM_PROFILE", "other")
+    monkeypatch.setattr("kubesim.cli.addons.ask", lambda profile, *_: print(profile.name))
+    assert call(*leading, "addons", "enable", "dns").out == "lesson\naddon dns is enabled\n"
+    assert call(*leading, "kubectl", "--builtin", "--", "config", "current-context").out == "lesson\n"
+    assert call(*leading, "version").code == 0
+    assert "`replay` does not use a profile" in call(*leading, "replay", "hello").err
+    assert "either -p PROFILE or --all" in call(*leading, "delete", "--all").err
+
+
+@pytest.mark.parametrize(
+    ("line", "code", "advice"),
+    [
+        ("-p lab docker-env --shell bash", 0, "kubesim image load"),
+        ("podman-env -u -p lab", 0, "kubesim image load"),
+        ("config set driver docker", 0, "has no effect"),
+        ("config set memory 4096", 0, "pass --memory to `kubesim start`"),
+        ("addons enable dashboard", 0, "kubesim dashboard"),
+        ("addons enable ingress-dns", 0, "kubesim tunnel"),
+        ("mount .:/data", 2, "kubectl create configmap"),
+        ("service", 2, "the name of a Service, `list` or --all"),
+    ],
+)
+def test_a_line_of_a_lab_sheet_without_an_effect_names_the_alternative(
+    line: str, code: int, advice: str, call: Call, home: Path
+) -> None:
+    done = call(*line.split())
+    assert (done.code, done.out) == (code, "")
+    assert advice in done.err

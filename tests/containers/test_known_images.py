@@ -37,7 +37,8 @@ def test_a_row_is_possible(key: str) -> None:
     """Teaches: what a row may say."""
     found = row(key)
     assert found == msgspec.convert(fields_of(key), KnownImage), "its fields have the right types"
-    assert re.fullmatch(r"[a-z0-9][a-z0-9._/-]*", key), "the end of a repository's path"
+    assert re.fullmatch(r"[a-z0-9][a-z0-9._/-]*(:\w+)?", key), "the end of a repository's path, and perhaps a tag"
+    assert key.partition(":")[0] in table()
     assert 0 < found.size_mb < 20_000
     assert all(0 < port < 65536 for port in found.ports)
     assert not found.serves or found.serves in PLAYED, "a server in Python"

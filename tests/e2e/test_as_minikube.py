@@ -4,9 +4,15 @@ from __future__ import annotations
 
 import json
 import os
+import signal
+import socket
+import subprocess
 import sys
+import urllib.request
 from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
+from typing import IO
 
 import pytest
 
@@ -42,6 +48,41 @@ def test_pytest_kubernetes_takes_it_for_its_minikube(machine: Served) -> None:
     done = machine.try_(sys.executable, "-m", "pytest", str(test), "--k8s-provider=minikube", seconds=240)
     assert "1 passed" in done.output, done.output
     assert json.loads(machine.kubesim("list", "-o", "json")) == []
+
+
+def test_the_lines_of_a_lab_sheet_work(machine: Served) -> None:
+    machine.run("minikube", "-p", "lab", "start", "-n", "1", "--addons", "dashboard")
+    machine.run("sh", "-ec", "eval $(minikube -p lab docker-env); minikube -p lab image build -t team/shop:1 .")
+    machine.kubectl("run", "shop", "--image=team/shop:1", "--image-pull-policy=Never", "--port=8080")
+    machine.kubectl("wait", "--for=condition=Ready", "pod/shop", "--timeout=60s")
+    with socket.create_server(("127.0.0.1", 0)) as probe:
+        port = probe.getsockname()[1]
+    with opened(machine, "tunnel") as lines:
+        machine.kubectl("expose", "pod", "shop", "--type=LoadBalancer", f"--port={port}", "--target-port=8080")
+        assert lines.readline() == f"default/shop:{port}: http://127.0.0.1:{port}\n"
+        machine.kubectl("wait", "--for=jsonpath={.status.loadBalancer.ingress}", "service/shop", "--timeout=60s")
+        assert status_of(f"http://127.0.0.1:{port}") == 200
+        with opened(machine, "tunnel") as others:  # Now the port is taken.
+            assert status_of(others.readline().split()[-1]) == 200
+    with opened(machine, "service", "--all", "--url") as lines:
+        assert status_of(lines.readline().strip()) == 200
+
+
+@contextmanager
+def opened(machine: Served, *command: str) -> Iterator[IO[str]]:
+    """Yields the output of a command that runs until Ctrl-C."""
+    arguments = ["minikube", "-p", "lab", *command]
+    with subprocess.Popen(arguments, env=machine.environment, stdout=subprocess.PIPE, text=True) as process:
+        try:
+            yield process.stdout
+        finally:
+            process.send_signal(signal.SIGINT)
+    assert process.returncode == 130
+
+
+def status_of(url: str) -> int:
+    with urllib.request.urlopen(url, timeout=30) as response:
+        return response.status
 
 
 def test_a_script_for_minikube_runs(machine: Served) -> None:

@@ -1,0 +1,50 @@
+"""`kubesim tunnel`: gives LoadBalancer Services an external IP, and opens their ports on this machine."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Any
+
+import click
+
+from kubesim.cli.service_options import profile_options
+from kubesim.cli.service_ports import ServicePort, tcp_ports
+from kubesim.serve.service.control.client import ask
+from kubesim.serve.service.profile import existing_profile
+
+ALLOCATORS = ("metallb", "cloud-load-balancers")
+INGRESS_CONTROLLER = ("ingress-nginx", "ingress-nginx-controller")
+
+
+@click.command(short_help="Open LoadBalancer Services and Ingresses locally.")
+@click.option("--cleanup", "-c", is_flag=True, hidden=True, expose_value=False)  # minikube's; there are no routes.
+@profile_options
+def tunnel(profile_name: str, home: Path) -> None:
+    """Open the ports of all LoadBalancer Services and of the Ingress controller on 127.0.0.1, until Ctrl-C.
+
+    Services that are created later are opened too. A port that is taken or privileged is replaced by a free one. The
+    addon metallb is enabled, so that the Services get an external IP; that address is reachable only in the cluster.
+
+    \b
+    Example:
+      kubesim tunnel
+    """
+    from kubesim.cli.service_tunnel import run_tunnels
+
+    profile = existing_profile(home, profile_name)
+    if not any(addon["enabled"] and addon["name"] in ALLOCATORS for addon in ask(profile, "GET", "addons")["addons"]):
+        ask(profile, "POST", "addons/metallb/enable")
+        click.echo("addon metallb is enabled, so that LoadBalancer Services get an external IP", err=True)
+    click.echo("External IPs work only inside the cluster; use the addresses below. Ctrl-C closes them.", err=True)
+
+    def current_ports() -> list[ServicePort]:
+        services = ask(profile, "GET", "/api/v1/services")["items"]
+        return [port for service in services if is_external(service) for port in tcp_ports(service)]
+
+    run_tunnels(profile, current_ports, lambda port, url: click.echo(f"{port.text}: {url}"), same_ports=True)
+
+
+def is_external(service: dict[str, Any]) -> bool:
+    """Whether `minikube tunnel` would expose the Service."""
+    metadata = service["metadata"]
+    return service["spec"]["type"] == "LoadBalancer" or (metadata["namespace"], metadata["name"]) == INGRESS_CONTROLLER
