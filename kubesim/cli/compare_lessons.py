@@ -32,11 +32,11 @@ if TYPE_CHECKING:
     from kubesim.sim import Simulation
 
 API_VERSION = "kubesim.dev/lessons-comparison/v1"
-MARKS = {"agrees": "✔", "differs": "✘", "skipped": "-", "not run": "✘"}
+MARKS = {"agrees": "✔", "explained": "≈", "differs": "✘", "skipped": "-", "not run": "✘"}
 
 
 def compare_lessons(request: RealRuns, rules: Rules, *, report: Path | None, output: str) -> int:
-    """Compares the lessons and prints the table. Returns 1 unless all that the cluster can run agree."""
+    """Compares the lessons and prints the table. Returns 1 if one differs without a known reason."""
     from kubesim.history.compare.lesson_results import is_success
 
     with output_directory(request.keep) as directory:
@@ -122,7 +122,7 @@ def show_results(results: Sequence[LessonResult], *, report: Path | None, output
 
 def print_results(results: Sequence[LessonResult], cluster: str) -> None:
     """Prints the differences of each lesson, the reasons of all notes, the table and the verdict."""
-    from kubesim.cli.compare_table import print_differences, print_notes
+    from kubesim.cli.compare_table import NOTES_TITLE, print_differences, print_reasons
     from kubesim.history.compare.lesson_results import verdict_of
 
     reports = [result.report for result in results if result.report is not None]
@@ -132,7 +132,9 @@ def print_results(results: Sequence[LessonResult], cluster: str) -> None:
             for text in result.unmet:
                 click.echo(f"on the real cluster: {text}")
             print_differences(result.report)
-    print_notes([item for report in reports for item in report.notes])
+    explained = [result.report for result in results if result.report is not None and result.status == "explained"]
+    print_reasons("Known differences", [item for report in explained for item in report.differences])
+    print_reasons(NOTES_TITLE, [item for report in reports for item in report.notes])
     if reports:
         click.echo(f"\nCompared with {cluster}:")
     width = max(len(result.name) for result in results)

@@ -19,6 +19,7 @@ STYLES = {
     "extra": "bold red", "varies": "dim",
 }  # fmt: skip
 ORDER = ("different", "missing", "extra", "later", "earlier", "same")
+NOTES_TITLE = "Notes: differences in wording and speed, not in behavior"
 VERDICT_WIDTH = 18
 INDENT = " " * VERDICT_WIDTH
 
@@ -35,7 +36,7 @@ def print_report(report: Report, *, everything: bool) -> None:
             console.print(text)
     for text in footnotes(report):
         console.print(text)
-    print_notes(report.notes)
+    print_reasons(NOTES_TITLE, report.notes)
 
 
 def print_differences(report: Report) -> None:
@@ -45,15 +46,15 @@ def print_differences(report: Report) -> None:
         console.print(text)
 
 
-def print_notes(notes: Sequence[Item]) -> None:
-    """Prints each reason for a note once, with a count and an example."""
+def print_reasons(title: str, items: Sequence[Item]) -> None:
+    """Prints the known reason of the items, each reason once, with a count and an example."""
     console = Terminal(file=sys.stdout, highlight=False, soft_wrap=True)
-    if notes:
-        console.print(Text("\nNotes: these differ, but not in the behavior of Kubernetes", style="bold"))
-    for why, items in by_reason(notes).items():
-        finding = items[0].finding
+    if items:
+        console.print(Text(f"\n{title}", style="bold"))
+    for why, group in by_reason(items).items():
+        finding = group[0].finding
         subject = "" if finding.what == finding.expected else f" {finding.what}"
-        console.print(Text(f"{len(items):>5}  {why}"))
+        console.print(Text(f"{len(group):>5}  {why}"))
         for line in (f"for example {finding.object}{subject}", f"A {finding.expected}", f"B {finding.found}"):
             console.print(Text(f"         {line}", style="dim"))
 

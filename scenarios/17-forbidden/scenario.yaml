@@ -47,7 +47,9 @@ spec:
         selector: app=status-page
         where:
           status.containerStatuses[page].lastState.terminated.exitCode: 1
-          status.containerStatuses[page].state.waiting.reason: CrashLoopBackOff
+          anyOf:  # A real kubelet may restart the container in this window, and it fails again.
+            - status.containerStatuses[page].state.running: {exists: false}
+            - status.containerStatuses[page].state.running.startedAt: {newerThan: 5s}
       from: 45s
       by: 1m
       say: a Role alone grants no access
@@ -56,5 +58,5 @@ spec:
         selector: app=status-page
         where:
           status.conditions[Ready].status: "True"
-      by: 1m30s
+      by: 1m50s
       say: with the RoleBinding, the next attempt succeeds

@@ -15,8 +15,12 @@ spec:
         image: "busybox:1.36"
         # Fills 32 MiB, and then 1 MiB more every second.
         command:
-          - awk
-          - 'BEGIN { mib = "x"; while (length(mib) < 1048576) mib = mib mib; while (1) { kept[++n] = n mib; if (n > 29) system("sleep 1") } }'
+          - sh
+          - -c
+          - |
+            trap "exit 0" TERM
+            awk 'BEGIN { m = "x"; while (length(m) < 1e6) m = m m; while (1) { a[++n] = n m; if (n > 29) system("sleep 1") } }' &
+            wait $!
       "example.com/cache:2": {image: "busybox:1.37", command: [sleep, "3600"]}
   seed: 1
   cluster:

@@ -82,10 +82,46 @@ OF_CONTAINERS = (
     r"^(event .* from kubelet|phase |podready |restarts |ended\.|waiting\.|deleted "
     r"|condition (Containers)?Ready |condition (Initialized|Available|Progressing) )"
 )
-REFUSED_PROBE = r'^event Unhealthy \(Warning\) "Readiness probe failed: .*(connection refused|i/o timeout)" '
+REFUSED_PROBE = (
+    r'^event Unhealthy \(Warning\) "Readiness probe failed: .*(connection refused|reset by peer|EOF|[tT]imeout)'
+)
 UNREADY_BEFORE_END = r"^condition (Containers)?Ready (True/|False/ContainersNotReady) → .*False/Pod(Completed|Failed)"
 OF_KUBELET_START = r"^event (Starting|NodeAllocatableEnforced|NodeHas(Sufficient\w+|NoDiskPressure)) .* from kubelet"
+FIRST_READINESS = r"^(condition (Containers)?Ready (\(none\)|False/ContainersNotReady) →|podready (False )?→)"
+REPEATED_FAILURE = r"^event Failed(Mount)? .* from kubelet (once|\d+ times) (once|\d+ times)$"
+READINESS = r"^(podready |condition ((Containers)?Ready|Available|Progressing) )"
+WAITING_FOR_CPU = r"^(event FailedScheduling .*Insufficient cpu|condition PodScheduled )"
+# What depends on when a crashing container is restarted.
+OF_RESTARTS = (
+    r"^(event (BackOff|Unhealthy|Killing|Pulled|Created|Started) |restarts |waiting\.|ended\.|podready "
+    r"|condition ((Containers)?Ready|Available|Progressing) |(ready|available|unavailable)Replicas |Running\b)"
+)
 SIDES = (("A", "missing"), ("B", "extra"))
+
+
+def of_a_busy_machine(side: str, only_there: str) -> tuple[KnownDifference, ...]:
+    """The notes that apply if `side` runs real containers. `only_there` is the verdict on what only that side has."""
+    real = f"containers in {side}"
+    return (
+        KnownDifference(
+            "a busy kubelet first reported a Pod's status after its containers had started", REAL,
+            only_if=f"late status in {side}", object="^Pod/", words=FIRST_READINESS, aspects=("change",), is_note=True,
+        ),
+        KnownDifference(
+            "a busy kubelet timed out waiting for its cache, and retried", REAL, only_if=real,
+            words=r"^event FailedMount .*failed to sync \w+ cache", verdicts=(only_there,), is_note=True,
+        ),
+        KnownDifference(
+            "a real kubelet retries at randomized intervals, so a failure repeats more or less often", REAL,
+            only_if=real, words=REPEATED_FAILURE, is_note=True,
+        ),
+        KnownDifference(
+            "how many Pods of a rollout wait for the CPU of terminating Pods depends on how fast those stop", REAL,
+            only_if=real, object=r"^Pod/.*<rs(?!1>)", words=WAITING_FOR_CPU, aspects=("event", "change"), is_note=True,
+        ),
+    )  # fmt: skip
+
+
 KNOWN: tuple[KnownDifference, ...] = (
     KnownDifference(
         "the Kubernetes versions differ in this message or field", REAL, only_if="releases",
@@ -93,9 +129,12 @@ KNOWN: tuple[KnownDifference, ...] = (
         aspects=("event", "state"), verdicts=("different",), is_note=True,
     ),
     KnownDifference(
-        "the kubelet versions restart a crashing container at different times", REAL, only_if="releases",
-        words=r'^event BackOff .*"Back-off restarting|^restarts |^waiting\..*CrashLoopBackOff',
-        object="^Pod/", aspects=("event", "time"),
+        "a real kubelet looks at its containers once a second, so it may not see one that crashes immediately as Ready",
+        REAL, only_if="crash loop", words=READINESS, aspects=("change",), verdicts=("missing", "extra"),
+    ),
+    KnownDifference(
+        "a real kubelet restarts a crashing container later than kubesim: before v1.35 it checks the back-off only "
+        "every 10 to 15 s, and since then it adds a random delay", REAL, only_if="crash loop", words=OF_RESTARTS,
     ),
     *(
         KnownDifference(
@@ -104,6 +143,7 @@ KNOWN: tuple[KnownDifference, ...] = (
         )
         for side, verdict in (("A", "earlier"), ("B", "later"))
     ),
+    *(known for side, verdict in SIDES for known in of_a_busy_machine(side, verdict)),
     KnownDifference("one cluster has more nodes", REAL, object="^Pod/", aspects=("placement",), only_if="sizes"),
     *(
         KnownDifference(

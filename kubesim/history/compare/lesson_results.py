@@ -11,7 +11,13 @@ from kubesim.api.stored import Object
 from kubesim.history.compare.runs import Report, as_object
 from kubesim.history.narration.words import number
 
-Status = Literal["agrees", "differs", "skipped", "not run"]
+Status = Literal["agrees", "explained", "differs", "skipped", "not run"]
+COUNTED = {
+    "explained": "Different for known reasons",
+    "differs": "Different without a known reason",
+    "not run": "Not run because of an error",
+    "skipped": "Skipped on this cluster",
+}
 
 
 class LessonResult(msgspec.Struct, frozen=True):
@@ -30,10 +36,12 @@ class LessonResult(msgspec.Struct, frozen=True):
 
     @property
     def status(self) -> Status:
-        """A lesson agrees if its expectations were met and the runs differ only in notes."""
+        """If its expectations were met, it `agrees` with only notes, and is `explained` with only known differences."""
         if self.report is None:
             return "skipped" if self.skipped else "not run"
-        return "differs" if self.report.differences or self.unmet else "agrees"
+        if self.unmet or any(item.known is None for item in self.report.differences):
+            return "differs"
+        return "explained" if self.report.differences else "agrees"
 
     @property
     def summary(self) -> str:
@@ -58,8 +66,9 @@ class LessonResult(msgspec.Struct, frozen=True):
 
 
 def is_success(results: Sequence[LessonResult]) -> bool:
-    """Whether a lesson ran, and all that the cluster can run agree."""
-    return {result.status for result in results} - {"skipped"} == {"agrees"}
+    """Whether a lesson ran, and all that the cluster can run agree or differ only for known reasons."""
+    statuses = {result.status for result in results} - {"skipped"}
+    return bool(statuses) and statuses <= {"agrees", "explained"}
 
 
 def verdict_of(results: Sequence[LessonResult]) -> str:
@@ -70,7 +79,7 @@ def verdict_of(results: Sequence[LessonResult]) -> str:
     sentences = [f"The real cluster behaves like kubesim in {agreeing} of the {lessons} that it ran."]
     if not compared:
         sentences = ["No lesson could be compared."]
-    for status, words in (("not run", "Not run because of an error"), ("skipped", "Skipped on this cluster")):
+    for status, words in COUNTED.items():
         if count := sum(result.status == status for result in results):
             sentences.append(f"{words}: {number(count, 'lesson')}.")
     return " ".join(sentences)

@@ -47,6 +47,7 @@ COMMENTARY = ("say", "ask", "packet")  # These fields of a step do not affect th
 ENDPOINT_KINDS = ("Endpoints", "EndpointSlice")
 # These are in `default`, but a run on a real cluster uses a separate namespace.
 APISERVERS_OWN = {"Endpoints/kubernetes", "EndpointSlice/kubernetes"}
+REPLAYS_OWN = "Namespace/default"  # A replay does not record its namespace, which holds its journal.
 Pairs = list[tuple[Entry, Entry]]
 
 
@@ -80,6 +81,8 @@ def compare_pair(a: RecordedRun, b: RecordedRun, rules: Rules) -> list[Finding]:
         *state_findings(a.outcome, b.outcome),
         *placement_findings(a, b, exact=rules.exact_nodes),
     ]
+    if a.replay or b.replay:
+        found = [finding for finding in found if finding.object != REPLAYS_OWN]
     return sorted(found, key=lambda finding: finding.step)
 
 

@@ -81,6 +81,17 @@ class RecordedRun(msgspec.Struct, frozen=True):
         return self.meta.get("seed", NO_SEED) == NO_SEED and not self.has_hollow_nodes
 
     @property
+    def has_crash_loop(self) -> bool:
+        """Whether a kubelet delayed the restart of a container."""
+        return any("Back-off restarting" in str(entry.change.get("message")) for entry in self.outcome.entries)
+
+    @property
+    def has_late_status(self) -> bool:
+        """Whether a real kubelet reported a Pod as Ready without first reporting that it was not."""
+        first = ({key: entry.change.get(key) for key in ("condition", "from", "to")} for entry in self.outcome.entries)
+        return self.has_real_containers and {"condition": "ContainersReady", "from": "", "to": "True/"} in first
+
+    @property
     def kubelet_starts(self) -> int:
         """The number of times that a kubelet reported its start during the run."""
         events = (entry for entry in self.outcome.entries if entry.kind == "Event")

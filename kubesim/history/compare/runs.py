@@ -10,7 +10,7 @@ If one side is a replay, a difference in wording or in the speed of the real mac
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from functools import cached_property
 from statistics import median
 
@@ -24,6 +24,7 @@ from kubesim.history.compare.recorded_run import RecordedRun, RecordingError
 from kubesim.history.recording import Outcome
 
 DELAYS_TOLERATED = 20  # This matches the default tolerance of 2 s for an API server with a latency of 0.1 s.
+SIMULTANEOUS_SECONDS = 0.5  # A replay watches each kind separately, so it can see an effect before its cause.
 VERDICTS = ("later", "earlier", "different", "missing", "extra")
 Times = tuple[float, ...]
 Identity = tuple[object, ...]  # A finding's identity, plus its number among equal findings.
@@ -98,16 +99,16 @@ def compare_runs(a: Sequence[RecordedRun], b: Sequence[RecordedRun], rules: Rule
     same = list[Item]()
     notes = list[Item]()
     has_notes = not rules.strict and bool(a[0].replay or b[0].replay)
-    for found in seen.values():
-        item = item_of(found, times, name, given)
+    items = [item_of(found, times, name, given) for found in seen.values()]
+    for item in with_inherited_reasons(items, rules.tolerance.seconds):
         if has_notes and item.known is not None and item.known.is_note:
             notes.append(item)
         elif item.finding.verdict != "same":
-            (differences if len(found) == len(pairs) else varying).append(item)
-        elif len(found) == len(pairs) or not is_elsewhere(item.finding, seen):
+            (differences if item.pairs == len(pairs) else varying).append(item)
+        elif item.pairs == len(pairs) or not is_elsewhere(item.finding, seen):
             same.append(item)
-    for items in (differences, varying, same, notes):
-        items.sort(key=lambda item: item.finding.step)
+    for group in (differences, varying, same, notes):
+        group.sort(key=lambda item: item.finding.step)
     return Report(name, tuple(a), tuple(b), tuple(differences), tuple(varying), tuple(same), widened, tuple(notes))
 
 
@@ -129,6 +130,9 @@ def circumstances(a: RecordedRun, b: RecordedRun) -> list[str]:
         "containers in B": b.has_real_containers,
         "restart in A": a.has_real_containers and not b.has_hollow_nodes and a.kubelet_starts > b.kubelet_starts,
         "restart in B": b.has_real_containers and not a.has_hollow_nodes and b.kubelet_starts > a.kubelet_starts,
+        "late status in A": a.has_late_status,
+        "late status in B": b.has_late_status,
+        "crash loop": any(run.has_real_containers and run.has_crash_loop for run in (a, b)),
         "releases": len(releases) > 1,
         "sizes": len(a.nodes) != len(b.nodes),
     }
@@ -166,6 +170,24 @@ def item_of(
         first = msgspec.structs.replace(first, seconds=round(median(each.seconds for each in found), 3))
     known = None if first.verdict == "same" else known_for(first, scenario, given)
     return Item(first, len(found), known, times[0].get(place, ()), times[1].get(place, ()))
+
+
+def with_inherited_reasons(items: list[Item], tolerance_seconds: float) -> Iterator[Item]:
+    """Gives a delay the known reason of an earlier, equally long delay in its step, which is its probable cause."""
+    causes = [item for item in items if item.known is not None and item.finding.aspect == "time" and item.times_a]
+    for item in items:
+        finding = item.finding
+        if item.known is not None or finding.aspect != "time" or not item.times_a:
+            yield item
+            continue
+        reasons = (
+            cause.known
+            for cause in causes
+            if cause.finding.step == finding.step
+            and min(cause.times_a) <= max(item.times_a) + SIMULTANEOUS_SECONDS
+            and abs(cause.finding.seconds - finding.seconds) <= tolerance_seconds
+        )
+        yield msgspec.structs.replace(item, known=next(reasons, None))
 
 
 def is_elsewhere(finding: Finding, seen: dict[Identity, list[Finding]]) -> bool:

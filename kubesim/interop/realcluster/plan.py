@@ -131,7 +131,8 @@ def adaptations_of(loaded: Loaded, cpu: CpuFit) -> list[str]:
     """Describes what a replay changes in the scenario."""
     found = []
     for image, stand_in in loaded.scenario.spec.replay.stand_ins.items():
-        command = f" with the command `{shlex.join(stand_in.command)}`" if stand_in.command else ""
+        words = " ".join(stand_in.command).strip().replace("\n", "; ")
+        command = f" with the command `{words}`" if words else ""
         found.append(f"{stand_in.image}{command} stands in for {image}")
     if cpu.percent < 100:
         found.append(f"CPU requests are scaled to {cpu.percent}%, because the nodes have less free CPU than it expects")

@@ -71,11 +71,23 @@ def test_the_pace_of_a_machine_explains_nothing_between_two_simulations() -> Non
     assert [known.why[:18] for known in compare_runs([seeded], report.b, Rules()).known] == [IMAGES]
 
 
-def test_a_later_restart_is_put_down_to_the_release_before_the_machine() -> None:
-    """Teaches: kubelet v1.34 looks every 10 to 15 s whether a back-off is over, v1.36 waits exactly."""
+def test_a_later_restart_is_a_difference_in_a_crash_loop_and_otherwise_a_note() -> None:
     late = Finding("earlier", "time", 0, "Pod/app", "restarts 2 → 3", "52 s", "38 s", -14)
-    found = [known_for(late, "crash-loop", ["containers in A", *more]) for more in (["releases"], [])]
-    assert [known and known.why[:15] for known in found] == ["the kubelet ver", PACE[:15]]
+    found = [known_for(late, "crash-loop", ["containers in A", *more]) for more in (["crash loop"], [])]
+    assert [known and (known.why[:23], known.is_note) for known in found] == [
+        ("a real kubelet restarts", False),
+        (PACE[:23], True),
+    ]
+
+
+def test_wording_and_speed_are_notes_only_beside_a_fitted_replay_and_unless_strict() -> None:
+    plain = beside_ours("scale-up-and-down-1.36.2", Rules())
+    fitted = [structs.replace(plain.a[0], meta={**plain.a[0].meta, "replay": {"adaptations": ["a stand-in"]}})]
+    report = compare_runs(fitted, plain.b, Rules())
+    assert (plain.notes, report.differences) == ((), ())
+    assert report.notes == plain.differences
+    assert report.adaptations == ["a stand-in"]
+    assert compare_runs(fitted, plain.b, Rules(strict=True)).notes == ()
 
 
 def test_the_tolerance_follows_a_slow_apiserver_unless_it_is_given() -> None:
