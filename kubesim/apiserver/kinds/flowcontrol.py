@@ -7,10 +7,13 @@ from __future__ import annotations
 
 from typing import Any
 
+from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
 from kubesim.apiserver.defaulting import add_missing_fields, fill_defaults, map_field, map_field_or_empty
 from kubesim.apiserver.kinds.columns import AGE, NAME, NONE, Column, Moment, Printer, spec_of, status_of
+from kubesim.apiserver.kinds.flowcontrol_rules import validate_flow_schema, validate_priority_level
 from kubesim.apiserver.kinds.kind import Kind
+from kubesim.apiserver.registry.strategy import Strategy
 
 _QUEUING = {"queues": 64, "handSize": 8, "queueLengthLimit": 50}
 
@@ -40,6 +43,22 @@ def default_priority_level(obj: Object) -> Object:
     return add_missing_fields(map_field_or_empty(obj, "spec", spec), {"status": {}})
 
 
+class FlowSchemaStrategy(Strategy):
+    """The strategy for FlowSchemas."""
+
+    def validate(self, obj: Object) -> list[FieldError]:
+        """Validates the spec."""
+        return validate_flow_schema(obj["metadata"].get("name", ""), spec_of(obj))
+
+
+class PriorityLevelStrategy(Strategy):
+    """The strategy for PriorityLevelConfigurations."""
+
+    def validate(self, obj: Object) -> list[FieldError]:
+        """Validates the spec."""
+        return validate_priority_level(obj["metadata"].get("name", ""), spec_of(obj))
+
+
 def _flow_schema_cells(schema: Object, _now: Moment) -> list[Any]:
     spec = spec_of(schema)
     level = (spec.get("priorityLevelConfiguration") or {}).get("name", "")
@@ -62,6 +81,7 @@ def _priority_level_cells(level: Object, _now: Moment) -> list[Any]:
 
 FLOW_SCHEMA = Kind(
     default_flow_schema,
+    strategy=FlowSchemaStrategy,
     printer=Printer(
         (
             NAME,
@@ -76,6 +96,7 @@ FLOW_SCHEMA = Kind(
 )
 PRIORITY_LEVEL_CONFIGURATION = Kind(
     default_priority_level,
+    strategy=PriorityLevelStrategy,
     printer=Printer(
         (
             NAME,

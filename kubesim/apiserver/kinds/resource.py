@@ -1,4 +1,4 @@
-"""The group resource.k8s.io: Dynamic Resource Allocation.
+"""The group resource.k8s.io: Dynamic Resource Allocation. Validation is in resource_rules.py.
 
 Upstream: pkg/apis/resource/v1/defaults.go, printResourceClaim, printResourceSlice.
 """
@@ -7,7 +7,10 @@ from __future__ import annotations
 
 from typing import Any, ClassVar
 
+from kubesim.api.errors import FieldError
+from kubesim.api.meta import field
 from kubesim.api.stored import Object
+from kubesim.api.validation.field import IMMUTABLE, invalid
 from kubesim.apiserver.defaulting import (
     add_missing_fields,
     always_serialized,
@@ -18,13 +21,63 @@ from kubesim.apiserver.defaulting import (
 )
 from kubesim.apiserver.kinds.columns import AGE, NAME, NAME_AND_AGE, Column, Moment, Printer, spec_of, status_of
 from kubesim.apiserver.kinds.kind import Kind
+from kubesim.apiserver.kinds.resource_rules import (
+    validate_device_class,
+    validate_resource_claim_spec,
+    validate_resource_slice,
+)
 from kubesim.apiserver.registry.strategy import ReturnDeletedStrategy
+from kubesim.apiserver.validation.common import validate_immutable
+from kubesim.apiserver.validation.go_pod import internal_value
+from kubesim.apiserver.validation.volume_claim import validate_template_metadata
+
+
+class DeviceClassStrategy(ReturnDeletedStrategy):
+    """The strategy for DeviceClasses."""
+
+    def validate(self, obj: Object) -> list[FieldError]:
+        """Validates the selectors and the configuration."""
+        return validate_device_class(spec_of(obj))
+
+
+class ResourceClaimStrategy(ReturnDeletedStrategy):
+    """The strategy for ResourceClaims."""
+
+    def validate(self, obj: Object) -> list[FieldError]:
+        """Validates the requests, constraints and configuration."""
+        return validate_resource_claim_spec(spec_of(obj), "spec")
+
+    def validate_update(self, obj: Object, old: Object) -> list[FieldError]:
+        """The spec is immutable."""
+        if spec_of(obj) == spec_of(old):
+            return []
+        return [invalid("spec", internal_value(spec_of(obj), f"resource.v1.{self.resource.kind}Spec"), IMMUTABLE)]
+
+
+class ResourceClaimTemplateStrategy(ResourceClaimStrategy):
+    """The strategy for ResourceClaimTemplates."""
+
+    def validate(self, obj: Object) -> list[FieldError]:
+        """Validates the metadata and the spec of the template."""
+        problems = validate_template_metadata(field(obj, "spec.metadata") or {}, "spec.metadata")
+        return problems + validate_resource_claim_spec(field(obj, "spec.spec") or {}, "spec.spec")
 
 
 class ResourceSliceStrategy(ReturnDeletedStrategy):
     """The strategy for ResourceSlices."""
 
     field_label_error: ClassVar[str] = "field label not supported for resource.k8s.io/v1, Kind=ResourceSlice: {}"
+
+    def validate(self, obj: Object) -> list[FieldError]:
+        """Validates the driver, the pool, the nodes and the devices."""
+        return validate_resource_slice(spec_of(obj))
+
+    def validate_update(self, obj: Object, old: Object) -> list[FieldError]:
+        """The pool, the driver and the node are immutable."""
+        problems = super().validate_update(obj, old)
+        for path in ("spec.pool.name", "spec.driver", "spec.nodeName"):
+            problems += validate_immutable(path, field(obj, path), field(old, path))
+        return problems
 
 
 def default_resource_claim(obj: Object) -> Object:
@@ -49,6 +102,7 @@ def _default_request(request: Object) -> Object:
 
 def _default_allocation_mode(part: Object) -> Object:
     part = fill_defaults(part, {"allocationMode": "ExactCount"})
+    part = map_field_items(part, "tolerations", lambda toleration: fill_defaults(toleration, {"operator": "Equal"}))
     return fill_defaults(part, {"count": 1}) if part["allocationMode"] == "ExactCount" else part
 
 
@@ -72,11 +126,11 @@ def _resource_slice_cells(resource_slice: Object, _now: Moment) -> list[Any]:
     return [spec.get("nodeName", ""), spec.get("driver", ""), pool]
 
 
-DEVICE_CLASS = Kind(always_serialized(spec={}), ReturnDeletedStrategy, NAME_AND_AGE)
+DEVICE_CLASS = Kind(always_serialized(spec={}), DeviceClassStrategy, NAME_AND_AGE)
 RESOURCE_CLAIM = Kind(
-    default_resource_claim, ReturnDeletedStrategy, Printer((NAME, Column("State"), AGE), _resource_claim_cells)
+    default_resource_claim, ResourceClaimStrategy, Printer((NAME, Column("State"), AGE), _resource_claim_cells)
 )
-RESOURCE_CLAIM_TEMPLATE = Kind(default_resource_claim_template, ReturnDeletedStrategy, NAME_AND_AGE)
+RESOURCE_CLAIM_TEMPLATE = Kind(default_resource_claim_template, ResourceClaimTemplateStrategy, NAME_AND_AGE)
 RESOURCE_SLICE = Kind(
     strategy=ResourceSliceStrategy,
     printer=Printer((NAME, Column("Node"), Column("Driver"), Column("Pool"), AGE), _resource_slice_cells),

@@ -54,14 +54,20 @@ def validate_volume_mode(spec: Object, path: str) -> list[FieldError]:
 
 
 def validate_persistent_volume_claim_template(template: Object, path: str) -> list[FieldError]:
-    """Validates a PVC template. Its metadata can only have labels and annotations."""
-    metadata = template.get("metadata") or {}
-    problems = validate_annotations(metadata.get("annotations") or {}, f"{path}.metadata.annotations")
-    problems += validate_labels(metadata.get("labels") or {}, f"{path}.metadata.labels")
-    for name, value in metadata.items():
-        if value and name not in ("labels", "annotations"):
-            problems.append(forbidden(f"{path}.metadata.{name}", "cannot be set"))
+    """Validates a PVC template."""
+    problems = validate_template_metadata(template.get("metadata") or {}, f"{path}.metadata")
     return problems + validate_persistent_volume_claim_spec(template.get("spec") or {}, f"{path}.spec")
+
+
+def validate_template_metadata(metadata: Object, path: str) -> list[FieldError]:
+    """Validates the metadata in the template of a claim, which can only have labels and annotations."""
+    problems = validate_annotations(metadata.get("annotations") or {}, f"{path}.annotations")
+    problems += validate_labels(metadata.get("labels") or {}, f"{path}.labels")
+    for name, value in metadata.items():
+        if value not in (None, "") and name not in ("labels", "annotations"):
+            printed = "uID" if name == "uid" else name  # Upstream derives it from the Go name, UID.
+            problems.append(forbidden(f"{path}.{printed}", "cannot be set"))
+    return problems
 
 
 def _validate_data_source(spec: Object, path: str) -> list[FieldError]:

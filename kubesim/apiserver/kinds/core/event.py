@@ -1,6 +1,7 @@
 """Events: they can be created by an update, and expire after an hour.
 
-Upstream: pkg/registry/core/event, printEvent.
+Left out: the stricter rules for requests to events.k8s.io/v1, and the length limit of a note.
+Upstream: pkg/registry/core/event, pkg/apis/core/validation/events.go, printEvent.
 """
 
 from __future__ import annotations
@@ -8,12 +9,16 @@ from __future__ import annotations
 from typing import Any, ClassVar
 
 from kubesim.api.durations import since
+from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
+from kubesim.api.validation.field import each, invalid, required
+from kubesim.api.validation.metadata import qualified_name
 from kubesim.apiserver.defaulting import add_missing_fields
 from kubesim.apiserver.kinds.columns import NAME, UNKNOWN, Column, Moment, Printer, wide
 from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.registry.strategy import Strategy
 
+FIELD_LENGTH_MAX = 128
 _EVENT: Object = {
     "involvedObject": {},
     "source": {},
@@ -35,6 +40,29 @@ class EventStrategy(Strategy):
 
     allow_create_on_update: ClassVar[bool] = True
     lifetime_seconds: ClassVar[int | None] = 3600
+
+    def validate_create(self, obj: Object) -> list[FieldError]:
+        """An Event must be in the namespace of its object. One with an `eventTime` must also name its reporter."""
+        namespace = obj["metadata"].get("namespace")
+        involved = (obj.get("involvedObject") or {}).get("namespace") or ""
+        if obj.get("eventTime"):
+            matches = bool(involved) or namespace in ("default", "kube-system")
+        else:
+            matches = namespace == (involved or "default")
+        problems = [] if matches else [invalid("involvedObject.namespace", involved, "does not match event.namespace")]
+        return problems + _validate_reporter(obj) if obj.get("eventTime") else problems
+
+
+def _validate_reporter(event: Object) -> list[FieldError]:
+    component = event.get("reportingComponent") or ""
+    problems = [] if component else [required("reportingComponent")]
+    problems += each("reportingComponent", component, qualified_name(component))
+    for name in ("reportingInstance", "action", "reason"):
+        if not event.get(name):
+            problems.append(required(name))
+        elif len(event[name]) > FIELD_LENGTH_MAX:
+            problems.append(invalid(name, "", f"can have at most {FIELD_LENGTH_MAX} characters"))
+    return problems
 
 
 def _cells(event: Object, now: Moment) -> list[Any]:
