@@ -1,0 +1,160 @@
+"""Creates and updates of each kind through the API server: a valid object, and one change to it per row."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+import yaml
+
+from kubesim.api.errors import InvalidError
+from kubesim.api.patch.json_patch import apply_merge_patch
+from kubesim.api.resources import RESOURCES, SERVICES
+from kubesim.api.stored import Object
+from kubesim.sim import Simulation
+
+RESOURCE_OF = {resource.kind: resource for resource in RESOURCES}
+VALID = yaml.safe_load("""
+Pod: {spec: &pod {containers: [{name: c, image: i}]}}
+StatefulSet: {spec: {selector: {matchLabels: {a: b}}, template: {metadata: {labels: {a: b}}, spec: *pod}}}
+Job: {spec: &job {template: {spec: {<<: *pod, restartPolicy: Never}}}}
+CronJob: {spec: {schedule: "* * * * *", jobTemplate: {spec: *job}}}
+HorizontalPodAutoscaler: {spec: {maxReplicas: 2, scaleTargetRef: {apiVersion: apps/v1, kind: Deployment, name: d}}}
+Service: {spec: {ports: [{port: 80}]}}
+EndpointSlice: {addressType: IPv4, endpoints: [{addresses: [192.0.2.1]}]}
+NetworkPolicy: {spec: {podSelector: {}}}
+ServiceCIDR: {spec: {cidrs: [192.0.2.0/24]}}
+Node: {}
+LimitRange: {spec: {limits: [{type: Container, max: {cpu: 1}}]}}
+ResourceQuota: {spec: {hard: {pods: 1}}}
+Event: {involvedObject: {kind: Pod, name: p, namespace: default}}
+PersistentVolume: {spec: {accessModes: [ReadWriteOnce], capacity: {storage: 1Gi}, hostPath: {path: /d}}}
+PersistentVolumeClaim: {spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}
+StorageClass: {provisioner: a.example/b}
+CSIDriver: {spec: {}}
+RuntimeClass: {handler: runc}
+PriorityClass: {value: 1}
+Role: {rules: [{verbs: [get], apiGroups: [""], resources: [pods]}]}
+ResourceClaim: {spec: {devices: {requests: [{name: r, exactly: {deviceClassName: gpu}}]}}}
+ResourceSlice: {spec: {driver: a.example, nodeName: n1, pool: {name: p, resourceSliceCount: 1}}}
+FlowSchema: {spec: {priorityLevelConfiguration: {name: p}}}
+PriorityLevelConfiguration: {spec: {type: Limited, limited: {limitResponse: {type: Reject}}}}
+""")
+
+# Kind | a merge patch for the valid object | part of the error.
+INVALID_CREATES = """
+Pod | spec: {volumes: [{name: v, nfs: {server: s, path: d}}]} | nfs.path: Invalid value: "d": must be an absolute path
+Pod | spec: {volumes: [{name: v, iscsi: {iqn: i, lun: 0}}]} | iscsi.targetPortal: Required value
+Pod | spec: {os: {name: windows}, hostPID: true} | spec.hostPID: Forbidden: cannot be set for a windows pod
+Pod | spec: {securityContext: {sysctls: [{name: "a b", value: "1"}]}} | sysctls[0].name: Invalid value
+Pod | metadata: {annotations: {controller.kubernetes.io/pod-deletion-cost: x}} | must be a 32bit integer
+StatefulSet | spec: {volumeClaimTemplates: [{metadata: {name: d}}]} | spec.accessModes: Required value
+Job | spec: {selector: {matchLabels: {a: b}}} | `selector` not auto-generated
+Job | spec: {backoffLimitPerIndex: 1} | requires indexed completion mode
+CronJob | spec: {timeZone: Local} | spec.timeZone: Invalid value
+HorizontalPodAutoscaler | spec: {metrics: [{type: Pods}]} | spec.metrics[0].pods: Required value
+Service | spec: {type: Nodeport} | spec.type: Unsupported value: "Nodeport"
+Service | spec: {ipFamilyPolicy: RequireDualStack} | not configured for dual-stack
+EndpointSlice | endpoints: [{addresses: [web]}] | endpoints[0].addresses[0]: Invalid value: "web"
+NetworkPolicy | spec: {ingress: [{ports: [{port: 90, endPort: 80}]}]} | must be greater than or equal to `port`
+ServiceCIDR | spec: {cidrs: [192.0.2.0/25, 192.0.2.128/25]} | no more than one IP for each IP family
+Node | spec: {taints: [{key: a, effect: Never}]} | taints[0].effect: Unsupported value
+LimitRange | spec: {limits: [{type: Pod, min: {cpu: 2}, max: {cpu: 1}}]} | min value 2 is greater than max value 1
+ResourceQuota | spec: {scopes: [BestEffort, NotBestEffort]} | conflicting scopes
+Event | involvedObject: {namespace: other} | does not match event.namespace
+PersistentVolume | spec: {hostPath: null, local: {path: /d}} | Local volume requires node affinity
+PersistentVolumeClaim | spec: {accessModes: [ReadWriteOncePod, ReadOnlyMany]} | may not use ReadWriteOncePod with other
+StorageClass | reclaimPolicy: Recycle | reclaimPolicy: Unsupported value
+CSIDriver | spec: {fsGroupPolicy: All} | spec.fsGroupPolicy: Unsupported value
+RuntimeClass | handler: A_b | handler: Invalid value
+PriorityClass | value: 2000000000 | maximum allowed value of a user defined priority
+Role | rules: [{verbs: [get], nonResourceURLs: [/x]}] | namespaced rules cannot apply to non-resource URLs
+ResourceClaim | spec: {devices: {requests: [{name: r}]}} | exactly one of `exactly` or `firstAvailable` is required
+ResourceSlice | spec: {allNodes: true} | exactly one of
+FlowSchema | spec: {matchingPrecedence: 1} | only the schema named 'exempt'
+FlowSchema | spec: {rules: [{subjects: [{kind: User}]}]} | user is required when subject kind is 'User'
+FlowSchema | spec: {rules: [{nonResourceRules: [{nonResourceURLs: [/a*]}]}]} | wildcard can only do suffix matching
+FlowSchema | spec: {rules: [{resourceRules: [{verbs: ["*", get]}]}]} | must not specify other verbs
+PriorityLevelConfiguration | spec: {type: Exempt} | must be 'Exempt' if and only if
+PriorityLevelConfiguration | spec: {limited: {limitResponse: {type: Queue, queuing: {queues: 2}}}} | than queues (2)
+"""
+INVALID_UPDATES = """
+StatefulSet | spec: {serviceName: other} | updates to statefulset spec for fields other than
+Job | spec: {completionMode: Indexed} | spec.completionMode: Invalid value: "Indexed": field is immutable
+Service | spec: {clusterIP: None} | may not change once set
+EndpointSlice | {addressType: FQDN, endpoints: []} | addressType: Invalid value: "FQDN": field is immutable
+ServiceCIDR | spec: {cidrs: [192.0.2.0/25]} | spec.cidrs[0]: Invalid value: "192.0.2.0/25": field is immutable
+ResourceQuota | spec: {scopes: [BestEffort]} | field is immutable
+PersistentVolume | spec: {hostPath: {path: /e}} | spec.persistentvolumesource is immutable after creation
+PersistentVolumeClaim | spec: {accessModes: [ReadOnlyMany]} | spec is immutable after creation
+StorageClass | provisioner: a.example/c | provisioner: Invalid value: "a.example/c": field is immutable
+CSIDriver | spec: {attachRequired: false} | field is immutable
+RuntimeClass | handler: crun | handler: Invalid value: "crun": field is immutable
+PriorityClass | value: 2 | may not be changed in an update
+ResourceClaim | spec: {devices: {requests: []}} | field is immutable
+ResourceSlice | spec: {driver: b.example} | field is immutable
+"""
+VALID_UPDATES = """
+StatefulSet | spec: {replicas: 2, minReadySeconds: 1}
+Job | spec: {parallelism: 2, suspend: true}
+Service | spec: {type: NodePort}
+ServiceCIDR | spec: {cidrs: [192.0.2.0/24, "2001:db8::/64"]}
+Node | spec: {podCIDR: 192.0.2.0/24}
+PersistentVolume | spec: {capacity: {storage: 2Gi}}
+StorageClass | allowVolumeExpansion: true
+"""
+
+
+def rows(table: str) -> list[list[str]]:
+    return [line.split(" | ") for line in table.strip().splitlines()]
+
+
+async def create(api: Any, kind: str, change: str = "{}") -> Object:
+    obj = apply_merge_patch({"metadata": {"name": "x"}, **VALID[kind]}, yaml.safe_load(change))
+    return dict((await api.create(RESOURCE_OF[kind], obj)).object)
+
+
+@pytest.mark.parametrize(("kind", "change", "words"), rows(INVALID_CREATES))
+async def test_invalid_create_is_rejected(sim: Simulation, boot: Any, kind: str, change: str, words: str) -> None:
+    async with boot(sim) as api:
+        await api.account()
+        with pytest.raises(InvalidError) as caught:
+            await create(api, kind, change)
+        assert words in str(caught.value)
+        await create(api, kind)
+
+
+@pytest.mark.parametrize(("kind", "change", "words"), rows(INVALID_UPDATES))
+async def test_invalid_update_is_rejected(sim: Simulation, boot: Any, kind: str, change: str, words: str) -> None:
+    async with boot(sim) as api:
+        await create(api, kind)
+        with pytest.raises(InvalidError) as caught:
+            await api.patch(RESOURCE_OF[kind], "x", yaml.safe_load(change))
+        assert words in str(caught.value)
+
+
+@pytest.mark.parametrize(("kind", "change"), rows(VALID_UPDATES))
+async def test_mutable_field_can_change(sim: Simulation, boot: Any, kind: str, change: str) -> None:
+    async with boot(sim) as api:
+        old = await create(api, kind)
+        assert (await api.patch(RESOURCE_OF[kind], "x", yaml.safe_load(change))).object != old
+
+
+async def test_headless_service_without_selector_is_dual_stack(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        spec = (await create(api, "Service", "spec: {clusterIP: None}"))["spec"]
+        assert (spec["ipFamilyPolicy"], spec["ipFamilies"]) == ("RequireDualStack", ["IPv4", "IPv6"])
+
+
+async def test_tcp_and_udp_ports_with_one_number_share_a_node_port(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        change = "spec: {type: NodePort, ports: [{name: t, port: 53}, {name: u, port: 53, protocol: UDP}]}"
+        tcp, udp = (await create(api, "Service", change))["spec"]["ports"]
+        assert tcp["nodePort"] == udp["nodePort"]
+
+
+async def test_dry_run_does_not_keep_a_node_port(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        service = {"metadata": {"name": "x"}, "spec": {"type": "NodePort", "ports": [{"port": 80, "nodePort": 30080}]}}
+        await api.create(SERVICES, service, dry_run=True)
+        await api.create(SERVICES, service)
