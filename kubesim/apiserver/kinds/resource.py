@@ -62,6 +62,11 @@ class ResourceClaimTemplateStrategy(ResourceClaimStrategy):
         problems = validate_template_metadata(field(obj, "spec.metadata") or {}, "spec.metadata")
         return problems + validate_resource_claim_spec(field(obj, "spec.spec") or {}, "spec.spec")
 
+    def validate_update(self, obj: Object, old: Object) -> list[FieldError]:
+        """The spec is immutable. Unlike for a ResourceClaim, a changed spec is also validated."""
+        problems = super().validate_update(obj, old)
+        return problems and problems + self.validate(obj)
+
 
 class ResourceSliceStrategy(ReturnDeletedStrategy):
     """The strategy for ResourceSlices."""

@@ -1,6 +1,7 @@
 """Validation of the kinds of Dynamic Resource Allocation (resource.k8s.io).
 
-Left out: compiling CEL selectors, the values in capacity request policies, and the status of a ResourceClaim.
+Left out: the fields of `device` and the cost of a CEL selector, selectors that use `cel.bind`, the values in capacity
+request policies, and the status of a ResourceClaim.
 Upstream: pkg/apis/resource/validation.
 """
 
@@ -15,6 +16,7 @@ from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import each, forbidden, invalid, not_supported, required, too_long
 from kubesim.api.validation.metadata import dns_label, dns_subdomain, label_value, qualified_name
+from kubesim.apiserver import cel
 from kubesim.apiserver.validation.common import (
     validate_enum,
     validate_max_items,
@@ -164,8 +166,16 @@ def _validate_toleration(toleration: Object, path: str) -> list[FieldError]:
 def _validate_selector(selector: Object, path: str) -> list[FieldError]:
     if selector.get("cel") is None:
         return [required(f"{path}.cel")]
-    is_too_long = len(selector["cel"].get("expression") or "") > EXPRESSION_BYTES_MAX
-    return [too_long(f"{path}.cel.expression", EXPRESSION_BYTES_MAX)] if is_too_long else []
+    expression, path = selector["cel"].get("expression") or "", f"{path}.cel.expression"
+    if len(expression) > EXPRESSION_BYTES_MAX:
+        return [too_long(path, EXPRESSION_BYTES_MAX)]
+    if "cel.bind" in expression:  # kubesim's CEL does not have this macro.
+        return []
+    try:
+        cel.compile(expression, {"device": cel.DYN})
+    except cel.CompileError as error:
+        return [invalid(path, expression, f"compilation failed: {error.text}")]
+    return []
 
 
 def _validate_constraint(constraint: Object, path: str) -> list[FieldError]:

@@ -26,6 +26,7 @@ from kubesim.apiserver.validation.scheduling import validate_tolerations
 class RuntimeClassStrategy(Strategy):
     """The strategy for RuntimeClasses."""
 
+    allow_unconditional_update: ClassVar[bool] = False
     allow_create_on_update: ClassVar[bool] = True
 
     def validate(self, obj: Object) -> list[FieldError]:

@@ -110,6 +110,7 @@ class VolumeAttributesClassStrategy(ReturnDeletedStrategy):
 class VolumeAttachmentStrategy(ReturnDeletedStrategy):
     """The strategy for VolumeAttachments."""
 
+    allow_unconditional_update: ClassVar[bool] = False
     reset_fields: ClassVar[Mapping[str, tuple[str, ...]]] = {"status": ("metadata",)}
 
     def validate(self, obj: Object) -> list[FieldError]:
@@ -127,8 +128,15 @@ class VolumeAttachmentStrategy(ReturnDeletedStrategy):
 class CSIDriverStrategy(Strategy):
     """The strategy for CSIDrivers."""
 
+    allow_unconditional_update: ClassVar[bool] = False
     returns_deleted: ClassVar[bool] = True
     disabled_fields: ClassVar[tuple[str, ...]] = ("spec.preventPodSchedulingIfMissing",)  # VolumeLimitScaling
+
+    def prepare_for_update(self, obj: Object, old: Object) -> None:
+        """Increments the generation if the spec changed. A new CSIDriver has no generation."""
+        super().prepare_for_update(obj, old)
+        if self.is_new_generation(obj, old):
+            obj["metadata"]["generation"] = old["metadata"].get("generation", 0) + 1
 
     def validate(self, obj: Object) -> list[FieldError]:
         """Validates the spec."""
@@ -156,6 +164,8 @@ class CSIDriverStrategy(Strategy):
 class CSINodeStrategy(ReturnDeletedStrategy):
     """The strategy for CSINodes."""
 
+    allow_unconditional_update: ClassVar[bool] = False
+
     def validate(self, obj: Object) -> list[FieldError]:
         """Validates the drivers."""
         return storage_rules.validate_csi_node(spec_of(obj))
@@ -176,6 +186,8 @@ def _driver_identity(driver: Object) -> Any:
 
 class CSIStorageCapacityStrategy(Strategy):
     """The strategy for CSIStorageCapacities."""
+
+    allow_unconditional_update: ClassVar[bool] = False
 
     def validate(self, obj: Object) -> list[FieldError]:
         """Validates the topology, the class and the capacity."""

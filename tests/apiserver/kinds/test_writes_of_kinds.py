@@ -36,6 +36,7 @@ RuntimeClass: {handler: runc}
 PriorityClass: {value: 1}
 Role: {rules: [{verbs: [get], apiGroups: [""], resources: [pods]}]}
 ResourceClaim: {spec: {devices: {requests: [{name: r, exactly: {deviceClassName: gpu}}]}}}
+DeviceClass: {spec: {selectors: [{cel: {expression: device.driver == "a.example"}}]}}
 ResourceSlice: {spec: {driver: a.example, nodeName: n1, pool: {name: p, resourceSliceCount: 1}}}
 FlowSchema: {spec: {priorityLevelConfiguration: {name: p}}}
 PriorityLevelConfiguration: {spec: {type: Limited, limited: {limitResponse: {type: Reject}}}}
@@ -70,6 +71,7 @@ RuntimeClass | handler: A_b | handler: Invalid value
 PriorityClass | value: 2000000000 | maximum allowed value of a user defined priority
 Role | rules: [{verbs: [get], nonResourceURLs: [/x]}] | namespaced rules cannot apply to non-resource URLs
 ResourceClaim | spec: {devices: {requests: [{name: r}]}} | exactly one of `exactly` or `firstAvailable` is required
+DeviceClass | spec: {selectors: [{cel: {expression: gpu}}]} | undeclared reference to 'gpu'
 ResourceSlice | spec: {allNodes: true} | exactly one of
 FlowSchema | spec: {matchingPrecedence: 1} | only the schema named 'exempt'
 FlowSchema | spec: {rules: [{subjects: [{kind: User}]}]} | user is required when subject kind is 'User'
@@ -85,6 +87,7 @@ Service | spec: {clusterIP: None} | may not change once set
 EndpointSlice | {addressType: FQDN, endpoints: []} | addressType: Invalid value: "FQDN": field is immutable
 ServiceCIDR | spec: {cidrs: [192.0.2.0/25]} | spec.cidrs[0]: Invalid value: "192.0.2.0/25": field is immutable
 ResourceQuota | spec: {scopes: [BestEffort]} | field is immutable
+Event | involvedObject: {namespace: other} | does not match event.namespace
 PersistentVolume | spec: {hostPath: {path: /e}} | spec.persistentvolumesource is immutable after creation
 PersistentVolumeClaim | spec: {accessModes: [ReadOnlyMany]} | spec is immutable after creation
 StorageClass | provisioner: a.example/c | provisioner: Invalid value: "a.example/c": field is immutable

@@ -6,7 +6,7 @@ Upstream: pkg/apis/admissionregistration/{v1/defaults.go,validation}, pkg/regist
 from __future__ import annotations
 
 import re
-from typing import Any
+from typing import Any, ClassVar
 
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import duplicate, invalid, not_supported, required
@@ -54,6 +54,8 @@ def default_policy(obj: Object) -> Object:
 
 class PolicyStrategy(Strategy):
     """The validation that both kinds of policy share."""
+
+    allow_unconditional_update: ClassVar[bool] = False
 
     def validate(self, obj: Object) -> Problems:
         """Validates the match constraints and match conditions, and compiles all expressions."""

@@ -6,7 +6,7 @@ Upstream: pkg/apis/admissionregistration/{v1/defaults.go,validation}, printValid
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Any
+from typing import Any, ClassVar
 
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import duplicate, forbidden, invalid, not_supported, required
@@ -37,6 +37,8 @@ def default_policy_binding(obj: Object) -> Object:
 
 class MutatingPolicyBindingStrategy(Strategy):
     """The strategy for MutatingAdmissionPolicyBindings."""
+
+    allow_unconditional_update: ClassVar[bool] = False
 
     def validate(self, obj: Object) -> Problems:
         """Validates the policy name, the parameter reference and the matched resources."""

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
-from typing import Any
+from typing import Any, ClassVar
 from urllib.parse import urlsplit
 
 from kubesim.api.stored import Object
@@ -71,6 +71,8 @@ def _default_service(service: Object) -> Object:
 
 class WebhookConfigurationStrategy(Strategy):
     """The strategy for both kinds of webhook configuration."""
+
+    allow_unconditional_update: ClassVar[bool] = False
 
     def validate(self, obj: Object) -> Problems:
         """Validates each webhook. Names must be unique."""
