@@ -23,6 +23,7 @@ import msgspec
 
 from kubesim.api.errors import UnauthorizedError
 from kubesim.api.resources import NODES, Resource
+from kubesim.api.schema.empty_fields import EmptyField
 from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import BearerToken, Credential, Identity, Request
 from kubesim.apiserver.auth.attributes import (
@@ -194,6 +195,7 @@ class RequestContext:
     """One request, its authenticated user, and the warnings collected so far."""
 
     __slots__ = (
+        "empty_fields",
         "managed_fields_updated",
         "mutations",
         "progress",
@@ -210,6 +212,7 @@ class RequestContext:
         self.request = request
         self.user = user
         self.warnings: list[str] = []
+        self.empty_fields: tuple[EmptyField, ...] = ()  # Those that decoding has dropped from the body.
         self.webhook_results: list[WebhookResult] = []  # Kept across the retries of an update.
         self.managed_fields_updated = False  # Server-side apply has already written managedFields.
         self.progress: RequestProgress | None = None  # Set only while the request is traced.

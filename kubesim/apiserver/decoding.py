@@ -11,18 +11,19 @@ Upstream: k8s.io/apimachinery/pkg/{runtime/serializer,conversion}, k8s.io/apiser
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from functools import cached_property
 from typing import Any
 
 import orjson
 
-from kubesim.api.errors import ApiError, BadRequestError, invalid
+from kubesim.api.errors import ApiError, BadRequestError, FieldError, invalid
 from kubesim.api.go_text import json_type
 from kubesim.api.patch import go_text
 from kubesim.api.patch.strategic_merge_patch import consumed_patch
 from kubesim.api.resources import BY_KIND, Resource
-from kubesim.api.schema import WARN, Decoded, DecodeError, Node, Schema
+from kubesim.api.schema import WARN, DecodeError, Node, Schema
+from kubesim.api.schema.empty_fields import with_empty_fields
 from kubesim.api.schema.node import LEFT_OUT
 from kubesim.api.schema.quick import is_fine
 from kubesim.api.schema.schema import cannot_be_handled
@@ -139,19 +140,32 @@ class Decoder:
         decode = self.schema.convert if context.request.patch_type == STRATEGIC_MERGE_PATCH else self.schema.decode
         decoded = decode(self.api_version, self.resource.kind, obj, mode, duplicates)
         context.warnings.extend(decoded.warnings)
+        context.empty_fields += decoded.empty_fields
         return decoded.object
 
 
-def decode_unstored(resource: Resource, request: Request) -> Decoded:
-    """Decodes a body that is never stored, such as an Eviction or a review."""
+def decode_unstored(resource: Resource, request: Request) -> tuple[Object, tuple[str, ...]]:
+    """Decodes a body that is never stored, such as an Eviction or a review. Also returns the warnings."""
     if not isinstance(request.body, dict):
         raise BadRequestError(f"the object provided is unrecognized (must be of type {resource.kind})")
     options = request.options
     mode = options.field_validation or WARN
     try:
-        return Schema.load().decode(resource.api_version, resource.kind, request.body, mode, options.duplicate_fields)
+        decoded = Schema.load().decode(*resource.gvk, request.body, mode, options.duplicate_fields)
     except DecodeError as error:
         raise cannot_be_handled(resource, error) from None
+    return decoded.object, decoded.warnings
+
+
+def print_empty_fields(
+    problems: list[FieldError], obj: Object, context: RequestContext, validate: Callable[[Object], list[FieldError]]
+) -> list[FieldError]:
+    """Returns the validation errors of `obj` with the empty lists and maps of the request in the printed values."""
+    if not context.empty_fields:
+        return problems
+    repeated = validate(with_empty_fields(obj, context.empty_fields))
+    is_same = [(each.reason, each.field) for each in repeated] == [(each.reason, each.field) for each in problems]
+    return repeated if is_same else problems
 
 
 def decode_error(resource: Resource, request: Request, wanted: Object, old: Object, error: DecodeError) -> ApiError:

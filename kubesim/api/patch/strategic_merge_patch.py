@@ -133,6 +133,8 @@ def _merge_ordered(result: Object, patch: Object, directive: str, node: Node | N
     check_set_order(items or [], order, key)
     if name not in result and name not in patch:
         return rest
+    if not original and not items:
+        raise ApiError("no elements in any of the given slices")
     if child is not None and original and (ordered := _merged_in_order(original, items or [], order, child)):
         result[name] = ordered
         return rest

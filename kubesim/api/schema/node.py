@@ -38,6 +38,7 @@ class Node:
         "_always",
         "default",
         "drops_zero",
+        "embedded_in",
         "fields",
         "go_type",
         "item",
@@ -61,6 +62,7 @@ class Node:
         self.kind = kind
         self.go_type = go_type  # As Go's decoder names it: int32, []v1.Container.
         self.struct = ""  # For an OBJECT: the name of the Go struct, without its package.
+        self.embedded_in = ""  # The embedded structs that declare the field, such as "VolumeSource.".
         self.fields: dict[str, Node] = {}
         self.item: Node | None = None
         self.quick: Quick = _anything

@@ -16,6 +16,7 @@ import orjson
 from kubesim.api.errors import BadRequestError
 from kubesim.api.resources import Resource
 from kubesim.api.schema.definitions import Definition, definition, full_name, type_named
+from kubesim.api.schema.empty_fields import EmptyField
 from kubesim.api.schema.node import (
     ANY,
     BOOL,
@@ -39,7 +40,7 @@ from kubesim.api.schema.node import (
 from kubesim.api.schema.quick import is_fine, quick_object, quick_of
 from kubesim.api.schema.walk import Conversion, DecodeError, Walk
 from kubesim.api.stored import Object
-from kubesim.api.types import Field, is_atomic, is_struct, shown, struct_of, underlying
+from kubesim.api.types import Field, embedded_fields, is_atomic, is_struct, shown, struct_of, underlying
 
 # Kinds that only other servers serve, or that are not API objects.
 OF_OTHER_SERVERS = (
@@ -59,6 +60,7 @@ class Decoded(NamedTuple):
 
     object: Object
     warnings: tuple[str, ...] = ()
+    empty_fields: tuple[EmptyField, ...] = ()
 
 
 class Schema:
@@ -109,7 +111,7 @@ class Schema:
             return Decoded(obj)
         walk = Walk()
         made = walk.root(node, obj)
-        return _decoded(made, [*walk.unknown_fields(), *duplicates], mode)
+        return _decoded(made, walk, [*walk.unknown_fields(), *duplicates], mode)
 
     def convert(
         self, api_version: str, kind: str, obj: Object, mode: str = WARN, duplicates: tuple[str, ...] = ()
@@ -120,7 +122,7 @@ class Schema:
             return Decoded(obj)
         walk = Conversion()
         made = walk.root(node, obj)
-        return _decoded(made, [*duplicates, *sorted(walk.unknown_fields())], mode)
+        return _decoded(made, walk, [*duplicates, *sorted(walk.unknown_fields())], mode)
 
     def check(self, resource: Resource, obj: Object, mode: str = WARN) -> list[str]:
         """The warnings of `decode`. Raises BadRequestError with upstream's message if the object cannot be decoded."""
@@ -143,10 +145,10 @@ class Schema:
         return definition(type_named(name))
 
 
-def _decoded(obj: Object, strict_errors: list[str], mode: str) -> Decoded:
+def _decoded(obj: Object, walk: Walk, strict_errors: list[str], mode: str) -> Decoded:
     if strict_errors and mode == STRICT:
         raise DecodeError(f"strict decoding error: {', '.join(strict_errors)}")
-    return Decoded(obj, tuple(strict_errors) if mode != IGNORE else ())
+    return Decoded(obj, tuple(strict_errors) if mode != IGNORE else (), tuple(walk.empty_fields))
 
 
 def cannot_be_handled(resource: Resource, error: DecodeError) -> BadRequestError:
@@ -258,6 +260,8 @@ class Compiler:
         node.quick = self._quick[struct] = quick_object(fields)
         for name, field in sorted(shown(struct).items()):
             fields[name] = self._field(field, struct)
+        for name, prefix in embedded_fields(struct).items():
+            fields[name].embedded_in = prefix
 
 
 def describe(node: Node, struct: str, field: Field) -> None:

@@ -14,6 +14,7 @@ from typing import Any, NamedTuple
 
 from kubesim.api.go_text import go_quote, go_type, json_type
 from kubesim.api.quantity import FORMAT_WRONG, stored_quantity, stored_resource
+from kubesim.api.schema.empty_fields import EmptyField, Steps
 from kubesim.api.schema.node import (
     ANY,
     BOOL,
@@ -57,26 +58,33 @@ class MismatchError(DecodeError):
 
 
 class Place(NamedTuple):
-    """The current location, as Go's decoder names it (struct and field) and as a path with indexes."""
+    """The current location, as Go's decoder names it (struct and field) and as field names, keys and indexes."""
 
     struct: str = ""
     go_path: str = ""
-    path: str = ""
+    steps: Steps = ()
 
-    def at(self, struct: str, name: str) -> Place:
-        """A field of this struct."""
-        go_path = f"{self.go_path}.{name}" if self.go_path else name
-        return Place(struct, go_path, f"{self.path}.{name}" if self.path else name)
+    def at(self, struct: Node, name: str) -> Place:
+        """A field of a struct."""
+        field = struct.fields.get(name)
+        go_name = name if field is None else field.embedded_in + name
+        return Place(struct.struct, f"{self.go_path}.{go_name}".removeprefix("."), (*self.steps, name))
 
-    def item(self, text: str) -> Place:
-        """An item of this list (`[0]`) or value of this map (`.key`)."""
-        return Place(self.struct, self.go_path, self.path + text)
+    def item(self, step: str | int) -> Place:
+        """An item of this list, or a value of this map."""
+        return Place(self.struct, self.go_path, (*self.steps, step))
+
+    @property
+    def path(self) -> str:
+        """The location as `spec.containers[0].name`."""
+        return "".join(f"[{step}]" if isinstance(step, int) else f".{step}" for step in self.steps).removeprefix(".")
 
 
 class Walk:
     """One full pass of the JSON decoder."""
 
     def __init__(self) -> None:
+        self.empty_fields: list[EmptyField] = []
         self._unknown: list[str] = []
         self._first_mismatch: MismatchError | None = None
         self._by_kind: dict[str, Callable[[Node, Any, Place], Any]] = {
@@ -115,7 +123,7 @@ class Walk:
         result: dict[str, Any] = {}
         for name, part in value.items():
             child = node.fields.get(name)
-            at = place.at(node.struct, name)
+            at = place.at(node, name)
             if child is None:
                 self._unknown.append(at.path)
             elif part is None:
@@ -127,6 +135,8 @@ class Walk:
                 made = self._value(child, part, at)
                 if made or not child.drops_zero:
                     result[name] = made
+                elif child.kind in (LIST, MAP):
+                    self.empty_fields.append(EmptyField(at.steps, made))
         return result
 
     def _map(self, node: Node, value: Any, place: Place) -> Any:
@@ -139,7 +149,7 @@ class Walk:
             if item.kind == QUANTITY:
                 result[name] = _quantity(part, stored_resource)
             else:
-                result[name] = _zero(item) if part is None else self._value(item, part, place.item(f".{name}"))
+                result[name] = _zero(item) if part is None else self._value(item, part, place.item(name))
         return result
 
     def _list(self, node: Node, value: Any, place: Place) -> Any:
@@ -148,14 +158,14 @@ class Walk:
         item = node.item
         assert item is not None
         return [
-            _zero(item) if part is None else self._value(item, part, place.item(f"[{index}]"))
+            _zero(item) if part is None else self._value(item, part, place.item(index))
             for index, part in enumerate(value)
         ]
 
     def _schema_or_other(self, node: Node, value: Any, place: Place) -> Any:
         if type(value) is list:
             return [
-                part if type(part) is str else self._object(node, part or {}, place.item(f"[{index}]"))
+                part if type(part) is str else self._object(node, part or {}, place.item(index))
                 for index, part in enumerate(value)
             ]
         return value if type(value) is bool else self._object(node, value, place)

@@ -79,6 +79,17 @@ def shown(name: str) -> dict[str, Field]:
     return found
 
 
+def embedded_fields(name: str) -> dict[str, str]:
+    """The JSON names of the fields that a struct has from embedded structs, each with a prefix like `VolumeSource.`."""
+    found: dict[str, str] = {}
+    for field in struct(name):
+        if field.inline:
+            type_ = underlying(field.type)
+            inner = embedded_fields(type_)
+            found |= {json: f"{field.name}.{inner.get(json, '')}" for json in shown(type_)}
+    return found
+
+
 def is_struct(name: str) -> bool:
     """Whether a type is a known struct."""
     package, _, short = name.rpartition(".")

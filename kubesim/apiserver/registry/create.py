@@ -12,12 +12,13 @@ from __future__ import annotations
 import re
 from typing import Any
 
-from kubesim.api.errors import ApiError, already_exists, invalid
+from kubesim.api.errors import ApiError, FieldError, already_exists, invalid
 from kubesim.api.resources import Resource
 from kubesim.api.stored import Object, Stored
 from kubesim.api.validation.metadata import finalizer_warnings, validate_metadata
 from kubesim.api.wire import Response
 from kubesim.apiserver.access import RequestContext
+from kubesim.apiserver.decoding import print_empty_fields
 from kubesim.apiserver.explanation import Explanation, Rejection
 from kubesim.apiserver.registry.object_meta import dedup_owner_references, ensure_namespace_matches_request
 from kubesim.apiserver.registry.registry import Registry, dry_run_result
@@ -140,7 +141,12 @@ def _validate(registry: Registry, context: RequestContext, obj: Object) -> None:
     problems = validate_metadata(
         metadata, strategy.validate_name, namespaced=resource.namespaced, strict_finalizers=strategy.strict_finalizers
     )
-    problems += strategy.validate(obj) + strategy.validate_create(obj)
+
+    def validate(candidate: Object) -> list[FieldError]:
+        return strategy.validate(candidate) + strategy.validate_create(candidate)
+
+    if found := validate(obj):
+        problems += print_empty_fields(found, obj, context, validate)
     if problems:
         error = invalid(resource, metadata.get("name", ""), problems)
         context.rejection = Rejection(error, Explanation(INVALID(problem=str(problems[0]))), obj)

@@ -29,7 +29,7 @@ from kubesim.api.validation.field import required
 from kubesim.api.wire import APPLY_PATCH, JSON_PATCH, MERGE_PATCH, STRATEGIC_MERGE_PATCH, Response
 from kubesim.apiserver.access import RequestContext
 from kubesim.apiserver.managed_fields.applying import apply as apply_configuration
-from kubesim.apiserver.managed_fields.applying import object_gvknn
+from kubesim.apiserver.managed_fields.applying import gvk_text, object_gvknn
 from kubesim.apiserver.registry.create import create_applied
 from kubesim.apiserver.registry.object_meta import check_name, ensure_namespace_matches_request
 from kubesim.apiserver.registry.registry import Registry
@@ -92,13 +92,15 @@ def server_side_apply(registry: Registry, context: RequestContext, live: Object)
     config = applied_configuration(context)
     obj = apply_configuration(registry.tracker, context, live, config)
     resource = registry.resource
+    if resource.custom:
+        return obj
     try:
-        if not resource.custom:
-            obj = registry.decoder.schema.convert(*resource.gvk, obj, IGNORE).object
+        converted = registry.decoder.schema.convert(*resource.gvk, obj, IGNORE)
     except DecodeError as error:
-        message = f"failed to convert new object ({object_gvknn(config)}) to proper version ({resource.api_version})"
-        raise ApiError(f"{message}: {error}") from None
-    return obj
+        reason = f"unable to convert unstructured object to {gvk_text(obj)}: {error}"
+        raise ApiError(f"failed to convert new object ({object_gvknn(config)}) to proper version: {reason}") from None
+    context.empty_fields += converted.empty_fields
+    return converted.object
 
 
 def applied_configuration(context: RequestContext) -> Object:

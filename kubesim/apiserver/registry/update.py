@@ -14,6 +14,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
+import msgspec
+
 from kubesim.api.errors import ApiError, FieldError, conflict, invalid, not_found
 from kubesim.api.resources import Resource
 from kubesim.api.stored import Object, Stored
@@ -22,6 +24,7 @@ from kubesim.api.validation.metadata import finalizer_warnings, validate_metadat
 from kubesim.api.wire import Response
 from kubesim.apiserver.access import RequestContext
 from kubesim.apiserver.admission.webhooks import WebhooksNeededError
+from kubesim.apiserver.decoding import print_empty_fields
 from kubesim.apiserver.managed_fields.entries import equal_ignoring_timestamps
 from kubesim.apiserver.registry.create import create
 from kubesim.apiserver.registry.delete_status import record_pending_deletion, record_removal
@@ -191,7 +194,8 @@ def _admit_and_validate(
     obj = registry.admission.mutate(context, obj, old)
     dedup_owner_references(obj["metadata"], context, after_admission=True)
     prepare(obj, old)
-    problems = validate(obj, old)
+    if problems := validate(obj, old):
+        problems = print_empty_fields(problems, obj, context, lambda candidate: validate(candidate, old))
     if not same_metadata or problems:
         problems = _validate_metadata(registry, obj["metadata"], old["metadata"]) + problems
     if problems:
@@ -263,7 +267,7 @@ def _check_resource_version(
         if allow_unconditional:
             return
         problem = invalid_field("metadata.resourceVersion", 0, "must be specified for an update")
-        raise invalid(resource, name, [problem._replace(message=problem.message.replace("value: 0:", "value: 0x0:"))])
+        raise invalid(msgspec.structs.replace(resource, kind=resource.plural), name, [problem])
     raise conflict(resource, name)
 
 

@@ -27,7 +27,8 @@ from kubesim.apiserver.registry.update import guaranteed_update, uid_conflict
 async def bind_named_pod(registry: Registry, context: RequestContext) -> Response:
     """Handles a POST to `bindings`, which has already been authorized, as one to the `binding` of the named Pod."""
     request = context.request
-    metadata = dict(decode_unstored(BINDINGS, request).object.get("metadata") or {})
+    binding, _ = decode_unstored(BINDINGS, request)
+    metadata = dict(binding.get("metadata") or {})
     ensure_namespace_matches_request(BINDINGS, metadata, request.namespace)
     if not metadata.get("name"):
         raise BadRequestError("Name parameter required.")

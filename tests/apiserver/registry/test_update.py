@@ -37,7 +37,7 @@ async def test_without_a_resource_version_the_last_one_wins(sim: Simulation, boo
         with pytest.raises(InvalidError) as refusal:
             await api.update(LEASES, {"metadata": {"name": "l"}, "spec": {"holderIdentity": "y"}})
         assert str(refusal.value) == (
-            'Lease.coordination.k8s.io "l" is invalid: metadata.resourceVersion: Invalid value: 0x0: '
+            'leases.coordination.k8s.io "l" is invalid: metadata.resourceVersion: Invalid value: 0: '
             "must be specified for an update"
         )
 

@@ -10,6 +10,7 @@ from collections.abc import Sequence
 from typing import Any, ClassVar
 
 from kubesim.api.errors import FieldError
+from kubesim.api.meta import with_fields
 from kubesim.api.selectors import label_selector
 from kubesim.api.services import TEMPLATE_GENERATION
 from kubesim.api.stored import Object
@@ -51,6 +52,9 @@ from kubesim.apiserver.validation.selectors import is_empty, selector_as_go_stru
 def default_daemon_set(obj: Object) -> Object:
     """Sets the defaults of a DaemonSet."""
     counts = ("currentNumberScheduled", "numberMisscheduled", "desiredNumberScheduled", "numberReady")
+    # Upstream's conversion always adds the annotation, so the client owns it in managedFields.
+    if TEMPLATE_GENERATION not in ((obj.get("metadata") or {}).get("annotations") or {}):
+        obj = with_fields(obj, {TEMPLATE_GENERATION: "0"}, "metadata", "annotations")
     return map_field_or_empty(add_missing_fields(obj, {"status": dict.fromkeys(counts, 0)}), "spec", _default_spec)
 
 

@@ -49,7 +49,7 @@ class PodDecoder(Decoder):
             return super().complete(rest, context, lambda pod: default_pod_except_spec({**pod, "spec": spec}))
         warned = len(context.warnings)
         pod = super().complete(body, context, default)
-        if len(context.warnings) == warned:
+        if len(context.warnings) == warned and not context.empty_fields:
             self._specs.put(key, pod["spec"])
         return pod
 

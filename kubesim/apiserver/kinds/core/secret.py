@@ -11,6 +11,7 @@ from typing import Any
 
 from kubesim.api.errors import FieldError
 from kubesim.api.go_json import syntax_error
+from kubesim.api.meta import with_fields
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import config_key, each, invalid, required, too_long
 from kubesim.apiserver.defaulting import fill_defaults
@@ -39,24 +40,15 @@ KEY_MISSING = "tls: failed to find any PEM data in key input"
 
 
 def default_secret(obj: Object) -> Object:
-    """Defaults the type to Opaque. The strategy merges `stringData` into `data`."""
-    return fill_defaults(obj, {"type": "Opaque"})
+    """Defaults the type to Opaque, and merges `stringData` into `data`."""
+    if "stringData" in obj:
+        encoded = {key: b64encode(value.encode()).decode() for key, value in (obj["stringData"] or {}).items()}
+        obj = with_fields(obj, {"stringData": None, "data": {**(obj.get("data") or {}), **encoded} or None})
+    return fill_defaults(obj, {"type": OPAQUE})
 
 
 class SecretStrategy(ConfigMapStrategy):
     """The strategy for Secrets."""
-
-    def prepare_for_create(self, obj: Object) -> None:
-        """Defaults the type to Opaque, and merges `stringData` into `data`."""
-        super().prepare_for_create(obj)
-        obj.setdefault("type", OPAQUE)
-        _merge_string_data(obj)
-
-    def prepare_for_update(self, obj: Object, old: Object) -> None:
-        """Keeps the type if the update has none."""
-        super().prepare_for_update(obj, old)
-        obj.setdefault("type", old.get("type", OPAQUE))
-        _merge_string_data(obj)
 
     def warnings_on_create(self, obj: Object) -> Sequence[str]:
         """Returns warnings about invalid TLS certificates and keys; whether they match is not checked."""
@@ -91,13 +83,6 @@ class SecretStrategy(ConfigMapStrategy):
             if problem := syntax_error(b64decode(data[key]).decode(errors="replace")):
                 problems.append(invalid(f"data[{key}]", REDACTED, problem))
         return problems
-
-
-def _merge_string_data(obj: Object) -> None:
-    text: Object | None = obj.pop("stringData", None)
-    if text:
-        encoded = {key: b64encode(value.encode()).decode() for key, value in text.items()}
-        obj["data"] = {**(obj.get("data") or {}), **encoded}
 
 
 def validate_secret_data(data: Mapping[str, str]) -> list[FieldError]:
