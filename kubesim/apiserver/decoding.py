@@ -98,13 +98,13 @@ class Decoder:
     def _complete_status(self, obj: Object, context: RequestContext) -> None:
         """Adds the zero values to a status from an external client. Built-in components write complete ones."""
         if context.request.options.over_http and self.node is not None and obj.get("status") is not None:
-            obj["status"] = with_zero_values(self.node.fields["status"], obj["status"], {})
+            obj["status"] = with_zero_values(self.node.fields["status"], obj["status"])
 
     def _set_defaults(self, obj: Object, old: Object | None = None) -> Object:
         """Sets defaults and Go's zero values. Defaults come first, because they leave few zero values to add."""
         if self.default is not None:
             obj = self.default(obj)
-        completed = obj if self.node is None else with_zero_values(self.node, obj, old or {})
+        completed = obj if self.node is None else with_zero_values(self.node, obj, old)
         return completed if completed is obj or self.default is None else self.default(completed)
 
     def _decode_fields(self, obj: Object, names: Sequence[str], old: Object, context: RequestContext) -> None:

@@ -56,7 +56,8 @@ def test_every_row_of_the_table_of_kinds_has_a_schema(schema):
         ({"apiVersion": "v1", "kind": "Pod", "metadata": "x"},
          "string into Go struct field Pod.metadata of type v1.ObjectMeta"),
         (pod({"livenessProbe": {"httpGet": {"port": True}}}),
-         "bool into Go struct field HTTPGetAction.spec.containers.livenessProbe.httpGet.port of type int32"),
+         "bool into Go struct field HTTPGetAction.spec.containers.livenessProbe.ProbeHandler.httpGet.port "
+         "of type int32"),
     ],
 )  # fmt: skip
 def test_a_wrong_type_is_reported_as_gos_decoder_does(schema, obj, message):

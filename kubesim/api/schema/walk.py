@@ -42,6 +42,7 @@ JSON_TYPES: dict[str, tuple[type, ...]] = {
     STRING: (str,), BYTES: (str,), BOOL: (bool,), INT32: (int,), INT64: (int,), FLOAT: (int, float),
 }  # fmt: skip
 SCALAR_ZEROS = {STRING: "", BYTES: "", BOOL: False, INT32: 0, INT64: 0, FLOAT: 0, QUANTITY: "0"}
+REFLECT_KINDS: dict[type, str] = {dict: "map", list: "slice"}
 CONTAINERS = {OBJECT: "struct from:", MAP: "map from", LIST: "slice from", BYTES: "slice from"}
 # The conversions that the Go language allows but the converter rejects.
 CONVERTIBLE = (("int64", STRING), ("float64", INT32), ("float64", INT64))
@@ -204,7 +205,7 @@ class Conversion(Walk):
 
     def _mismatch(self, node: Node, value: Any, place: Place) -> DecodeError:
         del place
-        found = {dict: "map", list: "slice"}.get(type(value)) or go_type(value)
+        found = REFLECT_KINDS.get(type(value)) or go_type(value)
         if container := CONTAINERS.get(node.kind):
             return DecodeError(f"cannot restore {container} {found}")
         if (found, node.kind) in CONVERTIBLE:

@@ -6,7 +6,9 @@ writes as null, stay absent, so that code which reads an object meets no null.
 
 from __future__ import annotations
 
-from typing import Any, NamedTuple
+from itertools import repeat
+from operator import is_
+from typing import NamedTuple
 
 from kubesim.api.schema.node import ANY, LIST, OBJECT, Node
 from kubesim.api.stored import Object
@@ -16,55 +18,53 @@ SKIPPED = ("metadata", "status")
 
 
 class Plan(NamedTuple):
-    """The zero values of one struct, and its fields that are structs or lists of structs."""
+    """The zero values of one struct, and its fields that contain structs with further zero values."""
 
-    zeros: list[tuple[str, Any]]
+    zeros: Object
     nested: dict[str, Node]
 
 
-def with_zero_values(node: Node, obj: Object, old: Object) -> Object:
-    """Returns a decoded object with its zero values, or `obj` if none is missing. Parts of `old` are not checked."""
-    return _complete(node, obj, old, SKIPPED)
-
-
-def _complete(node: Node, value: Object, old: Any, skipped: tuple[str, ...] = ()) -> Object:
+def with_zero_values(node: Node, value: Object, old: Object | None = None) -> Object:
+    """Returns a decoded struct with its zero values, or `value` if none is missing. Parts of `old` are not checked."""
     zeros, nested = node.zero_plan or _make_plan(node)
-    result = value
-    for name, zero in zeros:
-        if name not in value and name not in skipped:
-            result = {**result, name: zero}
-    for name, part in result.items():
-        if name not in nested or name in skipped:
+    if not zeros.keys() <= value.keys():
+        value = value | {name: zero for name, zero in zeros.items() if name not in value}
+    for name in nested.keys() & value.keys():  # The order of this set does not affect the result.
+        part = value[name]
+        before = old.get(name) if old else None
+        if part is before:
             continue
-        before = old.get(name) if type(old) is dict else None
-        if part is not before and (completed := _complete_field(nested[name], part, before)) is not part:
-            result = {**result, name: completed}
-    return result
+        child = nested[name]
+        completed = with_zero_values(child, part, before) if child.item is None else _complete_items(child.item, part)
+        if completed is not part:
+            value = {**value, name: completed}
+    return value
 
 
-def _complete_field(node: Node, value: Any, old: Any) -> Any:
-    if node.kind == OBJECT:
-        return _complete(node, value, old)
-    assert node.item is not None, "a nested field is a struct or a list of structs"
-    result = value
-    for index, item in enumerate(value or ()):
-        completed = _complete(node.item, item, None)
-        if completed is not item:
-            result = list(value) if result is value else result
-            result[index] = completed
-    return result
+def _complete_items(node: Node, items: list[Object] | None) -> list[Object] | None:
+    if not items:
+        return items
+    completed = list(map(with_zero_values, repeat(node), items))
+    return items if all(map(is_, completed, items)) else completed
 
 
-def _make_plan(node: Node) -> Plan:
-    fields = node.fields
-    zeros = [
-        (name, zero)
+def _make_plan(node: Node, ancestors: tuple[str, ...] = ()) -> Plan:
+    is_kind = "kind" in node.fields and "metadata" in node.fields
+    fields = {name: field for name, field in node.fields.items() if not (is_kind and name in SKIPPED)}
+    zeros = {
+        name: zero
         for name, zero in node.always.items()
-        if fields[name].keeps_null or (zero is not None and fields[name].kind != ANY)
-    ]
-    plan = node.zero_plan = Plan(zeros, {name: field for name, field in fields.items() if _holds_structs(field)})
+        if name in fields and (fields[name].keeps_null or (zero is not None and fields[name].kind != ANY))
+    }
+    ancestors = (*ancestors, node.struct)
+    nested = {name: field for name, field in fields.items() if _has_zero_values(field, ancestors)}
+    plan = node.zero_plan = Plan(zeros, nested)
     return plan
 
 
-def _holds_structs(node: Node) -> bool:
-    return node.kind == OBJECT or (node.kind == LIST and node.item is not None and node.item.kind == OBJECT)
+def _has_zero_values(field: Node, ancestors: tuple[str, ...]) -> bool:
+    """Whether a field is a struct or a list of structs with zero values at any depth."""
+    struct = field.item if field.kind == LIST else field
+    if struct is None or struct.kind != OBJECT:
+        return False
+    return struct.struct in ancestors or any(struct.zero_plan or _make_plan(struct, ancestors))

@@ -33,6 +33,7 @@ class DisruptionBudgetStrategy(Strategy):
     """The strategy for PodDisruptionBudgets."""
 
     allow_unconditional_update: ClassVar[bool] = False
+    validates_metadata: ClassVar[bool] = False
 
     def validate_name(self, name: str) -> Problems:
         """The name only has to be usable in a URL."""

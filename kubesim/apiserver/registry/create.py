@@ -146,7 +146,8 @@ def _validate(registry: Registry, context: RequestContext, obj: Object) -> None:
         return strategy.validate(candidate) + strategy.validate_create(candidate)
 
     if found := validate(obj):
-        problems += print_empty_fields(found, obj, context, validate)
+        found = print_empty_fields(found, obj, context, validate)
+        problems = problems + found if strategy.validates_metadata else found
     if problems:
         error = invalid(resource, metadata.get("name", ""), problems)
         context.rejection = Rejection(error, Explanation(INVALID(problem=str(problems[0]))), obj)

@@ -21,7 +21,7 @@ from kubesim.api.errors import FieldError
 from kubesim.api.resources import Resource
 from kubesim.api.stored import Object, Stored
 from kubesim.api.validation.field import IMMUTABLE, Problems, invalid
-from kubesim.api.validation.metadata import dns_subdomain
+from kubesim.api.validation.metadata import dns_subdomain, path_segment
 from kubesim.apiserver.registry.delete_plan import DeleteOptions, Deletion, plan_deletion
 from kubesim.apiserver.registry.disabled_fields import (
     Path,
@@ -50,6 +50,8 @@ class Strategy:
     orphans_by_default: ClassVar[bool] = False
     # A create keeps the status that the client sends; otherwise the status is dropped.
     accepts_status: ClassVar[bool] = False
+    # If false, a name only has to be a path segment, and errors in the metadata are reported only if they are alone.
+    validates_metadata: ClassVar[bool] = True
     # The TTL of an object after its last write; None if it does not expire.
     lifetime_seconds: ClassVar[int | None] = None
     # Fields of `spec` that never change.
@@ -89,7 +91,7 @@ class Strategy:
 
     def validate_name(self, name: str) -> Problems:
         """Validates `metadata.name`. By default it must be a DNS subdomain."""
-        return dns_subdomain(name)
+        return dns_subdomain(name) if self.validates_metadata else path_segment(name)
 
     def begin_write(self, obj: Object, old: Object | None, *, dry_run: bool) -> None:
         """Runs before `prepare_for_…` on the main resource, to check requested allocations. May raise InvalidError."""

@@ -47,7 +47,7 @@ def selector_as_go_struct(selector: Object | None) -> Struct | None:
     if selector.get("matchExpressions"):
         fields = ("key", "operator", "values")
         printed["matchExpressions"] = [
-            {name: requirement[name] for name in fields if name in requirement}
+            {name: requirement[name] for name in fields if requirement.get(name, []) != []}
             for requirement in selector["matchExpressions"]
         ]
     return printed

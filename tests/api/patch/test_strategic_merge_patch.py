@@ -4,7 +4,7 @@ import copy
 from typing import Any
 
 import pytest
-from hypothesis import given
+from hypothesis import assume, given
 from hypothesis import strategies as st
 
 from kubesim.api.errors import ApiError, BadRequestError
@@ -249,6 +249,7 @@ def test_applying_a_patch_twice_is_applying_it_once(server, ours):
 @given(items, items, st.randoms())
 def test_an_order_that_names_every_item_decides_alone(server, ours, random):
     """Teaches: a name in the order that no item has changes nothing, though it takes the long way."""
+    assume(server or ours)  # Upstream rejects an order for two empty lists.
     order = list(dict.fromkeys(names(server) + names(ours)))
     random.shuffle(order)
     ours = sorted(ours, key=lambda item: order.index(item["name"]))

@@ -77,6 +77,16 @@ def test_a_watch_as_a_table_names_its_columns_once(served: Any) -> None:
     served(test)
 
 
+def test_a_streaming_list_of_tables_ends_with_a_bookmark_row(served: Any) -> None:
+    async def test(http: Any) -> None:
+        query = "sendInitialEvents=true&allowWatchBookmarks=true&resourceVersionMatch=NotOlderThan&timeoutSeconds=1"
+        (event,) = await lines(http, query, Accept=TABLE)
+        (row,) = event["object"]["rows"]
+        assert row["object"]["metadata"]["annotations"] == {"k8s.io/initial-events-end": "true"}
+
+    served(test)
+
+
 def test_a_streaming_list_says_where_it_ends(served: Any) -> None:
     """Teaches: sendInitialEvents, and the bookmark that closes the initial events."""
 

@@ -132,7 +132,7 @@ def test_a_job_selects_its_pods_by_its_own_uid() -> None:
 def test_a_secrets_text_becomes_base64() -> None:
     """Teaches: stringData is never stored, and wins over data."""
     secret: dict[str, Any] = {"metadata": {"name": "s"}, "stringData": {"a": "b"}, "data": {"a": "eA=="}}
-    strategy(SECRETS).prepare_for_create(secret)
+    secret = kind_of(SECRETS).with_defaults(secret)
     assert (secret["data"], secret["type"], "stringData" in secret) == ({"a": "Yg=="}, "Opaque", False)
 
 

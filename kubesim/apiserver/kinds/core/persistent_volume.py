@@ -176,7 +176,7 @@ def validate_persistent_volume(spec: Object, volume_name: str = "") -> list[Fiel
     if not capacity:
         problems.append(required("spec.capacity"))
     if list(capacity) != ["storage"]:
-        problems.append(not_supported("spec.capacity", capacity or None, ("storage",)))
+        problems.append(not_supported("spec.capacity", spec.get("capacity"), ("storage",)))
     for name, amount in sorted(capacity.items()):
         if parse(amount).nano < 0:
             problems.append(invalid(f"spec.capacity[{name}]", value(amount), "must be a valid resource quantity"))
