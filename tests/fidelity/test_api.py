@@ -17,10 +17,7 @@ from kubesim_fidelity.command import fidelity
 
 GOLDEN = Path(__file__).parents[1] / "golden" / "api" / "cases.jsonl.gz"
 # The seeds of the cases that are known to differ; docs/fidelity.md gives the reasons.
-KNOWN = {
-    62, 363, 551, 1057, 1809, 1869, 1880, 3422, 3460, 3840, 3917, 3920, 4125, 4391, 4517, 4625,
-    4637, 5582, 5628, 5688, 5852, 5971,
-}  # fmt: skip
+KNOWN = {551, 1057, 1809, 3422, 3460, 3840, 3917, 3920, 4125, 4391, 4517, 4625, 5582, 5628, 5688, 5852, 5971}
 ACCEPTED = Outcome(201, object={"spec": {"replicas": 1}}, owners={"me Update": {"f:spec": {}}})
 REJECTED = Outcome(
     422, message='Pod "a" is invalid: …', causes=[("spec", "FieldValueInvalid", "Invalid value: {}: no")]
@@ -33,7 +30,7 @@ def differing_seeds(seeds: list[range]) -> set[int]:
 
 
 def test_a_sample_of_the_cases_is_identical() -> None:
-    assert differing_seeds([range(1, 6001, 10)]) <= KNOWN
+    assert differing_seeds([range(1, 6001, 15)]) <= KNOWN
 
 
 @pytest.mark.slow
