@@ -18,6 +18,7 @@ from kubesim.kubectl.errors import KubectlError, quoted
 from kubesim.kubectl.session import Session
 from kubesim.kubectl.streams import run_in
 from kubesim.kubectl.terminal import Terminal
+from kubesim.system.files import with_slashes
 
 PLACE = re.compile(r"(?:([^/:]*)/)?([^/:]+):(.*)|([^:]*)", re.DOTALL)
 
@@ -36,7 +37,7 @@ async def cp(session: Session) -> None:
         raise KubectlError("filepath can not be empty")
     pod = await session.send("get", PODS, there[1] or session.namespace, there[2])
     try:
-        await (_fetch if source[2] else _send)(session, pod, there[3], here)
+        await (_fetch if source[2] else _send)(session, pod, there[3], with_slashes(here))
     except (OSError, tarfile.TarError) as error:
         is_missing = isinstance(error, FileNotFoundError)
         raise KubectlError(f"{here} doesn't exist in local filesystem" if is_missing else f"{here}: {error}") from None

@@ -19,6 +19,7 @@ from kubesim.kubectl.encoding import to_json
 from kubesim.kubectl.errors import KubectlError, quoted
 from kubesim.kubectl.session import Session
 from kubesim.kubectl.writing import check_variable, new, omit_empty, pairs
+from kubesim.system.files import with_slashes
 
 Entries = Iterable[tuple[str, bytes]]
 DOCKER_KEY = ".dockerconfigjson"
@@ -155,7 +156,7 @@ def _of_file(session: Session, source: str, folder: str) -> Iterator[tuple[str, 
         raise KubectlError("key names or file paths cannot contain '='")
     if equals and not (key and name):
         raise KubectlError(f"file path for key name {key} missing" if key else f"key name for file path {name} missing")
-    path = posixpath.join(folder, name)
+    path = posixpath.join(folder, with_slashes(name))
     inside = session.terminal.list_folder(path)
     if inside is None:
         yield key or posixpath.basename(path), _read(session, path)

@@ -25,6 +25,7 @@ from kubesim.kubectl.errors import KubectlError, PlainError, aggregate, format_e
 from kubesim.kubectl.manifests import Manifest, encoding_of, json_pieces, read_manifests
 from kubesim.kubectl.session import Session
 from kubesim.kubectl.terminal import StepTerminal, Terminal
+from kubesim.system.files import with_slashes
 
 URLS = ("http://", "https://")
 SUFFIXES = (".json", ".yaml", ".yml")
@@ -100,6 +101,7 @@ def _files(command: Command, terminal: Terminal, name: str) -> Iterator[str]:
     if name.startswith(URLS):
         yield name
         return
+    name = with_slashes(name)
     entries = terminal.list_folder(name)
     for path in (posixpath.normpath(posixpath.join(name, entry)) for entry in entries or ()):
         if terminal.list_folder(path) is None:

@@ -14,6 +14,7 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 from functools import partial
 from itertools import count
+from pathlib import PurePath
 from typing import Any
 
 from kubesim.api import meta
@@ -31,6 +32,7 @@ from kubesim.kubectl.errors import KubectlError
 from kubesim.kubectl.patches import patched
 from kubesim.kubectl.session import Session
 from kubesim.kubectl.writing import annotations_of, omit_empty
+from kubesim.system.files import with_slashes
 
 FILES = ("kustomization.yaml", "kustomization.yml", "Kustomization")
 DEPRECATED = {
@@ -115,7 +117,7 @@ async def kustomize(session: Session) -> None:
 
 def build(session: Session, folder: str) -> list[Object]:
     """The objects of a kustomization, in the order in which they can be applied."""
-    items = _gather(session, posixpath.normpath(folder), [], (), count(1))
+    items = _gather(session, posixpath.normpath(with_slashes(folder)), [], (), count(1))
     for item in (item for item in items if item.needs_hash):
         item.rename(f"{item.name}-{content_hash(item.object, '')}")
     _follow_names(items)
@@ -197,7 +199,8 @@ def _below(folder: str, name: str) -> str:
     """A kustomization may refer to other kustomizations anywhere, but only to files in its own directory."""
     if "://" in name or name.startswith("github.com/"):
         raise KubectlError(f"the built-in kustomize does not support URLs; download {name} and use the local directory")
-    if posixpath.normpath(name.rpartition("=")[2]).partition("/")[0] in ("", ".."):
+    path = with_slashes(name.rpartition("=")[2])
+    if PurePath(path).drive or posixpath.normpath(path).partition("/")[0] in ("", ".."):
         raise KubectlError(f"security; file '{name}' is not in or below '{folder}'")
     return name
 

@@ -49,6 +49,7 @@ class ProcessTerminal(Terminal):
     """The terminal that this process runs in."""
 
     zone = None
+    path_list_separator = os.pathsep
 
     def __init__(self, environment: Mapping[str, str]) -> None:
         super().__init__()

@@ -31,6 +31,7 @@ from kubesim.kubectl.errors import KubectlError
 from kubesim.kubectl.login import context_of, login_of, open_error, read_config
 from kubesim.kubectl.terminal import Terminal
 from kubesim.sim.clock import date_of, wall_now
+from kubesim.system.files import with_slashes
 
 Answer = TypeVar("Answer")
 VERBOSITY_OF_REQUESTS = 6
@@ -118,9 +119,8 @@ class Session:
     def config_paths(self) -> list[str]:
         """The kubeconfig files; none if the kubeconfig is the one in memory, `program.config`."""
         named = self.command.flag("kubeconfig")
-        return (
-            [named] if named else [path for path in self.terminal.environment.get("KUBECONFIG", "").split(":") if path]
-        )
+        listed = self.terminal.environment.get("KUBECONFIG", "").split(self.terminal.path_list_separator)
+        return [with_slashes(path) for path in ([named] if named else listed) if path]
 
     @cached_property
     def config(self) -> Object:

@@ -28,6 +28,8 @@ class Terminal:
     is_tty = False  # Whether standard input is an interactive terminal.
     zone: tzinfo | None = UTC  # The time zone for printing dates; None means the local one.
 
+    path_list_separator = ":"  # In $KUBECONFIG.
+
     def __init__(
         self, folder: Path | None = None, stdin: bytes = b"", editor: Callable[[str], str] | None = None
     ) -> None:
@@ -57,7 +59,7 @@ class Terminal:
 
     def absolute(self, path: str) -> str:
         """The absolute form of a path."""
-        return str((self.folder / path).absolute())
+        return (self.folder / path).absolute().as_posix()
 
     def make_folder(self, path: str) -> None:
         """Creates a directory and its parents; raises OSError."""

@@ -17,6 +17,7 @@ import yaml
 from kubesim.labs.definition import Lab
 from kubesim.labs.errors import LabError
 from kubesim.labs.library import read_text
+from kubesim.system.files import with_slashes
 
 CONFIG_FILE = "kubesim-lab.yaml"
 
@@ -87,7 +88,7 @@ class Submission:
 
     def format_location(self, filename: str, line: int) -> str:
         """Formats a line of a file, relative to the student's directory."""
-        return f"{os.path.relpath(filename, self.directory)}:{line}"
+        return f"{with_slashes(os.path.relpath(filename, self.directory))}:{line}"
 
     def source_at(self, location: str) -> str:
         """The code at a location."""

@@ -57,3 +57,8 @@ def replace_file(source: Path, target: Path) -> None:
         else:
             return
     source.replace(target)
+
+
+def with_slashes(path: str) -> str:
+    """A path of this machine in a form that `posixpath` can split. Windows accepts both separators."""
+    return path.replace(os.sep, "/")

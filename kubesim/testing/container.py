@@ -36,6 +36,7 @@ from kubesim.sim import threads
 from kubesim.sim.loop import OWNER
 from kubesim.sim.threads import BlockedError, Call, Threads, owner, running
 from kubesim.system import IS_WINDOWS
+from kubesim.system.files import with_slashes
 from kubesim.system.sockets import pair_socket
 from kubesim.testing.errors import ExitError, ThreadCrashError
 
@@ -242,7 +243,7 @@ def mounted(container: Container, path: object) -> object:
         return path
     if os.path.normpath(path) in container.kubeconfigs:
         return account_folder() / "kubeconfig"
-    posix_path = str(path).replace(os.sep, "/")
+    posix_path = with_slashes(str(path))
     if posix_path.startswith(ACCOUNT):
         return f"{account_folder()}{posix_path.removeprefix(ACCOUNT)}"
     return path

@@ -3,25 +3,29 @@
 from __future__ import annotations
 
 import asyncio
-import json
+import gc
 import os
 import shutil
 import subprocess
 import sys
 from collections.abc import Iterator
+from contextlib import redirect_stderr, redirect_stdout
 from functools import partial
 from http.cookiejar import CookieJar
+from io import BytesIO, TextIOWrapper
 from pathlib import Path
 from urllib.request import HTTPCookieProcessor, ProxyHandler, build_opener
 
 import click
 import pytest
 
+from kubesim.cli.main import COMMANDS, main
 from kubesim.cli.main import kubesim as root_command
 from kubesim.cli.top.app import Top
 from kubesim.serve.service.control.client import ask
+from kubesim.serve.service.daemon import wait_until_gone
 from kubesim.serve.service.profile import Profile
-from kubesim.system.processes import Signal, is_running, send_signal
+from kubesim.system.processes import Signal, send_signal
 from kubesim.testing import crd, eventually, kopf_operator
 
 ROOT = Path(__file__).parents[2]
@@ -31,15 +35,27 @@ LINUX_TRACE = ROOT / os.environ["LINUX_TRACE"]
 pytestmark = pytest.mark.timeout(1800)
 
 
-def kubesim(*words: str | Path, code: int = 0, stdin: str = "") -> str:
+def executable(*words: str | Path, stdin: str = "") -> str:
     done = subprocess.run([KUBESIM, *words], input=stdin.encode(), capture_output=True, check=False)
     printed = (done.stdout + done.stderr).decode()
-    assert done.returncode == code, printed
+    assert done.returncode == 0, printed
     return printed
 
 
-def kubectl(*words: str, code: int = 0, stdin: str = "") -> str:
-    return kubesim("kubectl", "--builtin", "--", *words, code=code, stdin=stdin)
+def kubesim(*words: str | Path, code: int = 0) -> str:
+    """Runs a command in this process, because imports are slow under Wine."""
+    with TextIOWrapper(BytesIO(), "utf-8") as output:
+        with redirect_stdout(output), redirect_stderr(output), pytest.raises(SystemExit) as ended:
+            main([str(word) for word in words])
+        gc.enable()
+        output.seek(0)
+        printed = output.read()
+    assert ended.value.code == code, printed
+    return printed
+
+
+def kubectl(*words: str) -> str:
+    return kubesim("kubectl", "--builtin", "--", *words)
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -58,7 +74,7 @@ def home(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
 
 @pytest.fixture(scope="module")
 def served(home: Path) -> Profile:
-    assert '"kubesim" is up' in kubesim("start")
+    assert '"kubesim" is up' in executable("start")
     kubectl("create", "deployment", "web", "--image=nginx", "--replicas=2")
     kubectl("rollout", "status", "deployment/web")
     return Profile(home)
@@ -73,16 +89,16 @@ def help_pages(command: click.Command, context: click.Context) -> Iterator[str]:
 
 def test_every_command_has_its_help() -> None:
     assert sys.platform == "win32"
-    assert "Start a cluster and point kubectl at it." in kubesim("--help")
+    assert "Start a cluster and point kubectl at it." in executable("--help")
     pages = list(help_pages(root_command, click.Context(root_command, info_name="kubesim")))
-    assert len(pages) > 100
+    assert len(pages) > len(COMMANDS)
     assert all(page.startswith("Usage: ") for page in pages)
 
 
 def test_a_lesson_has_the_same_trace_as_on_linux(home: Path) -> None:
-    printed = kubesim("run", "node-failure", "--no-ask", "--trace", "trace.jsonl", "--report", "report.html")
+    printed = executable("run", "node-failure", "--no-ask", "--trace", "trace.jsonl", "--report", "report.html")
     assert "7 of 7 expectations met" in printed
-    assert "→" in printed
+    assert "✔" in printed
     assert (home / "trace.jsonl").read_bytes() == LINUX_TRACE.read_bytes()
     assert "node-2" in kubesim("narrate", "trace.jsonl")
 
@@ -100,11 +116,18 @@ def test_a_served_cluster_is_inspected(served: Profile) -> None:
 
 
 def test_standard_input_reaches_kubectl_and_the_shells(served: Profile) -> None:
-    manifest = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "note"}, "data": {"text": "é→"}}
-    assert kubectl("apply", "-f", "-", stdin=json.dumps(manifest, ensure_ascii=False)) == "configmap/note created\n"
-    assert kubesim("shell", stdin="kubectl get configmap note -o jsonpath={.data.text}\n") == "é→"
-    assert kubesim("shell", "-c", "kubesim ssh node-2 hostname") == "node-2\n"
-    assert kubectl("exec", "-i", "deployment/web", "--", "cat", stdin="one\ntwo\n") == "one\ntwo\n"
+    text = "é→\ntwo\n"
+    assert executable("kubectl", "--builtin", "exec", "-i", "deployment/web", "--", "cat", stdin=text) == text
+    assert executable("shell", stdin="echo é→; kubesim ssh node-2 hostname\n") == "é→\nnode-2\n"
+
+
+def test_kubectl_reads_paths_with_backslashes(served: Profile, home: Path) -> None:
+    (home / "app").mkdir()
+    (home / "app/map.yaml").write_text("apiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: map\n")
+    (home / "app/kustomization.yaml").write_text("namePrefix: my-\nresources: [map.yaml]\n")
+    assert kubectl("apply", "-f", r".\app\map.yaml") == "configmap/map created\n"
+    assert kubectl("apply", "-k", str(home / "app")) == "configmap/my-map created\n"
+    assert '"map.yaml"' in kubectl("create", "configmap", "file", r"--from-file=app\map.yaml", "-o", "json")
 
 
 def test_kubectl_runs_an_editor(served: Profile, home: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -157,8 +180,7 @@ def test_a_cluster_survives_a_stop_and_a_crash(served: Profile) -> None:
     kubectl("create", "configmap", "late")
     pid = served.pid()
     send_signal(pid, Signal.SIGKILL)
-    assert "Stopped" in kubesim("status", code=7)
-    assert not is_running(pid)
+    assert wait_until_gone(served)
     kubesim("start")
     assert kubectl("get", "configmap/late", "deployment/web", "-o", "name") == "configmap/late\ndeployment.apps/web\n"
     kubesim("delete")

@@ -92,6 +92,9 @@ def test_an_agent_breaks_a_node_moves_the_clock_and_asks_why(web: Served) -> Non
                 result = await client.call_tool(tool, arguments)
                 return result.content[0].text if result.is_error else result.structured_content
 
+            tools = (await client.list_tools()).tools
+            assert [tool.name for tool in tools if tool.annotations.read_only_hint] == ["why", "check"]
+            assert tools[0].input_schema["properties"]["timeout_seconds"]["default"] < 60
             began = await call("clock", action="pause")
             await call("fault", fault={"crash": "node-3"})
             assert (await call("wait", seconds=70))["seconds"] == pytest.approx(began["seconds"] + 70)

@@ -121,6 +121,8 @@ def resolve_paths(data: dict[str, Any], folder: Path) -> None:
     """Makes the paths in a file absolute, because files from different directories can be merged."""
 
     def absolute(path: str) -> str:
+        if path.startswith("/"):  # It may be a path on a node, to which Windows would add a drive.
+            return posixpath.normpath(path)
         return path if WINDOWS_PATH.match(path) else os.path.normpath(folder / os.path.expanduser(path))
 
     for service in data.get("services", {}).values():

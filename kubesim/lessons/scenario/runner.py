@@ -285,7 +285,8 @@ class StagedRun:
         except (ApiError, KubectlError, ManifestError, TransportError) as error:
             self.stage.observer.flush()
             if step.refused and any(step.refused in text for text in (str(error), *printed)):
-                told = str(error).replace(f"{self.loaded.folder}/", "")  # Recordings must not depend on the machine.
+                # Recordings must not depend on the machine.
+                told = str(error).replace(f"{self.loaded.folder.as_posix()}/", "")
                 self.narrator.say("", f"refused, as expected: {told}", "output")
                 return
             how = f'was refused, but not with "{step.refused}"' if step.refused else "was refused"

@@ -6,6 +6,7 @@ new cluster until one solves the exercise, and the best result counts.
 
 from __future__ import annotations
 
+import errno
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import NamedTuple
@@ -86,8 +87,9 @@ def write_files(files: Mapping[str, bytes], directory: Path) -> list[Ignored]:
     failed = []
     for name, content in files.items():
         path = directory / name
-        assert path.resolve().is_relative_to(directory.resolve()), "no entry has a name that leads upwards"
         try:
+            if not path.resolve().is_relative_to(directory.resolve()):  # On Windows, `C:` and `NUL` lead elsewhere.
+                raise OSError(errno.EINVAL, "invalid file name")
             path.parent.mkdir(parents=True, exist_ok=True)
             path.write_bytes(content)
             path.chmod(0o700)  # Archives do not keep the permission to run a script.

@@ -45,7 +45,7 @@ class Context:
         folder = self.found.folder
         if not Path(path).is_relative_to(folder):
             return path
-        return "." if Path(path) == folder else f"./{Path(path).relative_to(folder)}"
+        return "." if Path(path) == folder else f"./{Path(path).relative_to(folder).as_posix()}"
 
     def file_name(self, path: Path, name: str) -> str:
         """The name of the object for a file, made unique if a file from another directory has the same name."""
