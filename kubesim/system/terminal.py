@@ -65,7 +65,7 @@ def _raw_mode() -> Iterator[None]:
     before = current_mode()
     if sys.platform == "win32":
         cooked = ENABLE_PROCESSED_INPUT | ENABLE_LINE_INPUT | ENABLE_ECHO_INPUT
-        set_mode(before and before & ~cooked | ENABLE_VIRTUAL_TERMINAL_INPUT)
+        set_mode(None if before is None else (before & ~cooked) | ENABLE_VIRTUAL_TERMINAL_INPUT)
     else:
         import termios
         import tty
