@@ -5,12 +5,18 @@ import pytest
 from kubesim.api.errors import ConflictError, ForbiddenError, InvalidError, NotFoundError
 from kubesim.api.meta import owner_reference
 from kubesim.controllers.controller import StaleCacheError
+from kubesim.controllers.cron_job import CronJobController
 from kubesim.controllers.daemon_set.controller import DaemonSetController
+from kubesim.controllers.deployment.controller import DeploymentController
+from kubesim.controllers.job.controller import JobController
 from kubesim.controllers.replica_set import ReplicaSetController
 from kubesim.controllers.stateful_set.controller import StatefulSetController
+from kubesim.controllers.ttl_after_finished import TTLAfterFinishedController
 from tests.controllers.harness import KEY, LABELS, Harness, edit, make, pod, template, workload
+from tests.decided import deciding
 
 SET = workload("ReplicaSet")
+SET_NAME = f"ReplicaSet {KEY}"
 OTHER = workload("ReplicaSet", "db", selector={"matchLabels": {"app": "db"}})
 TERMINATING = ForbiddenError("no", {"causes": [{"reason": "NamespaceTerminating"}]})
 
@@ -33,6 +39,7 @@ def harness(sim, replicas, *objects, **spec):
         (pod("a", SET), pod("a", labels={"app": "x"}), "web"),
         (pod("a", SET), pod("a", SET, deleted=True), "web"),
         (pod("a", OTHER), pod("a"), "db web"),
+        (pod("a", SET), pod("a", edit(SET, uid="earlier")), "web"),
         (pod("a"), pod("a"), ""),
         (pod("a"), pod("a", labels={"app": "db"}), "db"),
         (pod("a", SET), None, "web"),
@@ -65,6 +72,7 @@ async def test_no_pod_is_deleted_until_the_previous_deletion_is_observed(sim, is
     assert await test.sync() == ["delete Pod a", "status"]
     test.put(victim, workload("ReplicaSet", replicas=0))
     assert await test.sync() == ["status"]
+    deciding(sim, SET_NAME, "replicaset.expectations", pending=1)
     if is_graceful:
         test.put(pod("a", SET, deleted=True))
     else:
@@ -176,6 +184,51 @@ async def test_a_sync_waits_until_the_cache_has_its_own_pod_writes(sim, pods):
     await test.sync()
     test.controller.sets.revision = test.revision
     assert (await test.sync(), type(test.error)) == ([], StaleCacheError)
+
+
+@pytest.mark.parametrize(
+    "controller",
+    [
+        ReplicaSetController,
+        StatefulSetController,
+        DaemonSetController,
+        DeploymentController,
+        JobController,
+        CronJobController,
+        TTLAfterFinishedController,
+    ],
+)
+async def test_a_sync_of_a_deleted_object_does_nothing(sim, controller):
+    test = Harness(sim, controller)
+    assert (await test.sync(), test.error, test.requeues) == ([], None, set())
+
+
+async def test_a_pod_that_loses_its_owner_while_it_terminates_fulfills_the_expectation(sim):
+    test = harness(sim, 0, pod("a", SET))
+    await test.sync()
+    test.put(pod("a", deleted=True), pod("b", SET))
+    await test.sync()
+    assert test.names("delete") == ["b"]
+
+
+async def test_a_pod_that_stops_matching_is_released_wherever_it_is_in_the_cache(sim):
+    test = harness(sim, 2, pod("a", SET), pod("b", SET, labels={"app": "x"}), pod("c", SET))
+    assert await test.sync() == ["patch Pod b", "status"]
+    assert test.bodies[0]["metadata"].keys() == {"uid", "ownerReferences"}
+
+
+async def test_the_status_counts_labeled_ready_and_available_pods(sim):
+    unready = pod("a", SET, ready=None, status={"conditions": [{"type": "Ready", "status": "False"}]})
+    ready = [pod(f"ready-{seconds}", SET, ready=seconds, labels={"tier": "x"}) for seconds in (3, 9, 5, 10)]
+    labeled = template() | {"metadata": {"labels": {**LABELS, "tier": "x"}}}
+    test = harness(sim, 6, unready, pod("b", SET), *ready, minReadySeconds=10, template=labeled)
+    await test.sync()
+    counts = {"replicas": 6, "fullyLabeledReplicas": 4, "readyReplicas": 5, "availableReplicas": 2}
+    assert (test.status, test.requeues) == ({**counts, "terminatingReplicas": 0, "observedGeneration": 1}, {1})
+    deciding(sim, SET_NAME, "replicaset.availability.not-ready", ready=5)
+    test.put(pod("a", SET))
+    await test.sync()
+    deciding(sim, SET_NAME, "replicaset.availability.min-ready-seconds", available=3)
 
 
 async def test_a_status_update_is_retried_once(sim):

@@ -240,3 +240,14 @@ async def test_a_changed_ttl_is_queued_for_its_expiry(sim):
     test = Harness(sim, TTLAfterFinishedController)
     assert test.put(job("web", "Complete", ttl=80)) == {KEY: {30}}
     assert test.put(job("web", "Complete", ttl=60)) == {KEY: {10}}
+    deciding(sim, f"Job {KEY}", "ttl-after-finished.waiting", ttl_seconds=60)
+    assert test.put(job("web", "Complete", ttl=60, deleted=True)) == {}
+    deciding(sim, f"Job {KEY}", "ttl-after-finished.being-deleted")
+    assert test.put(job("web", "Complete")) == {}
+    deciding(sim, f"Job {KEY}", "ttl-after-finished.no-ttl")
+
+
+async def test_a_job_that_was_deleted_in_the_meantime_is_no_error(sim):
+    test = Harness(sim, TTLAfterFinishedController, job("web", "Complete", ttl=0))
+    test.errors["get"] = NotFoundError("gone")
+    assert (await test.sync(), test.error) == ([], None)

@@ -23,7 +23,8 @@ NO_EXECUTE = {"key": "k", "effect": "NoExecute"}
 STATES = {
     "N": {},
     "M": {},
-    "n": {"ready": None},
+    "n": {"ready": None, "status": {"conditions": [{"type": "Ready", "status": "False"}]}},
+    "w": {"ready": None, "status": {"conditions": [{"type": "Ready", "status": "True"}]}},
     "y": {"ready": 3},
     "O": {"hash_": "old"},
     "Q": {"hash_": "old"},
@@ -106,6 +107,7 @@ SLOW = {"minReadySeconds": 5}
         ({}, "O O T", "", "", "rolling-update-waits"),
         ({}, "O O O o", "", "3o", "rolling-update"),
         ({}, "o o O n", "", "0o 1o", "rolling-update"),
+        (SLOW, "w O", "", "", "rolling-update-waits"),
         (SLOW, "y O", "", "", "rolling-update-waits"),
         ({"minReadySeconds": 3}, "y O", "", "1O", "rolling-update"),
         (rolling(3), "O O O n o", "", "4o 0O", "rolling-update"),
@@ -125,6 +127,8 @@ SLOW = {"minReadySeconds": 5}
         (SURGE, "on", "", "0o", "sync-nodes"),
         (SURGE | SLOW, "Oy", "", "", "rolling-update-waits"),
         (SURGE | SLOW, "zn", "", "", "rolling-update-waits"),
+        (SURGE, "nMN", "", "0M 0N", "sync-nodes"),
+        (SURGE, "OQ", "", "0Q", "sync-nodes"),
         (SURGE, "T !T", "0", "", "sync-nodes"),
         (SURGE, "OQnM", "", "0M 0Q", "sync-nodes"),
         (SURGE, "N !o", "", "1o", "rolling-update"),
@@ -229,6 +233,30 @@ async def test_the_backoff_for_failed_pods_doubles_for_each_node_and_generation(
     assert await fail_again(0, daemon_set(status={"observedGeneration": 1})) == "deleted"
     assert [await fail_again(1800), await fail_again()] == ["deleted", {900}]
     assert [await fail_again(1801), await fail_again()] == ["deleted", {1}]
+
+
+async def test_the_excluded_nodes_are_named_by_reason(sim):
+    test = harness(sim, daemon_set(), "N")
+    await test.sync()
+    deciding(sim, f"DaemonSet {KEY}", "daemonset.nodes.all-eligible", nodes=1)
+    test = harness(sim, daemon_set(), "! ! ! ! ! ! N", node("7", NO_EXECUTE | {"value": "v"}))
+    await test.sync()
+    excluded = ["0, 1, 2, 3, 4 and 1 more (untolerated taint k:NoSchedule)", "7 (untolerated taint k=v:NoExecute)"]
+    deciding(sim, f"DaemonSet {KEY}", "daemonset.nodes.some-excluded", eligible=1, excluded=excluded)
+
+
+async def test_no_pod_is_created_until_the_previous_creation_is_observed(sim):
+    test = harness(sim, daemon_set(), "-")
+    await test.sync()
+    test.live = {key: stored for key, stored in test.live.items() if key[0] != "Pod"}  # The watch missed the Pod.
+    test.deliver()
+    assert await test.sync() == []
+    deciding(sim, f"DaemonSet {KEY}", "daemonset.expectations", pending=1)
+
+
+async def test_an_empty_selector_is_only_reported(sim):
+    test = harness(sim, daemon_set(selector={}), "-")
+    assert (await test.sync(), test.reasons) == ([], ["Warning SelectingAll"])
 
 
 def affinity(value):

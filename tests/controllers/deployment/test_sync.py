@@ -4,7 +4,7 @@ import pytest
 
 from kubesim.api.errors import ForbiddenError, NotFoundError
 from kubesim.controllers.deployment.controller import DeploymentController
-from kubesim.controllers.deployment.revision import DESIRED_REPLICAS, ROLLBACK_TO, equal_ignore_hash
+from kubesim.controllers.deployment.revision import DESIRED_REPLICAS, MAX_REPLICAS, ROLLBACK_TO, equal_ignore_hash
 from tests.controllers.harness import KEY, LABELS, Harness, ago, edit, make, pod, template, workload
 from tests.decided import deciding
 
@@ -26,7 +26,7 @@ def replica_set(number, replicas=0, available=None, *, annotations=None, status=
     status = {**counts, "observedGeneration": 1, "terminatingReplicas": 0, **(status or {})}
     metadata = {"annotations": {REVISION: str(number), **(annotations or {})}}
     pod_template = template(f"v{number}") | {"metadata": {"labels": {**LABELS, "pod-template-hash": "h"}}}
-    options |= {"owner": owner, "age": 100 - number, "metadata": metadata, "status": status}
+    options = {"owner": owner, "age": 100 - number, "metadata": metadata, "status": status, **options}
     return workload("ReplicaSet", f"v{number}", replicas=replicas, template=pod_template, **options)
 
 
@@ -127,6 +127,106 @@ async def test_the_rollback_annotation_restores_a_revision(sim, number, old, ima
     assert updated["metadata"]["annotations"] == {REVISION: "9", "cause": image}
     assert [each[: len(event)] for each in test.events] == [event]
     deciding(sim, f"Deployment {KEY}", "deployment.rollback-requested", is_restored=image != "v9")
+
+
+def sized(number, replicas, desired, maximum, available=None):
+    return replica_set(
+        number, replicas, available, annotations={DESIRED_REPLICAS: str(desired), MAX_REPLICAS: str(maximum)}
+    )
+
+
+@pytest.mark.parametrize(
+    ("owner", "sets", "scaled"),
+    [
+        (deployment(3, replicas=15), [sized(1, 8, 10, 13), sized(9, 5, 10, 13)], {"v1": 11, "v9": 7}),
+        (deployment(3, replicas=5), [sized(1, 8, 10, 13), sized(9, 5, 10, 13, 0)], {"v1": 5, "v9": 3}),
+        (deployment(0, 1, replicas=5), [sized(1, 2, 4, 4), sized(9, 2, 4, 4)], {"v9": 3, "v1": 2}),
+        (deployment(0, 1, replicas=3), [sized(1, 2, 4, 4), sized(9, 2, 4, 4)], {"v1": 1, "v9": 2}),
+        (
+            deployment(0, 1, replicas=8),
+            [sized(1, 2, 6, 6), sized(2, 2, 6, 6), sized(3, 2, 6, 6), replica_set(9)],
+            {"v3": 3, "v2": 3, "v1": 2},
+        ),
+        (deployment(0, 1, replicas=4), [sized(1, 3, 6, 12), sized(2, 3, 6, 12)], {"v1": 1, "v2": 3}),
+        (deployment(replicas=0), [sized(1, 2, 4, 5), sized(9, 3, 4, 5)], {"v9": 0, "v1": 0}),
+        (
+            deployment(0, 1, replicas=8, status={"replicas": 4}),
+            [sized(1, 3, 4, 0), sized(9, 1, 4, 0)],
+            {"v1": 6, "v9": 2},
+        ),
+        (deployment(0, 1, replicas=8), [sized(1, 3, 4, 0), sized(9, 1, 4, 0)], {"v1": 7, "v9": 1}),
+        (deployment(paused=True), [sized(1, 3, 4, 5), sized(9, 2, 4, 5)], {}),
+        (deployment(paused=True), [sized(1, 1, 4, 5), sized(9, 4, 4, 5)], {"v1": 0}),
+        (deployment(paused=True), [replica_set(1), replica_set(2)], {"v2": 4}),
+        (deployment(paused=True), [replica_set(9, age=500), replica_set(2)], {"v9": 4}),
+        (deployment(paused=True), [], {}),
+        (deployment(**RECREATE), [sized(1, 1, 2, 2), sized(9, 1, 2, 2)], {}),
+        (deployment(), [sized(1, 0, 2, 3), sized(2, 4, 4, 5), sized(9, 1, 4, 5)], {"v2": 3}),
+        (deployment(), [replica_set(1, 4), replica_set(9, 2, 0)], {}),
+        (deployment(1, 1), [replica_set(1, 2, 0), replica_set(2, 3, 1), replica_set(9)], {"v1": 0}),
+        (deployment(1, 1), [replica_set(1, 1, 0), replica_set(2, 4, 1), replica_set(9)], {"v1": 0, "v2": 3}),
+    ],
+)
+async def test_replicas_are_divided_among_the_replica_sets(sim, owner, sets, scaled):
+    test = harness(sim, owner, *sets)
+    assert (await test.sync())[-1] == "status"
+    assert [(each["metadata"]["name"], each["spec"]["replicas"]) for each in test.sent("update")] == list(
+        scaled.items()
+    )
+    for each in test.sent("update"):
+        assert each["metadata"]["annotations"][DESIRED_REPLICAS] == str(owner["spec"]["replicas"])
+    before = {each["metadata"]["name"]: each["spec"]["replicas"] for each in sets}
+    resized = [(name, before[name], after) for name, after in scaled.items() if after != before[name]]
+    assert test.events == [
+        f"Normal ScalingReplicaSet: Scaled {'up' if new > old else 'down'} replica set {name} from {old} to {new}"
+        for name, old, new in resized
+    ]
+
+
+def progressing(reason):
+    times = {"lastUpdateTime": ago(5), "lastTransitionTime": ago(5)}
+    return {"conditions": [{"type": "Progressing", "status": "True", "reason": reason, **times}]}
+
+
+@pytest.mark.parametrize(
+    ("spec", "sets", "reason"),
+    [
+        ({}, [], "NewReplicaSetCreated"),
+        ({"progressDeadlineSeconds": 2**31 - 1}, [], None),
+        ({"progressDeadlineSeconds": None, "paused": True}, [], None),
+        ({}, [replica_set(9, 4, 0, status={"replicas": 0})], "FoundNewReplicaSet"),
+        ({"paused": True}, [], "DeploymentPaused"),
+        ({"paused": True, "status": progressing("ProgressDeadlineExceeded")}, [], "ProgressDeadlineExceeded"),
+        ({"status": progressing("DeploymentPaused")}, [], "DeploymentResumed"),
+        ({"status": progressing("Earlier")}, [replica_set(9, 4, 0)], "ReplicaSetUpdated"),
+        ({"status": progressing("Earlier")}, [replica_set(9, 4)], "NewReplicaSetAvailable"),
+        ({"status": progressing("NewReplicaSetAvailable")}, [replica_set(9, 4, 0)], "NewReplicaSetAvailable"),
+        ({"status": progressing("Earlier"), "deleted": True}, [replica_set(9, 4)], "Earlier"),
+    ],
+)
+async def test_the_progressing_condition_follows_the_rollout(sim, spec, sets, reason):
+    test = harness(sim, deployment(**spec), *sets)
+    await test.sync()
+    assert {each["type"]: each["reason"] for each in test.status["conditions"]}.get("Progressing") == reason
+
+
+@pytest.mark.parametrize("spec", [{}, {"paused": True}, {"deleted": True}, RECREATE])
+async def test_an_old_replica_set_with_the_current_template_gets_the_next_revision(sim, spec):
+    owner = deployment(template=template("v1"), status={"collisionCount": 2}, minReadySeconds=5, **spec)
+    test = harness(sim, owner, replica_set(1, 4), replica_set(9))
+    await test.sync()
+    (updated,) = test.sent("update")
+    assert updated["metadata"]["annotations"] == {REVISION: "10", "deployment.kubernetes.io/revision-history": "1"}
+    assert (updated["spec"]["minReadySeconds"], test.status["collisionCount"]) == (5, 2)
+    deciding(sim, f"Deployment {KEY}", "deployment.revision.rollback", previous=1, revision=10)
+
+
+async def test_an_empty_selector_is_only_reported(sim):
+    test = harness(sim, deployment(selector={}))
+    assert (await test.sync(), test.reasons) == (["status"], ["Warning SelectingAll"])
+    assert test.status == {"observedGeneration": 1}
+    test.deliver()
+    assert test.put(replica_set(1, owner=None)) == {}
 
 
 async def test_a_long_name_is_shortened_to_fit_the_hash(sim):

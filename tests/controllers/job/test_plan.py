@@ -8,7 +8,7 @@ from kubesim.controllers.job import indexes
 from kubesim.controllers.job.backoff import get_finished_time, get_remaining_time
 from kubesim.controllers.job.policies import match_pod_failure_policy, match_success_policy
 from kubesim.controllers.pod_ranking import DELETION_COST_ANNOTATION, get_job_pods_to_delete, get_pods_to_delete
-from tests.controllers.harness import NOW, ago, pod
+from tests.controllers.harness import NOW, ago, edit, pod
 from tests.decided import deciding
 
 SIDECAR = {"initContainers": [{"name": "sidecar", "restartPolicy": "Always"}, {"name": "init"}]}
@@ -171,9 +171,14 @@ async def test_a_job_deletes_any_of_two_equal_pods(sim):
 
 @pytest.mark.parametrize(
     "victim",
-    [restarted("z", 0, 1), pod("z", ready=None, status={"conditions": [{"type": "Ready", "status": "True"}]})],
-    ids=["sidecar restarts", "no ready time"],
+    [
+        restarted("z", 0, 1),
+        pod("z", ready=None, status={"conditions": [{"type": "Ready", "status": "True"}]}),
+        pod("z", age=5),
+    ],
+    ids=["sidecar restarts", "no ready time", "newer"],
 )
-def test_a_replica_set_also_ranks_by_sidecar_restarts_and_a_missing_ready_time(victim):
-    pods = [Stored(1, pod("a")), Stored(1, victim)]
-    assert get_pods_to_delete(pods, 1, (), NOW, owner="ReplicaSet web", desired=1)[0].pod.name == "z"
+def test_a_replica_set_ranks_by_restarts_and_times_before_the_uid(victim):
+    for uid in ("0", "z"):
+        pods = [Stored(1, pod("a")), Stored(1, edit(victim, uid=uid))]
+        assert get_pods_to_delete(pods, 1, (), NOW, owner="ReplicaSet web", desired=1)[0].pod.name == "z"

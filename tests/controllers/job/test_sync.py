@@ -240,6 +240,7 @@ async def test_the_conditions_report_the_outcome(sim, spec, pods, expected):
     await test.sync()
     assert conditions(test) == expected
     assert test.status.get("completionTime") == (ago(0) if "Complete/" in expected else None)
+    assert "Warning TooManySucceededPods" not in test.reasons
     assert ("Normal Completed" in test.reasons) == ("Complete/" in expected)
     assert (f"Warning {expected.split('/')[-1]}" in test.reasons) == ("Failed/" in expected)
 
@@ -414,6 +415,46 @@ async def test_completed_indexes_beyond_a_lowered_completions_are_dropped(sim, b
     assert (test.status.get("completedIndexes"), test.status.get("succeeded")) == (after, count)
 
 
+async def test_an_indexed_job_records_indexes_instead_of_uids_and_the_lowest_first(sim):
+    test = harness(sim, INDEXED | {"parallelism": 1}, succeeded("b", 1), succeeded("a", 0))
+    assert await test.sync() == ["create Pod web-2-", "status", "patch Pod a", "patch Pod b"]
+    assert test.bodies[0]["metadata"]["labels"] == {"app": "web", COMPLETION_INDEX: "2"}
+    assert (test.status["completedIndexes"], test.status["uncountedTerminatedPods"]) == ("0,1", {})
+    assert counts(test) == {"active": 1, "succeeded": 2}
+
+
+async def test_a_pod_is_tracked_again_only_after_its_finalizer_was_seen_to_be_gone(sim):
+    terminating = succeeded("a", deleted=True)
+    test = harness(sim, {"completions": 9, "parallelism": 0}, terminating)
+    await test.sync()
+    test.put(terminating)
+    assert await test.sync() == []
+    test.put(succeeded("a", is_tracked=False))
+    test.put(succeeded("a"))
+    assert "patch Pod a" in await test.sync()
+
+
+@pytest.mark.parametrize(
+    ("last", "description"),
+    [
+        (failed("b", seconds=1), "container c of Pod b exited with code 1"),
+        (running("b", deleted=True), "Pod b was deleted before it succeeded, which counts as a failure"),
+        (running("b", phase="Failed", age=1, status={"reason": "Evicted"}), "Pod b failed with the reason Evicted"),
+        (running("b", phase="Failed", age=1), "Pod b failed"),
+    ],
+)
+async def test_the_backoff_names_the_last_failure(sim, last, description):
+    earlier = failed("a")
+    test = harness(sim, {"activeDeadlineSeconds": 99}, earlier, last)
+    await test.sync()
+    deciding(sim, SUBJECT, "job.back-off", failures=2, last_failure=description)
+    deciding(sim, SUBJECT, "job.deadline.running", limit=99)
+    for deleted in (last, earlier):
+        test.remove(deleted)
+        await test.sync()
+        deciding(sim, SUBJECT, "job.back-off", last_failure="a Pod that no longer exists")
+
+
 async def test_suspending_clears_the_start_time_and_resuming_sets_it(sim):
     test = harness(sim, {"suspend": True, "status": STARTED})
     await test.sync()
@@ -471,6 +512,7 @@ DEADLINE = {"activeDeadlineSeconds": 100, "status": STARTED}
         (job(), job(metadata={"generation": 2}), {0}),
         (job(), job(**DEADLINE), {1, 40}),
         (job(**DEADLINE), job(**DEADLINE), {1}),
+        (job(**DEADLINE), job(status=STARTED), {1}),
         (job(), job(activeDeadlineSeconds=100), {1}),
         (job(), None, {0}),
     ],
@@ -504,6 +546,16 @@ async def test_a_pod_without_a_running_job_loses_the_finalizer(sim, before, afte
         await asyncio.sleep(0.1)
         await tasks.stop()
     assert test.writes == (["patch Pod a"] if is_released else [])
+
+
+async def test_a_pod_keeps_the_finalizer_if_its_job_is_only_missing_from_the_cache(sim):
+    test = harness(sim, {}, running("a", deleted=True, owner=make("Job", "new")))
+    test.store(job(name="new"))
+    async with Tasks("test") as tasks:
+        test.controller.background(tasks)
+        await asyncio.sleep(0.1)
+        await tasks.stop()
+    assert test.writes == []
 
 
 async def test_releasing_an_orphan_is_retried_after_one_and_then_two_seconds(sim):

@@ -332,9 +332,11 @@ async def test_the_retention_policy_sets_the_owner_of_a_claim(sim, replicas, whe
     ],
 )
 async def test_a_claim_with_another_owner_is_reported_or_awaited(sim, when_deleted, when_scaled, references, reasons):
-    test = claim_harness(sim, 1, when_deleted, when_scaled, references)
+    surplus = member(1)  # It is not deleted before the desired Pod is available.
+    test = claim_harness(sim, 1, when_deleted, when_scaled, references, surplus)
     await test.sync()
     assert test.reasons == reasons
+    assert test.names("delete") == []
 
 
 async def test_a_failed_update_of_a_claim_is_reported_and_protects_the_pod(sim):
