@@ -59,7 +59,8 @@ async def test_an_event_syncs_the_owners_that_it_affects(sim, before, after, syn
 async def test_a_pod_that_becomes_ready_syncs_its_owner_again_after_min_ready_seconds(sim, controller, delay):
     owner = workload(controller.resource.kind, minReadySeconds=10)
     test = Harness(sim, controller, owner, pod("a", owner, ready=None))
-    assert test.put(pod("a", owner, ready=None)) == {KEY: {0}}
+    unready = {"conditions": [{"type": "Ready", "status": "False"}]}
+    assert test.put(pod("a", owner, ready=None, status=unready)) == {KEY: {0}}
     assert test.put(pod("a", owner)) == {KEY: {0, delay}}
     assert test.put(pod("a", owner)) == {KEY: {0}}
     assert test.put(owner) == {KEY: {0}}
@@ -117,6 +118,7 @@ async def test_a_failed_request_is_reported_and_retried(sim, replicas, request_,
     assert (test.error is None) == (failure is None)
     test.deliver()
     await test.sync()
+    assert test.sent("status") == []  # The condition keeps its first message and time.
     assert len(test.sent(request_)) == (0 if error is TERMINATING else requests)
 
 

@@ -44,6 +44,7 @@ def active_names(test):
     [
         (cron_job(age=119), [], [], [], 480.1, "next-run"),
         (cron_job(), [], ["create"], [CREATED], 480.1, "next-run"),
+        (cron_job(age=599, schedule="5 * * * *"), [], [], [], 300.1, "next-run"),
         (cron_job(last=120), [], [], [], 480.1, "next-run"),
         (cron_job(age=1, last=720), [], ["create"], [CREATED], 480.1, "next-run"),
         (cron_job(last=120 + 600 * 100), [], ["create"], [CREATED], 480.1, "next-run"),

@@ -167,6 +167,7 @@ async def test_the_status_is_written_only_if_it_or_the_generation_has_changed(si
     test = harness(sim, daemon_set(**SLOW), "N")
     await test.sync()
     status = test.status
+    assert (status["numberMisscheduled"], "numberUnavailable" in status) == (0, False)
     assert (await test.sync(), type(test.error)) == ([], StaleCacheError)
     test.deliver()
     assert (await test.sync(), test.requeues) == ([], set())

@@ -2,9 +2,15 @@
 
 import pytest
 
-from kubesim.api.errors import ForbiddenError, NotFoundError
+from kubesim.api.errors import AlreadyExistsError, ForbiddenError, NotFoundError
 from kubesim.controllers.deployment.controller import DeploymentController
-from kubesim.controllers.deployment.revision import DESIRED_REPLICAS, MAX_REPLICAS, ROLLBACK_TO, equal_ignore_hash
+from kubesim.controllers.deployment.revision import (
+    DESIRED_REPLICAS,
+    MAX_REPLICAS,
+    ROLLBACK_TO,
+    compute_hash,
+    equal_ignore_hash,
+)
 from tests.controllers.harness import KEY, LABELS, Harness, ago, edit, make, pod, template, workload
 from tests.decided import deciding
 
@@ -237,6 +243,30 @@ async def test_a_long_name_is_shortened_to_fit_the_hash(sim):
     assert created["metadata"]["name"].endswith("w-" + created["metadata"]["labels"]["pod-template-hash"])
 
 
+async def test_a_new_replica_set_selects_only_its_own_revision(sim):
+    test = harness(sim, deployment(progressDeadlineSeconds=None, **RECREATE))
+    await test.sync()
+    spec = test.sent("create")[0]["spec"]
+    labels = {**LABELS, "pod-template-hash": compute_hash(template("v9"), None)}
+    assert (spec["replicas"], spec["selector"], spec["template"]["metadata"]) == (
+        4,
+        {"matchLabels": labels},
+        {"labels": labels},
+    )
+    assert "Progressing" not in str(test.sent("status"))
+
+
+@pytest.mark.parametrize(
+    ("existing", "collisions"), [(replica_set(9), None), (replica_set(8), 1), (replica_set(9, owner=None), 1)]
+)
+async def test_only_a_foreign_replica_set_of_the_same_name_is_a_collision(sim, existing, collisions):
+    test = harness(sim, deployment())
+    test.store(edit(existing, name=f"web-{compute_hash(template('v9'), None)}"))
+    test.errors["create"] = AlreadyExistsError("exists")
+    await test.sync()
+    assert (test.status.get("collisionCount"), test.error is None) == (collisions, collisions is None)
+
+
 async def test_a_failed_creation_is_reported_and_retried_unless_the_namespace_is_terminating(sim):
     test = harness(sim, deployment())
     test.errors = {"create": ForbiddenError("no"), "status": ForbiddenError("no status")}
@@ -298,6 +328,7 @@ POD = pod("a", replica_set(1))
     [
         ([], replica_set(1), True),
         ([], ORPHAN, True),
+        ([], replica_set(1, owner=make("Job")), False),
         ([], edit(ORPHAN, labels={}), False),
         ([], replica_set(1, owner=None, deleted=True), False),
         ([replica_set(1)], replica_set(1), True),

@@ -455,6 +455,20 @@ async def test_the_backoff_names_the_last_failure(sim, last, description):
         deciding(sim, SUBJECT, "job.back-off", last_failure="a Pod that no longer exists")
 
 
+@pytest.mark.parametrize("finalizers", [["a/b"], ["a/b", FINALIZER]])
+async def test_a_pod_has_the_templates_finalizers_and_the_tracking_finalizer_once(sim, finalizers):
+    test = harness(sim, {"template": with_fields(template(), {"finalizers": finalizers}, "metadata")})
+    await test.sync()
+    assert test.bodies[0]["metadata"]["finalizers"] == ["a/b", FINALIZER]
+
+
+async def test_the_failed_indexes_are_written_only_if_they_have_changed(sim):
+    test = harness(sim, PER_INDEX | {"parallelism": 0}, failed("a", 0, failures=1))
+    await test.sync()
+    test.deliver()
+    assert await test.sync() == []
+
+
 async def test_suspending_clears_the_start_time_and_resuming_sets_it(sim):
     test = harness(sim, {"suspend": True, "status": STARTED})
     await test.sync()
@@ -465,7 +479,7 @@ async def test_suspending_clears_the_start_time_and_resuming_sets_it(sim):
     test.put(job(status=status | STARTED, parallelism=0))
     await test.sync()
     assert (test.status["startTime"], test.events) == (ago(0), ["Normal Resumed: Job resumed"])
-    assert [(each["type"], each["status"]) for each in test.status["conditions"]] == [("Suspended", "False")]
+    assert (conditions(test), test.status["conditions"][0]["status"]) == ("Suspended/JobResumed", "False")
 
 
 async def test_a_job_that_is_being_deleted_releases_its_running_pods(sim):
