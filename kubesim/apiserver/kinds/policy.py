@@ -9,8 +9,7 @@ from typing import Any, ClassVar
 
 from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
-from kubesim.api.validation.field import NOT_NEGATIVE, Problems, Struct, invalid, not_supported
-from kubesim.api.validation.metadata import path_segment
+from kubesim.api.validation.field import NOT_NEGATIVE, Struct, invalid, not_supported
 from kubesim.apiserver.defaulting import add_missing_fields, map_field_or_empty
 from kubesim.apiserver.kinds.apps.workload import NOT_PERCENT, PERCENT
 from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Moment, Printer, spec_of, status_of
@@ -34,10 +33,6 @@ class DisruptionBudgetStrategy(Strategy):
 
     allow_unconditional_update: ClassVar[bool] = False
     validates_metadata: ClassVar[bool] = False
-
-    def validate_name(self, name: str) -> Problems:
-        """The name only has to be usable in a URL."""
-        return path_segment(name)
 
     def validate(self, obj: Object) -> list[FieldError]:
         """Validates minAvailable and maxUnavailable."""

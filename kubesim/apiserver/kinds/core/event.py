@@ -11,8 +11,8 @@ from typing import Any, ClassVar
 from kubesim.api.durations import since
 from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
-from kubesim.api.validation.field import Problems, each, invalid, required
-from kubesim.api.validation.metadata import path_segment, qualified_name
+from kubesim.api.validation.field import each, invalid, required
+from kubesim.api.validation.metadata import qualified_name
 from kubesim.apiserver.defaulting import add_missing_fields
 from kubesim.apiserver.kinds.columns import NAME, UNKNOWN, Column, Moment, Printer, wide
 from kubesim.apiserver.kinds.kind import Kind
@@ -39,11 +39,8 @@ class EventStrategy(Strategy):
     """The strategy for Events."""
 
     allow_create_on_update: ClassVar[bool] = True
+    validates_metadata: ClassVar[bool] = False
     lifetime_seconds: ClassVar[int | None] = 3600
-
-    def validate_name(self, name: str) -> Problems:
-        """The name only has to be usable in a URL, because it is derived from the name of any object."""
-        return path_segment(name)
 
     def validate(self, obj: Object) -> list[FieldError]:
         """An Event must be in the namespace of its object. One with an `eventTime` must also name its reporter."""
