@@ -189,7 +189,12 @@ async def test_a_class_that_waits_for_a_consumer_is_bound_once_there_is_one(clus
 @pytest.mark.cluster(nodes=1)
 async def test_an_attributes_class_stays_while_a_claim_names_it(cluster: SimCluster) -> None:
     """Teaches: a finalizer keeps the class; the protection controller takes it away after the last user."""
-    kind = {"apiVersion": "storage.k8s.io/v1", "kind": "VolumeAttributesClass", "driverName": "x.io"}
+    kind = {
+        "apiVersion": "storage.k8s.io/v1",
+        "kind": "VolumeAttributesClass",
+        "driverName": "x.io",
+        "parameters": {"iops": "1"},
+    }
     for name in ("used", "free"):
         await cluster.apply({**kind, "metadata": {"name": name}})
     await cluster.apply(claim("data", "1Gi", storageClassName="", volumeAttributesClassName="used"))
