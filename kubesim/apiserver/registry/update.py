@@ -214,7 +214,7 @@ def request_object(registry: Registry, context: RequestContext) -> Object:
     """Returns the body of a PUT, after checking that its name and namespace match the URL."""
     request = context.request
     body: Object = request.body
-    metadata: Any = body.get("metadata") if isinstance(body, dict) else None
+    metadata: Any = body.get("metadata") if isinstance(request.body, dict) else None
     name = metadata.get("name") if isinstance(metadata, dict) else None
     if name != request.name or metadata.get("namespace", request.namespace) != request.namespace:
         decoded = dict(registry.decoder.decode(body, context).get("metadata") or {})  # Its errors take precedence.
