@@ -6,8 +6,8 @@ set -euo pipefail
 
 root=$(cd "$(dirname "$0")/.." && pwd)
 bin=$root/.venv/bin
-version=${WINDOWS_PYTHON:-3.11}
-home=$root/.venv/windows-$version
+version=3.11  # Later versions call CopyFile2, which Wine 8 lacks.
+home=$root/.venv/windows
 export WINEPREFIX=$home/prefix WINEDEBUG=-all WINEDLLOVERRIDES="mscoree,mshtml="
 
 install() {
