@@ -12,7 +12,7 @@ import click
 from click.core import ParameterSource
 
 from kubesim.cli.compare_lessons import compare_lessons
-from kubesim.cli.compare_runs import PARALLEL, RUNS_MAX, RealRuns, compared, recorded
+from kubesim.cli.compare_runs import PARALLEL, RUNS_MAX, RealRuns, compared, recorded, without_paths
 from kubesim.cli.completion_items import scenario_names
 from kubesim.cli.main import FAILED
 from kubesim.cli.output import output_option
@@ -204,6 +204,8 @@ def compare(
     else:
         with recorded(request) as (real, simulated):
             result = compared((str(real),), (str(simulated),), rules)
+        if request.keep is None:
+            result = without_paths(result)
     return show(result, everything=everything, report=report, output=output)
 
 

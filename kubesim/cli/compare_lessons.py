@@ -107,7 +107,8 @@ def replay_lessons(request: RealRuns, lessons: dict[str, Loaded], directory: Pat
 
 def show_results(results: Sequence[LessonResult], *, report: Path | None, output: str) -> None:
     """Outputs the results in all requested formats."""
-    cluster = next((result.report.a[0].description for result in results if result.report), "a real cluster")
+    clusters = dict.fromkeys(result.report.a[0].description for result in results if result.report is not None)
+    cluster = ", and ".join(clusters) or "a real cluster"
     if report is not None:
         from kubesim.history.web.compared_lessons import lessons_page
 

@@ -183,6 +183,14 @@ def compared(left: tuple[str, ...], right: tuple[str, ...], rules: Rules) -> Rep
         raise click.ClickException(str(error)) from None
 
 
+def without_paths(report: Report) -> Report:
+    """Labels the runs as real and simulated, instead of with the paths of temporary files."""
+    from msgspec.structs import replace
+
+    real = tuple(replace(run, label=REAL) for run in report.a)
+    return replace(report, a=real, b=tuple(replace(run, label=SIMULATED) for run in report.b))
+
+
 def read_all(places: tuple[str, ...]) -> list[RecordedRun]:
     """Reads the recordings at these paths, without duplicates."""
     from kubesim.history.compare.recorded_run import RecordingError, read_run, recordings_in

@@ -47,12 +47,12 @@ def print_differences(report: Report) -> None:
 
 
 def print_reasons(title: str, items: Sequence[Item]) -> None:
-    """Prints the known reason of the items, each reason once, with a count and an example."""
+    """Prints the known reason of the items, each reason once, with a count and the largest example."""
     console = Terminal(file=sys.stdout, highlight=False, soft_wrap=True)
     if items:
         console.print(Text(f"\n{title}", style="bold"))
     for why, group in by_reason(items).items():
-        finding = group[0].finding
+        finding = max((item.finding for item in group), key=lambda each: abs(each.seconds))
         subject = "" if finding.what == finding.expected else f" {finding.what}"
         console.print(Text(f"{len(group):>5}  {why}"))
         for line in (f"for example {finding.object}{subject}", f"A {finding.expected}", f"B {finding.found}"):

@@ -99,13 +99,22 @@ OF_RESTARTS = (
 SIDES = (("A", "missing"), ("B", "extra"))
 
 
-def of_a_busy_machine(side: str, only_there: str) -> tuple[KnownDifference, ...]:
+def of_a_real_cluster(side: str, only_there: str) -> tuple[KnownDifference, ...]:
     """The notes that apply if `side` runs real containers. `only_there` is the verdict on what only that side has."""
     real = f"containers in {side}"
     return (
         KnownDifference(
             "a busy kubelet first reported a Pod's status after its containers had started", REAL,
             only_if=f"late status in {side}", object="^Pod/", words=FIRST_READINESS, aspects=("change",), is_note=True,
+        ),
+        KnownDifference(
+            "the order of changes to different Pods and workloads depends on how fast containers start and stop", REAL,
+            only_if=real, object="^(Pod|Deployment)/", words=f"{OF_CONTAINERS}.* before it$", aspects=("order",),
+            is_note=True,
+        ),
+        KnownDifference(
+            "a real scheduler also considers preempting the Pods of other namespaces, which changes its message", REAL,
+            only_if=real, words="preemption: .*No preemption victims", verdicts=("different",), is_note=True,
         ),
         KnownDifference(
             "a busy kubelet timed out waiting for its cache, and retried", REAL, only_if=real,
@@ -143,7 +152,15 @@ KNOWN: tuple[KnownDifference, ...] = (
         )
         for side, verdict in (("A", "earlier"), ("B", "later"))
     ),
-    *(known for side, verdict in SIDES for known in of_a_busy_machine(side, verdict)),
+    *(known for side, verdict in SIDES for known in of_a_real_cluster(side, verdict)),
+    *(
+        KnownDifference(
+            "a replay can only stop the scheduler gracefully, so it releases its Lease; after the simulated crash, the "
+            "new scheduler waits 15 s for the Lease to expire", REAL, only_if=f"scheduler stopped in {side}",
+            object="^(Pod|Deployment)/", aspects=("time",), verdicts=(verdict,),
+        )
+        for side, verdict in (("A", "later"), ("B", "earlier"))
+    ),
     KnownDifference("one cluster has more nodes", REAL, object="^Pod/", aspects=("placement",), only_if="sizes"),
     *(
         KnownDifference(

@@ -86,6 +86,11 @@ class RecordedRun(msgspec.Struct, frozen=True):
         return any("Back-off restarting" in str(entry.change.get("message")) for entry in self.outcome.entries)
 
     @property
+    def has_stopped_scheduler(self) -> bool:
+        """Whether a replay stopped the scheduler where its scenario crashes it."""
+        return bool(self.replay) and any(field(step, "fault.crash") == "scheduler" for _, step in self.steps)
+
+    @property
     def has_late_status(self) -> bool:
         """Whether a real kubelet reported a Pod as Ready without first reporting that it was not."""
         first = ({key: entry.change.get(key) for key in ("condition", "from", "to")} for entry in self.outcome.entries)
@@ -147,6 +152,8 @@ def delay_of(lines: Sequence[Object]) -> float:
     created: dict[str, float] = {}
     delays = []
     for line in lines if lines[0]["meta"].get("seed") == NO_SEED else ():
+        if "fault" in line.get("step", ()):
+            break  # From here on, a Pod may wait for a stopped scheduler.
         if line.get("kind") != "Pod" or line.get("initial"):
             continue
         began = created.pop(line["name"], None)

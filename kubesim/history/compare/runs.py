@@ -24,6 +24,7 @@ from kubesim.history.compare.recorded_run import RecordedRun, RecordingError
 from kubesim.history.recording import Outcome
 
 DELAYS_TOLERATED = 20  # This matches the default tolerance of 2 s for an API server with a latency of 0.1 s.
+WIDENED_SECONDS_MAX = 10.0  # The shortest back-off must still show as a difference.
 SIMULTANEOUS_SECONDS = 0.5  # A replay watches each kind separately, so it can see an effect before its cause.
 VERDICTS = ("later", "earlier", "different", "missing", "extra")
 Times = tuple[float, ...]
@@ -82,7 +83,7 @@ def compare_runs(a: Sequence[RecordedRun], b: Sequence[RecordedRun], rules: Rule
     """Compares every run of A with every run of B."""
     name = one_scenario([*a, *b])
     given = circumstances(a[0], b[0])
-    widened = round(DELAYS_TOLERATED * max(run.delay for run in (*a, *b)), 1)
+    widened = min(round(DELAYS_TOLERATED * max(run.delay for run in (*a, *b)), 1), WIDENED_SECONDS_MAX)
     widened = widened if rules.follows_delay and widened > rules.tolerance.seconds else 0.0
     if widened:
         rules = msgspec.structs.replace(rules, tolerance=Tolerance(widened, rules.tolerance.share))
@@ -132,6 +133,8 @@ def circumstances(a: RecordedRun, b: RecordedRun) -> list[str]:
         "restart in B": b.has_real_containers and not a.has_hollow_nodes and b.kubelet_starts > a.kubelet_starts,
         "late status in A": a.has_late_status,
         "late status in B": b.has_late_status,
+        "scheduler stopped in A": a.has_stopped_scheduler,
+        "scheduler stopped in B": b.has_stopped_scheduler,
         "crash loop": any(run.has_real_containers and run.has_crash_loop for run in (a, b)),
         "releases": len(releases) > 1,
         "sizes": len(a.nodes) != len(b.nodes),

@@ -17,7 +17,7 @@ from kubesim.history.narration.words import number
 from kubesim.history.picture import total_requests
 from kubesim.interop.realcluster.drivers import Driver, Operation, operations
 from kubesim.interop.realcluster.drivers.choosing import CONTAINERS
-from kubesim.interop.realcluster.drivers.driver import CONTROL_PLANE
+from kubesim.interop.realcluster.drivers.driver import COMPONENTS, CONTROL_PLANE
 from kubesim.interop.realcluster.drivers.minikube import MINIKUBE
 from kubesim.interop.realcluster.fitting import CpuFit, RealNode, fit_cpu, is_control_plane, node_map
 from kubesim.interop.realcluster.renaming import DEFAULT
@@ -134,6 +134,8 @@ def adaptations_of(loaded: Loaded, cpu: CpuFit) -> list[str]:
         words = " ".join(stand_in.command).strip().replace("\n", "; ")
         command = f" with the command `{words}`" if words else ""
         found.append(f"{stand_in.image}{command} stands in for {image}")
+    crashed = {step.fault.crash for step in loaded.scenario.spec.steps if step.fault is not None}
+    found += [f"the {name} is stopped gracefully instead of crashing" for name in COMPONENTS if name in crashed]
     if cpu.percent < 100:
         found.append(f"CPU requests are scaled to {cpu.percent}%, because the nodes have less free CPU than it expects")
     if cpu.reserved_milli_cpu:

@@ -393,7 +393,8 @@ class StagedRun:
         nodes = len(self.stage.observer.latest.get("Node", ()))
         self._records_heartbeats = nodes <= HEARTBEAT_NODES_MAX and spec.until <= HEARTBEAT_RUN_SECONDS_MAX
         for known in self.stage.observer.initial():
-            self._writer.change(known)
+            # A replay's clock has already run while the cluster was prepared, possibly for longer than the run lasts.
+            self._writer.change(msgspec.structs.replace(known, time_ns=0) if self.seed == NO_SEED else known)
         sim = self.stage.sim
         self._recording.callback(self._writer.follow_decisions(sim.clock.now_ns(), self._origin_ns))
         self._recording.callback(sim.trace.subscribe(self._noted))

@@ -11,7 +11,7 @@ from kubesim.api.stored import Object
 from kubesim.cli.recording_file import record_scenario
 from kubesim.history.compare.findings import Finding, known_for
 from kubesim.history.compare.pair import Rules
-from kubesim.history.compare.recorded_run import read_run, run_of
+from kubesim.history.compare.recorded_run import delay_of, read_run, run_of
 from kubesim.history.compare.runs import Report, compare_runs
 from kubesim.history.recording import Names
 from kubesim.interop.realcluster.renaming import Renaming
@@ -95,6 +95,16 @@ def test_the_tolerance_follows_a_slow_apiserver_unless_it_is_given() -> None:
     wide, given = (beside_ours("minikube-scale-up-and-down", Rules(follows_delay=each)) for each in (True, False))
     assert (wide.widened, given.widened) == (5.3, 0)
     assert wide.count("earlier") < given.count("earlier")
+
+
+def test_a_pod_that_waits_for_a_stopped_scheduler_does_not_widen_the_tolerance() -> None:
+    def pod(time: float, verb: str, name: str, node: str) -> Object:
+        obj = {"metadata": {"name": name}, "spec": {"nodeName": node}}
+        return {"t": time, "verb": verb, "kind": "Pod", "namespace": "default", "name": name, "object": obj}
+
+    before = [{"t": 0, "meta": {"seed": -1}}, pod(1, "ADDED", "a", ""), pod(1.25, "MODIFIED", "a", "n")]
+    fault = {"t": 2, "step": {"fault": {"crash": "scheduler"}}, "n": 0}
+    assert delay_of([*before, fault, pod(3, "ADDED", "b", ""), pod(90, "MODIFIED", "b", "n")]) == 0.25
 
 
 def recording(*created: float, steps: int = 2) -> list[Object]:
