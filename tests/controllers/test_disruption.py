@@ -91,6 +91,8 @@ def test_a_status_is_written_only_if_it_differs():
 
     first = next_status({}, now=START)
     assert next_status(first) is None
+    pdb = Stored(1, {"metadata": {"name": "web"}})
+    assert status.new_status(pdb, ExpectedPodCount(3, 1), 2, {"a": START}, LATER)["disruptedPods"] == {"a": START}
     assert next_status(first, generation=2)["observedGeneration"] == 2
     assert next_status(first, healthy=2)["conditions"][0]["lastTransitionTime"] == START
     assert next_status(first | {"conditions": [first["conditions"][0] | {"reason": "SyncFailed"}]}) == first

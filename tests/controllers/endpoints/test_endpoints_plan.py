@@ -46,6 +46,7 @@ def pod(ips=("10.0.0.1", "fd00::1"), ready="True", phase="Running", port="web", 
         ({"publishNotReadyAddresses": True}, pod(ready="False", deletionTimestamp="now"), {"addresses": "10.0.0.1"}),
         ({"ports": []}, pod(), {}),
         ({"ports": [], "clusterIP": "None"}, pod(), {"addresses": "10.0.0.1"}),
+        ({"ports": [PORTS[0] | {"protocol": "UDP"}]}, pod(), {}),
         ({"clusterIP": "None"}, pod(port="other"), {}),
     ],
 )

@@ -6,7 +6,7 @@ import pytest
 from kubesim.api.resources import ENDPOINT_SLICES, NODES, SERVICES
 from kubesim.api.services import ZONE
 from kubesim.api.views import Node
-from kubesim.controllers.endpoints import EndpointSliceController, topology_hints
+from kubesim.controllers.endpoints import EndpointSliceController, pod_endpoint, topology_hints
 from tests.controllers.requests import create, patch, patch_status
 
 EVEN = {"a": 0.5, "b": 0.5}
@@ -55,6 +55,7 @@ def test_a_zone_with_too_few_endpoints_borrows_some(zones, ratios, hints):
         (["a", "b"], {}, "Insufficient Node information"),
         (["a"], EVEN, r"Insufficient number of endpoints \(1 endpoints, 2 zones\)"),
         (["a", "b", "a"], EVEN, r"without exceeding overload threshold \(3 endpoints, 2 zones\)"),
+        (["a", "b"], {"a": 0.65, "b": 0.35}, "without exceeding overload threshold"),
         (["a", ""], EVEN, "One or more endpoints do not have a zone specified"),
     ],
 )
@@ -62,6 +63,11 @@ def test_safeguards_prevent_hints(zones, ratios, message):
     with pytest.raises(topology_hints.NoHintsError, match=message):
         topology_hints.allocate_hints(zones, ratios)
     assert topology_hints.is_overloaded(zones, ratios)
+
+
+def test_traffic_distribution_hints_only_at_what_is_known():
+    assert pod_endpoint.topology_hints("PreferSameZone", "n", "a") == {"forZones": [{"name": "a"}]}
+    assert pod_endpoint.topology_hints("PreferSameNode", "n", "") == {"forNodes": [{"name": "n"}]}
 
 
 async def test_the_annotation_overrides_traffic_distribution_and_follows_the_nodes(sim, plane):

@@ -58,6 +58,16 @@ def test_a_virtual_owner_is_verified_under_each_of_its_identities():
     assert graph.nodes["o"].identity.namespace == "zoo"
 
 
+def test_a_finalizer_that_is_added_during_a_deletion_starts_the_orphaning():
+    graph = OwnerGraph()
+    deleting = config_map("owner", "o", metadata={"deletionTimestamp": "now"})
+    graph.add_object(deleting)
+    graph.add_object(config_map("d", "d"))
+    assert list(graph.remove_object("d").to_delete) == []
+    orphaning = config_map("owner", "o", metadata={"deletionTimestamp": "now", "finalizers": ["orphan"]})
+    assert list(graph.update_object(deleting, orphaning).to_orphan) == ["o"]
+
+
 def test_a_virtual_owner_without_other_identities_is_removed():
     graph = OwnerGraph()
     graph.add_object(config_map("good", "g"))

@@ -113,3 +113,11 @@ def test_the_transition_time_of_a_condition_changes_only_with_its_status():
     for now, type_, status in (("1", "A", "True"), ("2", "B", "True"), ("3", "A", "True"), ("4", "B", "False")):
         conditions = set_condition_in_list(conditions, type_, ConditionValue(status, now, ""), now)
     assert [(each["reason"], each["lastTransitionTime"]) for each in conditions] == [("3", "1"), ("4", "4")]
+
+
+def test_the_longer_stabilization_window_decides_how_long_recommendations_are_kept():
+    policies = [policy("Pods", 99)]
+    behavior = {"scaleUp": {"stabilizationWindowSeconds": 0, "policies": policies}, "scaleDown": {"policies": policies}}
+    limits = msgspec.convert({"maxReplicas": 20, "behavior": behavior}, HorizontalPodAutoscalerSpec)
+    history = ScalingHistory(10, 0)
+    assert [history.normalize_desired_replicas(limits, 10, 2, now).replicas for now in (1, 299, 300)] == [10, 10, 2]

@@ -316,6 +316,7 @@ def test_the_cpu_usage_of_a_starting_pod_is_not_trusted(ready, changed, measured
         ([40], 1, 0, 2, 50, 2),  # The estimate would reverse the direction.
         ([60], 3, 0, 4, 50, 4),
         ([60], 0, 3, 4, 50, 4),
+        ([60, 60, 60, 60, 60], 0, 1, 5, 50, 5),
         ([106], 0, 1, 2, 50, 2),  # The estimate is within the tolerance.
         ([10, 10], 0, 2, 4, 50, 1),  # Unready Pods do not count in a scale-down.
         ([10, 10, 10], 1, 0, 2, 50, 2),  # During a rollout there are more Pods than replicas.

@@ -25,6 +25,13 @@ def no_execute(node):
     return [each["key"].rpartition("/")[2] for each in node["spec"].get("taints", ()) if each["effect"] == "NoExecute"]
 
 
+@pytest.mark.parametrize(("label", "key"), [(ZONE, ":\x00:x"), ("topology.kubernetes.io/region", "x:\x00:")])
+def test_a_node_moves_to_the_zone_of_its_current_labels(label, key):
+    health = NodeHealth(Stored(1, {"metadata": {"name": "a"}}), 0)
+    health.observe_node(Stored(2, {"metadata": {"name": "a", "labels": {label: "x"}}}), 1)
+    assert (health.zone, health.ready) == (key, "Unknown")
+
+
 def test_the_deprecated_zone_labels_take_precedence():
     labels = {ZONE: "new", "failure-domain.beta.kubernetes.io/zone": "old", "topology.kubernetes.io/region": "eu"}
     assert get_zone_key(Stored(1, {"metadata": {"name": "a", "labels": labels}}).view(Node)) == "eu:\x00:old"
@@ -95,7 +102,7 @@ async def test_neither_the_controllers_own_write_nor_an_unchanged_lease_is_a_hea
 async def test_taints_are_swapped_at_once_and_removed_when_the_last_counted_node_fails(sim, plane):
     async with plane(sim, CONTROLLERS) as cluster:
         await cluster.at(1)
-        await cluster.node("a", ready="False", beating=False, **{OS: "linux"})
+        await cluster.node("a", ready="False", beating=False)
         await cluster.node("b")
         await cluster.node("excluded", **{EXCLUDED_LABEL: ""})
         await cluster.at(61)
@@ -108,7 +115,8 @@ async def test_taints_are_swapped_at_once_and_removed_when_the_last_counted_node
             (65, []),
         ]
         assert cluster.story("b", no_execute) == [(1, [])]
-        assert (await cluster.get(NODES, "a"))["metadata"]["labels"][f"beta.{OS}"] == "linux"
+        await patch(cluster, NODES, "excluded", {"metadata": {"labels": {OS: "linux"}}})
+        assert (await cluster.get(NODES, "excluded"))["metadata"]["labels"][f"beta.{OS}"] == "linux"
 
 
 async def test_failed_writes_are_repeated(sim, plane):

@@ -22,7 +22,10 @@ def volume(*modes):
 
 
 def node(ready="True", in_use=UNIQUE, taint="other"):
-    status = {"volumesInUse": [in_use], "conditions": [{"type": "Ready", "status": ready}]}
+    status = {
+        "volumesInUse": [in_use],
+        "conditions": [{"type": "Other", "status": "True"}, {"type": "Ready", "status": ready}],
+    }
     return Stored(1, {"metadata": {"name": "a"}, "spec": {"taints": [{"key": "x"}, {"key": taint}]}, "status": status})
 
 

@@ -1,0 +1,113 @@
+"""When the probe manager runs each probe and what it records, with a fake container runtime."""
+
+import asyncio
+from random import Random
+from types import SimpleNamespace
+
+import msgspec
+import pytest
+
+from kubesim.api.views import PodSpec
+from kubesim.kubelet import probe_rules as rules
+from kubesim.kubelet.pod_state import Stage
+from kubesim.kubelet.probes import ProbeManager
+from kubesim.runtime.cri import ContainerState
+
+EXEC = {"exec": {"command": ["check"]}, "periodSeconds": 10}
+
+
+class Probed:
+    """One container of a Pod that was admitted at 0 s. It is also its own runtime."""
+
+    is_hollow = True
+    always_ready = False
+    socket = "cri.sock"
+
+    def __init__(self, sim, *, is_up=True, failing=(), status=None, started_ns=None, **probes):
+        self.sim = sim
+        self.is_up = is_up
+        self.failing = failing
+        self.runs = []
+        self.rules = []
+        self.changes = []
+        container = {"name": "c"} | {f"{kind}Probe": EXEC | probe for kind, probe in probes.items()}
+        self.pod = SimpleNamespace(
+            spec=msgspec.convert({"containers": [container]}, PodSpec), uid="u", stored=SimpleNamespace(key="web"),
+            status={"containerStatuses": [{"name": "c", **(status or {})}]}, admitted_ns=0, stage=Stage.SYNC,
+            started={}, ready={}, kills={}, failed_probes={}, kill_cause=lambda _: "",
+        )  # fmt: skip
+        events = SimpleNamespace(warning=lambda *_: None)
+        decisions = SimpleNamespace(record=lambda _, decision: self.rules.append(decision.rule))
+        self.manager = ProbeManager(
+            sim, self, events, decisions, Random(0),
+            on_readiness=lambda _: self.changes.append("readiness"),
+            on_sync_needed=lambda _: self.changes.append("sync"),
+        )  # fmt: skip
+        started_ns = sim.clock.now_ns() if started_ns is None else started_ns
+        self.manager.container_started(
+            self.pod, SimpleNamespace(name="c", id="1", started_ns=started_ns, state=ContainerState.RUNNING, spec=None)
+        )
+
+    def probe(self, _container, kind):
+        self.runs.append((kind, self.sim.clock.now()))
+        return self.sim.clock.now() in self.failing, 0, True
+
+    def postpone_probe(self, *_):
+        return False
+
+    def pod_status(self, _uid):
+        return SimpleNamespace(sandbox=lambda: None)
+
+    async def run_until(self, second):
+        await asyncio.sleep(second - self.sim.clock.now())
+        self.manager.stop()
+
+
+async def test_only_readiness_is_probed_as_soon_as_the_container_has_started(sim):
+    await asyncio.sleep(1)
+    probed = Probed(sim, startup={"periodSeconds": 4}, readiness={}, liveness={})
+    await probed.run_until(15)
+    assert probed.runs == [("readiness", 1), ("startup", 4), ("readiness", 4), ("liveness", 10), ("readiness", 14)]
+    assert probed.changes == ["readiness", "sync", "readiness"]
+    assert probed.rules == [rules.STARTUP_PENDING, rules.PROBE_PASSED]
+
+
+async def test_a_success_resets_the_failures_of_a_liveness_probe(sim):
+    probed = Probed(sim, failing=(10, 20, 50, 60), liveness={})
+    await probed.run_until(65)
+    failed = [rules.LIVENESS_FAILED] * 2
+    assert probed.rules == [*failed, rules.LIVENESS_RECOVERED, *failed]
+    assert probed.changes == []
+
+
+@pytest.mark.parametrize(("kind", "recorded"), [("readiness", [rules.INITIAL_DELAY]), ("liveness", [])])
+async def test_no_probe_counts_during_the_initial_delay(sim, kind, recorded):
+    probed = Probed(sim, **{kind: {"initialDelaySeconds": 5}})
+    await probed.run_until(9)
+    assert (probed.rules, probed.changes) == (recorded, [])
+
+
+@pytest.mark.parametrize(
+    ("kind", "is_ready", "recorded"),
+    [
+        ("liveness", True, [rules.LIVENESS_ERRORED]),
+        ("startup", True, [rules.STARTUP_PENDING, rules.CANNOT_PROBE, rules.CANNOT_PROBE]),
+        ("readiness", False, [rules.CANNOT_PROBE, rules.CANNOT_PROBE]),
+        ("readiness", True, []),
+    ],
+)
+async def test_a_probe_that_cannot_run_changes_nothing(sim, kind, is_ready, recorded):
+    probed = Probed(sim, is_up=False, failing=(0,), **{kind: {"failureThreshold": 1}})
+    probed.pod.ready["c"] = is_ready
+    await probed.run_until(15)
+    assert (probed.rules, probed.changes) == (recorded, [])
+
+
+@pytest.mark.parametrize(
+    ("started_ns", "was_ready", "is_ready"), [(0, True, True), (0, False, False), (None, True, False)]
+)
+async def test_only_a_container_from_before_a_kubelet_restart_keeps_its_readiness(sim, started_ns, was_ready, is_ready):
+    await asyncio.sleep(1)
+    probed = Probed(sim, failing=(1,), status={"ready": was_ready}, started_ns=started_ns, readiness={})
+    assert probed.pod.ready["c"] == is_ready
+    await probed.run_until(1)
