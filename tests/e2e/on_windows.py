@@ -193,7 +193,7 @@ def test_a_course_replaces_its_cluster_in_the_same_process(home: Path) -> None:
     (profile,) = (Profile(home, path.parent.name) for path in home.glob("*/exercise.json"))
     pid = profile.pid()
     kubesim("exercise", "check", code=1)
-    kubesim("course", "start", "cka", "3")
+    kubesim("course", "start", "cka", "2", "--replace")
     assert profile.pid() == pid
     assert "service_ends signal=SIGHUP" in profile.log_file.read_text(encoding="utf-8")
     kubesim("delete", "-p", profile.name)
