@@ -57,37 +57,43 @@ class ToleranceType(click.ParamType["Tolerance"]):
         return Tolerance(**amounts)
 
 
+def request_of(given: dict[str, Any], scenario: str | None, *, selftest: bool, all_lessons: bool) -> RealRuns | None:
+    """Checks that the options for new runs fit together. Returns None if there are none."""
+    has_lessons = all_lessons or bool(given["lessons"])
+    has_runs = bool(scenario) or selftest or has_lessons or bool(given["random"])
+    if not has_runs and any(given[name] for name in NEEDS_SCENARIO):
+        raise click.UsageError(
+            "--context, --kubeconfig, --keep and --recorded require --scenario FILE_OR_NAME, --all-lessons or "
+            "--random N"
+        )
+    if given["seed"] is not None and not given["random"]:
+        raise click.UsageError("--seed requires --random N")
+    if given["random"] and (scenario or selftest or has_lessons or given["recorded"]):
+        raise click.UsageError(
+            "--random generates its scenarios; omit --scenario, --selftest, --recorded and the lessons"
+        )
+    if selftest and (scenario or given["keep"] or has_lessons or given["recorded"]):
+        raise click.UsageError(
+            "--selftest uses its own scenarios and output file; omit --scenario, --keep, --recorded and the lessons"
+        )
+    if scenario and has_lessons:
+        raise click.UsageError("specify either --scenario or --all-lessons or --lessons")
+    if given["recorded"] and (given["context"] or given["kubeconfig"] or given["runs"] > 1):
+        raise click.UsageError("--recorded uses no cluster; omit --context, --kubeconfig and --runs")
+    if given["slack_seconds"] is None:
+        given["slack_seconds"] = 0.0 if scenario else LESSON_SLACK_SECONDS
+    return RealRuns(scenario=scenario or "", **given) if has_runs else None
+
+
 def recording_options(command: Command) -> Command:
     """Adds the options for new runs as the parameters `request` and `is_selftest`. `request` is None without them."""
 
     @functools.wraps(command)
     def wrapper(*args: Any, scenario: str | None, selftest: bool, all_lessons: bool, **options: Any) -> Any:
         given = {name: options.pop(name) for name in RealRuns._fields if name != "scenario"}
-        has_lessons = all_lessons or bool(given["lessons"])
-        has_runs = bool(scenario) or selftest or has_lessons or bool(given["random"])
-        if not has_runs and any(given[name] for name in NEEDS_SCENARIO):
-            raise click.UsageError(
-                "--context, --kubeconfig, --keep and --recorded require --scenario FILE_OR_NAME, --all-lessons or "
-                "--random N"
-            )
-        if given["seed"] is not None and not given["random"]:
-            raise click.UsageError("--seed requires --random N")
-        if given["random"] and (scenario or selftest or has_lessons or given["recorded"] or options["report"]):
-            raise click.UsageError(
-                "--random generates its scenarios and saves those that differ; omit --scenario, --selftest, "
-                "--recorded, --report and the lessons"
-            )
-        if selftest and (scenario or given["keep"] or has_lessons or given["recorded"]):
-            raise click.UsageError(
-                "--selftest uses its own scenarios and output file; omit --scenario, --keep, --recorded and the lessons"
-            )
-        if scenario and has_lessons:
-            raise click.UsageError("specify either --scenario or --all-lessons or --lessons")
-        if given["recorded"] and (given["context"] or given["kubeconfig"] or given["runs"] > 1):
-            raise click.UsageError("--recorded uses no cluster; omit --context, --kubeconfig and --runs")
-        if given["slack_seconds"] is None:
-            given["slack_seconds"] = 0.0 if scenario else LESSON_SLACK_SECONDS
-        request = RealRuns(scenario=scenario or "", **given) if has_runs else None
+        request = request_of(given, scenario, selftest=selftest, all_lessons=all_lessons)
+        if given["random"] and options["report"]:
+            raise click.UsageError("--random saves the scenarios that differ, and writes no report; omit --report")
         return command(*args, request=request, is_selftest=selftest, **options)
 
     for decorate in reversed(

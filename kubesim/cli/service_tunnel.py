@@ -17,6 +17,7 @@ from kubesim.serve.service.control.client import PREFIX, admin_context
 from kubesim.serve.service.errors import StoppedError
 from kubesim.serve.service.profile import Profile
 from kubesim.sim import Tasks
+from kubesim.sim.blocking_work import off_loop
 
 HOST = "127.0.0.1"
 READ_BYTES = 64 << 10
@@ -49,7 +50,7 @@ async def serve_while_running(profile: Profile, ports: Ports, announce: Announce
     async with aiohttp.ClientSession(connector=connector) as pool, Tasks("tunnel") as tasks:
         try:
             while pid is not None and profile.pid() == pid:
-                current = await asyncio.to_thread(ports)
+                current = await off_loop(ports)
                 for removed in servers.keys() - set(current):
                     servers.pop(removed).close()
                 for port in (each for each in current if each not in servers):

@@ -41,16 +41,16 @@ def test_one_command_plays_on_both_sides_and_compares(behavior: str, cluster: Se
 
 
 def test_a_random_scenario_is_compared_and_a_missing_controller_is_found(cluster: Served) -> None:
-    """The "real" cluster has no ReplicaSet controller. The smallest scenario that shows it has one step."""
-    cluster.kubesim("start", "-p", "demo", "--nodes", "1", "--without", "replicaset-controller")
+    """The "real" cluster has no StatefulSet controller. The smallest scenario that shows it has one step."""
+    cluster.kubesim("start", "-p", "demo", "--nodes", "1", "--without", "statefulset-controller")
     cluster.kubesim("speed", "10", "-p", "demo")
     kept = cluster.home / "differences"
-    options = ("--random", "2", "--seed", "4", "--context", "demo", "--keep", str(kept))
+    options = ("--random", "2", "--seed", "5", "--context", "demo", "--keep", str(kept))
     done = cluster.try_(*KUBESIM, "compare", *options, seconds=280)
     assert done.code == 1, done.output
-    assert "seed 5:\n  kubectl apply -f manifests/cache.yaml\n  ✘ number of pods with app=cache" in done.output
+    assert "seed 6:\n  kubectl apply -f manifests/db.yaml\n  ✘ number of controllerrevisions with app=db" in done.output
     assert "✘ 1 of 2 scenarios differ" in done.output
-    assert cluster.try_(*KUBESIM, "run", str(kept / "random-5")).code == 1
+    assert cluster.try_(*KUBESIM, "run", str(kept / "random-6")).code == 1
     assert "kubesim-random" not in cluster.kubectl("get", "namespaces")
 
 

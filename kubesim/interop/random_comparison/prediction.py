@@ -34,6 +34,10 @@ class Difference(NamedTuple):
     real: Any
     simulated: Any
 
+    def repeats(self, other: Difference) -> bool:
+        """Whether the real cluster did the same in both. Errors may differ in generated names."""
+        return self.fact == other.fact and (self.fact is None or self.real == other.real)
+
     @property
     def subject(self) -> str:
         """What differs."""

@@ -12,16 +12,19 @@ from msgspec.structs import replace
 
 from kubesim.api.errors import ApiError
 from kubesim.api.stored import Object
-from kubesim.history.recording import Change
+from kubesim.client.client import Client
+from kubesim.cluster import ADMIN
+from kubesim.history.recording.observer import RECORDED, Change, Observer
 from kubesim.interop.random_comparison.prediction import Prediction, StepResult, differences, predict
 from kubesim.interop.random_comparison.state import KINDS, NAMESPACE, objects_of, state_of
+from kubesim.interop.realcluster.renaming import RenamedTransport
 from kubesim.kubectl import Kubectl, KubectlError
 from kubesim.lessons.scenario import Loaded
-from kubesim.lessons.scenario.nodes import cluster_of
+from kubesim.lessons.scenario.nodes import cluster_of, nodes_of
 from kubesim.lessons.scenario.runner import Stage
 from kubesim.scheduler import SchedulerConfiguration
 from kubesim.scheduler.config.configuration import Profile
-from kubesim.sim import run
+from kubesim.sim import Tasks, run
 
 MATCH_QUIET_SECONDS = 2.0  # Longer than the Job controller's batching, and than minReadySeconds in the cases.
 CAREFUL_QUIET_SECONDS = 5.0
@@ -36,24 +39,24 @@ class UnsettledError(Exception):
 class StepRunner:
     """Runs commands on one cluster."""
 
-    def __init__(self, stage: Stage, loaded: Loaded) -> None:
-        self._stage = stage
-        self._kubectl = Kubectl(stage.client, loaded.folder)
+    def __init__(self, client: Client, observer: Observer, loaded: Loaded) -> None:
+        self._observer = observer
+        self._clock = observer.sim.clock
+        self._kubectl = Kubectl(client, loaded.folder)
         self._changed_at = 0.0
-        stage.observer.listen(self._on_change)
+        observer.listen(self._on_change)
 
     async def run(self, line: str, prediction: Prediction | None = None, match_quiet_seconds: float = 0) -> StepResult:
         """Runs a command and waits until nothing changes. A state that matches the prediction needs less quiet time."""
-        clock = self._stage.sim.clock
-        began = clock.now()
+        began = self._clock.now()
         error = await self._run_command(line)
-        self._changed_at = returned = clock.now()
-        while clock.now() - returned < STEP_SECONDS_MAX:
+        self._changed_at = returned = self._clock.now()
+        while self._clock.now() - returned < STEP_SECONDS_MAX:
             changed_at = self._changed_at
-            state = state_of(self._stage.observer.latest)
+            state = state_of(self._observer.latest)
             matches = prediction is not None and not differences(prediction, error, state)
             due = changed_at + (match_quiet_seconds if matches else QUIET_SECONDS)
-            if clock.now() >= due and not self._pods_in_transition():
+            if self._clock.now() >= due and not self._pods_in_transition():
                 return StepResult(error, state, changed_at - began)
             await asyncio.sleep(QUIET_SECONDS if prediction is None else match_quiet_seconds / 4)
         waiting = "".join(f"; Pod {pod} is still starting or stopping" for pod in self._pods_in_transition()[:1])
@@ -68,10 +71,10 @@ class StepRunner:
 
     def _on_change(self, change: Change) -> None:
         if change.kind in KINDS and change.new.namespace == NAMESPACE:
-            self._changed_at = self._stage.sim.clock.now()
+            self._changed_at = self._clock.now()
 
     def _pods_in_transition(self) -> list[str]:
-        return [pod.name for pod in objects_of(self._stage.observer.latest, "Pod") if _waits_for_kubelet(pod.object)]
+        return [pod.name for pod in objects_of(self._observer.latest, "Pod") if _waits_for_kubelet(pod.object)]
 
 
 def _waits_for_kubelet(pod: Object) -> bool:
@@ -88,7 +91,7 @@ async def run_predicted(
     stage: Stage, loaded: Loaded, predictions: Sequence[Prediction], *, careful: bool
 ) -> list[StepResult]:
     """Runs the predicted steps, up to and including the first that differs. `careful` waits longer after each."""
-    runner = StepRunner(stage, loaded)
+    runner = StepRunner(stage.client, stage.observer, loaded)
     results = []
     for line, prediction in zip(commands_of(loaded), predictions, strict=False):
         result = await runner.run(line, prediction, CAREFUL_QUIET_SECONDS if careful else MATCH_QUIET_SECONDS)
@@ -99,23 +102,34 @@ async def run_predicted(
 
 
 def simulate(loaded: Loaded, runs: int) -> list[Prediction]:
-    """Predicts the steps from several simulated runs, of which the first is the scenario as `kubesim run` runs it."""
+    """Predicts the steps from several simulated runs, of which the first has the default settings."""
     return predict([_simulate_once(loaded, number) for number in range(runs)])
 
 
 def _simulate_once(loaded: Loaded, number: int) -> list[StepResult]:
     """Later runs vary what kubesim cannot know about a real cluster.
 
-    They shuffle simultaneous events and delay the controllers' caches. They also place Pods on any feasible node,
-    because a real scheduler's scores depend on the Pods of other namespaces.
+    They shuffle simultaneous events, and delay the controllers' caches. They place Pods on any feasible node, because a
+    real scheduler's scores depend on the Pods of other namespaces. They also rotate the nodes' names, because kubesim
+    takes nodes in the order of their names where Kubernetes iterates over a map.
     """
+    nodes = nodes_of(loaded.scenario)
+    names = {node.name: nodes[(index + number) % len(nodes)].name for index, node in enumerate(nodes)}
+    options: dict[str, object] = {"nodes": [replace(node, name=names[node.name]) for node in nodes]}
+    if number:
+        options |= {"scheduler": _scheduler_without_scores(), "without": ["leader-election"]}
 
     async def main() -> list[StepResult]:
-        varied = {"scheduler": _scheduler_without_scores(), "without": ["leader-election"]} if number else {}
-        async with cluster_of(loaded.scenario, loaded.scenario.spec.seed + number, loaded.folder, **varied) as cluster:
-            if number % 3 == 2:
+        seed = loaded.scenario.spec.seed + number
+        async with cluster_of(loaded.scenario, seed, loaded.folder, **options) as cluster, Tasks("stage") as tasks:
+            transport = RenamedTransport(cluster.client.transport, names, NAMESPACE, "random", may_disrupt=True)
+            client = Client(transport, "kubectl", credential=ADMIN)
+            observer = Observer(cluster.sim, client, [resource for resource in RECORDED if resource.kind in KINDS])
+            tasks.spawn(observer.run(), "observer")
+            await observer.wait_synced()
+            if number % 2:
                 cluster.faults.lag("controller-manager", 0.02)
-            runner = StepRunner(cluster, loaded)
+            runner = StepRunner(client, observer, loaded)
             return [await runner.run(line) for line in commands_of(loaded)]
 
     return run(main, permute_seed=number or None)

@@ -105,8 +105,7 @@ class Search:
                 if repeat:
                     real = self._real(loaded, predictions, careful=True)
                 repeated = _compared(suspect.case, predictions, real)
-                facts = [each.fact for each in remaining]
-                remaining = [each for each in repeated.differences if each.fact in facts]
+                remaining = [each for each in repeated.differences if any(map(each.repeats, remaining))]
                 if not remaining or repeated.case != suspect.case:
                     return None
         return repeated._replace(differences=remaining)

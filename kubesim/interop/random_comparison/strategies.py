@@ -33,7 +33,7 @@ COMMANDS_MIN = 3
 COMMANDS_MAX = 7
 DRAIN_SECONDS = 40  # A drain retries every 5 s, so a PDB that allows any eviction lets it finish in time.
 ROLLED_OUT = (DEPLOYMENT, STATEFUL_SET, DAEMON_SET)
-KINDS = (DEPLOYMENT, DEPLOYMENT, STATEFUL_SET, DAEMON_SET, REPLICA_SET, JOB)  # Deployments have the most rules.
+KINDS = (DEPLOYMENT, *ROLLED_OUT, *ROLLED_OUT, REPLICA_SET, JOB)  # Weighted by how many rules their controllers have.
 
 
 def generate_case(nodes: Nodes, number: int) -> Case:
@@ -56,7 +56,7 @@ def generate_case(nodes: Nodes, number: int) -> Case:
 @st.composite
 def cases(draw: st.DrawFn, nodes: Nodes) -> Case:
     """One or two workloads, and commands that act on them and on the nodes."""
-    kinds = draw(st.lists(st.sampled_from(KINDS), min_size=1, max_size=2, unique=True))
+    kinds = dict.fromkeys(draw(st.sampled_from(KINDS)) for _ in range(draw(st.integers(1, 2))))
     chosen = tuple(draw(workloads(kind, nodes)) for kind in kinds)
     commands: list[Command] = []
     for _ in range(draw(st.integers(COMMANDS_MIN, COMMANDS_MAX))):

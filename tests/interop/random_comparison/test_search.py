@@ -3,7 +3,16 @@
 import pytest
 
 from kubesim.interop.random_comparison import search as searching
-from kubesim.interop.random_comparison.case import DEPLOYMENT, JOB, STATEFUL_SET, Case, Command, Nodes, Workload
+from kubesim.interop.random_comparison.case import (
+    DAEMON_SET,
+    DEPLOYMENT,
+    JOB,
+    STATEFUL_SET,
+    Case,
+    Command,
+    Nodes,
+    Workload,
+)
 from kubesim.interop.random_comparison.prediction import StepResult, differences, predict
 from kubesim.interop.random_comparison.running import run_predicted, simulate
 from kubesim.interop.random_comparison.scenario_files import write_case
@@ -95,6 +104,14 @@ def test_only_what_all_simulated_runs_agree_on_is_predicted():
     assert differences(prediction, "", {count: 1, nodes: ["node-3"]}) == []
     assert differences(prediction, "", {count: 2}) == [(count, 2, 1)]
     assert differences(prediction, "forbidden", {count: 1}) == [(None, "forbidden", "")]
+
+
+def test_the_node_on_which_a_daemon_set_rollout_begins_is_not_predicted(tmp_path):
+    template = '{"metadata":{"labels":{"version":"broken"}},"spec":{"readinessGates":[{"conditionType":"a.b/c"}]}}'
+    case = Case((Workload(DAEMON_SET),), (Command(f"""patch ds agent -p '{{"spec":{{"template":{template}}}}}'"""),))
+    created, stuck = simulate(load_scenario(write_case(case, NODES, tmp_path)), 2)
+    assert created.varying == set()
+    assert stuck.varying == {Fact(Measure.NODES, "pods", f"app=agent,version={each}") for each in ("v1", "broken")}
 
 
 def test_the_checks_of_a_fact_pass_only_for_its_value(tmp_path):
