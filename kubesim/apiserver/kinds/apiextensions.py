@@ -7,6 +7,8 @@ k8s.io/apiextensions-apiserver.
 
 from __future__ import annotations
 
+from typing import ClassVar
+
 from kubesim.api.custom_resources import ESTABLISHED, TERMINATING, is_true, storage_version
 from kubesim.api.errors import FieldError
 from kubesim.api.meta import with_fields
@@ -49,6 +51,8 @@ def default_definition(obj: Object) -> Object:
 
 class DefinitionStrategy(Strategy):
     """The strategy for CRDs. It records each storage version in `status.storedVersions`."""
+
+    allow_unconditional_update: ClassVar[bool] = False
 
     def prepare_for_create(self, obj: Object) -> None:
         """Resets the status: no names are accepted yet."""

@@ -5,7 +5,7 @@ Upstream: pkg/apis/apiregistration/{v1/defaults.go,validation} in k8s.io/kube-ag
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Any, ClassVar
 
 from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
@@ -33,6 +33,8 @@ def default_api_service(obj: Object) -> Object:
 
 class APIServiceStrategy(Strategy):
     """The strategy for APIServices. One without a service is served locally."""
+
+    allow_unconditional_update: ClassVar[bool] = False
 
     def validate_name(self, name: str) -> Problems:
         """The name must be a path segment. `validate` checks that it is VERSION.GROUP."""
