@@ -12,6 +12,7 @@ mkdir -p "$state"/{root,upper,work}
 # This copy belongs to root, and does not change with the checkout.
 overlay=$state/overlay
 cp -r "$(dirname "$0")/overlay" "$overlay"
+for registry in registry.k8s.io gcr.io; do ln -s docker.io "$overlay/etc/containerd/certs.d/$registry"; done
 mount -t overlay -o "lowerdir=$overlay:$debian,upperdir=$state/upper,workdir=$state/work" overlay "$root"
 cd "$root"
 mkdir opt/node
