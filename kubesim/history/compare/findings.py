@@ -117,6 +117,10 @@ def of_a_real_cluster(side: str, only_there: str) -> tuple[KnownDifference, ...]
             only_if=real, words="preemption: .*No preemption victims", verdicts=("different",), is_note=True,
         ),
         KnownDifference(
+            "a real controller with a stale cache set the same condition twice", REAL, only_if=real, is_note=True,
+            words="^condition ReplicaFailure True/FailedCreate → True/FailedCreate ", verdicts=(only_there,),
+        ),
+        KnownDifference(
             "a busy kubelet timed out waiting for its cache, and retried", REAL, only_if=real,
             words=r"^event FailedMount .*failed to sync \w+ cache", verdicts=(only_there,), is_note=True,
         ),
@@ -155,11 +159,18 @@ KNOWN: tuple[KnownDifference, ...] = (
     *(known for side, verdict in SIDES for known in of_a_real_cluster(side, verdict)),
     *(
         KnownDifference(
-            "a replay can only stop the scheduler gracefully, so it releases its Lease; after the simulated crash, the "
-            "new scheduler waits 15 s for the Lease to expire", REAL, only_if=f"scheduler stopped in {side}",
-            object="^(Pod|Deployment)/", aspects=("time",), verdicts=(verdict,),
+            "a restarted component of kubesim waits for the old Lease to expire; minikube disables leader election, "
+            "and elsewhere a gracefully stopped scheduler releases its Lease", REAL, verdicts=(verdict,),
+            only_if=f"component restart in {side}", object="^(Pod|ReplicaSet|Deployment|Node)/",
         )
         for side, verdict in (("A", "later"), ("B", "earlier"))
+    ),
+    *(
+        KnownDifference(
+            "a replay does not record the leader election in kube-system", REAL, words="^event LeaderElection ",
+            only_if=f"component restart in {side}", is_note=True,
+        )
+        for side, _ in SIDES
     ),
     KnownDifference("one cluster has more nodes", REAL, object="^Pod/", aspects=("placement",), only_if="sizes"),
     *(

@@ -86,9 +86,10 @@ class RecordedRun(msgspec.Struct, frozen=True):
         return any("Back-off restarting" in str(entry.change.get("message")) for entry in self.outcome.entries)
 
     @property
-    def has_stopped_scheduler(self) -> bool:
-        """Whether a replay stopped the scheduler where its scenario crashes it."""
-        return bool(self.replay) and any(field(step, "fault.crash") == "scheduler" for _, step in self.steps)
+    def has_component_restart(self) -> bool:
+        """Whether a replay restarted the scheduler or the controller manager."""
+        restarted = (field(step, "fault.restart") for _, step in self.steps)
+        return bool(self.replay) and any(name in ("scheduler", "controller-manager") for name in restarted)
 
     @property
     def has_late_status(self) -> bool:
