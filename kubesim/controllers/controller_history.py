@@ -7,8 +7,9 @@ old revision.
 The name of a StatefulSet's revision is a hash of that patch as Go encodes it, so it is the same as on a real cluster. A
 DaemonSet uses the hash of `deployment/revision.py` instead.
 
-Left out: applying newer defaults to an old revision before comparing it, which matters only after a cluster upgrade.
-A conflict while renumbering a revision fails the sync, instead of being retried within it.
+Left out: applying newer defaults to an old revision before comparing it, which matters only after a cluster upgrade. A
+conflict while renumbering a revision fails the sync, instead of being retried within it. Deleting a revision that no
+longer exists is not an error.
 Upstream: pkg/controller/history, and getPatch in pkg/controller/{statefulset,daemon}.
 """
 

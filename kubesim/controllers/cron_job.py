@@ -5,6 +5,7 @@ repeated sync cannot create the same Job twice. `cron_job_schedule.py` calculate
 
 Left out: the periodic resync of the informers, every 12 to 24 hours. On a real cluster it restarts a CronJob that has
 stopped because the name of its Job was taken. A Job is deleted with a precondition on its UID, which upstream omits.
+Every successful sync resets the retry backoff, which upstream does only if it also schedules the next run.
 Upstream: pkg/controller/cronjob/cronjob_controllerv2.go.
 """
 
@@ -133,13 +134,13 @@ class _CronJobSync:
         self._decisions = controller.sim.decisions
         self._recorder = controller.recorder
         self._now = now
-        self._spec = cron_job.view(CronJob).spec
-        self._read_status(cron_job)
+        self._read_cron_job(cron_job)
         self.is_changed = False
         self.requeue_seconds: float | None = None
 
-    def _read_status(self, cron_job: Stored) -> None:
+    def _read_cron_job(self, cron_job: Stored) -> None:
         self._cron_job = cron_job
+        self._spec = cron_job.view(CronJob).spec
         status = cron_job.view(CronJob).status
         self._last_schedule_time = status.last_schedule_time
         self._last_successful_time = status.last_successful_time
@@ -336,7 +337,7 @@ class _CronJobSync:
         fresh = await self._client.get(CRON_JOBS, self._cron_job.name, self._cron_job.namespace)
         if not any(reference.uid == job.uid for reference in fresh.view(CronJob).status.active):
             return False
-        self._read_status(fresh)
+        self._read_cron_job(fresh)
         return True
 
     def _record_finished_job(self, job: Stored, condition_type: str) -> None:

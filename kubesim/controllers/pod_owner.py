@@ -6,7 +6,8 @@ enqueues every owner whose selector matches it, so that one of them adopts it.
 
 Deployments own Pods only through ReplicaSets, and Jobs track theirs with a finalizer, so neither uses this class.
 Left out: the periodic resync of the informers, every 12 to 24 hours. A StatefulSet's status update is retried like a
-ReplicaSet's, once, where upstream tries five times.
+ReplicaSet's, once, where upstream tries five times. If a terminating Pod changes its controller, the old owner is
+always enqueued. Upstream enqueues an old ReplicaSet only if the labels have changed too, and never an old DaemonSet.
 Upstream: addPod, updatePod and deletePod in pkg/controller/{replicaset,daemon,statefulset}.
 """
 

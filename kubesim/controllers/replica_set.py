@@ -6,6 +6,8 @@ why a Pod is missing. A deleted Pod, an evicted Pod and a scale-up all look the 
 
 `pod_owner.py` turns Pod events into syncs, `pod_ranking.py` chooses the Pods to delete, and `replica_set_status.py`
 calculates the status.
+
+Left out: upstream schedules no sync for `minReadySeconds` after a sync that has failed.
 Upstream: pkg/controller/replicaset/replica_set.go.
 """
 

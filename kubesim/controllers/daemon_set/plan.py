@@ -150,7 +150,7 @@ def _pods_should_be_on_node(
         else:
             running.append(pod)
     running.sort(key=_oldest_first)
-    if daemon.surge in (0, "0%"):
+    if not get_scaled_value(daemon.surge, 1, round_up=True):
         plan.delete.extend(daemon.victims(running[1:], rules.POD_DUPLICATE))
         return
     if not running and eligibility.should_run:

@@ -3,6 +3,9 @@
 A Deployment never creates Pods. It has one ReplicaSet per Pod template, and a rollout moves replicas from the old
 ReplicaSets to the new one. Each sync takes a single step. When the ReplicaSets report the result in their status, that
 watch event triggers the next step. The controller keeps no state between syncs, so a rollout continues after a restart.
+
+Left out: upstream ignores an error while a rolling update scales down an old ReplicaSet, which here fails the sync and
+is retried. After a Pod deletion, upstream lists the ReplicaSets on the API server, not in the cache.
 Upstream: pkg/controller/deployment.
 """
 
@@ -225,6 +228,8 @@ class DeploymentController(Controller):
             self.enqueue(owner)
 
     def _enqueue_matching_owners(self, orphan: Stored) -> None:
+        if not orphan.metadata.labels:
+            return
         for deployment in self.deployments.list(orphan.namespace):
             selector = selector_of(deployment)
             if not selector.empty and selector.matches(orphan.metadata.labels):

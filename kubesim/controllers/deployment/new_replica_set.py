@@ -1,5 +1,7 @@
 """Creates the ReplicaSet for a Deployment's current Pod template, or updates its revision and annotations.
 
+Left out: if the ReplicaSet exists but is not in the cache yet, upstream fails the sync. Here it is read from the API
+server.
 Upstream: getNewReplicaSet in pkg/controller/deployment/sync.go.
 """
 

@@ -5,7 +5,8 @@ result of the previous one.
 
 Left out: the conflicts that upstream causes by writing an object twice in one sync from the same cached copy, after
 which the next sync repeats the write. Here the second write succeeds. An old ReplicaSet is deleted only if it is
-unchanged, while upstream sets no precondition.
+unchanged, while upstream sets no precondition. A ReplicaSet whose revision is not a number is deleted first, while
+upstream orders it by creation time.
 Upstream: sync.go and progress.go in pkg/controller/deployment.
 """
 

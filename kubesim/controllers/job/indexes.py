@@ -2,6 +2,8 @@
 
 The status stores sets of indexes as text, such as "0-4,7". Three or more consecutive indexes are written as a range. An
 index stays recorded in the status after its Pod is deleted.
+
+Left out: upstream also accepts a sign in the index and failure count annotations of a Pod, as in `+1`.
 Upstream: pkg/controller/job/indexed_job_utils.go.
 """
 

@@ -1,6 +1,8 @@
 """Creates and deletes the Pods of Jobs, and removes their tracking finalizer.
 
-Left out: upstream also subtracts a ready Pod from `status.ready` when its deletion has failed.
+Left out: upstream also subtracts a ready Pod from `status.ready` when its deletion has failed. It does not subtract one
+that was gone before its finalizer could be removed. The patch that removes the finalizer has a precondition on the
+Pod's UID, which upstream omits.
 Upstream: deleteActivePods, deleteJobPods and removeTrackingFinalizerFromPods in pkg/controller/job/job_controller.go.
 """
 

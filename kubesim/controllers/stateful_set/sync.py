@@ -9,6 +9,8 @@ requires a force deletion. This guarantees that at most one Pod has each identit
 
 Left out: `maxUnavailable`, whose feature gate is disabled, and the cap of 500 on a slow-start batch. A conflict while
 updating a Pod or PVC fails the sync, instead of being retried within it. A Pod is never available unless it is Running.
+With the Parallel policy, an outdated Pod is deleted no sooner than in the sync after the one that created it. If both a
+Pod creation and the update of its PVCs fail, upstream reports only the update.
 Upstream: updateStatefulSet in pkg/controller/statefulset/stateful_set_control.go.
 """
 
@@ -181,7 +183,7 @@ class StatefulSetSync:
         try:
             with self._act(rules.CREATE_POD(pod=name, replicas=len(self.ordinals), revision=revision)):
                 await self._claims.create_missing(self.owner, name)
-                created = await self._client.create(PODS, pod, self.owner.namespace)
+                created = await self._create_pod(pod)
         except AlreadyExistsError:
             raise
         except SYNC_ERRORS as error:
@@ -191,6 +193,16 @@ class StatefulSetSync:
         await self._apply_retention_policy(created)
         self._record_pod_event("Create", created.name)
         return self.ordered
+
+    async def _create_pod(self, pod: Object) -> Stored:
+        """Creates a Pod. If that fails, its PVCs exist already, so the retention policy is still applied to them."""
+        try:
+            return await self._client.create(PODS, pod, self.owner.namespace)
+        except AlreadyExistsError:
+            raise
+        except SYNC_ERRORS:
+            await self._apply_retention_policy(Stored(0, pod))
+            raise
 
     def _new_pod(self, ordinal: int) -> Object:
         strategy = self.spec.update_strategy

@@ -252,3 +252,9 @@ async def test_a_job_that_was_deleted_in_the_meantime_is_no_error(sim):
     test = Harness(sim, TTLAfterFinishedController, job("web", "Complete", ttl=0))
     test.errors["get"] = NotFoundError("gone")
     assert (await test.sync(), test.error) == ([], None)
+
+
+async def test_a_sync_that_rereads_the_cron_job_uses_its_live_spec(sim):
+    test = Harness(sim, CronJobController, cron_job(), job("a"))
+    test.store(cron_job("a", suspend=True))
+    assert await test.sync() == []

@@ -401,3 +401,10 @@ async def test_a_changed_deleted_or_orphaned_revision_syncs_the_daemon_set(sim):
 async def test_a_node_event_syncs_the_daemon_sets_that_it_affects(sim, nodes, changed, status, is_synced):
     test = harness(sim, daemon_set(status=status), nodes)
     assert test.put(changed) == ({KEY: {0}} if is_synced else {})
+
+
+@pytest.mark.parametrize(("surge", "creations"), [("00%", 0), ("1%", 1)])
+async def test_a_terminating_pod_is_replaced_at_once_only_with_a_surge_above_zero(sim, surge, creations):
+    test = harness(sim, daemon_set(**rolling(1, surge)), "T")
+    await test.sync()
+    assert len(test.sent("create Pod")) == creations

@@ -345,3 +345,10 @@ POD = pod("a", replica_set(1))
 async def test_an_event_syncs_the_deployment_that_it_affects(sim, before, after, is_synced):
     test = harness(sim, deployment(), *before)
     assert (test.put(after) if after else test.remove(before[-1])) == ({KEY: {0}} if is_synced else {})
+
+
+@pytest.mark.parametrize(("labels", "delays"), [({}, {}), (LABELS, {KEY: {0}})])
+async def test_an_orphan_enqueues_a_deployment_only_if_it_has_labels(sim, labels, delays):
+    selector = {"matchExpressions": [{"key": "canary", "operator": "DoesNotExist"}]}
+    test = harness(sim, deployment(selector=selector))
+    assert test.put(edit(replica_set(1, owner=None), labels=labels)) == delays

@@ -398,3 +398,12 @@ async def test_orphan_revisions_are_adopted_and_those_that_do_not_match_are_igno
     test.put(stateful_set(0, deleted=True), revision("orphan", 0, "y", owner=None))
     assert await test.sync() == []
     assert "can't adopt ControllerRevisions" in str(test.error)
+
+
+@pytest.mark.parametrize(("error", "owners"), [(ForbiddenError("quota"), ["set"]), (AlreadyExistsError("exists"), [])])
+async def test_the_retention_policy_applies_to_the_claim_of_a_rejected_pod(sim, error, owners):
+    test = claim_harness(sim, 1, "Delete", "Retain", "")
+    test.errors["create Pod"] = error
+    await test.sync()
+    written = [claim["metadata"]["ownerReferences"] for claim in test.sent(f"update {PVC}")]
+    assert (written, test.error) == ([[REFERENCES[name]] for name in owners], error)
