@@ -9,7 +9,8 @@ There are three propagation policies:
 The graph (`owner_graph.py`) is built from informers and can be stale. So before it deletes an object, the garbage
 collector reads the object and its owners from the API server.
 
-Left out: watching the resources of extension API servers.
+Left out: watching the resources of extension API servers. Upstream also reports only the first of an object's invalid
+owner references, and reads an owner again whenever it loses a blocking dependent, even if it is not being deleted.
 Upstream: pkg/controller/garbagecollector.
 """
 

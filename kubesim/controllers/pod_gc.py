@@ -94,7 +94,11 @@ class PodGarbageCollector(Controller):
         deleted = []
         for name in [name for name, until_ns in self._quarantine.items() if until_ns <= now_ns]:
             del self._quarantine[name]
-            if self._nodes.get(name) is None and await self._is_node_deleted(name):
+            if self._nodes.get(name) is not None:
+                continue
+            if self._pods.by_index(NODE_INDEX, name):
+                self._quarantine[name] = now_ns + QUARANTINE_NS  # The next attempt, in case this one fails.
+            if await self._is_node_deleted(name):
                 deleted.append(name)
         return deleted
 

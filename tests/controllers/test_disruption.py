@@ -196,3 +196,28 @@ async def test_events_about_missing_unmanaged_and_doubly_selected_pods(sim, plan
         assert (await cluster.get(PDBS, "other"))["status"]["expectedPods"] == 0
         await patch(cluster, PODS, "a", {"metadata": {"labels": {"tier": "x"}}})
         assert len(await cluster.events("MultiplePodDisruptionBudgets")) == 1
+
+
+async def test_a_terminating_pod_is_expected_until_it_is_removed(sim, plane):
+    async with plane(sim, CONTROLLERS) as cluster:
+        await create(cluster, PDBS, "web", spec={"selector": SELECTOR, "minAvailable": 1})
+        for name in "ab":
+            await cluster.pod(name, "node-1", ready="True")
+        await patch(cluster, PODS, "a", {"metadata": {"finalizers": ["example.com/hold"]}})
+        assert await counts(cluster) == (2, 1, 2, 1)
+        await delete(cluster, PODS, "a", grace_period_seconds=0)
+        assert await counts(cluster) == (2, 1, 1, 0)
+        await patch(cluster, PODS, "a", {"metadata": {"finalizers": None}})  # The only watch event is the deletion.
+        assert await counts(cluster) == (1, 1, 1, 0)
+
+
+async def test_changes_of_readiness_and_of_the_spec_cause_a_sync(sim, plane):
+    async with plane(sim, CONTROLLERS) as cluster:
+        for name in "ab":
+            await cluster.pod(name, ready="True")
+        await create(cluster, PDBS, "web", spec={"selector": SELECTOR, "minAvailable": 1})
+        await cluster.pod_status("a", "False")
+        await cluster.at(1)
+        assert await counts(cluster) == (2, 1, 1, 0)
+        await patch(cluster, PDBS, "web", {"spec": {"minAvailable": 0}})
+        assert await counts(cluster) == (2, 0, 1, 1)

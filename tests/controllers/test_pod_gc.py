@@ -2,6 +2,8 @@
 
 from typing import Any
 
+import pytest
+
 from kubesim.api.resources import NODES, PODS
 from kubesim.controllers.pod_gc import PodGarbageCollector
 from kubesim.sim import Simulation
@@ -87,3 +89,13 @@ async def test_a_collected_pod_reports_its_generation_as_observed(sim: Simulatio
         assert await cluster.names(PODS) == []
         status = cluster.seen[-1][2].object["status"]
         assert (status["phase"], status["observedGeneration"]) == ("Failed", 1)
+
+
+@pytest.mark.parametrize(("verb", "resource"), [("get", NODES), ("patch", PODS), ("delete", PODS)])
+async def test_a_failed_collection_is_repeated_after_another_quarantine(sim, plane, verb, resource):
+    async with plane(sim, CONTROLLERS) as cluster:
+        await cluster.at(1)
+        await cluster.pod("web", "missing")
+        cluster.refuse(verb, resource)
+        await cluster.at(130)
+        assert cluster.story("web", fate)[-1] == (100, None)

@@ -17,7 +17,7 @@ EXEC = {"exec": {"command": ["check"]}, "periodSeconds": 10}
 
 
 class Probed:
-    """One container of a Pod that was admitted at 0 s. It is also its own runtime."""
+    """The container c of a Pod that was admitted at 0 s. It is also its own runtime. The container d never fails."""
 
     is_hollow = True
     always_ready = False
@@ -32,7 +32,8 @@ class Probed:
         self.changes = []
         container = {"name": "c"} | {f"{kind}Probe": EXEC | probe for kind, probe in probes.items()}
         self.pod = SimpleNamespace(
-            spec=msgspec.convert({"containers": [container]}, PodSpec), uid="u", stored=SimpleNamespace(key="web"),
+            spec=msgspec.convert({"containers": [container, container | {"name": "d"}]}, PodSpec),
+            uid="u", stored=SimpleNamespace(key="web"),
             status={"containerStatuses": [{"name": "c", **(status or {})}]}, admitted_ns=0, stage=Stage.SYNC,
             started={}, ready={}, kills={}, failed_probes={}, kill_cause=lambda _: "",
         )  # fmt: skip
@@ -44,11 +45,18 @@ class Probed:
             on_sync_needed=lambda _: self.changes.append("sync"),
         )  # fmt: skip
         started_ns = sim.clock.now_ns() if started_ns is None else started_ns
-        self.manager.container_started(
-            self.pod, SimpleNamespace(name="c", id="1", started_ns=started_ns, state=ContainerState.RUNNING, spec=None)
-        )
+        self.other_runs = []
+        self.container = self.start("c", started_ns)
 
-    def probe(self, _container, kind):
+    def start(self, name, started_ns=0):
+        container = SimpleNamespace(name=name, id=name, started_ns=started_ns, state=ContainerState.RUNNING, spec=None)
+        self.manager.container_started(self.pod, container)
+        return container
+
+    def probe(self, container, kind):
+        if container.name == "d":
+            self.other_runs.append((kind, self.sim.clock.now()))
+            return False, 0, True
         self.runs.append((kind, self.sim.clock.now()))
         return self.sim.clock.now() in self.failing, 0, True
 
@@ -111,3 +119,62 @@ async def test_only_a_container_from_before_a_kubelet_restart_keeps_its_readines
     probed = Probed(sim, failing=(1,), status={"ready": was_ready}, started_ns=started_ns, readiness={})
     assert probed.pod.ready["c"] == is_ready
     await probed.run_until(1)
+
+
+@pytest.mark.parametrize(("started", "ready"), [(True, False), (False, True)])
+async def test_a_passed_startup_probe_survives_a_kubelet_restart(sim, started, ready):
+    await asyncio.sleep(1)
+    probed = Probed(sim, status={"started": started, "ready": ready}, started_ns=0, startup={})
+    assert probed.pod.started["c"] == started
+    await probed.run_until(15)
+    assert len(probed.runs) == (0 if started else 1)
+
+
+async def test_after_a_kubelet_restart_the_first_probe_is_at_a_random_offset(sim):
+    await asyncio.sleep(1)
+    probed = Probed(sim, started_ns=0, liveness={})
+    await probed.run_until(11)
+    assert probed.runs == [("liveness", pytest.approx(1 + Random(0).random() * 10))]
+
+
+def times(runs, kind):
+    return [time for each, time in runs if each == kind]
+
+
+async def test_a_failed_liveness_probe_stops_only_itself(sim):
+    probed = Probed(sim, failing=(10,), liveness={"failureThreshold": 1}, readiness={})
+    probed.start("d")
+    await probed.run_until(25)
+    assert probed.pod.failed_probes == {"c": "liveness"}
+    assert times(probed.runs, "liveness") == [0, 10]
+    assert times(probed.runs, "readiness")[-1] == 20
+    assert times(probed.other_runs, "liveness") == [0, 10, 20]
+
+
+async def test_a_passed_startup_probe_triggers_only_the_readiness_probe_of_its_container(sim):
+    probed = Probed(sim, failing=(0,), startup={"periodSeconds": 4}, readiness={})
+    probed.start("d")
+    await probed.run_until(15)
+    assert times(probed.runs, "readiness")[-2:] == [4, 14]
+    assert times(probed.other_runs, "readiness")[-2:] == [0, 10]
+
+
+async def test_a_container_that_has_ended_loses_its_probes_and_their_results(sim):
+    probed = Probed(sim, readiness={}, liveness={})
+    probed.start("d")
+    probed.pod.failed_probes["c"] = "liveness"
+    await asyncio.sleep(1)
+    probed.manager.container_ended(probed.pod, probed.container)
+    await probed.run_until(15)
+    assert (probed.pod.ready, probed.pod.failed_probes) == ({"c": False, "d": True}, {})
+    assert (probed.runs[-1][1], probed.other_runs[-1][1]) == (0, 10)
+
+
+async def test_a_terminating_pod_keeps_only_its_readiness_probes(sim):
+    probed = Probed(sim, readiness={}, liveness={})
+    await asyncio.sleep(1)
+    probed.manager.stop_liveness_and_startup(probed.pod)
+    await asyncio.sleep(10)
+    probed.manager.remove(probed.pod)
+    await probed.run_until(25)
+    assert [run for run in probed.runs if run[1]] == [("readiness", 10)]

@@ -5,7 +5,8 @@
 
 A change to a node does not cause a sync, unless it upsets topology hints. It takes effect at the Service's next sync.
 
-Left out: after a failed write, upstream still writes the slices of the other address type.
+Left out: after a failed write, upstream still writes the slices of the other address type. It also reports an error
+if a slice to delete is already gone, and words a failure to delete a slice of an unused address type differently.
 Upstream: pkg/controller/endpointslice.
 """
 

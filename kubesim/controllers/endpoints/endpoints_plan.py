@@ -3,7 +3,8 @@
 Addresses with the same ports share a subset. The order is deterministic, so that unchanged content causes no update:
 addresses are sorted by IP, and ports by the FNV hash of their Go representation.
 
-Left out: upstream also orders the subsets by such a hash, and accepts existing subsets in any order.
+Left out: upstream also orders the subsets by such a hash, and accepts existing subsets in any order. It rewrites
+IPv6 addresses in their canonical form.
 Upstream: pkg/controller/endpoint, and RepackSubsets in pkg/api/v1/endpoints/util.go.
 """
 

@@ -1,6 +1,9 @@
 """The base class of the EndpointSlice and Endpoints controllers: maps Pod events to Services.
 
 A Pod event enqueues only the Services that select the Pod, and simultaneous events are batched into one sync.
+
+Left out: if only a Pod's labels change, upstream skips the Services that select the Pod both before and after. It
+syncs after every update of a terminating Pod, even one that cannot change an endpoint.
 Upstream: addPod, updatePod and onServiceUpdate in pkg/controller/{endpoint,endpointslice}.
 """
 

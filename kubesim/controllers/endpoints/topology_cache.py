@@ -1,5 +1,7 @@
 """Applies the hints of Topology Aware Routing to the desired endpoints of Services, and records the Events about it.
 
+Left out: upstream reads the nodes' CPU when a node is added, is deleted, or changes its readiness or zone. Here it is
+read at the first use after that, and so can be newer.
 Upstream: TopologyCache in k8s.io/endpointslice.
 """
 
@@ -42,9 +44,11 @@ class TopologyCache:
                 self._hints.setdefault(service.key, {})[address_type] = self._allocate(hinted, address_type)
             except topology_hints.NoHintsError as error:
                 self._event(service, WARNING, str(error), address_type)
+                had_hints = False
             else:
                 if not had_hints:
                     self._event(service, NORMAL, topology_hints.ENABLED, address_type)
+                had_hints = True
         return hinted
 
     def nodes_changed(self) -> list[str]:

@@ -3,7 +3,8 @@
 Metrics cannot be watched, so this controller polls: it syncs each HPA every 15 s, starting 15 s after the HPA is
 created. It reads and writes the `scale` subresource of the target, so it does not need to know the target's schema.
 
-Left out: scaling to and from zero replicas, because the feature gate HPAScaleToZero is disabled by default.
+Left out: scaling to and from zero replicas, because the feature gate HPAScaleToZero is disabled by default. Upstream
+also clears a `status.observedGeneration` that another client has set.
 Upstream: pkg/controller/podautoscaler/horizontal.go.
 """
 
@@ -11,6 +12,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Hashable, Sequence
+from contextlib import suppress
 from typing import NoReturn
 
 import msgspec
@@ -322,7 +324,8 @@ class _AutoscalerSync:
             try:
                 await self._client.update(resource, changed, subresource="scale")
             except ConflictError:
-                scale = await self._client.get(resource, scale.name, scale.namespace, subresource="scale")
+                with suppress(ApiError, TransportError):  # The next attempt conflicts too, and reads it again.
+                    scale = await self._client.get(resource, scale.name, scale.namespace, subresource="scale")
                 raise
 
         await retry_on_conflict(DEFAULT_RETRY, attempt)

@@ -2,6 +2,8 @@
 
 These limits prevent flapping. They depend on the recent recommendations and scale events, which `ScalingHistory` keeps
 in memory.
+
+Left out: upstream keeps some expired recommendations, which count again if a stabilization window is made longer.
 Upstream: normalizeDesiredReplicas and normalizeDesiredReplicasWithBehaviors in
 pkg/controller/podautoscaler/horizontal.go.
 """
@@ -80,8 +82,14 @@ class ScalingHistory:
             return
         up = after > before
         longest = max((policy.period_seconds for policy in rules_of(behavior, up=up).policies), default=0)
-        self._scale_events[up] = [entry for entry in self._scale_events[up] if entry[0] >= now - longest]
-        self._scale_events[up].append((now, abs(after - before)))
+        events = self._scale_events[up]
+        event = (now, abs(after - before))
+        # Only one outdated event is replaced. The others still count for longer policies of the other direction.
+        outdated = [index for index, (time, _) in enumerate(events) if time < now - longest]
+        if outdated:
+            events[outdated[-1]] = event
+        else:
+            events.append(event)
 
     def normalize_desired_replicas(
         self, spec: HorizontalPodAutoscalerSpec, current: int, desired: int, now: float

@@ -4,6 +4,8 @@ The formula is `ceil(usage / target * ready Pods)`. A usage ratio within the tol
 
 Missing data is treated conservatively, so that it can only make a change smaller. For a scale-down, Pods without
 metrics are assumed to use their full request. For a scale-up, they and the unready Pods are assumed to use nothing.
+
+Left out: upstream rounds a negative average towards zero, not down.
 Upstream: pkg/controller/podautoscaler/replica_calculator.go.
 """
 

@@ -11,7 +11,12 @@ Separately, the workers mirror node conditions as NoSchedule taints, which keep 
 deprecated beta labels for operating system and architecture equal to the stable ones. Unlike upstream, they retry a
 failed write instead of waiting for the node's next update.
 
-Left out: upstream remembers the last heartbeat of a deleted node, and applies it to a new node with the same name.
+Left out: upstream
+- remembers the last heartbeat of a deleted node, and applies it to a new node with the same name,
+- stops retrying a status update if it cannot read the node, and omits such a node from its zone for that pass,
+- judges a newly bound Pod by the node's status at its last heartbeat, not at the last check,
+- resets the rate limit of a zone in every pass if all of its nodes have the exclude-disruption label.
+
 Upstream: pkg/controller/nodelifecycle/node_lifecycle_controller.go.
 """
 

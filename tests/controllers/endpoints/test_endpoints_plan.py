@@ -102,3 +102,13 @@ def test_subsets_are_truncated_proportionally_and_unready_addresses_first(before
     assert sizes == after
     annotations = plan_endpoints(service(), subsets, None, "")["metadata"].get("annotations")
     assert annotations == (None if before == after else {OVER_CAPACITY: "truncated"})
+
+
+def test_ports_are_in_the_order_that_kubernetes_gives_them():
+    """The expected order is the output of RepackSubsets in Kubernetes v1.36."""
+    numbers = {"dns-tcp": 53, "metrics": 9153, "http": 80, "https": 443, "admin": 8081}
+    ports = [{"name": name, "port": number, "protocol": "TCP"} for name, number in numbers.items()]
+    ports.append({"name": "dns", "port": 53, "protocol": "UDP"})
+    ports.append({"name": "grpc", "port": 9000, "protocol": "TCP", "appProtocol": "kubernetes.io/h2c"})
+    (subset,) = desired_subsets(service(ports=ports).view(Service), [pod()])
+    assert [port["name"] for port in subset["ports"]] == ["admin", "grpc", "http", "https", "metrics", "dns-tcp", "dns"]

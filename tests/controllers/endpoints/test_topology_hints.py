@@ -1,12 +1,16 @@
 """The hints of Topology Aware Routing and of `trafficDistribution`."""
 
+from types import SimpleNamespace
+
 import msgspec
 import pytest
 
 from kubesim.api.resources import ENDPOINT_SLICES, NODES, SERVICES
 from kubesim.api.services import ZONE
+from kubesim.api.stored import Stored
 from kubesim.api.views import Node
 from kubesim.controllers.endpoints import EndpointSliceController, pod_endpoint, topology_hints
+from kubesim.controllers.endpoints.topology_cache import TopologyCache
 from tests.controllers.requests import create, patch, patch_status
 
 EVEN = {"a": 0.5, "b": 0.5}
@@ -98,3 +102,14 @@ async def test_the_annotation_overrides_traffic_distribution_and_follows_the_nod
         await patch(cluster, SERVICES, "web", {"metadata": {"annotations": {MODE: "Disabled"}}})
         assert await hints() == ["a", "a", ""]
         assert (await cluster.events())[-1][2] == "Topology Aware Hints has been disabled, addressType: IPv4"
+
+
+def test_enabled_hints_are_reported_once_for_a_dual_stack_service():
+    messages = []
+    nodes = SimpleNamespace(list=lambda: [SimpleNamespace(view=lambda _, zone=zone: node(zone)) for zone in "ab"])
+    recorder = SimpleNamespace(event=lambda *arguments: messages.append(arguments[-1]))
+    families = ["IPv4", "IPv6"]
+    service = Stored(1, {"metadata": {"name": "web", "annotations": {MODE: "Auto"}}, "spec": {"ipFamilies": families}})
+    endpoints = {pod_endpoint.EndpointKey((), zone): {"zone": zone, "conditions": {"ready": True}} for zone in "ab"}
+    TopologyCache(nodes, recorder).add_hints(service, {pod_endpoint.Group(each, ()): endpoints for each in families})
+    assert messages == ["Topology Aware Hints has been enabled, addressType: IPv4"]

@@ -121,3 +121,11 @@ def test_the_longer_stabilization_window_decides_how_long_recommendations_are_ke
     limits = msgspec.convert({"maxReplicas": 20, "behavior": behavior}, HorizontalPodAutoscalerSpec)
     history = ScalingHistory(10, 0)
     assert [history.normalize_desired_replicas(limits, 10, 2, now).replicas for now in (1, 299, 300)] == [10, 10, 2]
+
+
+def test_a_scale_event_replaces_only_one_outdated_event():
+    history = ScalingHistory(10, 0)
+    for now, before, after in ((10, 10, 11), (20, 11, 13), (100, 13, 17)):
+        history.store_scale_event(spec({}).behavior, before, after, now)
+    limits = spec({"policies": [policy("Pods", 1, seconds=600)]})
+    assert history.normalize_desired_replicas(limits, 17, 2, 110).replicas == 17 - (1 + 4) - 1

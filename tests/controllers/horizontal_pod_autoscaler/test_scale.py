@@ -129,3 +129,30 @@ async def test_an_earlier_recommendation_scales_up_without_a_reason(sim, plane):
         await cluster.at(47)
         assert (await cluster.events())[-1][2] == "New size: 4; reason: All metrics below target"
         assert cluster.sent("update", herds) == [16, 31, 46]
+
+
+@pytest.mark.parametrize(("recreated_at", "size"), [(20, 4), (40, 2)])
+async def test_recommendations_are_forgotten_at_the_first_sync_without_the_hpa(sim, plane, recreated_at, size):
+    async with plane(sim, CONTROLLERS) as cluster:
+        herds = await autoscale(cluster, 4, 4)
+        await cluster.at(17)
+        await delete(cluster, HPAS, "web")
+        await patch(cluster, herds, "herd", {"spec": {"size": 2}})
+        cluster.queue = 2
+        await cluster.at(recreated_at)
+        await create(cluster, HPAS, "web", spec=SPEC)
+        await cluster.at(60)
+        assert (await cluster.get(herds, "herd"))["spec"]["size"] == size
+
+
+async def test_a_conflict_is_retried_even_if_the_scale_cannot_be_read_again(sim, plane):
+    async def conflict():
+        cluster.refuse("get", herds)
+        await cluster.client.merge_patch(herds, "herd", {"spec": {"x": 1}}, "default")
+
+    async with plane(sim, CONTROLLERS) as cluster:
+        herds = await autoscale(cluster, 3, 5)
+        cluster.before("update", herds, conflict)
+        await cluster.at(17)
+        assert cluster.sent("update", herds) == [16, 16.01, 16.02]
+        assert (await cluster.get(herds, "herd"))["spec"]["size"] == 5

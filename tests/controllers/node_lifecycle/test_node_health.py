@@ -98,3 +98,10 @@ def test_what_is_unknown_already_is_not_written_again() -> None:
     """Teaches: a lost node costs one write, however long it stays away."""
     health = watched(node("Unknown"))
     assert plan_node_health(health, 500 * SECOND, NOW) is None
+
+
+def test_removing_the_ready_condition_starts_the_startup_grace_period_once() -> None:
+    health = watched(node())
+    for second in (30, 35):
+        health.observe_node(node(ready=None), second * SECOND)
+    assert health.deadline_ns == 90 * SECOND
