@@ -65,8 +65,10 @@ def query_of(request: Request) -> Query:
     verb = request.verb
     if verb in COLLECTIONS:
         return _of_collection(options, is_watch=verb == "watch")
-    if verb not in WRITES:  # Only a request for a custom metric has these.
+    if request.resource.group == "custom.metrics.k8s.io":  # A get of a metric selects objects and series.
         return _given(("labelSelector", options.label_selector), ("metricLabelSelector", options.metric_label_selector))
+    if verb not in WRITES:
+        return []
     query = [("dryRun", "All")] if options.dry_run else []
     query += _given(("fieldManager", options.field_manager), ("fieldValidation", options.field_validation))
     return [*query, ("force", "true")] if options.force else query

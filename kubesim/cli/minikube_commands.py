@@ -48,6 +48,7 @@ def docker_env() -> None:
 @click.command(context_settings=ANY_ARGUMENTS)
 @click.argument("action", type=click.Choice(["set", "unset", "get", "view", "defaults"]))
 @click.argument("setting", default="")
+@click.argument("value", default="", expose_value=False)
 def config(action: str, setting: str) -> None:
     """Has no effect, because kubesim stores no defaults. Pass options to `kubesim start`.
 

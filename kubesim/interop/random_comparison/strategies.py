@@ -126,7 +126,9 @@ def placement_options(kind: str, nodes: Nodes) -> dict[str, st.SearchStrategy[ob
         st.sampled_from(["In", "NotIn"] if len(nodes.usable) > 1 else ["In"]),
         st.sampled_from(nodes.usable),
     )
-    affinities = [node_terms.map(lambda terms: {"nodeAffinity": {required: {"nodeSelectorTerms": terms}}})]
+    affinities: list[st.SearchStrategy[object]] = [
+        node_terms.map(lambda terms: {"nodeAffinity": {required: {"nodeSelectorTerms": terms}}})
+    ]
     if kind != DAEMON_SET:
         affinities += [st.just({field: {required: own_pods}}) for field in ("podAntiAffinity", "podAffinity")]
     options: dict[str, st.SearchStrategy[object]] = {"affinity": st.one_of(affinities)}
