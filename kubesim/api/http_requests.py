@@ -11,6 +11,7 @@ from urllib.parse import quote
 
 import orjson
 
+from kubesim.api.extension import CUSTOM_METRICS_GROUP
 from kubesim.api.wire import Options, Request
 
 JSON_TYPE = "application/json"
@@ -65,7 +66,7 @@ def query_of(request: Request) -> Query:
     verb = request.verb
     if verb in COLLECTIONS:
         return _of_collection(options, is_watch=verb == "watch")
-    if request.resource.group == "custom.metrics.k8s.io":  # A get of a metric selects objects and series.
+    if request.resource.group == CUSTOM_METRICS_GROUP:  # A get of a metric selects objects and series.
         return _given(("labelSelector", options.label_selector), ("metricLabelSelector", options.metric_label_selector))
     if verb not in WRITES:
         return []

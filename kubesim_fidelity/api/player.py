@@ -94,7 +94,8 @@ def edit(node: Any, path: Sequence[str | int], value: Any) -> None:
     """Sets or removes the value at a path, and creates missing parents. Does nothing if the path does not fit."""
     step = path[0]
     rest = path[1:]
-    if not isinstance(node, list if isinstance(step, int) else dict):
+    fits = isinstance(node, list if isinstance(step, int) else dict)
+    if not fits:
         return
     present = step < len(node) if isinstance(step, int) else step in node
     if value == REMOVE and not (rest and present):

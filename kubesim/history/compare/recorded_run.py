@@ -94,8 +94,8 @@ class RecordedRun(msgspec.Struct, frozen=True):
     @property
     def has_late_status(self) -> bool:
         """Whether a real kubelet reported a Pod as Ready without first reporting that it was not."""
-        first = ({key: entry.change.get(key) for key in ("condition", "from", "to")} for entry in self.outcome.entries)
-        return self.has_real_containers and {"condition": "ContainersReady", "from": "", "to": "True/"} in first
+        changes = ([entry.change.get(key) for key in ("condition", "from", "to")] for entry in self.outcome.entries)
+        return self.has_real_containers and any(change == ["ContainersReady", "", "True/"] for change in changes)
 
     @property
     def kubelet_starts(self) -> int:

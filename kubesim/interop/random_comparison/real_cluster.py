@@ -7,6 +7,7 @@ from typing import NamedTuple
 
 from kubesim.api.errors import TransportError
 from kubesim.api.meta import field
+from kubesim.api.quantity import value
 from kubesim.api.stored import Object
 from kubesim.interop.random_comparison.case import HOSTNAME, IMAGE, Nodes
 from kubesim.interop.random_comparison.prediction import Prediction, StepResult
@@ -45,7 +46,7 @@ def _hostname(node: RealNode) -> str | None:
 
 
 def _is_empty(node: RealNode) -> bool:
-    return str(node.free_pods) == field(node.object, "status.allocatable.pods")
+    return node.free_pods == value(field(node.object, "status.allocatable.pods") or 0)
 
 
 async def run_case(
