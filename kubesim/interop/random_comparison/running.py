@@ -6,6 +6,7 @@ Steps have no fixed times, so a slow cluster only takes longer. A real step ends
 from __future__ import annotations
 
 import asyncio
+import gc
 from collections.abc import Sequence
 
 from msgspec.structs import replace
@@ -103,7 +104,9 @@ async def run_predicted(
 
 def simulate(loaded: Loaded, runs: int) -> list[Prediction]:
     """Predicts the steps from several simulated runs, of which the first has the default settings."""
-    return predict([_simulate_once(loaded, number) for number in range(runs)])
+    predictions = predict([_simulate_once(loaded, number) for number in range(runs)])
+    gc.collect()  # A finished cluster is cyclic garbage, and the command line disables automatic collection.
+    return predictions
 
 
 def _simulate_once(loaded: Loaded, number: int) -> list[StepResult]:
