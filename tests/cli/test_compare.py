@@ -217,7 +217,7 @@ def test_a_compressed_file_that_was_cut_off_is_refused(call: Call, tmp_path: Pat
         ([FIRST_POD, FIRST_POD, "--seed", "1"], "--seed requires --random N"),
         (["--random", "2", "--scenario", "hello"], "--random generates its scenarios"),
         (["--random", "2", "--keep", f"{FIRST_POD}/below"], "cannot be written"),
-        (["--recorded"], "require --scenario FILE_OR_NAME or --all-lessons"),
+        (["--recorded"], "require --scenario FILE_OR_NAME, --all-lessons"),
         (["--scenario", "drain", "--all-lessons"], "specify either --scenario or --all-lessons"),
         (["--all-lessons", "--recorded", "--context", "a"], "--recorded uses no cluster"),
         (["--lessons", "drain,etcd-full"], "not marked replayable"),
