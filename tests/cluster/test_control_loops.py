@@ -208,7 +208,7 @@ async def test_the_rate_limited_scheduler_binds_100_pods_at_once_and_then_50_a_s
         assert sum("nodeName" in pod.object["spec"] for pod in await pods_of(cluster)) == 110
 
 
-@pytest.mark.parametrize("start", [0, INT32_MAX])
+@pytest.mark.parametrize("start", [0, INT32_MAX - 100])  # The ordinal of a Pod must fit into 32 bits.
 async def test_an_ordered_stateful_set_of_two_billion_creates_one_pod_after_another(start):
     """The work of a sync depends on the Pods that exist, not on the number of replicas."""
     async with SimCluster(nodes=1) as cluster:

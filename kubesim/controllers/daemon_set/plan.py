@@ -169,7 +169,8 @@ def plan_rolling_update(daemon: Daemon, nodes: Mapping[str, NodeEligibility], po
     desired = [node for node, eligibility in nodes.items() if eligibility.should_run]
     surge = get_scaled_value(daemon.surge, len(desired), round_up=True)
     unavailable = get_scaled_value(daemon.rolling_update.max_unavailable or 0, len(desired), round_up=True)
-    all_pods = {**pods, **{node: pods.get(node, ()) for node in desired}}
+    # Upstream iterates over a map, so it updates the nodes in any order.
+    all_pods = {node: pods.get(node, ()) for node in sorted({*pods, *desired})}
     if surge:
         return _plan_surge(daemon, nodes, all_pods, surge)
     if desired and not unavailable:
