@@ -63,7 +63,7 @@ async def serve_while_running(profile: Profile, ports: Ports, announce: Announce
                 server.close()
 
 
-async def listen(pool: aiohttp.ClientSession, tunnel: str, tasks: Tasks, preferred_port: int) -> asyncio.Server:
+async def listen(pool: aiohttp.ClientSession, tunnel: str, tasks: Tasks, preferred_port: int = 0) -> asyncio.Server:
     """Opens a local port whose connections are relayed to the URL `tunnel`: the preferred one, or else a free one."""
 
     def accept(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:

@@ -101,7 +101,9 @@ async def create_random(client: Client, row: Resource, number: int, random: Rand
     for _ in range(tries):
         with suppress(*REFUSALS):
             await client.create(row, larger := grown(obj, type_, random), namespace, options=Options(dry_run=True))
-            obj = larger
+            # As on a real cluster, a dry run does not check the range of a node port.
+            if all(30000 <= int(port) <= 32767 for port in re.findall(r'[nN]odePort": (-?\d+)', json.dumps(larger))):
+                obj = larger
     obj = (await client.create(row, obj, namespace)).object
     for _ in range(tries // 2 if "status" in row.subresources and not row.group.startswith("api") else 0):
         with suppress(*REFUSALS):
