@@ -17,7 +17,7 @@ from typing import Any
 import yaml
 
 from kubesim.api.certificates import make_request
-from kubesim.api.errors import AlreadyExistsError, BadRequestError, ForbiddenError, InvalidError
+from kubesim.api.errors import AlreadyExistsError, BadRequestError, ConflictError, ForbiddenError, InvalidError
 from kubesim.api.resources import RESOURCES, Resource
 from kubesim.api.schema.definitions import is_required
 from kubesim.api.stored import Object
@@ -27,7 +27,7 @@ from kubesim.client import Client
 
 LEAST = yaml.safe_load(Path(__file__).with_name("least_objects.yaml").read_text())
 KINDS = {row.kind: row for row in RESOURCES if {"create", "list"} <= {*row.verbs}}
-REFUSALS = (AlreadyExistsError, BadRequestError, ForbiddenError, InvalidError)
+REFUSALS = (AlreadyExistsError, BadRequestError, ConflictError, ForbiddenError, InvalidError)
 ODD = [
     "",
     "True",
