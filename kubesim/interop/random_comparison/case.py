@@ -111,29 +111,29 @@ def _object(api_version: str, kind: str, name: str, spec: Object) -> Object:
     return {"apiVersion": api_version, "kind": kind, "metadata": {"name": name}, "spec": spec}
 
 
-def smaller_cases(case: Case) -> Iterator[Case]:
-    """Yields the cases that are one simplification away, the largest simplifications first."""
+def smaller_cases(case: Case) -> Iterator[tuple[str, Case]]:
+    """Yields each simplification's name and result, the largest simplifications first."""
     if len(case.workloads) > 1:
         for workload in case.workloads:
             commands = tuple(command for command in case.commands if command.kind in ("", workload.kind))
-            yield Case((workload,), commands)
+            yield f"only the {workload.kind}", Case((workload,), commands)
     if len(case.commands) > 2:
-        yield replace(case, commands=case.commands[-1:])
-    for index in range(len(case.commands)):
-        yield replace(case, commands=case.commands[:index] + case.commands[index + 1 :])
+        yield "only the last command", replace(case, commands=case.commands[-1:])
+    for index, command in enumerate(case.commands):
+        fewer = case.commands[:index] + case.commands[index + 1 :]
+        yield f"without `kubectl {command.line}`", replace(case, commands=fewer)
     for index, workload in enumerate(case.workloads):
-        for simpler in _simpler_workloads(workload):
-            yield replace(case, workloads=(*case.workloads[:index], simpler, *case.workloads[index + 1 :]))
+        for name, simpler in _simpler_workloads(workload):
+            workloads = (*case.workloads[:index], simpler, *case.workloads[index + 1 :])
+            yield f"the {workload.kind} {name}", replace(case, workloads=workloads)
 
 
-def _simpler_workloads(workload: Workload) -> Iterator[Workload]:
-    yield from (replace(workload, companions=fewer) for fewer in _without_one(workload.companions))
-    yield from (replace(workload, pod_spec=fewer) for fewer in _without_one(workload.pod_spec))
-    yield from (replace(workload, spec=fewer) for fewer in _without_one(workload.spec))
+def _simpler_workloads(workload: Workload) -> Iterator[tuple[str, Workload]]:
+    for field in ("companions", "pod_spec", "spec"):
+        options = getattr(workload, field)
+        for omitted in options:
+            fewer = {name: value for name, value in options.items() if name != omitted}
+            yield f"without {omitted}", replace(workload, **{field: fewer})
     if workload.kind != DAEMON_SET:
-        yield from (replace(workload, replicas=replicas) for replicas in range(1, workload.replicas))
-
-
-def _without_one(options: Object) -> Iterator[Object]:
-    for omitted in options:
-        yield {name: value for name, value in options.items() if name != omitted}
+        for replicas in range(1, workload.replicas):
+            yield f"with replicas: {replicas}", replace(workload, replicas=replicas)

@@ -23,7 +23,6 @@ from kubesim.lessons.scenario import Loaded, load_scenario
 SIMULATED_RUNS = 6
 SIMULATED_RUNS_TO_CONFIRM = 30  # A value that kubesim produces in any of these runs is not a difference.
 REAL_REPEATS = 2
-SHRINK_ATTEMPTS_MAX = 30
 
 
 class RealCluster(Protocol):
@@ -75,16 +74,15 @@ class Search:
     def shrink(self, confirmed: Comparison) -> Comparison:
         """Returns the smallest case that it finds with one of the same differences."""
         smallest = confirmed
-        tried: list[Case] = []
-        while len(tried) < SHRINK_ATTEMPTS_MAX:
-            candidate = next((case for case in smaller_cases(smallest.case) if case not in tried), None)
-            if candidate is None:
-                break
-            tried.append(candidate)
-            self._progress(f"shrinking, attempt {len(tried)}: {len(smallest.real)} step(s) so far")
+        failed: set[str] = set()  # A simplification that lost the difference is not tried again.
+        while remaining := [each for each in smaller_cases(smallest.case) if each[0] not in failed]:
+            name, candidate = remaining[0]
+            self._progress(f"shrinking: {name}")
             attempt = self._run(candidate)
             if attempt.shares_a_difference(smallest):
                 smallest = attempt
+            else:
+                failed.add(name)
         if smallest is confirmed:
             return confirmed
         self._progress("repeating the smallest scenario")
