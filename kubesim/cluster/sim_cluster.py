@@ -373,7 +373,8 @@ class SimCluster(ClusterReader):
 
     def _check_policy(self, policy: Object) -> list[Object]:
         """Type-checks the CEL expressions of an admission policy, for the policy status controller."""
-        return PolicyTypeChecker(self._apiservers.running().schema).warnings(policy)
+        server = self._apiservers.running()
+        return PolicyTypeChecker(server.schema, server.catalogue).warnings(policy)
 
     def _build_control_plane(self, without: Sequence[str]) -> None:
         host = self.sim.add_host(CONTROL_PLANE, "192.168.49.2")

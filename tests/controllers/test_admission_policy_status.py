@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from kubesim.api.resources import VALIDATING_POLICIES
+from kubesim.api.resources import CUSTOM_RESOURCE_DEFINITIONS, VALIDATING_POLICIES
 from kubesim.api.stored import Object
 from kubesim.cluster import ADMIN, SimCluster
 from tests.decided import deciding
@@ -42,3 +42,26 @@ async def test_expressions_are_checked_against_the_schema(cluster: SimCluster) -
     status = (await client.get(VALIDATING_POLICIES, "any")).object["status"]
     assert status == {"observedGeneration": 1, "typeChecking": {}}
     deciding(cluster.sim, "ValidatingAdmissionPolicy p", "admission-policy-status.type-check", warnings=1)
+
+
+async def test_expressions_are_checked_against_the_schema_of_a_crd(cluster: SimCluster) -> None:
+    spec = {"type": "object", "properties": {"size": {"type": "integer"}}}
+    schema = {"openAPIV3Schema": {"type": "object", "properties": {"spec": spec}}}
+    definition = {
+        "group": "example.com", "scope": "Namespaced", "names": {"plural": "vases", "kind": "Vase"},
+        "versions": [{"name": "v1", "served": True, "storage": True, "schema": schema}],
+    }  # fmt: skip
+    await cluster.client.create(
+        CUSTOM_RESOURCE_DEFINITIONS, {"metadata": {"name": "vases.example.com"}, "spec": definition}
+    )
+    await cluster.run_for(seconds=1)
+    expressions = ("object.spec.size > 1 && 'app' in object.metadata.labels", "object.spec.color == 'red'")
+    await cluster.client.create(
+        VALIDATING_POLICIES, policy("p", *expressions, apiGroups=["example.com"], resources=["vases"])
+    )
+    await cluster.run_for(seconds=5)
+    (found,) = (await cluster.client.get(VALIDATING_POLICIES, "p")).object["status"]["typeChecking"][
+        "expressionWarnings"
+    ]
+    assert found["fieldRef"] == "spec.validations[1].expression"
+    assert found["warning"].startswith("example.com/v1, Kind=Vase: ERROR: <input>:1:12: undefined field 'color'")

@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from kubesim.api.resources import SERVED, Resource
+from kubesim.api.resources import Resource
 from kubesim.api.schema import Node, Schema
 from kubesim.api.schema.node import BOOL as NODE_BOOL
 from kubesim.api.schema.node import BYTES as NODE_BYTES
@@ -19,8 +19,9 @@ from kubesim.api.schema.node import FLOAT, INT32, INT64, LIST, MAP, MICRO_TIME, 
 from kubesim.api.schema.node import STRING as NODE_STRING
 from kubesim.api.stored import Object
 from kubesim.apiserver.admission.policy_expressions import Compiler
-from kubesim.apiserver.cel import BOOL, BYTES, DOUBLE, DYN, INT, STRING, TIMESTAMP, Type, list_of, map_of
+from kubesim.apiserver.cel import BOOL, BYTES, DOUBLE, DYN, INT, STRING, TIMESTAMP, Type, list_of, map_of, schema_type
 from kubesim.apiserver.cel.escaping import unescape
+from kubesim.apiserver.crd.catalogue import Catalogue
 
 KINDS_MAX = 10
 _SCALARS = {
@@ -30,10 +31,11 @@ _SCALARS = {
 
 
 class PolicyTypeChecker:
-    """Checks policies against the built-in kinds."""
+    """Checks policies against the schemas of built-in and custom kinds."""
 
-    def __init__(self, schema: Schema) -> None:
+    def __init__(self, schema: Schema, catalogue: Catalogue) -> None:
         self._schema = schema
+        self._catalogue = catalogue
 
     def warnings(self, policy: Object) -> list[Object]:
         """Returns the policy's expressionWarnings."""
@@ -49,12 +51,12 @@ class PolicyTypeChecker:
 
     def _check(self, spec: Object, expression: str) -> str:
         texts = []
-        for resource in kinds_of(spec):
-            node = self._schema.kind(*resource.gvk)
-            if node is None:
+        for resource in kinds_of(spec, self._catalogue):
+            object_type = self._type_of(resource)
+            if object_type is None:
                 continue
             has_params = self._type_of_params(spec) is not None
-            compiler = Compiler(has_params=has_params, object_type_=type_of_node(node, resource.kind))
+            compiler = Compiler(has_params=has_params, object_type_=object_type)
             for variable in spec.get("variables") or ():
                 try:
                     compiler.store(variable["name"], variable["expression"])
@@ -67,12 +69,21 @@ class PolicyTypeChecker:
                 texts.append(f"{resource.group}/{resource.version}, Kind={resource.kind}: {problem}\n")
         return "\n".join(texts)
 
+    def _type_of(self, resource: Resource) -> Type | None:
+        custom = self._catalogue.custom(resource)
+        if custom is None:
+            node = self._schema.kind(*resource.gvk)
+            return None if node is None else type_of_node(node, resource.kind)
+        fields = schema_type(custom.schema, is_resource=True).fields
+        # Unlike the rules of a CRD, a policy sees all metadata.
+        return None if fields is None else Type(resource.kind, (), {**fields, "metadata": DYN})
+
     def _type_of_params(self, spec: Object) -> Node | None:
         kind = spec.get("paramKind") or {}
         return self._schema.kind(kind.get("apiVersion", ""), kind.get("kind", "")) if kind else None
 
 
-def kinds_of(spec: Object) -> list[Resource]:
+def kinds_of(spec: Object, catalogue: Catalogue) -> list[Resource]:
     """The kinds that the policy's rules name, by group, version and kind."""
     found: set[Resource] = set()
     for rule in (spec.get("matchConstraints") or {}).get("resourceRules") or ():
@@ -81,7 +92,8 @@ def kinds_of(spec: Object) -> list[Resource]:
         if "*" in groups or "*" in versions:
             continue
         plurals = [one for one in rule.get("resources") or () if "*" not in one and "/" not in one]
-        fitting = [row for row in SERVED if row.group in groups and row.version in versions and row.plural in plurals]
+        api_versions = [f"{group}/{version}".removeprefix("/") for group in groups for version in versions]
+        fitting = [row for each in api_versions for plural in plurals if (row := catalogue.find(each, plural))]
         found.update(fitting[: KINDS_MAX - len(found)])
     return sorted(found, key=lambda row: (row.group, row.version, row.kind))
 
