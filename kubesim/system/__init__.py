@@ -1,4 +1,4 @@
-"""The differences between POSIX systems and Windows: the event loop, files, processes and the terminal (ADR 37).
+"""The differences between POSIX systems and Windows: the event loop, files, processes and the terminal (ADR 35).
 
 Other packages call these modules instead of `fcntl`, `termios`, `os.kill` and similar. This package imports no other
 part of kubesim, and only the standard library.
