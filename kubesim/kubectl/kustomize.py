@@ -149,8 +149,8 @@ def _gather(
                 items += _gather(session, inner, [], (*above, folder), loaded)
         _check_unique(items)
         for kind, key in (("ConfigMap", "configMapGenerator"), ("Secret", "secretGenerator")):
-            for wish in plan.get(key, ()):
-                _generate(session, folder, kind, merged({"options": plan.get("generatorOptions", {})}, wish), items)
+            for entry in plan.get(key, ()):
+                _generate(session, folder, kind, merged({"options": plan.get("generatorOptions", {})}, entry), items)
         for name in plan.get("components", ()):
             items = _gather(session, posixpath.normpath(posixpath.join(folder, name)), items, (*above, folder), loaded)
         for patch, target in _patches(session, folder, plan):
@@ -215,16 +215,16 @@ def _check_unique(items: list[Item]) -> None:
         seen.add(key)
 
 
-def _generate(session: Session, folder: str, kind: str, wish: Object, items: list[Item]) -> None:
-    name = wish["name"]
-    options = wish["options"]
-    behavior = wish.get("behavior", "create")
-    files, env_files = ([_below(folder, path) for path in wish.get(key, ())] for key in ("files", "envs"))
-    literals = [re.sub(r"""(?s)^([^=]*=)(["'])(.*)\2$""", r"\1\3", text) for text in wish.get("literals", ())]
+def _generate(session: Session, folder: str, kind: str, entry: Object, items: list[Item]) -> None:
+    name = entry["name"]
+    options = entry["options"]
+    behavior = entry.get("behavior", "create")
+    files, env_files = ([_below(folder, path) for path in entry.get(key, ())] for key in ("files", "envs"))
+    literals = [re.sub(r"""(?s)^([^=]*=)(["'])(.*)\2$""", r"\1\3", text) for text in entry.get("literals", ())]
     data = entries(session, files, literals, env_files, folder)
-    obj = config_map_of(name, data) if kind == "ConfigMap" else secret_of(name, data, wish.get("type", "Opaque"))
+    obj = config_map_of(name, data) if kind == "ConfigMap" else secret_of(name, data, entry.get("type", "Opaque"))
     metadata = omit_empty(
-        namespace=wish.get("namespace"), labels=options.get("labels"), annotations=options.get("annotations")
+        namespace=entry.get("namespace"), labels=options.get("labels"), annotations=options.get("annotations")
     )
     obj = with_fields(obj, metadata, "metadata") | omit_empty(immutable=options.get("immutable"))
     base = next((item for item in items if item.object["kind"] == kind and name in item.names), None)
@@ -241,9 +241,9 @@ def _generate(session: Session, folder: str, kind: str, wish: Object, items: lis
 
 def _patches(session: Session, folder: str, plan: Object) -> Iterator[tuple[Any, Object | None]]:
     old = [{"patch" if "\n" in text else "path": text} for text in plan.get("patchesStrategicMerge", ())]
-    for wish in [*old, *plan.get("patches", ()), *plan.get("patchesJson6902", ())]:
-        for patch in _load(session, folder, wish["path"]) if "path" in wish else contents(wish["patch"], "a patch"):
-            yield patch, wish.get("target")
+    for entry in [*old, *plan.get("patches", ()), *plan.get("patchesJson6902", ())]:
+        for patch in _load(session, folder, entry["path"]) if "path" in entry else contents(entry["patch"], "a patch"):
+            yield patch, entry.get("target")
 
 
 def _patch(items: list[Item], patch: Any, target: Object | None) -> list[Item]:
@@ -298,23 +298,23 @@ def _transform(plan: Object, item: Item) -> None:
     row = BY_KIND.get((item.object["apiVersion"], kind))
     if "namespace" in plan and (row is None or row.namespaced):
         obj = with_fields(obj, {"namespace": plan["namespace"]}, "metadata")
-    for wish in [*plan.get("labels", ()), {"pairs": plan.get("commonLabels"), "includeSelectors": True}]:
-        obj = _labeled(obj, wish) if wish.get("pairs") else obj
+    for entry in [*plan.get("labels", ()), {"pairs": plan.get("commonLabels"), "includeSelectors": True}]:
+        obj = _labeled(obj, entry) if entry.get("pairs") else obj
     for path in ("metadata", *TEMPLATES.get(kind, ())) if "commonAnnotations" in plan else ():
         obj = with_fields(obj, plan["commonAnnotations"], *path.split("."), "annotations")
-    for wish in plan.get("replicas", ()):
-        if wish["name"] in item.names and row is not None and "scale" in row.subresources:
-            obj = with_fields(obj, {"replicas": wish["count"]}, "spec")
-    for wish in plan.get("images", ()):
-        obj = _walk(obj, partial(_with_image, wish))
+    for entry in plan.get("replicas", ()):
+        if entry["name"] in item.names and row is not None and "scale" in row.subresources:
+            obj = with_fields(obj, {"replicas": entry["count"]}, "spec")
+    for entry in plan.get("images", ()):
+        obj = _walk(obj, partial(_with_image, entry))
     item.object = obj
 
 
-def _labeled(obj: Object, wish: Object) -> Object:
-    labels = wish["pairs"]
+def _labeled(obj: Object, entry: Object) -> Object:
+    labels = entry["pairs"]
     kind = obj["kind"]
-    selects = wish.get("includeSelectors")
-    in_templates = selects or wish.get("includeTemplates")
+    selects = entry.get("includeSelectors")
+    in_templates = selects or entry.get("includeTemplates")
     for path in ("metadata", *(TEMPLATES.get(kind, ()) if in_templates else ())):
         obj = with_fields(obj, labels, *path.split("."), "labels")
     if selects and kind in SELECTORS:
@@ -332,12 +332,12 @@ def _labeled(obj: Object, wish: Object) -> Object:
     return _walk(obj, change) if kind in (*TEMPLATES, "PodDisruptionBudget", "NetworkPolicy") else obj
 
 
-def _with_image(wish: Object, key: str, value: Object) -> Object:
-    found = re.fullmatch(rf"{re.escape(wish['name'])}([:@][^/]*)?", str(value.get("image")))
+def _with_image(entry: Object, key: str, value: Object) -> Object:
+    found = re.fullmatch(rf"{re.escape(entry['name'])}([:@][^/]*)?", str(value.get("image")))
     if key not in ("containers", "initContainers") or found is None:
         return value
-    version = "".join(sign + wish[name] for sign, name in ((":", "newTag"), ("@", "digest")) if name in wish)
-    return {**value, "image": (wish.get("newName") or wish["name"]) + (version or found[1] or "")}
+    version = "".join(sign + entry[name] for sign, name in ((":", "newTag"), ("@", "digest")) if name in entry)
+    return {**value, "image": (entry.get("newName") or entry["name"]) + (version or found[1] or "")}
 
 
 def _follow_names(items: list[Item]) -> None:

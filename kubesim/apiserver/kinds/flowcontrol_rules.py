@@ -26,7 +26,8 @@ NOT_NEGATIVE = "must be a non-negative integer"
 def validate_flow_schema(name: str, spec: Object) -> list[FieldError]:
     """Validates the spec of a FlowSchema."""
     problems = []
-    path, precedence = "spec.matchingPrecedence", spec.get("matchingPrecedence", 0)
+    path = "spec.matchingPrecedence"
+    precedence = spec.get("matchingPrecedence", 0)
     if precedence <= 0:
         problems.append(invalid(path, precedence, "must be a positive value"))
     elif precedence > PRECEDENCE_MAX:
@@ -66,7 +67,8 @@ def _validate_subject(subject: Object, path: str) -> list[FieldError]:
     if kind not in SUBJECT_FIELDS:
         return [not_supported(f"{path}.kind", kind, sorted(SUBJECT_FIELDS))]
     field = SUBJECT_FIELDS[kind]
-    member, member_path = subject.get(field), f"{path}.{field}"
+    member = subject.get(field)
+    member_path = f"{path}.{field}"
     if member is None:
         problems = [required(member_path, f"{field} is required when subject kind is '{kind}'")]
     elif kind == "ServiceAccount":
@@ -175,7 +177,8 @@ def _validate_shares(part: Object, path: str, response_problems: list[FieldError
 
 
 def _validate_limit_response(response: Object, path: str) -> list[FieldError]:
-    response_type, queuing = response.get("type", ""), response.get("queuing")
+    response_type = response.get("type", "")
+    queuing = response.get("queuing")
     if response_type == "Reject":
         detail = "must be nil if limited.limitResponse.type is not Limited"
         return [] if queuing is None else [forbidden(f"{path}.queuing", detail)]
@@ -192,7 +195,8 @@ def _validate_queuing(queuing: Object, path: str) -> list[FieldError]:
         for name in ("queueLengthLimit", "queues")
         if queuing[name] <= 0
     ]
-    queues, hand = queuing["queues"], queuing["handSize"]
+    queues = queuing["queues"]
+    hand = queuing["handSize"]
     if queues > QUEUES_MAX:
         problems.append(invalid(f"{path}.queues", queues, f"must not be greater than {QUEUES_MAX}"))
     if hand <= 0:

@@ -21,7 +21,7 @@ SAVED = "etcd_saved"
 RESTORED = "etcd_restored"
 REVISIONS_MAX = 6
 CHANGES_MAX = 2
-LOG_FIELDS = ("commit", "last", "newest")  # They change with every write, so they have an entry of their own.
+LOG_FIELDS = ("commit", "last", "newest")  # They change with every write, so they have a separate entry.
 LEFT_OUT = ("Lease",)  # Heartbeats would push all other revisions out of the list.
 
 

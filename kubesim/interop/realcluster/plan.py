@@ -238,7 +238,8 @@ def written_resources(loaded: Loaded, command: Command) -> list[tuple[Resource, 
         else "".join(words[:1]).split(",")
     )
     if len(kinds) == 1 and find_resource(kinds[0]) == NAMESPACES:
-        names = command.arguments if command.words[0] == "create" else words[0 if "/" in words[0] else 1 :]
+        after_kind = words if "/" in words[0] else words[1:]
+        names = command.arguments if command.words[0] == "create" else after_kind
         return [(NAMESPACES, name.rpartition("/")[2]) for name in names if "=" not in name] or [(NAMESPACES, "")]
     # A kind that is not built in may be cluster-scoped.
     return [

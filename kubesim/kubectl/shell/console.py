@@ -41,7 +41,7 @@ class Console(Terminal):
         self._localhost = localhost
         self._keys = keys
         self._pressed: asyncio.Queue[bytes] = asyncio.Queue()
-        self._wishes: deque[Write | tuple[Program, Streams]] = deque()
+        self._pending: deque[Write | tuple[Program, Streams]] = deque()
         self._has_printed = False
         self._has_news = asyncio.Event()
 
@@ -53,15 +53,15 @@ class Console(Terminal):
         if isinstance(pipe := self._shell.streams.get(OUT), Pipe):
             helpers.append(self._shell.processes.start(self._heed(pipe), {}))
         try:
-            while self._wishes or not task.done():
-                if not self._wishes:
+            while self._pending or not task.done():
+                if not self._pending:
                     self._has_news.clear()
                     yield Await(self._has_news.wait)
-                elif isinstance(wish := self._wishes.popleft(), Write):
-                    self._has_printed |= wish.stream == OUT
-                    yield wish
+                elif isinstance(action := self._pending.popleft(), Write):
+                    self._has_printed |= action.stream == OUT
+                    yield action
                 else:
-                    helpers.append(self._shell.processes.start(*wish))
+                    helpers.append(self._shell.processes.start(*action))
             return task.result()
         finally:
             task.cancel()
@@ -88,7 +88,7 @@ class Console(Terminal):
                 done.set_result(result)
             return 0
 
-        self._wishes.append((program(), streams))
+        self._pending.append((program(), streams))
         self._has_news.set()
         return done
 
@@ -104,7 +104,7 @@ class Console(Terminal):
 
     def write(self, channel: int, data: bytes) -> None:
         """Prints. In raw mode, CRLF from the container becomes LF, since the student's terminal converts it again."""
-        self._wishes.append(Write(channel, data.replace(b"\r\n", b"\n") if self._pressed in self._keys else data))
+        self._pending.append(Write(channel, data.replace(b"\r\n", b"\n") if self._pressed in self._keys else data))
         self._has_news.set()
 
     async def read(self) -> bytes:

@@ -226,7 +226,7 @@ objects:
     kind: PriorityLevelConfiguration
     spec: {type: Limited, limited: {limitResponse: {type: Queue, queuing: {queues: 8, handSize: 2}}}}
     status: {conditions: [*condition]}
-# The bodies of subresources that have a kind of their own.
+# The bodies of subresources that are a separate kind.
 subresources:
   scale: {apiVersion: autoscaling/v1, kind: Scale, spec: {replicas: 3}}
   binding: {apiVersion: v1, kind: Binding, target: {kind: Node, name: node-1}}
