@@ -112,9 +112,9 @@ def simulate(loaded: Loaded, runs: int) -> list[Prediction]:
 def _simulate_once(loaded: Loaded, number: int) -> list[StepResult]:
     """Later runs vary what kubesim cannot know about a real cluster.
 
-    They shuffle simultaneous events, and delay the controllers' caches. They place Pods on any feasible node, because a
-    real scheduler's scores depend on the Pods of other namespaces. They also rotate the nodes' names, because kubesim
-    takes nodes in the order of their names where Kubernetes iterates over a map.
+    They shuffle simultaneous events, and delay kubectl's requests and the controllers' caches. They place Pods on any
+    feasible node, because a real scheduler's scores depend on the Pods of other namespaces. They also rotate the nodes'
+    names, because kubesim takes nodes in the order of their names where Kubernetes iterates over a map.
     """
     nodes = nodes_of(loaded.scenario)
     names = {node.name: nodes[(index + number) % len(nodes)].name for index, node in enumerate(nodes)}
@@ -132,6 +132,8 @@ def _simulate_once(loaded: Loaded, number: int) -> list[StepResult]:
             await observer.wait_synced()
             if number % 2:
                 cluster.faults.lag("controller-manager", 0.02)
+            if number % 4 >= 2:
+                cluster.sim.network.link(cluster.client.name, "apiserver").latency_seconds = 0.1
             runner = StepRunner(client, observer, loaded)
             return [await runner.run(line) for line in commands_of(loaded)]
 

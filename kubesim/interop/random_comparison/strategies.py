@@ -15,6 +15,7 @@ from kubesim.interop.random_comparison.case import (
     BROKEN_VERSION,
     DAEMON_SET,
     DEPLOYMENT,
+    FIRST_VERSION,
     HOSTNAME,
     JOB,
     NAMES,
@@ -174,7 +175,9 @@ def deletions(workload: Workload) -> st.SearchStrategy[list[Command]]:
     if workload.kind != JOB:
         sequences += [[f"delete pods -l {APP}={workload.name} --wait=false"]] * 2
     if workload.kind == DEPLOYMENT:
-        sequences.append([f"delete replicasets -l {APP}={workload.name} --wait=false"])
+        # One at a time: the revision of a new ReplicaSet depends on which others still exist.
+        selectors = (f"{APP}={workload.name},{VERSION}={version}" for version in (FIRST_VERSION, BROKEN_VERSION))
+        sequences += [[f"delete replicasets -l {selector} --wait=false"] for selector in selectors]
     return st.sampled_from(sequences).map(lambda lines: [Command(line, workload.kind) for line in lines])
 
 

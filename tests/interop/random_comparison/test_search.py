@@ -114,6 +114,16 @@ def test_the_node_on_which_a_daemon_set_rollout_begins_is_not_predicted(tmp_path
     assert stuck.varying == {Fact(Measure.NODES, "pods", f"app=agent,version={each}") for each in ("v1", "broken")}
 
 
+def test_a_race_between_the_requests_of_one_command_and_a_controller_is_not_predicted(tmp_path):
+    """The revision of the new ReplicaSet depends on whether it is created between the two deletions."""
+    revisions = set()
+    for version in ("v2", "v3", "v4"):  # kubectl deletes in the order of the names, which are hashes.
+        commands = (Command(f"set env deployment/web VERSION={version}"), Command("delete replicasets -l app=web"))
+        last = simulate(load_scenario(write_case(Case((Workload(DEPLOYMENT),), commands), NODES, tmp_path)), 3)[-1]
+        revisions |= {fact.get for fact in last.varying if "revision" in fact.detail}
+    assert "deployment/web" in revisions
+
+
 def test_the_checks_of_a_fact_pass_only_for_its_value(tmp_path):
     budget = {"PodDisruptionBudget": {"selector": {"matchLabels": {"app": "db"}}, "minAvailable": 1}}
     case = Case((Workload(DEPLOYMENT, 2, companions=SERVICE), Workload(STATEFUL_SET, companions=budget)))
