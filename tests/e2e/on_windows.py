@@ -159,7 +159,10 @@ def test_top_shows_the_nodes(served: Profile) -> None:
     async def screenshot() -> str:
         app = Top(service, service("dashboard/news"))
         async with app.run_test(size=(160, 50)) as pilot:
-            await pilot.pause()
+            for _ in range(100):  # The first frame is drawn by a timer.
+                if "node-3" in app.export_screenshot():
+                    break
+                await pilot.pause(0.2)
             return app.export_screenshot()
 
     assert "node-3" in asyncio.run(screenshot())
