@@ -148,4 +148,7 @@ def checks_of(fact: Fact, value: Any) -> list[Object]:
     if fact.measure is Measure.LENGTH:
         no_more = counted(0, {f"{fact.detail}[{value or 0}]": {"exists": True}})
         return [counted(1, {f"{fact.detail}[{value - 1}]": {"exists": True}}), no_more] if value else [no_more]
-    return [counted(1, {fact.detail: value}) if value else counted(0, {fact.detail: {"exists": True, "not": 0}})]
+    if value:
+        return [counted(1, {fact.detail: value})]
+    is_text = "[" in fact.detail  # A label, an annotation or a part of a condition. The other fields are numbers.
+    return [counted(0, {fact.detail: {"exists": True} if is_text else {"above": 0}})]

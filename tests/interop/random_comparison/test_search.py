@@ -13,9 +13,9 @@ from kubesim.interop.random_comparison.case import (
     Nodes,
     Workload,
 )
-from kubesim.interop.random_comparison.prediction import StepResult, differences, predict
+from kubesim.interop.random_comparison.prediction import Difference, StepResult, differences, predict
 from kubesim.interop.random_comparison.running import run_predicted, simulate
-from kubesim.interop.random_comparison.scenario_files import write_case
+from kubesim.interop.random_comparison.scenario_files import write_case, write_difference
 from kubesim.interop.random_comparison.search import Search, Verdict
 from kubesim.interop.random_comparison.state import Fact, Measure, checks_of
 from kubesim.interop.random_comparison.strategies import generate_case
@@ -146,6 +146,9 @@ def test_the_checks_of_a_fact_pass_only_for_its_value(tmp_path):
         assert not holds(fact, None), fact
         assert not holds(fact, value * 2), fact
     assert holds(Fact(Measure.FIELD, "poddisruptionbudget/db", detail="status.disruptionsAllowed"), None)
+    every_difference = [Difference(fact, real, None) for fact, value in state.items() for real in (value, None)]
+    results = [predictions[0].result]
+    load_scenario(write_difference(case, NODES, tmp_path / "saved", results, results, every_difference))
 
 
 def test_a_seed_gives_one_valid_case_that_disrupts_only_what_is_allowed(tmp_path):
