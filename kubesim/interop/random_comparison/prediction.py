@@ -75,4 +75,10 @@ def differences(prediction: Prediction, error: str, state: State) -> list[Differ
         {*state, *simulated.state} - prediction.varying, key=lambda fact: (fact.measure != Measure.COUNT, fact)
     )
     compared = (Difference(fact, state.get(fact), simulated.state.get(fact)) for fact in facts)
-    return [each for each in compared if each.real != each.simulated]
+    return [each for each in compared if each.real != each.simulated and not _follows_from_a_count(each)]
+
+
+def _follows_from_a_count(difference: Difference) -> bool:
+    """Placements of different numbers of Pods always differ, and the nodes of the additional Pods may be arbitrary."""
+    is_placement = difference.fact is not None and difference.fact.measure is Measure.NODES
+    return is_placement and len(difference.real or ()) != len(difference.simulated or ())

@@ -104,6 +104,9 @@ def test_only_what_all_simulated_runs_agree_on_is_predicted():
     assert differences(prediction, "", {count: 1, nodes: ["node-3"]}) == []
     assert differences(prediction, "", {count: 2}) == [(count, 2, 1)]
     assert differences(prediction, "forbidden", {count: 1}) == [(None, "forbidden", "")]
+    (pinned, _) = predict([first])
+    assert differences(pinned, "", {count: 1, nodes: ["node-2"]}) == [(nodes, ["node-2"], ["node-1"])]
+    assert differences(pinned, "", {count: 2, nodes: ["node-1", "node-2"]}) == [(count, 2, 1)]
 
 
 def test_the_node_on_which_a_daemon_set_rollout_begins_is_not_predicted(tmp_path):
