@@ -65,7 +65,8 @@ def _add_control_plane(registry: oci.Registry, busybox: oci.Blob, programs: Path
 
 def _add_node_images(registry: oci.Registry, busybox: oci.Blob, debian: Path, programs: Path) -> None:
     catatonit = registry.add_blob(_archive(debian, ["/usr/bin/catatonit"]))
-    registry.add_image("pause:3.10.1", [catatonit], {"Entrypoint": ["catatonit", "-P"]})
+    for tag in ("3.10.1", "3.10"):  # The first is kubeadm's; replays use the second.
+        registry.add_image(f"pause:{tag}", [catatonit], {"Entrypoint": ["catatonit", "-P"]})
 
     commands = [
         f"/usr/sbin/{name}{suffix}" for name in ("iptables", "ip6tables") for suffix in ("", "-save", "-restore")
