@@ -23,6 +23,7 @@ from kubesim.api.schema import Schema
 from kubesim.api.tokens import KeyedSigner, Trust
 from kubesim.api.wire import Transport
 from kubesim.apiserver.admission.type_checking import PolicyTypeChecker
+from kubesim.apiserver.crd.catalogue import Catalogue
 from kubesim.client.client import Client
 from kubesim.controllers import ControllerManager
 from kubesim.controllers.certificates.root_ca_publisher import RootCACertificatePublisher
@@ -111,7 +112,7 @@ def controller_manager(
     trust: Trust, leader_elect: bool, host: str,
 ) -> Make:  # fmt: skip
     """A kube-controller-manager. All its controllers act as the kubeconfig's user, each with its own user agent."""
-    checker = PolicyTypeChecker(Schema.load())
+    checker = PolicyTypeChecker(Schema.load(), Catalogue())  # It knows only the built-in kinds.
 
     def client_for(name: str) -> Client:
         agent = f"{CONTROLLER_MANAGER}/{name}" if name else CONTROLLER_MANAGER
