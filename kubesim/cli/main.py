@@ -84,6 +84,7 @@ GROUPS = {
         "report": ("kubesim.cli.report:report", "Export a run as HTML, SVG or Markdown."),
     },
     "Test and compare": {
+        "test": ("kubesim.cli.testing:test", "Test an application or an operator under faults."),
         "sweep": ("kubesim.cli.sweep:sweep", "Run a scenario or a test with many seeds."),
         "replay-test": ("kubesim.cli.replay_test:replay_test", "Replay a recorded test failure."),
         "envtest": ("kubesim.cli.envtest:envtest", "Run Go operators' envtest suites on kubesim."),
