@@ -1,1 +1,1 @@
-"""Measures the budgets of the design: `python -m benchmarks [NAME…]`."""
+"""Measures kubesim's speed and memory: `python -m benchmarks --help`."""

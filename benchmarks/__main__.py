@@ -1,101 +1,104 @@
-"""`python -m benchmarks [--beside CHECKOUT] [NAME…]`: runs benchmarks, each in its own process, and prints a table.
+"""`python -m benchmarks [NAME…]`: runs benchmarks, each in a separate process, and prints a table.
 
-With `--beside` each is run on another checkout's kubesim as well, right afterwards: a machine's speed drifts.
+With `--beside`, each benchmark also runs with another version of kubesim. The two alternate, because a machine's speed
+drifts.
 """
 
 from __future__ import annotations
 
 import argparse
-import json
-import os
-import subprocess
 import sys
-from importlib import import_module
+from contextlib import ExitStack
 from pathlib import Path
 
-from benchmarks.measure import Figure
+from benchmarks import catalog, report
+from benchmarks.checkouts import Checkout, CheckoutError, checked_out, this_checkout
+from benchmarks.measure import Figure, now
+from benchmarks.results import Results, Row, best, paired
+from benchmarks.worker import BenchmarkError, run_benchmark
 
-HERE = Path(__file__).absolute().parent.parent
-CHECKOUT = "KUBESIM_BENCHMARK_CHECKOUT"  # Set for the process that measures.
-# Module → its functions; a benchmark is called as its function, with "-" for "_".
-MODULES = {
-    "starting": ("lesson", "commands"),
-    "clusters": ("idle", "large", "huge"),
-    "sets": ("sets", "huge_sets"),
-    "testing": ("testing",),
-    "writes": ("writes", "creates"),
-    "etcd": ("etcd",),
-    "etcd_served": ("etcd_served",),
-    "scheduling": ("scheduling", "scheduling_curve"),
-    "workloads": ("rollout", "rack", "autoscalers", "idle_objects"),
-    "https": ("https",),
-    "control_plane": ("control_plane", "served_pods"),
-    "kubectl": ("kubectl",),
-    "crowd": ("crowd",),
-    "growth": ("growth", "long_lists"),
-    "served": ("served",),
-    "proxy": ("proxy",),
-    "dashboard": ("dashboard",),
-    "explaining": ("explaining", "explaining_large"),
-    "browser": ("browser",),
-}
-BENCHMARKS = {name.replace("_", "-"): module for module, names in MODULES.items() for name in names}
+RUNS = 5
+REPEAT_SECONDS = 20  # A benchmark that has taken this long is not repeated.
 
 
-def main() -> None:
-    """Measures what is named, or everything."""
-    parser = argparse.ArgumentParser("python -m benchmarks", epilog=f"benchmarks: {', '.join(BENCHMARKS)}")
-    parser.add_argument("names", nargs="*", metavar="NAME")
-    parser.add_argument("--beside", type=Path, metavar="CHECKOUT", help="measure that checkout, too")
+def main() -> int:
+    """Runs the selected benchmarks. The exit code is 1 if one of them could not be run."""
+    parser = create_parser()
     arguments = parser.parse_args()
-    if unknown := [name for name in arguments.names if name not in BENCHMARKS]:
-        parser.error(f"there is no benchmark {unknown[0]!r}; there is {', '.join(BENCHMARKS)}")
-    if arguments.beside and not (arguments.beside / "kubesim").is_dir():
-        parser.error(f"{arguments.beside} is no checkout of kubesim")
-    if checkout := os.environ.get(CHECKOUT):
-        measure_here(arguments.names[0], checkout)
-        return
-    print(f"{'':<66} {'beside' if arguments.beside else '':>10} {'measured':>10}  {'budget':>8}")
-    for name in arguments.names or BENCHMARKS:
-        figures = measured(name, HERE)
-        if not figures:
-            sys.exit(1)
-        others = measured(name, arguments.beside.absolute()) if arguments.beside else {}
-        for what, figure in figures.items():
-            print(line(figure, others.get(what)), flush=True)
+    if unknown := [name for name in arguments.names if name not in catalog.BENCHMARKS]:
+        parser.error(f"there is no benchmark {unknown[0]!r}; choose from {', '.join(catalog.BENCHMARKS)}")
+    if arguments.runs < 1:
+        parser.error("--runs must be at least 1")
+    for path in (arguments.json, arguments.markdown):
+        if path and (path.is_dir() or not path.parent.is_dir()):
+            parser.error(f"cannot write {path}: name a file in an existing directory")
+    with ExitStack() as stack:
+        try:
+            baseline = stack.enter_context(checked_out(arguments.beside)) if arguments.beside else None
+        except CheckoutError as error:
+            parser.error(str(error))
+        return run_all(arguments, this_checkout(), baseline)
 
 
-def measured(name: str, checkout: Path) -> dict[tuple[int, str], Figure]:
-    """The figures of a benchmark by place and name; none if it fails, as with an older kubesim that lacks a part."""
-    environment = {**os.environ, CHECKOUT: str(checkout), "PYTHONPATH": str(checkout)}
-    command = [sys.executable, "-m", "benchmarks", name]
-    child = subprocess.run(command, cwd=HERE, env=environment, capture_output=True, text=True, check=False)
-    if child.returncode:
-        print(f"{name} failed in {checkout}:\n{child.stderr}", file=sys.stderr)
-        return {}
-    return {(place, row[0]): Figure(*row) for place, row in enumerate(json.loads(child.stdout))}
+def create_parser() -> argparse.ArgumentParser:
+    epilog = f"Run by default: {', '.join(catalog.DEFAULT)}. Run only if named: {', '.join(catalog.ON_REQUEST)}."
+    parser = argparse.ArgumentParser("python -m benchmarks", epilog=epilog)
+    parser.add_argument("names", nargs="*", metavar="NAME", help="the benchmarks to run")
+    parser.add_argument("--beside", metavar="VERSION", help="also measure this git revision or checkout directory")
+    parser.add_argument(
+        "--runs",
+        type=int,
+        default=RUNS,
+        help=f"report the best of this many runs (default: {RUNS}); no repetition starts after {REPEAT_SECONDS} s",
+    )
+    parser.add_argument("--json", type=Path, metavar="FILE", help="save the results as JSON")
+    parser.add_argument(
+        "--markdown",
+        type=Path,
+        metavar="FILE",
+        help="add the results to this Markdown file, replacing those of an earlier run",
+    )
+    return parser
 
 
-def measure_here(name: str, checkout: str) -> None:
-    """Prints the figures of our benchmark with the kubesim of a checkout."""
-    sys.path.insert(0, checkout)
-    os.chdir(checkout)  # For the commands that it starts.
-    module = import_module(f"benchmarks.{BENCHMARKS[name]}")
-    print(json.dumps(getattr(module, name.replace("-", "_"))()))
+def run_all(arguments: argparse.Namespace, checkout: Checkout, baseline: Checkout | None) -> int:
+    """Prints and saves the results after each benchmark, so that an interrupted run loses little."""
+    results = Results(checkout.label, baseline.label if baseline else None)
+    print(report.text_header(results), flush=True)
+    for name in arguments.names or catalog.DEFAULT:
+        started = now()
+        try:
+            rows = measure(name, checkout, None if name in catalog.NOT_KUBESIM else baseline, arguments.runs)
+        except BenchmarkError as error:
+            print(error, file=sys.stderr)
+            results.failed.append(name)
+            rows = []
+        results.rows += rows
+        print(f"{name} ({now() - started:.0f} s)", *map(report.text_line, rows), sep="\n", flush=True)
+        if arguments.json:
+            arguments.json.write_text(report.as_json(results), encoding="utf-8")
+        if arguments.markdown:
+            page = arguments.markdown.read_text(encoding="utf-8") if arguments.markdown.exists() else ""
+            arguments.markdown.write_text(report.updated_page(page, results), encoding="utf-8")
+    print(report.summary(results))
+    return 1 if results.failed else 0
 
 
-def line(figure: Figure, other: Figure | None) -> str:
-    """One line of the table; ✘ marks a budget that is not met."""
-    budget = "" if figure.budget is None else f"{figure.better} {figure.budget:g}"
-    mark = {True: "✔", False: "✘", None: " "}[figure.met]
-    beside = "" if other is None else number(other.measured)
-    unit = figure.unit if other is None or other.unit == figure.unit else f"{figure.unit}; beside: {other.unit}"
-    return f"{figure.what:<66} {beside:>10} {number(figure.measured):>10}  {budget:>8} {mark} {unit}"
-
-
-def number(value: float) -> str:
-    return f"{value:,.2f}" if abs(value) < 10 else f"{value:,.1f}"
+def measure(name: str, checkout: Checkout, baseline: Checkout | None, runs: int) -> list[Row]:
+    """Runs one benchmark with both versions in turn. A baseline that cannot run it gets no figures."""
+    started = now()
+    figures: list[list[Figure]] = []
+    baseline_figures: list[list[Figure]] = []
+    while len(figures) < runs and now() - started < REPEAT_SECONDS:
+        figures.append(run_benchmark(name, checkout))
+        if baseline:
+            try:
+                baseline_figures.append(run_benchmark(name, baseline))
+            except BenchmarkError as error:
+                print(error, file=sys.stderr)
+                baseline = None
+    return paired(name, best(figures), best(baseline_figures))
 
 
 if __name__ == "__main__":
-    main()
+    sys.exit(main())

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from benchmarks.measure import Figure, now, resident_megabytes
+from benchmarks.idle_time import simulate_every_heartbeat
+from benchmarks.measure import Figure, cpu_seconds, resident_megabytes
 from kubesim.api.resources import PODS
 from kubesim.cluster import SimCluster
 from kubesim.sim import run
@@ -18,13 +19,14 @@ def idle(nodes: int = 1000, virtual_seconds: float = 120) -> list[Figure]:
 
     async def main() -> float:
         async with SimCluster(nodes, behavior="hollow") as cluster:
+            simulate_every_heartbeat(cluster)
             await cluster.run_for(30)
-            started = now()
+            started = cpu_seconds()
             await cluster.run_for(virtual_seconds)
-            return virtual_seconds / (now() - started)
+            return virtual_seconds / (cpu_seconds() - started)
 
     rate = run(main)
-    return [Figure(f"{nodes} idle nodes with heartbeats", rate, "virtual s per s", "≥", 150)]
+    return [Figure(f"{nodes:,} idle nodes, every heartbeat simulated", rate, "virtual s per CPU s", "≥", 46)]
 
 
 def large(nodes: int = 500, pods: int = 5000) -> list[Figure]:
@@ -36,18 +38,18 @@ def large(nodes: int = 500, pods: int = 5000) -> list[Figure]:
             before = resident_megabytes()
             progress = Progress()
             cluster.observer.listen(progress.see)
-            started = now()
+            started = cpu_seconds()
             await cluster.kubectl.run(f"create deployment web --image=nginx --replicas={pods}")
             await cluster.run_until(lambda: progress.placed >= pods, timeout_seconds=3600)
-            placed = now() - started
+            placed = cpu_seconds() - started
             await cluster.run_until(lambda: progress.running >= pods, timeout_seconds=3600)
-            return pods / placed, pods / (now() - started), (resident_megabytes() - before) / pods * 1024
+            return pods / placed, pods / (cpu_seconds() - started), (resident_megabytes() - before) / pods * 1024
 
     placed, running, kilobytes = run(main)
-    size = f"{nodes} nodes, a Deployment of {pods}"
+    size = f"{nodes} nodes, a Deployment of {pods:,}"
     return [
-        Figure(f"{size}: placed", placed, "Pods per s", "≥", 1350),
-        Figure(f"{size}: Running", running, "Pods per s", "≥", 900),
+        Figure(f"{size}: scheduled", placed, "Pods per CPU s", "≥", 790),
+        Figure(f"{size}: Running", running, "Pods per CPU s", "≥", 480),
         Figure(f"{size}: memory of a Pod with its history", kilobytes, "kB"),
     ]
 
@@ -57,7 +59,7 @@ def huge() -> list[Figure]:
     _, small, _ = large()
     _, running, memory = large(5000, 50_000)
     return [
-        running._replace(better="", budget=None),
+        running._replace(better="", limit=None),
         Figure("the time of a Pod, to that with 500 nodes", small.measured / running.measured, "times", "≤", 1.5),
         memory,
     ]

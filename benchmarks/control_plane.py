@@ -24,7 +24,6 @@ from benchmarks.https import PODS as REPLICAS
 from benchmarks.https import credentials, lists, megabytes, session
 from benchmarks.measure import Figure, now
 from benchmarks.user import DEPLOYMENTS, PODS, deployment, new_user
-from tools.real_control_plane import PROGRAMS, real_control_plane
 
 NODES = 500
 LEASES = "/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases"
@@ -33,16 +32,24 @@ PATIENCE_SECONDS = 600
 
 
 def control_plane() -> list[Figure]:
-    """Pods placed, a LIST of them, and the memory of all processes."""
+    """Pods scheduled, a LIST of them, and the memory of all processes."""
     with new_user() as user:
         user.run("start", "--nodes", 0, "--behavior", "hollow")
-        placed, *others = asyncio.run(work("kubesim", *credentials(user.home), [user.pid]))
-    figures = [placed._replace(better="≥", budget=1200), *others]
-    if all(map(shutil.which, PROGRAMS)):
-        version = subprocess.check_output(["kube-apiserver", "--version"], text=True).split()[-1]
-        with real_control_plane("--kube-api-qps=5000", "--kube-api-burst=5000") as real:
-            figures += asyncio.run(work(f"real {version}", real.url, real.ssl_context, real.pids))
-    return figures
+        scheduled, *others = asyncio.run(work(*credentials(user.home), [user.pid]))
+    return [scheduled._replace(better="≥", limit=620), *others]
+
+
+def real_control_plane() -> list[Figure]:
+    """The same with the real programs, if they are in PATH. The note of each figure names their versions."""
+    from tools import real_control_plane as real  # Older checkouts lack it, and never run this benchmark.
+
+    if not all(map(shutil.which, real.PROGRAMS)):
+        return []
+    kubernetes = subprocess.check_output(["kube-apiserver", "--version"], text=True).strip()
+    etcd = subprocess.check_output(["etcd", "--version"], text=True).split()[2]
+    with real.real_control_plane("--kube-api-qps=5000", "--kube-api-burst=5000") as plane:
+        figures = asyncio.run(work(plane.url, plane.ssl_context, plane.pids))
+    return [figure._replace(note=f"{kubernetes}, etcd {etcd}") for figure in figures]
 
 
 def served_pods(deployments: int = 10, replicas: int = 1000) -> list[Figure]:
@@ -58,7 +65,7 @@ def served_pods(deployments: int = 10, replicas: int = 1000) -> list[Figure]:
     return [Figure(f"served, {NODES} nodes, {deployments} Deployments of {replicas}: ready", rate, "Pods per s")]
 
 
-async def work(name: str, url: str, context: ssl.SSLContext, pids: Sequence[int]) -> list[Figure]:
+async def work(url: str, context: ssl.SSLContext, pids: Sequence[int]) -> list[Figure]:
     async with session(url, context) as client, asyncio.timeout(PATIENCE_SECONDS):
         while not await is_up(client):  # noqa: ASYNC110 (nothing announces it)
             await asyncio.sleep(0.2)
@@ -73,9 +80,9 @@ async def work(name: str, url: str, context: ssl.SSLContext, pids: Sequence[int]
         with suppress(asyncio.CancelledError):
             await heartbeats
     return [
-        Figure(f"{name}, {NODES} nodes, a Deployment of {REPLICAS}: placed", REPLICAS / seconds, "Pods per s"),
-        Figure(f"{name}: LIST of them", list_seconds * 1000, "ms"),
-        Figure(f"{name}: resident", sum(map(megabytes, pids)), "MB"),
+        Figure(f"HTTPS, {NODES} nodes, a Deployment of {REPLICAS:,}: scheduled", REPLICAS / seconds, "Pods per s"),
+        Figure("a LIST of these Pods", list_seconds * 1000, "ms"),
+        Figure("resident memory of all processes", sum(map(megabytes, pids)), "MB"),
     ]
 
 

@@ -7,7 +7,7 @@ import tempfile
 from collections.abc import Callable
 from pathlib import Path
 
-from benchmarks.measure import Figure, now
+from benchmarks.measure import Figure, cpu_seconds, now
 from kubesim.etcd import Member, PutRequest
 from kubesim.etcd.balancer import Balancer, Etcd, make_etcd
 from kubesim.etcd.storage import Storage
@@ -25,15 +25,15 @@ def etcd() -> list[Figure]:
     with tempfile.TemporaryDirectory() as folder:
         path = Path(folder)
         return [
-            Figure("etcd: puts in memory", rate(PUTS, lambda sim: make_etcd(sim, 1)), "per s"),
-            Figure("etcd: puts that survive the process", rate(PUTS, kept(path / "crash")), "per s"),
+            Figure("etcd: puts in memory", rate(PUTS, lambda sim: make_etcd(sim, 1)), "per CPU s"),
+            Figure("etcd: puts that survive the process", rate(PUTS, kept(path / "crash")), "per CPU s"),
             Figure(
                 f"etcd: puts that survive a power cut, {WRITERS} writers",
-                rate(SYNCED_PUTS, kept(path / "power", survives_power_loss=True)),
+                rate(SYNCED_PUTS, kept(path / "power", survives_power_loss=True), clock=now),
                 "per s",
             ),
-            Figure("etcd: puts on 3 members", rate(PUTS, lambda sim: make_etcd(sim, 3)), "per s"),
-            Figure(f"etcd: start after a crash with {OBJECTS} objects", restart_seconds(path / "restart"), "s"),
+            Figure("etcd: puts on 3 members", rate(PUTS, lambda sim: make_etcd(sim, 3)), "per CPU s"),
+            Figure(f"etcd: start after a crash with {OBJECTS:,} objects", restart_seconds(path / "restart"), "CPU s"),
         ]
 
 
@@ -48,7 +48,7 @@ def kept(folder: Path, **options: bool) -> Callable[[Simulation], Etcd]:
     return make
 
 
-def rate(puts: int, make: Callable[[Simulation], Etcd]) -> float:
+def rate(puts: int, make: Callable[[Simulation], Etcd], clock: Callable[[], float] = cpu_seconds) -> float:
     """Puts a second, by several writers at once."""
 
     async def main() -> float:
@@ -65,9 +65,9 @@ def rate(puts: int, make: Callable[[Simulation], Etcd]) -> float:
             for number in numbers:
                 await member.put(PutRequest(b"%d" % (number % 5000), VALUE))
 
-        began = now()
+        began = clock()
         await asyncio.gather(*(write() for _ in range(WRITERS)))
-        return puts / (now() - began)
+        return puts / (clock() - began)
 
     return run(main)
 
@@ -80,8 +80,8 @@ def restart_seconds(folder: Path) -> float:
         member = kept(folder)(sim)
         for number in range(OBJECTS):
             await member.put(PutRequest(b"/registry/configmaps/default/c%d" % number, VALUE))
-        began = now()
+        began = cpu_seconds()
         kept(folder)(sim)
-        return now() - began
+        return cpu_seconds() - began
 
     return run(main)

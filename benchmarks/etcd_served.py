@@ -21,24 +21,27 @@ from kubesim.sim.real_time import run_in_wall_time
 
 PUTS = 5_000
 HOST = "127.0.0.1"
+WHAT = f"etcd over gRPC: durable puts, {WRITERS} writers"
 
 
 def etcd_served() -> list[Figure]:
-    """Ours, and the real one."""
-    with tempfile.TemporaryDirectory() as folder:
+    """`kubesim etcd serve`."""
+    with tempfile.TemporaryDirectory() as directory:
         port = free_port()
-        ours = (sys.executable, "-m", "kubesim.cli.main", "etcd", "serve", "--port", str(port), "--data-dir", folder)
-        figures = [Figure(f"etcd over gRPC: durable puts, {WRITERS} writers", rate(ours, port), "per s")]
-    if real := shutil.which("etcd"):
-        with tempfile.TemporaryDirectory() as folder:
-            port = free_port()
-            client, peer = f"http://{HOST}:{port}", f"http://{HOST}:{free_port()}"
-            command = (
-                real, "--data-dir", folder, "--listen-client-urls", client, "--advertise-client-urls", client,
-                "--listen-peer-urls", peer,
-            )  # fmt: skip
-            figures.append(Figure("the same, a real etcd", rate(command, port), "per s"))
-    return figures
+        command = (sys.executable, "-m", "kubesim.cli.main", "etcd", "serve", "--port", str(port))
+        return [Figure(WHAT, rate((*command, "--data-dir", directory), port), "per s")]
+
+
+def real_etcd() -> list[Figure]:
+    """The etcd in PATH, if there is one."""
+    if not shutil.which("etcd"):
+        return []
+    with tempfile.TemporaryDirectory() as directory:
+        port = free_port()
+        url = f"http://{HOST}:{port}"
+        urls = (f"--listen-client-urls={url}", f"--advertise-client-urls={url}")
+        command = ("etcd", "--data-dir", directory, *urls, f"--listen-peer-urls=http://{HOST}:{free_port()}")
+        return [Figure(WHAT, rate(command, port), "per s")]
 
 
 def free_port() -> int:

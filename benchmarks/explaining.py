@@ -1,4 +1,4 @@
-"""What explains a cluster, young and old, small and large: processor time of an answer, and its share on the loop."""
+"""What explains a cluster, young and old, small and large: CPU time of an answer, and its share on the loop."""
 
 from __future__ import annotations
 
@@ -19,11 +19,20 @@ from kubesim.serve.service.history_limit import enforce_history_limit
 from kubesim.sim import Tasks, run
 
 
-def explaining(rounds: int = 700) -> list[Figure]:
-    """Rolling updates, a CronJob and a failing node, until the limit of the history is reached."""
+def explaining() -> list[Figure]:
+    """A cluster that has run for about an hour."""
+    return after_rollouts(70)
+
+
+def explaining_long() -> list[Figure]:
+    """A cluster that has reached the limit of its history."""
+    return after_rollouts(700)
+
+
+def after_rollouts(rounds: int) -> list[Figure]:
+    """A rolling update and a CronJob run every minute, and a node fails regularly."""
 
     async def main() -> list[Figure]:
-        figures = []
         async with SimCluster(4) as cluster, Tasks("limit") as tasks:
             tasks.spawn(enforce_history_limit(cluster, 256_000_000), "history")
             await cluster.kubectl.run("create deployment web --image=nginx:1.27 --replicas=4")
@@ -33,9 +42,7 @@ def explaining(rounds: int = 700) -> list[Figure]:
                 if number % 8 == 0:
                     (cluster.faults.crash if number % 16 else cluster.faults.restart)("node-2")
                 await cluster.run_for(60)
-                if number in (rounds // 10, rounds):
-                    figures += await asked(cluster, f"{number} rollouts")
-        return figures
+            return await asked(cluster, f"{rounds} rollouts")
 
     return run(main)
 
@@ -66,9 +73,9 @@ def explaining_large(nodes: int = 500) -> list[Figure]:
                     sleep(0.05)
                 answer.result()
                 what, took = " ".join([path, *body.values()]), user.service_seconds() - first
-                figures.append(Figure(f"{20 * nodes} Pods: {what}", 1000 * took, "ms", "≤", 300))
-                unit = f"ms ({1000 * worked:.0f} of the server's processor)"
-                figures.append(Figure("  a GET meanwhile", 1000 * longest, unit, "≤", 100))
+                figures.append(Figure(f"{20 * nodes} Pods: {what}", 1000 * took, "CPU ms", "≤", 300))
+                note = f"{1000 * worked:.0f} ms of the server's CPU time"
+                figures.append(Figure("  a GET meanwhile", 1000 * longest, "ms", "≤", 100, note))
     return figures
 
 
@@ -97,5 +104,5 @@ async def asked(cluster: SimCluster, size: str) -> list[Figure]:
     on_loop.append(process_time() - told)
     seconds["the dashboard's first load"] = process_time() - began
     feed.stop()
-    figures = [Figure(f"{size}: {what}", 1000 * took, "ms", "≤", 300) for what, took in seconds.items()]
-    return [*figures, Figure(f"{size}: the longest piece on the loop", 1000 * max(on_loop), "ms", "≤", 100)]
+    figures = [Figure(f"{size}: {what}", 1000 * took, "CPU ms", "≤", 300) for what, took in seconds.items()]
+    return [*figures, Figure(f"{size}: the longest piece on the loop", 1000 * max(on_loop), "CPU ms", "≤", 100)]

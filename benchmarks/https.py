@@ -1,4 +1,4 @@
-"""The front: lists, creates and watches over HTTPS. The client is a process of its own; both share the machine.
+"""The HTTP server: lists, creates and watches over HTTPS. The client is a process of its own; both share the machine.
 
 A cluster is started as users start it (`kubesim start`, in a home of its own), without nodes; Pods are created with a
 scheduler that does not exist, so that nobody but the apiserver works on them.
@@ -21,7 +21,7 @@ from typing import Any
 
 import aiohttp
 
-from benchmarks.measure import Figure
+from benchmarks.measure import Figure, cpu_seconds_of
 
 PODS = 5_000
 CREATES = 2_000
@@ -67,10 +67,10 @@ async def measure(home: Path, pid: int) -> list[Figure]:
         latency, watch_megabytes = await fan_out(url, context, client, pid, idle)
     return [
         Figure(f"HTTPS, {CONNECTIONS} connections: Pods created", CREATES / create_seconds, "per s", "≥", 400),
-        Figure("the same, by the server's processor time", CREATES / create_cpu(), "per s"),
-        Figure(f"HTTPS: LIST of {PODS} Pods", seconds * 1000, "ms", "≤", 100),
-        Figure("the same, the server's processor time", list_cpu * 1000, "ms"),
-        Figure(f"HTTPS: {WATCHERS} watchers, until the last has an event", latency * 1000, "ms", "≤", 50),
+        Figure("the same, by the server's CPU time", CREATES / create_cpu(), "per CPU s"),
+        Figure(f"HTTPS: LIST of {PODS:,} Pods", seconds * 1000, "ms", "≤", 100),
+        Figure("the same, the server's CPU time", list_cpu * 1000, "CPU ms"),
+        Figure(f"HTTPS: {WATCHERS:,} watchers, until the last has an event", latency * 1000, "ms", "≤", 50),
         Figure("HTTPS: memory of an idle watch", watch_megabytes / WATCHERS * 1024, "kB"),
     ]
 
@@ -157,16 +157,11 @@ def credentials(home: Path) -> tuple[str, ssl.SSLContext]:
 
 @contextmanager
 def cpu(pid: int) -> Iterator[Any]:
-    """The processor seconds of another process: `with cpu(pid) as used: …; used()`."""
-
-    def total() -> float:
-        fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
-        return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
-
-    began = total()
+    """The CPU seconds of another process: `with cpu(pid) as used: …; used()`."""
+    began = cpu_seconds_of(pid)
     ended: list[float] = []
-    yield lambda: max((ended[0] if ended else total()) - began, 1e-9)
-    ended.append(total())
+    yield lambda: max((ended[0] if ended else cpu_seconds_of(pid)) - began, 1e-9)
+    ended.append(cpu_seconds_of(pid))
 
 
 def megabytes(pid: int) -> float:

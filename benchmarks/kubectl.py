@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
-from benchmarks.measure import Figure, now
+from statistics import median
+
+from benchmarks.measure import Figure, cpu_seconds
 from benchmarks.user import new_user
 from kubesim.cluster import SimCluster
 from kubesim.sim import run
 
 WEB = "create deployment web --image=nginx --replicas=10"
-LINES = {"get pods": 2, "get pods -o yaml": None, "describe pods": None}  # With their budgets in milliseconds.
+LINES = {"get pods": 2, "get pods -o yaml": None, "describe pods": None}  # With their limits in milliseconds.
 
 
 def kubectl() -> list[Figure]:
@@ -16,12 +18,8 @@ def kubectl() -> list[Figure]:
     with new_user() as user:
         user.run("start")
         user.run("kubectl", "--builtin", *WEB.split())
-        times = []
-        for _ in range(5):
-            started = now()
-            user.run("kubectl", "--builtin", "get", "pods")
-            times.append(now() - started)
-    return [*run(in_process), Figure("kubesim kubectl --builtin get pods, whole process", min(times), "s", "≤", 0.3)]
+        seconds = min(user.seconds("kubectl", "--builtin", "get", "pods") for _ in range(5))
+    return [*run(in_process), Figure("kubesim kubectl --builtin get pods, whole process", seconds, "CPU s", "≤", 0.3)]
 
 
 async def in_process() -> list[Figure]:
@@ -29,11 +27,12 @@ async def in_process() -> list[Figure]:
         await cluster.kubectl(WEB)
         await cluster.settle()
         figures = []
-        for line, budget in LINES.items():
+        for line, limit in LINES.items():
             times = []
             for _ in range(51):
-                started = now()
+                started = cpu_seconds()
                 await cluster.kubectl(line)
-                times.append(now() - started)
-            figures.append(Figure(f"kubectl {line}, 10 Pods, in process", sorted(times)[25] * 1e3, "ms", "≤", budget))
+                times.append(cpu_seconds() - started)
+            milliseconds = median(times) * 1e3
+            figures.append(Figure(f"kubectl {line}, 10 Pods, in process", milliseconds, "CPU ms", "≤", limit))
         return figures

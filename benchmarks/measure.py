@@ -1,4 +1,4 @@
-"""Measuring: seconds of wall time and megabytes of memory, of this process or of a whole other one."""
+"""Measures CPU time, wall time and memory, of this process or of another one."""
 
 from __future__ import annotations
 
@@ -11,25 +11,42 @@ from typing import NamedTuple
 
 
 class Figure(NamedTuple):
-    """One line of the table. `better` says which way the budget points: "≤" or "≥"."""
+    """One measurement. `better` is "≤" or "≥": the side of the limit on which it must stay."""
 
     what: str
     measured: float
     unit: str
     better: str = ""
-    budget: float | None = None
+    limit: float | None = None
+    note: str = ""
+
+    @property
+    def higher_is_better(self) -> bool:
+        """Without `better`, this is true of rates."""
+        return self.better == "≥" if self.better else self.unit.endswith(("per s", "per CPU s"))
 
     @property
     def met(self) -> bool | None:
-        """Whether it is within its budget; None without one."""
-        if self.budget is None:
+        """Whether it is within its limit; None without one."""
+        if self.limit is None:
             return None
-        return self.measured <= self.budget if self.better == "≤" else self.measured >= self.budget
+        return self.measured <= self.limit if self.better == "≤" else self.measured >= self.limit
 
 
 def now() -> float:
-    """Wall seconds."""
+    """Wall seconds, for work that waits for a disk or for another process."""
     return time.perf_counter()
+
+
+def cpu_seconds() -> float:
+    """The CPU time of this process. It does not count the time in which other programs run."""
+    return time.process_time()
+
+
+def cpu_seconds_of(pid: int) -> float:
+    """The CPU time of another process on Linux. Unlike /proc, its clock is not rounded to ticks of 10 ms."""
+    clock_id = ~pid << 3 | 2  # As clock_getcpuclockid(3), which Python lacks.
+    return time.clock_gettime(clock_id)
 
 
 def resident_megabytes() -> float:
@@ -39,15 +56,14 @@ def resident_megabytes() -> float:
 
 
 def whole_process(command: Sequence[str], runs: int = 3) -> tuple[float, float]:
-    """The least wall seconds and the largest resident megabytes of several runs of a command."""
+    """The least CPU seconds and the largest resident megabytes of several runs of a command."""
     best, peak = float("inf"), 0.0
     for _ in range(runs):
-        started = now()
         process = subprocess.Popen([sys.executable, "-m", *command], stdout=subprocess.DEVNULL)
         _, status, usage = os.wait4(process.pid, 0)
         process.returncode = os.waitstatus_to_exitcode(status)
         if process.returncode:
             raise SystemExit(f"{' '.join(command)} ended with {process.returncode}")
-        best = min(best, now() - started)
+        best = min(best, usage.ru_utime + usage.ru_stime)
         peak = max(peak, usage.ru_maxrss / (1 if sys.platform == "linux" else 1024) / 1024)
     return best, peak

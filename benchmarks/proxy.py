@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from benchmarks.measure import Figure, now
+from benchmarks.measure import Figure, cpu_seconds
 from kubesim.api.stored import Object, Stored
 from kubesim.proxy.config import MODES, ProxyConfig, ProxyNode
 from kubesim.proxy.packet import ConnectionState, Packet
@@ -20,35 +20,35 @@ def proxy() -> list[Figure]:
     for mode in MODES:
         objects = [(f"shop/web-{number}", service(number), slices(number)) for number in range(SERVICES)]
         with collecting_rarely():  # As in every simulation.
-            started = now()
+            started = cpu_seconds()
             table = Table()
             for key, *parts in objects:
                 table.put(key, *parts)
             rules = NodeRules(table, NODE, ProxyConfig(mode=mode))
             lines = sum(1 for _ in rules.text())
-            synced = now() - started
-        what = f"{SERVICES} Services of {ENDPOINTS} endpoints, {mode}"
-        figures.append(Figure(f"{what}: one full sync ({lines} lines)", synced, "s", "≤", 1))
-        figures.append(Figure(f"{what}: after one change, to the packet", one_change(table, rules) * 1e3, "ms"))
-        figures.append(Figure(f"{what}: packets", packets(rules), "per s"))
+            synced = cpu_seconds() - started
+        what = f"{SERVICES:,} Services of {ENDPOINTS} endpoints, {mode}"
+        figures.append(Figure(f"{what}: one full sync", synced, "CPU s", "≤", 1, f"{lines:,} lines"))
+        figures.append(Figure(f"{what}: after one change, to the packet", one_change(table, rules) * 1e3, "CPU ms"))
+        figures.append(Figure(f"{what}: packets", packets(rules), "per CPU s"))
     return figures
 
 
 def one_change(table: Table, rules: NodeRules) -> float:
     """Seconds from a changed slice until a packet has met the new rules."""
     route(rules, 7)
-    started = now()
+    started = cpu_seconds()
     table.put("shop/web-7", service(7), slices(8))
     route(rules, 7)
-    return now() - started
+    return cpu_seconds() - started
 
 
 def packets(rules: NodeRules, count: int = 5_000) -> float:
     """How many connections a second find their endpoint."""
-    started = now()
+    started = cpu_seconds()
     for number in range(count):
         route(rules, number % 100)
-    return count / (now() - started)
+    return count / (cpu_seconds() - started)
 
 
 def route(rules: NodeRules, number: int) -> None:

@@ -2,7 +2,7 @@
 
 Apiserver, store, informers, leader election and Events are the real ones; there are no controllers and no kubelets, so
 nodes are objects that somebody wrote, as scheduler_perf's are. The Pods are there before the scheduler starts. Measured
-is the processor time of the only thread from the scheduler's first attempt until an informer has seen the last binding:
+is the CPU time of the only thread from the scheduler's first attempt until an informer has seen the last binding:
 starting, listing and becoming the leader are not counted; Events and conditions are. So what other programs on the
 machine do does not disturb the figure.
 """
@@ -49,7 +49,7 @@ class Workload(NamedTuple):
 
 
 def scheduling() -> list[Figure]:
-    """The five workloads with a budget."""
+    """The five workloads with a limit."""
     return [
         figure("5,000 nodes, plain", Workload(5000, 10_000, plain), 2000),
         figure("500 nodes, plain", Workload(500, 5_000, plain), 3000),
@@ -59,9 +59,9 @@ def scheduling() -> list[Figure]:
     ]
 
 
-def figure(what: str, workload: Workload, budget: float) -> Figure:
+def figure(what: str, workload: Workload, limit: float) -> Figure:
     """One workload in a cluster of its own."""
-    return Figure(f"scheduler, {what}: bound", rate(workload), "Pods per s", "≥", budget)
+    return Figure(f"scheduler, {what}: bound", rate(workload), "Pods per CPU s", "≥", limit)
 
 
 def scheduling_curve() -> list[Figure]:
@@ -69,7 +69,8 @@ def scheduling_curve() -> list[Figure]:
     sizes = (500, 1000, 2000, 5000)
     costs = [1e6 / rate(Workload(nodes, 4_000, plain)) for nodes in sizes]
     rows = [
-        Figure(f"scheduler, {nodes:,} nodes: a plain Pod", cost, "µs") for nodes, cost in zip(sizes, costs, strict=True)
+        Figure(f"scheduler, {nodes:,} nodes: a plain Pod", cost, "CPU µs")
+        for nodes, cost in zip(sizes, costs, strict=True)
     ]
     return [*rows, Figure("the same, 5,000 nodes to 500", costs[-1] / costs[0], "times", "≤", sizes[-1] / sizes[0])]
 

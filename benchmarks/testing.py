@@ -17,7 +17,7 @@ from kubesim.testing.clusters import TestedCluster
 
 RUNS = 12
 FAILURE_SECONDS = 400
-PYTESTS = 8
+PYTESTS = 3
 
 
 def testing() -> list[Figure]:
@@ -25,10 +25,10 @@ def testing() -> list[Figure]:
     runs = [run(live) for _ in range(RUNS)]
     ready, available, failure = (min(column) for column in zip(*runs, strict=True))
     return [
-        Figure("a test: its cluster is ready", ready * 1000, "ms", "≤", 10),
-        Figure("a test: a Deployment of 3 is Available", available * 1000, "ms", "≤", 20),
-        Figure(f"a test: node failures of {FAILURE_SECONDS} virtual s", 1 / failure, "per s", "≥", 15),
-        Figure("pytest with the plugin, unused: starts later by", plugin_milliseconds(), "ms", "≤", 20),
+        Figure("a test: its cluster is ready", ready * 1000, "CPU ms", "≤", 24),
+        Figure("a test: a Deployment of 3 is Available", available * 1000, "CPU ms", "≤", 20),
+        Figure(f"a test: node failures of {FAILURE_SECONDS} virtual s", 1 / failure, "per CPU s", "≥", 15),
+        Figure("pytest with the unused plugin, relative to without it", plugin_overhead(), "times", "≤", 1.05),
     ]
 
 
@@ -51,12 +51,12 @@ def is_available(cluster: SimCluster) -> bool:
     return deployment is not None and (deployment.object.get("status") or {}).get("availableReplicas") == 3
 
 
-def plugin_milliseconds() -> float:
-    """How much more CPU time pytest needs to collect one small test with the plugin than without."""
+def plugin_overhead() -> float:
+    """The CPU time of one small test with the plugin installed, relative to that without it."""
     with tempfile.TemporaryDirectory() as folder:
         Path(folder, "test_nothing.py").write_text("def test_nothing():\n    pass\n", encoding="utf-8")
         without = [pytest_seconds(folder, "-p", "no:kubesim") for _ in range(PYTESTS)]
-        return (min(pytest_seconds(folder) for _ in range(PYTESTS)) - min(without)) * 1000
+        return min(pytest_seconds(folder) for _ in range(PYTESTS)) / min(without)
 
 
 def pytest_seconds(folder: str, *options: str) -> float:

@@ -16,6 +16,7 @@ from typing import Any
 
 import kubesim
 from benchmarks.https import credentials
+from benchmarks.measure import cpu_seconds_of
 
 ROOT = Path(kubesim.__file__).parent.parent  # The checkout that is measured.
 CONFIG_MAPS, PODS = (f"/api/v1/namespaces/default/{plural}" for plural in ("configmaps", "pods"))
@@ -38,7 +39,7 @@ class User:
         return done.stdout + done.stderr
 
     def seconds(self, *words: object) -> float:
-        """The processor time of a command, with that of the service meanwhile."""
+        """The CPU time of a command, with that of the service meanwhile."""
         before = sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2]) + self.service_seconds()
         self.run(*words)
         return sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2]) + self.service_seconds() - before
@@ -48,12 +49,11 @@ class User:
         return int((self.folder / "pid").read_text().split()[0])
 
     def service_seconds(self) -> float:
-        """The processor time of the service so far; 0 if none runs."""
+        """The CPU time of the service so far; 0 if none runs."""
         try:
-            fields = Path(f"/proc/{self.pid}/stat").read_text().rpartition(")")[2].split()
-        except FileNotFoundError:
+            return cpu_seconds_of(self.pid)
+        except OSError:
             return 0.0
-        return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
     def peak_megabytes(self) -> float:
         """The most that the service has occupied."""

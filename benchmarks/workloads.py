@@ -1,6 +1,6 @@
 """Whole clusters at work: a rolling update, a rack that is drained, many autoscalers, and what idle objects cost.
 
-All parts run, with hollow kubelets. Measured is the processor time of the only thread.
+All parts run, with hollow kubelets. Measured is the CPU time of the only thread.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ def rollout(nodes: int = 100) -> list[Figure]:
 
     seconds, virtual = run(main)
     what = f"rolling update of {REPLICAS:,} replicas on {nodes} nodes"
-    return [Figure(what, REPLICAS / seconds, "Pods per s"), Figure("the same, virtual time", virtual, "s")]
+    return [Figure(what, REPLICAS / seconds, "Pods per CPU s"), Figure("the same, virtual time", virtual, "s")]
 
 
 async def rolled_out(cluster: SimCluster, name: str) -> None:
@@ -74,7 +74,7 @@ def rack(nodes: int = 250) -> list[Figure]:
             return moved, process_time() - began
 
     moved, seconds = run(main)
-    return [Figure(f"a rack of {RACK} of {nodes} nodes drained: Pods moved", moved / seconds, "Pods per s")]
+    return [Figure(f"a rack of {RACK} of {nodes} nodes drained: Pods moved", moved / seconds, "Pods per CPU s")]
 
 
 def autoscalers(nodes: int = 50, virtual_seconds: float = 30) -> list[Figure]:
@@ -91,15 +91,15 @@ def autoscalers(nodes: int = 50, virtual_seconds: float = 30) -> list[Figure]:
             await cluster.run_for(virtual_seconds)
             return virtual_seconds / (process_time() - began)
 
-    return [Figure(f"{AUTOSCALERS} autoscalers on {nodes} nodes", run(main), "virtual s per s")]
+    return [Figure(f"{AUTOSCALERS} autoscalers on {nodes} nodes", run(main), "virtual s per CPU s")]
 
 
 def idle_objects(nodes: int = 20) -> list[Figure]:
     """What it costs to scale one Deployment, beside no others and beside many that do nothing."""
     alone, beside = (run(lambda others=others: scaling(nodes, others)) for others in (0, IDLE))
     return [
-        Figure("a Pod of a Deployment that is scaled up and down", alone * 1e6, "µs"),
-        Figure(f"the same beside {IDLE} idle Deployments", beside * 1e6, "µs"),
+        Figure("a Pod of a Deployment that is scaled up and down", alone * 1e6, "CPU µs"),
+        Figure(f"the same beside {IDLE} idle Deployments", beside * 1e6, "CPU µs"),
         Figure("the second to the first", beside / alone, "times", "≤", 1.5),
     ]
 

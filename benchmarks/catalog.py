@@ -1,0 +1,42 @@
+"""The list of benchmarks. A benchmark is a function that returns figures; its name has "-" for the function's "_"."""
+
+from __future__ import annotations
+
+# Module → its benchmarks.
+MODULES = {
+    "control_plane": ("control_plane", "real_control_plane", "served_pods"),
+    "idle_time": ("idle_time",),
+    "starting": ("lesson", "commands"),
+    "testing": ("testing",),
+    "kubectl": ("kubectl",),
+    "writes": ("writes", "creates"),
+    "clusters": ("idle", "large", "huge"),
+    "sets": ("sets", "huge_sets"),
+    "scheduling": ("scheduling", "scheduling_curve"),
+    "workloads": ("rollout", "rack", "autoscalers", "idle_objects"),
+    "etcd": ("etcd",),
+    "etcd_served": ("etcd_served", "real_etcd"),
+    "https": ("https",),
+    "crowd": ("crowd",),
+    "growth": ("growth", "long_lists"),
+    "served": ("served",),
+    "proxy": ("proxy",),
+    "dashboard": ("dashboard",),
+    "explaining": ("explaining", "explaining_long", "explaining_large"),
+    "browser": ("browser",),
+}
+BENCHMARKS = {name.replace("_", "-"): module for module, names in MODULES.items() for name in names}
+# Each of these takes minutes, or repeats another benchmark at a different size.
+ON_REQUEST = (
+    "served-pods",
+    "huge",
+    "huge-sets",
+    "scheduling-curve",
+    "crowd",
+    "long-lists",
+    "explaining-long",
+    "explaining-large",
+)
+DEFAULT = tuple(name for name in BENCHMARKS if name not in ON_REQUEST)
+# These measure other programs, so `--beside` does not apply. They return no figures if the programs are not in PATH.
+NOT_KUBESIM = ("real-control-plane", "real-etcd")

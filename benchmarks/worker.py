@@ -1,0 +1,44 @@
+"""Runs one of this checkout's benchmarks in a separate process, with the kubesim of any checkout."""
+
+from __future__ import annotations
+
+import json
+import os
+import subprocess
+import sys
+from importlib import import_module
+
+from benchmarks.catalog import BENCHMARKS
+from benchmarks.checkouts import ROOT, Checkout
+from benchmarks.measure import Figure
+from benchmarks.older_names import add_current_names
+
+
+class BenchmarkError(Exception):
+    """A benchmark's process has failed."""
+
+
+def run_benchmark(name: str, checkout: Checkout) -> list[Figure]:
+    """The figures of one run."""
+    environment = {**os.environ, "PYTHONPATH": str(checkout.directory), "PYTHONHASHSEED": "0"}
+    # An installed kubesim has bytecode. Without it, every import would be measured with its compilation.
+    environment.pop("PYTHONDONTWRITEBYTECODE", None)
+    subprocess.run([sys.executable, "-m", "compileall", "-qq", checkout.directory / "kubesim"], check=False)
+    command = [sys.executable, "-m", "benchmarks.worker", name, str(checkout.directory)]
+    child = subprocess.run(command, cwd=ROOT, env=environment, capture_output=True, text=True, check=False)
+    if child.returncode:
+        raise BenchmarkError(f"{name} failed with {checkout.label}:\n{child.stderr}")
+    return [Figure(*fields) for fields in json.loads(child.stdout.splitlines()[-1])]
+
+
+def main(name: str, directory: str) -> None:
+    """The separate process: prints the figures as JSON."""
+    sys.path.insert(0, directory)
+    os.chdir(directory)  # `python -m kubesim…` in a benchmark must find the same version.
+    add_current_names(BENCHMARKS[name])
+    module = import_module(f"benchmarks.{BENCHMARKS[name]}")
+    print(json.dumps(getattr(module, name.replace("-", "_"))()))
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])
