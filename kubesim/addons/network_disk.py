@@ -2,10 +2,11 @@
 
 This is a simulated CSI driver with the sidecars of a real one. It provisions, attaches, detaches and resizes volumes
 with realistic delays. A volume follows its Pod to another node only after it is detached from the old one, which is the
-cause of Multi-Attach errors.
+cause of Multi-Attach errors. A StorageClass with the parameter `zonal: "true"` and WaitForFirstConsumer also keeps each
+ReadWriteOnce volume in one zone.
 
 Upstream: github.com/kubernetes-csi/{external-provisioner,external-attacher,external-resizer,node-driver-registrar}.
-Left out: the driver's Pods, zones, snapshots, and node expansion (the file system grows with the disk).
+Left out: the driver's Pods, snapshots, and node expansion (the file system grows with the disk).
 """
 
 from __future__ import annotations

@@ -19,7 +19,7 @@ import msgspec
 
 from kubesim.api.errors import AlreadyExistsError, NotFoundError
 from kubesim.api.meta import with_fields
-from kubesim.api.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, STORAGE_CLASSES
+from kubesim.api.resources import NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, STORAGE_CLASSES
 from kubesim.api.services import PROVISIONED_BY, SELECTED_NODE
 from kubesim.api.stored import Object, Stored
 from kubesim.api.volume_match import annotations_of, class_of
@@ -29,6 +29,9 @@ from kubesim.sim import Effect, Rule
 
 ASKED = ("volume.kubernetes.io/storage-provisioner", "volume.beta.kubernetes.io/storage-provisioner")
 FINALIZER = "external-provisioner.volume.kubernetes.io/finalizer"
+ZONAL = "zonal"  # A StorageClass parameter: with "true", a volume can be used only in the zone of its first Pod.
+ZONE = "topology.kubernetes.io/zone"
+SHARED_MODES = {"ReadWriteMany", "ReadOnlyMany"}
 
 
 class VolumeType(msgspec.Struct, frozen=True):
@@ -86,12 +89,25 @@ class Provisioner(Controller):
             self.recorder.event(claim, "Warning", "ProvisioningFailed", words)
             return
         await asyncio.sleep(self._kind.seconds)
+        volume = self._volume(name, claim.object, class_.object)
+        if zone := await self._zone_for(claim.object, class_.object):
+            terms = [{"matchExpressions": [{"key": ZONE, "operator": "In", "values": [zone]}]}]
+            volume = with_fields(volume, {"nodeAffinity": {"required": {"nodeSelectorTerms": terms}}}, "spec")
         try:
             with self.decide(claim, PROVISION(provisioner=self._kind.provisioner, volume=name)):
-                await self.client.create(PERSISTENT_VOLUMES, self._volume(name, claim.object, class_.object))
+                await self.client.create(PERSISTENT_VOLUMES, volume)
         except AlreadyExistsError:
             return
         self.recorder.event(claim, "Normal", "ProvisioningSucceeded", f"Successfully provisioned volume {name}")
+
+    async def _zone_for(self, claim: Object, class_: Object) -> str:
+        """The zone of the node that the scheduler selected; "" if the volume is not restricted to a zone."""
+        node_name = annotations_of(claim).get(SELECTED_NODE)
+        is_zonal = (class_.get("parameters") or {}).get(ZONAL) == "true"
+        if not (is_zonal and node_name) or SHARED_MODES.intersection(claim["spec"]["accessModes"]):
+            return ""
+        node = await self.client.get(NODES, node_name)
+        return str((node.object["metadata"].get("labels") or {}).get(ZONE, ""))
 
     def _volume(self, name: str, claim: Object, class_: Object) -> Object:
         metadata = claim["metadata"]

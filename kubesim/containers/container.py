@@ -80,6 +80,7 @@ class Container:
     is_operator: bool = False  # Whether its program is not simulated and has a dedicated ServiceAccount.
     workload: PythonWorkload | None = None  # Its program, if it is written in Python.
     is_live: bool = False  # Process 1 runs step by step, because its exit cannot be predicted.
+    is_assumed_healthy: bool = False  # Its commands, probes and hooks are not run (`Profile.assumes_healthy`).
     ends: bool = False  # Whether it is expected to exit: in a Job, an init container or a hook.
     explains_empty_log: bool = False  # Whether to log a notice if its program is not simulated.
     lacks: str = ""  # The Service that it needs and cannot reach.

@@ -112,6 +112,8 @@ def _is_builtin(name: str) -> bool:
 
 def listens_at(container: Container, port: int, protocol: str = "TCP") -> bool:
     """Whether a container's program listens on a port, according to its Pod spec and its image's row."""
+    if container.is_assumed_healthy:
+        return not container.ends
     listener = listener_of(container.main)
     spec = container.spec
     if listener is None or spec is None:

@@ -10,7 +10,8 @@ results, SIGTERM handling, resource usage and responses. The kubelet has no spec
 5. the table of well-known images,
 6. the default: exit after a second in Jobs, init containers and hooks; otherwise keep running.
 
-A profile (`PLAUSIBLE` or `HOLLOW`) combines these rules with the latencies of the container runtime.
+A profile (`PLAUSIBLE`, `HEALTHY` or `HOLLOW`) combines these rules with the latencies of the container runtime.
+`HEALTHY` skips rules 4 and 5: it assumes that every program works.
 """
 
 from __future__ import annotations
@@ -40,6 +41,7 @@ BEHAVIOUR_ANNOTATION = "kubesim.dev/behavior"
 JAVA_OWN_BYTES = 120 << 20  # The non-heap memory of a Java server.
 JAVA_LIMIT_MIN = 256 << 20  # The JVM does not start with a lower limit.
 TOOL_BYTES = 10 << 20
+HEALTHY_STARTUP_SECONDS = 5.0  # How long a healthy program runs before it listens.
 SHARE_OF_LIMIT = 0.6  # The share of its limit that a program uses unless it is known to need more.
 
 
@@ -60,6 +62,8 @@ class Profile(msgspec.Struct, frozen=True):
     reports_creating: bool = True  # False: the first status reported for a Pod is already Running.
     always_ready: bool = False  # True: a container is ready unless it has exited, even while it restarts.
     interprets_commands: bool = True
+    # True: a program listens on every port, finds its hostPaths, and passes its hooks and probes.
+    assumes_healthy: bool = False
     forgets_on_crash: bool = False  # A fake runtime loses its state in a crash; a real one stores it on disk.
     default: Behaviour = Behaviour()
     missing_images: tuple[str, ...] = ()  # Registries, repositories or images that cannot be pulled.
@@ -122,7 +126,13 @@ HOLLOW = Profile(
     forgets_on_crash=True,
     default=Behaviour(start_seconds=0.0, ready_after_seconds=0.0, stop_seconds=0.15),
 )
-PROFILES = {profile.name: profile for profile in (PLAUSIBLE, HOLLOW)}
+HEALTHY = Profile(
+    "healthy",
+    interprets_commands=False,
+    assumes_healthy=True,
+    default=Behaviour(ready_after_seconds=HEALTHY_STARTUP_SECONDS),
+)
+PROFILES = {profile.name: profile for profile in (PLAUSIBLE, HEALTHY, HOLLOW)}
 
 
 def configured_behaviour(
@@ -139,6 +149,17 @@ def configured_behaviour(
     if profile.told(spec.image) is not None or not profile.interprets_commands:
         return profile.behaviour(spec.image, spec.command, spec.args)
     return None
+
+
+def healthy_behaviour(spec: ContainerSpec, default: Behaviour, *, ends: bool) -> Behaviour:
+    """The behaviour of a program that is assumed to work: it fits its memory limit and passes its startup probe."""
+    if ends:
+        return _made_do(spec, msgspec.structs.replace(default, run_seconds=MOMENT_SECONDS))
+    startup_seconds = default.ready_after_seconds
+    if (probe := spec.startup_probe) is not None:
+        retries = (probe.failure_threshold or 3) - 1
+        startup_seconds = min(startup_seconds, probe.initial_delay_seconds + retries * (probe.period_seconds or 10))
+    return _made_do(spec, msgspec.structs.replace(default, ready_after_seconds=startup_seconds))
 
 
 def is_live(spec: ContainerSpec, main: MainProcess, context: StartContext, *, is_configured: bool) -> bool:

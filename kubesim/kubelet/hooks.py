@@ -10,6 +10,7 @@ Upstream: pkg/kubelet/lifecycle/handlers.go. Left out: certificate verification.
 from __future__ import annotations
 
 import asyncio
+import re
 
 from kubesim import KUBERNETES_MINOR
 from kubesim.api.traffic import ANSWERED, Connection, HttpCall, Reply, kernel_of
@@ -24,6 +25,7 @@ from kubesim.runtime.cri import Container, ExecError, HttpRequest
 from kubesim.sim import Network
 
 HEADERS = {"user-agent": f"kube-lifecycle/1.{KUBERNETES_MINOR}"}
+SLEEP = re.compile(r"\bsleep\s+(\d+(?:\.\d+)?)")
 
 
 class HookRunner:
@@ -39,6 +41,11 @@ class HookRunner:
 
     async def run(self, pod: PodState, spec: ContainerSpec, container: Container, handler: LifecycleHandler) -> str:
         """Runs a hook. Returns its error message, or "" on success."""
+        if container.is_assumed_healthy and handler.sleep is None:
+            # The hook succeeds, but a `sleep` in its command still takes its time.
+            command = " ".join(handler.exec.command) if handler.exec is not None else ""
+            await asyncio.sleep(sum(map(float, SLEEP.findall(command))))
+            return ""
         if handler.exec is not None:
             why = await self._run_exec_handler(pod, spec, container, handler.exec)
             hook = f"Exec lifecycle hook ([{' '.join(handler.exec.command)}])"

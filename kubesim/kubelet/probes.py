@@ -229,6 +229,8 @@ class ProbeManager:
         elif worker.container.state is not ContainerState.RUNNING:
             failed = True
             worker.is_up = False
+        elif worker.container.is_assumed_healthy:
+            pass  # Only its behaviour decides.
         elif worker.probe.exec is not None and not failed and not self._runtime.is_hollow:
             outcome = self._runtime.probe_exec(worker.container, worker.probe.exec.command)
             if outcome is not None:

@@ -65,7 +65,8 @@ class WaitsForAttachError(Exception):
 class VolumeSources:
     """Checks the sources of the volumes of one node's Pods."""
 
-    def __init__(self, client: Client, socket: str, files: MountedFiles) -> None:
+    def __init__(self, client: Client, socket: str, files: MountedFiles, *, checks_host_paths: bool = True) -> None:
+        self._checks_host_paths = checks_host_paths
         self._client = client
         self._socket = socket
         self._files = files
@@ -127,7 +128,7 @@ class VolumeSources:
 
     def _host_path(self, source: Spec) -> None:
         needed = HOST_PATH_CHECKS.get(source.get("type") or "")
-        if needed is None:
+        if needed is None or not self._checks_host_paths:
             return  # The type needs no check, or the path is created.
         existing, text = needed
         path = source["path"].rstrip("/") or "/"

@@ -113,4 +113,6 @@ class LivePrograms:
 def reads_volumes(container: Container) -> bool:
     """Whether a container's responses depend on mounted files: a server's pages or an exec probe."""
     spec = container.spec
-    return spec is not None and (serves_files(container) or is_probed_with_volumes(spec))
+    if spec is None or container.is_assumed_healthy:
+        return False
+    return serves_files(container) or is_probed_with_volumes(spec)

@@ -32,6 +32,7 @@ from kubesim.containers.profile import (
     Profile,
     behaviour_of,
     configured_behaviour,
+    healthy_behaviour,
     is_live,
 )
 from kubesim.containers.program import ENDS, SERVES, Control, Exit, ResourceUse, Signal
@@ -98,6 +99,7 @@ class RuntimeService(ImageService):
         self.is_hollow = profile.is_hollow or not profile.emits_events
         self.reports_creating = profile.reports_creating
         self.always_ready = profile.always_ready
+        self.assumes_healthy = profile.assumes_healthy
         self.cleanup_seconds = profile.cleanup_seconds
         registries = registries if registries is not None else Registries(profile.missing_images)
         super().__init__(sim.clock, profile, registries, present_images, disk_bytes)
@@ -212,9 +214,10 @@ class RuntimeService(ImageService):
         container = Container(
             self._new_id(), spec.name, sandbox.pod_uid, sandbox.id, attempt, image.name, image.ref, behaviour,
             spec=spec, environment=environment, pod_limits=sandbox.limits, ends=ends,
-            is_live=runs, main=main,
+            is_live=runs, main=main, is_assumed_healthy=self._profile.assumes_healthy,
         )  # fmt: skip
-        if sandbox.has_own_account and not (ends or runs or self.is_hollow) and self._profile.told(spec.image) is None:
+        is_simulated = not (self.is_hollow or container.is_assumed_healthy)
+        if sandbox.has_own_account and is_simulated and not (ends or runs) and self._profile.told(spec.image) is None:
             container.is_operator = main.known is None and listener_of(main) is not None
         container.explains_empty_log = self._is_undescribed(sandbox, spec, annotations.get(BEHAVIOUR_ANNOTATION, ""))
         self._give_workload(container)
@@ -239,6 +242,10 @@ class RuntimeService(ImageService):
             )
         except BehaviourError as error:
             raise CriError("InvalidArgument", str(error)) from None
+        if profile.assumes_healthy and configured is not None:
+            if configured is profile.default:
+                configured = healthy_behaviour(spec, configured, ends=context.how == ENDS)
+            return MainProcess(), configured, False
         known = (
             custom_image(configured)
             if configured is not None and configured.image is not None

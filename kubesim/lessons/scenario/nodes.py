@@ -10,12 +10,12 @@ import msgspec
 
 from kubesim.api.consent import TRUSTED, Consent
 from kubesim.cluster import SimCluster
+from kubesim.containers.profile import PROFILES
 from kubesim.kubelet import NodeConfig, default_nodes
 from kubesim.lessons.scenario.containers import behaviour
 from kubesim.lessons.scenario.kubelets import configuration
 from kubesim.lessons.scenario.registries import act
 from kubesim.lessons.scenario.schema import ClusterSpec, NodeSpec, Scenario
-from kubesim.runtime import HOLLOW, PLAUSIBLE, Profile
 from kubesim.scheduler import ConfigurationError, SchedulerConfiguration
 
 
@@ -46,9 +46,8 @@ def with_own_addresses(nodes: Sequence[NodeConfig]) -> tuple[NodeConfig, ...]:
 def cluster_of(scenario: Scenario, seed: int, folder: Path, **more: Any) -> SimCluster:
     """Builds the scenario's cluster without booting it. `more` is passed to SimCluster."""
     spec = scenario.spec.cluster
-    profile: Profile = HOLLOW if spec.behavior == "hollow" else PLAUSIBLE
     behaviours = {image: behaviour(found) for image, found in spec.images.items()}
-    profile = msgspec.structs.replace(profile, behaviours=behaviours)
+    profile = msgspec.structs.replace(PROFILES[spec.behavior], behaviours=behaviours)
     scheduler = scheduler_of(scenario, folder)
     described = {
         "behavior": profile,

@@ -1,0 +1,1 @@
+"""`kubesim test app`: searches for disruptions that an application does not survive."""

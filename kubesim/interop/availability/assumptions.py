@@ -1,0 +1,110 @@
+"""Installs an application in a simulated cluster, and lists everything that is assumed for it to run.
+
+The programs are assumed to work through the cluster's container behaviour, so the workloads are applied unchanged:
+
+    async with SimCluster(nodes, behavior=BEHAVIOR) as cluster:
+        installation = await install(cluster, read_application(paths))
+
+A scenario gets the same state from `cluster: {behavior: BEHAVIOR, addons: installation.addons}` and a step that
+applies `installation.objects` in their order.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Final
+
+import msgspec
+
+from kubesim.addons import Addons
+from kubesim.addons.network_disk import DRIVER
+from kubesim.api.resources import NAMESPACES, PRIORITY_CLASSES, RUNTIME_CLASSES, SECRETS, STORAGE_CLASSES
+from kubesim.api.stored import Object
+from kubesim.cluster import SimCluster
+from kubesim.containers.profile import BEHAVIOUR_ANNOTATION, HEALTHY_STARTUP_SECONDS
+from kubesim.interop.availability.prerequisites import supply_prerequisites
+from kubesim.interop.availability.selection import listing, select_objects
+from kubesim.interop.importing.world import key_of
+from kubesim.kubectl.errors import FAILURES
+from kubesim.kubectl.manifests import ManifestError
+
+BEHAVIOR: Final = "healthy"
+SUPPLIED_RESOURCES = (NAMESPACES, PRIORITY_CLASSES, RUNTIME_CLASSES, SECRETS, STORAGE_CLASSES)
+# Admission reads the first kinds when a later object is created. Workloads and all other kinds come last.
+INSTALL_ORDER = (
+    "Namespace", "PriorityClass", "RuntimeClass", "CSIDriver", "StorageClass", "ResourceQuota", "LimitRange",
+    "ServiceAccount", "Secret", "ConfigMap", "PersistentVolume", "PersistentVolumeClaim", "Service",
+    "PodDisruptionBudget",
+)  # fmt: skip
+PROGRAMS_WORK = (
+    "The programs work: every image can be pulled, every hostPath exists, init containers and Jobs succeed, and no "
+    "Pod depends on another.",
+    f"A container listens on its ports {HEALTHY_STARTUP_SECONDS:g} s after it starts, and exits promptly on SIGTERM. "
+    f"The Pod annotation {BEHAVIOUR_ANNOTATION} changes this.",
+    "From then on its probes pass, with their configured timing. Lifecycle hooks succeed, and keep their `sleep`.",
+)
+
+
+class RejectedError(ManifestError):
+    """The API server rejected an object of the application."""
+
+
+class Installation(msgspec.Struct, frozen=True):
+    """An application as it is installed."""
+
+    objects: tuple[Object, ...]  # In the order of creation, including the supplied ones. Each names its namespace.
+    assumptions: tuple[str, ...]  # Complete sentences.
+    addons: tuple[str, ...] = ()  # They are enabled before the objects are applied.
+
+
+async def install(cluster: SimCluster, objects: Sequence[Object]) -> Installation:
+    """Applies an application and its prerequisites to a cluster with `BEHAVIOR`. It does not wait for the Pods.
+
+    Raises:
+        ManifestError: An object is malformed. It is a `RejectedError` if the API server rejected the object.
+    """
+    existing = [
+        {**item.object, "kind": resource.kind}
+        for resource in SUPPLIED_RESOURCES
+        for item in (await cluster.client.list(resource)).items
+    ]
+    installation = plan_installation(objects, existing)
+    for addon in installation.addons:
+        await Addons(cluster).enable(addon)
+    for obj in installation.objects:
+        try:
+            await cluster.apply(obj)
+        except FAILURES as error:
+            raise RejectedError(f"{obj['kind']} {obj['metadata']['name']} cannot be installed: {error}") from None
+    return installation
+
+
+def plan_installation(objects: Sequence[Object], existing: Sequence[Object] = ()) -> Installation:
+    """Decides what to install in a cluster that already has the `existing` objects."""
+    selected, left_out = select_objects(objects)
+    # A malformed object needs nothing: the API server will reject it with an exact message.
+    supplied = supply_prerequisites([obj for obj in selected if _is_well_formed(obj)], existing)
+    everything = (*selected, *(obj for each in supplied for obj in each.objects))
+    ordered = sorted({key_of(obj): obj for obj in everything}.values(), key=_install_rank)
+    assumptions = [*PROGRAMS_WORK, *(each.assumption for each in supplied), *_constant_load(ordered), *left_out]
+    needs_disks = any(obj.get("provisioner") == DRIVER for obj in ordered)
+    return Installation(tuple(ordered), tuple(assumptions), ("network-disk",) if needs_disks else ())
+
+
+def _is_well_formed(obj: Object) -> bool:
+    try:
+        supply_prerequisites([obj], ())
+    except (AttributeError, KeyError, TypeError):
+        return False
+    return True
+
+
+def _install_rank(obj: Object) -> int:
+    return INSTALL_ORDER.index(obj["kind"]) if obj["kind"] in INSTALL_ORDER else len(INSTALL_ORDER)
+
+
+def _constant_load(objects: Sequence[Object]) -> list[str]:
+    names = listing(obj["metadata"]["name"] for obj in objects if obj["kind"] == "HorizontalPodAutoscaler")
+    if not names:
+        return []
+    return [f"The load never changes, so these HorizontalPodAutoscalers only enforce their limits: {names}."]

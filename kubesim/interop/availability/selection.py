@@ -1,0 +1,104 @@
+"""Selects the objects of an application that are installed, as `helm install` would, and says what is left out."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Sequence
+
+from kubesim.api.meta import with_fields
+from kubesim.api.resources import RESOURCES
+from kubesim.api.stored import Object
+from kubesim.interop.importing.objects import resource_of
+
+HOOK = "helm.sh/hook"
+INSTALL_HOOKS = {"pre-install", "post-install"}
+BUILT_IN_GROUPS = {row.api_version.rpartition("/")[0] for row in RESOURCES} | {"extensions"}
+CALL_PROGRAMS = ("MutatingWebhookConfiguration", "ValidatingWebhookConfiguration", "APIService")
+# They affect only what programs may do and how traffic reaches a Service.
+ACCESS_KINDS = ("Role", "RoleBinding", "ClusterRole", "ClusterRoleBinding", "NetworkPolicy", "Ingress", "IngressClass")
+
+NOT_AT_INSTALL = "Helm tests and hooks that do not run during an installation are left out: {}."
+CUSTOM = "No operator runs, so custom resources and their definitions are left out, with any Pods they would cause: {}."
+WEBHOOKS = "Webhooks and aggregated APIs are assumed to accept every object unchanged, and are left out: {}."
+ACCESS = "Permissions, NetworkPolicies and Ingresses are assumed to be correct, and are left out: {}."
+REMOVED = "`helm template` does not know the cluster's APIs, so kinds that Kubernetes has removed are left out: {}."
+
+
+def select_objects(objects: Sequence[Object]) -> tuple[list[Object], list[str]]:
+    """The objects to install, each with a name and, if it needs one, a namespace; and the assumptions."""
+    is_helm = any(map(_is_from_helm, objects))
+    left_out: dict[str, list[str]] = {}
+    kept = []
+    for obj in map(_with_name, objects):
+        if reason := _reason_to_leave_out(obj, is_helm=is_helm):
+            name = f"{obj['kind']} {obj['metadata']['name']}" if reason in (NOT_AT_INSTALL, WEBHOOKS) else obj["kind"]
+            left_out.setdefault(reason, []).append(name)
+        else:
+            kept.append(obj)
+    assumptions = [reason.format(listing(names)) for reason, names in left_out.items()]
+    namespace = "default"
+    if is_helm:
+        outdated = [f"{obj['kind']} {obj['apiVersion']}" for obj in kept if _with_served_version(obj) is not obj]
+        if outdated:
+            assumptions.append(
+                "`helm template` does not know the cluster's APIs, so removed API versions are read as the current "
+                f"ones: {listing(outdated)}. If the chart does not choose the version by `.Capabilities`, update it."
+            )
+        kept = list(map(_with_served_version, kept))
+        namespace = _release_namespace(kept)
+    if namespace != "default" and any(map(_lacks_namespace, kept)):
+        assumptions.append(f"Objects without a namespace belong to the Helm release's namespace, {namespace}.")
+    placed = [with_fields(obj, {"namespace": namespace}, "metadata") if _lacks_namespace(obj) else obj for obj in kept]
+    return placed, assumptions
+
+
+def listing(names: Iterable[str]) -> str:
+    """The distinct names in their order, separated by commas."""
+    return ", ".join(dict.fromkeys(names))
+
+
+def _reason_to_leave_out(obj: Object, *, is_helm: bool) -> str:
+    """The assumption under which an object is left out; "" if it is installed."""
+    kind = obj["kind"]
+    hooks = (obj["metadata"].get("annotations") or {}).get(HOOK)
+    if hooks and not INSTALL_HOOKS.intersection(each.strip() for each in str(hooks).split(",")):
+        return NOT_AT_INSTALL
+    group = obj["apiVersion"].rpartition("/")[0]
+    # The group of a custom resource has a dot. Any other unknown kind is a mistake, which the API server reports.
+    if kind == "CustomResourceDefinition" or ("." in group and group not in BUILT_IN_GROUPS):
+        return CUSTOM
+    if kind in CALL_PROGRAMS:
+        return WEBHOOKS
+    if kind in ACCESS_KINDS:
+        return ACCESS
+    return REMOVED if is_helm and kind == "PodSecurityPolicy" else ""
+
+
+def _is_from_helm(obj: Object) -> bool:
+    labels = obj["metadata"].get("labels") or {}
+    return "helm.sh/chart" in labels or "Helm" in (labels.get("app.kubernetes.io/managed-by"), labels.get("heritage"))
+
+
+def _with_name(obj: Object) -> Object:
+    """An object with `generateName` gets a fixed name, because it cannot be applied without one."""
+    metadata = obj["metadata"]
+    return obj if metadata.get("name") else with_fields(obj, {"name": f"{metadata['generateName']}1"}, "metadata")
+
+
+def _with_served_version(obj: Object) -> Object:
+    """Replaces a beta version that is no longer served with the current one."""
+    current = resource_of(obj["kind"])
+    if current is None or "beta" not in obj["apiVersion"] or resource_of(obj["kind"], obj["apiVersion"]) is not None:
+        return obj
+    return {**obj, "apiVersion": current.api_version}
+
+
+def _release_namespace(objects: Sequence[Object]) -> str:
+    """The namespace that most objects name. `helm template --namespace` reaches only the templates that use it."""
+    named = Counter(obj["metadata"].get("namespace") for obj in objects)
+    return next((name for name, _ in named.most_common() if name and name != "kube-system"), "default")
+
+
+def _lacks_namespace(obj: Object) -> bool:
+    resource = resource_of(obj["kind"])
+    return resource is not None and resource.namespaced and not obj["metadata"].get("namespace")
