@@ -1,6 +1,7 @@
 """Answers what-if questions on a simulated copy of a cluster: drain, crash, scale and remaining capacity."""
 
-from kubesim.interop.what_if.answer import Answer, Blocked, Capacity, Move, NotRunning
+from kubesim.interop.availability.disruptions import Blocked
+from kubesim.interop.what_if.answer import Answer, Capacity, Move, NotRunning
 from kubesim.interop.what_if.capacity import fit
 from kubesim.interop.what_if.questions import Question, WhatIfError, ask, crash, drain, scale
 

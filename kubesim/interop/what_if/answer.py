@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import msgspec
 
+from kubesim.interop.availability.disruptions import Blocked
+
 
 class Move(msgspec.Struct, frozen=True):
     """A Pod that was added, removed or replaced. A field is empty if there is no such Pod."""
@@ -21,14 +23,6 @@ class Move(msgspec.Struct, frozen=True):
     def is_good(self) -> bool:
         """Whether the Pod ended up Ready, gone or Succeeded."""
         return self.state in ("Ready", "gone", "Succeeded")
-
-
-class Blocked(msgspec.Struct, frozen=True):
-    """A rejected eviction. `seconds` is when it finally succeeded, or None if it never did."""
-
-    pod: str
-    message: str
-    seconds: float | None
 
 
 class NotRunning(msgspec.Struct, frozen=True):

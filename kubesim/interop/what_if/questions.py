@@ -2,16 +2,16 @@
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from typing import TypeVar
 
-from kubesim.api.errors import ApiError, NotFoundError, TooManyRequestsError
+from kubesim.api.errors import ApiError
 from kubesim.api.meta import controller_of
 from kubesim.api.resources import DEPLOYMENTS, EVENTS, NODES, REPLICA_SETS, STATEFUL_SETS
 from kubesim.cluster import NotReachedError, SimCluster
-from kubesim.interop.what_if.answer import Answer, Blocked, Move
+from kubesim.interop.availability.disruptions import Blocked, crashed, drain_nodes
+from kubesim.interop.what_if.answer import Answer, Move
 from kubesim.interop.what_if.baseline import has_application, has_starting_pods, pods_not_running
 from kubesim.interop.what_if.tracker import PodSnapshot, Tracker, pods_of
 from kubesim.kubectl import KubectlError
@@ -31,22 +31,8 @@ async def drain(cluster: SimCluster, nodes: tuple[str, ...], seconds: float) -> 
     not_running = pods_not_running(cluster)
     is_empty = not has_application(cluster)
     tracker = Tracker(cluster)
-    for name in nodes:
-        await cluster.kubectl.run(f"cordon {name}")
-    waiting = [pod for pod in pods_of(cluster) if pod.node in nodes and needs_eviction(pod)]
-    refused: dict[str, str] = {}
-    left: dict[str, float] = {}
-    while waiting and tracker.seconds < seconds:
-        for pod in list(waiting):
-            message = await try_eviction(cluster, pod)
-            if message:
-                refused.setdefault(pod.key, message)
-            else:
-                left[pod.key] = round(tracker.seconds, 3)
-                waiting.remove(pod)
-        await asyncio.sleep(RETRY_SECONDS if waiting else 0)
+    blocked = (await drain_nodes(cluster, nodes, seconds)).blocked
     await wait_until_settled(cluster, max(seconds - tracker.seconds, RETRY_SECONDS))
-    blocked = tuple(Blocked(key, message, left.get(key)) for key, message in refused.items())
     staying = sum(pod.node in nodes and not needs_eviction(pod) for pod in pods_of(cluster))
     notes = (f"{staying} DaemonSet or static Pods stay",) if staying else ()
     return Answer(f"drain {' '.join(nodes)}", tracker.moves(), blocked, notes, not_running, is_empty)
@@ -58,32 +44,16 @@ def needs_eviction(pod: PodSnapshot) -> bool:
     return not pod.is_mirror and (owner is None or owner["kind"] != "DaemonSet")
 
 
-async def try_eviction(cluster: SimCluster, pod: PodSnapshot) -> str:
-    """Requests an eviction. Returns why it was rejected, or "" if it succeeded."""
-    namespace, _, name = pod.key.partition("/")
-    try:
-        await cluster.client.evict(namespace, name)
-    except TooManyRequestsError as error:
-        causes = (error.details or {}).get("causes") or ()
-        return " ".join([error.message, *(str(each.get("message", "")) for each in causes)])
-    except NotFoundError:
-        return ""
-    except ApiError as error:
-        return error.message
-    return ""
-
-
 async def crash(cluster: SimCluster, nodes: tuple[str, ...], seconds: float) -> Answer:
     """Powers off nodes without notifying the control plane."""
     check_nodes(cluster, nodes)
     not_running = pods_not_running(cluster)
     is_empty = not has_application(cluster)
     tracker = Tracker(cluster)
-    for name in nodes:
-        cluster.faults.crash(name)
-    await cluster.run_for(seconds)
-    await wait_until_settled(cluster, RETRY_SECONDS)
-    moves = tracker.moves()
+    with crashed(cluster, nodes):
+        await cluster.run_for(seconds)
+        await wait_until_settled(cluster, RETRY_SECONDS)
+        moves = tracker.moves()
     moved = {move.pod for move in moves}
     staying = [pod for pod in tracker.before.values() if pod.node in nodes and pod.key not in moved]
     why = f"still bound to the failed node after {seconds:g} s and not replaced; see its tolerations, or increase --for"

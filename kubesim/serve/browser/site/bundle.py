@@ -23,7 +23,7 @@ STANDARD = f"lib/python{PYTHON}"
 # Modules that are only needed for sockets, processes, real clusters, tests and debugging.
 LEFT_OUT = re.compile(
     r"(kubesim/(serve/(bridge|submissions)|serve/browser/(page|site)|cli/(coverage|top)|etcd/grpc"
-    r"|interop/(importing|what_if)|history/web/page|labs|testing)"
+    r"|interop/(availability|importing|what_if)|history/web/page|labs|testing)"
     r"|pydantic/(v1|mypy)|_?yaml/_yaml|_yaml|rich/(__main__|_win\w+|layout|markdown|progress|prompt|syntax|traceback)"
     r"|_pyrepl|_pydatetime|_pyio|bdb|doctest|ftplib|imaplib|mailbox|multiprocessing|optparse|pdb|pickletools|plistlib"
     r"|poplib|profile|pstats|pydoc|smtplib|sqlite3|trace|unittest|wave|xml|xmlrpc"

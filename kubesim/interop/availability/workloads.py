@@ -1,0 +1,118 @@
+"""The workloads of a cluster that keep Pods running: their Pods, and whether they have reached their desired state."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from kubesim.api.meta import controller_of, field
+from kubesim.api.resources import (
+    DAEMON_SETS,
+    DEPLOYMENTS,
+    PODS,
+    REPLICA_SETS,
+    REPLICATION_CONTROLLERS,
+    STATEFUL_SETS,
+    Resource,
+)
+from kubesim.api.services import MIRROR_POD, TERMINAL_PHASES
+from kubesim.api.stored import Object, Stored
+from kubesim.cluster import SimCluster
+from kubesim.history.recording import condition
+
+RESOURCES = {
+    row.kind: row for row in (DEPLOYMENTS, STATEFUL_SETS, DAEMON_SETS, REPLICA_SETS, REPLICATION_CONTROLLERS, PODS)
+}
+
+
+class Workload(NamedTuple):
+    """A controller of Pods that has no controller itself, or a Pod without one."""
+
+    kind: str
+    namespace: str
+    name: str
+
+    @property
+    def key(self) -> str:
+        """NAMESPACE/NAME."""
+        return f"{self.namespace}/{self.name}"
+
+    @property
+    def subject(self) -> str:
+        """`Deployment default/web`."""
+        return f"{self.kind} {self.key}"
+
+    @property
+    def resource(self) -> Resource:
+        """Its API resource."""
+        return RESOURCES[self.kind]
+
+
+def workloads_of(cluster: SimCluster) -> list[Workload]:
+    """All workloads, except for Jobs, static Pods and Pods that run to completion."""
+    return [
+        Workload(kind, stored.namespace, stored.name)
+        for kind, resource in RESOURCES.items()
+        for stored in cluster.all(resource)
+        if controller_of(stored.object) is None and (resource is not PODS or _keeps_running(stored.object))
+    ]
+
+
+def _keeps_running(pod: Object) -> bool:
+    return pod["spec"]["restartPolicy"] == "Always" and MIRROR_POD not in (pod["metadata"].get("annotations") or {})
+
+
+def pods_by_workload(cluster: SimCluster) -> dict[Workload, list[Stored]]:
+    """The Pods that have not ended, including those that are terminating."""
+    found: dict[Workload, list[Stored]] = {}
+    for pod in cluster.all(PODS):
+        if field(pod.object, "status.phase") not in TERMINAL_PHASES:
+            found.setdefault(workload_of(cluster, pod), []).append(pod)
+    return found
+
+
+def workload_of(cluster: SimCluster, stored: Stored) -> Workload:
+    """The topmost controller of a Pod or a ReplicaSet, or else the object itself."""
+    owner = controller_of(stored.object)
+    if owner is None:
+        return Workload(stored.object["kind"], stored.namespace, stored.name)
+    workload = Workload(owner["kind"], stored.namespace, owner["name"])
+    replica_set = cluster.get(REPLICA_SETS, workload.key) if workload.kind == REPLICA_SETS.kind else None
+    return workload if replica_set is None else workload_of(cluster, replica_set)
+
+
+def pod_template(workload: Object) -> Object:
+    """The metadata and spec of a workload's Pods."""
+    template: Object = workload if workload["kind"] == "Pod" else workload["spec"]["template"]
+    return template
+
+
+def desired_replicas(workload: Object) -> int:
+    """The number of Pods that a workload should have."""
+    if workload["kind"] == "DaemonSet":
+        return int(field(workload, "status.desiredNumberScheduled") or 0)
+    return int(workload["spec"].get("replicas", 1))
+
+
+def can_roll_out(workload: Object) -> bool:
+    """Whether a change of the Pod template replaces the Pods."""
+    if workload["kind"] == "Deployment":
+        return not workload["spec"].get("paused")
+    return bool(field(workload, "spec.updateStrategy.type") == "RollingUpdate")
+
+
+def is_complete(workload: Object) -> bool:
+    """Whether a workload has exactly its desired Pods, all of them updated and available."""
+    kind = workload["kind"]
+    if kind == "Pod":
+        return bool(condition(workload, "Ready").get("status") == "True")
+    status = workload.get("status") or {}
+    if status.get("observedGeneration") != workload["metadata"].get("generation"):
+        return False
+    desired = desired_replicas(workload)
+    names = ("replicas", "availableReplicas", "updatedReplicas")
+    if kind == "DaemonSet":
+        names = ("currentNumberScheduled", "numberAvailable", "updatedNumberScheduled")
+    existing, available, updated = (status.get(name, 0) for name in names)
+    partition = field(workload, "spec.updateStrategy.rollingUpdate.partition") or 0
+    is_updated = not can_roll_out(workload) or updated >= desired - partition
+    return bool(existing == available == desired and is_updated)
