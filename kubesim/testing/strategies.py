@@ -19,6 +19,9 @@ CPU_MILLI = st.sampled_from([10, 50, 100, 250, 500, 800, 1000, 1500])
 MEMORY_MI = st.sampled_from([16, 64, 128, 512, 1024])
 CRASHES = ("crash", "restart")
 CUTS = ("partition", "repair")
+BEGIN_SECONDS_MAX = 120
+# A failed node is marked Ready=Unknown after 50 s, and its Pods are evicted 300 s later.
+FAULT_SECONDS = st.one_of(st.sampled_from([60, 420]), st.integers(0, 420))
 EFFECTS = st.sampled_from(["NoSchedule", "PreferNoSchedule", "NoExecute"])
 
 
@@ -116,16 +119,25 @@ def fault_schedules(
     draw: st.DrawFn,
     *,
     nodes: int = 3,
-    until_seconds: float = 120,
+    until_seconds: float | None = None,
     faults_max: int = 4,
     processes: Sequence[str] = (),
 ) -> list[FaultAt]:
-    """Schedules of node crashes, partitions and crashes of `processes`, sorted by time. Every fault is repaired."""
+    """Schedules of node crashes, partitions and crashes of `processes`, sorted by time. Every fault is repaired.
+
+    Faults begin within two minutes, and most last long enough for the control plane to react. With `until_seconds`,
+    they begin and end at any time up to then.
+    """
     schedule: list[FaultAt] = []
-    times = st.floats(0, until_seconds, allow_nan=False).map(lambda seconds: round(seconds, 1))
+    latest_seconds = BEGIN_SECONDS_MAX if until_seconds is None else until_seconds
+    times = st.floats(0, latest_seconds, allow_nan=False).map(lambda seconds: round(seconds, 1))
     targets = [*(f"node-{number}" for number in range(1, nodes + 1)), *processes]
     for target in draw(st.lists(st.sampled_from(targets), unique=True, max_size=faults_max)):
-        begin, end = sorted((draw(times), draw(times)))
+        if until_seconds is None:
+            begin = draw(times)
+            end = begin + draw(FAULT_SECONDS)
+        else:
+            begin, end = sorted((draw(times), draw(times)))
         verbs = CRASHES if target in processes else draw(st.sampled_from([CRASHES, CUTS]))
         schedule += [FaultAt(begin, verbs[0], target), FaultAt(round(end + 0.1, 1), verbs[1], target)]
     return sorted(schedule)
