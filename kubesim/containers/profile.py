@@ -128,6 +128,7 @@ HOLLOW = Profile(
 )
 HEALTHY = Profile(
     "healthy",
+    pulls_images=False,
     interprets_commands=False,
     assumes_healthy=True,
     default=Behaviour(ready_after_seconds=HEALTHY_STARTUP_SECONDS),

@@ -56,7 +56,7 @@ class ImageService:
     def image_user(self, image: str) -> str:
         """The user that an image specifies; "0" is root, "" means unknown."""
         known = self.image_config(image)
-        if known is None:
+        if known is None or (self._profile.assumes_healthy and not known.is_complete):
             return ""
         return "0" if known.user == "root" or (known.is_complete and not known.user) else known.user
 

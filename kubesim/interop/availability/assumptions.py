@@ -24,7 +24,7 @@ from kubesim.cluster import SimCluster
 from kubesim.containers.profile import BEHAVIOUR_ANNOTATION, HEALTHY_STARTUP_SECONDS
 from kubesim.interop.availability.prerequisites import supply_prerequisites
 from kubesim.interop.availability.selection import listing, select_objects
-from kubesim.interop.importing.world import key_of
+from kubesim.interop.importing.world import key_of, pod_specs
 from kubesim.kubectl.errors import FAILURES
 from kubesim.kubectl.manifests import ManifestError
 
@@ -37,8 +37,8 @@ INSTALL_ORDER = (
     "PodDisruptionBudget",
 )  # fmt: skip
 PROGRAMS_WORK = (
-    "The programs work: every image can be pulled, every hostPath exists, init containers and Jobs succeed, and no "
-    "Pod depends on another.",
+    "The programs work: every node has every image and hostPath, init containers and Jobs succeed, and no Pod "
+    "depends on another.",
     f"A container listens on its ports {HEALTHY_STARTUP_SECONDS:g} s after it starts, and exits promptly on SIGTERM. "
     f"The Pod annotation {BEHAVIOUR_ANNOTATION} changes this.",
     "From then on its probes pass, with their configured timing. Lifecycle hooks succeed, and keep their `sleep`.",
@@ -83,10 +83,12 @@ def plan_installation(objects: Sequence[Object], existing: Sequence[Object] = ()
     """Decides what to install in a cluster that already has the `existing` objects."""
     selected, left_out = select_objects(objects)
     # A malformed object needs nothing: the API server will reject it with an exact message.
-    supplied = supply_prerequisites([obj for obj in selected if _is_well_formed(obj)], existing)
+    well_formed = [obj for obj in selected if _is_well_formed(obj)]
+    supplied = supply_prerequisites(well_formed, existing)
     everything = (*selected, *(obj for each in supplied for obj in each.objects))
     ordered = sorted({key_of(obj): obj for obj in everything}.values(), key=_install_rank)
-    assumptions = [*PROGRAMS_WORK, *(each.assumption for each in supplied), *_constant_load(ordered), *left_out]
+    assumptions = [*PROGRAMS_WORK, *_undeclared_ports(well_formed), *_constant_load(ordered)]
+    assumptions += [*(each.assumption for each in supplied), *left_out]
     needs_disks = any(obj.get("provisioner") == DRIVER for obj in ordered)
     return Installation(tuple(ordered), tuple(assumptions), ("network-disk",) if needs_disks else ())
 
@@ -94,6 +96,7 @@ def plan_installation(objects: Sequence[Object], existing: Sequence[Object] = ()
 def _is_well_formed(obj: Object) -> bool:
     try:
         supply_prerequisites([obj], ())
+        _undeclared_ports([obj])
     except (AttributeError, KeyError, TypeError):
         return False
     return True
@@ -101,6 +104,27 @@ def _is_well_formed(obj: Object) -> bool:
 
 def _install_rank(obj: Object) -> int:
     return INSTALL_ORDER.index(obj["kind"]) if obj["kind"] in INSTALL_ORDER else len(INSTALL_ORDER)
+
+
+def _undeclared_ports(objects: Sequence[Object]) -> list[str]:
+    """A port need not be declared, but a `targetPort` that no container declares is often a mistake."""
+    containers = [
+        container
+        for obj in objects
+        for spec in pod_specs(obj)
+        for container in (*(spec.get("initContainers") or ()), *(spec.get("containers") or ()))
+    ]
+    declared = [port.get("containerPort") for container in containers for port in container.get("ports") or ()]
+    undeclared = [
+        f"{target} of Service {obj['metadata']['name']}"
+        for obj in objects
+        if obj["kind"] == "Service" and (obj.get("spec") or {}).get("selector")
+        for port in obj["spec"].get("ports") or ()
+        if isinstance(target := port.get("targetPort") or port.get("port"), int) and target not in declared
+    ]
+    if not undeclared:
+        return []
+    return [f"The programs listen on these target ports, although no container declares them: {listing(undeclared)}."]
 
 
 def _constant_load(objects: Sequence[Object]) -> list[str]:

@@ -31,11 +31,10 @@ def select_objects(objects: Sequence[Object]) -> tuple[list[Object], list[str]]:
     kept = []
     for obj in map(_with_name, objects):
         if reason := _reason_to_leave_out(obj, is_helm=is_helm):
-            name = f"{obj['kind']} {obj['metadata']['name']}" if reason in (NOT_AT_INSTALL, WEBHOOKS) else obj["kind"]
-            left_out.setdefault(reason, []).append(name)
+            left_out.setdefault(reason, []).append(obj["kind"])
         else:
             kept.append(obj)
-    assumptions = [reason.format(listing(names)) for reason, names in left_out.items()]
+    assumptions = [reason.format(_counted(kinds)) for reason, kinds in left_out.items()]
     namespace = "default"
     if is_helm:
         outdated = [f"{obj['kind']} {obj['apiVersion']}" for obj in kept if _with_served_version(obj) is not obj]
@@ -55,6 +54,10 @@ def select_objects(objects: Sequence[Object]) -> tuple[list[Object], list[str]]:
 def listing(names: Iterable[str]) -> str:
     """The distinct names in their order, separated by commas."""
     return ", ".join(dict.fromkeys(names))
+
+
+def _counted(kinds: Sequence[str]) -> str:
+    return listing(kind if count == 1 else f"{kind} ({count})" for kind, count in Counter(kinds).items())
 
 
 def _reason_to_leave_out(obj: Object, *, is_helm: bool) -> str:

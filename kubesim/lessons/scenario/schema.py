@@ -77,8 +77,8 @@ class ClusterSpec(Model):
     nodes: int | list[NodeSpec] = Field(default=3, description="A count (named node-1 …) or a list of nodes.")
     behavior: Literal["plausible", "healthy", "hollow"] = Field(
         default="plausible",
-        description="plausible: images are pulled and containers take time; healthy: the same, but commands are not "
-        "simulated, and every program works; hollow: everything succeeds at once.",
+        description="plausible: images are pulled and containers take time; healthy: every image is present, and "
+        "every program works without being simulated; hollow: everything succeeds at once.",
     )
     scheduler_config: str = Field(
         default="",

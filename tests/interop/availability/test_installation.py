@@ -34,6 +34,7 @@ spec:
       containers:
         - name: db
           image: postgres
+          imagePullPolicy: Never
           resources: {limits: {memory: 8Mi}}
           env:
             - {name: A, valueFrom: {secretKeyRef: {name: external, key: password}}}
@@ -52,6 +53,7 @@ spec:
 apiVersion: v1
 kind: List
 items:
+  - {apiVersion: v1, kind: Service, metadata: {name: db}, spec: {selector: {app: db}, ports: [{port: 5432}]}}
   - {apiVersion: v1, kind: Secret, metadata: {name: generated}}
   - {apiVersion: policy/v1beta1, kind: PodDisruptionBudget, metadata: {name: db}, spec: {maxUnavailable: 1}}
   - {apiVersion: monitoring.coreos.com/v1, kind: ServiceMonitor, metadata: {name: db}}
@@ -100,7 +102,8 @@ async def test_a_chart_starts_without_editing_and_every_assumption_is_listed():
     text = " ".join(installation.assumptions)
     for subject in ("shop", "external", "generated", "fast", "default StorageClass", "important", "gvisor", "hostPath"):
         assert subject in text
-    for left_out in ("ServiceMonitor", "ValidatingWebhookConfiguration check", "Pod smoke", "policy/v1beta1"):
+    assert "5432 of Service db" in text
+    for left_out in ("ServiceMonitor", "ValidatingWebhookConfiguration", "left out: Pod.", "policy/v1beta1"):
         assert left_out in text
 
 
@@ -146,7 +149,7 @@ async def test_an_invalid_object_is_rejected_by_name(text, message):
 def test_what_the_cluster_already_has_is_not_supplied():
     first = plan_installation(objects_of(CHART))
     second = plan_installation(objects_of(CHART), existing=first.objects)
-    assert [obj["kind"] for obj in second.objects] == ["Secret", "PodDisruptionBudget", "StatefulSet", "Job"]
+    assert [obj["metadata"]["name"] for obj in second.objects] == ["generated", "db", "db", "db", "migrate-1"]
 
 
 def test_directories_and_standard_input_are_read_in_order(tmp_path, monkeypatch):
