@@ -2,6 +2,8 @@
 
 Each takes a function of the cluster, which is evaluated at the end of every instant in which something changed. Use
 them with the `cluster` fixture or under `simulate`. `what` describes the condition in the failure message.
+
+Under `simulate`, conditions end when the cluster has settled after the test's body, before any cleanup.
 """
 
 from __future__ import annotations
@@ -17,6 +19,42 @@ from kubesim.testing.others import RecoveringCluster
 
 Holds = Callable[[SimCluster], object]
 PRESENT: ContextVar[SimCluster] = ContextVar("kubesim_present_cluster")
+SCOPE: ContextVar[ConditionScope] = ContextVar("kubesim_condition_scope")
+
+
+class ConditionScope:
+    """Collects the conditions that the current task states from now on, so that they can be ended together."""
+
+    def __init__(self) -> None:
+        self._subscriptions: list[Callable[[], None]] = []
+        self._deadlines: list[Callable[[], asyncio.TimerHandle | None]] = []
+        SCOPE.set(self)
+
+    def add(self, unsubscribe: Callable[[], None], deadline: Callable[[], asyncio.TimerHandle | None]) -> None:
+        """Adds a condition. `deadline` returns its timer while it waits for an effect."""
+        self._subscriptions.append(unsubscribe)
+        self._deadlines.append(deadline)
+
+    async def end(self) -> None:
+        """Waits for the effects that are still due, and then stops checking the conditions."""
+        loop = asyncio.get_running_loop()
+        if due := [timer.when() for deadline in self._deadlines if (timer := deadline()) is not None]:
+            await asyncio.sleep(max(due) - loop.time() + 1)
+        for unsubscribe in self._subscriptions:
+            unsubscribe()
+        for deadline in self._deadlines:
+            if (timer := deadline()) is not None:  # Its cause came during the wait above.
+                timer.cancel()
+
+
+def check_on_changes(
+    see: Callable[[object], None], deadline: Callable[[], asyncio.TimerHandle | None] = lambda: None
+) -> None:
+    """Calls `see` now, and after every change until the test's conditions end."""
+    see(None)
+    unsubscribe = present().observer.listen(see)
+    if (scope := SCOPE.get(None)) is not None:
+        scope.add(unsubscribe, deadline)
 
 
 def always(holds: Holds, what: str = "") -> None:
@@ -28,8 +66,7 @@ def always(holds: Holds, what: str = "") -> None:
         if not holds(cluster):
             raise BrokenInvariantError(f"this should always hold: {text}")
 
-    see()
-    cluster.observer.listen(see)
+    check_on_changes(see)
 
 
 def never(happens: Holds, what: str = "") -> None:
@@ -91,8 +128,7 @@ def leads_to(cause: Holds, effect: Holds, within: float = 300, what: str = "") -
             due = None
         was_true = is_true
 
-    see()
-    cluster.observer.listen(see)
+    check_on_changes(see, lambda: due)
 
 
 def present() -> SimCluster:

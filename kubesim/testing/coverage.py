@@ -5,15 +5,29 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from contextvars import ContextVar
 from itertools import islice
-from typing import Any
+from typing import Any, NamedTuple
 
 import msgspec
 
-from kubesim.testing.fault import AT_WRITES, Faults, InjectionPoints
+from kubesim.testing.fault import AT_WRITES, Fault, Faults, InjectionPoints
 from kubesim.testing.faults import Exploration
 
 COUNTED_MAX = 1000  # The limit for counting a family's untried faults; some families are infinite.
 COVERED: ContextVar[Callable[[Coverage], object]] = ContextVar("kubesim_covered")  # Set by the pytest plugin.
+
+
+class Tried(NamedTuple):
+    """The injection points of one example, and the faults that a search has run with it."""
+
+    seen: InjectionPoints
+    played: list[Faults]
+    writes_hit: list[int]  # The numbers of the writes at which a single fault was really injected.
+
+    def add(self, faults: Faults, injected: Sequence[Fault]) -> None:
+        """Records a run."""
+        self.played.append(faults)
+        if len(faults) == 1:
+            self.writes_hit.extend(fault.number for fault in injected if fault.verb in AT_WRITES)
 
 
 class FamilyCoverage(msgspec.Struct, frozen=True):
@@ -62,13 +76,13 @@ def coverage_of(
     test: str,
     runs: int,
     exploration: Exploration,
-    tried: Sequence[tuple[InjectionPoints, list[Faults]]],
+    tried: Sequence[Tried],
     questions: list[str],
 ) -> Coverage:
-    """Sums up the examples of a test. `tried` has the injection points and the injected faults of each."""
+    """Sums up the examples of a test."""
     families = dict.fromkeys(exploration.families.values(), FamilyCoverage())
     pairs = writes = hit = 0
-    for seen, played in tried:
+    for seen, played, writes_hit in tried:
         singles = {faults[0] for faults in played if len(faults) == 1}
         for name, share in families.items():
             own = (family for family, called in exploration.families.items() if called == name)
@@ -76,5 +90,5 @@ def coverage_of(
             families[name] = FamilyCoverage(share.tried + len(possible & singles), share.left + len(possible - singles))
         pairs += sum(len(faults) > 1 for faults in played)
         writes += len(seen.writes)
-        hit += len({fault.number for fault in singles if fault.verb in AT_WRITES})
+        hit += len(set(writes_hit))
     return Coverage(test, runs, pairs, writes, hit, families, questions)

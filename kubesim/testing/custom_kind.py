@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -64,16 +65,43 @@ class CustomKind(Resource, frozen=True, eq=False):
         return schema
 
 
-def crd(source: str | Path | Object) -> CustomKind:
-    """Loads a custom kind from a CustomResourceDefinition, given as a file or as an object."""
-    if isinstance(source, dict):
-        definition = source
-    else:
-        found = [each.object for each in read_manifests(Path(source))]
-        definitions = [each for each in found if each["kind"] == "CustomResourceDefinition"]
-        if len(definitions) != 1:
-            raise ValueError(f"{source}: expected one CustomResourceDefinition, found {len(definitions)}")
-        definition = definitions[0]
+def crd(source: str | Path | Object, kind: str = "") -> CustomKind:
+    """Loads a custom kind from a CustomResourceDefinition, given as a file or as an object.
+
+    If a file or directory has several, `kind` selects one.
+    """
+    found = [from_definition(source)] if isinstance(source, dict) else kinds_in(Path(source))
+    selected = [each for each in found if kind in ("", each.kind)]
+    if len(selected) != 1:
+        where = "the definition" if isinstance(source, dict) else source
+        advice = f"; select one with kind=: {', '.join(each.kind for each in found)}" if found else ""
+        raise ValueError(f"{where}: expected one CustomResourceDefinition, found {len(selected)}{advice}")
+    return selected[0]
+
+
+def custom_kinds(sources: Sequence[CustomKind | Object | str | Path] | str | Path) -> list[CustomKind]:
+    """The kinds of all these sources, each once. A file or directory may have several, among other objects."""
+    found: list[CustomKind] = []
+    for source in [sources] if isinstance(sources, str | Path) else sources:
+        if isinstance(source, CustomKind):
+            found.append(source)
+        elif isinstance(source, dict):
+            found.append(from_definition(source))
+        elif kinds := kinds_in(Path(source)):
+            found += kinds
+        else:
+            raise ValueError(f"{source}: expected a CustomResourceDefinition, found none")
+    return list({each.qualified: each for each in found}.values())
+
+
+def kinds_in(path: Path) -> list[CustomKind]:
+    """The kinds of all CustomResourceDefinitions in a file or directory."""
+    objects = [each.object for each in read_manifests(path)]
+    return [from_definition(each) for each in objects if each["kind"] == "CustomResourceDefinition"]
+
+
+def from_definition(definition: Object) -> CustomKind:
+    """The kind that a CustomResourceDefinition defines."""
     row = storage_row(definition)
     fields = {name: getattr(row, name) for name in row.__struct_fields__}
     return CustomKind(**fields, definition=definition)

@@ -24,6 +24,7 @@ UNTIL = "KUBESIM_REPLAY_UNTIL"
 FOLDER = Path(".kubesim")
 DIFFERENCE = "the final state differs from the run without faults:\n"
 FORMAT_1_DIFFERENCE = "it ends otherwise than without faults:\n"
+NAMESPACE = re.compile(r"^(  \S+ )[^\s/]+/", re.MULTILINE)  # In a line of a difference.
 
 
 class FailureFile(msgspec.Struct, frozen=True, kw_only=True):
@@ -34,10 +35,12 @@ class FailureFile(msgspec.Struct, frozen=True, kw_only=True):
     arguments: dict[str, Any]
     reason: str
     kubesim: str = msgspec.field(default_factory=lambda: version("kubesim"))
-    format: int = 2  # In format 1, `reason` has the wording of kubesim 0.1.
+    format: int = 3  # Before format 3, a difference has no namespaces. Format 1 also has the wording of kubesim 0.1.
 
     def has_reason(self, reason: str) -> bool:
         """Whether `reason`, from a replay, describes the recorded failure."""
+        if self.format < 3 and reason.startswith(DIFFERENCE):
+            reason = NAMESPACE.sub(r"\1", reason)
         if self.format > 1:
             return reason == self.reason
         if self.reason.startswith(FORMAT_1_DIFFERENCE):

@@ -7,6 +7,7 @@ crash between two of them finds the most bugs.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from operator import attrgetter
 from typing import TypeVar
 
 import msgspec
@@ -101,6 +102,8 @@ class Write(msgspec.Struct, frozen=True):
     has_resource_version: bool  # It has a resourceVersion, so it can conflict.
     is_blind: bool = False  # It replaces an object of the test without a resourceVersion.
     creates_owned_object: bool = False  # It creates an owned object of a kind that the operator watches.
+    is_to_test_object: bool = False  # It changes an object that the test created.
+    adds_finalizer: bool = False  # It is a JSON patch that adds a finalizer.
 
 
 class Step(msgspec.Struct, frozen=True):
@@ -123,6 +126,10 @@ class InjectionPoints(msgspec.Struct, frozen=True):
     watched: tuple[str, ...] = ()  # The resources of which it got events.
     others: tuple[str, ...] = ()  # The other components that had work to do.
 
+    def other_objects_first(self) -> InjectionPoints:
+        """Moves the writes to the test's own objects to the end. Most are a framework's finalizers and annotations."""
+        return msgspec.structs.replace(self, writes=tuple(sorted(self.writes, key=attrgetter("is_to_test_object"))))
+
     def first_of_each_kind(self) -> InjectionPoints:
         """Keeps only the first write and the first step of each kind."""
         return msgspec.structs.replace(self, writes=firsts(self.writes), steps=firsts(self.steps))
@@ -133,5 +140,7 @@ Numbered = TypeVar("Numbered", Write, Step)
 
 def firsts(found: Sequence[Numbered]) -> tuple[Numbered, ...]:
     """The first of each kind, in order."""
-    by_kind = {each.kind: each for each in reversed(found)}
-    return tuple(sorted(by_kind.values(), key=lambda each: each.number))
+    by_kind: dict[str, Numbered] = {}
+    for each in found:
+        by_kind.setdefault(each.kind, each)
+    return tuple(by_kind.values())

@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterable, Iterator
 from functools import wraps
 from itertools import chain, islice, takewhile, zip_longest
 from random import Random
-from typing import ParamSpec
+from typing import ParamSpec, TypeVar
 
 from kubesim.sim import Chance
 from kubesim.testing import fault as verbs
@@ -33,14 +33,15 @@ PROMISING = (
 )  # fmt: skip
 
 Parameters = ParamSpec("Parameters")
+Item = TypeVar("Item")
 Family = Callable[[InjectionPoints], Iterable[Fault]]
 
 
 class Exploration:
     """A set of fault families. `faults_of` yields the faults for each run, the most promising first.
 
-    The findings of the families in `asking` depend on the operator's purpose, so they are reported as questions and not
-    as failures.
+    Some findings of the families in `asking` are reported as questions and not as failures: those of `detours` that
+    depend on the operator's purpose, and those of `lost_answers` that are a known bug of its framework.
     """
 
     def __init__(self, *families: Family) -> None:
@@ -104,10 +105,10 @@ def named(make: Callable[Parameters, Exploration]) -> Callable[Parameters, Explo
     return call
 
 
-def round_robin(families: Iterable[Iterable[Fault]]) -> Iterator[Fault]:
-    """One fault of each family, then the next of each."""
+def round_robin(families: Iterable[Iterable[Item]]) -> Iterator[Item]:
+    """One item of each family, then the next of each."""
     for row in zip_longest(*families):
-        yield from (fault for fault in row if fault is not None)
+        yield from (item for item in row if item is not None)
 
 
 def pairs(singles: list[Fault], random: Random) -> Iterator[Faults]:
@@ -325,7 +326,7 @@ def everything() -> Exploration:
     )  # fmt: skip
     orders = (any_order() | uneven_requests() | each_delay()).first(ORDERS_OF_ALL)
     found = cheap | detours() | others_away() | others_slow() | orders | second_replica()
-    found.asking = frozenset({detours.__name__})
+    found.asking = frozenset({detours.__name__, lost_answers.__name__})
     return found
 
 

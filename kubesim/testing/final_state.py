@@ -6,12 +6,12 @@ A level-triggered controller reaches the same final state regardless of the faul
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
 import msgspec
 
-from kubesim.api.resources import Resource
+from kubesim.api.resources import RESOURCES, Resource
 from kubesim.api.stored import Object, Stored
 from kubesim.cluster import SimCluster
 from kubesim.testing.varying import FinalState, VaryingValues, may_be_random
@@ -25,6 +25,8 @@ VOLATILE_FIELDS = re.compile(
 DRAWN_SUFFIX = re.compile("-[bcdfghjklmnpqrstvwxz2456789]{5}$")
 DATE = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d.*")
 UID = re.compile("[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}")
+# Annotations that are not the operator's work: kopf's progress, and the marks of injected faults.
+BOOKKEEPING = re.compile(r"kubesim\.dev/.*|.*kopf.*|.*/(last-handled-configuration|touch-dummy)")
 SHOWN_MAX = 3
 
 
@@ -42,10 +44,26 @@ def final_state_of(cluster: SimCluster, made: Iterable[tuple[Resource, str]], ro
     return {head: sorted(values, key=str) for head, values in ending.items()}
 
 
+def existing_state_of(cluster: SimCluster, resources: Collection[str], before: str) -> FinalState:
+    """The objects of these resources that were created before a timestamp, with their labels and annotations."""
+    state = {}
+    for resource in (each for each in RESOURCES if each.qualified in resources):
+        for stored in cluster.all(resource):
+            metadata = stored.object["metadata"]
+            if metadata["creationTimestamp"] < before:
+                annotations = metadata.get("annotations") or {}
+                kept = {name: value for name, value in annotations.items() if not BOOKKEEPING.fullmatch(name)}
+                marks = {"labels": metadata.get("labels") or {}, "annotations": plain(kept)}
+                state[head_of(stored)] = [{**described(resource, stored), "metadata": marks}]
+    return state
+
+
 def head_of(stored: Stored) -> str:
-    """Kind and name, without a random suffix."""
+    """Kind, namespace and name, without random suffixes: `Pod default/web-…`."""
     prefix = stored.object["metadata"].get("generateName")
-    return f"{stored.object['kind']} {f'{prefix}…' if prefix else plain(stored.name, '-…')}"
+    name = f"{prefix}…" if prefix else plain(stored.name, "-…")
+    namespace = f"{plain(stored.namespace, '-…')}/" if stored.namespace else ""
+    return f"{stored.object['kind']} {namespace}{name}"
 
 
 def described(resource: Resource, stored: Stored) -> Any:

@@ -20,8 +20,6 @@ async def default_life_cycle(
     cluster: SimCluster, kinds: Sequence[CustomKind], *, names: Sequence[str] = NAMES, grows: bool = True
 ) -> None:
     """Creates objects with these names, and scales up the first. The caller deletes them later."""
-    if not kinds:
-        raise MistakeError("the test creates nothing and has no custom kind: load one with `crd`")
     for kind in kinds:
         for name in names:
             try:

@@ -67,6 +67,8 @@ class OperatorProcess:
         self.replica = f"{name}-2" if any(fault.verb == verbs.REPLICA for fault in planned) else ""
         self.writes: list[Write] = []
         self.made: dict[Place, Stored] = {}  # What the operator has created, as it was then.
+        self.changed: dict[str, None] = {}  # The resources of the objects that it has updated or patched.
+        self.injected: list[Fault] = []  # The planned faults at writes and steps that the run has reached.
         self.steps = Steps(cluster, self._step, self._planned_fault)
         self.unserved: dict[str, None] = {}  # Kinds that it has tried to list, and that the cluster does not have.
         self._others = OtherComponents(cluster, (name, self.replica))
@@ -191,6 +193,8 @@ class OperatorProcess:
             self.made[place] = response.stored
             if (fault := self._planned_fault(verbs.DELETE, number)) is not None:
                 self._to_delete.append((fault, place))
+        elif request.verb in ("update", "patch"):
+            self.changed[request.resource.qualified] = None
         await self._interrupt(replica, number, what, before)
         return response
 
@@ -206,6 +210,8 @@ class OperatorProcess:
             has_resource_version=has_resource_version(request),
             is_blind=is_update and is_of_the_test and not has_resource_version(request),
             creates_owned_object=request.verb == "create" and is_watched and has_owner(request.body),
+            is_to_test_object=is_of_the_test,
+            adds_finalizer=adds_finalizer(request.body),
         )
 
     async def _write(self, request: Request, transport: Transport, what: str) -> Response:
@@ -291,6 +297,7 @@ class OperatorProcess:
         """Returns the fault that is planned at this point, and records it in the trace."""
         fault = self._faults.get((verb, number))
         if fault is not None:
+            self.injected.append(fault)
             self.cluster.sim.trace.emit("fault", verb=f"{fault}:" if what else str(fault), name=what)
             self.steps.record(f"{fault}: {what}" if what else str(fault))
         return fault
@@ -328,6 +335,14 @@ def has_resource_version(request: Request) -> bool:
     if request.verb not in ("update", "patch") or not isinstance(request.body, dict):
         return False
     return bool((request.body.get("metadata") or {}).get("resourceVersion"))
+
+
+def adds_finalizer(body: object) -> bool:
+    """Whether the body of a request is a JSON patch that adds a finalizer."""
+    operations = [each for each in body if isinstance(each, dict)] if isinstance(body, list) else []
+    return any(
+        each.get("op") == "add" and str(each.get("path")).startswith("/metadata/finalizers") for each in operations
+    )
 
 
 def has_owner(body: object) -> bool:

@@ -1,8 +1,9 @@
 """One run of a `simulate` test: a new cluster, the operator, the test body and the final checks.
 
-After the body, the cluster settles. Then the test's objects are deleted, and the objects that the operator created for
-them must disappear too. A test that creates nothing gets a default life cycle. The operator has `PATIENCE_SECONDS` to
-converge, so one that retries after a minute or resyncs every ten minutes passes.
+After the body, the cluster settles and the test's conditions end. Then the test's objects are deleted, and the objects
+that the operator created for them must disappear too. A test that has custom kinds but creates nothing gets a default
+life cycle. The operator has `PATIENCE_SECONDS` to converge, so one that retries after a minute or resyncs every ten
+minutes passes.
 """
 
 from __future__ import annotations
@@ -25,16 +26,16 @@ from kubesim.kubectl import KubectlError
 from kubesim.sim import Chance, DeadlockError, LivelockError, Process, run
 from kubesim.sim.orders import DelayedOrder, PriorityOrder
 from kubesim.testing import fault as verbs
-from kubesim.testing.conditions import PRESENT
+from kubesim.testing.conditions import PRESENT, ConditionScope
 from kubesim.testing.container import Container
 from kubesim.testing.custom_kind import CustomKind
 from kubesim.testing.errors import BrokenInvariantError, MistakeError
 from kubesim.testing.fault import Fault, InjectionPoints
-from kubesim.testing.final_state import LeftoverObject, compare, final_state_of, left_behind
+from kubesim.testing.final_state import LeftoverObject, compare, existing_state_of, final_state_of, left_behind
 from kubesim.testing.life_cycle import LIFE, default_life_cycle
 from kubesim.testing.operator_process import OperatorProcess, has_owner
 from kubesim.testing.others import RecoveringCluster
-from kubesim.testing.programs import Program
+from kubesim.testing.programs import KopfHandlers, Program
 from kubesim.testing.steps import stuck_deletion_error
 from kubesim.testing.story import Story
 from kubesim.testing.varying import FinalState, VaryingValues
@@ -85,6 +86,9 @@ class Run(NamedTuple):
     later: FinalState  # Only in the run with another seed: the state long after the end.
     left: Sequence[LeftoverObject]  # What has outlived the objects that it was made for.
     is_restless: bool  # The cluster was never quiet.
+    injected: Sequence[Fault] = ()  # The faults at writes and steps that the run has reached.
+    changed: Sequence[str] = ()  # The resources of the objects that the operator has updated or patched.
+    uses_kopf: bool = False
 
 
 class Baseline(NamedTuple):
@@ -118,6 +122,9 @@ class Runner:
         self._process: OperatorProcess | None = None
         self._ending: FinalState = {}
         self._has_usual_life = False
+        self._changed: Sequence[str] = ()
+        self._uses_kopf = False
+        self._started_at = ""  # The timestamp at which the operator started.
         self._failure: BrokenInvariantError | None = None
 
     def run(self) -> Run:
@@ -136,9 +143,21 @@ class Runner:
         assert self._story is not None, "set as soon as there is a cluster"
         assert self._process is not None
         seen = self._process.seen(order, waits=not self._has_usual_life)
-        steps = self._process.steps.log
-        end = (self._difference, self._later, self._left, self._is_restless)
-        return Run(failure, self._story, seen, self._ending, steps, self._has_usual_life, *end)
+        return Run(
+            failure=failure,
+            story=self._story,
+            seen=seen,
+            ending=self._ending,
+            steps=self._process.steps.log,
+            has_usual_life=self._has_usual_life,
+            difference=self._difference,
+            later=self._later,
+            left=self._left,
+            is_restless=self._is_restless,
+            injected=self._process.injected,
+            changed=self._changed,
+            uses_kopf=self._uses_kopf,
+        )
 
     async def _run_cluster(self, order: DelayedOrder | PriorityOrder) -> None:
         options = dict(self._subject.options)
@@ -171,16 +190,22 @@ class Runner:
             installed = cluster.faults.find(process.name)
             order.life = lambda: installed.life if isinstance(installed, Process) else None
         process.begin()
+        self._started_at = cluster.sim.clock.timestamp()
+        conditions = ConditionScope()
         await self._run_body(cluster, process)
-        if not process.steps.made:
+        is_empty = not process.steps.seen and cluster.sim.clock.timestamp() == self._started_at
+        if self._subject.kinds and not process.steps.made:
             self._has_usual_life = True
             await default_life_cycle(cluster, self._subject.kinds, **self._life)
         if self._subject.is_slow:
             await asyncio.sleep(PATIENCE_SECONDS)
         await self._settle(cluster, process)
+        await conditions.end()  # The deletions below are not the operator's, and would break "stays available".
         if await process.delete_selected_objects():
             await self._settle(cluster, process)
         await self._check_final_state(cluster, process)
+        if is_empty and not (self._planned or self._subject.kinds or process.writes):
+            raise MistakeError("the test does nothing, and the operator makes no writes: load a custom kind with `crd`")
         if not self._draws and not self._difference:
             await self._delete_and_check(cluster, process)
 
@@ -191,7 +216,7 @@ class Runner:
         except (AssertionError, NotReachedError) as error:
             if not self._planned:
                 check_start(process)
-                if not process.steps.seen and not process.writes:
+                if self._subject.kinds and not process.steps.seen and not process.writes:
                     raise MistakeError(f"the test created nothing, so the operator has no work ({error})") from error
             raise
         except (KubectlError, InvalidError, UnknownKindError, NameError, ImportError) as error:
@@ -201,21 +226,29 @@ class Runner:
 
     async def _check_final_state(self, cluster: SimCluster, process: OperatorProcess) -> None:
         """Captures the final state, and compares it with the baseline."""
-        roots = [resource for resource, _ in process.steps.roots]
 
         def is_unfinished() -> bool:
-            self._ending = final_state_of(cluster, process.made, roots)
+            self._ending = self._final_state(cluster, process)
             if self._baseline is None:
-                return bool(failing_handlers(process))
+                return bool(kopf_handlers(process).failing)
             self._difference = compare(self._baseline.run.ending, self._ending, self._baseline.drawn)
             return bool(self._difference)
 
         await wait_for_convergence(is_unfinished)
+        self._uses_kopf = kopf_handlers(process).has_run
         if self._baseline is None:
             check_start(process)
         if self._draws:
             await asyncio.sleep(PATIENCE_SECONDS)
-            self._later = final_state_of(cluster, process.made, roots)
+            self._later = self._final_state(cluster, process)
+
+    def _final_state(self, cluster: SimCluster, process: OperatorProcess) -> FinalState:
+        """If the test creates nothing, the operator's work is in the objects that the cluster started with."""
+        state = final_state_of(cluster, process.made, [resource for resource, _ in process.steps.roots])
+        if process.steps.roots:
+            return state
+        self._changed = tuple(process.changed) if self._baseline is None else self._baseline.run.changed
+        return {**state, **existing_state_of(cluster, self._changed, self._started_at)}
 
     async def _settle(self, cluster: SimCluster, process: OperatorProcess) -> None:
         """Waits until the cluster has settled, apart from the operator's periodic changes."""
@@ -326,15 +359,15 @@ def has_conflicting_writers(process: OperatorProcess) -> bool:
     return any(each is not None and each.object["metadata"].get("generation", 0) > GENERATIONS_MAX for each in found)
 
 
-def failing_handlers(process: OperatorProcess) -> Mapping[str, Exception]:
-    """The kopf handlers that have raised an exception on every call."""
+def kopf_handlers(process: OperatorProcess) -> KopfHandlers:
+    """The record of the operator's kopf handlers, which is empty if it has none."""
     running = process.cluster.running(process.name)
-    return running.handlers.failing if isinstance(running, Program) else {}
+    return running.handlers if isinstance(running, Program) else KopfHandlers()
 
 
 def check_start(process: OperatorProcess) -> None:
     """Raises an error if there is a known reason why the operator cannot work even without faults."""
-    for name, error in failing_handlers(process).items():
+    for name, error in kopf_handlers(process).failing.items():
         text = f"the handler {name} raises on every call: {type(error).__name__}: {error}"
         raise AssertionError(text) from error
     if process.unserved and not process.writes:

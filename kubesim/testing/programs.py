@@ -278,6 +278,11 @@ class KopfHandlers:
         self.failing: dict[str, Exception] = {}  # The last error of each handler that has never succeeded.
         self._answered: set[str] = set()  # Only used for membership tests.
 
+    @property
+    def has_run(self) -> bool:
+        """Whether kopf has called a handler successfully."""
+        return bool(self._answered)
+
     async def invoke(self, real: Call, **named: Any) -> Any:
         """Calls a handler as kopf does, and notes how that went."""
         name = named["handler"].id

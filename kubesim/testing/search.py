@@ -1,78 +1,128 @@
-"""Searches for a run in which an operator fails: first without faults, then with them, the cheapest first.
+"""Searches for runs in which an operator fails: first without faults, then with them, the cheapest first.
 
 The fault-free run must pass, and every run with faults must reach the same final state. Values that differ between
-two seeds are ignored in that comparison. The first failure is shrunk to the fewest faults, objects and steps. The
-search ends after `seconds` of CPU time or after `runs` runs.
+two seeds are ignored in that comparison. Each distinct failure is shrunk to the fewest faults, objects and steps.
+
+This module needs no test framework. `kubesim.testing.report` turns the findings into text.
 """
 
 from __future__ import annotations
 
 import gc
-from collections.abc import Iterator, Mapping, Sequence
-from typing import Any, NamedTuple
+from collections.abc import Callable, Iterator, Sequence
+from itertools import islice
+from typing import NamedTuple
 
 import msgspec
 
 from kubesim.cluster import NotReachedError
 from kubesim.sim.clock import computing_seconds
-from kubesim.testing.coverage import Coverage, coverage_of
-from kubesim.testing.errors import BrokenInvariantError
-from kubesim.testing.fault import AGAIN, DRAWS, GROWN, OTHER_AWAY, OTHER_SLOW, Fault, Faults, InjectionPoints
-from kubesim.testing.faults import GROWING_SECONDS, Exploration, detours
+from kubesim.testing.coverage import Coverage, Tried, coverage_of
+from kubesim.testing.errors import BrokenInvariantError, MistakeError
+from kubesim.testing.fault import AGAIN, AT_WRITES, DRAWS, GROWN, OTHER_AWAY, OTHER_SLOW, Fault, Faults
+from kubesim.testing.faults import GROWING_SECONDS, Exploration, detours, lost_answers, round_robin
 from kubesim.testing.final_state import compare
-from kubesim.testing.life_cycle import LIFE, simpler_life_cycles
+from kubesim.testing.findings import Arguments, Failure, first_line, known_bug_in
+from kubesim.testing.life_cycle import LIFE
 from kubesim.testing.play import Baseline, OperatorTest, Run, Runner
+from kubesim.testing.shrinking import smaller
 from kubesim.testing.varying import VaryingValues, find_random_values, with_periodic
 
+__all__ = ["FINDINGS", "Arguments", "Failure", "Progress", "Search"]
+
+FINDINGS = 5
+RUNS_AFTER_A_FINDING = 30  # Enough for one fault of each family.
 SHRINKING_RUNS_MAX = 40
 RUNS_BETWEEN_COLLECTIONS = 20
+WRITE_FAULTS_WITHIN = 100  # A plan that has faults at writes has one among this many.
 OTHER_DRAWS = (Fault(DRAWS, 1),)
 
-Arguments = Mapping[str, Any]
+
+class Progress(NamedTuple):
+    """The state of a search before a run."""
+
+    runs: int  # Including this one.
+    faults: Faults  # Of this run.
+    findings: int
+    share: float  # How much of the limit is used, from 0 to 1.
 
 
-class Failure(NamedTuple):
-    """A failed run. `reason` is an error, or the difference in the final state."""
+class PlannedRun(NamedTuple):
+    """A run with faults, and the record of its example."""
 
     faults: Faults
     arguments: Arguments
-    run: Run
-    reason: BaseException | str
+    tried: Tried
 
 
 class Search:
-    """Runs a test repeatedly with different faults; `runs` counts the runs."""
+    """Runs a test repeatedly with different faults; `runs` counts the runs.
+
+    It ends after `runs` runs or else after `seconds` of CPU time, but never before a fault has hit a write. Shrinking
+    counts towards neither limit. The fault-free runs, which also import the operator, do not count towards `seconds`.
+    After a finding it ends early: with `findings` of them, or when `RUNS_AFTER_A_FINDING` runs show nothing new.
+    """
 
     def __init__(
-        self, subject: OperatorTest, exploration: Exploration | None, seconds: float, runs: int | None
+        self,
+        subject: OperatorTest,
+        exploration: Exploration | None,
+        seconds: float,
+        runs: int | None,
+        *,
+        findings: int = FINDINGS,
+        on_progress: Callable[[Progress], object] | None = None,
     ) -> None:
         self._subject = subject
         self._exploration = exploration
         self._seconds = seconds
-        self._ends_at = computing_seconds() + seconds
         self._runs_max = runs
+        self._findings_max = findings
+        self._on_progress = on_progress
         self._baselines: dict[str, Baseline] = {}  # By arguments.
-        self._tried: list[tuple[InjectionPoints, list[Faults]]] = []  # For each example.
+        self._tried: list[Tried] = []  # For each example.
         self._questions: dict[str, str] = {}  # By what they are about.
+        self._own: list[Failure] = []  # The distinct findings in the operator's code.
+        self._known: list[Failure] = []  # Those in its framework.
+        self._seconds_used = 0.0
+        self._shrinking_runs = 0
+        self._last_finding_run = 0
         self.runs = 0
+
+    @property
+    def findings(self) -> list[Failure]:
+        """The distinct failures that `find` has found: the operator's own first, then known bugs of its framework."""
+        return [*self._own, *self._known]
 
     def with_new_budget(self) -> Search:
         """The same search, with none of its time or runs used."""
-        return Search(self._subject, self._exploration, self._seconds, self._runs_max)
+        return Search(
+            self._subject,
+            self._exploration,
+            self._seconds,
+            self._runs_max,
+            findings=self._findings_max,
+            on_progress=self._on_progress,
+        )
 
     def find(self, examples: Sequence[Arguments]) -> Failure | None:
-        """The smallest failure that was found, or None."""
-        searches = [self._explore(arguments) for arguments in examples]
-        while searches:
-            for search in tuple(searches):
-                failure = next(search, None)
-                if failure is not None and failure.reason:
-                    return self._shrink(failure)
-                if failure is None:
-                    searches.remove(search)
-                if self._is_over():
-                    return None
-        return None
+        """Returns the first of `findings` if the test fails, or None if it passes.
+
+        A known bug of the framework fails the test only if its fault family was selected explicitly.
+        """
+        started: list[tuple[Arguments, Tried]] = []
+        for arguments in examples:
+            without = self._baseline(arguments).run
+            if without.failure is not None:
+                self._add_finding(Failure((), arguments, without, without.failure))
+                return self._own[0]
+            self._tried.append(Tried(without.seen, [], []))
+            started.append((arguments, self._tried[-1]))
+            if self._runs_max is not None and self._is_over():
+                break
+        self._explore(round_robin(self._plan(*each) for each in started))
+        self._hit_a_write(round_robin(islice(self._plan(*each), WRITE_FAULTS_WITHIN) for each in started))
+        return next(iter(self._own if self._is_asking(lost_answers) else self.findings), None)
 
     def play(self, faults: Sequence[Fault], arguments: Arguments) -> Failure:
         """Runs the test with these faults, after the baseline runs if they are still needed."""
@@ -83,20 +133,49 @@ class Search:
 
     def coverage(self, test: str) -> Coverage:
         """What has been tried, and what is left."""
-        return coverage_of(
-            test, self.runs, self._exploration or Exploration(), self._tried, list(self._questions.values())
-        )
+        advice = "To fail the test for it, set explore=faults.everything() | faults.lost_answers()"
+        questions = [*self._questions.values(), *(f"{each.known_bug} {advice}" for each in self._known)]
+        return coverage_of(test, self.runs, self._exploration or Exploration(), self._tried, questions)
 
-    def _explore(self, arguments: Arguments) -> Iterator[Failure]:
-        """Yields one run after another. A run that passed has an empty reason."""
-        without = self._baseline(arguments).run
-        tried: list[Faults] = []
-        self._tried.append((without.seen, tried))
-        yield Failure((), arguments, without, without.failure or "")
+    def _plan(self, arguments: Arguments, tried: Tried) -> Iterator[PlannedRun]:
+        """The runs for one example, the most promising first."""
         if self._exploration is not None:
-            for faults in self._exploration.faults_of(without.seen):
-                tried.append(faults)
-                yield self._run_with_faults(faults, arguments)
+            for faults in self._exploration.faults_of(tried.seen.other_objects_first()):
+                yield PlannedRun(faults, arguments, tried)
+
+    def _explore(self, plan: Iterator[PlannedRun]) -> None:
+        for planned in plan:
+            if self._is_over():
+                return
+            self._try(planned)
+
+    def _hit_a_write(self, plan: Iterator[PlannedRun]) -> None:
+        """Continues beyond the limit until a fault has hit a write, because a pass means little before that."""
+        at_writes = [each for each in plan if len(each.faults) == 1 and each.faults[0].verb in AT_WRITES]
+        for planned in at_writes:
+            if self._own or any(tried.writes_hit for tried in self._tried):
+                return
+            if planned.faults not in planned.tried.played:
+                self._try(planned)
+        if at_writes and not self._own and not any(tried.writes_hit for tried in self._tried):
+            raise MistakeError("no fault hit a write: the operator does not repeat the writes of its first run")
+
+    def _try(self, planned: PlannedRun) -> None:
+        began = computing_seconds()
+        result = self._run_with_faults(planned.faults, planned.arguments)
+        self._seconds_used += computing_seconds() - began
+        planned.tried.add(planned.faults, result.run.injected)
+        if result.reason and not any(map(result.is_like, self.findings)):
+            self._add_finding(result)
+
+    def _add_finding(self, failure: Failure) -> None:
+        number = self.runs
+        if failure.known_bug:
+            self._known.append(failure._replace(run_number=number))
+            return
+        self._own.append(self._shrink(failure)._replace(run_number=number))
+        self._shrinking_runs += self.runs - number
+        self._last_finding_run = self.runs
 
     def _baseline(self, arguments: Arguments) -> Baseline:
         """The baseline for these arguments. Behavior that may be intended becomes a question."""
@@ -137,7 +216,9 @@ class Search:
             waited = self._play(tuple(msgspec.structs.replace(fault, name="") for fault in others), arguments)
             run = self._play(faults, arguments, without._replace(run=waited))
         reason = run.failure or run.difference
-        is_asking = self._exploration is not None and detours.__name__ in self._exploration.asking
+        if reason and (known_bug := known_bug_in(run, without.run)):
+            return Failure(faults, arguments, run, reason, known_bug)
+        is_asking = self._is_asking(detours)
         if reason and is_asking and may_be_intended(faults, run, without.run):
             question = f"Should the final state differ with {faults[0]} ({first_line(str(reason))})?"
             advice = "If not, set explore=faults.everything() | faults.detours()"
@@ -157,14 +238,15 @@ class Search:
         return bool(sized and self._play((Fault(GROWN, sized[0], GROWING_SECONDS),), arguments, without).difference)
 
     def _shrink(self, failure: Failure) -> Failure:
-        """Removes faults, objects and steps one at a time, as long as the run still fails."""
+        """Removes faults, objects and steps one at a time, as long as the run does not show another finding."""
         limit = self.runs + SHRINKING_RUNS_MAX
         is_smaller = True
         while is_smaller and self.runs < limit:
             is_smaller = False
             for faults, arguments in smaller(failure):
                 found = self.play(faults, arguments)
-                if found.reason and type(found.reason) is type(failure.reason):
+                is_other = found.known_bug or any(map(found.is_like, self._own))
+                if found.reason and type(found.reason) is type(failure.reason) and not is_other:
                     failure = found
                     is_smaller = True
                     break
@@ -174,14 +256,24 @@ class Search:
 
     def _play(self, faults: Faults, arguments: Arguments, baseline: Baseline | None = None) -> Run:
         self.runs += 1
+        if self._on_progress is not None:
+            self._on_progress(Progress(self.runs, faults, len(self.findings), min(self._share_used(), 1.0)))
         if self.runs % RUNS_BETWEEN_COLLECTIONS == 0:
             gc.collect(1)  # The last cluster's reference cycles are all young garbage now.
         return Runner(self._subject, faults, arguments, baseline).run()
 
-    def _is_over(self) -> bool:
+    def _share_used(self) -> float:
+        """How much of the limit is used; 1 or more at the end."""
         if self._runs_max is not None:
-            return self.runs >= self._runs_max
-        return computing_seconds() >= self._ends_at
+            return (self.runs - self._shrinking_runs) / self._runs_max if self._runs_max > 0 else 1.0
+        return self._seconds_used / self._seconds if self._seconds > 0 else 1.0
+
+    def _is_over(self) -> bool:
+        has_enough = len(self._own) >= self._findings_max or self.runs >= self._last_finding_run + RUNS_AFTER_A_FINDING
+        return self._share_used() >= 1 or (bool(self._own) and has_enough)
+
+    def _is_asking(self, family: Callable[[], Exploration]) -> bool:
+        return self._exploration is not None and family.__name__ in self._exploration.asking
 
 
 def may_be_intended(faults: Faults, run: Run, without: Run) -> bool:
@@ -194,31 +286,3 @@ def may_be_intended(faults: Faults, run: Run, without: Run) -> bool:
         return bool(taken) and isinstance(run.failure, AssertionError | NotReachedError)
     forgets = taken == {AGAIN} and not without.left and run.ending.keys() < without.ending.keys()
     return bool(taken) and not forgets
-
-
-def first_line(text: str) -> str:
-    """The first line of a difference or an error."""
-    return text.strip().partition("\n")[0]
-
-
-def smaller(failure: Failure) -> Iterator[tuple[Faults, Arguments]]:
-    """Yields smaller variants of a failure: one fault fewer, one list item fewer, or a simpler life cycle."""
-    if len(failure.faults) > 1:
-        for number in range(len(failure.faults)):
-            yield (*failure.faults[:number], *failure.faults[number + 1 :]), failure.arguments
-    for name, value in failure.arguments.items():
-        if isinstance(value, list) and len(value) > 1:
-            for number in range(len(value)):
-                yield failure.faults, {**failure.arguments, name: [*value[:number], *value[number + 1 :]]}
-    if failure.run.has_usual_life:
-        for life in simpler_life_cycles(failure.arguments.get(LIFE) or {}):
-            yield from ((faults, {**failure.arguments, LIFE: life}) for faults in earlier(failure.faults))
-
-
-def earlier(faults: Faults) -> Iterator[Faults]:
-    """The same faults, and a lone one also at an earlier write or step: with fewer objects there are fewer of them."""
-    yield faults
-    if len(faults) == 1:
-        (fault,) = faults
-        for number in range(fault.number - 1, 0, -1):
-            yield (msgspec.structs.replace(fault, number=number),)

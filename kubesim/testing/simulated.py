@@ -1,4 +1,4 @@
-"""`simulate`, the decorator that tests an operator under faults, and the replay and report of its failures.
+"""`simulate`, the decorator that tests an operator under faults, and the replay of its failures.
 
 The decorated test is an ordinary function, for any test framework. It runs once without faults, and then with one fault
 or ordering after another; see `kubesim.testing.faults` and docs/testing.md.
@@ -20,19 +20,15 @@ from kubesim.api.stored import Object
 from kubesim.kubectl.manifests import read_manifests
 from kubesim.sim import collecting_rarely
 from kubesim.testing.coverage import COVERED
-from kubesim.testing.custom_kind import CustomKind, crd
+from kubesim.testing.custom_kind import CustomKind, custom_kinds
 from kubesim.testing.errors import BrokenInvariantError, MistakeError
-from kubesim.testing.failure_file import DIFFERENCE, FailureFile, not_reproduced, requested_replay, requested_until
+from kubesim.testing.failure_file import FailureFile, not_reproduced, requested_replay, requested_until
 from kubesim.testing.faults import Exploration, everything
-from kubesim.testing.life_cycle import LIFE
 from kubesim.testing.play import OperatorTest
 from kubesim.testing.programs import program
-from kubesim.testing.search import (
-    Arguments,
-    Failure,
-    Search,
-)
-from kubesim.testing.story import as_text, last_lines
+from kubesim.testing.report import describe, report, report_findings
+from kubesim.testing.search import FINDINGS, Arguments, Failure, Search
+from kubesim.testing.story import as_text
 from kubesim.testing.sweep_runs import swept
 
 SEED = 7
@@ -45,13 +41,14 @@ def simulate(
     *,
     operator: Callable[..., Any] | str | Sequence[str] = "controller-manager",
     explore: Exploration | Literal["all"] | None = None,
-    kinds: Sequence[CustomKind | Object | str | Path] = (),
+    kinds: Sequence[CustomKind | Object | str | Path] | str | Path = (),
     rules: Sequence[Object] | str | Path = (),
     keeps: Sequence[Resource] | None = None,
     rests: bool | None = None,
     seconds: float = SECONDS,
     runs: int | None = None,
     examples: int = 3,
+    findings: int = FINDINGS,
     **cluster: Any,
 ) -> Callable[[Test], Callable[..., None]]:
     """Decorates an async test so that it runs repeatedly against `operator`, with a different fault each time.
@@ -59,12 +56,14 @@ def simulate(
     * `operator`: a Python command, or a callable that takes `(sim, client)` or `(client)` and returns an object with a
       `run` coroutine method.
     * `explore`: the faults to inject; "all" is `faults.everything()`.
-    * `kinds`: the custom kinds; by default those that `crd` loaded in the test's module.
+    * `kinds`: the custom kinds, or files and directories with CustomResourceDefinitions; by default the kinds that
+      `crd` loaded in the test's module.
     * `rules`: the operator's RBAC rules, or a file with its ClusterRole. A forbidden request fails the test.
     * `keeps`: the only kinds whose objects may outlive the object for which they were created.
     * `rests`: whether the operator must stop changing objects once its work is done.
     * `seconds`, `runs`: the search limit, in CPU seconds or as a number of runs.
     * `examples`: how many values to generate from each Hypothesis strategy.
+    * `findings`: the number of distinct failures at which the search stops.
 
     All other arguments are passed to SimCluster.
     """
@@ -83,8 +82,8 @@ def simulate(
             __tracebackhide__ = True
             if "cluster" not in parameters and not any(each.kind is each.VAR_KEYWORD for each in parameters.values()):
                 raise MistakeError(f"the test has no `cluster` parameter: write `async def {test.__name__}(cluster)`")
-            known = [each if isinstance(each, CustomKind) else crd(each) for each in kinds]
-            known = known or [each for each in test.__globals__.values() if isinstance(each, CustomKind)]
+            loaded = [each for each in test.__globals__.values() if isinstance(each, CustomKind)]
+            known = custom_kinds(kinds or loaded)
 
             async def body(cluster: Any, **drawn: Any) -> None:
                 work: object = test(*arguments, cluster=cluster, **fixtures, **drawn)
@@ -93,7 +92,7 @@ def simulate(
                 await work
 
             subject = OperatorTest(body, operator_of(operator), known, {**options, **swept()}, allowed, keeps, rests)
-            run_test(id_of(test), Search(subject, exploration, seconds, runs), strategies, examples)
+            run_test(id_of(test), Search(subject, exploration, seconds, runs, findings=findings), strategies, examples)
 
         del play.__wrapped__
         fixtures = [each for name, each in parameters.items() if name != "cluster" and name not in strategies]
@@ -124,7 +123,7 @@ def run_test(name: str, search: Search, strategies: dict[str, Any], examples: in
     with collecting_rarely():
         failure = search.find(generate_examples(strategies, examples))
     if failure is not None:
-        fail(report(name, failure, search.runs), reason_of(failure))
+        fail(report_findings(name, search.findings), reason_of(failure))
     coverage = search.coverage(name)
     publish = COVERED.get(None)
     if publish is not None or coverage.families or coverage.questions:
@@ -149,33 +148,11 @@ def replay(recorded: FailureFile, search: Search, strategies: dict[str, Any], ex
     with collecting_rarely():
         failure = search.find(generate_examples(strategies, examples))
     if failure is not None:
-        found = report(recorded.test, failure, search.runs, file_suffix="-new")
+        found = report_findings(recorded.test, search.findings, file_suffix="-new")
         fail(f"{notice}\nThe test still fails. A new search found:\n{found}", reason_of(failure))
     print(notice)
     print(f"A new search of {search.runs} runs found no failure either.")
     print("If you have not fixed the operator, search again with a higher `seconds` or `runs`.")
-
-
-def describe(reason: BaseException | str) -> str:
-    """The reason of a failure as reports and failure files state it."""
-    if isinstance(reason, str):
-        return DIFFERENCE + reason
-    text = str(reason) or type(reason).__name__
-    return text if isinstance(reason, AssertionError) else f"{type(reason).__name__}: {text}"
-
-
-def report(name: str, failure: Failure, runs: int, file_suffix: str = "") -> str:
-    """The failure report: the reason, the faults, the last events and the replay command."""
-    what = describe(failure.reason)
-    lines = [what, f"with {' and '.join(map(str, failure.faults)) or 'no faults'}, found in run {runs}"]
-    lines += [f"  {key} = {value!r}" for key, value in failure.arguments.items() if key != LIFE]
-    lines += ["steps:", *(f"  {number}. {step}" for number, (_, step) in enumerate(failure.run.steps, 1))]
-    lines += ["last events:", *map(as_text, last_lines(failure.run.story.lines()))]
-    recorded = FailureFile(test=name, faults=failure.faults, arguments=dict(failure.arguments), reason=what)
-    file = recorded.write(file_suffix)
-    if file is not None:
-        lines.append(f"to replay: kubesim replay-test {file}")
-    return "\n".join(lines)
 
 
 def fail(text: str, reason: BaseException | None) -> NoReturn:

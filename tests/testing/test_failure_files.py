@@ -23,7 +23,7 @@ def replay(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Any:
     monkeypatch.chdir(tmp_path)
 
     def run(file: Path, operator: Any, runs: int) -> None:
-        @simulate(operator=operator, explore="all", runs=runs, kinds=[crd(DEFINITION)])
+        @simulate(operator=operator, explore="all", runs=runs, kinds=[crd(DEFINITION)], findings=1)
         async def test(cluster: Any) -> None:
             """Uses the default life cycle."""
 

@@ -66,18 +66,22 @@ async def a_silent_apiserver(cluster: SimCluster) -> None:
 
 
 STORIES: dict[Any, tuple[Any, Exploration | None, str]] = {
-    history.ReplicaSetController: (usual, faults.late_events(), r"Pod blog-…: there are \d+ instead of"),
+    history.ReplicaSetController: (usual, faults.late_events(), r"Pod default/blog-…: there are \d+ instead of"),
     history.Kubelet: (at_most_once, faults.older_restarts(), r"never .*running-blog"),
     history.EventHandler: (usual, faults.missed_events(), r"leaves behind ConfigMap default/address-"),
     history.GarbageCollector: (usual, faults.away_during_each_step(), r"leaves behind ConfigMap default/address-"),
     history.JobController: (
         usual,
         faults.crash_after_each_write(),
-        r"ConfigMap job: data.succeeded is \d instead of \d",
+        r"ConfigMap default/job: data.succeeded is \d instead of \d",
     ),
     history.OrphanedFinalizers: (usual, None, r"leaves behind ConfigMap default/pod-"),
     history.VolumeBinder: (one_volume_each, faults.late_events(), r"this should always hold: are apart"),
-    history.Provisioner: (usual, faults.crash_after_each_write(), r"ConfigMap disk-blog-…: there are 2 instead of 1"),
+    history.Provisioner: (
+        usual,
+        faults.crash_after_each_write(),
+        r"ConfigMap default/disk-blog-…: there are 2 instead of 1",
+    ),
     history.DaemonSetController: (usual, faults.refused_writes(), r"retries without backoff"),
     history.NodeController: (a_silent_apiserver, None, r"never all Pods are deleted"),
 }
@@ -89,5 +93,5 @@ def test_history_repeats_itself(controller: Any) -> None:
     """Teaches: each took a large cluster and bad luck to happen, and takes a second to be found."""
     test, exploration, said = STORIES[controller]
     with pytest.raises(AssertionError) as caught:
-        simulate(operator=controller, explore=exploration, runs=RUNS, kinds=[SITE])(test)()
+        simulate(operator=controller, explore=exploration, runs=RUNS, kinds=[SITE], findings=1)(test)()
     assert re.search(said, str(caught.value)), str(caught.value)

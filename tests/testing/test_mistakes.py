@@ -22,15 +22,15 @@ TWINS_RUNS = int(os.environ.get("EXPLORATIONS", "12"))
 STEPS_MAX = 6
 
 SAID = {
-    mistakes.NumbersFromMemory: r"Site \w+: status.port is \d+ instead of \d+",
+    mistakes.NumbersFromMemory: r"Site default/\w+: status.port is \d+ instead of \d+",
     mistakes.RemembersNames: r"there are 0 instead of 1",
     mistakes.IgnoresLosses: (
-        r"Service blog-admin: there are 0 instead of 1\nwith deletion of the object created by write \d+"
+        r"Service default/blog-admin: there are 0 instead of 1\nwith deletion of the object created by write \d+"
     ),
     mistakes.RetriesAtOnce: r"retries without backoff: 600 failures at the same instant",
     mistakes.WritesWhatItRead: r"lost update: writes-what-it-read overwrites another client's change",
     mistakes.NeverStepsDown: r"never-steps-down writes \(.*\) although never-steps-down-2 has taken over the Lease",
-    mistakes.CountsEvents: r"ConfigMap total: data.sites is \d instead of \d",
+    mistakes.CountsEvents: r"ConfigMap default/total: data.sites is \d instead of \d",
     mistakes.DeletesOnlyOnce: r"Site default/\w+ was deleted but still exists",
 }
 
@@ -49,7 +49,7 @@ def _elsewhere(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 def test_a_mistake_is_found_and_told_in_a_few_steps(operator: Any) -> None:
     """Teaches: no line is needed beyond the operator, and what is told is the shortest way to the failure."""
     with pytest.raises(AssertionError) as caught:
-        simulate(operator=operator, explore="all", runs=RUNS, kinds=[SITE])(nothing)()
+        simulate(operator=operator, explore="all", runs=RUNS, kinds=[SITE], findings=1)(nothing)()
     said = str(caught.value)
     assert re.search(SAID[operator], said), said
     assert len(re.findall(r"^  \d+\. ", said, re.MULTILINE)) <= STEPS_MAX, said

@@ -183,10 +183,36 @@ def test_kopf_1_45_forgets_an_object_if_the_answer_to_its_finalizer_is_lost():
         await cluster.apply(site("blog"))
         await eventually(lambda c: c.count(SITES, made=True) == 1, within=1000)
 
-    with pytest.raises(AssertionError, match=r"waiting for .*\nwith lost response to write 1,"):
+    with pytest.raises(AssertionError, match=r"^Known bug in kopf 1.45.2.*\n.*\nwith lost response to write 1,"):
         simulate(operator=kopf_operator(registry), explore=faults.lost_answers(), runs=3, kinds=[DEFINITION])(
             one_site
         )()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("has_bug", [False, True])
+def test_the_search_continues_after_the_known_bug_of_kopf(has_bug, capsys):
+    """Teaches: the bug is named either way, and only the operator's own bug fails the test."""
+    registry = kopf.OperatorRegistry()
+    kopf.on.delete("sites", registry=registry, id="gone")(lambda **_: None)
+
+    @kopf.on.create("sites", registry=registry, id="made")
+    async def made(patch, **_):
+        patch.status["made"] = True
+
+    async def one_site(cluster):
+        await cluster.apply(site("blog"))
+        await eventually(lambda c: c.count(SITES, made=True) == 1, within=10 if has_bug else 60)
+
+    explore = faults.everything()
+    explore.families = (faults.lost_answers().first(1) | faults.late_events(20).first(1)).families
+    test = simulate(operator=kopf_operator(registry), explore=explore, runs=5, kinds=[DEFINITION])(one_site)
+    if has_bug:
+        with pytest.raises(AssertionError, match=r"(?s)^timed out.*with late events.*finding 2 of 2:\s+Known bug in"):
+            test()
+    else:
+        test()
+        assert "Known bug in kopf 1.45.2, not in your handlers" in capsys.readouterr().out
 
 
 @pytest.mark.slow

@@ -144,7 +144,9 @@ async def nothing(cluster: SimCluster) -> None:
 def found(operator: Any, **options: Any) -> str:
     """What `simulate` says of an operator without a line beyond it."""
     with pytest.raises(AssertionError) as caught:
-        simulate(operator=operator, **{"explore": "all", "runs": 90, "kinds": [SITE], **options})(nothing)()
+        simulate(operator=operator, **{"explore": "all", "runs": 90, "kinds": [SITE], "findings": 1, **options})(
+            nothing
+        )()
     return str(caught.value)
 
 
@@ -154,15 +156,13 @@ def _elsewhere(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 MISTAKES = {
-    CountsItsCache: r"Pod blog-…: there are \d+ instead of \d\nwith late events \(2 s\)",
-    DrawsNames: r"run without faults:\n  ConfigMap disk-blog-…: there are 2 instead of 1\nwith .*write \d",
+    CountsItsCache: r"Pod default/blog-…: there are \d+ instead of \d\nwith late events \(2 s\)",
+    DrawsNames: r"run without faults:\n  ConfigMap default/disk-blog-…: there are 2 instead of 1\nwith .*write \d",
     LetsGoFirst: r"lets-go-first leaves behind ConfigMap default/dns-(blog|shop), created for Site (blog|shop)",
-    ForgetsConflicts: r"ConfigMap index: data\.(blog|shop) is",
+    ForgetsConflicts: r"ConfigMap default/index: data\.(blog|shop) is",
     HasNoOwner: r"leaves behind Service default/blog, created for Site blog.*\nwith no faults, found in run \d+\n",
     CountsItself: r"wrote Site default/blog 40 times .* \(status.looks is 40 instead of 39\)",
-    GivesUp: (
-        r"Deployment blog: there are 0 instead of 1\n(.*\n)*with server errors for all writes for 10 s from write 1"
-    ),
+    GivesUp: (r"Service default/blog: there are 0 instead of 1\n(.*\n)*with server errors for all writes for 10 s"),
 }
 
 

@@ -148,7 +148,9 @@ async def nothing(cluster):
 
 
 def play(operator, test=nothing, **options):
-    simulate(operator=operator, **{"explore": "all", "runs": RUNS, "kinds": [DEFINITION], **options})(test)()
+    simulate(operator=operator, findings=1, **{"explore": "all", "runs": RUNS, "kinds": [DEFINITION], **options})(
+        test
+    )()
 
 
 @pytest.fixture(autouse=True)

@@ -1,0 +1,234 @@
+"""`simulate` fails a test only for what the operator did, and passes it only after it has really tried."""
+
+from __future__ import annotations
+
+import asyncio
+import re
+from contextlib import suppress
+from itertools import count
+from pathlib import Path
+
+import pytest
+import yaml
+
+from kubesim.api.errors import ApiError, TransportError
+from kubesim.api.resources import CONFIG_MAPS, DEPLOYMENTS, NODES, SERVICES
+from kubesim.testing import always, crd, eventually, faults, leads_to, never, simulate
+from kubesim.testing.errors import MistakeError
+from kubesim.testing.failure_file import DIFFERENCE, FailureFile
+from kubesim.testing.fault import CRASH
+from kubesim.testing.play import OperatorTest
+from kubesim.testing.search import Search
+from tests.testing.operators import DEFINITION, SITES, SiteController, site
+
+pytestmark = pytest.mark.timeout(300)
+
+OPTIONS = {"nodes": 1, "behavior": "hollow", "without": ["leader-election"]}
+SHOPS = {
+    **DEFINITION,
+    "metadata": {"name": "shops.example.com"},
+    "spec": {**DEFINITION["spec"], "names": {"kind": "Shop", "plural": "shops"}},
+}
+
+
+@pytest.fixture(autouse=True)
+def _elsewhere(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+async def one_site(cluster):
+    await cluster.apply(site("blog"))
+    await cluster.run_for(10)
+
+
+def config_map(name, namespace="default", **data):
+    return {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name, "namespace": namespace}, "data": data}
+
+
+def search_of(operator, explore, *, seconds=0, runs=None, **options):
+    return Search(OperatorTest(one_site, operator, [crd(DEFINITION)], OPTIONS), explore, seconds, runs, **options)
+
+
+# -- conditions ---------------------------------------------------------------------------------------------
+
+
+def test_conditions_end_before_simulate_deletes_anything(capsys):
+    async def stays_available(cluster):
+        await cluster.apply(site("blog"))
+        await eventually(lambda c: c.all_ready(DEPLOYMENTS))
+        always(lambda c: c.all_ready(DEPLOYMENTS))
+        never(lambda c: not c.get(SERVICES, "default/blog"))
+        leads_to(lambda c: not c.all(SITES), lambda c: c.all(SITES), within=5)
+
+    simulate(operator=SiteController, explore=faults.deleted_objects(), runs=3, kinds=[DEFINITION])(stays_available)()
+    assert "faults at 1 of" in capsys.readouterr().out
+
+
+def test_a_condition_is_checked_until_the_cluster_has_settled():
+    async def has_no_pods(cluster):
+        never(lambda c: c.pods())
+        await cluster.apply(site("blog"))
+
+    with pytest.raises(AssertionError, match=r"never c\.pods"):
+        simulate(operator=SiteController, kinds=[DEFINITION])(has_no_pods)()
+
+
+def test_an_effect_that_is_still_due_after_the_body_is_awaited():
+    async def expects_a_config_map(cluster):
+        leads_to(lambda c: c.all(SITES), lambda c: c.get(CONFIG_MAPS, "default/blog"), within=200)
+        await cluster.apply(site("blog"))
+
+    with pytest.raises(AssertionError, match="not within 200 s"):
+        simulate(operator=SiteController, kinds=[DEFINITION], nodes=1)(expects_a_config_map)()
+
+
+# -- operators that only change existing objects ------------------------------------------------------------
+
+
+async def label_nodes(client):
+    with suppress(ApiError, TransportError):
+        for node in (await client.list(NODES)).items:
+            await client.merge_patch(NODES, node.name, {"metadata": {"labels": {"rack": "a"}}})
+
+
+async def labels_periodically(client):
+    while True:
+        await label_nodes(client)
+        await asyncio.sleep(10)
+
+
+async def labels_once(client):
+    await label_nodes(client)
+    await asyncio.Event().wait()
+
+
+async def does_nothing(client):
+    await asyncio.Event().wait()
+
+
+async def empty(cluster):
+    """Has no steps."""
+
+
+async def waits_for_labels(cluster):
+    await eventually(lambda c: "rack" in c.all(NODES)[0].object["metadata"]["labels"], within=30)
+
+
+async def cordons(cluster):
+    await cluster.kubectl.run("cordon node-1")
+
+
+@pytest.mark.parametrize("test", [empty, waits_for_labels, cordons])
+def test_an_operator_may_work_only_on_existing_objects(test, capsys):
+    simulate(operator=labels_periodically, explore=faults.refused_writes(), runs=3, nodes=1)(test)()
+    assert "faults at 1 of" in capsys.readouterr().out
+
+
+def test_its_changes_to_existing_objects_are_compared():
+    with pytest.raises(AssertionError, match=r"Node node-1: metadata\.labels\.rack is missing instead of a"):
+        simulate(operator=labels_once, explore=faults.refused_writes(), runs=3, nodes=1)(empty)()
+
+
+def test_an_operator_that_ignores_existing_objects_is_not_a_setup_error():
+    with pytest.raises(AssertionError, match=r"^timed out after 30 virtual seconds"):
+        simulate(operator=does_nothing, nodes=1)(waits_for_labels)()
+
+
+def test_a_test_in_which_nothing_happens_is_a_setup_error():
+    with pytest.raises(MistakeError, match="the test does nothing, and the operator makes no writes"):
+        simulate(operator=does_nothing, nodes=1)(empty)()
+
+
+# -- the limits of a search ---------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize("limit", [{"seconds": 0}, {"runs": 1}])
+def test_a_search_passes_only_after_a_fault_has_hit_a_write_to_another_object(limit):
+    progress = []
+    search = search_of(SiteController, faults.everything(), on_progress=progress.append, **limit)
+    assert search.find([{}]) is None
+    assert search.coverage("test").writes_hit == 1
+    assert [each.runs for each in progress] == [1, 2, 3]
+    (fault,) = progress[-1].faults
+    assert (fault.verb, fault.number) == (CRASH, 2), "write 1 adds the finalizer, and write 2 creates the Deployment"
+
+
+def test_the_first_run_does_not_count_against_the_time_limit(monkeypatch):
+    """The clock advances by a minute in the first run, as with slow imports, and by a second in each other."""
+    now = [0]
+
+    def advance(progress):
+        now[0] += 60 if progress.runs == 1 else 1
+
+    monkeypatch.setattr("kubesim.testing.search.computing_seconds", lambda: now[0])
+    search = search_of(SiteController, faults.refused_writes(), seconds=2, on_progress=advance)
+    assert search.find([{}]) is None
+    assert search.runs == 4
+
+
+def test_a_search_does_not_pass_if_no_fault_reaches_a_write():
+    starts = count()
+
+    async def writes_only_in_the_first_run(client):
+        if next(starts) == 0:
+            await client.create(CONFIG_MAPS, config_map("once"))
+            await client.delete(CONFIG_MAPS, "once", "default")
+        await asyncio.Event().wait()
+
+    explore = faults.Exploration(lambda _: [faults.Fault(CRASH, 2, 1)])
+    with pytest.raises(MistakeError, match="no fault hit a write"):
+        search_of(writes_only_in_the_first_run, explore).find([{}])
+
+
+# -- findings -----------------------------------------------------------------------------------------------
+
+
+class HasTwoBugs(SiteController):
+    """Does not retry a failed write, and creates a second ConfigMap after a restart."""
+
+    is_started = False
+
+    async def reconcile(self, key):
+        site = self.sites.get(key)
+        if site is None or self.is_started:
+            return
+        self.is_started = True
+        with suppress(ApiError):
+            await self.client.create(SERVICES, self.made(site, "v1", "Service", spec={"ports": [{"port": 80}]}))
+        metadata = {"generateName": "lock-", "namespace": "kube-public"}
+        await self.client.create(CONFIG_MAPS, {"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata})
+
+
+@pytest.mark.slow
+def test_each_distinct_finding_is_reported_once_with_its_namespace():
+    explore = faults.refused_writes().first(1) | faults.away_during_each_step() | faults.crash_after_each_write()
+    with pytest.raises(AssertionError) as caught:
+        simulate(operator=HasTwoBugs, explore=explore, runs=9, kinds=[DEFINITION], nodes=1)(one_site)()
+    first, second = str(caught.value).split("\n\n")
+    assert "Service default/blog: there are 0 instead of 1\nwith server error at write 1, found in run 3" in first
+    assert re.match(r"finding 2 of 2:\n.*\n +ConfigMap kube-public/lock-…: there are 2 instead of 1", second)
+    assert len(list(Path(".kubesim").iterdir())) == 2
+
+
+def test_an_earlier_failure_file_matches_a_difference_that_now_has_a_namespace():
+    difference = f"{DIFFERENCE}  Site {{}}blog: metadata.labels.example.com/a is x/y instead of 1"
+    recorded = FailureFile(test="test", faults=(), arguments={}, reason=difference.format(""), format=2)
+    assert recorded.has_reason(difference.format("default/"))
+
+
+# -- kinds --------------------------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize("kinds", [["crds/all.yaml", DEFINITION], "crds"], ids=["file", "directory"])
+def test_kinds_come_from_a_file_with_several_definitions(kinds):
+    Path("crds").mkdir()
+    Path("crds/all.yaml").write_text(yaml.safe_dump_all([DEFINITION, config_map("other"), SHOPS]))
+    shop = crd("crds/all.yaml", kind="Shop")
+
+    async def uses_both(cluster):
+        await cluster.apply(site("blog"), shop.example("books"))
+        await eventually(lambda c: c.count(SITES) == c.count(shop) == 1, within=1)
+
+    simulate(operator=does_nothing, kinds=kinds, nodes=0)(uses_both)()
+    with pytest.raises(ValueError, match="found 2; select one with kind=: Site, Shop"):
+        crd("crds/all.yaml")
