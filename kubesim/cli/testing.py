@@ -7,7 +7,7 @@ import importlib
 import click
 from typing_extensions import override
 
-SUBCOMMANDS: dict[str, str] = {}  # Name → import path.
+SUBCOMMANDS = {"app": "kubesim.cli.testing_app:app"}  # Name → import path.
 
 
 class Subcommands(click.Group):

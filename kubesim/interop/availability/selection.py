@@ -60,15 +60,20 @@ def _counted(kinds: Sequence[str]) -> str:
     return listing(kind if count == 1 else f"{kind} ({count})" for kind, count in Counter(kinds).items())
 
 
+def is_custom(obj: Object) -> bool:
+    """Whether an object is a custom resource or the definition of one."""
+    group = obj["apiVersion"].rpartition("/")[0]
+    # The group of a custom resource has a dot. Any other unknown kind is a mistake, which the API server reports.
+    return obj["kind"] == "CustomResourceDefinition" or ("." in group and group not in BUILT_IN_GROUPS)
+
+
 def _reason_to_leave_out(obj: Object, *, is_helm: bool) -> str:
     """The assumption under which an object is left out; "" if it is installed."""
     kind = obj["kind"]
     hooks = (obj["metadata"].get("annotations") or {}).get(HOOK)
     if hooks and not INSTALL_HOOKS.intersection(each.strip() for each in str(hooks).split(",")):
         return NOT_AT_INSTALL
-    group = obj["apiVersion"].rpartition("/")[0]
-    # The group of a custom resource has a dot. Any other unknown kind is a mistake, which the API server reports.
-    if kind == "CustomResourceDefinition" or ("." in group and group not in BUILT_IN_GROUPS):
+    if is_custom(obj):
         return CUSTOM
     if kind in CALL_PROGRAMS:
         return WEBHOOKS

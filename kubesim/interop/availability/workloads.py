@@ -80,10 +80,22 @@ def workload_of(cluster: SimCluster, stored: Stored) -> Workload:
     return workload if replica_set is None else workload_of(cluster, replica_set)
 
 
+def current(cluster: SimCluster, workload: Workload) -> Object:
+    """The latest state of a workload that exists."""
+    stored = cluster.get(workload.resource, workload.key)
+    assert stored is not None, "only a Pod can be gone"
+    return stored.object
+
+
 def pod_template(workload: Object) -> Object:
     """The metadata and spec of a workload's Pods."""
-    template: Object = workload if workload["kind"] == "Pod" else workload["spec"]["template"]
+    template: Object = workload["spec"].get("template", workload)
     return template
+
+
+def labels_of(obj: Object) -> dict[str, str]:
+    """The labels of an object or a Pod template."""
+    return field(obj, "metadata.labels") or {}
 
 
 def desired_replicas(workload: Object) -> int:

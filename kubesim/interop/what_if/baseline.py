@@ -5,18 +5,15 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator
 
-from kubesim.addons import ADDONS
 from kubesim.api.resources import DAEMON_SETS, EVENTS, JOBS, PODS, REPLICA_SETS, REPLICATION_CONTROLLERS, STATEFUL_SETS
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
 from kubesim.history.recording import condition
+from kubesim.interop.availability.application import SYSTEM_NAMESPACES
 from kubesim.interop.what_if.answer import NotRunning
 from kubesim.interop.what_if.tracker import PodSnapshot, owner_of, pods_of, state_of
 
 WORKLOADS = (REPLICA_SETS, REPLICATION_CONTROLLERS, STATEFUL_SETS, DAEMON_SETS, JOBS)
-SYSTEM_NAMESPACES = {"kube-system"} | {
-    obj["metadata"]["name"] for addon in ADDONS.values() for obj in addon.objects if obj["kind"] == "Namespace"
-}
 
 
 def has_application(cluster: SimCluster) -> bool:

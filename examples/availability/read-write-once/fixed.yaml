@@ -1,0 +1,29 @@
+# Recreate deletes the old Pod first, which releases the volume.
+#   kubesim test app fixed.yaml
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: importer}
+spec:
+  replicas: 1
+  strategy: {type: Recreate}
+  selector: {matchLabels: {app: importer}}
+  template:
+    metadata:
+      labels: {app: importer}
+    spec:
+      volumes:
+        - name: data
+          persistentVolumeClaim: {claimName: data}
+      containers:
+        - name: importer
+          image: example.com/importer:1
+          ports: [{name: http, containerPort: 8080}]
+          readinessProbe: {httpGet: {port: http}}
+          volumeMounts: [{name: data, mountPath: /data}]
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata: {name: data}
+spec:
+  accessModes: [ReadWriteOnce]
+  resources: {requests: {storage: 1Gi}}

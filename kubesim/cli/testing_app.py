@@ -1,0 +1,203 @@
+"""`kubesim test app`: searches for disruptions that an application does not survive."""
+
+from __future__ import annotations
+
+import shutil
+import sys
+import tempfile
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager, suppress
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+import click
+
+from kubesim.cli.completion_items import scenario_names
+from kubesim.cli.main import FAILED
+from kubesim.cli.output import FORM, print_json
+from kubesim.cli.record import DurationType
+from kubesim.cli.visible import visible
+
+if TYPE_CHECKING:
+    from kubesim.interop.availability.environment import ClusterShape
+    from kubesim.interop.availability.findings import Disruption, Report
+    from kubesim.interop.availability.report import Saved
+    from kubesim.lessons.scenario import Loaded
+
+NODES_MAX = 100
+DIRECTORY = click.Path(file_okay=False, path_type=Path)
+
+
+def parse_quorums(_ctx: click.Context, _: click.Parameter, values: Sequence[str]) -> dict[str, int | None]:
+    """Parses the values of --quorum."""
+    quorums: dict[str, int | None] = {}
+    for value in values:
+        name, equals, members = value.partition("=")
+        if equals and not (members.isdecimal() and int(members)):
+            raise click.BadParameter(f'"{value}": write NAME, or NAME=N with a number of Pods that is at least 1')
+        quorums[name] = int(members) if equals else None
+    return quorums
+
+
+def check_quantity(_ctx: click.Context, _: click.Parameter, value: str | None) -> str | None:
+    """Validates --cpu and --memory."""
+    from kubesim.api.quantity import milli
+
+    with suppress(ValueError):
+        if value is None or milli(value) > 0:
+            return value
+    raise click.BadParameter(f'"{value}" is not a positive quantity, such as 4 or 16Gi')
+
+
+@click.command("app", short_help="Test whether an application stays available.")
+@click.argument("files", metavar="FILE…", nargs=-1, type=click.Path(allow_dash=True, path_type=Path))
+@click.option("--nodes", type=click.IntRange(1, NODES_MAX), help="The number of nodes [default: 3].")
+@click.option(
+    "--zones", type=click.IntRange(1), help="The number of zones [default: 3 if Pods refer to zones, else 1]."
+)
+@click.option("--cpu", metavar="QUANTITY", callback=check_quantity, help="The CPUs of each node [default: 4].")
+@click.option("--memory", metavar="QUANTITY", callback=check_quantity, help="The memory of each node [default: 16Gi].")
+@click.option(
+    "--on",
+    metavar="CLUSTER",
+    shell_complete=scenario_names,
+    help="Use this cluster: a scenario, or the output of `kubesim import`. Without FILE, test its workloads.",
+)
+@click.option(
+    "--max-downtime", type=DurationType(), default="0s", show_default=True, help="Tolerated downtime per disruption."
+)
+@click.option("--allow-single-replica", is_flag=True, help="Tolerate any downtime of workloads with one replica.")
+@click.option(
+    "--quorum",
+    "quorums",
+    metavar="NAME[=N]",
+    multiple=True,
+    callback=parse_quorums,
+    help="A workload that needs a majority of its Pods, or N of them. Can be repeated.",
+)
+@click.option("--depth", type=click.IntRange(1, 5), default=2, show_default=True, help="Disruptions per sequence.")
+@click.option("--exhaustive", is_flag=True, help="Also run similar sequences of a large application.")
+@click.option("--seed", type=click.IntRange(0), help="The random seed, which breaks ties between nodes.")
+@click.option(
+    "--save",
+    "save_to",
+    metavar="DIR",
+    type=DIRECTORY,
+    default=".kubesim-findings",
+    show_default=True,
+    help="Where each finding is saved as a scenario.",
+)
+@click.option(
+    "--output", "-o", type=click.Choice(["text", "json", "yaml", "junit"]), default="text", help="The output format."
+)
+@click.option("--junit", metavar="FILE", type=click.Path(dir_okay=False, path_type=Path), help="Also write JUnit XML.")
+def app(files: tuple[Path, ...], on: str | None, seed: int | None, save_to: Path, **options: Any) -> int:
+    """Test whether an application stays available during rollouts, drains, node crashes and zone losses.
+
+    FILE is a manifest, a directory, or - for standard input. Each finding has the shortest sequence that reveals it,
+    its cause and the field to change. The exit code is 1 if there are findings.
+
+    \b
+    Example:
+      kubesim test app manifests/ --nodes 6 --zones 3
+      helm template CHART | kubesim test app - --quorum etcd
+    """
+    from kubesim.interop.availability.environment import Environment
+    from kubesim.interop.availability.manifests import read_application
+    from kubesim.interop.availability.report import save_findings
+    from kubesim.interop.availability.search import Search, SearchOptions
+
+    if not files and on is None:
+        raise click.UsageError("specify the application's manifests: a file, a directory, or - for standard input")
+    limits = SearchOptions(
+        depth=options["depth"],
+        max_downtime_seconds=options["max_downtime"],
+        allows_single_replicas=options["allow_single_replica"],
+        quorums=options["quorums"],
+        is_exhaustive=options["exhaustive"],
+    )
+    with bad_input_as_errors(), tempfile.TemporaryDirectory(prefix="kubesim-test-app-") as directory:
+        cluster = choose_cluster(on, options)
+        objects = read_application(files)
+        environment = Environment(objects, cluster, Path(directory), seed)
+        with Progress() as progress:
+            report = Search(environment, objects, limits, progress.show).run()
+        saved = save_findings(report, environment, save_to)
+        print_report(report, saved, options["output"], options["junit"])
+    return FAILED if report.findings else 0
+
+
+def choose_cluster(on: str | None, options: dict[str, Any]) -> ClusterShape | Loaded:
+    """The scenario of --on, or else the shape of a new cluster."""
+    from kubesim.cli.trust import load_with_consent
+    from kubesim.interop.availability.environment import ClusterShape
+
+    given = {name: options[name] for name in ("nodes", "zones", "cpu", "memory") if options[name] is not None}
+    if on is not None and given:
+        raise click.UsageError(f"--on defines the nodes; omit --{next(iter(given))}")
+    if on is not None:
+        return load_with_consent(on)
+    shape = ClusterShape(**given)
+    if shape.zones is not None and shape.zones > shape.nodes:
+        raise click.UsageError(f"{shape.zones} zones need at least as many nodes; pass --nodes {shape.zones}")
+    return shape
+
+
+@contextmanager
+def bad_input_as_errors() -> Iterator[None]:
+    """Ends the command with exit code 2 if the application, the cluster or a path is unusable."""
+    from kubesim.cluster import NotReachedError
+    from kubesim.interop.availability.application import ApplicationError
+    from kubesim.kubectl import ManifestError
+    from kubesim.lessons.scenario import ScenarioError
+    from kubesim.sim import SimulationError
+
+    try:
+        yield
+    except (ApplicationError, ManifestError, NotReachedError, ScenarioError, SimulationError) as error:
+        raise click.ClickException(str(error)) from None
+    except BrokenPipeError:
+        raise
+    except OSError as error:
+        raise click.ClickException(f"{error.filename}: {error.strerror}") from None
+
+
+class Progress:
+    """Shows the current sequence in one line of standard error, if that is a terminal."""
+
+    def __init__(self) -> None:
+        self._is_shown = sys.stderr.isatty()
+        self._count = 0
+
+    def __enter__(self) -> Progress:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self._replace_line("")
+
+    def show(self, sequence: Sequence[Disruption]) -> None:
+        """Shows the sequence that is about to run."""
+        from kubesim.interop.availability.findings import describe_sequence
+
+        self._count += bool(sequence)
+        self._replace_line(f"Sequence {self._count}: {describe_sequence(sequence)}" if sequence else "Installing")
+
+    def _replace_line(self, text: str) -> None:
+        if self._is_shown:
+            click.echo(f"\r\x1b[K{text[: shutil.get_terminal_size().columns - 1]}", nl=False, err=True)
+
+
+def print_report(report: Report, saved: Sequence[Saved], output: str, junit: Path | None) -> None:
+    """Prints the report in the requested format, and writes the JUnit file."""
+    from kubesim.interop.availability.report import as_data, as_junit, as_text
+
+    if junit is not None:
+        junit.parent.mkdir(parents=True, exist_ok=True)
+        junit.write_text(as_junit(report, saved), encoding="utf-8")
+    if output == "text":
+        click.echo(visible("\n".join(as_text(report, saved))))
+    elif output == "junit":
+        click.echo(as_junit(report, saved), nl=False)
+    else:
+        click.get_current_context().meta[FORM] = output
+        print_json(as_data(report, saved))

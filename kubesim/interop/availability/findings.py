@@ -1,0 +1,107 @@
+"""The results of the search: sequences of disruptions, findings and the report."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from enum import StrEnum
+
+import msgspec
+
+from kubesim.api.stored import Object
+from kubesim.history.decision_text import format_list
+
+
+class DisruptionKind(StrEnum):
+    """What happens to the application. Each disruption is repaired before the next one begins."""
+
+    ROLLOUT = "rollout"  # Of all workloads at once, as in `helm upgrade`.
+    DRAIN = "drain"
+    CRASH = "crash"
+    ZONE_LOSS = "zone-loss"
+    NODE_UPGRADE = "node-upgrade"  # One drain after another, without waiting for the application.
+
+
+class Disruption(msgspec.Struct, frozen=True):
+    """One step of a sequence."""
+
+    kind: DisruptionKind
+    nodes: tuple[str, ...] = ()
+    zone: str = ""
+
+    def __str__(self) -> str:
+        match self.kind:
+            case DisruptionKind.ROLLOUT:
+                return "rollout"
+            case DisruptionKind.ZONE_LOSS:
+                return f"loss of zone {self.zone}"
+            case DisruptionKind.NODE_UPGRADE:
+                return f"drain of {format_list(self.nodes)}, one after another"
+        return f"{self.kind} of {self.nodes[0]}"
+
+
+def describe_sequence(sequence: Sequence[Disruption]) -> str:
+    """`drain of node-1, then crash of node-2`."""
+    return ", then ".join(map(str, sequence)) or "installation"
+
+
+class FindingKind(StrEnum):
+    """What went wrong."""
+
+    NOT_STARTED = "not-started"
+    OUTAGE = "outage"
+    LOST_QUORUM = "lost-quorum"
+    STUCK_ROLLOUT = "stuck-rollout"
+    BLOCKED_DRAIN = "blocked-drain"
+    UNSCHEDULABLE = "unschedulable"
+    NOT_RECOVERED = "not-recovered"
+    SINGLE_REPLICA = "single-replica"
+
+
+class Fix(msgspec.Struct, frozen=True):
+    """The field to change. `advice` does not depend on the run, so that equal mistakes have equal fixes."""
+
+    object: str  # `Deployment default/web`
+    field: str
+    advice: str
+
+
+class Replay(msgspec.Struct, frozen=True):
+    """The part of a scenario that follows the installation. Times are seconds since the start of the scenario."""
+
+    steps: tuple[tuple[float, Object], ...]
+    until: float
+    expect: tuple[Object, ...] = ()
+    traffic: tuple[Object, ...] = ()
+
+
+class Finding(msgspec.Struct, frozen=True, kw_only=True):
+    """A mistake of the application, and the sequence that reveals it."""
+
+    kind: FindingKind
+    subject: str  # `Service default/web` or `Deployment default/web`
+    summary: str
+    sequence: tuple[Disruption, ...]
+    cause: tuple[str, ...]
+    fix: Fix
+    replay: Replay
+    seconds: float | None = None  # The downtime, for an outage or a lost quorum.
+
+    @property
+    def identity(self) -> tuple[object, ...]:
+        """Findings with the same identity are the same mistake."""
+        return self.kind, self.subject, self.fix
+
+
+class Report(msgspec.Struct, kw_only=True):
+    """The result of a search."""
+
+    findings: list[Finding]
+    workloads: list[str]
+    services: list[str]
+    nodes: int
+    zones: int
+    sequences: int  # How many were run.
+    skipped: int  # How many were left out, although they are not symmetric to one that was run.
+    tolerated_seconds: float  # The longest downtime that was within the limits.
+    notes: list[str]
+    assumptions: list[str]
