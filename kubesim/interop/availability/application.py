@@ -12,7 +12,7 @@ from kubesim.api.resources import CRON_JOBS, JOBS, SERVICES
 from kubesim.api.selectors import equality_selector
 from kubesim.api.stored import Object, Stored
 from kubesim.cluster import SimCluster
-from kubesim.interop.availability.monitor import Quorum
+from kubesim.interop.availability.monitor import Quorum, answering_pods
 from kubesim.interop.availability.workloads import (
     Workload,
     current,
@@ -46,7 +46,7 @@ class Application(msgspec.Struct, frozen=True):
     workloads: tuple[Workload, ...]
     services: tuple[ServiceGroup, ...] = ()
     quorums: tuple[Quorum, ...] = ()
-    dangling: tuple[str, ...] = ()  # Services that select no Pod, and never will.
+    broken_services: tuple[str, ...] = ()  # They have no endpoint although all Pods are Ready.
     notes: tuple[str, ...] = ()
 
 
@@ -65,7 +65,7 @@ def inspect_application(
     workloads = find_workloads(cluster, objects)
     pods = {each: found for each, found in pods_by_workload(cluster).items() if each in workloads}
     groups: dict[tuple[Workload, ...], list[str]] = {}
-    dangling = []
+    broken = []
     notes = []
     for service in cluster.all(SERVICES):
         if not service.object["spec"].get("selector") or service.object["spec"]["type"] == "ExternalName":
@@ -73,20 +73,20 @@ def inspect_application(
         selected = {each: count for each in pods if (count := len(selected_pods(service, pods[each])))}
         if any(count < len(pods[each]) for each, count in selected.items()):
             notes.append(f"Service {service.key} is not measured, because it selects individual Pods of a workload.")
-        elif selected:
+        elif selected and answering_pods(cluster, service.key):
             groups.setdefault(tuple(selected), []).append(service.key)
         elif not _is_tested("Service", service.key, objects):
             continue
-        elif has_operators or _may_select_other_pods(cluster, service):
+        elif not selected and (has_operators or _may_select_other_pods(cluster, service)):
             notes.append(f"Service {service.key} is not measured, because it selects no Pod of these workloads.")
         else:
-            dangling.append(service.key)
+            broken.append(service.key)
     services = [ServiceGroup(tuple(keys), each, sum(len(pods[one]) for one in each)) for each, keys in groups.items()]
     resolved = [each for name, members in quorums.items() for each in _quorums(cluster, workloads, name, members)]
     measured = [*(each for group in groups for each in group), *(each.workload for each in resolved)]
     if unmeasured := ", ".join(each.subject for each in pods if each not in measured):
         notes.append(f"Downtime is not measured for workloads without a Service (see --quorum): {unmeasured}.")
-    return Application(workloads, tuple(services), tuple(resolved), tuple(dangling), tuple(notes))
+    return Application(workloads, tuple(services), tuple(resolved), tuple(broken), tuple(notes))
 
 
 def selected_pods(service: Stored, pods: Sequence[Stored]) -> list[Stored]:

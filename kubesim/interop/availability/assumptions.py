@@ -131,4 +131,4 @@ def _constant_load(objects: Sequence[Object]) -> list[str]:
     names = listing(obj["metadata"]["name"] for obj in objects if obj["kind"] == "HorizontalPodAutoscaler")
     if not names:
         return []
-    return [f"The load never changes, so these HorizontalPodAutoscalers only enforce their limits: {names}."]
+    return [f"The load is low, so these HorizontalPodAutoscalers keep their minReplicas: {names}."]

@@ -153,9 +153,9 @@ def for_budgets(budgets: Sequence[Stored]) -> Fix | None:
     return Fix(subject_name(budgets[0]), budget_field(budgets[0]), advice)
 
 
-def for_service(subject: str, *, selects_pods: bool) -> Fix:
+def for_service(subject: str, reasons: Sequence[Statement]) -> Fix:
     """The fix for a Service without endpoints whose workloads are complete."""
-    if selects_pods:
+    if any(each.rule == "endpoints.named-port-missing" for each in reasons):
         return Fix(subject, "spec.ports[].targetPort", "Use the name or the number of a port of the containers.")
     return Fix(subject, "spec.selector", "Use labels that the Pod template has.")
 

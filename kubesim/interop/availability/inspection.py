@@ -8,7 +8,7 @@ from collections.abc import Iterator, Sequence
 from kubesim.api.meta import field
 from kubesim.api.resources import POD_DISRUPTION_BUDGETS, PODS, SERVICES, Resource
 from kubesim.api.stored import Object, Stored
-from kubesim.history.decision_text import format_list, format_seconds
+from kubesim.history.decision_text import format_seconds
 from kubesim.history.recording import condition
 from kubesim.history.why import ClusterHistory, why
 from kubesim.history.why.statement import Statement
@@ -42,6 +42,7 @@ class Inspector:
         self._cluster = scenario_run.cluster
         self._steps: list[tuple[float, Object]] = []
         self._sequence: tuple[Disruption, ...] = ()
+        self._early_repair_ns = 0
         # The state before the current disruption.
         self._application = Application(())
         self._placement = Placement(())
@@ -60,6 +61,10 @@ class Inspector:
         """Adds the action that is about to be taken to the replay."""
         self._steps.append((self._run.now, step))
 
+    def note_early_repair(self) -> None:
+        """Notes that a node is about to come back although its Pods have not been replaced."""
+        self._early_repair_ns = self._cluster.sim.clock.now_ns()
+
     def incomplete(self, kind: FindingKind, workload: Workload, obj: Object) -> Finding:
         """A workload that has stopped making progress. `obj` is any earlier state of it."""
         reasons = self._reasons(workload.resource, workload.key)
@@ -76,13 +81,13 @@ class Inspector:
         check = {"get": f"{workload.kind.lower()}/{workload.name}", "namespace": workload.namespace, **check}
         return self._finding(kind, workload.subject, summary, reasons, fix, check)
 
-    def without_endpoints(self, service: str, *, selects_pods: bool) -> Finding:
+    def without_endpoints(self, service: str) -> Finding:
         """A Service that does not work although all workloads are complete."""
         subject = f"Service {service}"
-        fix = fixes.for_service(subject, selects_pods=selects_pods)
         namespace, _, name = service.partition("/")
         check = {"get": f"endpoints/{name}", "namespace": namespace, "where": {"subsets": {"exists": False}}}
         reasons = self._reasons(SERVICES, service)
+        fix = fixes.for_service(subject, reasons)
         return self._finding(FindingKind.NOT_STARTED, subject, f"{subject} has no endpoint", reasons, fix, check)
 
     def blocked_drain(self, node: str, drain: Drain) -> list[Finding]:
@@ -136,11 +141,11 @@ class Inspector:
         for quorum in self._application.quorums:
             subject = quorum.workload.subject
             if own := [each for each in outages if each.subject == subject]:
-                summary = f"{subject} has fewer than {quorum.members} working Pods for {_duration(own)}"
+                summary = f"{subject} has fewer than {quorum.members} working Pods for {self._duration(own)}"
                 yield self._downtime(FindingKind.LOST_QUORUM, summary, own, [quorum.workload], quorum.members)
 
     def _outage(self, group: ServiceGroup, outages: list[Outage]) -> Finding:
-        summary = f"{outages[0].subject} has no endpoint that answers for {_duration(outages)}"
+        summary = f"{outages[0].subject} has no endpoint that answers for {self._duration(outages)}"
         kind = FindingKind.SINGLE_REPLICA if group.pods == 1 else FindingKind.OUTAGE
         return self._downtime(kind, summary, outages, group.workloads, 1)
 
@@ -171,6 +176,14 @@ class Inspector:
             replay=Replay(tuple(steps), math.ceil(self._run.now), traffic=self._traffic(longest, start)),
             seconds=round(_total_seconds(outages), 3),
         )
+
+    def _duration(self, outages: Sequence[Outage]) -> str:
+        duration = format_seconds(_total_seconds(outages))
+        if not outages[-1].is_over:
+            return f"at least {duration}"
+        if any(each.start_ns < self._early_repair_ns < each.end_ns for each in outages):
+            return f"{duration}, until the node is back"
+        return duration
 
     def _traffic(self, outage: Outage, start: float) -> tuple[Object, ...]:
         """Clients that send requests to a Service from shortly before its outage until shortly after it."""
@@ -216,8 +229,3 @@ def _texts(reasons: Sequence[Statement]) -> list[str]:
 
 def _total_seconds(outages: Sequence[Outage]) -> float:
     return sum(each.seconds for each in outages)
-
-
-def _duration(outages: Sequence[Outage]) -> str:
-    at_least = "" if all(each.is_over for each in outages) else "at least "
-    return at_least + format_seconds(_total_seconds(outages))

@@ -15,10 +15,9 @@ from kubesim.api.stored import Object
 from kubesim.interop.availability.application import Application, find_workloads, inspect_application
 from kubesim.interop.availability.environment import Environment
 from kubesim.interop.availability.findings import Disruption, DisruptionKind, Finding, FindingKind, Report
-from kubesim.interop.availability.monitor import answering_pods
 from kubesim.interop.availability.placement import Placement, Signature, placement_of
 from kubesim.interop.availability.selection import is_custom
-from kubesim.interop.availability.trial import Trial
+from kubesim.interop.availability.trial import REPAIRS, Trial
 from kubesim.sim import run
 
 Disruptions = tuple[Disruption, ...]
@@ -62,8 +61,8 @@ class Search:
     def run(self) -> Report:
         """Runs the search. Raises ApplicationError if there is nothing to test."""
         self._on_sequence(())
-        initial = run(self._start)
-        if not self._findings:
+        initial, has_started = run(self._start)
+        if has_started:
             self._explore(initial)
         kinds = list(FindingKind)
         return Report(
@@ -76,10 +75,10 @@ class Search:
             skipped=self._skipped,
             tolerated_seconds=self._tolerated_seconds,
             notes=list(dict.fromkeys([*self._application.notes, *self._notes])),
-            assumptions=self._environment.assumptions,
+            assumptions=[*self._environment.assumptions, REPAIRS],
         )
 
-    async def _start(self) -> Placement:
+    async def _start(self) -> tuple[Placement, bool]:
         """Installs the application once, to learn what it consists of and whether it starts."""
         objects = self._environment.installation.objects
         async with self._environment.started() as scenario_run:
@@ -89,15 +88,11 @@ class Search:
             findings = await trial.start()
             if trial.is_complete:
                 quorums = self._options.quorums
-                found = self._application = inspect_application(
-                    cluster, objects, quorums, has_operators=self._has_operators
-                )
-                closed = [key for group in found.services for key in group.keys if not answering_pods(cluster, key)]
-                findings += [trial.inspector.without_endpoints(key, selects_pods=True) for key in closed]
-                findings += [trial.inspector.without_endpoints(key, selects_pods=False) for key in found.dangling]
+                self._application = inspect_application(cluster, objects, quorums, has_operators=self._has_operators)
+                findings += map(trial.inspector.without_endpoints, self._application.broken_services)
             for finding in findings:
                 self._add(finding)
-            return placement_of(cluster)
+            return placement_of(cluster), trial.is_complete
 
     def _explore(self, initial: Placement) -> None:
         frontier: list[tuple[Disruptions, Placement]] = [((), initial)]
@@ -120,7 +115,7 @@ class Search:
         for sequence, placement in frontier:
             for disruption in placement.disruptions(self._application):
                 situations = set(placement.situations(self._application, disruption))
-                if sequence and situations <= self._situations:
+                if situations <= self._situations:
                     familiar.append((*sequence, disruption))
                 else:
                     self._situations |= situations

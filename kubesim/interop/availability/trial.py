@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 
-from kubesim.api.resources import NODES, PODS
+from kubesim.api.resources import HORIZONTAL_POD_AUTOSCALERS, NODES, PODS
 from kubesim.api.stored import Object, Stored
 from kubesim.cluster import NotReachedError
-from kubesim.history.decision_text import format_list
+from kubesim.history.decision_text import format_list, format_seconds
 from kubesim.history.recording import Change, condition
 from kubesim.interop.availability.application import Application
 from kubesim.interop.availability.disruptions import crashed, drain_command, drain_nodes, rollout_command
@@ -30,11 +30,16 @@ from kubesim.interop.availability.workloads import (
 )
 from kubesim.lessons.scenario.runner import ScenarioRun
 
-# Enough to notice a crash (50 s), evict the Pods (300 s) and detach their volumes by force (360 s).
-NODE_DOWN_SECONDS = 900
+CRASH_SECONDS = 600  # Enough to notice the crash (50 s), evict the Pods (300 s) and start their replacements.
+CORDON_SECONDS = 300
 PROGRESS_DEADLINE_SECONDS = 600  # The default of a Deployment.
 UPGRADE_SECONDS = 30  # How long the upgrade of a drained node takes.
 CALM_SECONDS = 20  # More than one period of the HorizontalPodAutoscaler.
+REPAIRS = (
+    "Only one thing fails at a time. A node is back as soon as its Pods are replaced, and at the latest "
+    f"{format_seconds(CRASH_SECONDS)} after a crash or {format_seconds(CORDON_SECONDS)} after a drain. A node upgrade "
+    f"drains the next node after {format_seconds(UPGRADE_SECONDS)}."
+)
 PROBES = ("startupProbe", "readinessProbe")
 
 
@@ -55,7 +60,9 @@ class Trial:
         self.cluster.observer.listen(self._on_change)
 
     async def start(self) -> list[Finding]:
-        """Waits until the application runs."""
+        """Waits until the application runs, with the fewest replicas that its HorizontalPodAutoscalers allow."""
+        if commands := list(self._scale_down_commands()):
+            await self._kubectl("The load is low, so the replicas are reduced to minReplicas.", commands)
         return await self._recover(FindingKind.NOT_STARTED)
 
     async def disrupt(self, disruption: Disruption) -> list[Finding]:
@@ -69,6 +76,14 @@ class Trial:
                 findings = await self._take_nodes_out(disruption)
                 findings += await self._recover(FindingKind.NOT_RECOVERED)
         return [*findings, *self.inspector.downtime(monitor.outages)]
+
+    def _scale_down_commands(self) -> Iterator[str]:
+        for autoscaler in self.cluster.all(HORIZONTAL_POD_AUTOSCALERS):
+            spec = autoscaler.object["spec"]
+            target = Workload(spec["scaleTargetRef"]["kind"], autoscaler.namespace, spec["scaleTargetRef"]["name"])
+            fewest = max(1, spec["minReplicas"])
+            if target in self._objects and self._objects[target]["spec"].get("replicas", 0) > fewest:
+                yield f"scale {target.kind.lower()}/{target.name} -n {target.namespace} --replicas={fewest}"
 
     async def _roll_out(self) -> list[Finding]:
         commands = [rollout_command(each) for each, obj in self._objects.items() if can_roll_out(obj)]
@@ -91,7 +106,7 @@ class Trial:
         await self._align()
         self.inspector.record({"say": f"{subject} powered off.", "fault": [{"crash": node} for node in nodes]})
         with crashed(self.cluster, nodes):
-            findings = await self._wait_for_replacements(nodes)
+            findings = await self._wait_for_replacements(nodes, CRASH_SECONDS)
             await self._align()
             self.inspector.record({"say": f"{subject} powered on.", "fault": [{"restart": node} for node in nodes]})
         return findings
@@ -111,16 +126,17 @@ class Trial:
             step["refused"] = drain.error.rpartition(": ")[2].rstrip("]")
             findings = self.inspector.blocked_drain(node, drain)
         elif waits:
-            findings = await self._wait_for_replacements([node])
+            findings = await self._wait_for_replacements([node], CORDON_SECONDS)
         else:
             await self.cluster.run_for(UPGRADE_SECONDS)
         if not was_cordoned:
             await self._kubectl(f"{node} is uncordoned.", [f"uncordon {node}"])
         return findings
 
-    async def _wait_for_replacements(self, nodes: Sequence[str]) -> list[Finding]:
-        if await self._wait(lambda: self._runs_without(nodes), NODE_DOWN_SECONDS):
+    async def _wait_for_replacements(self, nodes: Sequence[str], seconds: float) -> list[Finding]:
+        if await self._wait(lambda: self._runs_without(nodes), seconds):
             return []
+        self.inspector.note_early_repair()
         return self.inspector.unschedulable_pods()
 
     async def _recover(self, kind: FindingKind) -> list[Finding]:
