@@ -22,7 +22,7 @@ from kubesim.sim import run
 
 Disruptions = tuple[Disruption, ...]
 # After this many writes, only sequences with a new situation are run. Unlike a time limit, this is deterministic.
-WRITES_BUDGET = 20_000
+WRITES_BUDGET = 10_000
 
 
 class SearchOptions(msgspec.Struct, frozen=True):
