@@ -1,5 +1,5 @@
 name: kubesim
-description: Starts a simulated Kubernetes cluster for the following steps of a job. Does not need Docker.
+description: Starts a simulated Kubernetes cluster, or tests whether an application stays available. Does not need Docker.
 branding: {icon: box, color: blue}
 inputs:
   nodes:
@@ -14,10 +14,22 @@ inputs:
   python:
     description: The Python interpreter to use, version 3.11 or later.
     default: python3
+  manifests:
+    description: Files or directories, one per line. If set, the action runs `kubesim test app` on them and starts no cluster.
+    default: ""
+  test-options:
+    description: Further options for `kubesim test app`, separated by spaces, such as `--zones 3 --max-downtime 1m`.
+    default: ""
 outputs:
   kubeconfig:
     description: The path of the cluster's kubeconfig. Later steps also get it as $KUBECONFIG.
     value: ${{ steps.start.outputs.kubeconfig }}
+  junit:
+    description: With `manifests`, the path of the JUnit XML report.
+    value: ${{ steps.start.outputs.junit }}
+  findings:
+    description: With `manifests`, the directory with a scenario for each finding.
+    value: ${{ steps.start.outputs.findings }}
 runs:
   using: composite
   steps:
@@ -28,6 +40,8 @@ runs:
         SPEED: ${{ inputs.speed }}
         ADDONS: ${{ inputs.addons }}
         PYTHON: ${{ inputs.python }}
+        MANIFESTS: ${{ inputs.manifests }}
+        TEST_OPTIONS: ${{ inputs.test-options }}
       run: |
         home="$RUNNER_TEMP/kubesim"
         "$PYTHON" -m venv "$home/venv"
@@ -36,8 +50,23 @@ runs:
         "${pip[@]}" --no-deps --no-build-isolation "$GITHUB_ACTION_PATH"
         mkdir -p "$home/bin"  # Add only kubesim to PATH: the job keeps its own python and pip.
         ln -sf "$home/venv/bin/kubesim" "$home/bin/"
+        echo "$home/bin" >> "$GITHUB_PATH"
+        if [ -n "$MANIFESTS" ]; then
+          results=$(mktemp -d "$home/test.XXXXXX")  # A job may test several applications.
+          printf '%s\n' "junit=$results/junit.xml" "findings=$results/findings" >> "$GITHUB_OUTPUT"
+          arguments=(--junit "$results/junit.xml" --save "$results/findings")
+          if [ "$NODES" != 3 ]; then arguments+=(--nodes "$NODES"); fi  # The default must not conflict with --on.
+          set -f
+          arguments+=($TEST_OPTIONS --)
+          while read -r path; do
+            if [ -n "$path" ]; then arguments+=("$path"); fi
+          done <<< "$MANIFESTS"
+          code=0
+          "$home/bin/kubesim" test app "${arguments[@]}" 2>&1 | tee "$results/report.txt" || code=$?
+          { printf '### kubesim test app\n\n'; sed 's/^/    /' "$results/report.txt"; } >> "$GITHUB_STEP_SUMMARY"
+          exit "$code"
+        fi
         export KUBECONFIG="$home/kubeconfig" KUBESIM_HOME="$home/profiles"
         "$home/bin/kubesim" start --nodes "$NODES" --speed "$SPEED" --addons "$ADDONS"
-        echo "$home/bin" >> "$GITHUB_PATH"
         printf '%s\n' "KUBECONFIG=$KUBECONFIG" "KUBESIM_HOME=$KUBESIM_HOME" >> "$GITHUB_ENV"
         echo "kubeconfig=$KUBECONFIG" >> "$GITHUB_OUTPUT"

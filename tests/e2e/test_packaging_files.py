@@ -10,30 +10,65 @@ from pathlib import Path
 import pytest
 import yaml
 
-from tests.e2e.conftest import Served
+from tests.e2e.conftest import Done, Served
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 
 ROOT = Path(__file__).parents[2]
+SINGLE_REPLICA = """
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: web}
+spec:
+  selector: {matchLabels: {app: web}}
+  template:
+    metadata: {labels: {app: web}}
+    spec: {containers: [{name: web, image: nginx, readinessProbe: {httpGet: {port: 80}}}]}
+---
+{apiVersion: v1, kind: Service, metadata: {name: web}, spec: {selector: {app: web}, ports: [{port: 80}]}}
+"""
+
+
+def run_action(runner: Served, given: dict[str, str]) -> Done:
+    """Runs the action's step with these inputs. GitHub's files for its results are in `runner.home`."""
+    action = yaml.safe_load((ROOT / "action.yml").read_text())
+    inputs = {name: each["default"] for name, each in action["inputs"].items()}
+    assert given.keys() <= inputs.keys()
+    inputs |= {**given, "python": sys.executable}
+    (step,) = action["runs"]["steps"]
+    paths = {name: runner.home / name for name in ("GITHUB_PATH", "GITHUB_ENV", "GITHUB_OUTPUT", "GITHUB_STEP_SUMMARY")}
+    paths |= {"RUNNER_TEMP": runner.home, "GITHUB_ACTION_PATH": ROOT, "HOME": Path.home()}  # pip's settings.
+    runner.environment |= {name: str(path) for name, path in paths.items()}
+    runner.environment |= {
+        name: inputs[value.split()[1].removeprefix("inputs.")] for name, value in step["env"].items()
+    }
+    return runner.try_("bash", "-eo", "pipefail", "-c", step["run"], seconds=700)
+
+
+def test_the_action_tests_an_application(unstarted: Served) -> None:
+    """A finding fails the step, and is in the summary and the outputs."""
+    steps = yaml.safe_load((ROOT / "packaging/github/test-app.yml").read_text())["jobs"]["test"]["steps"]
+    given = next(step["with"] for step in steps if step.get("id") == "kubesim")
+    manifest = unstarted.home / "my app.yaml"
+    manifest.write_text(SINGLE_REPLICA)
+    done = run_action(unstarted, {**given, "manifests": f"{manifest}\n\n"})
+    assert done.code == 1, done.output
+    assert "Deployment default/web" in (unstarted.home / "GITHUB_STEP_SUMMARY").read_text()
+    outputs = dict(line.split("=", 1) for line in (unstarted.home / "GITHUB_OUTPUT").read_text().splitlines())
+    assert "<failure" in Path(outputs["junit"]).read_text()
+    assert [path.parent.name for path in Path(outputs["findings"]).glob("*/scenario.yaml")] == ["single-replica-web"]
+    assert "kubeconfig" not in outputs
 
 
 def test_the_example_of_the_action_passes(unstarted: Served) -> None:
     """Teaches: an action tells later steps where the cluster is through three files."""
-    action = yaml.safe_load((ROOT / "action.yml").read_text())
     uses, later = yaml.safe_load((ROOT / "packaging/github/example.yml").read_text())["jobs"]["test"]["steps"]
-    inputs = {name: each["default"] for name, each in action["inputs"].items()} | uses["with"]
-    inputs["python"] = sys.executable
-    (step,) = action["runs"]["steps"]
-    told = {name: unstarted.home / name for name in ("GITHUB_PATH", "GITHUB_ENV", "GITHUB_OUTPUT")}
-    runner = {**told, "RUNNER_TEMP": unstarted.home, "GITHUB_ACTION_PATH": ROOT, "HOME": Path.home()}  # pip's settings.
-    environment = unstarted.environment
-    environment |= {name: str(path) for name, path in runner.items()}
-    environment |= {name: inputs[value.split()[1].removeprefix("inputs.")] for name, value in step["env"].items()}
-    done = unstarted.try_("bash", "-eo", "pipefail", "-c", step["run"], seconds=700)
+    done = run_action(unstarted, uses["with"])
     assert done.code == 0, done.output
-    environment |= dict(line.split("=", 1) for line in told["GITHUB_ENV"].read_text().splitlines())
+    environment = unstarted.environment
+    environment |= dict(line.split("=", 1) for line in (unstarted.home / "GITHUB_ENV").read_text().splitlines())
     environment |= {
-        "PATH": f"{told['GITHUB_PATH'].read_text().strip()}:{os.environ['PATH']}",
+        "PATH": f"{(unstarted.home / 'GITHUB_PATH').read_text().strip()}:{os.environ['PATH']}",
         "HOME": str(unstarted.home),
     }
     assert unstarted.run("bash", "-ec", later["run"]).endswith("node/node-2 condition met\n")
