@@ -4,9 +4,10 @@
 * `crd` loads a custom kind, with Hypothesis strategies, from its CustomResourceDefinition.
 * `program` and `kopf_operator` create an operator from a Python command or from kopf handlers.
 * `always`, `never`, `eventually`, `until` and `leads_to` assert conditions over time.
+* `service_answers`, `stays_available` and `survives` test an application's availability.
 * `checked_cluster` is a cluster whose invariants are checked, for any test framework.
 * `kubesim.testing.plugin` has the pytest fixtures `cluster` and `sim`, which need no import.
-* `kubesim.testing.strategies` generates nodes, Pods, Deployments and fault schedules with Hypothesis.
+* `kubesim.testing.strategies` generates nodes, Pods, Deployments, faults and disruptions with Hypothesis.
 
 Names are imported on first use, because pytest loads the plugin in every test run.
 """
@@ -20,6 +21,7 @@ from kubesim._moved import MOVED
 
 if TYPE_CHECKING:
     from kubesim.testing import faults
+    from kubesim.testing.availability import service_answers, stays_available, survives
     from kubesim.testing.clusters import checked_cluster
     from kubesim.testing.conditions import always, eventually, leads_to, never, until
     from kubesim.testing.custom_kind import crd
@@ -35,7 +37,10 @@ _MODULES = {
     "leads_to": "conditions",
     "never": "conditions",
     "program": "programs",
+    "service_answers": "availability",
     "simulate": "simulated",
+    "stays_available": "availability",
+    "survives": "availability",
     "until": "conditions",
 }
 
@@ -49,7 +54,10 @@ __all__ = [
     "leads_to",
     "never",
     "program",
+    "service_answers",
     "simulate",
+    "stays_available",
+    "survives",
     "until",
 ]
 

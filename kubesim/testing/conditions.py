@@ -52,9 +52,40 @@ def check_on_changes(
 ) -> None:
     """Calls `see` now, and after every change until the test's conditions end."""
     see(None)
-    unsubscribe = present().observer.listen(see)
+    unsubscribe = subscribe(present(), see)
     if (scope := SCOPE.get(None)) is not None:
         scope.add(unsubscribe, deadline)
+
+
+def subscribe(cluster: SimCluster, see: Callable[[object], None]) -> Callable[[], None]:
+    """Calls `see` after every change of an object, and when a node fails. Returns a function that unsubscribes."""
+    network = cluster.sim.network
+    is_subscribed = True
+    failed: list[str] = []
+
+    def see_failure() -> None:
+        cluster.observer.flush()
+        if is_subscribed:
+            see(None)
+
+    def on_network_change() -> None:
+        """The API shows a node's failure only after 50 s, and a shorter failure not at all."""
+        nonlocal failed
+        before = failed
+        failed = [node for node in cluster.runtimes if network.is_cut("outside", node)]
+        if failed != before:
+            cluster.sim.loop.call_at_end_of_instant(see_failure)
+
+    from_objects = cluster.observer.listen(see)
+    from_network = network.subscribe(on_network_change)
+
+    def unsubscribe() -> None:
+        nonlocal is_subscribed
+        is_subscribed = False
+        from_objects()
+        from_network()
+
+    return unsubscribe
 
 
 def always(holds: Holds, what: str = "") -> None:
@@ -98,7 +129,7 @@ async def until(holds: Holds, event: Holds, within: float = 300, what: str = "")
             raise BrokenInvariantError(f"the condition became false too early: {text}")
 
     see()
-    unsubscribe = cluster.observer.listen(see)
+    unsubscribe = subscribe(cluster, see)
     await eventually(lambda _: is_over or event(cluster), within, text)
     unsubscribe()
 

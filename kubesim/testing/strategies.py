@@ -1,4 +1,4 @@
-"""Hypothesis strategies for valid nodes, Pods, Deployments and fault schedules.
+"""Hypothesis strategies for valid nodes, Pods, Deployments, fault schedules and disruptions.
 
 Use them with `@given(deployments(), fault_schedules(nodes=3))`.
 """
@@ -12,7 +12,9 @@ from hypothesis import strategies as st
 from hypothesis.strategies import SearchStrategy
 
 from kubesim.api.stored import Object
+from kubesim.interop.availability.findings import Disruption
 from kubesim.sim import Faults
+from kubesim.testing.availability import crash, drain, rollout, zone_loss
 
 NAMES = st.from_regex(r"[a-z]([a-z0-9]{0,6}[a-z0-9])?", fullmatch=True)
 CPU_MILLI = st.sampled_from([10, 50, 100, 250, 500, 800, 1000, 1500])
@@ -141,3 +143,10 @@ def fault_schedules(
         verbs = CRASHES if target in processes else draw(st.sampled_from([CRASHES, CUTS]))
         schedule += [FaultAt(begin, verbs[0], target), FaultAt(round(end + 0.1, 1), verbs[1], target)]
     return sorted(schedule)
+
+
+def disruptions(*, nodes: int = 3, zones: Sequence[str] = (), length_max: int = 3) -> SearchStrategy[list[Disruption]]:
+    """Sequences for `survives`: rollouts, drains and crashes of node-1 to node-N, and losses of `zones`."""
+    names = [f"node-{number}" for number in range(1, nodes + 1)]
+    choices = [rollout(), *map(drain, names), *map(crash, names), *map(zone_loss, zones)]
+    return st.lists(st.sampled_from(choices), min_size=1, max_size=length_max)

@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import math
 from collections.abc import Iterator, Sequence
+from typing import Protocol
 
 from kubesim.api.meta import field
 from kubesim.api.resources import POD_DISRUPTION_BUDGETS, PODS, SERVICES, Resource
 from kubesim.api.stored import Object, Stored
+from kubesim.cluster import SimCluster
 from kubesim.history.decision_text import format_seconds
 from kubesim.history.recording import condition
 from kubesim.history.why import ClusterHistory, why
@@ -20,7 +22,6 @@ from kubesim.interop.availability.findings import Disruption, DisruptionKind, Fi
 from kubesim.interop.availability.monitor import Outage
 from kubesim.interop.availability.placement import Placement
 from kubesim.interop.availability.workloads import Workload, current, pods_by_workload, workload_of
-from kubesim.lessons.scenario.runner import ScenarioRun
 
 CAUSES_MAX = 3
 CRASH_NOTICED_NS = 60_000_000_000  # Before that, no component has decided anything about a crashed node.
@@ -33,10 +34,21 @@ INCOMPLETE = {
 }
 
 
+class TimedCluster(Protocol):
+    """A running scenario or test."""
+
+    cluster: SimCluster
+
+    @property
+    def now(self) -> float:
+        """The virtual seconds since it started."""
+        ...
+
+
 class Inspector:
     """Examines the cluster of one trial. `notes` collects what is worth knowing, but is no mistake."""
 
-    def __init__(self, scenario_run: ScenarioRun) -> None:
+    def __init__(self, scenario_run: TimedCluster) -> None:
         self.notes: list[str] = []
         self._run = scenario_run
         self._cluster = scenario_run.cluster

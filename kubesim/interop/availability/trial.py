@@ -14,7 +14,7 @@ from kubesim.history.recording import Change, condition
 from kubesim.interop.availability.application import Application
 from kubesim.interop.availability.disruptions import crashed, drain_command, drain_nodes, rollout_command
 from kubesim.interop.availability.findings import Disruption, DisruptionKind, Finding, FindingKind
-from kubesim.interop.availability.inspection import Inspector
+from kubesim.interop.availability.inspection import Inspector, TimedCluster
 from kubesim.interop.availability.monitor import OutageMonitor
 from kubesim.interop.availability.placement import placement_of
 from kubesim.interop.availability.workloads import (
@@ -28,7 +28,6 @@ from kubesim.interop.availability.workloads import (
     pods_by_workload,
     workload_of,
 )
-from kubesim.lessons.scenario.runner import ScenarioRun
 
 CRASH_SECONDS = 600  # Enough to notice the crash (50 s), evict the Pods (300 s) and start their replacements.
 CORDON_SECONDS = 300
@@ -46,7 +45,7 @@ PROBES = ("startupProbe", "readinessProbe")
 class Trial:
     """One sequence of disruptions on a cluster to which the application has just been applied."""
 
-    def __init__(self, scenario_run: ScenarioRun, application: Application) -> None:
+    def __init__(self, scenario_run: TimedCluster, application: Application) -> None:
         self.cluster = scenario_run.cluster
         self.application = application
         self.is_complete = False  # Whether the application is in its desired state, so that the sequence can go on.

@@ -1,0 +1,127 @@
+"""The conditions and disruptions of `kubesim test app`, for tests with the `cluster` fixture or under `simulate`.
+
+    always(lambda c: service_answers(c, "web"))
+    await survives(rollout(), drain("node-1"), crash("node-2"), max_downtime=60)
+
+A Service is named NAME or NAMESPACE/NAME.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
+
+import msgspec
+
+from kubesim.cluster import SimCluster
+from kubesim.interop.availability.application import Application, find_workloads, inspect_application
+from kubesim.interop.availability.findings import Disruption, DisruptionKind, Finding, describe_sequence
+from kubesim.interop.availability.monitor import OutageMonitor, answering_pods
+from kubesim.interop.availability.placement import placement_of
+from kubesim.interop.availability.trial import Trial
+from kubesim.testing.conditions import present
+from kubesim.testing.errors import BrokenInvariantError
+
+
+def service_answers(cluster: SimCluster, service: str) -> bool:
+    """Whether a Service has an endpoint that really answers.
+
+    Unlike the status in the API, this is false from the moment the node of its last Pod crashes.
+    """
+    return bool(answering_pods(cluster, _key(service)))
+
+
+@contextmanager
+def stays_available(service: str, *more: str, max_downtime: float = 0) -> Iterator[None]:
+    """Fails the test if a Service does not answer for more than `max_downtime` seconds in total during the block."""
+    with OutageMonitor(present(), [_key(each) for each in (service, *more)]) as monitor:
+        yield
+    downtime: dict[str, float] = {}
+    for outage in monitor.outages:
+        downtime[outage.subject] = downtime.get(outage.subject, 0) + outage.seconds
+    lines = [
+        f"{subject} had no endpoint that answers for {seconds:g} s; max_downtime is {max_downtime:g}"
+        for subject, seconds in downtime.items()
+        if seconds > max_downtime
+    ]
+    if lines:
+        raise BrokenInvariantError("\n".join(lines))
+
+
+async def survives(
+    *disruptions: Disruption, max_downtime: float = 0, quorums: Mapping[str, int | None] | None = None
+) -> None:
+    """Waits until all workloads run, then runs and repairs each disruption. Any finding fails the test.
+
+    Args:
+        *disruptions: Results of `rollout`, `drain`, `crash` and `zone_loss` in `kubesim.testing.availability`.
+        max_downtime: The tolerated seconds without an endpoint or a quorum, for each disruption.
+        quorums: By workload name, how many of its Pods have to work; None for a majority.
+    """
+    cluster = present()
+    cluster.observer.flush()
+    trial = Trial(_RunningTest(cluster), Application(find_workloads(cluster, ())))
+    _fail_on(await trial.start())
+    trial.application = inspect_application(cluster, (), quorums or {}, has_operators=True)
+    for disruption in [_with_nodes(cluster, each) for each in disruptions]:
+        findings = await trial.disrupt(disruption)
+        _fail_on([each for each in findings if each.seconds is None or each.seconds > max_downtime])
+
+
+def rollout() -> Disruption:
+    """The Pods of all workloads are replaced, as after a change of their Pod templates."""
+    return Disruption(DisruptionKind.ROLLOUT)
+
+
+def drain(node: str) -> Disruption:
+    """A node is drained, and uncordoned when its Pods have been replaced."""
+    return Disruption(DisruptionKind.DRAIN, (node,))
+
+
+def crash(node: str) -> Disruption:
+    """A node is powered off until its Pods have been replaced, for at most 15 minutes."""
+    return Disruption(DisruptionKind.CRASH, (node,))
+
+
+def zone_loss(zone: str) -> Disruption:
+    """All nodes of a zone crash at the same time."""
+    return Disruption(DisruptionKind.ZONE_LOSS, zone=zone)
+
+
+class _RunningTest:
+    """A test's cluster, with its time in the form that a trial needs."""
+
+    def __init__(self, cluster: SimCluster) -> None:
+        self.cluster = cluster
+
+    @property
+    def now(self) -> float:
+        return self.cluster.sim.clock.now()
+
+
+def _key(service: str) -> str:
+    return service if "/" in service else f"default/{service}"
+
+
+def _with_nodes(cluster: SimCluster, disruption: Disruption) -> Disruption:
+    """Adds the nodes of a zone. Raises LookupError if the cluster has no such zone or node."""
+    placement = placement_of(cluster)
+    names = [node.name for node in placement.nodes]
+    if unknown := [each for each in disruption.nodes if each not in names]:
+        raise LookupError(f'the cluster has no Ready node "{unknown[0]}"; it has {", ".join(names)}')
+    if disruption.kind is not DisruptionKind.ZONE_LOSS:
+        return disruption
+    if disruption.zone not in placement.zones:
+        raise LookupError(f'no node is in the zone "{disruption.zone}"; create nodes with NodeConfig(NAME, zone=ZONE)')
+    members = tuple(node.name for node in placement.nodes if node.zone == disruption.zone)
+    return msgspec.structs.replace(disruption, nodes=members)
+
+
+def _fail_on(findings: Sequence[Finding]) -> None:
+    lines = []
+    for finding in findings:
+        lines += [finding.summary, f"  after: {describe_sequence(finding.sequence)}"]
+        lines += [f"  cause: {text}" for text in finding.cause]
+        lines.append(f"  change: {finding.fix.field} of {finding.fix.object}. {finding.fix.advice}")
+    if lines:
+        raise BrokenInvariantError("\n".join(lines))
