@@ -100,7 +100,7 @@ class Write(msgspec.Struct, frozen=True):
     number: int
     kind: str
     has_resource_version: bool  # It has a resourceVersion, so it can conflict.
-    is_blind: bool = False  # It replaces an object of the test without a resourceVersion.
+    is_blind: bool = False  # It replaces an object that the operator did not create, without a resourceVersion.
     creates_owned_object: bool = False  # It creates an owned object of a kind that the operator watches.
     is_to_test_object: bool = False  # It changes an object that the test created.
     adds_finalizer: bool = False  # It is a JSON patch that adds a finalizer.

@@ -187,7 +187,8 @@ def refused_writes() -> Exploration:
 def conflicts() -> Exploration:
     """Another client changes the object just before an update, which then fails with 409 Conflict.
 
-    An update without a resourceVersion succeeds. The run fails if it overwrites the other client's change.
+    Most built-in kinds also accept an update without a resourceVersion. The run fails if such an update overwrites the
+    other client's change to an object that the operator did not create.
     """
     return Exploration(
         lambda seen: (Fault(verbs.CONFLICT, write.number) for write in seen.writes if write.has_resource_version),

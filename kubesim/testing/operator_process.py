@@ -16,19 +16,19 @@ import msgspec
 from kubesim.api.errors import (
     ApiError,
     ConflictError,
-    ExpiredError,
     ForbiddenError,
     InternalError,
+    InvalidError,
     NotFoundError,
     TransportError,
 )
 from kubesim.api.resources import LEASES, Resource
 from kubesim.api.session import Session
 from kubesim.api.stored import Object, Stored
-from kubesim.api.wire import BOOKMARK, Request, Response, Transport, WatchEvent, WatchStream
+from kubesim.api.wire import Request, Response, Transport, WatchStream
 from kubesim.client.gate import WRITES
 from kubesim.cluster import ADMIN
-from kubesim.sim import Chance, Simulation, next_turn
+from kubesim.sim import next_turn
 from kubesim.sim.orders import DelayedOrder, PriorityOrder
 from kubesim.testing import fault as verbs
 from kubesim.testing.errors import BrokenInvariantError
@@ -37,6 +37,7 @@ from kubesim.testing.hot_loops import HotLoopDetector
 from kubesim.testing.leadership import Leadership
 from kubesim.testing.others import OtherComponents, RecoveringCluster
 from kubesim.testing.steps import Steps, name_in
+from kubesim.testing.watch_faults import OperatorStream, WatchFaults, starts_before
 
 STALE_SECONDS = 1.0  # An API server's cache does not lag for long.
 GONE_SECONDS_MAX = 120.0  # If the test takes no further step.
@@ -45,7 +46,9 @@ REACTION_SECONDS = 30.0  # The time after a fault for the operator to restart or
 RECONNECTED_SECONDS = 120.0  # A connection times out after 45 s, and an informer backs off for at most 60 s.
 
 LASTING = (verbs.LATE, verbs.LATE_ONE, verbs.ORDER, verbs.PRIORITIES, verbs.DELAY, verbs.REPEAT, verbs.UNEVEN)
+UNCOUNTED = frozenset({"events", "leases"})
 CHANGED = "kubesim.dev/changed-meanwhile"
+VERSION_REQUIRED = "must be specified for an update"
 # An RBAC denial. Other 403 errors depend on the cluster's state: an exceeded quota, a terminating namespace.
 RBAC_DENIAL = re.compile("forbidden: user ", re.IGNORECASE)
 
@@ -71,6 +74,7 @@ class OperatorProcess:
         self.injected: list[Fault] = []  # The planned faults at writes and steps that the run has reached.
         self.steps = Steps(cluster, self._step, self._planned_fault)
         self.unserved: dict[str, None] = {}  # Kinds that it has tried to list, and that the cluster does not have.
+        self.rejected: dict[str, str] = {}  # Updates that lacked a required resourceVersion and never succeeded.
         self._others = OtherComponents(cluster, (name, self.replica))
         self._planned = planned
         self._faults = {(fault.verb, fault.number): fault for fault in planned}
@@ -184,7 +188,7 @@ class OperatorProcess:
         if self._planned:
             await self._hot_loops.pace(what)
         before = self.cluster.etcd.store.revision
-        if self._planned_fault(verbs.MEANWHILE, number, what) is not None:
+        if write.is_blind and self._planned_fault(verbs.MEANWHILE, number, what) is not None:
             response = await self._write_over_a_change(request, transport, what)
         else:
             response = await self._write(request, transport, what)
@@ -202,24 +206,28 @@ class OperatorProcess:
         """What later runs have to know of a write."""
         name = self.steps.without_roots(name_of(request))
         is_update = request.verb == "update" and not request.subresource
-        is_of_the_test = self.steps.has_made(request.resource, f"{request.namespace}/{request.name}".lstrip("/"))
+        key = f"{request.namespace}/{request.name}".lstrip("/")
+        is_shared = (request.resource, key) not in self.made  # An operator may overwrite what it has created.
         is_watched = request.resource in self._watches.resources
         return Write(
             number=len(self.writes) + 1,
             kind=f"{self.steps.kind}: {request.verb} {request.resource.qualified} {request.subresource} {name}",
             has_resource_version=has_resource_version(request),
-            is_blind=is_update and is_of_the_test and not has_resource_version(request),
+            is_blind=is_update and is_shared and not has_resource_version(request),
             creates_owned_object=request.verb == "create" and is_watched and has_owner(request.body),
-            is_to_test_object=is_of_the_test,
+            is_to_test_object=self.steps.has_made(request.resource, key),
             adds_finalizer=adds_finalizer(request.body),
         )
 
     async def _write(self, request: Request, transport: Transport, what: str) -> Response:
         try:
             response = await transport.request(request)
-        except ApiError:
+        except ApiError as error:
+            if isinstance(error, InvalidError) and VERSION_REQUIRED in error.message:
+                self.rejected[what] = error.message
             self._hot_loops.failed(what)
             raise
+        self.rejected.pop(what, None)
         self._hot_loops.wrote(request, response)
         return response
 
@@ -359,48 +367,6 @@ def is_over(obj: Object) -> bool:
     return status.get("phase") in ("Succeeded", "Failed") or not conditions.isdisjoint(("Complete", "Failed"))
 
 
-# The transport between the operator under test and the API server, which reports writes and injects watch faults.
-
-UNCOUNTED = frozenset({"events", "leases"})
-
-
-class WatchFaults:
-    """The faults that affect the operator's watches and the latency of its requests."""
-
-    def __init__(self, sim: Simulation, planned: Sequence[Fault]) -> None:
-        self.resources: set[Resource] = set()  # All that were ever watched. Only used for membership tests.
-        self._late = [fault for fault in planned if fault.verb in (verbs.LATE, verbs.LATE_ONE)]
-        self.repeats = any(fault.verb == verbs.REPEAT for fault in planned)
-        self._uneven = next((fault for fault in planned if fault.verb == verbs.UNEVEN), None)
-        self._random = Chance(self._uneven.number if self._uneven else 0).stream("uneven requests")
-        disturbing = (verbs.LATE, verbs.LATE_ONE, verbs.MISS, verbs.REPEAT, verbs.STALE, verbs.OLDER)
-        self.are_any = any(fault.verb in disturbing for fault in planned)
-        self._clock = sim.clock
-        self._held_until = 0.0
-        self.streams: dict[OperatorStream, None] = {}  # The open watches.
-        self.lost: dict[Resource, int] = {}  # The revision of the last event that an expired watch did not deliver.
-
-    def expire(self) -> None:
-        """Expires all open watches, so that the operator has to relist."""
-        for stream in tuple(self.streams):
-            stream.is_expired = True
-
-    def hold_until(self, seconds: float) -> None:
-        """No event arrives before that second."""
-        self._held_until = seconds
-
-    async def delay_events(self, resource: Resource) -> None:
-        """Waits for the planned delay of a watch event."""
-        late_seconds = sum(fault.seconds for fault in self._late if fault.name in ("", resource.qualified))
-        if (wait_seconds := max(late_seconds, self._held_until - self._clock.now())) > 0:
-            await asyncio.sleep(wait_seconds)
-
-    async def delay_request(self) -> None:
-        """Waits for the planned delay of a request or a response."""
-        if self._uneven is not None:
-            await asyncio.sleep(self._random.random() * self._uneven.seconds / 2)
-
-
 class OperatorTransport:
     """Between one replica of the operator and the apiserver."""
 
@@ -449,42 +415,3 @@ class OperatorTransport:
     async def connect(self, request: Request) -> Session:
         """Connects to a process behind the apiserver."""
         return await self._transport.connect(request)
-
-
-def starts_before(watch: Request, revision: int) -> bool:
-    """Whether a watch resumes from a resourceVersion that is older than `revision`."""
-    start = watch.options.resource_version
-    return start.isdecimal() and 0 < int(start) < revision and not watch.options.send_initial_events
-
-
-class OperatorStream:
-    """A watch of the operator, with injected faults."""
-
-    def __init__(self, stream: WatchStream, resource: Resource, faults: WatchFaults) -> None:
-        self.is_expired = False  # It ends with 410 instead of delivering its next events.
-        self.is_refused = False  # It ends with 410 immediately.
-        self._stream = stream
-        self._resource = resource
-        self._faults = faults
-
-    async def next(self) -> Sequence[WatchEvent]:
-        """The next events; empty when the watch ended."""
-        if self.is_refused:
-            raise ExpiredError("too old resource version")
-        events = await self._stream.next()
-        await self._faults.delay_events(self._resource)
-        if self.is_expired:
-            if events:
-                self._faults.lost[self._resource] = events[-1].stored.revision
-            raise ExpiredError("too old resource version")
-        if self._faults.repeats:
-            repeated: list[WatchEvent] = []
-            for event in events:
-                repeated += [event] if event.type == BOOKMARK else [event, event]
-            return repeated
-        return events
-
-    def close(self) -> None:
-        """Stops watching."""
-        self._faults.streams.pop(self, None)
-        self._stream.close()

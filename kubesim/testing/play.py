@@ -370,6 +370,9 @@ def check_start(process: OperatorProcess) -> None:
     for name, error in kopf_handlers(process).failing.items():
         text = f"the handler {name} raises on every call: {type(error).__name__}: {error}"
         raise AssertionError(text) from error
+    for what, message in process.rejected.items():
+        advice = "send the resourceVersion that it has read, or use a patch"
+        raise BrokenInvariantError(f"the API server rejects a write of {process.name} ({what}): {message}; {advice}")
     if process.unserved and not process.writes:
         raise MistakeError(
             f"{process.name} waits for {', '.join(process.unserved)}, which this cluster does not serve: check the "

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import asyncio
 
-from kubesim.api.resources import CONFIG_MAPS, SERVICES
+from kubesim.api.resources import CONFIG_MAPS, NAMESPACES, SERVICES
 from kubesim.api.stored import Object, Stored
 from kubesim.client.client import Client
 from kubesim.client.leader_election import LeaderElector
@@ -100,19 +100,24 @@ class RetriesLater(SiteController):
 
 
 class WritesWhatItRead(SiteController):
-    """Adds its finalizer by writing the whole Site, whoever has changed it meanwhile."""
+    """Labels the Site's namespace by replacing all of it, even if another client has changed it meanwhile."""
 
-    async def set_finalizers(self, site: Stored, finalizers: list[str]) -> None:
-        metadata = {name: value for name, value in site.object["metadata"].items() if name != "resourceVersion"}
-        await self.client.update(SITES, {**site.object, "metadata": {**metadata, "finalizers": finalizers}})
+    async def ensure(self, site: Stored) -> None:
+        namespace = (await self.client.get(NAMESPACES, site.namespace)).object
+        labels = namespace["metadata"]["labels"]
+        if "sites" not in labels:
+            metadata = {**namespace["metadata"], "labels": {**labels, "sites": "yes"}}
+            await self.client.update(NAMESPACES, {**namespace, "metadata": self.to_send(metadata)})
+
+    def to_send(self, metadata: Object) -> Object:
+        return {name: value for name, value in metadata.items() if name != "resourceVersion"}
 
 
-class NamesWhatItRead(SiteController):
-    """Names the revision that it has read, so the apiserver refuses to undo what came after it."""
+class NamesWhatItRead(WritesWhatItRead):
+    """Sends the resourceVersion that it has read, so the API server rejects an update that would undo a later one."""
 
-    async def set_finalizers(self, site: Stored, finalizers: list[str]) -> None:
-        metadata = {**site.object["metadata"], "finalizers": finalizers}
-        await self.client.update(SITES, {**site.object, "metadata": metadata})
+    def to_send(self, metadata: Object) -> Object:
+        return metadata
 
 
 class NeverStepsDown(SiteController):

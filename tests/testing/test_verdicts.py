@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import re
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from itertools import count
 from pathlib import Path
 
@@ -214,6 +214,37 @@ def test_an_earlier_failure_file_matches_a_difference_that_now_has_a_namespace()
     difference = f"{DIFFERENCE}  Site {{}}blog: metadata.labels.example.com/a is x/y instead of 1"
     recorded = FailureFile(test="test", faults=(), arguments={}, reason=difference.format(""), format=2)
     assert recorded.has_reason(difference.format("default/"))
+
+
+# -- updates without a resourceVersion ----------------------------------------------------------------------
+
+
+class ReplacesTheSite(SiteController):
+    async def set_finalizers(self, site, finalizers):
+        metadata = {"name": site.name, "namespace": site.namespace, "finalizers": finalizers}
+        await self.client.update(SITES, {**site.object, "metadata": metadata})
+
+
+def test_an_update_that_the_api_server_always_rejects_fails_the_test():
+    with pytest.raises(AssertionError, match=r"\(update site blog\): .*resourceVersion.*must be specified"):
+        simulate(operator=ReplacesTheSite, kinds=[DEFINITION], nodes=0)(one_site)()
+
+
+@pytest.mark.parametrize("creator", ["test", "operator"])
+def test_a_blind_update_is_a_lost_update_unless_the_operator_created_the_object(creator):
+    async def replaces(client):
+        await asyncio.sleep(5)
+        if creator == "operator":
+            await client.create(CONFIG_MAPS, config_map("shared"))
+        await client.update(CONFIG_MAPS, config_map("shared", owner="operator"))
+        await asyncio.Event().wait()
+
+    async def creates(cluster):
+        await cluster.apply(config_map("shared" if creator == "test" else "other"))
+
+    test = simulate(operator=replaces, explore=faults.conflicts(), nodes=0)(creates)
+    with pytest.raises(AssertionError, match=r"^lost update") if creator == "test" else nullcontext():
+        test()
 
 
 # -- kinds --------------------------------------------------------------------------------------------------

@@ -13,7 +13,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from functools import cached_property
-from typing import TYPE_CHECKING, Any, Literal
+from typing import TYPE_CHECKING, Any, ClassVar, Literal
 
 import msgspec
 
@@ -146,6 +146,8 @@ class CustomDecoder(Decoder):
 
 class CustomStrategy(Strategy):
     """The strategy for one version of a custom resource."""
+
+    allow_unconditional_update: ClassVar[bool] = False
 
     def __init__(self, version: CustomVersion) -> None:
         super().__init__(version.resource)

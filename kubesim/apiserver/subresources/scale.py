@@ -144,6 +144,8 @@ async def _update_replicas(registry: Registry, context: RequestContext, compute_
         *parents, last = _replicas_path(registry).split(".")
         wanted = with_fields(current.object, {last: replicas}, *parents)
         # A resourceVersion in the Scale is a precondition on the scaled object.
+        if registry.resource.custom and not metadata.get("resourceVersion"):
+            metadata = {**metadata, "resourceVersion": current.metadata.resource_version}
         return with_fields(wanted, metadata_for_parent(context, metadata), "metadata")
 
     response = await guaranteed_update(registry, context, compute, before_update)

@@ -274,3 +274,25 @@ async def test_a_new_default_shows_in_old_objects(sim: Simulation, boot: Any, de
         assert (await api.call("list", row)).items[0].object["spec"]["glaze"] == "x"
         scale = (await api.call("get", row, "one", subresource="scale")).stored.object
         assert scale["spec"].keys() <= {"replicas"}, "a Scale is another kind"
+
+
+async def test_an_update_needs_the_resource_version_but_that_of_a_scale_does_not(
+    sim: Simulation, boot: Any, definitions: Any
+) -> None:
+    async with boot(sim) as api:
+        row = await definitions.define(api)
+        await api.call("create", row, body=definitions.vase())
+        with pytest.raises(InvalidError, match="resourceVersion: Invalid value: 0: must be specified for an update"):
+            await api.call("update", row, name="one", body=definitions.vase())
+        scale = {"apiVersion": "autoscaling/v1", "kind": "Scale", "metadata": {"name": "one"}, "spec": {"replicas": 4}}
+        scaled = await api.call("update", row, name="one", subresource="scale", body=scale)
+        assert scaled.stored.object["spec"] == {"replicas": 4}
+
+
+async def test_a_finalizer_of_a_custom_object_needs_no_slash(sim: Simulation, boot: Any, definitions: Any) -> None:
+    async with boot(sim) as api:
+        row = await definitions.define(api)
+        vase = definitions.vase()
+        vase["metadata"]["finalizers"] = ["cleanup.example.com"]
+        created = await api.call("create", row, body=vase)
+        assert created.stored.object["metadata"]["finalizers"] == ["cleanup.example.com"]
