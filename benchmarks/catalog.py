@@ -8,6 +8,7 @@ MODULES = {
     "idle_time": ("idle_time",),
     "starting": ("lesson", "commands"),
     "testing": ("testing",),
+    "search": ("search",),
     "kubectl": ("kubectl",),
     "writes": ("writes", "creates"),
     "clusters": ("idle", "large", "huge"),

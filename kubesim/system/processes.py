@@ -10,6 +10,7 @@ import sys
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from enum import IntEnum
+from pathlib import Path
 from typing import Any
 
 from kubesim.system import IS_WINDOWS
@@ -50,6 +51,15 @@ def is_running(pid: int) -> bool:
     except PermissionError:
         return True
     return True
+
+
+def usable_cpus() -> int:
+    """How many CPUs this process can keep busy, given its affinity and the CPU limit of its container."""
+    cpus = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
+    with suppress(OSError, ValueError):  # Only cgroup v2 has this file, and its quota may be "max".
+        quota, period = Path("/sys/fs/cgroup/cpu.max").read_text(encoding="ascii").split()
+        cpus = min(cpus, int(quota) // int(period))
+    return max(cpus, 1)
 
 
 def detached(*descriptors: int) -> dict[str, Any]:

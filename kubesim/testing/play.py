@@ -97,6 +97,11 @@ class Baseline(NamedTuple):
     run: Run
     drawn: VaryingValues
 
+    def is_reproduced_by(self, run: Run) -> bool:
+        """Whether another fault-free run passed with the same writes and the same final state."""
+        is_same = run.seen.writes == self.run.seen.writes and not compare(self.run.ending, run.ending, self.drawn)
+        return is_same and run.failure is None
+
 
 class Runner:
     """Runs a test once with the planned faults, and compares the result with the baseline."""

@@ -39,6 +39,7 @@ from kubesim.testing.conditions import present
 from kubesim.testing.container import Container
 from kubesim.testing.errors import ExitError, MistakeError
 from kubesim.testing.program_output import ProgramOutput
+from kubesim.testing.worker_main import RECIPE
 
 if TYPE_CHECKING:
     import kopf
@@ -59,7 +60,11 @@ def program(command: str | Sequence[str] | Callable[[], object], *, env: Mapping
 
     A command is `python FILE`, `python -m MODULE`, or the script of an installed package, such as `kopf run`.
     """
-    variables = dict(env or {})
+    return with_recipe(program_factory(command, dict(env or {})), partial(program, command, env=env))
+
+
+def program_factory(command: str | Sequence[str] | Callable[[], object], variables: dict[str, str]) -> Make:
+    """Parses a command. Its leading assignments are added to `variables`."""
     if callable(command):
         name = getattr(command, "__name__", "operator")
         return operator_factory(name, command, [name], variables)
@@ -101,7 +106,14 @@ def kopf_operator(handlers: str | Path | kopf.OperatorRegistry, **options: Any) 
             runpy.run_path(file)
         return kopf.operator(**{"standalone": True, **where, **options})
 
-    return operator_factory(Path(files[0]).stem if files else "kopf-operator", main, ["kopf", "run", *files], {})
+    made = operator_factory(Path(files[0]).stem if files else "kopf-operator", main, ["kopf", "run", *files], {})
+    return with_recipe(made, partial(kopf_operator, files[0] if files else handlers, **options))
+
+
+def with_recipe(made: Make, recipe: Callable[[], Make]) -> Make:
+    """Notes how a worker process can create the same factory, which cannot be pickled."""
+    setattr(made, RECIPE, recipe)
+    return made
 
 
 def operator_factory(name: str, main: Callable[[], object], words: Sequence[str], variables: Mapping[str, str]) -> Make:

@@ -9,7 +9,9 @@ This module needs no test framework. `kubesim.testing.report` turns the findings
 from __future__ import annotations
 
 import gc
+import sys
 from collections.abc import Callable, Iterator, Sequence
+from contextlib import closing
 from itertools import islice
 from typing import NamedTuple
 
@@ -25,15 +27,16 @@ from kubesim.testing.final_state import compare
 from kubesim.testing.findings import Arguments, Failure, first_line, known_bug_in
 from kubesim.testing.life_cycle import LIFE
 from kubesim.testing.play import Baseline, OperatorTest, Run, Runner
+from kubesim.testing.search_workers import SearchWorkers
 from kubesim.testing.shrinking import smaller
 from kubesim.testing.varying import VaryingValues, find_random_values, with_periodic
+from kubesim.testing.worker_runs import RUNS_BETWEEN_COLLECTIONS, Passed, Task
 
 __all__ = ["FINDINGS", "Arguments", "Failure", "Progress", "Search"]
 
 FINDINGS = 5
 RUNS_AFTER_A_FINDING = 30  # Enough for one fault of each family.
 SHRINKING_RUNS_MAX = 40
-RUNS_BETWEEN_COLLECTIONS = 20
 WRITE_FAULTS_WITHIN = 100  # A plan that has faults at writes has one among this many.
 OTHER_DRAWS = (Fault(DRAWS, 1),)
 
@@ -61,6 +64,7 @@ class Search:
     It ends after `runs` runs or else after `seconds` of CPU time, but never before a fault has hit a write. Shrinking
     counts towards neither limit. The fault-free runs, which also import the operator, do not count towards `seconds`.
     After a finding it ends early: with `findings` of them, or when `RUNS_AFTER_A_FINDING` runs show nothing new.
+    `workers` is the number of processes, or None to choose it automatically; it does not change the result.
     """
 
     def __init__(
@@ -71,6 +75,7 @@ class Search:
         runs: int | None,
         *,
         findings: int = FINDINGS,
+        workers: int | None = 1,
         on_progress: Callable[[Progress], object] | None = None,
     ) -> None:
         self._subject = subject
@@ -78,6 +83,7 @@ class Search:
         self._seconds = seconds
         self._runs_max = runs
         self._findings_max = findings
+        self._workers = workers
         self._on_progress = on_progress
         self._baselines: dict[str, Baseline] = {}  # By arguments.
         self._tried: list[Tried] = []  # For each example.
@@ -85,9 +91,11 @@ class Search:
         self._own: list[Failure] = []  # The distinct findings in the operator's code.
         self._known: list[Failure] = []  # Those in its framework.
         self._seconds_used = 0.0
+        self._runs_with_faults = 0
         self._shrinking_runs = 0
         self._last_finding_run = 0
         self.runs = 0
+        self.runs_in_workers = 0
 
     @property
     def findings(self) -> list[Failure]:
@@ -102,6 +110,7 @@ class Search:
             self._seconds,
             self._runs_max,
             findings=self._findings_max,
+            workers=self._workers,
             on_progress=self._on_progress,
         )
 
@@ -110,6 +119,7 @@ class Search:
 
         A known bug of the framework fails the test only if its fault family was selected explicitly.
         """
+        workers = SearchWorkers(self._subject, 1 if self._exploration is None else self._workers)
         started: list[tuple[Arguments, Tried]] = []
         for arguments in examples:
             without = self._baseline(arguments).run
@@ -120,7 +130,10 @@ class Search:
             started.append((arguments, self._tried[-1]))
             if self._runs_max is not None and self._is_over():
                 break
-        self._explore(round_robin(self._plan(*each) for each in started))
+        with closing(workers):
+            self._explore(round_robin(self._plan(*each) for each in started), workers)
+        if workers.obstacle and not workers.is_automatic:
+            self._questions["workers"] = f"Fewer workers than requested, because {workers.obstacle}"
         self._hit_a_write(round_robin(islice(self._plan(*each), WRITE_FAULTS_WITHIN) for each in started))
         return next(iter(self._own if self._is_asking(lost_answers) else self.findings), None)
 
@@ -143,11 +156,29 @@ class Search:
             for faults in self._exploration.faults_of(tried.seen.other_objects_first()):
                 yield PlannedRun(faults, arguments, tried)
 
-    def _explore(self, plan: Iterator[PlannedRun]) -> None:
-        for planned in plan:
+    def _explore(self, plan: Iterator[PlannedRun], workers: SearchWorkers) -> None:
+        if self._is_over():
+            return
+        for planned, passed in workers.ahead(plan, self._task_of, self._seconds_left):
+            if passed is None:
+                self._try(planned)
+            else:
+                self._accept(planned, passed)
+            self._runs_with_faults += 1
             if self._is_over():
                 return
-            self._try(planned)
+
+    def _task_of(self, planned: PlannedRun) -> Task:
+        return Task(planned.faults, planned.arguments, self._baseline(planned.arguments), self._subject.is_slow)
+
+    def _accept(self, planned: PlannedRun, passed: Passed) -> None:
+        """Counts a run that passed in a worker as if it had been made here."""
+        self._count_run(planned.faults)
+        self.runs_in_workers += 1
+        self._seconds_used += passed.cpu_seconds
+        planned.tried.add(planned.faults, passed.injected)
+        sys.stdout.write(passed.stdout)
+        sys.stderr.write(passed.stderr)
 
     def _hit_a_write(self, plan: Iterator[PlannedRun]) -> None:
         """Continues beyond the limit until a fault has hit a write, because a pass means little before that."""
@@ -255,12 +286,22 @@ class Search:
         return failure
 
     def _play(self, faults: Faults, arguments: Arguments, baseline: Baseline | None = None) -> Run:
+        self._count_run(faults)
+        if (self.runs - self.runs_in_workers) % RUNS_BETWEEN_COLLECTIONS == 0:
+            gc.collect(1)  # The last cluster's reference cycles are all young garbage now.
+        return Runner(self._subject, faults, arguments, baseline).run()
+
+    def _count_run(self, faults: Faults) -> None:
         self.runs += 1
         if self._on_progress is not None:
             self._on_progress(Progress(self.runs, faults, len(self.findings), min(self._share_used(), 1.0)))
-        if self.runs % RUNS_BETWEEN_COLLECTIONS == 0:
-            gc.collect(1)  # The last cluster's reference cycles are all young garbage now.
-        return Runner(self._subject, faults, arguments, baseline).run()
+
+    def _seconds_left(self, planned_runs: int) -> float:
+        """Estimates the CPU time of the rest of the search; 0 before the first run with faults."""
+        seconds_per_run = self._seconds_used / max(self._runs_with_faults, 1)
+        if self._runs_max is not None:
+            return seconds_per_run * min(planned_runs, self._runs_max - self.runs + self._shrinking_runs)
+        return min(seconds_per_run * planned_runs, self._seconds - self._seconds_used)
 
     def _share_used(self) -> float:
         """How much of the limit is used; 1 or more at the end."""

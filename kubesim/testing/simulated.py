@@ -8,8 +8,10 @@ from __future__ import annotations
 
 import inspect
 import os
+import pickle
 import sys
 from collections.abc import Awaitable, Callable, Sequence
+from dataclasses import dataclass
 from functools import wraps
 from importlib.metadata import entry_points
 from pathlib import Path
@@ -33,6 +35,7 @@ from kubesim.testing.sweep_runs import swept
 
 SEED = 7
 SECONDS = 10.0
+PARAMETERS = (str, int, float, type, type(None))  # The arguments of a test that a worker process can get as copies.
 
 Test = Callable[..., Awaitable[None]]
 
@@ -49,6 +52,7 @@ def simulate(
     runs: int | None = None,
     examples: int = 3,
     findings: int = FINDINGS,
+    workers: int | None = None,
     **cluster: Any,
 ) -> Callable[[Test], Callable[..., None]]:
     """Decorates an async test so that it runs repeatedly against `operator`, with a different fault each time.
@@ -64,6 +68,7 @@ def simulate(
     * `seconds`, `runs`: the search limit, in CPU seconds or as a number of runs.
     * `examples`: how many values to generate from each Hypothesis strategy.
     * `findings`: the number of distinct failures at which the search stops.
+    * `workers`: the number of processes. By default, a long search of a test without side effects uses all CPUs.
 
     All other arguments are passed to SimCluster.
     """
@@ -85,21 +90,49 @@ def simulate(
             loaded = [each for each in test.__globals__.values() if isinstance(each, CustomKind)]
             known = custom_kinds(kinds or loaded)
 
-            async def body(cluster: Any, **drawn: Any) -> None:
-                work: object = test(*arguments, cluster=cluster, **fixtures, **drawn)
-                if not inspect.isawaitable(work):
-                    raise MistakeError(f"the test is not async: write `async def {test.__name__}(cluster)`")
-                await work
-
+            body = Body(test, arguments, fixtures)
             subject = OperatorTest(body, operator_of(operator), known, {**options, **swept()}, allowed, keeps, rests)
-            run_test(id_of(test), Search(subject, exploration, seconds, runs, findings=findings), strategies, examples)
+            run_test(
+                id_of(test),
+                Search(subject, exploration, seconds, runs, findings=findings, workers=workers),
+                strategies,
+                examples,
+            )
 
         del play.__wrapped__
         fixtures = [each for name, each in parameters.items() if name != "cluster" and name not in strategies]
-        vars(play).update(__signature__=inspect.Signature(fixtures), is_simulated=True)
+        vars(play).update(__signature__=inspect.Signature(fixtures), is_simulated=True, undecorated=test)
         return play
 
     return decorate
+
+
+@dataclass(frozen=True)
+class Body:
+    """A test function with its arguments from the test framework."""
+
+    test: Test
+    arguments: tuple[Any, ...]
+    fixtures: dict[str, Any]
+
+    async def __call__(self, cluster: Any, **drawn: Any) -> None:
+        """Runs the test with a cluster and with values from its strategies."""
+        work: object = self.test(*self.arguments, cluster=cluster, **self.fixtures, **drawn)
+        if not inspect.isawaitable(work):
+            raise MistakeError(f"the test is not async: write `async def {self.test.__name__}(cluster)`")
+        await work
+
+    def __reduce__(self) -> tuple[Callable[..., Body], tuple[Any, ...]]:
+        """A worker process imports the test by its name, which may refer to the decorated function."""
+        if self.arguments or not all(isinstance(each, PARAMETERS) for each in self.fixtures.values()):
+            raise pickle.PicklingError("it uses fixtures or is a method")
+        named = self.test.__globals__.get(self.test.__name__)
+        return import_body, (named if getattr(named, "undecorated", None) is self.test else self.test, self.fixtures)
+
+
+def import_body(test: Test, fixtures: dict[str, Any]) -> Body:
+    """Rebuilds a body in a worker process."""
+    return Body(getattr(test, "undecorated", test), (), fixtures)
 
 
 def operator_of(given: Callable[..., Any] | str | Sequence[str]) -> Callable[..., Any] | str:

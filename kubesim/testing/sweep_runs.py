@@ -6,14 +6,12 @@ import os
 import re
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from concurrent.futures import FIRST_COMPLETED, Future, ProcessPoolExecutor, wait
-from concurrent.futures.process import BrokenProcessPool
 from itertools import islice, product
 from typing import Any
 
 import msgspec
 
-from kubesim.sim.blocking_work import process_pool
+from kubesim.testing.worker_pool import WorkerDiedError, WorkerPool, pickled
 
 RUNS_OF_A_CHUNK = 10  # pytest starts once for them.
 CAUSE_LINES = 2
@@ -91,7 +89,7 @@ def as_environment(seed: int, settings: Mapping[str, str]) -> str:
 Chunk = tuple[Planned, ...]
 Work = Callable[[Sequence[Planned]], list[Outcome]]
 
-CHUNKS_AHEAD = 2  # For each worker.
+CHUNKS_AHEAD = 2  # For each Dask worker.
 TRIES = 2  # Attempts in isolation before a run is blamed for killing its worker.
 DIED = "the worker process died"
 
@@ -102,45 +100,26 @@ def in_processes(work: Work, chunks: Iterable[Chunk], jobs: int) -> Iterator[lis
         yield from map(work, chunks)
         return
     waiting = iter(chunks)
-    is_over = False
-    while not is_over:
-        running: dict[Future[list[Outcome]], Chunk] = {}
-        try:
-            with process_pool(jobs) as pool:
-                while not is_over or running:
-                    while not is_over and len(running) < jobs * CHUNKS_AHEAD:
-                        if (chunk := next(waiting, None)) is None:
-                            is_over = True
-                        else:
-                            running[submit_chunk(pool, work, chunk)] = chunk
-                    for future in wait(running, return_when=FIRST_COMPLETED).done:
-                        yield future.result()
-                        del running[future]
-        except BrokenProcessPool:
-            for chunk in running.values():
-                for planned in chunk:
-                    yield [run_isolated(work, planned)]
-
-
-def submit_chunk(pool: ProcessPoolExecutor, work: Work, chunk: Chunk) -> Future[list[Outcome]]:
-    """Submits a chunk. If the pool has just broken, returns a failed future."""
-    try:
-        return pool.submit(work, chunk)
-    except BrokenProcessPool as error:
-        future: Future[list[Outcome]] = Future()
-        future.set_exception(error)
-        return future
-
-
-def run_isolated(work: Work, planned: Planned) -> Outcome:
-    """Retries a run that may have killed its worker, in a separate process."""
-    for _ in range(TRIES):
-        try:
-            with process_pool(1) as pool:
-                return pool.submit(work, (planned,)).result()[0]
-        except BrokenProcessPool:
-            continue
-    return Outcome(seed=planned.seed, settings=planned.settings, failure=DIED)
+    again = deque[tuple[Chunk, int]]()  # The runs of dead workers, one by one, with the number of their next attempt.
+    with WorkerPool(pickled(work)) as pool:
+        while True:
+            while sum(bool(worker.tasks) for worker in pool.workers) < jobs:
+                chunk, attempt = again.popleft() if again else (next(waiting, ()), 0)
+                if not chunk:
+                    break
+                idle = next((worker for worker in pool.workers if not worker.tasks), None)
+                (idle or pool.start_worker()).submit((chunk, attempt), chunk)
+            if (reply := pool.receive()) is None:
+                return
+            chunk, attempt = reply.task
+            if reply.error is None:
+                yield reply.result
+            elif not isinstance(reply.error, WorkerDiedError):
+                raise reply.error
+            elif attempt < TRIES:
+                again += (((planned,), attempt + 1) for planned in chunk)
+            else:
+                yield [Outcome(seed=each.seed, settings=each.settings, failure=DIED) for each in chunk]
 
 
 def on_dask(work: Work, chunks: Iterable[Chunk], address: str) -> Iterator[list[Outcome]]:
