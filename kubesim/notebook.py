@@ -95,7 +95,7 @@ class Cluster:
             raise
         self.faults: Any = ThreadProxy(self.simulated.faults, self._loop_thread)
         self._changes: list[Change] = list(self.simulated.observer.initial())
-        self.simulated.observer.listen(self._changes.append)
+        self.simulated.observer.listen(self._changes.append, needs_heartbeats=False)
         self._decisions = self.simulated.sim.decisions.current()
         self.simulated.sim.decisions.subscribe(self._decisions.append)
         self._shell = StudentShell(self.simulated.kubectl, clock=self.simulated.sim.clock.unix_ns)

@@ -54,21 +54,29 @@ def _machine(cluster: SimCluster) -> Simulation:
 
 def _metrics_server(cluster: SimCluster) -> Component:
     account = ClientCertificate(f"system:serviceaccount:{NAMESPACE}:{SERVICE}", ("system:serviceaccounts",))
-    return MetricsServer(_machine(cluster), cluster.client_for(SERVICE, account), CONTROL_PLANE)
+    return MetricsServer(_machine(cluster), cluster.client_for(SERVICE, account, is_built_in=True), CONTROL_PLANE)
 
 
 def _host_path(cluster: SimCluster) -> Component:
     account = ClientCertificate(f"system:serviceaccount:{NAMESPACE}:{host_path.NAME}", ("system:serviceaccounts",))
-    return host_path.make_program(_machine(cluster), cluster.client_for(host_path.NAME, account), cluster.trust)
+    return host_path.make_program(
+        _machine(cluster), cluster.client_for(host_path.NAME, account, is_built_in=True), cluster.trust
+    )
 
 
 def _network_disk(cluster: SimCluster) -> Component:
-    client = cluster.client_for("disk-csi-controller", ClientCertificate("disk-csi-controller", ("system:masters",)))
+    client = cluster.client_for(
+        "disk-csi-controller", ClientCertificate("disk-csi-controller", ("system:masters",)), is_built_in=True
+    )
     return network_disk.make_program(_machine(cluster), client, cluster.trust)
 
 
 def _dns(cluster: SimCluster) -> Component:
-    return CoreDns(_machine(cluster), cluster.client_for("coredns", ADMIN), partial(_print_in_pods, cluster, "coredns"))
+    return CoreDns(
+        _machine(cluster),
+        cluster.client_for("coredns", ADMIN, is_built_in=True),
+        partial(_print_in_pods, cluster, "coredns"),
+    )
 
 
 def _print_in_pods(cluster: SimCluster, container_name: str, line: str) -> None:
@@ -82,7 +90,9 @@ def _print_in_pods(cluster: SimCluster, container_name: str, line: str) -> None:
 
 
 def _ingress(cluster: SimCluster) -> Component:
-    return ingress.make_program(_machine(cluster), cluster.client_for(ingress.NAME, ADMIN), cluster.trust)
+    return ingress.make_program(
+        _machine(cluster), cluster.client_for(ingress.NAME, ADMIN, is_built_in=True), cluster.trust
+    )
 
 
 def _resolve_by_dns(cluster: SimCluster, on: bool) -> None:
@@ -97,23 +107,29 @@ def _resolve_by_dns(cluster: SimCluster, on: bool) -> None:
 
 def _cluster_autoscaler(cluster: SimCluster) -> Component:
     client = cluster.client_for(
-        cluster_autoscaler.NAME, ClientCertificate(cluster_autoscaler.NAME, ("system:masters",))
+        cluster_autoscaler.NAME, ClientCertificate(cluster_autoscaler.NAME, ("system:masters",)), is_built_in=True
     )
     return cluster_autoscaler.ClusterAutoscaler(_machine(cluster), client, SimCloud(cluster))
 
 
 def _custom_metrics(cluster: SimCluster) -> Component:
-    client = cluster.client_for(custom_metrics.NAME, ClientCertificate(custom_metrics.NAME, ("system:masters",)))
+    client = cluster.client_for(
+        custom_metrics.NAME, ClientCertificate(custom_metrics.NAME, ("system:masters",)), is_built_in=True
+    )
     return custom_metrics.CustomMetricsAdapter(_machine(cluster), client, CONTROL_PLANE)
 
 
 def _metallb(cluster: SimCluster) -> Component:
     account = ClientCertificate(f"system:serviceaccount:{metallb.NAMESPACE}:controller", ("system:masters",))
-    return metallb.make_program(_machine(cluster), cluster.client_for(metallb.NAME, account), cluster.trust)
+    return metallb.make_program(
+        _machine(cluster), cluster.client_for(metallb.NAME, account, is_built_in=True), cluster.trust
+    )
 
 
 def _cloud_balancers(cluster: SimCluster) -> Component:
-    client = cluster.client_for(cloud_balancers.NAME, ClientCertificate(cloud_balancers.NAME, ("system:masters",)))
+    client = cluster.client_for(
+        cloud_balancers.NAME, ClientCertificate(cloud_balancers.NAME, ("system:masters",)), is_built_in=True
+    )
     return cloud_balancers.make_program(_machine(cluster), client, cluster.trust)
 
 

@@ -30,7 +30,7 @@ class SimCloud:
         self._machines = dict.fromkeys(node.name for node in known)
         self._number = max((node.number for node in known), default=0)
         self._tasks = Tasks("cloud")
-        self._client = cluster.client_for(NAME, ClientCertificate(NAME, ("system:masters",)))
+        self._client = cluster.client_for(NAME, ClientCertificate(NAME, ("system:masters",)), is_built_in=True)
 
     def machines(self) -> Sequence[str]:
         """The names of the machines that were requested and not yet deleted."""

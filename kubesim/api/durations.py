@@ -1,9 +1,11 @@
-"""Formats ages as in the server's tables and kubectl's descriptions: `45s`, `5m3s`, `2d4h`.
+"""Formats ages as in the server's tables and kubectl's descriptions (`45s`, `5m3s`, `2d4h`), and parses durations.
 
 Upstream: k8s.io/apimachinery/pkg/util/duration.
 """
 
 from __future__ import annotations
+
+import re
 
 from kubesim.sim.clock import parse_timestamp_ns
 
@@ -12,6 +14,7 @@ MINUTE = 60
 HOUR = 3600
 DAY = 24 * 3600
 YEAR = 365 * DAY
+DURATION = re.compile("".join(rf"(?:(\d+(?:\.\d+)?){unit})?" for unit in ("d", "h", "m(?!s)", "s", "ms")))
 
 
 def since(timestamp: str | None, now_ns: int) -> str:
@@ -61,3 +64,20 @@ def go_duration(seconds: float) -> str:
     if hours:
         return f"{hours}h{minutes}m{text}"
     return f"{minutes}m{text}" if minutes else text
+
+
+def parse_duration(value: object) -> float:
+    """Parses `90`, `90s`, `1m30s`, `2h`, `7d` or `250ms` into seconds. Raises ValueError for anything else."""
+    if (isinstance(value, int | float) and not isinstance(value, bool)) or (
+        isinstance(value, str) and re.fullmatch(r"[0-9]+(\.[0-9]+)?", value)
+    ):
+        seconds = float(value)
+    else:
+        match = DURATION.fullmatch(str(value)) if value != "" else None
+        if match is None or not any(match.groups()):
+            raise ValueError("expected a duration such as 90s, 1m30s or 250ms")
+        days, hours, minutes, whole, milli = (float(part or 0) for part in match.groups())
+        seconds = days * DAY + hours * HOUR + minutes * MINUTE + whole + milli / 1000
+    if seconds < 0:
+        raise ValueError("a duration cannot be negative")
+    return seconds

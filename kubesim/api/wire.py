@@ -99,6 +99,7 @@ class Request(msgspec.Struct, frozen=True):
     credential: Credential = None
     user_agent: str = ""
     causes: tuple[Cause, ...] = ()
+    is_from_built_in: bool = False  # See `Client.is_built_in`.
 
 
 class Response(msgspec.Struct, frozen=True):

@@ -171,8 +171,13 @@ class Aggregation:
         while self._backends:
             for name in self._backends:
                 self._enqueue(name)
-            await asyncio.sleep(CHECK_SECONDS)
+            await self._server.sim.loop.sleep_period(CHECK_SECONDS, self._is_idle)
         self._is_checking = False
+
+    def _is_idle(self) -> bool:
+        """Whether a check would find nothing new. The responses of a program in a Pod may change over time."""
+        are_built_in = all(self._endpoints.get(name) == METRICS_SERVER_ENDPOINT for name in self._backends)
+        return are_built_in and self._server.sim.loop.idle.is_quiet_for(CHECK_SECONDS)
 
     async def _run_worker(self) -> None:
         while self._queue:

@@ -400,7 +400,7 @@ class ApiServer:
     async def _run_periodic_tasks(self) -> None:
         """Every minute, recreates deleted system namespaces and sends bookmarks to idle watchers."""
         while True:
-            await asyncio.sleep(BOOKMARK_SECONDS)
+            await self.sim.loop.sleep_period(BOOKMARK_SECONDS)
             with suppress(ApiError, EtcdError):
                 await store_system_namespaces(self)
             for registry in list(self.registries.values()):

@@ -7,7 +7,7 @@ from typing import Any
 
 import click
 
-from kubesim.cli.service_options import SPEED, Number, output_option, print_json, profile_options
+from kubesim.cli.service_options import SPEED, Duration, output_option, print_json, profile_options
 from kubesim.serve.service.control.client import ask
 from kubesim.serve.service.profile import STEP_SECONDS_MAX, existing_profile
 
@@ -42,11 +42,14 @@ def resume(profile_name: str, home: Path) -> None:
 
 
 @click.command(short_help="Advance a paused cluster by one step.")
-@click.argument("seconds", metavar="[N]", type=Number(0, STEP_SECONDS_MAX, min_open=True), required=False)
+@click.argument("seconds", metavar="[N]", type=Duration(0, STEP_SECONDS_MAX, min_open=True), required=False)
 @click.option("--event", is_flag=True, help="Run until one component has changed one object, and print the change.")
 @profile_options
 def step(seconds: float | None, profile_name: str, home: Path, *, event: bool) -> None:
-    """Advance a paused cluster by N virtual seconds (default 1), as fast as possible.
+    """Advance a paused cluster by N virtual seconds (default 1), or by a duration such as 5m, 2h or 7d.
+
+    The time passes as fast as possible. While the cluster is idle it is skipped, unless a client watches Nodes or
+    Leases.
 
     With --event, you can follow a Deployment to its ReplicaSet, its Pods and their nodes, one write at a time.
     Heartbeats and Events are not counted.
@@ -54,6 +57,7 @@ def step(seconds: float | None, profile_name: str, home: Path, *, event: bool) -
     \b
     Example:
       kubesim pause && kubesim step 30
+      kubesim step 7d
       kubesim step --event
     """
     if event and seconds is not None:

@@ -31,7 +31,7 @@ class DurationType(click.ParamType[float]):
 
     def convert(self, value: object, param: click.Parameter | None, ctx: click.Context | None) -> float:
         """Parses a duration."""
-        from kubesim.lessons.scenario.values import parse_duration
+        from kubesim.api.durations import parse_duration
 
         try:
             return parse_duration(f"{value}s" if str(value).isdecimal() else str(value))

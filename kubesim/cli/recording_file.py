@@ -43,7 +43,7 @@ def seconds_of(_: click.Context, __: click.Parameter, text: str | None) -> float
     """The callback of --at: `120`, `80s` or `1m20s`."""
     if text is None:
         return None
-    from kubesim.lessons.scenario.values import parse_duration
+    from kubesim.api.durations import parse_duration
 
     try:
         return parse_duration(text)

@@ -61,8 +61,9 @@ def schema_text(kind: str) -> str:
 def _as_written(model: Any) -> Schema:
     from pydantic.json_schema import GenerateJsonSchema
 
+    from kubesim.api.durations import DURATION, parse_duration
     from kubesim.lessons.scenario.schema import SHARE, parse_share
-    from kubesim.lessons.scenario.values import DURATION, as_list, parse_duration
+    from kubesim.lessons.scenario.values import as_list
 
     class AsWritten(GenerateJsonSchema):
         def str_schema(self, schema: Any) -> Schema:

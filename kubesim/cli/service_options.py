@@ -34,6 +34,21 @@ class Number(click.FloatRange):
         return self.fail(f'"{value}" is not a number', param, ctx) if math.isnan(number) else number
 
 
+class Duration(Number):
+    """A number of seconds, or a duration such as 1m30s or 7d."""
+
+    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Any:
+        """Converts a duration to seconds and checks its bounds."""
+        if isinstance(value, str) and value.endswith(("d", "h", "m", "s")):
+            from kubesim.api.durations import parse_duration  # Not needed for `--help`.
+
+            try:
+                value = parse_duration(value)
+            except ValueError as error:
+                self.fail(f'"{value}": {error}', param, ctx)
+        return super().convert(value, param, ctx)
+
+
 SPEED = Number(SPEED_MIN, SPEED_MAX)
 
 

@@ -107,9 +107,9 @@ def of_snapshot(directory: Path, wanted: str, namespace: str) -> dict[str, Any]:
 
 def of_lines(lines: list[dict[str, Any]], wanted: str, namespace: str, at: str | None) -> dict[str, Any]:
     """Computes the explanation from a recording."""
+    from kubesim.api.durations import parse_duration
     from kubesim.api.errors import ApiError
     from kubesim.history.why import RecordingHistory
-    from kubesim.lessons.scenario.values import parse_duration
     from kubesim.serve.service.control.why import answer_as_data
 
     try:

@@ -43,15 +43,23 @@ class ListResult(msgspec.Struct, frozen=True):
 class Client:
     """Sends requests to the API server as one user. `name` is the user agent.
 
-    `field_manager` is the name in managedFields. It defaults to `name` up to the first "/".
+    `field_manager` is the name in managedFields. It defaults to `name` up to the first "/". `is_built_in` is true for
+    the components of a simulated cluster, whose watches have no timeout and do not keep idle time from being skipped.
     """
 
     make_front: MakeFront | None = None  # Gives kubectl access to tables, discovery and impersonation.
     make_transport: Callable[[Login], Transport] | None = None  # Gives it only impersonation, if there is no front.
 
     def __init__(
-        self, transport: Transport, name: str, credential: Credential = None, *, field_manager: str = ""
+        self,
+        transport: Transport,
+        name: str,
+        credential: Credential = None,
+        *,
+        field_manager: str = "",
+        is_built_in: bool = False,
     ) -> None:
+        self.is_built_in = is_built_in
         self.transport = transport
         self.name = name
         self.credential = credential
@@ -60,7 +68,9 @@ class Client:
 
     def managing_as(self, field_manager: str) -> Client:
         """Returns a copy of this client with another field manager."""
-        return Client(self.transport, self.name, self.credential, field_manager=field_manager)
+        return Client(
+            self.transport, self.name, self.credential, field_manager=field_manager, is_built_in=self.is_built_in
+        )
 
     async def get(self, resource: Resource, name: str, namespace: str = "", *, subresource: str = "") -> Stored:
         """Returns an object, or one of its subresources such as "scale". Raises NotFoundError if it is missing."""
@@ -190,7 +200,7 @@ class Client:
             options = self._default_options
         return Request(
             verb, resource, namespace, name, subresource, body, patch_type, options,
-            self.credential, self.name, CAUSES.get(),
+            self.credential, self.name, CAUSES.get(), self.is_built_in,
         )  # fmt: skip
 
 

@@ -204,12 +204,12 @@ class EventRecorder:
 
     async def _finish_series(self) -> None:
         while True:
-            await asyncio.sleep(FINISH_SECONDS)
+            await self._sim.loop.sleep_period(FINISH_SECONDS, self._series.is_empty)
             self._enqueue_all(self._series.finish())
 
     async def _refresh_series(self) -> None:
         while True:
-            await asyncio.sleep(REFRESH_SECONDS)
+            await self._sim.loop.sleep_period(REFRESH_SECONDS, self._series.is_empty)
             self._enqueue_all(self._series.refresh())
 
     def _enqueue_all(self, events: Iterable[Correlated]) -> None:
@@ -273,6 +273,10 @@ class EventSeriesCorrelator:
         if is_new:
             return Correlated(event, None)
         return series.as_patch() if series.count == 2 else None
+
+    def is_empty(self) -> bool:
+        """Whether no series is open."""
+        return not self._series
 
     def finish(self) -> Iterator[Correlated]:
         """Ends the series that have been idle for six minutes, and yields their final counts."""

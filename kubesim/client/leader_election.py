@@ -21,7 +21,7 @@ from kubesim.api.resources import LEASES
 from kubesim.api.stored import Object, Stored
 from kubesim.client.client import Client
 from kubesim.client.events import NORMAL, EventRecorder
-from kubesim.sim import Decision, Effect, Rule, Simulation, Tasks
+from kubesim.sim import Decision, Effect, Rule, Simulation, Tasks, as_heartbeat
 
 JITTER_FACTOR = 1.2
 LEASE_SECONDS = 15
@@ -50,6 +50,7 @@ class LeaderElector:
         self.name = name
         self._namespace = namespace
         self._clock = sim.clock
+        self._loop = sim.loop
         self._decisions = sim.decisions
         self._client = client
         self._lease_seconds = lease_seconds
@@ -99,8 +100,9 @@ class LeaderElector:
         try:
             while True:
                 async with asyncio.timeout(self._renew_deadline_seconds):
-                    await self._retry_renewal()
-                await asyncio.sleep(self._retry_seconds)
+                    with as_heartbeat():
+                        await self._retry_renewal()
+                await self._loop.sleep_period(self._retry_seconds, lambda: self._client.is_built_in)
         except TimeoutError:
             return
 
@@ -114,9 +116,8 @@ class LeaderElector:
         try:
             if self.is_leader and not self._is_expired():
                 try:
-                    await (
-                        self._write_lease()
-                    )  # Only the holder writes while the Lease is valid: no need to read it first.
+                    # Only the holder writes while the Lease is valid, so it need not be read first.
+                    await self._write_lease()
                 except ApiError:
                     pass
                 else:

@@ -150,10 +150,12 @@ class Reflector:
     async def _handle_watch(self) -> None:
         """Runs one watch from the last revision seen, and applies its events to the cache."""
         cache = self._cache
+        seconds = int(WATCH_SECONDS_MIN * (1 + self._random.random()))
         options = Options(
             resource_version=str(cache.revision),
             allow_watch_bookmarks=True,
-            timeout_seconds=int(WATCH_SECONDS_MIN * (1 + self._random.random())),
+            # The timeout ends a hanging connection, which the simulated network detects by itself.
+            timeout_seconds=None if self._client.is_built_in else seconds,
             field_selector=self._field_selector,
             label_selector=self._label_selector,
         )

@@ -106,7 +106,7 @@ class ControlPlanePods:
     def follow(self, cluster: SimCluster) -> None:
         """Subscribes to the cluster's trace, for the logs of these Pods."""
         self._cluster = cluster
-        cluster.observer.listen(self._see)
+        cluster.observer.listen(self._see, needs_heartbeats=False)
         cluster.runtimes[self.node.name].subscribe(self._container_changed)
 
     def switch(self, component: str, *, is_on: bool) -> None:

@@ -69,7 +69,7 @@ class MetricsServer:
             self._sim.network.attach(METRICS_SERVER_ENDPOINT, self._host, self.handle)
             while True:
                 await self._scrape()
-                await asyncio.sleep(RESOLUTION_SECONDS)
+                await self._sim.loop.sleep_period(RESOLUTION_SECONDS)
         finally:
             self._sim.network.detach(METRICS_SERVER_ENDPOINT)
             await self._tasks.stop()

@@ -36,6 +36,7 @@ from kubesim.client.informer import Informer, Informers, Selection
 from kubesim.client.throttle import CONTROLLER_RATE_LIMIT, SCHEDULER_RATE_LIMIT
 from kubesim.cluster.apiservers import APISERVER, ApiServers
 from kubesim.cluster.disabled import checked_names
+from kubesim.cluster.idle import heartbeats_have_effects
 from kubesim.cluster.reader import ClusterReader
 from kubesim.cluster.waiting import STALLED_SECONDS, Waiter
 from kubesim.controllers import ALL_CONTROLLERS, ALLOCATING_CONTROLLERS, ControllerManager
@@ -136,8 +137,9 @@ class SimCluster(ClusterReader):
         self.between = self._apiservers.between  # By process: a wrapper around its transport.
         self._added: dict[str, None] = {}  # The processes that `add` has installed.
         self._components: dict[str, Component] = {}  # Endpoint -> the current instance.
-        proxies = self.client_for("kube-proxy", ClientCertificate("system:kube-proxy"))
-        self.pod_network = PodNetwork(self.sim, proxies, self.client_for("network-policy", ADMIN), proxy, self.trust)
+        proxies = self.client_for("kube-proxy", ClientCertificate("system:kube-proxy"), is_built_in=True)
+        policies = self.client_for("network-policy", ADMIN, is_built_in=True)
+        self.pod_network = PodNetwork(self.sim, proxies, policies, proxy, self.trust)
         self.runtimes: dict[str, ContainerRuntime] = {}  # By node; they outlive their kubelets.
         source = APISERVER if apiservers == 1 else ""  # Several API servers have no common source endpoint.
         self.etcd = make_etcd(self.sim, etcd_members, source) if etcd is None else etcd(self.sim, source)
@@ -146,8 +148,8 @@ class SimCluster(ClusterReader):
             self._build_node(node)
         self.client = self.client_for("kubectl", ADMIN)
         self.kubectl = Kubectl(self.client, folder)
-        self.observer = Observer(self.sim, self.client_for("observer", ADMIN))
-        definitions = Client(self._apiservers.transport("observer"), "observer/definitions", ADMIN)
+        self.observer = Observer(self.sim, self.client_for("observer", ADMIN, is_built_in=True))
+        definitions = Client(self._apiservers.transport("observer"), "observer/definitions", ADMIN, is_built_in=True)
         self._definitions = Informers(self.sim, definitions)
         follow_custom_kinds(self.observer, self._definitions)
         self._observing: list[asyncio.Task[None]] = []
@@ -155,6 +157,9 @@ class SimCluster(ClusterReader):
         self.on_booted: list[Callable[[], None]] = []  # Called once, when `start` is done.
         self.on_machines: list[Callable[[], None]] = []  # Called when a host is added, removed, or powered on or off.
         self._waiter = Waiter(self.sim, self.observer)
+        self._allow_skips = self.sim.loop.idle.prevent_skips(
+            partial(heartbeats_have_effects, self.sim.network, self._apiservers)
+        )
 
     # -- lifecycle ------------------------------------------------------------------------------------
 
@@ -188,6 +193,7 @@ class SimCluster(ClusterReader):
         """Stops all components, nodes first. Components installed with `add` are shut down gracefully."""
         for process in map(self.faults.find, self._added):
             await process.stop()
+        self._allow_skips()
         self.sim.network.end()
         self.pod_network.stop()
         for host in reversed(self.faults.hosts.values()):
@@ -231,7 +237,7 @@ class SimCluster(ClusterReader):
     # -- time -----------------------------------------------------------------------------------------
 
     async def run_for(self, seconds: float) -> None:
-        """Runs the cluster for `seconds` of virtual time."""
+        """Runs the cluster for `seconds` of virtual time. Idle time is skipped, so days take only a moment."""
         await asyncio.sleep(seconds)
 
     async def run_until(
@@ -241,6 +247,7 @@ class SimCluster(ClusterReader):
         timeout_seconds: float = 600,
         stalled_seconds: float = STALLED_SECONDS,
         what: str = "the condition",
+        needs_heartbeats: bool = True,
     ) -> None:
         """Runs the cluster until a condition is true.
 
@@ -249,13 +256,14 @@ class SimCluster(ClusterReader):
             timeout_seconds: The maximum virtual time to wait.
             stalled_seconds: The maximum virtual time without any write other than heartbeats.
             what: A description of the condition, for error messages.
+            needs_heartbeats: Whether the condition may depend on the clock or on Leases. If not, idle time is skipped.
 
         Raises:
             NotReachedError: `timeout_seconds` have passed.
             StalledError: The cluster was idle for `stalled_seconds`.
         """
         limits = {"timeout_seconds": timeout_seconds, "stalled_seconds": stalled_seconds}
-        await self._waiter.run_until(holds, what=what, **limits)
+        await self._waiter.run_until(holds, what=what, needs_heartbeats=needs_heartbeats, **limits)
 
     async def settle(self, quiet_seconds: float = 30, *, timeout_seconds: float = 3600) -> None:
         """Runs the cluster until it is idle.
@@ -299,16 +307,20 @@ class SimCluster(ClusterReader):
         is_process = any(origin.by in host.processes for host in self.faults.hosts.values())
         return origin.by == "kubectl" or (bool(origin.by) and not origin.causes and not is_process)
 
-    def client_for(self, name: str, credential: ClientCertificate, *, field_manager: str = "") -> Client:
+    def client_for(
+        self, name: str, credential: ClientCertificate, *, field_manager: str = "", is_built_in: bool = False
+    ) -> Client:
         """Creates an API client for a component or a test.
 
         Args:
             name: The client's user agent, and its endpoint in the simulated network.
             credential: The user and groups that it authenticates as.
             field_manager: The manager name that its writes get in `managedFields`.
+            is_built_in: Whether it belongs to one of kubesim's components, for which heartbeats may be skipped.
         """
         limit = SCHEDULER_RATE_LIMIT if self._rate_limits and name == "scheduler" else None
-        client = Client(self._apiservers.transport(name, limit), name, credential, field_manager=field_manager)
+        transport = self._apiservers.transport(name, limit)
+        client = Client(transport, name, credential, field_manager=field_manager, is_built_in=is_built_in)
         client.make_front = partial(self._apiservers.front, client.transport, credential)
         return client
 
@@ -396,7 +408,7 @@ class SimCluster(ClusterReader):
                 "scheduler",
                 lambda: Scheduler(
                     sim,
-                    self.client_for("scheduler", scheduler, field_manager="kube-scheduler"),
+                    self.client_for("scheduler", scheduler, field_manager="kube-scheduler", is_built_in=True),
                     config=self.scheduler_configuration,
                 ),
             )
@@ -420,7 +432,8 @@ class SimCluster(ClusterReader):
         from kubesim.cluster.metrics_server import MetricsServer  # Most clusters have none.
 
         machine = self.sim.on(self.faults.hosts[CONTROL_PLANE])
-        self.add(METRICS_SERVER, lambda client: MetricsServer(machine, client, CONTROL_PLANE))
+        connect = partial(self.client_for, METRICS_SERVER, ADMIN, is_built_in=True)
+        self.add(METRICS_SERVER, lambda _: MetricsServer(machine, connect(), CONTROL_PLANE))
         return True
 
     def _controller_client(self, name: str) -> Client:
@@ -430,7 +443,13 @@ class SimCluster(ClusterReader):
             credential = ClientCertificate(f"system:serviceaccount:kube-system:{SHARED_ACCOUNTS.get(name, name)}")
         limit = CONTROLLER_RATE_LIMIT if self._rate_limits and name else None
         transport = self._apiservers.transport("controller-manager", limit)
-        return Client(transport, name or "controller-manager", credential, field_manager="kube-controller-manager")
+        return Client(
+            transport,
+            name or "controller-manager",
+            credential,
+            field_manager="kube-controller-manager",
+            is_built_in=True,
+        )
 
     def _build_node(self, node: NodeConfig) -> None:
         host = self.sim.add_host(node.name, node.internal_ip())
@@ -445,9 +464,8 @@ class SimCluster(ClusterReader):
         host.on_shutdown.append(lambda: self._shut_down_node(host, endpoint))
         PodPorts(sim, runtime, node.name, node.internal_ip())
         if self._has_kubelet(node.name):
-            self._install(
-                host, endpoint, lambda: Kubelet(sim, self.client_for(endpoint, credential), node, runtime=runtime)
-            )
+            connect = partial(self.client_for, endpoint, credential, is_built_in=True)
+            self._install(host, endpoint, lambda: Kubelet(sim, connect(), node, runtime=runtime))
         proxy = self.pod_network.add_machine(sim, node.name, node.internal_ip(), node.pod_network())
         runtime.on_pod_cidr = partial(self.pod_network.routes.move_pods, node.name)
         if "proxy" not in self.without:

@@ -24,7 +24,7 @@ class Waiter:
         self.sim = sim
         self.observer = observer
         self._last_change_ns = 0
-        observer.listen(self._note_change)
+        observer.listen(self._note_change, needs_heartbeats=False)
 
     async def run_until(
         self,
@@ -33,6 +33,7 @@ class Waiter:
         timeout_seconds: float = 600,
         stalled_seconds: float = STALLED_SECONDS,
         what: str = "the condition",
+        needs_heartbeats: bool = True,
     ) -> None:
         """Waits until `holds()` is true, calling it after every change.
 
@@ -45,7 +46,7 @@ class Waiter:
             if not reached.done() and holds():
                 reached.set_result(None)
 
-        unsubscribe = self.observer.listen(ask)
+        unsubscribe = self.observer.listen(ask, needs_heartbeats=needs_heartbeats)
         started_ns = self.sim.clock.now_ns()
         deadline_ns = started_ns + nanoseconds(timeout_seconds)
         try:

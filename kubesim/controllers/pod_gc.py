@@ -14,7 +14,6 @@ Upstream: pkg/controller/podgc.
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Iterable
 
 from kubesim.api.errors import ApiError, NotFoundError, TransportError
@@ -62,7 +61,7 @@ class PodGarbageCollector(Controller):
             with because("timer pod-garbage-collector/sweep"):
                 await self._gc()
             self._next_pass_ns = self.sim.loop.now_ns + round(PERIOD_SECONDS * NANOSECONDS_PER_SECOND)
-            await asyncio.sleep(PERIOD_SECONDS)
+            await self.sim.loop.sleep_period(PERIOD_SECONDS, lambda: not self._quarantine)
 
     async def _gc(self) -> None:
         """Runs one garbage collection pass."""
@@ -138,7 +137,10 @@ class PodGarbageCollector(Controller):
             self._node_changed(node)
 
     def _node_deleted(self, node: Stored) -> None:
-        start_ns = max(self._next_pass_ns, self.sim.loop.now_ns)
+        start_ns = self._next_pass_ns
+        now_ns = self.sim.loop.now_ns
+        if start_ns < now_ns:  # Passes were skipped with idle time.
+            start_ns = now_ns + (start_ns - now_ns) % round(PERIOD_SECONDS * NANOSECONDS_PER_SECOND)
         self._report_quarantine(node.name, self._quarantine.get(node.name, start_ns + QUARANTINE_NS))
 
     def _report_wait(self, pod: Stored, node: Stored) -> None:

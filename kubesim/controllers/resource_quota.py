@@ -9,7 +9,6 @@ Upstream: pkg/controller/resourcequota.
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Sequence
 from functools import partial
 
@@ -141,10 +140,17 @@ class ResourceQuotaController(Controller):
 
     async def _resync(self) -> None:
         while True:
-            await asyncio.sleep(RESYNC_SECONDS)
+            await self.sim.loop.sleep_period(RESYNC_SECONDS, self._is_usage_stable)
             with because("timer resourcequota-controller/resync"):
                 for quota in self._quotas.list():
                     self.enqueue(quota)
+
+    def _is_usage_stable(self) -> bool:
+        """Whether a resync would find nothing new. A terminating Pod stops counting at the end of its grace period."""
+        if len(self._quotas) and not self.sim.loop.idle.is_quiet_for(RESYNC_SECONDS):
+            return False
+        pods = (pod for quota in self._quotas.list() for pod in self.informers.of(PODS).list(quota.namespace))
+        return not any(pod.metadata.deletion_timestamp for pod in pods)
 
 
 def quota_fields(pod: Object) -> list[object]:

@@ -259,7 +259,7 @@ class MemberWatch(Watch):
         self._loop = member._loop
         self._network = member._network
         if request.progress_notify:
-            self._timer = self._loop.call_later(PROGRESS_INTERVAL_SECONDS, self._tick)
+            self._schedule_tick()
 
     async def push_to(self, receive: Callable[[WatchResponse], None]) -> None:
         """Delivers responses to `receive` without waking a task, until the watch ends or the network has a fault."""
@@ -322,7 +322,11 @@ class MemberWatch(Watch):
 
     def _tick(self) -> None:
         self._watchable.tick(self._watcher)
-        self._timer = self._loop.call_later(PROGRESS_INTERVAL_SECONDS, self._tick)
+        self._schedule_tick()
+
+    def _schedule_tick(self) -> None:
+        period_ns = round(PROGRESS_INTERVAL_SECONDS * 1e9)
+        self._timer = self._loop.call_periodic(self._loop.now_ns + period_ns, period_ns, self._tick)
 
     def _end(self) -> None:
         if self._timer is not None:

@@ -49,6 +49,7 @@ class StoredHistory:
         self.records = trace.records[: bisect_right(trace.records, self.now_ns, key=time_of)]
         self.view = store.view()
         self._origins = trace.origins
+        self._idle = trace.idle
         # Most Pods of a large cluster are already decoded. Decoding them again would also trigger Python's garbage
         # collector.
         self._present = [*cluster.observer.latest.get("Pod", {}).values()]
@@ -130,12 +131,15 @@ class StoredHistory:
         ends = [
             (max(first, self.begins_ns), last) for first, last in self._runs.get(node, ()) if last >= self.begins_ns
         ]
-        found = [beat for first, last in ends for beat in (Heartbeat(first, node, True), Heartbeat(last, node))]
+        found = [beat for first, last in ends for beat in (Heartbeat(first, node, True), self._heartbeat(last, node))]
         for kv in self.history(NODE_LEASES + node.encode()):
             if kv.version:  # A failed node's last heartbeat may predate the recorded history.
                 origin = self._origins.get(kv.mod_revision) or self.origin(kv.mod_revision)
-                found.append(Heartbeat(origin.time_ns, node))
+                found.append(self._heartbeat(origin.time_ns, node))
         return sorted((beat for beat in found if beat.time_ns <= self.now_ns), key=time_of)
+
+    def _heartbeat(self, time_ns: int, node: str) -> Heartbeat:
+        return Heartbeat(time_ns, node, goes_on=self._idle.continues_heartbeat(time_ns))
 
 
 def resource_of_key(key: str, obj: Object) -> Resource | None:

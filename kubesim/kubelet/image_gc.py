@@ -37,19 +37,26 @@ class ImageGarbageCollector:
 
     def start(self) -> None:
         """Schedules the first run, five minutes from now."""
-        self._timer = self._sim.loop.call_at_ns(self._next_ns(), self._run_periodically)
+        self._schedule_next_run()
 
     def stop(self) -> None:
         """Cancels the timer."""
         if self._timer is not None:
             self._timer.cancel()
 
-    def _next_ns(self) -> int:
+    def _schedule_next_run(self) -> None:
         now_ns = self._sim.clock.now_ns()
-        return now_ns + PERIOD_NS - (now_ns - self._started_ns) % PERIOD_NS
+        when_ns = now_ns + PERIOD_NS - (now_ns - self._started_ns) % PERIOD_NS
+        self._timer = self._sim.loop.call_periodic(when_ns, PERIOD_NS, self._run_periodically, is_idle=self._is_idle)
+
+    def _is_idle(self) -> bool:
+        return self._has_space() and not self._failed
+
+    def _has_space(self) -> bool:
+        return self.used_percent() < self._node.image_gc_high_percent
 
     def _run_periodically(self) -> None:
-        self._timer = self._sim.loop.call_at_ns(self._next_ns(), self._run_periodically)
+        self._schedule_next_run()
         if self._runtime.is_up:
             self.garbage_collect()
 
@@ -60,10 +67,10 @@ class ImageGarbageCollector:
 
     def garbage_collect(self) -> None:
         """Checks the disk once, and removes images if it is too full."""
-        used = self.used_percent()
-        if used < self._node.image_gc_high_percent:
+        if self._has_space():
             self._failed = False
             return
+        used = self.used_percent()
         disk = self._runtime.disk
         wanted = disk.capacity_bytes * (100 - self._node.image_gc_low_percent) // 100 - disk.available_bytes()
         freed = self.free_space(wanted)

@@ -6,7 +6,8 @@ If neither the Lease nor the Node's status is updated for 50 s, the node lifecyc
 Renewals are the most frequent write in an idle cluster. Each is a single PUT of the last response with a new
 `renewTime`; the Lease is read again only after an error.
 
-Upstream: k8s.io/component-helpers/apimachinery/lease/controller.go.
+Upstream: k8s.io/component-helpers/apimachinery/lease/controller.go. It draws the jitter for every renewal;
+here a kubelet draws it once, so that idle time can be skipped.
 """
 
 from __future__ import annotations
@@ -20,7 +21,7 @@ from kubesim.api.resources import LEASES
 from kubesim.api.services import NODE_LEASE_NAMESPACE
 from kubesim.api.stored import Object, Stored
 from kubesim.client.client import Client
-from kubesim.sim import CAUSES, Simulation
+from kubesim.sim import CAUSES, Simulation, as_heartbeat
 
 LEASE_DURATION_SECONDS = 40  # nodeLeaseDurationSeconds
 RENEW_SECONDS = LEASE_DURATION_SECONDS * 0.25
@@ -35,6 +36,7 @@ class NodeLease:
 
     def __init__(self, sim: Simulation, client: Client, name: str, random: Random) -> None:
         self._clock = sim.clock
+        self._loop = sim.loop
         self._client = client
         self._name = name
         self._random = random
@@ -47,12 +49,15 @@ class NodeLease:
         # The random offset keeps nodes that start together from sending their heartbeats at the same time.
         await self._sync()
         await asyncio.sleep(RENEW_SECONDS * self._random.random())
-        while True:
-            await self._sync()
-            await asyncio.sleep(RENEW_SECONDS * (1 + JITTER * self._random.random()))
+        period_seconds = RENEW_SECONDS * (1 + JITTER * self._random.random())
+        with as_heartbeat():
+            while True:
+                if not await self._sync():  # A failed renewal must not be skipped like a heartbeat.
+                    self._loop.idle.note_activity()
+                await self._loop.sleep_period(period_seconds)
 
-    async def _sync(self) -> None:
-        """Sends one heartbeat: updates the cached Lease, or fetches or creates the Lease if there is none."""
+    async def _sync(self) -> bool:
+        """Sends one heartbeat, and returns whether that succeeded. Fetches or creates the Lease if none is cached."""
         for _ in range(UPDATE_TRIES_MAX):
             lease = self._lease
             if lease is None:
@@ -65,9 +70,11 @@ class NodeLease:
             except (ApiError, TransportError):
                 self._lease = await self._read() or lease
             else:
-                return
-        if self._lease is None:
-            await self._backoff_ensure_lease()
+                return True
+        if self._lease is not None:
+            return False
+        await self._backoff_ensure_lease()
+        return True
 
     async def _read(self) -> Stored | None:
         try:

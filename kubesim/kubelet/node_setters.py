@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 
+from kubesim.api.quantity import canonical
 from kubesim.api.scheduling import is_extended
 from kubesim.api.stored import Object
 from kubesim.kubelet.node_config import NodeConfig
@@ -156,6 +157,8 @@ def node_status_has_changed(old: Mapping[str, Any], new: Mapping[str, Any]) -> b
 
 def _without_heartbeats(status: Mapping[str, Any]) -> Object:
     copy = {name: value for name, value in status.items() if value not in (None, [], {})}
+    for field in ("capacity", "allocatable"):  # The API server stores 4091904Ki as 3996Mi.
+        copy[field] = {name: canonical(amount) for name, amount in copy.get(field, {}).items()}
     copy["conditions"] = [
         {name: value for name, value in condition.items() if name != "lastHeartbeatTime"}
         for condition in status.get("conditions") or ()

@@ -37,7 +37,9 @@ from kubesim.kubelet.node_setters import (
 )
 from kubesim.kubelet.runtime_state import RuntimeState
 from kubesim.runtime import ContainerRuntime
-from kubesim.sim import CAUSES, Effect, Rule, Simulation
+from kubesim.sim import CAUSES, NANOSECONDS_PER_SECOND, Effect, Rule, Simulation, as_heartbeat
+from kubesim.sim.clock import format_seconds
+from kubesim.sim.idle import PeriodicTimer
 
 # The event that the kubelet records when a condition changes to a status.
 EVENT_REASONS = {
@@ -50,8 +52,8 @@ EVENT_REASONS = {
     ("Ready", "True"): "NodeReady",
     ("Ready", "False"): "NodeNotReady",
 }
-CHECK_SECONDS = 10.0  # nodeStatusUpdateFrequency
-REPORT_SECONDS = 300.0  # nodeStatusReportFrequency
+CHECK_NS = 10 * NANOSECONDS_PER_SECOND  # nodeStatusUpdateFrequency
+REPORT_NS = 300 * NANOSECONDS_PER_SECOND  # nodeStatusReportFrequency
 JITTER = 0.04
 READY_CONDITION = "Ready"
 SHUTTING_DOWN = "node is shutting down"
@@ -90,8 +92,9 @@ class NodeReporter:
         self._volumes_reported: tuple[str, ...] = ()
         self._pressures_reported: tuple[str, ...] = ()
         self._reference: Object = {"kind": "Node", "name": config.name, "uid": config.name, "apiVersion": "v1"}
-        self._reported_at = 0.0
-        self._delay_seconds = 0.0  # The random offset of the next periodic report.
+        self._report_due_ns = REPORT_NS
+        self._skipped_report_ns: int | None = None  # The time of the last report that was skipped with idle time.
+        self._check_period_ns = 0  # Drawn at the first check.
         self._images_reported = runtime.images_changed()
         self._ready = STARTING
         self.shutting_down = False
@@ -100,7 +103,7 @@ class NodeReporter:
         self.is_new = True  # The Node did not exist before this kubelet registered it.
         self._loop = sim.loop
         self._due = asyncio.Event()
-        self._timer: asyncio.TimerHandle | None = None
+        self._timer: PeriodicTimer | None = None
 
     async def register_with_api_server(self) -> Stored:
         """Creates the Node, or reuses an existing one. Retries with backoff until that succeeds."""
@@ -118,22 +121,28 @@ class NodeReporter:
         await asyncio.sleep(self._random.uniform(*STARTUP_SECONDS))
         self._ready = self._ready_condition()
         await self._update_node_status()
-        self._check_after(CHECK_SECONDS * self._random.random())
+        first_check = self._loop.call_later(CHECK_NS * self._random.random() / 1e9, self._check_for_the_first_time)
         try:
             while True:
                 await self._due.wait()
                 self._due.clear()
                 await self._update_node_status()
         finally:
+            first_check.cancel()
             if self._timer is not None:
                 self._timer.cancel()
 
-    def _check_after(self, seconds: float) -> None:
-        self._timer = self._loop.call_later(seconds, self._check)
+    def _check_for_the_first_time(self) -> None:
+        self._check_period_ns = round(CHECK_NS * (1 + JITTER * self._random.random()))
+        self._check()
 
     def _check(self) -> None:
         """Checks whether a report is due. This is only a timer callback, which keeps idle nodes cheap."""
-        self._check_after(CHECK_SECONDS * (1 + JITTER * self._random.random()))
+        now_ns = self._loop.now_ns
+        period_ns = self._check_period_ns
+        if self._timer is not None and self._timer.skipped_ns:
+            self._skipped_report_ns = last_report_ns(self._report_due_ns, now_ns, period_ns)
+        self._timer = self._loop.call_periodic(now_ns + period_ns, period_ns, self._check, is_idle=self._is_idle)
         self._ready = self._ready_condition()
         if self._is_due():
             self._due.set()
@@ -194,14 +203,19 @@ class NodeReporter:
             return await self._client.patch(NODES, stored.name, {"metadata": {"labels": missing}})
         return stored
 
+    def _is_idle(self) -> bool:
+        """Whether only periodic reports are to come. While the runtime is down, the status depends on the time."""
+        return self._runtime.is_up and not self._state.errors() and not self._has_changed()
+
     def _is_due(self) -> bool:
-        waited_seconds = self._clock.now() - self._reported_at
+        return self._loop.now_ns >= self._report_due_ns or self._has_changed()
+
+    def _has_changed(self) -> bool:
         return (
             self._overwritten
             or self._ready != self._ready_reported
             or tuple(self._pressures()) != self._pressures_reported
             or tuple(self._volumes()) != self._volumes_reported
-            or waited_seconds >= REPORT_SECONDS + self._delay_seconds
             or self._runtime.images_changed() != self._images_reported
         )
 
@@ -222,18 +236,21 @@ class NodeReporter:
         images = self._runtime.images_changed()
         ready = self._ready
         pressures = tuple(self._pressures())
-        new = node_status(self._config, self._runtime, old, ready, self._clock.timestamp(), pressures)
+        age_ns = 0 if self._skipped_report_ns is None else self._loop.now_ns - self._skipped_report_ns
+        self._skipped_report_ns = None
+        timestamp = format_seconds((self._clock.unix_ns() - age_ns) // NANOSECONDS_PER_SECOND)
+        new = node_status(self._config, self._runtime, old, ready, timestamp, pressures)
         volumes = tuple(self._volumes())
         if volumes:
             new["volumesInUse"] = list(volumes)
         new["nodeInfo"]["containerRuntimeVersion"] = self._state.version()
         changed = node_status_has_changed(old, new)
-        due = self._clock.now() - self._reported_at >= REPORT_SECONDS + self._delay_seconds
-        if changed or due:
-            await self._client.patch(NODES, self._config.name, node_patch(old, new), subresource="status")
+        if changed or self._loop.now_ns >= self._report_due_ns:
+            with as_heartbeat(not changed):
+                await self._client.patch(NODES, self._config.name, node_patch(old, new), subresource="status")
             self._record_node_status_events(old, new)
-            self._reported_at = self._clock.now()
-            self._delay_seconds = REPORT_SECONDS * (self._random.random() - 0.5) if changed else 0.0
+            offset_ns = round(REPORT_NS * (self._random.random() - 0.5)) if changed else 0
+            self._report_due_ns = self._loop.now_ns - age_ns + REPORT_NS + offset_ns
         if ready != self._ready_reported:
             self._explain_readiness(ready)
         self._images_reported = images
@@ -253,6 +270,15 @@ class NodeReporter:
             if (kind, status) != ("Ready", "False") or old:
                 reason = EVENT_REASONS[kind, status]
                 self.event(reason, f"Node {name} status is now: {reason}")
+
+
+def last_report_ns(due_ns: int, now_ns: int, check_period_ns: int) -> int | None:
+    """The time of the last periodic report if no check had been skipped; None if none was due. A check runs now."""
+    if now_ns < due_ns:
+        return None
+    first_ns = due_ns + (now_ns - due_ns) % check_period_ns
+    interval_ns = -(-REPORT_NS // check_period_ns) * check_period_ns
+    return now_ns - (now_ns - first_ns) % interval_ns
 
 
 NODE_RUNTIME_DOWN = Rule(

@@ -342,7 +342,18 @@ class ProbeManager:
     def _set_timer(self, worker: ProbeWorker, when_ns: int) -> None:
         if worker.timer is not None:
             worker.timer.cancel()
-        worker.timer = self._sim.loop.call_at_ns(when_ns, self._do_probe, worker)
+        is_idle = partial(self._keeps_passing, worker)
+        worker.timer = self._sim.loop.call_periodic(when_ns, worker.period_ns, self._do_probe, worker, is_idle=is_idle)
+
+    def _keeps_passing(self, worker: ProbeWorker) -> bool:
+        """Whether a probe passes, and will until something else changes. The result of a command may change."""
+        if worker.successes < (worker.probe.success_threshold or 1) or worker.is_explained or worker.is_postponed:
+            return False
+        if worker.probe.exec is not None and not self._runtime.is_hollow:
+            return False
+        if not self._sim.loop.idle.is_quiet_for(worker.period_seconds):
+            return False
+        return self._runtime.has_constant_responses(worker.pod.uid, self._sim.clock.now_ns() - worker.period_ns)
 
     def _remove_workers(self, pod: PodState, matches: Callable[[ProbeWorker], bool]) -> list[ProbeWorker]:
         """Removes and returns the Pod's matching probe workers."""

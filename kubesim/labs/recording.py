@@ -50,7 +50,10 @@ class Recorder:
             self._last_revision = sim.decisions.revision
 
         self._on_stop = [
-            cluster.observer.listen(lambda change: writer.change(replace(change, time_ns=change.time_ns - origin_ns))),
+            cluster.observer.listen(
+                lambda change: writer.change(replace(change, time_ns=change.time_ns - origin_ns)),
+                needs_heartbeats=False,
+            ),
             sim.trace.subscribe(write_record),
             writer.follow_decisions(origin_ns, origin_ns),
             note_end,

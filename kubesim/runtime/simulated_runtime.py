@@ -77,6 +77,14 @@ class SimulatedRuntime(RuntimeService):
         """The current response of `container` to a probe of `kind` (startup, readiness, liveness)."""
         return probe_answer(container, kind, self._sim.clock.now_ns())
 
+    def has_constant_responses(self, pod_uid: str, since_ns: int) -> bool:
+        """Whether, from `since_ns` on, time alone cannot change how the containers of a Pod respond to probes."""
+        return all(
+            not responses_depend_on_age(container, since_ns)
+            and (self.is_hollow or not self.running_container(container).simulates_entrypoint())
+            for container in self.pod_status(pod_uid).running()
+        )
+
     def probe_exec(self, container: Container, words: Sequence[str]) -> ExecProbeResult | None:
         """The result of an exec probe; None if its command cannot be simulated."""
         sandbox = self.pod_status(container.pod_uid).sandbox()
@@ -257,6 +265,17 @@ def probe_answer(container: Container, kind: str, now_ns: int) -> ProbeResponse:
     age_seconds = (now_ns - container.started_ns) / NANOSECONDS_PER_SECOND
     is_up = age_seconds >= behaviour.ready_after_seconds
     return ProbeResponse(_fails(container, kind, age_seconds), behaviour.answer_seconds, is_up)
+
+
+def responses_depend_on_age(container: Container, since_ns: int) -> bool:
+    """Whether its behaviour, its Workload class or a dependency may change a container's responses after `since_ns`."""
+    behaviour = container.behaviour
+    if container.workload is not None or behaviour.depends_on:
+        return True
+    changes = [behaviour.ready_after_seconds, behaviour.ready_for_seconds, behaviour.live_for_seconds]
+    changes += [seconds for answer in behaviour.http for seconds in (answer.after_seconds, answer.until_seconds)]
+    age_seconds = (since_ns - container.started_ns) / NANOSECONDS_PER_SECOND
+    return any(seconds is not None and seconds > age_seconds for seconds in changes)
 
 
 def _fails(container: Container, kind: str, age_seconds: float) -> bool:

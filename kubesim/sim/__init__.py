@@ -5,7 +5,7 @@ randomness from one seed, so a run is fast and reproducible. This package import
 
 Read simulation.py first, then `SimLoop._run_once` in loop.py, then host.py, network.py and faults.py. Skip the other
 files at first: they support operator tests (threads.py, orders.py), the browser version (turns.py) and served clusters
-(wall_timers.py), or are optimizations (handles.py, handover.py).
+(wall_timers.py), or are optimizations (idle.py, handles.py, handover.py).
 """
 
 from kubesim.sim.causes import CAUSES, Cause, because, merge_causes
@@ -16,6 +16,7 @@ from kubesim.sim.errors import DeadlockError, LivelockError, PollingError, Simul
 from kubesim.sim.faults import Faults, UnknownTargetError
 from kubesim.sim.handover import Handover
 from kubesim.sim.host import Host, Process, State
+from kubesim.sim.idle import as_heartbeat
 from kubesim.sim.loop import NANOSECONDS_PER_SECOND, Mode, SimLoop
 from kubesim.sim.network import Network, NetworkError
 from kubesim.sim.rules import Decision, Effect, Rule
@@ -55,6 +56,7 @@ __all__ = [
     "Tasks",
     "Trace",
     "UnknownTargetError",
+    "as_heartbeat",
     "because",
     "collecting_rarely",
     "merge_causes",

@@ -7,6 +7,8 @@ them while it runs:
 * *paced*: N virtual seconds pass per real second, and sockets are served in between.
 * *paused*: time stops, or advances up to a limit set by `step`. Work that takes no time still runs.
 
+In virtual mode and during a step, idle time is skipped: see idle.py.
+
 Time is an integer number of nanoseconds from 0. Timers for the same instant fire in creation order; in plain asyncio
 their order depends on the heap.
 
@@ -31,7 +33,9 @@ from typing import Any, TypeVar, TypeVarTuple
 
 from kubesim.sim.errors import DeadlockError, LivelockError
 from kubesim.sim.handles import FastHandle, FastTimerHandle
+from kubesim.sim.idle import IdleTime, PeriodicTimer, Timer, move_timers
 from kubesim.sim.orders import Order
+from kubesim.sim.tasks import settle
 from kubesim.system.event_loop import EventLoop
 
 Arguments = TypeVarTuple("Arguments")
@@ -55,9 +59,6 @@ class Mode(Enum):
     PAUSED = "paused"
 
 
-Timer = tuple[int, int, asyncio.TimerHandle]  # (nanoseconds, serial, handle): unique, so the heap has no ties.
-
-
 class SimLoop(EventLoop):
     """An event loop on virtual time; see the module's docstring for its modes.
 
@@ -75,6 +76,9 @@ class SimLoop(EventLoop):
         self.now_ns = 0
         self.mode = Mode.VIRTUAL
         self.speed = 1.0  # Virtual seconds per real second, in paced mode.
+        self.idle = IdleTime(lambda: self.now_ns)
+        self.skips_idle_time = order is None  # An order draws for every instant, so skipping one would change it.
+        self._released_ns = 0  # The last instant whose timers were released.
         self._limit_ns: int | None = None  # Paused: time may run up to here, and no further.
         self._timers: list[Timer] = []  # A heap. asyncio's own, `_scheduled`, stays empty.
         self._serial = 0
@@ -158,6 +162,40 @@ class SimLoop(EventLoop):
         heappush(self._timers, (when_ns, self._serial, handle))
         return handle
 
+    def call_periodic(
+        self,
+        when_ns: int,
+        period_ns: int,
+        callback: Callable[..., object],
+        *args: Any,
+        is_idle: Callable[[], bool] | None = None,
+    ) -> PeriodicTimer:
+        """Like `call_at_ns`, for the next run of a job that repeats every `period_ns`. The job sets each timer itself.
+
+        After a quiet period the run may be postponed by whole periods, if `is_idle()` says that it would do nothing but
+        send a heartbeat. By default that is assumed once the job has run since the last activity. An idle run must not
+        draw random numbers.
+        """
+        handle = PeriodicTimer(when_ns / NANOSECONDS_PER_SECOND, callback, args, self, None)
+        handle.is_idle = is_idle
+        handle.period_ns = period_ns
+        handle.set_ns = self.now_ns
+        handle.skipped_ns = 0
+        self._serial += 1
+        heappush(self._timers, (when_ns, self._serial, handle))
+        return handle
+
+    async def sleep_period(self, seconds: float, is_idle: Callable[[], bool] | None = None) -> bool:
+        """Sleeps until the next run of a periodic job; see `call_periodic`. Returns whether runs were skipped."""
+        period_ns = round(seconds * NANOSECONDS_PER_SECOND)
+        woken = self.create_future()
+        timer = self.call_periodic(self.now_ns + period_ns, period_ns, settle, woken, is_idle=is_idle)
+        try:
+            await woken
+        finally:
+            timer.cancel()
+        return timer.skipped_ns > 0
+
     def call_at_end_of_instant(self, callback: Callable[..., object], *args: Any) -> None:
         """Runs `callback` once nothing else is left to do at the present time."""
         self._at_end.append(FastHandle(callback, args, self, None))
@@ -204,6 +242,7 @@ class SimLoop(EventLoop):
         """Advances a paused clock by `nanoseconds`, firing the timers on the way."""
         assert self.mode is Mode.PAUSED, "only a paused clock can be stepped"
         self._limit_ns = (self._limit_ns or self.now_ns) + nanoseconds
+        self.idle.note_activity()
 
     def run_in_executor(
         self, executor: Executor | None, func: Callable[[*Arguments], Result], *args: *Arguments
@@ -258,6 +297,8 @@ class SimLoop(EventLoop):
 
     def _jump_to_next_timer(self) -> None:
         """Virtual mode: advances time to the next timer."""
+        if self.now_ns >= self.idle.next_attempt_ns:
+            self._skip_idle_time(None)
         if (when_ns := self._next_timer_ns()) is None:
             self._poll(0)  # A signal handler or another thread may have something for us.
             if not self._ready and not self._stopping:  # type: ignore[attr-defined]
@@ -285,6 +326,8 @@ class SimLoop(EventLoop):
 
     def _wait_paused(self) -> None:
         """Paused mode: serves sockets and due timers, and advances time only as far as `step` allows."""
+        if self._limit_ns is not None and self.now_ns >= self.idle.next_attempt_ns:
+            self._skip_idle_time(self._limit_ns)
         when_ns = self._next_timer_ns()
         limit_ns = self._limit_ns if self._limit_ns is not None else self.now_ns
         if when_ns is not None and when_ns <= limit_ns:
@@ -295,6 +338,21 @@ class SimLoop(EventLoop):
         self._set_time(limit_ns)
         self._limit_ns = None
         self._poll(None)
+
+    def _skip_idle_time(self, limit_ns: int | None) -> None:
+        """Moves the clock and the periodic timers over idle time, if there is any, but not past `limit_ns`."""
+        if not self.skips_idle_time:
+            return
+        timers = [timer for timer in self._timers if not timer[2]._cancelled]
+        skip = self.idle.plan_skip(timers, limit_ns)
+        if skip is None:
+            return
+        self._timers = move_timers(timers, skip.end_ns, self._serial)
+        heapify(self._timers)
+        self._serial += len(timers)
+        self._timer_cancelled_count = 0
+        self.idle.skips.append(skip)
+        self._set_time(skip.end_ns)
 
     def _wait_for_io(self) -> bool:
         """Waits for external I/O and returns whether any arrived. The wait is limited so that timeouts can fire."""
@@ -334,6 +392,8 @@ class SimLoop(EventLoop):
         timers = self._timers
         ready = self._ready
         now_ns = self.now_ns
+        is_quiet = now_ns > self._released_ns  # A timer that was set without a delay only continues other work.
+        self._released_ns = now_ns
         while timers and timers[0][0] <= now_ns:
             handle = heappop(timers)[2]
             handle._scheduled = False  # type: ignore[attr-defined]
@@ -341,6 +401,9 @@ class SimLoop(EventLoop):
                 self._timer_cancelled_count -= 1
             else:
                 ready.append(handle)
+                if is_quiet and not isinstance(handle, PeriodicTimer):
+                    is_quiet = False
+                    self.idle.note_activity()
         if self._timer_cancelled_count > CANCELLED_TIMERS_MAX:
             self._drop_cancelled()
 

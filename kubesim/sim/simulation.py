@@ -39,7 +39,7 @@ class Simulation:
         self.loop = loop
         self.clock = Clock(loop, epoch)
         self.chance = chance or Chance(seed)
-        self.trace = Trace(self.clock.now_ns)
+        self.trace = Trace(self.clock.now_ns, loop.idle)
         self.decisions = self.trace.decisions
         self.network = Network(self.chance.stream("network"))
         self.faults = Faults(self.network, self.trace)

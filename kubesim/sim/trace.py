@@ -13,6 +13,7 @@ from typing import Any, NamedTuple
 
 from kubesim.sim.causes import Cause
 from kubesim.sim.decision_log import DecisionLog, DecisionRecord, current_decision
+from kubesim.sim.idle import IS_HEARTBEAT, IdleTime
 
 
 class Record(NamedTuple):
@@ -38,8 +39,9 @@ class Origin(NamedTuple):
 class Trace:
     """The trace of one simulation. Observers are called at once, in the order in which they subscribed."""
 
-    def __init__(self, now_ns: Callable[[], int]) -> None:
-        self._now_ns = now_ns
+    def __init__(self, now_ns: Callable[[], int], idle: IdleTime | None = None) -> None:
+        self.now_ns = now_ns
+        self.idle = idle or IdleTime(now_ns)
         self.records: list[Record] = []
         self.origins: dict[int, Origin] = {}
         self.decisions = DecisionLog(now_ns)
@@ -54,15 +56,18 @@ class Trace:
 
     def emit(self, event: str, **fields: Any) -> None:
         """Adds a record with the present time."""
-        record = Record(self._now_ns(), event, fields, self.decisions.revision, self.decisions.count)
+        record = Record(self.now_ns(), event, fields, self.decisions.revision, self.decisions.count)
         self.records.append(record)
+        self.idle.note_activity()
         for observer in tuple(self._observers):
             observer(record)
 
     def wrote(self, revision: int, by: str, causes: tuple[Cause, ...], request: str = "") -> None:
         """Records the writer of `revision`; called by the apiserver."""
-        self.origins[revision] = Origin(self._now_ns(), by, causes, current_decision(), request)
+        self.origins[revision] = Origin(self.now_ns(), by, causes, current_decision(), request)
         self.decisions.revision = revision
+        if not IS_HEARTBEAT.get():
+            self.idle.note_activity()
 
     def enable_details(self, events: Iterable[str]) -> Callable[[], None]:
         """Adds events to `details` and emits the snapshots. Returns a function that withdraws the request.

@@ -3,6 +3,9 @@
 A turn ends only when all work for the current instant is done, and callbacks run in the same order as in virtual mode.
 So the run does not depend on how it is divided into turns. Input between two turns can be recorded with its virtual
 time and replayed with the same result.
+
+A step skips idle time. Where it does so also depends on the timers of the page's views, so a replay must be given the
+skipped intervals: see `replay_skip`.
 """
 
 from __future__ import annotations
@@ -14,6 +17,7 @@ from collections import deque
 from collections.abc import Callable
 from concurrent.futures import Executor
 
+from kubesim.sim.idle import QUIET_NS, Skip
 from kubesim.sim.loop import NANOSECONDS_PER_SECOND, Arguments, Mode, Result, SimLoop
 
 TURN_SECONDS = 0.03  # Real seconds, the maximum input latency. On a slow machine time slows down; no timer is skipped.
@@ -24,6 +28,7 @@ class TurnLoop(SimLoop):
 
     _paced_until_ns = 0
     _is_replaying = False
+    _is_replaying_skip = False
     _deadline = math.inf
 
     def __init__(self) -> None:
@@ -56,6 +61,16 @@ class TurnLoop(SimLoop):
         self._is_replaying = True
         self._deadline = math.inf
         self.run_forever()
+
+    def replay_skip(self, skip: Skip) -> None:
+        """Runs to the end of an interval that the recorded run skipped, and skips as much of it as is idle here."""
+        self.run_to(skip.start_ns)
+        self.idle.next_attempt_ns = max(self.now_ns, self.idle.last_activity_ns + QUIET_NS)
+        self._is_replaying_skip = True
+        try:
+            self.run_to(skip.end_ns)
+        finally:
+            self._is_replaying_skip = False
 
     def call_in_background(self, callback: Callable[[], object]) -> None:
         """Runs `callback` after a turn, so that long work is spread over many turns. `run_to` skips it."""
@@ -118,12 +133,17 @@ class TurnLoop(SimLoop):
     def _advance(self) -> None:
         """Advances to the next timer, or ends the turn. Called when nothing is ready."""
         when_ns = self._next_timer_ns()
-        until_ns = self._until_ns()
         if when_ns is not None and when_ns <= self.now_ns:
             self._release_due()
-        elif self._at_end:
-            pass  # The timer that kept them waiting was a cancelled one.
-        elif when_ns is None or when_ns > until_ns:
+            return
+        if self._at_end:
+            return  # The timer that kept them waiting was a cancelled one.
+        until_ns = self._until_ns()
+        may_skip = self._is_replaying_skip if self._is_replaying else self.mode is Mode.PAUSED
+        if may_skip and self.idle.next_attempt_ns <= self.now_ns < until_ns:
+            self._skip_idle_time(until_ns)
+            when_ns = self._next_timer_ns()
+        if when_ns is None or when_ns > until_ns:
             self._set_time(until_ns)
             self.stop()
         elif wall.monotonic() > self._deadline:

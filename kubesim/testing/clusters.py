@@ -60,7 +60,7 @@ class Invariants:
     def __init__(self, cluster: SimCluster) -> None:
         self._cluster = cluster
         self._watching = Watching.of(cluster)
-        cluster.observer.listen(self._watching.see)
+        cluster.observer.listen(self._watching.see, needs_heartbeats=False)
 
     async def check(self, *, settle: bool = True) -> None:
         """Raises an AssertionError that lists all violations. `settle=False` skips the checks of a settled cluster."""

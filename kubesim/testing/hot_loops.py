@@ -44,7 +44,7 @@ class HotLoopDetector:
         self._failed: dict[str, int] = {}  # Refused writes of the instant `_failed_ns`.
         self._failed_ns = 0
         self._in_a_row: dict[str, tuple[int, float]] = {}  # By write: how often, and when last.
-        cluster.observer.listen(self._see)
+        cluster.observer.listen(self._see, needs_heartbeats=False)
 
     async def pace(self, what: str) -> None:
         """Delays a write that is repeated many times in a row.

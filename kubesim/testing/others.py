@@ -56,7 +56,7 @@ class OtherComponents:
         self._before = set(cluster.faults.targets())
         self._names = {"controller-manager": None}
         self._cut: list[Link] = []
-        cluster.observer.listen(self._see)
+        cluster.observer.listen(self._see, needs_heartbeats=False)
 
     def names(self) -> tuple[str, ...]:
         """The components that did any work, and those that the test added."""

@@ -8,9 +8,10 @@ import signal
 import socket
 import subprocess
 import sys
+import time
 import urllib.request
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import IO
 
@@ -81,6 +82,11 @@ def opened(machine: Served, *command: str) -> Iterator[IO[str]]:
 
 
 def status_of(url: str) -> int:
+    """Retries like a browser, because kube-proxy needs a moment to write the rules for a new Service."""
+    for _ in range(60):
+        with suppress(ConnectionError), urllib.request.urlopen(url, timeout=30) as response:
+            return response.status
+        time.sleep(0.5)
     with urllib.request.urlopen(url, timeout=30) as response:
         return response.status
 

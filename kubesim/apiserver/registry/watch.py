@@ -14,6 +14,7 @@ from collections.abc import Sequence
 from typing import overload
 
 from kubesim.api.errors import ApiError, ExpiredError, invalid
+from kubesim.api.resources import LEASES, NODES
 from kubesim.api.stored import Stored
 from kubesim.api.validation.field import forbidden, not_supported
 from kubesim.api.wire import ADDED, DELETED, MODIFIED, Options, WatchEvent
@@ -45,11 +46,19 @@ async def watch(registry: Registry, context: RequestContext, etcd: EtcdClient) -
     )
     _validate_options(options)
     version = parse_resource_version(options.resource_version)
+    sees_heartbeats = registry.resource in (LEASES, NODES) and not context.request.is_from_built_in
+    allow_skips = context.sim.loop.idle.prevent_skips() if sees_heartbeats else None
+
+    def on_close(closed: Watcher) -> None:
+        cache.remove(closed)
+        if allow_skips is not None:
+            allow_skips()
+
     watcher = Watcher(
         selection.matches_with_namespace(),
         namespace=selection.namespace,
         bookmarks=options.allow_watch_bookmarks,
-        on_close=cache.remove,
+        on_close=on_close,
     )
     watcher.key = selection.index_key
     watcher.client = context.by

@@ -9,7 +9,6 @@ Upstream: pkg/controller/certificates/{signer,cleaner}.
 
 from __future__ import annotations
 
-import asyncio
 from base64 import b64decode, b64encode
 
 from kubesim.api.errors import ApiError, TransportError
@@ -88,7 +87,7 @@ class CertificateSigningController(Controller):
 
     async def _run_cleaner(self) -> None:
         while True:
-            await asyncio.sleep(CLEAN_SECONDS)
+            await self.sim.loop.sleep_period(CLEAN_SECONDS, lambda: len(self._requests) == 0)
             for stored in self._requests.list():
                 if is_past_deadline(stored.view(CertificateSigningRequest), self.sim.clock.unix_seconds()):
                     try:

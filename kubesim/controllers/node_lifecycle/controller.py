@@ -44,7 +44,7 @@ from kubesim.controllers.node_lifecycle.writer import NodeWriter
 from kubesim.controllers.node_lifecycle.zones import ZoneCount, ZoneState, plan_disruption
 from kubesim.controllers.pods import NODE_INDEX, node_name, pods_by_node
 from kubesim.controllers.taints import plan_no_schedule_taints
-from kubesim.sim import Decision, Tasks, because
+from kubesim.sim import NANOSECONDS_PER_SECOND, Decision, Tasks, because
 
 UPDATE_TRIES_MAX = 5
 UPDATE_RETRY_SECONDS = 0.02
@@ -115,7 +115,16 @@ class NodeLifecycleController(Controller):
         while True:
             with because("timer node-lifecycle/monitor"):
                 await self._monitor_node_health()
-            await asyncio.sleep(MONITOR_PERIOD_SECONDS)
+            if await self.sim.loop.sleep_period(MONITOR_PERIOD_SECONDS, self._is_idle):
+                for health in self._health.values():  # Their heartbeats were skipped together with these checks.
+                    if not health.is_unreachable:
+                        health.probe_ns = self.sim.loop.now_ns
+
+    def _is_idle(self) -> bool:
+        """Whether every node is marked as unreachable, or has sent a heartbeat since the last possible fault."""
+        since_ns = self.sim.loop.idle.last_activity_ns + round(MONITOR_PERIOD_SECONDS * NANOSECONDS_PER_SECOND)
+        is_known = all(health.is_unreachable or health.probe_ns > since_ns for health in self._health.values())
+        return is_known and not self._nodes_to_retry
 
     async def _monitor_node_health(self) -> None:
         """Checks the heartbeats of all nodes once, then adjusts the eviction rates of the zones."""

@@ -13,7 +13,6 @@ Upstream: pkg/controller/volume/persistentvolume/pv_controller.go.
 
 from __future__ import annotations
 
-import asyncio
 import re
 from contextlib import suppress
 from typing import Any
@@ -382,13 +381,17 @@ class PersistentVolumeBinder(Controller):
 
     async def _resync(self) -> None:
         while True:
-            await asyncio.sleep(RESYNC_SECONDS)
+            await self.sim.loop.sleep_period(RESYNC_SECONDS, self._is_everything_bound)
             for claim in self.claims.list():
                 if claim.view(PersistentVolumeClaim).status.phase != "Bound":
                     self._enqueue_claim(claim)
             for volume in self.volumes.list():
                 if self._is_binding_incomplete(volume):
                     self._enqueue_volume(volume)
+
+    def _is_everything_bound(self) -> bool:
+        claims_are_bound = all(each.view(PersistentVolumeClaim).status.phase == "Bound" for each in self.claims.list())
+        return claims_are_bound and not any(map(self._is_binding_incomplete, self.volumes.list()))
 
     def _is_binding_incomplete(self, volume: Stored) -> bool:
         """Whether a PV is assigned to a PVC that does not name it. No event about that PVC would sync the PV."""

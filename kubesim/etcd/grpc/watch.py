@@ -23,7 +23,7 @@ from kubesim.etcd.member import MemberWatch
 from kubesim.etcd.messages import WatchResponse
 from kubesim.etcd.tree_index import FROM_KEY
 from kubesim.etcd.txn import REQUEST_BYTES_MAX
-from kubesim.sim import Tasks
+from kubesim.sim import SimLoop, Tasks
 
 NO_WATCH = -1
 NOT_PERMITTED = f"rpc error: code = PermissionDenied desc = {PERMISSION.message}"
@@ -39,8 +39,11 @@ class Watch:
 
     async def watch(self, requests: AsyncIterator[Any], send: Send) -> None:
         """Serves one stream until the client ends it."""
+        loop = asyncio.get_running_loop()
+        assert isinstance(loop, SimLoop), "etcd runs on a SimLoop"
         async with Tasks("watch-stream") as tasks:
             stream = WatchStream(self._served, send, tasks)
+            allow_skips = loop.idle.prevent_skips()  # The client may be watching heartbeats.
             try:
                 async with stream.deadline:
                     async for request in requests:
@@ -48,6 +51,7 @@ class Watch:
             except TimeoutError:
                 raise error_class(UNAVAILABLE, WITHOUT_LEADER, prefix="") from None
             finally:
+                allow_skips()
                 stream.close()
 
 

@@ -220,13 +220,17 @@ class Narrator:
         renewed_ns[node] = beat.time_ns
         if not beat.goes_on:
             self._overdue_ns[node] = self.now_ns + HEARTBEAT_OVERDUE_SECONDS * NANOSECONDS_PER_SECOND
-            self._wake_at(self._overdue_ns[node])
+            if self._sim is not None:  # Periodic, because the next heartbeat normally makes this timer pointless.
+                due_ns = self._overdue_ns[node]
+                self._sim.loop.call_periodic(due_ns, due_ns - self.now_ns, self.advance, due_ns)
 
     def _overdue(self, node: str) -> None:
         if not all(self._writable.values()):
             return
-        self._silent.add(node)
         renewed_ns = self._memory.renewed_ns[node]
+        if self._sim is not None and self._sim.loop.idle.continues_heartbeat(renewed_ns):
+            return
+        self._silent.add(node)
         self._emit_about_node(
             node, What.HEARTBEAT_MISSED, "warning", time=self._time_of(self._seconds(renewed_ns)).strip()
         )

@@ -56,10 +56,11 @@ Moment = Write | Heartbeat | Record
 def follow(observer: Observer, ingest: Callable[[Moment], None]) -> Callable[[], None]:
     """Calls `ingest` with every later moment, and returns a function that unsubscribes.
 
-    Heartbeats arrive as changes to Leases.
+    Heartbeats arrive as changes to Leases, except during skipped idle time.
     """
     trace = observer.sim.trace
-    ends = [observer.listen(lambda change: ingest(with_origin(change, trace))), trace.subscribe(ingest)]
+    changes = observer.listen(lambda change: ingest(with_origin(change, trace)), needs_heartbeats=False)
+    ends = [changes, trace.subscribe(ingest)]
 
     def end() -> None:
         while ends:

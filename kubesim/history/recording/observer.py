@@ -94,10 +94,19 @@ class Observer:
         for resource in resources:
             self.follow(resource)
 
-    def listen(self, listener: Listener) -> Callable[[], None]:
-        """Calls `listener` with every later change, and returns a function that unsubscribes."""
+    def listen(self, listener: Listener, *, needs_heartbeats: bool = True) -> Callable[[], None]:
+        """Calls `listener` with every later change, and returns a function that unsubscribes.
+
+        Idle time is skipped only if no listener needs every heartbeat.
+        """
         self._listeners.append(listener)
-        return lambda: self._listeners.remove(listener)
+        allow_skips = self.sim.loop.idle.prevent_skips(lambda: needs_heartbeats)
+
+        def unsubscribe() -> None:
+            self._listeners.remove(listener)
+            allow_skips()
+
+        return unsubscribe
 
     async def run(self) -> None:
         """Watches until cancelled."""

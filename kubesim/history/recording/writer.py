@@ -115,6 +115,8 @@ class RecordingWriter:
         before = self._renewed.get(change.new.name)
         self._renewed[change.new.name] = change.time_ns
         if before is not None and change.time_ns - before > LEASE_GAP_SECONDS * 1e9:
+            if self._trace.idle.continues_heartbeat(self._trace.now_ns() - (change.time_ns - before)):
+                return  # The heartbeats in between were skipped.
             seconds = round((change.time_ns - before) / 1e9, 3)
             self.line(change.time_ns, {"lease_gap": {"node": change.new.name, "seconds": seconds}})
 

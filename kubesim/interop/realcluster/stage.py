@@ -85,7 +85,9 @@ class RealStage:
             more_namespaces=substitutions.namespaces.values(),
         )  # fmt: skip
 
-    async def run_until(self, holds: Callable[[], bool], *, timeout_seconds: float, what: str) -> None:
+    async def run_until(
+        self, holds: Callable[[], bool], *, timeout_seconds: float, what: str, needs_heartbeats: bool = True
+    ) -> None:
         """Waits until `holds()`, checked after every change. Raises NotReachedError after `timeout_seconds`."""
         reached = self.sim.loop.create_future()
 
@@ -93,7 +95,7 @@ class RealStage:
             if not reached.done() and holds():
                 reached.set_result(None)
 
-        unsubscribe = self.observer.listen(ask)
+        unsubscribe = self.observer.listen(ask, needs_heartbeats=needs_heartbeats)
         try:
             async with asyncio.timeout(timeout_seconds):
                 if not holds():

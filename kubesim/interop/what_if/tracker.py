@@ -44,7 +44,7 @@ class Tracker:
         self._began = cluster.sim.clock.now()
         self.before = {pod.uid: pod for pod in pods_of(cluster)}
         self._ready: dict[str, float] = {}
-        self._stop = cluster.observer.listen(self._on_change)
+        self._stop = cluster.observer.listen(self._on_change, needs_heartbeats=False)
 
     def moves(self) -> tuple[Move, ...]:
         """The Pods that were added, removed or replaced. A Pod that stayed on its node is not included."""

@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterable, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
+from kubesim.api.resources import LEASES
 from kubesim.api.traffic import REFUSED
 from kubesim.apiserver.auth.attributes import Attributes
 from kubesim.apiserver.auth.users import User
@@ -111,7 +112,7 @@ class Progress:
         results = await self.results()
         for watched, result in zip(self._goals, results, strict=True):
             watched.is_given = result.holds
-        observer.listen(self._changed)
+        observer.listen(self._changed, needs_heartbeats=self._is_timed or LEASES.kind in self._kinds)
         return results
 
     def require_continuously(self) -> None:

@@ -19,11 +19,11 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from kubesim.api import quantity
+from kubesim.api.durations import parse_duration
 from kubesim.api.resources import Resource
 from kubesim.api.stored import Stored
 from kubesim.kubectl import KubectlError
 from kubesim.kubectl.command import targets, unknown
-from kubesim.lessons.scenario.values import parse_duration
 from kubesim.sim.clock import Clock, parse_timestamp
 
 MISSING = object()

@@ -21,8 +21,8 @@ A scenario is a directory with a `scenario.yaml`, the manifests that it applies,
 the cluster, the steps with their times, and the expected results. `kubesim new scenario FOLDER` creates a small working
 one, `kubesim run FOLDER` runs it, and `kubesim scenarios show node-failure` shows one from the library.
 
-- Durations are written as for kubectl: `90`, `90s`, `1m30s`, `2h`, `250ms`. Times count from the end of the cluster's
-  boot.
+- Durations are written as for kubectl: `90`, `90s`, `1m30s`, `2h`, `7d`, `250ms`. Times count from the end of the
+  cluster's boot.
 - `kubectl` in a step is [the built-in one](kubectl.md), whose page says which commands wait.
   File paths are relative to the scenario's directory.
 - A *check* is a condition on objects of the cluster, in an expectation or in a step's `when`.

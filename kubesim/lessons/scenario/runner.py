@@ -18,6 +18,7 @@ import msgspec
 from kubesim import KUBERNETES_VERSION
 from kubesim.api.consent import CALLS_URL
 from kubesim.api.errors import ApiError, BadRequestError, TransportError
+from kubesim.api.resources import LEASES
 from kubesim.api.stored import Object
 from kubesim.client.client import Client
 from kubesim.cluster import NotReachedError, SimCluster
@@ -100,7 +101,9 @@ class Stage(Protocol):
     client: Client
     observer: Observer
 
-    async def run_until(self, holds: Callable[[], bool], *, timeout_seconds: float, what: str) -> None:
+    async def run_until(
+        self, holds: Callable[[], bool], *, timeout_seconds: float, what: str, needs_heartbeats: bool = True
+    ) -> None:
         """Waits until `holds()` is true. Raises NotReachedError after `timeout_seconds`."""
         ...
 
@@ -134,6 +137,8 @@ class StagedRun:
         self._tell = tell
         self._trace_to = trace_to
         self._writer: RecordingWriter | None = None
+        # Then no idle time is skipped, so that the revisions are the same with and without a recording.
+        self._shows_heartbeats = self.scenario.spec.until <= HEARTBEAT_RUN_SECONDS_MAX
         self._records_heartbeats = False
         self._recording = ExitStack()  # Ends the subscriptions of the recording.
         self._lines: list[Line] = []
@@ -157,9 +162,10 @@ class StagedRun:
             cluster.sim.trace.imported_from = str(self.loaded.folder.absolute())
         self._start_recording()
         self.narrator.start(self._origin_ns)
+        checks_leases = any(LEASES in check.resources for check in checks)
         looking_on = [
             follow(cluster.observer, self.narrator.ingest),
-            cluster.observer.listen(self._changed),
+            cluster.observer.listen(self._changed, needs_heartbeats=self._shows_heartbeats or checks_leases),
         ]
         self._schedule_judging()
         loads = self._loads()
@@ -220,7 +226,9 @@ class StagedRun:
         whole = math.floor(seconds) if check.is_timed else 0  # Poll, because an age is reached without any change.
         for limit in (*[1.0] * whole, seconds - whole):
             with suppress(NotReachedError):
-                await self.stage.run_until(lambda: check.holds(observer.latest), timeout_seconds=limit, what=check.text)
+                await self.stage.run_until(
+                    lambda: check.holds(observer.latest), timeout_seconds=limit, what=check.text, needs_heartbeats=False
+                )
                 return ""
         return f"{check.text} ({check.seen(observer.latest)})"
 
@@ -391,7 +399,7 @@ class StagedRun:
             meta[IMPORTED] = Source.COPY
         self._writer = RecordingWriter(self._trace_to, self.stage.sim.trace, meta | self.recording_meta)
         nodes = len(self.stage.observer.latest.get("Node", ()))
-        self._records_heartbeats = nodes <= HEARTBEAT_NODES_MAX and spec.until <= HEARTBEAT_RUN_SECONDS_MAX
+        self._records_heartbeats = nodes <= HEARTBEAT_NODES_MAX and self._shows_heartbeats
         for known in self.stage.observer.initial():
             # A replay's clock has already run while the cluster was prepared, possibly for longer than the run lasts.
             self._writer.change(msgspec.structs.replace(known, time_ns=0) if self.seed == NO_SEED else known)

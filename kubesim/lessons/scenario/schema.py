@@ -1,7 +1,7 @@
 """The schema of a scenario file. docs/reference/scenarios.md is generated from these models.
 
-Durations are written as for kubectl: `90`, `90s`, `1m30s`, `2h`, `250ms`. Times count from the end of the cluster's
-boot.
+Durations are written as for kubectl: `90`, `90s`, `1m30s`, `2h`, `7d`, `250ms`. Times count from the end of the
+cluster's boot.
 """
 
 from __future__ import annotations

@@ -2,32 +2,12 @@
 
 from __future__ import annotations
 
-import re
 from typing import Annotated, Any
 
 from pydantic import BeforeValidator
 
+from kubesim.api.durations import parse_duration
 from kubesim.api.quantity import milli
-
-DURATION = re.compile(r"(?:(\d+(?:\.\d+)?)h)?(?:(\d+(?:\.\d+)?)m(?!s))?(?:(\d+(?:\.\d+)?)s)?(?:(\d+(?:\.\d+)?)ms)?")
-
-
-def parse_duration(value: object) -> float:
-    """Parses `90`, `90s`, `1m30s`, `2h` or `250ms` into seconds. Raises ValueError for anything else."""
-    if (isinstance(value, int | float) and not isinstance(value, bool)) or (
-        isinstance(value, str) and re.fullmatch(r"[0-9]+(\.[0-9]+)?", value)
-    ):
-        seconds = float(value)
-    else:
-        match = DURATION.fullmatch(str(value)) if value != "" else None
-        if match is None or not any(match.groups()):
-            raise ValueError("expected a duration such as 90s, 1m30s or 250ms")
-        hours, minutes, whole, milli = (float(part or 0) for part in match.groups())
-        seconds = hours * 3600 + minutes * 60 + whole + milli / 1000
-    if seconds < 0:
-        raise ValueError("a duration cannot be negative")
-    return seconds
-
 
 Seconds = Annotated[float, BeforeValidator(parse_duration)]
 

@@ -39,7 +39,7 @@ class Publisher:
         self._since_ns = self._cluster.sim.clock.now_ns()
         for change in self._cluster.observer.initial():
             self._state(change)
-        self._cluster.observer.listen(self._state)
+        self._cluster.observer.listen(self._state, needs_heartbeats=False)
         self._cluster.sim.trace.subscribe(self._record)
         self.tick()
 

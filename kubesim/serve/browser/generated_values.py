@@ -48,7 +48,7 @@ class GeneratedValues:
     def follow(self, cluster: SimCluster) -> None:
         """Tracks the names that exist in the replay. These are never replaced, even after their object is deleted."""
         self._seen.update(each.name for kind in SUFFIXES for each in cluster.observer.latest.get(kind, {}).values())
-        cluster.observer.listen(lambda change: self._seen.add(change.new.name))
+        cluster.observer.listen(lambda change: self._seen.add(change.new.name), needs_heartbeats=False)
 
     def in_argument(self, argument: str, cluster: SimCluster) -> str:
         """Replaces the generated names in an argument of kubectl, such as `pod/web-5d8f7c9b6d-x2k9p`."""

@@ -14,6 +14,7 @@ import msgspec
 from kubesim.api.stored import Object
 from kubesim.etcd.snapshot import StoreState
 from kubesim.serve.service.profile import Settings
+from kubesim.sim.idle import Skip
 
 
 class OpeningError(Exception):
@@ -53,6 +54,7 @@ class Leg(msgspec.Struct):
     end_ns: int = 0
     digest: str = ""
     build: str = ""  # The `build_id` of the kubesim that computed the digest. Older journals have none.
+    skips: list[Skip] = []  # The idle time that steps have skipped.
 
 
 class Journal(msgspec.Struct, frozen=True):

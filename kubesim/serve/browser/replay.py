@@ -18,7 +18,7 @@ from kubesim.lessons.exercise.files import decode_text
 from kubesim.lessons.exercise.schema import Goal
 from kubesim.serve.browser.build import build_id
 from kubesim.serve.browser.generated_values import GeneratedValues
-from kubesim.serve.browser.journal import Journal, OpeningError
+from kubesim.serve.browser.journal import Journal, Leg, OpeningError
 from kubesim.serve.browser.links import pack_directory
 from kubesim.serve.browser.tab_cluster import TabCluster
 from kubesim.serve.service.grading import LOOKS_MAX, WAIT_SECONDS
@@ -75,10 +75,15 @@ def decode_journal(content: bytes, name: str) -> Journal:
         journal = msgspec.json.decode(decode_text(content), type=Journal)
     except msgspec.MsgspecError as error:
         raise OpeningError(f'{name} is not a file saved by "Download" in the browser version ({error})') from None
-    last_ns = sum(max(0, leg.end_ns, *(each.time_ns for each in leg.inputs)) for leg in journal.legs)
+    last_ns = sum(map(last_time_ns, journal.legs))
     if not journal.legs or last_ns > DAYS_MAX * 86400 * NANOSECONDS_PER_SECOND:
         raise OpeningError(f"{name} contains no run, or one longer than {DAYS_MAX} days")
     return journal
+
+
+def last_time_ns(leg: Leg) -> int:
+    """The latest virtual time that a replay of the leg reaches."""
+    return max(0, leg.end_ns, *(each.time_ns for each in leg.inputs), *map(max, leg.skips))
 
 
 def replay(journal: Journal, exercise_file: Path | None = None) -> ReplayResult:

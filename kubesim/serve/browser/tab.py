@@ -73,7 +73,7 @@ class Tab:
         self._pace: object = None
         self._sheet: tuple[float, Object] | None = None  # The exercise's last status, and when it expires.
         self._requests: list[Object] = []
-        self.running.cluster.observer.listen(self._changed)
+        self.running.cluster.observer.listen(self._changed, needs_heartbeats=False)
         self.running.cluster.pod_network.on_reply.append(self._replied)
         self._looks: dict[str, Callable[..., Any]] = {
             "about": self._about,
@@ -108,6 +108,7 @@ class Tab:
         """The journal up to now."""
         leg = self.running.leg
         leg.end_ns = self.running.loop.now_ns
+        leg.skips = self.running.skips()
         leg.digest = self.running.digest()
         leg.build = build_id()
         return self._journal

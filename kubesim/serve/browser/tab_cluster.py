@@ -12,6 +12,7 @@ from contextlib import suppress
 from datetime import timedelta
 from functools import partial
 from hashlib import sha256
+from heapq import merge
 from pathlib import Path
 from typing import Any
 
@@ -44,6 +45,7 @@ from kubesim.serve.service.saved_nodes import save_nodes_on_change
 from kubesim.serve.service.supervisor import Supervisor
 from kubesim.sim import NANOSECONDS_PER_SECOND, Mode, Tasks
 from kubesim.sim.clock import UNIX_EPOCH, VIRTUAL_EPOCH
+from kubesim.sim.idle import Skip
 from kubesim.sim.turns import TurnLoop
 
 STUDENT = User("student", groups=(MASTERS,))
@@ -85,17 +87,25 @@ class TabCluster:
                 self._life.result()
             except (ServiceError, ScenarioError, NotReachedError) as error:
                 raise OpeningError(str(error).replace(f"{folder}/shared/", "")) from None
-        self.loop.run_to(self._begins_ns)
+        self.loop.replay_skip(Skip(self.loop.now_ns, self._begins_ns))  # A long lesson skips its idle time.
         self.control.player.is_watched = lambda: True  # The recording has already asked the earlier questions.
-        for each in leg.inputs:
-            self.loop.run_to(each.time_ns)
-            self._carry_out(each, lambda _: None)
+        self._skips_at_boot = len(self.loop.idle.skips)
+        for each in merge(leg.inputs, leg.skips, key=start_of):
+            if isinstance(each, Input):
+                self.loop.run_to(each.time_ns)
+                self._carry_out(each, lambda _: None)
+            else:
+                self.loop.replay_skip(each)
         self.loop.run_to(leg.end_ns)
 
     def take(self, path: str, body: Object, reply: Post) -> None:
         """Records and applies an input. `reply` receives {"answer"} or {"error"}, in this turn or a later one."""
         self.leg.inputs.append(Input(self.loop.now_ns, path, body))
         self._carry_out(self.leg.inputs[-1], reply)
+
+    def skips(self) -> list[Skip]:
+        """The idle time that steps have skipped since the boot."""
+        return self.loop.idle.skips[self._skips_at_boot :]
 
     def digest(self) -> str:
         """The SHA-256 of every key, value and revision in etcd."""
@@ -221,6 +231,11 @@ class TabCluster:
 
     def _keep(self, **changes: Any) -> None:
         self._settings = msgspec.structs.replace(self._settings, **changes)
+
+
+def start_of(entry: Input | Skip) -> int:
+    """The virtual time of an entry of the journal."""
+    return entry.time_ns if isinstance(entry, Input) else entry.start_ns
 
 
 def file_for(start: Start, folder: Path) -> Path | None:

@@ -102,7 +102,7 @@ class Bus:
     def start(self) -> None:
         """Starts publishing, whether or not the broker is reachable."""
         self._publisher.start()
-        self._cluster.observer.listen(self._note_change)
+        self._cluster.observer.listen(self._note_change, needs_heartbeats=False)
         if self._has_trace:
             self._publish_trace()
         self._connection.start()
@@ -114,7 +114,7 @@ class Bus:
             "start": self._cluster.sim.clock.timestamp(),
         }
         writer = RecordingWriter(self._publisher, self._cluster.sim.trace, meta)
-        self._cluster.observer.listen(writer.change)
+        self._cluster.observer.listen(writer.change, needs_heartbeats=False)
         narrator = narrator_of(
             self._cluster, lambda line: writer.narrated(self._cluster.sim.clock.now_ns(), line.as_row())
         )

@@ -36,7 +36,7 @@ from kubesim.sim import SimLoop
 from kubesim.sim.blocking_work import off_loop
 
 ASKED = "course(/go)?|why|events|explain-schedule|trace-packet|lesson|logs|scale|yaml|terminal(/edited)?"
-ACTIONS = re.compile(rf"do/(pause|resume|step|speed|fault|nodes/[^/]+/(stop|start)|exercise(/hint)?|{ASKED})")
+ACTIONS = re.compile(rf"do/(pause|resume|step|skip|speed|fault|nodes/[^/]+/(stop|start)|exercise(/hint)?|{ASKED})")
 EDITOR_FILES = {"others/codemirror.js": "text/javascript", "others/codemirror.css": "text/css"}
 BODY_BYTES_MAX = 4096
 TYPED_BYTES_MAX = 1 << 20  # A manifest that is pasted or edited.

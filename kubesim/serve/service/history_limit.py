@@ -39,7 +39,7 @@ from kubesim.sim import NANOSECONDS_PER_SECOND
 if TYPE_CHECKING:  # Most clusters need no Raft.
     from kubesim.etcd.replica import Replica
 
-LOOK_SECONDS = 60
+LOOK_NS = 60 * NANOSECONDS_PER_SECOND
 LOOKS_BETWEEN_COLLECTIONS = 24 * 60
 COLLECTED_PODS_MAX = 1000  # With more Pods, a garbage collection would delay requests.
 DECODED_STEPS_MAX = 60
@@ -202,6 +202,7 @@ async def enforce_history_limit(cluster: SimCluster, bytes_max: int) -> None:
     history = History(cluster)
     is_due = asyncio.Event()
     etcd = cluster.etcd
+    loop = cluster.sim.loop
     written = 0
     observed: WeakSet[MvccStore] = WeakSet()  # Only used for membership tests.
 
@@ -220,9 +221,11 @@ async def enforce_history_limit(cluster: SimCluster, bytes_max: int) -> None:
             if store not in observed:
                 observed.add(store)
                 store.observe(count)
-        with suppress(TimeoutError):
-            async with asyncio.timeout(LOOK_SECONDS):
-                await is_due.wait()
+        timer = loop.call_periodic(loop.now_ns + LOOK_NS, LOOK_NS, is_due.set)
+        try:
+            await is_due.wait()
+        finally:
+            timer.cancel()
         written = 0
         is_due.clear()
         history.look()

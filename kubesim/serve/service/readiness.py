@@ -72,7 +72,7 @@ def follow_boot(cluster: SimCluster, tell: Callable[[dict[str, Any]], None]) -> 
         if len(ready) > before and len(ready) % part == 0:
             tell({"progress": f"{len(ready)} of {total} nodes are Ready"})
 
-    unsubscribe = cluster.observer.listen(note)
+    unsubscribe = cluster.observer.listen(note, needs_heartbeats=False)
     try:
         yield
     finally:

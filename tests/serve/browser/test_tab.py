@@ -201,3 +201,21 @@ def test_a_temporary_repair_is_rejected_in_the_browser_and_in_its_replay(visit: 
     code, said = graded(tmp_path, page.ask("journal"))
     assert (code, "http://canteen: holds in your cluster, but not in a copy" in said) == (1, True), said
     assert f"(SHA-256 {page.tab.running.digest()[:16]})" in said
+
+
+def test_a_skipped_week_is_replayed_exactly_after_a_reload_and_by_a_teacher(visit: Visit, tmp_path: Path) -> None:
+    """Teaches: the journal has the skipped intervals, because the page's views influence where they begin."""
+    page = visit()
+    page.ask("follow", place=page.ask("cluster")["place"])
+    page.type("kubectl create deployment web --image=nginx --replicas=2")
+    page.ask("do/skip", seconds=3600)
+    page.type("kubesim node stop node-2; kubesim pause; kubesim step 7d")
+    assert page.tab.running.loop.time() > 7 * 86400
+    assert "NotReady" in page.type("kubectl get node node-2")
+    assert page.tab.running.cluster.etcd.store.revision < 3000
+
+    again = visit(kept=page.tab.kept())
+    assert len(again.tab.journal().legs) == 1
+    assert again.tab.running.digest() == page.tab.running.digest()
+    code, output = graded(tmp_path, page.ask("journal"))
+    assert (code, "differs" in output) == (0, False)

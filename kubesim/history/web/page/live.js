@@ -15,6 +15,7 @@ import { beginDay } from "./words.js";
 import { liveEncoder } from "./yaml.js";
 
 const SPEEDS = [1, 10, 60, 600];
+const FAST_FORWARD_SECONDS = 3600;
 const BEHIND_SECONDS_MAX = 2.5; // What has happened is caught up with in about this time.
 const JUMP_SECONDS = 60; // Who is so far behind (the page was in the background) sees where the cluster is now.
 const QUIET_SECONDS = 4; // So long a line is news.
@@ -334,6 +335,8 @@ listen(KEYS);
 $("play").onclick = toggle;
 $("back").onclick = () => step(-1);
 $("next").onclick = () => step(1);
+$("skip").hidden = false;
+$("skip").onclick = () => act($("skip"), "skip", { seconds: FAST_FORWARD_SECONDS });
 $("speed").onclick = faster;
 $("scrub").oninput = () => seek(Number($("scrub").value));
 buttons();

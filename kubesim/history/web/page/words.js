@@ -5,8 +5,17 @@ const day = { begin: undefined };
 export const beginDay = (unixSeconds) => { day.begin = unixSeconds; };
 const ofDay = (t) => new Date((day.begin + t) * 1000).toISOString().slice(11, 19);
 
-export const clock = (t) => day.begin ? ofDay(t) : `${Math.floor((t + 0.001) / 60)}:${String(Math.floor((t + 0.001) % 60)).padStart(2, "0")}`;
-export const tenths = (t) => day.begin ? "" : `.${Math.floor(((t + 0.001) % 1) * 10)}`;
+const LONG = 2 * 3600; // From here on a time has units, as in the narration: `2h00m05s`, `3d02h00m`.
+const two = (number) => String(Math.floor(number)).padStart(2, "0");
+
+function elapsed(t) {
+  if (t < LONG) return `${Math.floor(t / 60)}:${two(t % 60)}`;
+  if (t < 86400) return `${Math.floor(t / 3600)}h${two((t / 60) % 60)}m${two(t % 60)}s`;
+  return `${Math.floor(t / 86400)}d${two((t / 3600) % 24)}h${two((t / 60) % 60)}m`;
+}
+
+export const clock = (t) => day.begin ? ofDay(t) : elapsed(t + 0.001);
+export const tenths = (t) => day.begin || t + 0.001 >= LONG ? "" : `.${Math.floor(((t + 0.001) % 1) * 10)}`;
 
 // "4 min 12 s", which no line break takes apart.
 export function span(seconds) {

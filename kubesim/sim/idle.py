@@ -1,0 +1,141 @@
+"""Decides when idle time can be skipped, and where the periodic timers belong afterwards (ADR 37).
+
+An idle cluster still sends heartbeats, renews Leases and runs probes. Such a job uses a `PeriodicTimer`. Any other
+timer that fires, any trace record and any write that is not a heartbeat is *activity*. After a quiet period without
+activity, the loop moves the clock to shortly before the next other timer, and moves each periodic timer by whole
+periods:
+
+    activity |-- quiet period --|- - - - - - skipped - - - - - -|-- lead time --| next other timer
+
+Every job with a short period runs again in the lead time, so the code that wakes up finds fresh Leases. An ordinary
+timer is never skipped: a job that is not marked as periodic only costs speed.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from bisect import bisect_left
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
+from contextvars import ContextVar
+from operator import attrgetter
+from typing import NamedTuple
+
+from kubesim.sim.handles import FastTimerHandle
+
+QUIET_NS = 20 * 10**9  # Long enough to notice that a node has stopped sending heartbeats.
+LEAD_NS = 15 * 10**9  # Long enough for one heartbeat of every node.
+SKIP_NS_MIN = 15 * 10**9
+HEARTBEAT_NS_MAX = 12 * 10**9  # The longest interval between two heartbeats of a healthy node.
+IS_HEARTBEAT: ContextVar[bool] = ContextVar("kubesim_is_heartbeat", default=False)
+
+Timer = tuple[int, int, asyncio.TimerHandle]  # (nanoseconds, serial, handle): unique, so the heap has no ties.
+
+
+class PeriodicTimer(FastTimerHandle):
+    """The next run of a job that repeats every `period_ns`, and has no effect unless something else has changed."""
+
+    __slots__ = ("is_idle", "period_ns", "set_ns", "skipped_ns")
+
+    is_idle: Callable[[], bool] | None
+    period_ns: int
+    set_ns: int
+    skipped_ns: int  # How far it was moved.
+
+
+class Skip(NamedTuple):
+    """An interval of virtual time that was skipped."""
+
+    start_ns: int
+    end_ns: int
+
+
+class IdleTime:
+    """The activity and the skipped intervals of one loop. `now_ns` returns the loop's time."""
+
+    def __init__(self, now_ns: Callable[[], int]) -> None:
+        self.skips: list[Skip] = []
+        self.last_activity_ns = 0
+        self.next_attempt_ns = QUIET_NS  # An earlier attempt to skip would fail.
+        self._now_ns = now_ns
+        self._vetoes: dict[object, Callable[[], bool]] = {}
+
+    def note_activity(self) -> None:
+        """Starts a new quiet period."""
+        self.last_activity_ns = now_ns = self._now_ns()
+        self.next_attempt_ns = now_ns + QUIET_NS
+
+    def is_quiet_for(self, seconds: float) -> bool:
+        """Whether a job with this period has certainly run since the last activity."""
+        return self._now_ns() - self.last_activity_ns >= seconds * 1e9
+
+    def prevent_skips(self, condition: Callable[[], bool] = lambda: True) -> Callable[[], None]:
+        """Prevents skips while `condition` is true. Returns a function that withdraws this."""
+        key = object()
+        self._vetoes[key] = condition
+
+        def withdraw() -> None:
+            self._vetoes.pop(key, None)
+
+        return withdraw
+
+    def continues_heartbeat(self, heartbeat_ns: int) -> bool:
+        """Whether the heartbeats of a node after the one at this time were skipped, and are not missing."""
+        place = bisect_left(self.skips, heartbeat_ns, key=attrgetter("start_ns"))
+        return place < len(self.skips) and self.skips[place].start_ns - heartbeat_ns <= HEARTBEAT_NS_MAX
+
+    def plan_skip(self, timers: Sequence[Timer], limit_ns: int | None) -> Skip | None:
+        """The interval that can be skipped now, if any. It ends at `limit_ns` at the latest."""
+        now_ns = self._now_ns()
+        self.next_attempt_ns = now_ns + QUIET_NS
+        if any(condition() for condition in self._vetoes.values()):
+            return None
+        due_ns = self._next_work_ns(timers, now_ns + SKIP_NS_MIN + LEAD_NS)
+        if due_ns is None:
+            return None  # Only an event from outside can end the wait, so there is no time to skip to.
+        self.next_attempt_ns = due_ns
+        end_ns = due_ns - LEAD_NS if limit_ns is None else min(due_ns - LEAD_NS, limit_ns)
+        return Skip(now_ns, end_ns) if end_ns - now_ns >= SKIP_NS_MIN else None
+
+    def _next_work_ns(self, timers: Sequence[Timer], enough_ns: int) -> int | None:
+        """The time of the first timer that must fire. Returns early with any such time before `enough_ns`."""
+        due_ns = min((when_ns for when_ns, _, handle in timers if not isinstance(handle, PeriodicTimer)), default=None)
+        for when_ns, _, handle in timers:
+            if due_ns is not None and due_ns < enough_ns:
+                break
+            if (due_ns is None or when_ns < due_ns) and isinstance(handle, PeriodicTimer) and not self._is_idle(handle):
+                due_ns = when_ns
+        return due_ns
+
+    def _is_idle(self, timer: PeriodicTimer) -> bool:
+        return timer.set_ns > self.last_activity_ns if timer.is_idle is None else timer.is_idle()
+
+
+def move_timers(timers: Sequence[Timer], end_ns: int, serial: int) -> list[Timer]:
+    """Moves each timer before `end_ns` by whole periods, to its first run from then on.
+
+    Timers for the same instant fire in the order in which they were set. So the moved ones get new serials after
+    `serial`, in the order in which their skipped runs would have set them.
+    """
+    moved = []
+    for when_ns, old_serial, handle in timers:
+        if when_ns < end_ns:
+            assert isinstance(handle, PeriodicTimer), "a skip ends before the next ordinary timer"
+            skipped_ns = -((when_ns - end_ns) // handle.period_ns) * handle.period_ns
+            handle.skipped_ns += skipped_ns
+            moved.append((when_ns + skipped_ns - handle.period_ns, old_serial, handle))
+    moved.sort()
+    kept = [timer for timer in timers if timer[0] >= end_ns]
+    return kept + [
+        (set_ns + handle.period_ns, number, handle) for number, (set_ns, _, handle) in enumerate(moved, serial + 1)
+    ]
+
+
+@contextmanager
+def as_heartbeat(is_heartbeat: bool = True) -> Iterator[None]:
+    """Marks the writes inside the block as heartbeats, which do not count as activity."""
+    token = IS_HEARTBEAT.set(is_heartbeat)
+    try:
+        yield
+    finally:
+        IS_HEARTBEAT.reset(token)
