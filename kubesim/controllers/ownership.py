@@ -43,15 +43,25 @@ def index_by_controller(informer: Informer) -> None:
 
 
 def _controller_index_key(stored: Stored) -> tuple[str]:
+    return (controller_key(stored),)
+
+
+def controller_key(stored: Stored) -> str:
+    """Returns the `owner_key` of an object's controller, or the namespace of an orphan."""
     controller = stored.metadata.controller
     if controller is None:
-        return (stored.namespace,)
-    return (f"{stored.namespace}/{controller.kind}/{controller.name}/{controller.uid}",)
+        return stored.namespace
+    return f"{stored.namespace}/{controller.kind}/{controller.name}/{controller.uid}"
+
+
+def owner_key(owner: Stored) -> str:
+    """Identifies an owner by its namespace, kind, name and UID."""
+    return f"{owner.namespace}/{owner.object['kind']}/{owner.name}/{owner.uid}"
 
 
 def get_controlled(informer: Informer, owner: Stored) -> Sequence[Stored]:
     """Returns the objects in the owner's namespace whose controller reference has the owner's kind, name and UID."""
-    return informer.by_index(BY_CONTROLLER, f"{owner.namespace}/{owner.object['kind']}/{owner.name}/{owner.uid}")
+    return informer.by_index(BY_CONTROLLER, owner_key(owner))
 
 
 def get_orphans(informer: Informer, namespace: str) -> Sequence[Stored]:

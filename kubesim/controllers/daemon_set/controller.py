@@ -10,26 +10,28 @@ Upstream: daemon_controller.go and update.go in pkg/controller/daemon.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
+from functools import partial
 
 import msgspec
 
 from kubesim.api.resources import CONTROLLER_REVISIONS, DAEMON_SETS, NODES
-from kubesim.api.services import CONTROLLER_REVISION_HASH
+from kubesim.api.services import CONTROLLER_REVISION_HASH, TEMPLATE_GENERATION
 from kubesim.api.stored import Object, Stored
 from kubesim.api.views import DaemonSet, DaemonSetSpec, Node, Pod
 from kubesim.controllers.controller import ControllerContext
 from kubesim.controllers.daemon_set import plan, rules
 from kubesim.controllers.daemon_set.history import DaemonHistory
+from kubesim.controllers.daemon_set.node_index import NodeIndex
 from kubesim.controllers.daemon_set.nodes import (
-    NodeEligibility,
     get_target_node_name,
     new_daemon_pod,
     node_should_run_daemon_pod,
 )
-from kubesim.controllers.daemon_set.waiting import decide_eligibility, decide_without_step
+from kubesim.controllers.daemon_set.waiting import decide_without_step
 from kubesim.controllers.ownership import (
     SYNC_ERRORS,
+    Claims,
     get_controlled,
     get_orphans,
     is_same_controller,
@@ -37,6 +39,7 @@ from kubesim.controllers.ownership import (
     resolve_controller_ref,
 )
 from kubesim.controllers.pod_owner import PodOwnerController
+from kubesim.controllers.pod_tracker import PodTracker
 from kubesim.controllers.pods import NODE_INDEX, pods_by_node
 
 BURST_REPLICAS = 250
@@ -50,6 +53,14 @@ class FailedPodsBackoff(msgspec.Struct, frozen=True):
 
     delay_seconds: float
     since: float
+
+
+class IndexedSet(msgspec.Struct, frozen=True):
+    """The index of a DaemonSet's nodes and Pods, and everything else from which it was built."""
+
+    owner: Stored
+    inputs: tuple[object, ...]
+    index: NodeIndex
 
 
 class DaemonSetController(PodOwnerController):
@@ -68,10 +79,13 @@ class DaemonSetController(PodOwnerController):
         revisions = self.informers.of(CONTROLLER_REVISIONS)
         self._history = DaemonHistory(self.client, self.decide, revisions, self._claim_pods)
         self._failed_pods: dict[tuple[str, int, str], FailedPodsBackoff] = {}  # By uid, observed generation, node.
+        self._tracker = PodTracker(self.pods, self.ref_manager)
+        self._indexed: dict[str, IndexedSet] = {}
+        self._node_changes = 0  # Counts the changes that may affect eligibility.
         self.sets.add_handler(
             on_add=self.enqueue, on_update=lambda _, new: self.enqueue(new), on_delete=self._delete_daemon_set
         )
-        self.nodes.add_handler(on_add=self._node_changed, on_update=self._node_updated)
+        self.nodes.add_handler(on_add=self._node_changed, on_update=self._node_updated, on_delete=self._node_deleted)
         revisions.add_handler(
             on_add=self._add_history, on_update=self._update_history, on_delete=self._enqueue_history_owner
         )
@@ -84,6 +98,7 @@ class DaemonSetController(PodOwnerController):
         if owner is None:
             self.expectations.delete_expectations(key)
             self.consistency.clear(key)
+            self._drop_index(key)
             return  # The DaemonSet was deleted. The garbage collector deletes its Pods.
         self.consistency.ensure_ready(key)
         if self.selector_of(owner).empty:
@@ -96,52 +111,54 @@ class DaemonSetController(PodOwnerController):
         daemon = plan.Daemon(
             owner, current.metadata.labels.get(CONTROLLER_REVISION_HASH, ""), self.sim.clock.unix_seconds()
         )
-        nodes = {node.name: node_should_run_daemon_pod(owner, node) for node in self.nodes.list()}
+        index = self._index_of(daemon)
         needs_sync = self.expectations.satisfied_expectations(key)
-        self.decide(owner, decide_eligibility(nodes))
+        self.decide(owner, index.eligibility)
         error: Exception | None = None
         if needs_sync:
             try:
-                await self._update_daemon_set(daemon, nodes, old)
+                await self._update_daemon_set(daemon, index, old)
             except SYNC_ERRORS as raised:
                 error = raised  # The status is updated after an error too.
                 self.decide(owner, rules.REQUEST_FAILED(error=str(error)))
         else:
             self.decide(owner, rules.EXPECTATIONS(pending=self.expectations.pending(key)))
-        await self._update_status(owner, daemon, nodes, await self._claim_pods(owner), observed=needs_sync)
-        await self.simulate_sync_duration(len(nodes))
+        await self._update_status(daemon, index, observed=needs_sync)
+        await self.simulate_sync_duration(len(index.nodes))
         if error is not None:
             raise error
 
-    async def _update_daemon_set(
-        self, daemon: plan.Daemon, nodes: dict[str, NodeEligibility], old: Sequence[Stored]
-    ) -> None:
+    async def _update_daemon_set(self, daemon: plan.Daemon, index: NodeIndex, old: Sequence[Stored]) -> None:
         """Ensures one Pod on each eligible node. If that needs no request, takes a step of the rolling update."""
         owner = daemon.owner
-        pods = await self._claim_pods(owner)
-        by_node = plan.group_by_node(pods)
-        step = plan.plan_nodes(daemon, nodes, by_node, lambda node: self._may_replace_failed_pod(owner, node))
+        await self._refresh_pods(owner, index)
+        live_hashes = index.hashes_in_use()
+        nodes, pods, omitted = index.select(daemon)
+        step = plan.plan_nodes(daemon, nodes, pods, lambda node: self._may_replace_failed_pod(owner, node))
         for reason, pod in step.terminated:
             self._record_terminated_pod(owner, reason, pod)
         await self._sync_nodes(daemon, step)
         update = plan.NodePlan([], [], [])
         is_rolling = self.spec_of(owner).update_strategy.type == "RollingUpdate"
         if is_rolling and self.expectations.satisfied_expectations(owner.key):
-            by_node = plan.group_by_node(await self._claim_pods(owner))
-            update = plan.plan_rolling_update(daemon, nodes, by_node)
+            await self._refresh_pods(owner, index)
+            nodes, pods, omitted = index.select(daemon, max(plan.rolling_update_limits(daemon, index.desired)))
+            update = plan.plan_rolling_update(daemon, nodes, pods, omitted)
             await self._sync_nodes(daemon, update)
         if not (step.create or step.delete or update.create or update.delete):
             retry_seconds = self.queue.seconds_until_added(owner.key) or None
             self.decide(
-                owner, decide_without_step(daemon, nodes, by_node, step, update.limit, retry_seconds=retry_seconds)
+                owner,
+                decide_without_step(daemon, nodes, pods, omitted, step, update.limit, retry_seconds=retry_seconds),
             )
-        await self._history.cleanup_history(owner, old, pods)
+        await self._history.cleanup_history(owner, old, live_hashes)
 
     async def _claim_pods(self, owner: Stored) -> list[Stored]:
         """Adopts and releases Pods, and returns the owned ones."""
-        owned = get_controlled(self.pods, owner)
-        orphans = get_orphans(self.pods, owner.namespace)
-        return await self.ref_manager.claim(owner, plan_claims(owner, self.selector_of(owner), owned, orphans))
+        return await self.ref_manager.claim(owner, self._plan_claims(owner, get_controlled(self.pods, owner)))
+
+    def _plan_claims(self, owner: Stored, owned: Iterable[Stored]) -> Claims:
+        return plan_claims(owner, self.selector_of(owner), owned, get_orphans(self.pods, owner.namespace))
 
     async def _sync_nodes(self, daemon: plan.Daemon, step: plan.NodePlan) -> None:
         """Creates and deletes the Pods of a plan, and then raises the first error."""
@@ -161,6 +178,28 @@ class DaemonSetController(PodOwnerController):
         delete_error = await self.pod_control.delete_pods(owner, delete)
         if error := creations.error or delete_error:
             raise error
+
+    # -- the index of nodes and Pods ------------------------------------------------------------------
+
+    def _index_of(self, daemon: plan.Daemon) -> NodeIndex:
+        """Returns the index of the last sync if it is still valid, and otherwise a new one without Pods."""
+        owner = daemon.owner
+        generation = owner.metadata.annotations.get(TEMPLATE_GENERATION)
+        inputs = (owner.uid, owner.object["spec"], generation, daemon.hash, self._node_changes)
+        indexed = self._indexed.get(owner.key)
+        if indexed is None or indexed.inputs != inputs:
+            self._drop_index(owner.key)
+            nodes = {node.name: node_should_run_daemon_pod(owner, node) for node in self.nodes.list()}
+            indexed = self._indexed[owner.key] = IndexedSet(owner, inputs, NodeIndex(nodes))
+        return indexed.index
+
+    async def _refresh_pods(self, owner: Stored, index: NodeIndex) -> None:
+        """Like `_claim_pods`, but puts the owned Pods into the index."""
+        index.apply(await self._tracker.claim(owner, partial(self._plan_claims, owner)))
+
+    def _drop_index(self, key: str) -> None:
+        if (indexed := self._indexed.pop(key, None)) is not None:
+            self._tracker.forget(indexed.owner)
 
     # -- terminated Pods ------------------------------------------------------------------------------
 
@@ -187,17 +226,11 @@ class DaemonSetController(PodOwnerController):
 
     # -- status ---------------------------------------------------------------------------------------
 
-    async def _update_status(
-        self,
-        owner: Stored,
-        daemon: plan.Daemon,
-        nodes: dict[str, NodeEligibility],
-        pods: Sequence[Stored],
-        *,
-        observed: bool,
-    ) -> None:
+    async def _update_status(self, daemon: plan.Daemon, index: NodeIndex, *, observed: bool) -> None:
+        owner = daemon.owner
+        await self._refresh_pods(owner, index)
         daemon = daemon._replace(now=self.sim.clock.unix_seconds())
-        counts = plan.daemon_status(daemon, nodes, plan.group_by_node(pods))
+        counts = plan.daemon_status(daemon, *index.select(daemon))
         old: Object = owner.object.get("status") or {}
         generation = owner.metadata.generation
         is_unchanged = all(old.get(name, 0) == count for name, count in counts.items())
@@ -246,7 +279,11 @@ class DaemonSetController(PodOwnerController):
         if old.view(Node).spec.taints != new.view(Node).spec.taints or old.metadata.labels != new.metadata.labels:
             self._node_changed(new)
 
+    def _node_deleted(self, _: Stored) -> None:
+        self._node_changes += 1
+
     def _node_changed(self, node: Stored) -> None:
+        self._node_changes += 1
         controllers = [pod.metadata.controller for pod in self.pods.by_index(NODE_INDEX, node.name)]
         owners = {controller.uid for controller in controllers if controller is not None}
         for owner in self.sets.list():

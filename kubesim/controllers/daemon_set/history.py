@@ -5,7 +5,7 @@ Upstream: constructHistory, snapshot and cleanupHistory in pkg/controller/daemon
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Container, Sequence
 
 from kubesim.api.errors import AlreadyExistsError
 from kubesim.api.meta import with_fields
@@ -85,11 +85,10 @@ class DaemonHistory:
             await self._client.update_status(DAEMON_SETS, changed)
             raise  # The retry uses a different name.
 
-    async def cleanup_history(self, owner: Stored, old: Sequence[Stored], pods: Sequence[Stored]) -> None:
-        """Deletes the oldest unused revisions beyond `revisionHistoryLimit`."""
+    async def cleanup_history(self, owner: Stored, old: Sequence[Stored], live: Container[str | None]) -> None:
+        """Deletes the oldest revisions beyond `revisionHistoryLimit`, except for those whose hash is in `live`."""
         limit = deref(owner.view(DaemonSet).spec.revision_history_limit, 10)
         surplus = len(old) - limit
-        live = {pod.metadata.labels.get(CONTROLLER_REVISION_HASH) for pod in pods}
         for revision in old:
             if surplus <= 0:
                 return

@@ -81,6 +81,13 @@ class UpdateLimit(NamedTuple):
     used: int
 
 
+class Omitted(NamedTuple):
+    """Counts the eligible nodes that a function is not given. Each has exactly one Pod, which is available."""
+
+    nodes: int
+    outdated: int  # Those whose Pod is not from the current template.
+
+
 class NodePlan(msgspec.Struct, frozen=True):
     """The nodes that need a Pod, the Pods to delete, and the terminated Pods to report, each with an Event reason."""
 
@@ -91,13 +98,17 @@ class NodePlan(msgspec.Struct, frozen=True):
     limit: UpdateLimit | None = None  # Set for a step of a rolling update.
 
 
+def node_of(pod: Stored) -> str:
+    """Returns the Pod's target node, or "" if it has none or is a terminated Pod that is already being deleted."""
+    view = pod.view(Pod)
+    return "" if is_pod_terminal(view) and view.metadata.deletion_timestamp else get_target_node_name(view)
+
+
 def group_by_node(pods: Sequence[Stored]) -> dict[str, list[Stored]]:
-    """Groups Pods by their target node. Skips terminated Pods that are already being deleted."""
+    """Groups Pods by `node_of`, and skips those without a node."""
     nodes: dict[str, list[Stored]] = {}
     for pod in pods:
-        view = pod.view(Pod)
-        node = get_target_node_name(view)
-        if node and not (is_pod_terminal(view) and view.metadata.deletion_timestamp):
+        if node := node_of(pod):
             nodes.setdefault(node, []).append(pod)
     return nodes
 
@@ -164,17 +175,25 @@ def _pods_should_be_on_node(
         plan.delete.extend(daemon.victims(old[:1], rules.POD_OUTDATED))
 
 
-def plan_rolling_update(daemon: Daemon, nodes: Mapping[str, NodeEligibility], pods: PodsOfNodes) -> NodePlan:
+def rolling_update_limits(daemon: Daemon, desired: int) -> tuple[int, int]:
+    """Returns maxSurge and maxUnavailable as numbers of nodes, if `desired` nodes are eligible."""
+    surge = get_scaled_value(daemon.surge, desired, round_up=True)
+    unavailable = get_scaled_value(daemon.rolling_update.max_unavailable or 0, desired, round_up=True)
+    if desired and not surge and not unavailable:
+        unavailable = 1  # Otherwise the update could never make progress.
+    return surge, unavailable
+
+
+def plan_rolling_update(
+    daemon: Daemon, nodes: Mapping[str, NodeEligibility], pods: PodsOfNodes, omitted: Omitted
+) -> NodePlan:
     """Plans the next step of a rolling update: old Pods to delete and, with maxSurge, nodes that get a second Pod."""
     desired = [node for node, eligibility in nodes.items() if eligibility.should_run]
-    surge = get_scaled_value(daemon.surge, len(desired), round_up=True)
-    unavailable = get_scaled_value(daemon.rolling_update.max_unavailable or 0, len(desired), round_up=True)
+    surge, unavailable = rolling_update_limits(daemon, len(desired) + omitted.nodes)
     # Upstream iterates over a map, so it updates the nodes in any order.
     all_pods = {node: pods.get(node, ()) for node in sorted({*pods, *desired})}
     if surge:
         return _plan_surge(daemon, nodes, all_pods, surge)
-    if desired and not unavailable:
-        unavailable = 1  # Otherwise the update could never make progress.
     return _plan_without_surge(daemon, all_pods, unavailable)
 
 
@@ -247,7 +266,7 @@ def _find_updated_pods_on_node(
     return new[0] if new else None, old[0] if old else None
 
 
-def daemon_status(daemon: Daemon, nodes: Mapping[str, NodeEligibility], pods: PodsOfNodes) -> Object:
+def daemon_status(daemon: Daemon, nodes: Mapping[str, NodeEligibility], pods: PodsOfNodes, omitted: Omitted) -> Object:
     """Returns the counts of the status, including those that are 0."""
     names = (
         "currentNumberScheduled",
@@ -258,7 +277,9 @@ def daemon_status(daemon: Daemon, nodes: Mapping[str, NodeEligibility], pods: Po
         "numberAvailable",
         "numberUnavailable",
     )
-    status: Object = dict.fromkeys(names, 0)
+    status: Object = dict.fromkeys(names, omitted.nodes)
+    status["numberMisscheduled"] = 0
+    status["updatedNumberScheduled"] -= omitted.outdated
     for node, eligibility in nodes.items():
         node_pods = pods.get(node)
         if not eligibility.should_run:

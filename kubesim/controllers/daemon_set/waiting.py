@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from kubesim.api.stored import Stored
 from kubesim.controllers.daemon_set import rules
 from kubesim.controllers.daemon_set.nodes import NodeEligibility
-from kubesim.controllers.daemon_set.plan import Daemon, NodePlan, PodsOfNodes, UpdateLimit
+from kubesim.controllers.daemon_set.plan import Daemon, NodePlan, Omitted, PodsOfNodes, UpdateLimit
 from kubesim.controllers.workload_decisions import BLOCKERS_MAX, blockers
 from kubesim.sim import Decision
 
@@ -35,6 +35,7 @@ def decide_without_step(
     daemon: Daemon,
     nodes: Mapping[str, NodeEligibility],
     pods: PodsOfNodes,
+    omitted: Omitted,
     step: NodePlan,
     limit: UpdateLimit | None,
     *,
@@ -51,13 +52,15 @@ def decide_without_step(
         )
     all_pods = [pod for node_pods in pods.values() for pod in node_pods]
     outdated = [pod for pod in all_pods if not daemon.is_new(pod) and not pod.metadata.deletion_timestamp]
+    outdated_count = len(outdated) + omitted.outdated
     if outdated and limit is None:
-        return rules.ON_DELETE(outdated=len(outdated), waits_for=blockers("Pod", outdated))
+        return rules.ON_DELETE(outdated=outdated_count, waits_for=blockers("Pod", outdated))
     if outdated and limit is not None and limit.used >= limit.limit:
         waits_for = blockers("Pod", filter(is_unavailable, all_pods))
-        return rules.ROLLING_UPDATE_WAITS(outdated=len(outdated), waits_for=waits_for, **limit._asdict())
+        return rules.ROLLING_UPDATE_WAITS(outdated=outdated_count, waits_for=waits_for, **limit._asdict())
     eligible = [node for node, eligibility in nodes.items() if eligibility.should_run]
+    eligible_count = len(eligible) + omitted.nodes
     if unavailable := [pod for node in eligible for pod in pods.get(node, ()) if is_unavailable(pod)]:
         waits_for = blockers("Pod", unavailable)
-        return rules.UNAVAILABLE(eligible=len(eligible), unavailable=len(unavailable), waits_for=waits_for)
-    return rules.IN_SYNC(eligible=len(eligible))
+        return rules.UNAVAILABLE(eligible=eligible_count, unavailable=len(unavailable), waits_for=waits_for)
+    return rules.IN_SYNC(eligible=eligible_count)

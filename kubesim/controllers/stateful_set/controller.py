@@ -9,7 +9,9 @@ Upstream: stateful_set.go and stateful_set_control.go in pkg/controller/stateful
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
+from functools import partial
+from typing import NamedTuple
 
 from kubesim.api.resources import CONTROLLER_REVISIONS, PERSISTENT_VOLUME_CLAIMS, STATEFUL_SETS
 from kubesim.api.selectors import Selector
@@ -18,10 +20,12 @@ from kubesim.api.views import StatefulSet, StatefulSetSpec, deref
 from kubesim.controllers import controller_history as history
 from kubesim.controllers.controller import ControllerContext
 from kubesim.controllers.oversized import wait_if_oversized
-from kubesim.controllers.ownership import get_controlled, get_orphans, plan_claims
+from kubesim.controllers.ownership import Claims, get_orphans, plan_claims
 from kubesim.controllers.pod_owner import PodOwnerController
+from kubesim.controllers.pod_tracker import PodTracker
 from kubesim.controllers.stateful_set.claims import ClaimControl
-from kubesim.controllers.stateful_set.pods import get_pod_revision, is_member_of
+from kubesim.controllers.stateful_set.pod_index import PodIndex
+from kubesim.controllers.stateful_set.pods import get_ordinal, is_member_of, ordinals, possible_set_names
 from kubesim.controllers.stateful_set.status import (
     Revisions,
     complete_rolling_update,
@@ -30,6 +34,13 @@ from kubesim.controllers.stateful_set.status import (
     omit_empty,
 )
 from kubesim.controllers.stateful_set.sync import StatefulSetSync
+
+
+class IndexedSet(NamedTuple):
+    """The index of a StatefulSet's Pods, and the version of the StatefulSet for which it was built."""
+
+    owner: Stored
+    pods: PodIndex
 
 
 class StatefulSetController(PodOwnerController):
@@ -43,9 +54,11 @@ class StatefulSetController(PodOwnerController):
         super().__init__(context)
         self.revisions = self.informers.of(CONTROLLER_REVISIONS)
         self._history = history.ControllerHistory(self.client, self.decide, STATEFUL_SETS, self.revisions)
-        self._claims = ClaimControl(
-            self.client, self.decide, self.recorder, self.informers.of(PERSISTENT_VOLUME_CLAIMS), self.consistency
-        )
+        claims = self.informers.of(PERSISTENT_VOLUME_CLAIMS)
+        self._claims = ClaimControl(self.client, self.decide, self.recorder, claims, self.consistency)
+        self._tracker = PodTracker(self.pods, self.ref_manager)
+        self._indexed: dict[str, IndexedSet] = {}
+        claims.add_handler(on_add=self._unsettle_pod_of, on_update=lambda _, new: self._unsettle_pod_of(new))
         self.sets.add_handler(on_add=self.enqueue, on_update=lambda _, new: self.enqueue(new), on_delete=self.enqueue)
 
     def spec_of(self, owner: Stored) -> StatefulSetSpec:
@@ -59,6 +72,7 @@ class StatefulSetController(PodOwnerController):
         owner = self.sets.get(key)
         if owner is None:
             self.consistency.clear(key)
+            self._drop_index(key)
             return  # The StatefulSet was deleted. The garbage collector deletes its Pods.
         self.consistency.ensure_ready(key)
         selector = self.selector_of(owner)
@@ -80,19 +94,27 @@ class StatefulSetController(PodOwnerController):
         await wait_if_oversized(len(sync.ordinals), len(pods))
         if error is not None:
             raise error
-        if sync.min_ready_seconds and (seconds := next_availability_check(pods, sync.min_ready_seconds, now)):
+        if seconds := next_availability_check(pods.unsettled_pods(), sync.min_ready_seconds, now):
             self.queue.add_after(key, seconds)
 
-    async def _claim_pods(self, owner: Stored, selector: Selector) -> list[Stored]:
-        """Adopts and releases Pods, and returns the owned ones. A Pod must match both the selector and the name."""
-        owned = get_controlled(self.pods, owner)
+    async def _claim_pods(self, owner: Stored, selector: Selector) -> PodIndex:
+        """Adopts and releases Pods, and returns the owned ones."""
+        indexed = self._indexed.get(owner.key)
+        if indexed is None or (indexed.owner.uid, indexed.owner.object["spec"]) != (owner.uid, owner.object["spec"]):
+            self._drop_index(owner.key)
+            indexed = self._indexed[owner.key] = IndexedSet(owner, PodIndex(ordinals(self.spec_of(owner))))
+        indexed.pods.apply(await self._tracker.claim(owner, partial(self._plan_claims, owner, selector)))
+        return indexed.pods
+
+    def _plan_claims(self, owner: Stored, selector: Selector, owned: Iterable[Stored]) -> Claims:
+        """A Pod must match both the selector and the name."""
         orphans = [pod for pod in get_orphans(self.pods, owner.namespace) if is_member_of(owner.name, pod)]
         claims = plan_claims(owner, selector, owned, orphans)
         if foreign := [pod for pod in claims.keep if not is_member_of(owner.name, pod)]:
             claims = claims._replace(keep=[pod for pod in claims.keep if pod not in foreign])
             if not owner.metadata.deletion_timestamp:
                 claims = claims._replace(release=[*claims.release, *foreign])
-        return await self.ref_manager.claim(owner, claims)
+        return claims
 
     async def _get_stateful_set_revisions(
         self, owner: Stored, all_revisions: Sequence[Stored]
@@ -123,13 +145,25 @@ class StatefulSetController(PodOwnerController):
             await self.write_status(owner, {"status": omit_empty(status)})
 
     async def _truncate_history(
-        self, owner: Stored, pods: Sequence[Stored], all_revisions: Sequence[Stored], revisions: Revisions
+        self, owner: Stored, pods: PodIndex, all_revisions: Sequence[Stored], revisions: Revisions
     ) -> None:
         """Deletes the oldest unused revisions beyond `revisionHistoryLimit`."""
-        used = {revisions.current, revisions.update, *(get_pod_revision(pod) for pod in pods)}
+        used = {revisions.current, revisions.update, *pods.revisions_in_use()}
         old = [revision for revision in all_revisions if revision.name not in used]
         limit = deref(self.spec_of(owner).revision_history_limit, 10)
         if limit < 0:
             return  # A negative limit keeps all revisions.
         for revision in old[: max(0, len(old) - limit)]:
             await self._history.truncate(owner, revision, limit)
+
+    # -- the index of Pods ----------------------------------------------------------------------------
+
+    def _unsettle_pod_of(self, claim: Stored) -> None:
+        """Makes the next sync check the owner references of a PVC that has changed."""
+        for name in possible_set_names(claim.name) if self._indexed else ():
+            if (indexed := self._indexed.get(f"{claim.namespace}/{name}")) is not None:
+                indexed.pods.unsettle(get_ordinal(claim.name))
+
+    def _drop_index(self, key: str) -> None:
+        if (indexed := self._indexed.pop(key, None)) is not None:
+            self._tracker.forget(indexed.owner)

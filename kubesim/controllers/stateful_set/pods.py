@@ -68,6 +68,12 @@ def claim_names(owner: Stored, pod_name: str) -> dict[str, str]:
     return names
 
 
+def possible_set_names(claim_name: str) -> list[str]:
+    """Returns each SET for which a PVC's name has the form TEMPLATE-SET-ORDINAL. Both names may contain dashes."""
+    parts = claim_name.split("-")
+    return ["-".join(parts[start:-1]) for start in range(1, len(parts) - 1)]
+
+
 def new_claim(owner: Stored, volume: str, name: str) -> Object:
     """Builds the PVC for a volume: a copy of the volume claim template of that name, with the selector's labels."""
     spec = owner.view(StatefulSet).spec

@@ -5,7 +5,7 @@ Upstream: computeReplicaStatus, completeRollingUpdate and inconsistentStatus in 
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 
 import msgspec
 
@@ -35,10 +35,20 @@ class Revisions(msgspec.Struct, frozen=True):
 
 
 def compute_replica_status(
-    pods: Iterable[Stored], revisions: Revisions, generation: int, min_ready_seconds: int, now: float
+    pods: Iterable[Stored],
+    settled: Mapping[str, int],
+    revisions: Revisions,
+    generation: int,
+    min_ready_seconds: int,
+    now: float,
 ) -> Object:
-    """Returns the status with all counts, including those that are 0."""
-    status: Object = {"observedGeneration": generation} | dict.fromkeys(COMPARED_FIELDS[:5], 0)
+    """Returns the status with all counts, including those that are 0.
+
+    `settled` counts further Pods by revision, which are available and not terminating.
+    """
+    status: Object = {"observedGeneration": generation} | dict.fromkeys(COMPARED_FIELDS[:5], sum(settled.values()))
+    status["currentReplicas"] = settled.get(revisions.current, 0)
+    status["updatedReplicas"] = settled.get(revisions.update, 0)
     for pod in pods:
         if is_created(pod):
             status["replicas"] += 1

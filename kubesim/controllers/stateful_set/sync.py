@@ -16,9 +16,11 @@ Upstream: updateStatefulSet in pkg/controller/statefulset/stateful_set_control.g
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Sequence
+import sys
+from bisect import bisect_left
+from collections.abc import Awaitable, Callable, Iterable, Iterator
 from contextlib import suppress
-from itertools import islice
+from itertools import accumulate, islice
 from typing import Any, TypeVar
 
 from kubesim.api.errors import AlreadyExistsError, ApiError, NotFoundError, TransportError
@@ -36,6 +38,7 @@ from kubesim.controllers.pods import seconds_until_available
 from kubesim.controllers.stateful_set import pods as identity
 from kubesim.controllers.stateful_set import rules
 from kubesim.controllers.stateful_set.claims import ClaimControl
+from kubesim.controllers.stateful_set.pod_index import PodIndex
 from kubesim.controllers.stateful_set.status import Revisions, compute_replica_status
 from kubesim.controllers.workload_decisions import Decide, blockers
 from kubesim.sim import Decision, DecisionScope, Rule
@@ -47,9 +50,8 @@ Item = TypeVar("Item")
 class StatefulSetSync:
     """One sync of a StatefulSet's Pods.
 
-    `replicas` lists the desired Pods by ordinal, with None for a missing Pod that this sync may create. `condemned`
-    lists the Pods outside the ordinal range, highest ordinal first. There can be two billion `ordinals`, so nothing may
-    iterate over all of them.
+    The replicas are the Pods with a desired ordinal, and the others are condemned. The sync skips the Pods that `pods`
+    has as settled. There can be two billion `ordinals`, so nothing may iterate over all of them.
     """
 
     def __init__(
@@ -61,7 +63,7 @@ class StatefulSetSync:
         owner: Stored,
         revisions: Revisions,
         templates: tuple[Object, Object],
-        pods: Sequence[Stored],
+        pods: PodIndex,
         now: float,
     ) -> None:
         self._client = client
@@ -80,26 +82,16 @@ class StatefulSetSync:
         # The API server's responses for the Pods that this sync created or updated.
         self.written_pods: list[Stored] = []
         self.deleted_for_update = 0
-        self.ordinals = identity.ordinals(self.spec)
-        desired = self.ordinals
-        numbered = [(identity.get_ordinal(pod.name), pod) for pod in pods]
-        existing = {ordinal: pod for ordinal, pod in numbered if ordinal in desired}
-        missing = (ordinal for ordinal in desired if ordinal not in existing)
-        creations = 1 if self.ordered else creations_allowed(len(desired), len(existing))
-        numbers = sorted([*existing, *islice(missing, creations)])
-        self.replicas = [(ordinal, existing.get(ordinal)) for ordinal in numbers]
-        self.condemned = [
-            pod
-            for ordinal, pod in sorted(numbered, key=lambda each: -each[0])
-            if ordinal not in desired and ordinal >= 0
-        ]
+        self.ordinals = pods.desired
+        self._pods = pods
+        pods.settle(self._is_settled)
 
     def status(self) -> Object:
         """Calculates the status from the Pods in the cache."""
-        pods = self._existing_pods()
+        pods = self._unsettled_pods()
         generation = self.owner.metadata.generation
         status = compute_replica_status(
-            [*pods, *self.condemned], self.revisions, generation, self.min_ready_seconds, self._now
+            pods, self._pods.settled_counts(), self.revisions, generation, self.min_ready_seconds, self._now
         )
         status["currentReplicas"] -= self.deleted_for_update
         return status
@@ -119,43 +111,65 @@ class StatefulSetSync:
         return None
 
     async def _take_steps(self) -> None:
-        if await self._run_for_all(self.replicas, self._process_replica):
+        if await self._run_for_all(self._replicas_to_process(), self._process_replica):
             return
-        if await self._run_for_all(self.condemned, self._update_claim_owners):
+        condemned = self._pods.condemned(only_unsettled=self.ordered)
+        if await self._run_for_all(enumerate(condemned), self._update_claim_owners):
             return
-        if await self._run_for_all(self.condemned, self._process_condemned):
+        if await self._run_for_all(enumerate(self._pods.condemned()), self._process_condemned):
             return
         await self._rolling_update_step()
 
-    async def _run_for_all(self, items: Sequence[Item], work: Callable[[Item], Awaitable[bool]]) -> bool:
+    async def _run_for_all(self, items: Iterable[tuple[int, Item]], work: Callable[[Item], Awaitable[bool]]) -> bool:
         """Calls `work` for each item, and returns whether the sync must stop.
 
         With OrderedReady, it stops at the first item for which `work` returns True. With Parallel, it works in
-        slow-start batches and stops only after an error.
+        slow-start batches and stops only after a batch with an error. The position of an item determines its batch.
         """
         if self.ordered:
-            for item in items:
+            for _, item in items:
                 if await work(item):
                     return True
             return False
         first_error: Failure = None
-        position = 0
-        for batch in slow_start_batches(len(items)):
-            for item in items[position : position + batch]:
-                try:
-                    await work(item)
-                except SYNC_ERRORS as error:
-                    first_error = first_error or error
-            if first_error is not None:
-                raise first_error
-            position += batch
+        batch_end = 0
+        for position, item in items:
+            if first_error is not None and position >= batch_end:
+                break
+            try:
+                await work(item)
+            except SYNC_ERRORS as error:
+                first_error = first_error or error
+                batch_end = _end_of_batch(position)
+        if first_error is not None:
+            raise first_error
         return False
 
     # -- desired Pods ---------------------------------------------------------------------------------
 
-    async def _process_replica(self, replica: tuple[int, Stored | None]) -> bool:
+    def _replicas_to_process(self) -> Iterator[tuple[int, int]]:
+        """Yields the ordinals that are unsettled or that this sync may create, lowest first.
+
+        Each follows its position among all replicas, which includes the settled ones.
+        """
+        existing = self._pods.count_replicas(self.ordinals.stop)
+        creations = 1 if self.ordered else creations_allowed(len(self.ordinals), existing)
+        missing = list(islice(self._pods.missing(), creations))
+        ordinal = self.ordinals.start
+        while True:
+            created = bisect_left(missing, ordinal)
+            candidates = missing[created : created + 1]
+            if (unsettled := self._pods.next_unsettled(ordinal)) is not None:
+                candidates.append(unsettled)
+            if not candidates:
+                return
+            ordinal = min(candidates)
+            yield self._pods.count_replicas(ordinal) + created, ordinal
+            ordinal += 1
+
+    async def _process_replica(self, ordinal: int) -> bool:
         """Reconciles the Pod with one ordinal. Returns True if Pods with higher ordinals have to wait for it."""
-        ordinal, pod = replica
+        pod = self._pods.replica(ordinal)
         if pod is None:
             return await self._create_stateful_pod(ordinal)
         if identity.is_failed_or_succeeded(pod):
@@ -269,24 +283,24 @@ class StatefulSetSync:
         return True
 
     def _first_unavailable(self) -> Stored | None:
-        pods = [pod for _, pod in self.replicas] + self.condemned[::-1]
-        return next((pod for pod in pods if pod is None or self._is_unavailable(pod)), None)
+        """Returns the unavailable condemned Pod with the lowest ordinal. All replicas are available at this point."""
+        condemned = list(self._pods.condemned(only_unsettled=True))
+        return next(filter(self._is_unavailable, reversed(condemned)), None)
 
     async def _rolling_update_step(self) -> None:
         """Deletes the outdated Pod with the highest ordinal, once all Pods above it are updated and available."""
         if self.spec.update_strategy.type == "OnDelete":
             return
-        pods = dict(self.replicas)
-        for ordinal in reversed(self.ordinals[self._partition :]):
-            pod = pods.get(ordinal)
+        for ordinal in self._pods.not_settled_at(self.revisions.update, self.ordinals[self._partition :]):
+            pod = self._pods.replica(ordinal)
             if pod is None:
                 return
-            if identity.get_pod_revision(pod) != self.revisions.update and not identity.is_terminating(pod):
+            if self._is_outdated(pod) and not identity.is_terminating(pod):
                 await self._delete_stateful_pod(pod, rules.UPDATE_POD, revision=self.revisions.update)
                 self.deleted_for_update += 1
                 return
             if self._is_unavailable(pod):
-                if identity.is_terminating(pod) or self._outdated_pods():
+                if identity.is_terminating(pod) or self._count_outdated():
                     self._wait_for(pod)
                 return
 
@@ -317,32 +331,32 @@ class StatefulSetSync:
         if identity.is_running_and_ready(pod):
             seconds = seconds_until_available(pod.view(Pod), self.min_ready_seconds, self._now)
             return rules.MIN_READY_SECONDS(pod=pod.name, min_ready_seconds=self.min_ready_seconds, wait_seconds=seconds)
-        outdated = self._outdated_pods()
+        outdated = self._count_outdated()
         if not self.ordered:
-            return rules.UPDATE_WAITS(pod=pod.name, outdated=len(outdated), waits_for=waits_for)
-        if any(each is pod for each in outdated):
+            return rules.UPDATE_WAITS(pod=pod.name, outdated=outdated, waits_for=waits_for)
+        if identity.get_ordinal(pod.name) in self.ordinals and self._is_outdated(pod):
             if self.spec.update_strategy.type == "OnDelete":
-                return rules.ON_DELETE(outdated=len(outdated), waits_for=waits_for)
+                return rules.ON_DELETE(outdated=outdated, waits_for=waits_for)
             if identity.get_ordinal(pod.name) in self.ordinals[self._partition :]:
                 return rules.BROKEN_POD_BLOCKS_UPDATE(pod=pod.name, revision=self.revisions.update, waits_for=waits_for)
-        existing = len(self._existing_pods()) + len(self.condemned)
+        existing = sum(self._pods.settled_counts().values()) + len(self._unsettled_pods())
         return rules.ORDERED_READY(pod=pod.name, existing=existing, replicas=len(self.ordinals), waits_for=waits_for)
 
     def _decide_without_step(self) -> Decision:
         """Returns the state of a StatefulSet whose sync neither took a step nor held one back."""
-        pods = self._existing_pods()
-        outdated = self._outdated_pods()
+        pods = self._pods.unsettled_replicas()
+        outdated, first_outdated = self._pods.outdated(self.revisions.update)
         replicas = len(self.ordinals)
         if terminating := [pod for pod in pods if identity.is_terminating(pod)]:
             return self._decide_to_wait(terminating[0])
         if outdated and self.spec.update_strategy.type == "OnDelete":
-            return rules.ON_DELETE(outdated=len(outdated), waits_for=blockers("Pod", outdated))
+            return rules.ON_DELETE(outdated=outdated, waits_for=blockers("Pod", first_outdated))
         if unavailable := [pod for pod in pods if not self._is_available(pod)]:
             return rules.UNAVAILABLE(
                 unavailable=len(unavailable), replicas=replicas, waits_for=blockers("Pod", unavailable)
             )
         if outdated:
-            return rules.PARTITION(outdated=len(outdated), partition=self._partition)
+            return rules.PARTITION(outdated=outdated, partition=self._partition)
         return rules.IN_SYNC(replicas=replicas, revision=self.revisions.update)
 
     # -- reading --------------------------------------------------------------------------------------
@@ -352,11 +366,24 @@ class StatefulSetSync:
         rolling = self.spec.update_strategy.rolling_update
         return deref(rolling.partition, 0) if rolling else 0
 
-    def _existing_pods(self) -> list[Stored]:
-        return [pod for _, pod in self.replicas if pod is not None]
+    def _unsettled_pods(self) -> list[Stored]:
+        return [*self._pods.unsettled_replicas(), *self._pods.condemned(only_unsettled=True)]
 
-    def _outdated_pods(self) -> list[Stored]:
-        return [pod for pod in self._existing_pods() if identity.get_pod_revision(pod) != self.revisions.update]
+    def _count_outdated(self) -> int:
+        count, _ = self._pods.outdated(self.revisions.update)
+        return count
+
+    def _is_outdated(self, pod: Stored) -> bool:
+        return identity.get_pod_revision(pod) != self.revisions.update
+
+    def _is_settled(self, pod: Stored) -> bool:
+        """Whether `_process_replica` and `_update_claim_owners` would neither write nor wait for this Pod."""
+        return (
+            not self._is_unavailable(pod)
+            and identity.identity_matches(self.owner, pod)
+            and identity.storage_matches(self.owner, pod)
+            and self._claims.claims_match_retention_policy(self.owner, pod)
+        )
 
     def _is_available(self, pod: Stored) -> bool:
         return identity.is_running_and_available(pod, self.min_ready_seconds, self._now)
@@ -370,3 +397,8 @@ class StatefulSetSync:
             self._recorder.event(self.owner, "Normal", f"Successful{verb}", f"{message} successful")
         else:
             self._recorder.event(self.owner, "Warning", f"Failed{verb}", f"{message} failed error: {error}")
+
+
+def _end_of_batch(position: int) -> int:
+    """Returns the first position after the slow-start batch that contains `position`."""
+    return next(end for end in accumulate(slow_start_batches(sys.maxsize)) if end > position)
