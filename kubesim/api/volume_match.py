@@ -8,10 +8,9 @@ Upstream: pkg/controller/volume/persistentvolume/index.go and volume.FindMatchin
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Hashable, Iterable
 
 from kubesim.api.quantity import parse
-from kubesim.api.selectors import label_selector
 from kubesim.api.services import STORAGE_CLASS_ANNOTATION
 from kubesim.api.stored import Object, Stored
 
@@ -66,23 +65,23 @@ def mismatch(volume: Object, claim: Object, *, ignores_class: bool = False) -> s
     return ""
 
 
+def matched_properties(volume: Object) -> Hashable:
+    """Everything that `mismatch` compares with a claim. Volumes with equal properties satisfy the same claims."""
+    spec = volume["spec"]
+    attributes_class = spec.get("volumeAttributesClassName", "")
+    access_modes = tuple(spec.get("accessModes") or ())
+    return size(spec.get("capacity")), class_of(volume), attributes_class, volume_mode(volume), access_modes
+
+
 def volume_mode(obj: Object) -> str:
     """The volumeMode of a claim or a volume."""
     mode: str = obj["spec"].get("volumeMode", "Filesystem")
     return mode
 
 
-def matches(claim: Object, volumes: Iterable[Stored], *, only_named: bool = False) -> list[Stored]:
-    """The volumes that can be bound, best match first. With `only_named`, only those pre-bound to the claim."""
-    selector = claim["spec"].get("selector")
-    free = []
-    for stored in volumes:
-        volume = stored.object
-        if volume["spec"].get("claimRef"):
-            if is_for(volume, claim) and not mismatch(volume, claim, ignores_class=True):
-                return [stored]
-        elif not only_named and (volume.get("status") or {}).get("phase") == "Available":
-            is_selected = selector is None or label_selector(selector).matches(volume["metadata"].get("labels"))
-            if is_selected and not mismatch(volume, claim):
-                free.append(stored)
-    return sorted(free, key=lambda stored: size(stored.object["spec"].get("capacity")))
+def find_prebound(claim: Object, volumes: Iterable[Stored]) -> Stored | None:
+    """The first volume that is pre-bound to the claim and satisfies it."""
+    for volume in volumes:
+        if is_for(volume.object, claim) and not mismatch(volume.object, claim, ignores_class=True):
+            return volume
+    return None

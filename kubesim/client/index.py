@@ -86,10 +86,10 @@ def by_selector(service: Stored) -> Iterable[str]:
     return label_keys(service.namespace, sorted((service.object["spec"].get("selector") or {}).items())[:1])
 
 
-def by_claim_ref(volume: Stored) -> tuple[str]:
-    """The built-in index "claimRef": the key of the PVC that a PersistentVolume refers to, or "" if there is none."""
+def by_claim_ref(volume: Stored) -> tuple[str, ...]:
+    """The built-in index "claimRef": the key of the PVC that a PersistentVolume refers to."""
     claim = volume.object["spec"].get("claimRef")
-    return (f"{claim.get('namespace', '')}/{claim.get('name', '')}" if claim else "",)
+    return (f"{claim.get('namespace', '')}/{claim.get('name', '')}",) if claim else ()
 
 
 def label_keys(namespace: str, labels: Iterable[tuple[str, str]]) -> list[str]:

@@ -88,10 +88,9 @@ class Informer:
             if service.object["spec"]["selector"].items() <= labels.items()
         ]
 
-    def open_to(self, claim: Stored) -> Sequence[Stored]:
-        """For an informer of PersistentVolumes: returns those reserved for this PVC, then the unclaimed ones."""
-        lookup = self._index("claimRef").get
-        return (*lookup(claim.key), *lookup(""))
+    def reserved_for(self, claim: Stored) -> Sequence[Stored]:
+        """For an informer of PersistentVolumes: returns those whose claimRef names this PVC."""
+        return self._index("claimRef").get(claim.key)
 
     def by_index(self, name: str, value: str) -> Sequence[Stored]:
         """Returns the objects that have `value` in the index `name`."""

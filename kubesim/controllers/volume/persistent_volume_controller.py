@@ -15,6 +15,7 @@ from __future__ import annotations
 
 import re
 from contextlib import suppress
+from functools import cached_property
 from typing import Any
 
 from kubesim.api.errors import NotFoundError
@@ -31,7 +32,8 @@ from kubesim.api.services import (
 )
 from kubesim.api.stored import Object, Stored
 from kubesim.api.views import PersistentVolume, PersistentVolumeClaim, Pod, StorageClass
-from kubesim.api.volume_match import annotations_of, class_of, is_for, matches, mismatch, volume_mode
+from kubesim.api.volume_match import annotations_of, class_of, find_prebound, is_for, mismatch, volume_mode
+from kubesim.client.available_volumes import AvailableVolumes, MatchingVolumes
 from kubesim.controllers.blockers import blocker_names
 from kubesim.controllers.controller import Controller, ControllerContext
 from kubesim.controllers.ownership import get_live_object
@@ -110,6 +112,10 @@ class PersistentVolumeBinder(Controller):
 
     # -- claims ---------------------------------------------------------------------------------------
 
+    @cached_property
+    def _available(self) -> AvailableVolumes:
+        return AvailableVolumes(self.volumes, by_location=False)
+
     async def _sync_unbound_claim(self, claim: Stored) -> None:
         name = claim.view(PersistentVolumeClaim).spec.volume_name
         if name:
@@ -118,13 +124,15 @@ class PersistentVolumeBinder(Controller):
         delay_binding = self._should_delay_binding(claim)
         has_no_class = claim.view(PersistentVolumeClaim).spec.storage_class_name is None
         has_no_class = has_no_class and STORAGE_CLASS_ANNOTATION not in claim.metadata.annotations
-        if volumes := matches(claim.object, self.volumes.open_to(claim), only_named=delay_binding):
+        matching = MatchingVolumes(claim.object, self._available)
+        if (reserved := find_prebound(claim.object, self.volumes.reserved_for(claim))) is not None:
+            with self.decide(claim, rules.BIND_RESERVED(volume=reserved.name)):
+                await self._bind(reserved, claim)
+        elif not delay_binding and (groups := matching.groups()):
             # Volumes with more access modes are kept for the PVCs that need them, even if they are smaller.
+            volumes = [available.volume for available in sorted(group[0] for group in groups)]
             best = min(volumes, key=lambda volume: len(volume.view(PersistentVolume).spec.access_modes))
-            decision = rules.BEST_MATCH(volume=best.name, matching=len(volumes))
-            if best.view(PersistentVolume).spec.claim_ref:
-                decision = rules.BIND_RESERVED(volume=best.name)
-            with self.decide(claim, decision):
+            with self.decide(claim, rules.BEST_MATCH(volume=best.name, matching=sum(map(len, groups)))):
                 await self._bind(best, claim)
         elif has_no_class and (default := self._default_class()) is not None:
             fields = {"storageClassName": default.name}

@@ -16,6 +16,7 @@ from kubesim.api.resources import PERSISTENT_VOLUMES
 from kubesim.api.scheduling import compile_term, holds
 from kubesim.api.stored import Stored
 from kubesim.api.views import NodeSelectorRequirement, NodeSelectorTerm, PersistentVolume
+from kubesim.client.available_volumes import reaches
 from kubesim.scheduler.explain.text import join_names, pluralize
 from kubesim.scheduler.framework.cycle_state import CycleState
 from kubesim.scheduler.framework.interface import Plugin
@@ -203,8 +204,8 @@ def volume_binding(rejection: Rejection) -> str:
         volume = volumes.get(name)
         if volume is None:
             problems.append(f"the PVC {claim.name} is bound to the volume {name}, which does not exist")
-        elif not binding.reaches(volume, rejection.node.known):
-            is_reachable = any(binding.reaches(volume, node.known) for node in rejection.snapshot.nodes)
+        elif not reaches(volume, rejection.node.known):
+            is_reachable = any(reaches(volume, node.known) for node in rejection.snapshot.nodes)
             problems.append(
                 f"the PVC {claim.name} is bound to the volume {name}, which is accessible only from nodes with "
                 f"{_volume_node_affinity(volume)}{'' if is_reachable else ', and the cluster has no such node'}"

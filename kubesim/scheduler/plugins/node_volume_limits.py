@@ -25,7 +25,7 @@ from kubesim.scheduler.framework.cycle_state import CycleState
 from kubesim.scheduler.framework.interface import ALL_NODES, FilterPlugin, Handle, PreFilterPlugin, PreFilterResult
 from kubesim.scheduler.framework.status import SKIP, SUCCESS, Status, unschedulable
 from kubesim.scheduler.node_info import NodeInfo
-from kubesim.scheduler.plugins.pod_volumes import claims_of
+from kubesim.scheduler.plugins.pod_volumes import claims_of, uses_new_claim
 from kubesim.scheduler.pod_info import PodInfo
 from kubesim.scheduler.snapshot import Snapshot
 
@@ -75,7 +75,7 @@ class NodeVolumeLimits(PreFilterPlugin, FilterPlugin):
         """Registers for deleted Pods, new PVCs, detached volumes and changed CSINodes."""
         return (
             EventWithHint(ClusterEvent.ASSIGNED_POD_DELETE, self.is_schedulable_after_pod_deleted),
-            EventWithHint(ClusterEvent.CLAIM_CHANGE, self.is_schedulable_after_claim),
+            EventWithHint(ClusterEvent.CLAIM_CHANGE, uses_new_claim),  # Updates do not change the counts.
             EventWithHint(ClusterEvent.CSI_NODE_CHANGE, self.is_schedulable_after_csi_node),
             EventWithHint(ClusterEvent.VOLUME_ATTACHMENT_DELETE, self.is_schedulable_after_detachment),
         )
@@ -84,11 +84,6 @@ class NodeVolumeLimits(PreFilterPlugin, FilterPlugin):
         """Retries if the deleted Pod had PVCs."""
         assert isinstance(old, PodInfo)
         return bool(claims_of(old))
-
-    def is_schedulable_after_claim(self, pod: PodInfo, old: Any, new: Any) -> bool:
-        """Retries if one of the Pod's PVCs was created. Later updates of a PVC do not change the counts."""
-        mounted = (claim.name for claim in claims_of(pod))
-        return old is None and new.namespace == pod.namespace and new.name in mounted
 
     def is_schedulable_after_detachment(self, pod: PodInfo, old: Any, new: Any) -> bool:
         """Retries if the Pod has PVCs."""

@@ -1,4 +1,4 @@
-"""Helpers for the volume plugins: a Pod's PersistentVolumeClaims (PVCs) and inline disks.
+"""Helpers for the volume plugins: a Pod's PersistentVolumeClaims (PVCs) and inline disks, and queueing hints for PVCs.
 
 Upstream: k8s.io/component-helpers/storage/ephemeral and pkg/scheduler/framework/plugins/volumerestrictions.
 """
@@ -29,6 +29,25 @@ def claims_of(pod: PodInfo) -> list[MountedClaim]:
         elif volume.ephemeral:
             claims.append(MountedClaim(f"{pod.name}-{volume.name}", True))
     return claims
+
+
+def uses_claim(pod: PodInfo, _old: Any, new: Any) -> bool:
+    """A queueing hint: retries if the Pod uses this PVC."""
+    return new.namespace == pod.namespace and any(claim.name == new.name for claim in claims_of(pod))
+
+
+def uses_named_claim(pod: PodInfo, _old: Any, new: Any) -> bool:
+    """A queueing hint: retries if the Pod uses this PVC, other than for an ephemeral volume."""
+    return new.namespace == pod.namespace and MountedClaim(new.name, is_ephemeral=False) in claims_of(pod)
+
+
+def uses_new_claim(pod: PodInfo, old: Any, new: Any) -> bool:
+    """A queueing hint: retries if one of the Pod's PVCs was created."""
+    return old is None and uses_claim(pod, old, new)
+
+
+# These hints are false unless the Pod uses the PVC, so the scheduling queue does not call them for other Pods.
+OWN_CLAIM_HINTS = (uses_claim, uses_named_claim, uses_new_claim)
 
 
 def disk_of(volume: Volume) -> dict[str, Any] | None:

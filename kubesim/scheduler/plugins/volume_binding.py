@@ -12,7 +12,8 @@ v1.36), and the queueing hint for CSIDriver updates.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Sequence
+from collections.abc import Callable, Iterator, Sequence
+from functools import cached_property
 from typing import Any
 
 import msgspec
@@ -25,12 +26,12 @@ from kubesim.api.resources import (
     PERSISTENT_VOLUMES,
     STORAGE_CLASSES,
 )
-from kubesim.api.scheduling import NodePredicate, compile_terms
 from kubesim.api.selectors import label_selector
 from kubesim.api.services import BIND_COMPLETED, BOUND_BY_CONTROLLER, NO_PROVISIONER, SELECTED_NODE
 from kubesim.api.stored import Stored
-from kubesim.api.views import Node, PersistentVolume
-from kubesim.api.volume_match import class_of, is_for, matches, size, wanted_size
+from kubesim.api.views import Node
+from kubesim.api.volume_match import class_of, find_prebound, is_for, size, wanted_size
+from kubesim.client.available_volumes import AvailableVolumes, MatchingVolumes, reaches
 from kubesim.scheduler.framework.cluster_event import ClusterEvent, EventWithHint
 from kubesim.scheduler.framework.cycle_state import CycleState
 from kubesim.scheduler.framework.interface import (
@@ -44,7 +45,7 @@ from kubesim.scheduler.framework.interface import (
 )
 from kubesim.scheduler.framework.status import SKIP, SUCCESS, Status, failed, unresolvable
 from kubesim.scheduler.node_info import NodeInfo
-from kubesim.scheduler.plugins.pod_volumes import MountedClaim, claims_of
+from kubesim.scheduler.plugins.pod_volumes import MountedClaim, claims_of, uses_claim
 from kubesim.scheduler.pod_info import PodInfo
 from kubesim.scheduler.snapshot import Snapshot
 
@@ -58,6 +59,8 @@ BIND_CONFLICT = "node(s) didn't find available persistent volumes to bind"
 NOT_ENOUGH_SPACE = "node(s) did not have enough free storage"
 NO_SUCH_VOLUME = "node(s) unavailable due to one or more pvc(s) bound to non-existent pv(s)"
 TIMED_OUT = failed("binding volumes: context deadline exceeded")
+
+FindVolumes = Callable[[Node], Iterator[Stored]]  # Yields a PVC's matching volumes on a node, best match first.
 
 
 class Plan(msgspec.Struct, frozen=True):
@@ -75,7 +78,7 @@ class PreFilterState(msgspec.Struct):
     """The Pod's bound and unbound PVCs, and the plan that Filter computed for each node."""
 
     bound: tuple[Stored, ...]
-    waiting: tuple[tuple[Stored, Sequence[Stored]], ...]  # Each with its matching volumes, on any node.
+    waiting: tuple[tuple[Stored, FindVolumes], ...]
     plans: dict[str, Plan] = {}
 
 
@@ -124,10 +127,22 @@ class VolumeBinding(PreFilterPlugin, FilterPlugin, ReservePlugin, PreBindPlugin)
         )
         return ALL_NODES, SUCCESS
 
-    def _find_matching_volumes(self, claim: Stored) -> Sequence[Stored]:
-        """The volumes that match a PVC and are not reserved for another one, best match first."""
-        free = [one for one in self._volumes.open_to(claim) if self._reserved.get(one.name, claim.key) == claim.key]
-        return matches(claim.object, free)
+    @cached_property
+    def _available(self) -> AvailableVolumes:
+        return AvailableVolumes(self._volumes, by_location=True)
+
+    def _find_matching_volumes(self, claim: Stored) -> FindVolumes:
+        """Finds the volumes that match a PVC and are not reserved for another one, as of now."""
+        reserved = dict(self._reserved)
+        matching = MatchingVolumes(claim.object, self._available)
+
+        def is_free(volume: Stored) -> bool:
+            return reserved.get(volume.name, claim.key) == claim.key
+
+        prebound = find_prebound(claim.object, filter(is_free, self._volumes.reserved_for(claim)))
+        if prebound is not None:
+            return lambda node: iter([prebound] if reaches(prebound, node) else [])
+        return lambda node: filter(is_free, matching.accessible_from(node))
 
     def filter(self, state: CycleState, pod: PodInfo, node: NodeInfo) -> Status:
         """Returns SUCCESS if every volume is accessible from the node or can be provisioned for it."""
@@ -146,16 +161,16 @@ class VolumeBinding(PreFilterPlugin, FilterPlugin, ReservePlugin, PreBindPlugin)
             reasons.append(NO_SUCH_VOLUME)
         return unresolvable(*reasons) if reasons else SUCCESS
 
-    def _find_pod_volumes(self, waiting: Sequence[tuple[Stored, Sequence[Stored]]], node: Node) -> Plan:
+    def _find_pod_volumes(self, waiting: Sequence[tuple[Stored, FindVolumes]], node: Node) -> Plan:
         """Plans how to bind all unbound PVCs on this node."""
         static: list[tuple[Stored, Stored]] = []
         provisioned = []
-        for claim, volumes in waiting:
+        for claim, find_volumes in waiting:
             selected = _annotation(claim, SELECTED_NODE)
             if selected and selected != node.metadata.name:
                 return Plan(reason=BIND_CONFLICT)
             taken = [chosen for _, chosen in static]
-            usable = (one for one in volumes if reaches(one, node) and one not in taken)
+            usable = (one for one in find_volumes(node) if one not in taken)
             volume = None if selected else next(usable, None)
             if volume is not None:
                 static.append((claim, volume))
@@ -266,7 +281,7 @@ class VolumeBinding(PreFilterPlugin, FilterPlugin, ReservePlugin, PreBindPlugin)
     def events(self) -> Sequence[EventWithHint]:
         """Registers for changes of PVCs, PersistentVolumes, StorageClasses, nodes and CSI objects."""
         return (
-            EventWithHint(ClusterEvent.CLAIM_CHANGE, self.is_schedulable_after_claim),
+            EventWithHint(ClusterEvent.CLAIM_CHANGE, uses_claim),
             EventWithHint(ClusterEvent.STORAGE_CLASS_ADD),
             EventWithHint(ClusterEvent.STORAGE_CLASS_UPDATE, self.is_schedulable_after_class_update),
             EventWithHint(ClusterEvent.VOLUME_CHANGE),
@@ -298,11 +313,6 @@ class VolumeBinding(PreFilterPlugin, FilterPlugin, ReservePlugin, PreBindPlugin)
         after = limit(new)
         return after is not None and (before is None or after > before)
 
-    def is_schedulable_after_claim(self, pod: PodInfo, old: Any, new: Any) -> bool:
-        """Retries if the Pod uses this PVC."""
-        assert isinstance(new, Stored)
-        return new.namespace == pod.namespace and any(one.name == new.name for one in claims_of(pod))
-
     def _is_delay_binding_mode(self, claim: Stored) -> bool:
         class_name = class_of(claim.object)
         class_ = self._classes.get(class_name) if class_name else None
@@ -312,17 +322,6 @@ class VolumeBinding(PreFilterPlugin, FilterPlugin, ReservePlugin, PreBindPlugin)
 def is_bound(claim: Stored) -> bool:
     """Whether the PVC names its volume and is marked as bind-completed."""
     return bool(claim.object["spec"].get("volumeName")) and bool(_annotation(claim, BIND_COMPLETED))
-
-
-def reaches(volume: Stored, node: Node) -> bool:
-    """Whether the volume's node affinity matches the node."""
-    return volume.derived(_node_affinity_predicate)(node)
-
-
-def _node_affinity_predicate(volume: Stored) -> NodePredicate:
-    affinity = volume.view(PersistentVolume).spec.node_affinity
-    required = affinity.required if affinity else None
-    return compile_terms(required.node_selector_terms) if required else lambda _: True
 
 
 def _annotation(stored: Stored, name: str) -> str:

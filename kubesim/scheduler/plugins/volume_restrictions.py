@@ -12,14 +12,13 @@ from collections.abc import Sequence
 from typing import Any
 
 from kubesim.api.resources import PERSISTENT_VOLUME_CLAIMS
-from kubesim.api.stored import Stored
 from kubesim.api.views.core_storage import Volume
 from kubesim.scheduler.framework.cluster_event import ClusterEvent, EventWithHint
 from kubesim.scheduler.framework.cycle_state import CycleState
 from kubesim.scheduler.framework.interface import ALL_NODES, FilterPlugin, Handle, PreFilterPlugin, PreFilterResult
 from kubesim.scheduler.framework.status import SKIP, SUCCESS, Status, unresolvable, unschedulable
 from kubesim.scheduler.node_info import NodeInfo
-from kubesim.scheduler.plugins.pod_volumes import claims_of, disk_of
+from kubesim.scheduler.plugins.pod_volumes import claims_of, disk_of, uses_claim
 from kubesim.scheduler.pod_info import PodInfo
 from kubesim.scheduler.snapshot import Snapshot
 
@@ -97,7 +96,7 @@ class VolumeRestrictions(PreFilterPlugin, FilterPlugin):
         return (
             EventWithHint(ClusterEvent.ASSIGNED_POD_DELETE, self.is_schedulable_after_pod_deleted),
             EventWithHint(ClusterEvent.NODE_ADD),
-            EventWithHint(ClusterEvent.CLAIM_CHANGE, self.is_schedulable_after_claim),
+            EventWithHint(ClusterEvent.CLAIM_CHANGE, uses_claim),
         )
 
     def is_schedulable_after_pod_deleted(self, pod: PodInfo, old: Any, new: Any) -> bool:
@@ -107,11 +106,6 @@ class VolumeRestrictions(PreFilterPlugin, FilterPlugin):
         own = pod.pod.spec.volumes
         theirs = old.pod.spec.volumes
         return bool(uses(old, pod.namespace, claims)) or any(conflict(a, b) for a in own for b in theirs)
-
-    def is_schedulable_after_claim(self, pod: PodInfo, old: Any, new: Any) -> bool:
-        """Retries if the Pod uses this PVC."""
-        assert isinstance(new, Stored)
-        return new.namespace == pod.namespace and any(claim.name == new.name for claim in claims_of(pod))
 
 
 def uses(pod: PodInfo, namespace: str, claims: frozenset[str]) -> int:

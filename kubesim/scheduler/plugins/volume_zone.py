@@ -20,7 +20,7 @@ from kubesim.scheduler.framework.cycle_state import CycleState
 from kubesim.scheduler.framework.interface import ALL_NODES, FilterPlugin, Handle, PreFilterPlugin, PreFilterResult
 from kubesim.scheduler.framework.status import SKIP, SUCCESS, Status, unresolvable
 from kubesim.scheduler.node_info import NodeInfo
-from kubesim.scheduler.plugins.pod_volumes import claims_of
+from kubesim.scheduler.plugins.pod_volumes import claims_of, uses_named_claim
 from kubesim.scheduler.pod_info import PodInfo
 from kubesim.scheduler.snapshot import Snapshot
 
@@ -69,17 +69,12 @@ class VolumeZone(PreFilterPlugin, FilterPlugin):
     def events(self) -> Sequence[EventWithHint]:
         """Registers for changes of PVCs and PersistentVolumes, new StorageClasses, and new or relabelled nodes."""
         return (
-            EventWithHint(ClusterEvent.CLAIM_CHANGE, self.is_schedulable_after_claim),
+            EventWithHint(ClusterEvent.CLAIM_CHANGE, uses_named_claim),
             EventWithHint(ClusterEvent.VOLUME_CHANGE, self.is_schedulable_after_volume),
             EventWithHint(ClusterEvent.STORAGE_CLASS_ADD, self.is_schedulable_after_class),
             EventWithHint(ClusterEvent.NODE_ADD),
             EventWithHint(ClusterEvent.NODE_LABEL),
         )
-
-    def is_schedulable_after_claim(self, pod: PodInfo, old: Any, new: Any) -> bool:
-        """Retries if the Pod uses this PVC."""
-        named = (claim.name for claim in claims_of(pod) if not claim.is_ephemeral)
-        return new.namespace == pod.namespace and new.name in named
 
     def is_schedulable_after_volume(self, pod: PodInfo, old: Any, new: Any) -> bool:
         """Retries if the volume is new or its topology labels changed."""

@@ -14,12 +14,14 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Iterable, Mapping
+from functools import partial
 from typing import Any
 
 from kubesim.scheduler.extenders.extender import NAME as EXTENDER
 from kubesim.scheduler.framework.cluster_event import ClusterEvent, Hint
 from kubesim.scheduler.framework.runtime import Framework
 from kubesim.scheduler.framework.status import SUCCESS, Status, unresolvable
+from kubesim.scheduler.plugins.pod_volumes import OWN_CLAIM_HINTS
 from kubesim.scheduler.plugins.scheduling_gates import SchedulingGates
 from kubesim.scheduler.pod_info import PodInfo, profile_of
 from kubesim.scheduler.queue.backoff_queue import (
@@ -30,6 +32,7 @@ from kubesim.scheduler.queue.backoff_queue import (
 from kubesim.scheduler.queue.in_flight import InFlight
 from kubesim.scheduler.queue.nominator import Nominator
 from kubesim.scheduler.queue.queued_pod import Key, Place, PodHeap, QueuedPod
+from kubesim.scheduler.queue.unschedulable_pods import Rejection, UnschedulablePods
 from kubesim.sim import CAUSES, NANOSECONDS_PER_SECOND, Simulation, because, merge_causes
 
 FLUSH_PERIOD_NS = 30 * NANOSECONDS_PER_SECOND
@@ -73,7 +76,7 @@ class SchedulingQueue:
             sim.clock.unix_ns, self._sort_key, initial_ns=initial_backoff_ns, max_ns=max_backoff_ns
         )
         self._has_extenders = has_extenders  # Any event may change an extender's result.
-        self._unschedulable: dict[str, QueuedPod] = {}
+        self._unschedulable = UnschedulablePods()
         self._in_flight = InFlight()
         self._waiter: asyncio.Future[None] | None = None
         self._backoff_timer_ns = 0
@@ -169,7 +172,10 @@ class SchedulingQueue:
         if listeners is None:
             return
         self._in_flight.record(event, old, new)
-        for queued in list(self._unschedulable.values()):
+        if not self._unschedulable:
+            return
+        claim_key = new.key if event is ClusterEvent.CLAIM_CHANGE else ""
+        for queued in self._unschedulable.select(partial(self._may_affect_any_pod, event), claim_key):
             if queued.gating_plugin and not any(queued.gating_plugin in plugins for plugins in listeners):
                 continue
             if priority_max is not None and queued.info.priority > priority_max:
@@ -202,6 +208,14 @@ class SchedulingQueue:
         return self._backoff.remaining_ns(queued) / NANOSECONDS_PER_SECOND
 
     # -- moving Pods ----------------------------------------------------------------------------------
+
+    def _may_affect_any_pod(self, event: ClusterEvent, rejection: Rejection) -> bool:
+        """Whether the event may requeue Pods with this rejection, apart from the users of a PVC that has changed."""
+        if not rejection.plugins or EXTENDER in rejection.plugins:
+            return True
+        plugins = self._hints[rejection.profile].get(event, {})
+        hints = [hint for rejector in rejection.plugins for hint in plugins.get(rejector, ())]
+        return any(hint not in OWN_CLAIM_HINTS for hint in hints)
 
     def _is_pod_worth_requeuing(self, queued: QueuedPod, event: ClusterEvent, old: Any, new: Any) -> bool:
         """Whether a queueing hint of a plugin that rejected the Pod asks for a retry."""
@@ -245,14 +259,16 @@ class SchedulingQueue:
         self._on_gated(queued.info, status)
         queued.gating_plugin = status.plugin
         queued.unschedulable_plugins[status.plugin] = None
-        if queued.place is not Place.UNSCHEDULABLE:
+        if queued.place is Place.UNSCHEDULABLE:
+            self._unschedulable.put(queued)
+        else:
             self._remove_from_queues(queued)
             self._move_to_unschedulable(queued)
         return False
 
     def _move_to_unschedulable(self, queued: QueuedPod) -> None:
         queued.place = Place.UNSCHEDULABLE
-        self._unschedulable[queued.uid] = queued
+        self._unschedulable.put(queued)
         self._set_flush_timer()
 
     def _remove_from_queues(self, queued: QueuedPod) -> None:
@@ -262,7 +278,7 @@ class SchedulingQueue:
             case Place.BACKOFF | Place.ERROR_BACKOFF:
                 self._backoff.remove(queued)
             case Place.UNSCHEDULABLE:
-                del self._unschedulable[queued.uid]
+                self._unschedulable.remove(queued)
             case Place.NOWHERE | Place.IN_FLIGHT:
                 pass
         queued.place = Place.NOWHERE
@@ -313,7 +329,7 @@ class SchedulingQueue:
         self._flush_timer = None
         now_ns = self._sim.clock.unix_ns()
         with because("timer scheduler/unschedulable-flush"):
-            for queued in list(self._unschedulable.values()):
+            for queued in self._unschedulable.all():
                 if now_ns - queued.timestamp_ns > UNSCHEDULABLE_MAX_NS:
                     self._add_causes(queued)
                     self._requeue(queued)
