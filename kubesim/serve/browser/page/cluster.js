@@ -1,7 +1,7 @@
 // The page's end of the worker in which the cluster runs.
 
 import { $ } from "../dom.js";
-import { KEY, SITE, fileOf, link, note } from "./link.js";
+import { KEY, SITE, link, note } from "./link.js";
 import { tell } from "./panels.js";
 import { storage } from "./storage.js";
 
@@ -16,9 +16,9 @@ export const hearers = {
   trouble: tell,
 };
 
-// Python loads while the page is put together.
-export function prepare() {
-  worker = new Worker(fileOf("tab/worker.js"), { type: "module", name: SITE });
+// Connects the page to a worker, which is loading Python or has preloaded it.
+export function prepare(started) {
+  worker = started;
   worker.onerror = (event) => tell(`The cluster cannot run: ${event.message ?? "a file did not load, or this browser is older than 2025"}.`);
   worker.onmessage = ({ data: messages }) => messages.forEach(hear);
   Object.assign($("again"), { hidden: false, onclick: startAgain });

@@ -21,12 +21,16 @@ export async function loadKubesim(store, progress) {
   const snapshot = memory ?? python.makeMemorySnapshot();
   let record = !memory && { build: BUILD, wasm, bundle: new Blob([bundle]), memory: new Blob([snapshot]) };
   snapshot.buffer.transfer?.(0); // Frees 50 MB now, and not at some later collection.
+  let storing;
   async function remember() {
-    if (record) await store.put("python", record);
+    if (record) storing = store.put("python", record);
     record = undefined;
+    await storing;
   }
   return { openTab: python.globals.get("open_tab"), remember };
 }
+
+export const isRemembered = async (store) => (await store.get("python"))?.build === BUILD;
 
 async function remembered(store) {
   const record = await store.get("python");

@@ -1,17 +1,41 @@
-// What a link opens with: a lesson's film, the library, or a cluster. Only the last one loads anything large.
+// What a link opens with: a lesson's recording, the library, or a cluster. The first two preload Python in the background.
 
 import { $ } from "../dom.js";
-import { KEY, fetched, fileOf, link, listed } from "./link.js";
+import { KEY, SITE, fetched, fileOf, link, listed } from "./link.js";
 import { entitle, frame, offer, read, tell } from "./panels.js";
 
 const isEmbedded = link.embed !== null;
+let worker;
+
+// Starts the cluster's worker with a request: "load" starts Python, and "download" only stores it for the next page.
+function startWorker(path) {
+  const started = new Worker(fileOf("tab/worker.js"), { type: "module", name: SITE });
+  started.postMessage({ path });
+  return started;
+}
+
+// Starts the worker once the page is painted. This imports no module into the page, because a browser never retries a
+// failed import. For the same reason a worker that has failed is discarded, and `goLive` starts a new one.
+function preload(path) {
+  if (isEmbedded || navigator.connection?.saveData) return;
+  const discard = () => {
+    worker.terminate();
+    worker = undefined;
+  };
+  requestAnimationFrame(() => setTimeout(() => {
+    if (worker) return; // The visitor has already taken over.
+    worker = startWorker(path);
+    worker.onerror = discard;
+    worker.onmessage = ({ data: [message] }) => (message.error !== undefined || message.stored) && discard();
+  }));
+}
 
 async function goLive(seconds) {
   $("take").hidden = true;
   tell("Loading the cluster …", NaN);
   try {
     const [{ open }, { furnish }] = await Promise.all([
-      import("./cluster.js").then((cluster) => { cluster.prepare(); return cluster; }), import("./desk.js")]);
+      import("./cluster.js").then((cluster) => { cluster.prepare(worker ??= startWorker("load")); return cluster; }), import("./desk.js")]);
     await furnish(open({ step: link.step, shared: link.shared, seconds }));
   } catch (error) {
     tell(`The cluster could not be started: ${error.message}`);
@@ -27,7 +51,21 @@ function showFilm({ title, text }) {
     film.contentWindow.dispatchEvent(new Event("pause"));
     goLive(Number(film.contentDocument.documentElement?.dataset.seconds ?? link.seconds) || 0);
   };
+  afterFirstPicture(film, () => preload("load"));
   if (!isEmbedded) read(text);
+}
+
+// A recording unpacks its data asynchronously, so its first picture may come after the load event.
+function afterFirstPicture(film, action) {
+  film.addEventListener("load", () => {
+    const root = film.contentDocument?.documentElement;
+    if (!root) return;
+    if ("seconds" in root.dataset) return action();
+    new MutationObserver((_, observer) => {
+      observer.disconnect();
+      action();
+    }).observe(root, { attributeFilter: ["data-seconds"] });
+  }, { once: true });
 }
 
 async function begin() {
@@ -39,7 +77,7 @@ async function begin() {
   if (lesson && isEmbedded) return;
   const library = await import("./library.js");
   if (link.step && !library.item) tell(`There is no ${link.kind} "${link.name}" on this site. Choose one from the library.`);
-  if (link.step ? !library.item : link.course !== null && !link.shared) return library.showLibrary();
+  if (link.step ? !library.item : link.course !== null && !link.shared) return library.showLibrary().then(() => preload("download"));
   if (lesson) return library.leadOn();
   entitle(library.item?.title ?? (link.shared ? "A shared cluster" : "Three nodes"));
   $("featured").hidden = Boolean(link.step || link.shared || isEmbedded);

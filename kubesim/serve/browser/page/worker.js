@@ -1,6 +1,6 @@
 // The cluster's thread: gives Python (browser/tab.py) a turn when the page asks or a timer is due, and keeps its state.
 
-import { loadKubesim } from "./loading.js";
+import { isRemembered, loadKubesim } from "./loading.js";
 import { storage } from "./storage.js";
 
 const KEEP_SECONDS = 5, KEEP_AFTER_INPUT_SECONDS = 0.15;
@@ -9,12 +9,25 @@ const INPUT = /^(keys|run|write|edited|do\/(?!(exercise|lesson|yaml)$).*)$/;
 
 const say = (...messages) => postMessage(messages);
 const clusters = storage(self.name);
-const loading = loadKubesim(storage(`${self.name} python`), (text, share) => say({ progress: { text, share } }));
+const pythons = storage(`${self.name} python`);
 const waiting = [], timers = {};
-let tab, key, before;
+let loading, tab, key, before;
+
+const loadOnce = () => (loading ??= loadKubesim(pythons, (text, share) => say({ progress: { text, share } })));
+
+// Starts Python and stores it, so that the next page need not download it even if this one opens no cluster.
+async function load() {
+  const { remember } = await loadOnce();
+  await remember().catch(() => {}); // Without room it still runs on this page.
+}
+
+async function download() {
+  if (!await isRemembered(pythons)) await load();
+  say({ stored: true });
+}
 
 async function open(wanted) {
-  const { openTab, remember } = await loading;
+  const { openTab, remember } = await loadOnce();
   const kept = wanted.key && await clusters.get(wanted.key).catch(() => undefined);
   say({ progress: { text: kept ? "Restoring your cluster …" : "Booting the cluster …" } });
   const opened = openTab(JSON.stringify(wanted.start), kept ?? new Uint8Array());
@@ -64,7 +77,7 @@ function lastWords(error) {
 }
 
 onmessage = ({ data: request }) => {
-  const { number, path, body } = request, own = { open, keep }[path];
+  const { number, path, body } = request, own = { load, download, open, keep }[path];
   if (own) return own(body).then(() => say({ number }), (error) => say({ number, error: lastWords(error) }));
   waiting.push(request);
   if (INPUT.test(path)) keepIn(KEEP_AFTER_INPUT_SECONDS);
