@@ -22,6 +22,8 @@ from benchmarks.measure import Figure
 
 SLICE_SECONDS = 0.002
 SETTLE_SECONDS = 10
+IDLE_SECONDS = 5
+IDLE_CPU_SECONDS_MAX = 0.1
 # The page's own milliseconds at which something is first true.
 WHEN = """new Promise((end) => { const look = () => {
   try { if (%s) return end(performance.now()); } catch {} setTimeout(look, 20); }; look(); })"""
@@ -38,7 +40,7 @@ def browser() -> list[Figure]:
 
     with TemporaryDirectory(ignore_cleanup_errors=True) as name:
         build_site(site := Path(name, "site"))
-        figures = list(visits(site, Path(name, "quick"), 1))
+        figures = [*visits(site, Path(name, "quick"), 1), take_over_after_watching(site, Path(name, "watching"))]
         slow = [each for each in visits(site, Path(name, "slow"), 6) if each.unit in ("s", "ms")]
     return figures + [Figure(f"{each.what}, 6 times slower", each.measured, each.unit) for each in slow]
 
@@ -78,6 +80,35 @@ def visits(site: Path, profile: Path, slower: int) -> Iterator[Figure]:
             chromium.open(link)
             yield Figure("tab: second visit to a ready cluster", chromium.run(ready) / 1e3, "s", "≤", 2.5)
             yield Figure("tab: second download", (sum(sent) - first) / 1e3, "KB", "≤", 0)
+
+
+def take_over_after_watching(site: Path, profile: Path) -> Figure:
+    """The CPU time after the click, on a first visit in which the page had time to finish its background work."""
+    from kubesim.serve.browser.site.files import SiteHandler
+    from tests.e2e.browser import Browser
+    from tests.e2e.visitor import FRAME, READY, serving
+
+    with serving(site, SiteHandler) as (root, _), closing(Browser(profile)) as chromium:
+        chromium.open(f"{root}?lesson=node-failure&t=30")
+        chromium.run(WHEN % f"{FRAME}.querySelector('.pod')")
+        chromium.run("void document.querySelector('iframe').contentWindow.dispatchEvent(new Event('pause'))")
+        before = processor_seconds_when_idle(chromium.pid)
+        chromium.run("take.click()")
+        chromium.run(WHEN % f"{READY} && {FRAME}.querySelector('.pod')")
+        return Figure(
+            "tab: Take over to a live cluster, after watching", processor_seconds(chromium.pid) - before, "CPU s"
+        )
+
+
+def processor_seconds_when_idle(pid: int) -> float:
+    """Waits until the browser's pages use almost no CPU time, and returns what they have used so far."""
+    used = processor_seconds(pid)
+    while True:
+        time.sleep(IDLE_SECONDS)
+        before = used
+        used = processor_seconds(pid)
+        if used - before < IDLE_CPU_SECONDS_MAX:
+            return used
 
 
 def family(pid: int) -> list[int]:

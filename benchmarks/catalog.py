@@ -12,7 +12,7 @@ MODULES = {
     "kubectl": ("kubectl",),
     "writes": ("writes", "creates"),
     "clusters": ("idle", "large", "huge"),
-    "sets": ("sets", "huge_sets"),
+    "sets": ("sets", "huge_sets", "set_growth"),
     "scheduling": ("scheduling", "scheduling_curve"),
     "workloads": ("rollout", "rack", "autoscalers", "idle_objects"),
     "etcd": ("etcd",),

@@ -2,13 +2,24 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Awaitable, Callable, Mapping
+from functools import partial
 
 from benchmarks.clusters import Progress
-from benchmarks.measure import Figure, now
+from benchmarks.measure import Figure, cpu_seconds, now
 from kubesim.addons import Addons
 from kubesim.api.meta import with_fields
-from kubesim.api.resources import DAEMON_SETS, DEPLOYMENTS, POD_DISRUPTION_BUDGETS, SERVICES, STATEFUL_SETS, Resource
+from kubesim.api.resources import (
+    DAEMON_SETS,
+    DEPLOYMENTS,
+    NODES,
+    PERSISTENT_VOLUMES,
+    POD_DISRUPTION_BUDGETS,
+    SERVICES,
+    STATEFUL_SETS,
+    STORAGE_CLASSES,
+    Resource,
+)
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
 from kubesim.sim import run
@@ -31,6 +42,16 @@ WORKS: dict[str, tuple[Resource, Object, Mapping[Resource, Object]]] = {
     "a StatefulSet with volumes": (STATEFUL_SETS, VOLUMES, {}),
     "a DaemonSet": (DAEMON_SETS, {}, {}),
 }
+PARALLEL = {"podManagementPolicy": "Parallel"}
+GROWTH_SIZES = (100, 400)
+GROWTH_MAX = 1.5
+LOCAL_CLASS = {
+    "metadata": {"name": "local"},
+    "provisioner": "kubernetes.io/no-provisioner",
+    "volumeBindingMode": "WaitForFirstConsumer",
+}
+# Prepares a cluster for a number of Pods, and returns the work to measure.
+Prepare = Callable[[SimCluster, int], Awaitable[Callable[[], Awaitable[None]]]]
 
 
 def sets(pods: int = 1000) -> list[Figure]:
@@ -57,9 +78,7 @@ def rate(pods: int, resource: Resource, more: Object, before: Mapping[Resource, 
     async def main() -> float:
         async with SimCluster(pods if resource == DAEMON_SETS else pods // 10) as cluster:
             if more is VOLUMES:
-                addons = Addons(cluster)
-                await addons.enable("storage-provisioner")
-                await addons.enable("default-storageclass")
+                await enable_provisioner(cluster)
             for other, its_spec in before.items():
                 await cluster.client.create(other, {"metadata": {"name": "web"}, "spec": its_spec}, "default")
             await cluster.run_for(10)
@@ -71,3 +90,94 @@ def rate(pods: int, resource: Resource, more: Object, before: Mapping[Resource, 
             return pods / (now() - started)
 
     return run(main)
+
+
+def set_growth() -> list[Figure]:
+    """The CPU time per Pod at two sizes, for work in which each step must not read all Pods, nodes or volumes.
+
+    The containers start at once, because the heartbeats of many nodes during a long rollout would dominate.
+    """
+    works: dict[str, tuple[Prepare, int]] = {  # Name → the work and its number of Pods per node.
+        "an OrderedReady StatefulSet starts": (prepare_ordered_start, 10),
+        "a DaemonSet is updated": (prepare_daemon_set_update, 1),
+        "Pods wait for provisioned volumes": (prepare_provisioned_volumes, 10),
+        "Pods wait for local volumes": (prepare_local_volumes, 10),
+    }
+    figures = []
+    for what, (prepare, pods_per_node) in works.items():
+        cpu_ms_per_pod(prepare, 10, pods_per_node)  # The first run imports modules.
+        small, large = (cpu_ms_per_pod(prepare, pods, pods_per_node) for pods in GROWTH_SIZES)
+        figures.append(Figure(f"{what}, {GROWTH_SIZES[0]} Pods", small, "CPU ms per Pod"))
+        figures.append(Figure(f"{what}, {GROWTH_SIZES[1]} Pods", large, "CPU ms per Pod"))
+        figures.append(Figure(f"{what}: growth of the time per Pod", large / small, "times", "≤", GROWTH_MAX))
+    return figures
+
+
+def cpu_ms_per_pod(prepare: Prepare, pods: int, pods_per_node: int) -> float:
+    async def main() -> float:
+        async with SimCluster(pods // pods_per_node, behavior="hollow") as cluster:
+            await cluster.run_for(1)
+            work = await prepare(cluster, pods)
+            started = cpu_seconds()
+            await work()
+            return (cpu_seconds() - started) * 1000 / pods
+
+    return run(main)
+
+
+async def prepare_ordered_start(cluster: SimCluster, pods: int) -> Callable[[], Awaitable[None]]:
+    return partial(start_set, cluster, STATEFUL_SETS, pods, {"replicas": pods})
+
+
+async def prepare_daemon_set_update(cluster: SimCluster, pods: int) -> Callable[[], Awaitable[None]]:
+    await start_set(cluster, DAEMON_SETS, pods, {})
+    template = with_fields(TEMPLATE, {"annotations": {"revision": "2"}}, "metadata")
+    patch = {"spec": {"template": template}}
+    return lambda: until_running(cluster, pods, cluster.client.merge_patch(DAEMON_SETS, "web", patch, "default"))
+
+
+async def prepare_provisioned_volumes(cluster: SimCluster, pods: int) -> Callable[[], Awaitable[None]]:
+    await enable_provisioner(cluster)
+    return partial(start_set, cluster, STATEFUL_SETS, pods, {"replicas": pods, **PARALLEL, **VOLUMES})
+
+
+async def prepare_local_volumes(cluster: SimCluster, pods: int) -> Callable[[], Awaitable[None]]:
+    await cluster.client.create(STORAGE_CLASSES, LOCAL_CLASS)
+    nodes = (await cluster.client.list(NODES)).items
+    for number in range(pods):
+        await cluster.client.create(PERSISTENT_VOLUMES, local_volume(number, nodes[number % len(nodes)].name))
+    await cluster.run_for(1)
+    templates = [{"metadata": {"name": "data"}, "spec": {**CLAIM, "storageClassName": "local"}}]
+    spec = {"replicas": pods, **PARALLEL, "volumeClaimTemplates": templates}
+    return partial(start_set, cluster, STATEFUL_SETS, pods, spec)
+
+
+def local_volume(number: int, node: str) -> Object:
+    term = {"matchExpressions": [{"key": "kubernetes.io/hostname", "operator": "In", "values": [node]}]}
+    spec = {
+        "storageClassName": "local",
+        "accessModes": CLAIM["accessModes"],
+        "capacity": {"storage": "1Gi"},
+        "local": {"path": f"/mnt/disk-{number}"},
+        "nodeAffinity": {"required": {"nodeSelectorTerms": [term]}},
+    }
+    return {"metadata": {"name": f"disk-{number}"}, "spec": spec}
+
+
+async def enable_provisioner(cluster: SimCluster) -> None:
+    addons = Addons(cluster)
+    await addons.enable("storage-provisioner")
+    await addons.enable("default-storageclass")
+
+
+async def start_set(cluster: SimCluster, resource: Resource, pods: int, spec: Object) -> None:
+    workload = {"metadata": {"name": "web"}, "spec": {"selector": SELECTOR, "template": TEMPLATE, **spec}}
+    await until_running(cluster, pods, cluster.client.create(resource, workload, "default"))
+
+
+async def until_running(cluster: SimCluster, pods: int, request: Awaitable[object]) -> None:
+    """Sends a request, and waits until this many new Pods are Running."""
+    progress = Progress()
+    cluster.observer.listen(progress.see)
+    await request
+    await cluster.run_until(lambda: progress.running >= pods, timeout_seconds=3600)

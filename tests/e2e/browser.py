@@ -49,6 +49,10 @@ class Browser:
         self._call("Page.navigate", url=address)
         self.wait_for_page()
 
+    def before_every_page(self, script: str) -> None:
+        """Runs a script in each later page before the page's own scripts."""
+        self._call("Page.addScriptToEvaluateOnNewDocument", source=script)
+
     def wait_for_page(self) -> None:
         """Until a page has loaded, also one that loads itself again."""
         while self._read().get("method") != "Page.loadEventFired":

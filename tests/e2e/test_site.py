@@ -5,11 +5,14 @@ from __future__ import annotations
 import json
 import lzma
 import shutil
+from collections import Counter
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from http.server import SimpleHTTPRequestHandler
 from pathlib import Path
+from threading import Event
+from typing import Any
 
 import pytest
 
@@ -21,7 +24,7 @@ from kubesim.serve.service.pinned_packages import npm_package
 from tests.e2e.browser import Browser
 from tests.e2e.conftest import Served, without
 from tests.e2e.programs import recording_hashes
-from tests.e2e.visitor import FRAME, READY, SCREEN, Firefox, Student, patiently, serving
+from tests.e2e.visitor import FRAME, PATIENCE_SECONDS, READY, SCREEN, Firefox, Student, patiently, serving
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1800)]
 
@@ -31,6 +34,19 @@ MOMENT = f"Number({FRAME}.documentElement.dataset.seconds)"
 PODS = f"[...{FRAME}.querySelectorAll('#cluster .pod')].map((pod) => pod.dataset.show).sort().join()"
 EDITOR = "document.querySelector('.CodeMirror').CodeMirror"
 MARKUP = "<img src=x onerror=alert(1)>"
+LESSON = "?lesson=node-failure"
+LARGE_FILES = ("kubesim.xz", "pyodide.wasm.xz")
+# Notes for each worker of the page whether the recording had a picture when it was started, and whether it has ended.
+WATCH_WORKERS = """window.workers = [];
+window.Worker = class extends Worker {
+  constructor(...parameters) {
+    super(...parameters);
+    const film = document.querySelector("iframe")?.contentDocument;
+    workers.push(this.notes = { afterPicture: Boolean(film?.querySelector("#cluster .node")), hasEnded: false });
+  }
+  terminate() { this.notes.hasEnded = true; super.terminate(); }
+};"""
+SAVE_DATA = "Object.defineProperty(navigator, 'connection', { value: { saveData: true } })"
 
 
 @pytest.fixture(scope="module")
@@ -52,6 +68,32 @@ def address(site: Path) -> Iterator[str]:
 def student(browser: Browser) -> Iterator[Student]:
     yield Student(browser)
     assert browser.complaints == []
+
+
+class Requests:
+    """Counts a server's requests by file name. It can refuse a file once, or hold back the large files."""
+
+    def __init__(self, refused: str = "") -> None:
+        self.counts: Counter[str] = Counter()
+        self.may_send_large_files = Event()
+        self.may_send_large_files.set()
+        requests = self
+
+        class Handler(SimpleHTTPRequestHandler):
+            def send_head(self) -> Any:
+                name = self.path.rpartition("/")[2]
+                requests.counts[name] += 1
+                if name in LARGE_FILES:
+                    requests.may_send_large_files.wait(PATIENCE_SECONDS)
+                if name == refused and requests.counts[name] == 1:
+                    return self.send_error(503)
+                return super().send_head()
+
+        self.handler = Handler
+
+    @property
+    def of_large_files(self) -> list[int]:
+        return [self.counts[name] for name in LARGE_FILES]
 
 
 def test_pyodide_records_every_lesson_and_every_start_as_this_python_does(site: Path) -> None:
@@ -116,6 +158,67 @@ def test_an_embedded_film_is_light_and_its_cluster_goes_on_from_the_moment_shown
         student.sees("ReplicaSet mine-", FRAME)
         student.click("Step back", FRAME)
         student.sees("Back to live", FRAME)
+
+
+def test_python_is_preloaded_after_the_first_picture_and_a_click_meanwhile_does_not_load_it_again(
+    site: Path, student: Student, browser: Browser
+) -> None:
+    requests = Requests()
+    requests.may_send_large_files.clear()
+    browser.before_every_page(WATCH_WORKERS)
+    with serving(site, requests.handler) as (root, _):
+        browser.open(f"{root}class/{LESSON}")
+        assert patiently(lambda: requests.of_large_files == [1, 1])
+        assert browser.run("notice.hidden")
+        student.click("Take over")
+        student.until("!again.hidden")  # The page has connected to its worker.
+        requests.may_send_large_files.set()
+        student.until(READY)
+        assert browser.run("workers") == [{"afterPicture": True, "hasEnded": False}]
+        assert requests.of_large_files == [1, 1]
+
+
+def test_a_failed_preload_shows_no_error_and_is_retried_on_the_click(site: Path, browser: Browser) -> None:
+    student = Student(browser)
+    browser.before_every_page(WATCH_WORKERS)
+    for refused in ("worker.js", "kubesim.xz"):
+        requests = Requests(refused)
+        with serving(site, requests.handler) as (root, _):
+            browser.open(f"{root}class/{LESSON}")
+            student.until("workers[0].hasEnded")
+            assert browser.run("notice.hidden")
+            student.click("Take over")
+            student.until(READY)
+            assert requests.counts[refused] == 2
+
+
+def test_a_course_page_stores_python_for_its_steps_once(site: Path, student: Student, browser: Browser) -> None:
+    requests = Requests()
+    browser.before_every_page(WATCH_WORKERS)
+    with serving(site, requests.handler) as (root, _):
+        for _ in range(2):
+            browser.open(f"{root}class/?course")
+            student.until("workers[0].hasEnded")
+            assert requests.of_large_files == [1, 1]
+        student.open(f"{root}class/?exercise={EXERCISE}")
+        assert requests.of_large_files == [1, 1]
+
+
+@pytest.mark.parametrize(("query", "script"), [("&embed", ""), ("", SAVE_DATA)], ids=["embed", "Save-Data"])
+def test_nothing_is_preloaded_in_an_embed_or_with_save_data(
+    site: Path, student: Student, browser: Browser, query: str, script: str
+) -> None:
+    requests = Requests()
+    browser.before_every_page(WATCH_WORKERS + script)
+    with serving(site, requests.handler) as (root, _):
+        for page, shown in ((LESSON, f"{FRAME}.querySelector('#cluster .node')"), ("?course", "sheet.firstChild")):
+            browser.open(f"{root}class/{page}{query}")
+            student.until(f"document.readyState === 'complete' && Boolean({shown})")
+            for _ in range(5):  # A preload would start in the frame after the first picture.
+                browser.run("new Promise((end) => requestAnimationFrame(() => setTimeout(end)))")
+            assert browser.run("workers") == []
+        assert requests.counts["worker.js"] == 0
+        assert requests.of_large_files == [0, 0]
 
 
 def test_a_shared_exercise_is_repaired_in_the_editor_and_graded_by_its_teacher(
