@@ -61,12 +61,13 @@ MOVED = {
     "web": "history.web",
     "what_if": "interop.what_if",
 }
+_OLD_PREFIXES = tuple(f"kubesim.{old}" for old in MOVED)
 
 
 def current_name(name: str) -> str:
     """The path that a module has today."""
-    parts = name.split(".")
-    if parts[0] == "kubesim":
+    if name.startswith(_OLD_PREFIXES):  # This runs for every import of the process.
+        parts = name.split(".")
         for length in range(len(parts), 1, -1):
             if new := MOVED.get(".".join(parts[1:length])):
                 return current_name(".".join(["kubesim", new, *parts[length:]]))

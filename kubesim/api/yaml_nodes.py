@@ -16,8 +16,6 @@ import yaml
 from yaml.parser import ParserError
 from yaml.scanner import ScannerError
 
-from kubesim.api.yaml_parser import PortableParser
-
 FastParser: Any = getattr(yaml, "CBaseLoader", None)  # The browser version has no libyaml.
 
 REPARSED_CHARACTERS_MAX = 100_000  # Parsing a longer text again in Python would block the event loop.
@@ -54,6 +52,8 @@ def compose_all(text: str, resolvers: dict[Any, Any]) -> Iterator[yaml.Node]:
         else:
             yield from roots
             return
+    from kubesim.api.yaml_parser import PortableParser  # Most runs outside a browser need only libyaml.
+
     try:
         yield from iter(PortableParser(text, resolvers).next_document, None)
     except RecursionError:

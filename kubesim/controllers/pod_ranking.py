@@ -30,7 +30,8 @@ from typing import Any, NamedTuple
 
 from kubesim.api.stored import Stored
 from kubesim.api.views import ContainerStatus, Pod
-from kubesim.controllers.pods import get_pod_ready_condition, is_pod_active, sidecar_statuses
+from kubesim.controllers.pods import get_pod_ready_condition, sidecar_statuses
+from kubesim.controllers.replica_cache import Replica
 from kubesim.controllers.workload_decisions import Victim
 from kubesim.sim import NANOSECONDS_PER_SECOND, Decision, Effect, Rule, parse_timestamp
 
@@ -59,8 +60,9 @@ def get_pods_to_delete(
     surplus: dict[str, Any] = {"owner": owner, "actual": len(pods), "desired": desired}
     if count >= len(pods):
         return [Victim(pod, ALL_PODS(**surplus)) for pod in pods]
-    siblings = Counter(pod.spec.node_name for pod in (stored.view(Pod) for stored in related) if is_pod_active(pod))
-    ranked = [(_make_candidate(stored.view(Pod), siblings), stored) for stored in pods]
+    replicas = [stored.derived(Replica) for stored in related]
+    siblings = Counter([replica.node_name for replica in replicas if replica.is_active])
+    ranked = [(_with_siblings(stored, siblings), stored) for stored in pods]
     sort_key: Callable[[Candidate], Any] = cmp_to_key(lambda first, second: compare(first, second, now))
     ranked.sort(key=lambda pair: pair[0].uid)
     ranked.sort(key=lambda pair: sort_key(pair[0]))
@@ -91,7 +93,7 @@ def sort_active_pods(pods: Iterable[Stored]) -> list[Stored]:
 
 def _active_pods_key(stored: Stored) -> tuple[float, ...]:
     """Returns one number for each of ACTIVE_PODS_RULES."""
-    pod = _make_candidate(stored.view(Pod), Counter())
+    pod = stored.derived(_make_candidate)
     regular, sidecar = pod.restarts
     return (*pod.rank[:3], -(pod.ready_since or 0), -regular, -sidecar, -pod.created)
 
@@ -99,7 +101,7 @@ def _active_pods_key(stored: Stored) -> tuple[float, ...]:
 def _decide_job_victim(victim: Stored, kept: Stored, surplus: dict[str, Any]) -> Decision:
     criteria = zip(ACTIVE_PODS_RULES, _active_pods_key(victim), _active_pods_key(kept), strict=True)
     rule = next((rule for rule, mine, other in criteria if mine != other), JOB_TIE)
-    values = _compared_values(rule, *(_make_candidate(pod.view(Pod), Counter()) for pod in (victim, kept)))
+    values = _compared_values(rule, victim.derived(_make_candidate), kept.derived(_make_candidate))
     return rule(kept=kept.name, **surplus, **values)
 
 
@@ -116,8 +118,15 @@ def _compared_values(rule: Rule, victim: Candidate, survivor: Candidate) -> dict
     return {}
 
 
-def _make_candidate(pod: Pod, siblings: Counter[str]) -> Candidate:
-    """Extracts the properties that the ranking compares."""
+def _with_siblings(stored: Stored, siblings: Counter[str]) -> Candidate:
+    """Completes a Pod's candidate with the number of related Pods on its node."""
+    rank, *others = stored.derived(_make_candidate)
+    return Candidate._make([(*rank[:-1], -siblings[stored.derived(Replica).node_name]), *others])
+
+
+def _make_candidate(stored: Stored) -> Candidate:
+    """Extracts the properties that depend only on the Pod. A rollout ranks each revision of a Pod many times."""
+    pod = stored.view(Pod)
     ready = get_pod_ready_condition(pod)
     is_ready = ready is not None and ready.status == "True"
     rank = (
@@ -125,7 +134,7 @@ def _make_candidate(pod: Pod, siblings: Counter[str]) -> Candidate:
         PHASE_ORDER.get(pod.status.phase, 0),
         is_ready,
         deletion_cost(pod),
-        -siblings[pod.spec.node_name],
+        0,  # See `_with_siblings`.
     )
     ready_since = None
     if ready is not None and is_ready:
@@ -149,7 +158,9 @@ def deletion_cost(pod: Pod) -> int:
 
 def compare(first: Candidate, second: Candidate, now: float) -> int:
     """Returns a negative number if `first` should be deleted before `second`."""
-    return _compare_by_rule(first, second, now)[0]
+    if first.rank != second.rank:
+        return -1 if first.rank < second.rank else 1
+    return _compare_equal_ranks(first, second, now)[0]
 
 
 def _compare_by_rule(first: Candidate, second: Candidate, now: float) -> tuple[int, Rule]:
@@ -157,6 +168,11 @@ def _compare_by_rule(first: Candidate, second: Candidate, now: float) -> tuple[i
     for rule, mine, other in zip(RANK_RULES, first.rank, second.rank, strict=True):
         if mine != other:
             return mine - other, rule
+    return _compare_equal_ranks(first, second, now)
+
+
+def _compare_equal_ranks(first: Candidate, second: Candidate, now: float) -> tuple[int, Rule]:
+    """Applies rules 6 to 8."""
     by_uid = -1 if first.uid < second.uid else 1
     if first.ready_since != second.ready_since and first.ready_since is not None and second.ready_since is not None:
         order = age_bucket(first.ready_since, now) - age_bucket(second.ready_since, now)

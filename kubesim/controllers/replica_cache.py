@@ -19,13 +19,14 @@ from kubesim.sim import parse_timestamp
 class Replica:
     """The properties of a Pod that every ReplicaSet sync reads. Use it through `Stored.derived`."""
 
-    __slots__ = ("_matched_labels", "_selected_by", "is_active", "is_terminating", "labels", "ready_since")
+    __slots__ = ("_matched_labels", "_selected_by", "is_active", "is_terminating", "labels", "node_name", "ready_since")
 
     def __init__(self, stored: Stored) -> None:
         pod = stored.view(Pod)
         self.is_active = is_pod_active(pod)
         self.is_terminating = is_pod_terminating(pod)
         self.labels = pod.metadata.labels
+        self.node_name = pod.spec.node_name
         condition = get_pod_ready_condition(pod)
         self.ready_since: str | None = None
         if condition is not None and condition.status == "True":

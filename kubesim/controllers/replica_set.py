@@ -124,7 +124,7 @@ class ReplicaSetController(PodOwnerController):
             selector = self.selector_of(sibling)
             required = deref(self.spec_of(sibling).selector, LabelSelector()).match_labels
             for pod in self.pods.labelled(sibling.namespace, required):
-                if selector.matches(pod.metadata.labels):
+                if pod.derived(Replica).is_selected_by(selector):
                     related[pod.uid] = pod
         return related.values()
 

@@ -47,7 +47,7 @@ def do_http_probe(get: Get, url: str) -> HttpProbeResult:
         if not response.code:
             return HttpProbeResult(f'Get "{url}": dial tcp {target.hostname}:{port}: connect: connection refused')
         location = response.headers.get("Location", "") if response.code in REDIRECTS else ""
-        url = _local_redirect(url, location)
+        url = _local_redirect(url, location) if location else ""
         if not url:
             return _result_of(response)
         target = urlsplit(url)
@@ -61,7 +61,7 @@ def _local_redirect(url: str, location: str) -> str:
         is_local = target.hostname == urlsplit(url).hostname and target.scheme in DEFAULT_PORTS and target.port != 0
     except ValueError:
         return ""
-    return target.geturl() if location and is_local else ""
+    return target.geturl() if is_local else ""
 
 
 def _result_of(response: HttpAnswer) -> HttpProbeResult:

@@ -15,7 +15,7 @@ from kubesim.history.recording.moments import FAULT, PROGRAM
 from kubesim.labs.connection import REQUEST
 from kubesim.labs.results import Failure
 from kubesim.labs.run import LAB
-from kubesim.lessons.scenario.runner import RECORDED_EVENTS
+from kubesim.lessons.scenario.runner import recorded_events
 from kubesim.sim import Record
 
 
@@ -42,7 +42,7 @@ class Recorder:
 
         def write_record(record: Record) -> None:
             # The narration of the report already has the programs' writes.
-            if record.event in (*RECORDED_EVENTS, FAULT, PROGRAM) and record.fields.get("style") != REQUEST:
+            if record.event in (*recorded_events(), FAULT, PROGRAM) and record.fields.get("style") != REQUEST:
                 writer.record(record.time_ns - origin_ns, record)
 
         def note_end() -> None:
@@ -60,7 +60,7 @@ class Recorder:
         ]
         if SCHEDULER in cluster.without:
             announce_layout(sim.trace, {"hide": [SCHEDULER]})
-        sim.trace.enable_details(RECORDED_EVENTS)
+        sim.trace.enable_details(recorded_events())
 
     def stop(self) -> None:
         """Stops following the cluster."""

@@ -66,19 +66,20 @@ ELSEWHERE = words(
 NO_TAG = "404"  # Kubernetes' conformance tests need `webserver:404` to fail.
 # Publishers whose versions the table of well-known images lists. Other publishers may reuse the same image names.
 PUBLISHERS = ("dockercoins", "google-samples", "jocatalin", "k8s.gcr.io", "kicbase", "registry.k8s.io")
+# These patterns are compiled on first use, because that is slow and most runs have only well-known images.
 # Names that teachers use for nonexistent images. They either say so explicitly …
-DENIAL = re.compile(
+DENIAL = (
     r"(?:^|-|image|img)(?:(?:non?|not|never|do(?:es|id)?nt|(?:does|do|did)-?not)-?exist|not-?(?:a-?)?(?:real|valid)"
     r"|no-?(?:such-?)?(?:image|img|repo|tag|registry)(?![a-z])|no-?such$)|(?:^|-)(?:in|un)exist"
 )
 # … or consist entirely of these words: `nginx-wrong`, but not `invalid-orders-worker`.
-WORD = re.compile(
+WORD = (
     r"(?P<sure>bogus|fake|incorrect|invalid|mis-?spelled|misspelt|mistyped|nope|nowhere|typo(?!\d)|wrong)"
     r"|(?P<maybe>bad|broken|imaginary|missing|not-?found|unavailable|unknown)"
     rf"|(?P<thing>image|img|repository|repo|registry|name|tag|{'|'.join(sorted(NAMES, key=len, reverse=True))})"
     r"|an?|the|this|that|my|our|some|is|test|demo|example|container|docker|hub|org|user|account|version|v?\d+"
 )
-NUMBERED = re.compile(rf"(?:{'|'.join(NAMES)})\d{{2,}}")  # `redis123`, `busybox888`: deliberate typos in labs.
+NUMBERED = rf"(?:{'|'.join(NAMES)})\d{{2,}}"  # `redis123`, `busybox888`: deliberate typos in labs.
 Versions = dict[int, range]
 
 
@@ -124,7 +125,7 @@ def is_local_image(image: str) -> bool:
     name, _, tag = image.partition("@")[0].partition(":")
     if "/" in image or name in NAMES or name in OFFICIAL or name in ELSEWHERE:
         return False
-    if tag in ("", DEFAULT_TAG) and NUMBERED.fullmatch(name):
+    if tag in ("", DEFAULT_TAG) and re.fullmatch(NUMBERED, name):
         return False
     is_slip = name not in NO_SLIPS and (intended_image(name) or collapse_repeats(name) in SQUEEZED)
     return not (is_slip or tag == NO_TAG or name_implies_absence(name) or name_implies_absence(tag))
@@ -133,12 +134,12 @@ def is_local_image(image: str) -> bool:
 def name_implies_absence(name: str) -> bool:
     """Whether a part of the name suggests that the image does not exist."""
     name = re.sub(r"[._-]+", "-", name.lower())
-    if DENIAL.search(name):
+    if re.search(DENIAL, name):
         return True
     found = set()
     place = 0
     while place < len(name):
-        if (match := WORD.match(name, place)) is None:
+        if (match := re.compile(WORD).match(name, place)) is None:
             return False
         found.add(match.lastgroup)
         place = match.end() + (name[match.end() : match.end() + 1] == "-")

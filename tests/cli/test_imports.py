@@ -73,6 +73,7 @@ def test_a_lesson_imports_what_it_plays(tmp_path: Path) -> None:
         "kubesim.etcd.storage",
         "kubesim.lessons.exercise",
         "kubesim.history.web",
+        "kubesim.history.picture.overview",
     )
     assert among(imported(tmp_path, "run node-failure"), (*SERVING, *SELDOM, SHELL, *others)) == []
 

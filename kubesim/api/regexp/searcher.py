@@ -28,7 +28,7 @@ CHUNK_LENGTH = 4096
 CHARACTERS_PER_STEP = 8
 SCANNED_PER_STEP = 256
 STEPS_PER_REPORT = 200
-LITERAL = re.compile(r"(?:[^\\.^$*+?()\[\]{}|]|\\[^\w<>\x80-\U0010ffff])*")
+LITERAL = re.compile(r"(?:[^\\.^$*+?()\[\]{}|]|\\(?![\w<>])[\0-\x7f])*")
 
 Pause = TypeVar("Pause")
 Slots = tuple[int, ...]  # The start and end of the match and of each group; -1 where a group did not match.

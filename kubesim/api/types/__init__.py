@@ -62,6 +62,7 @@ class Package(NamedTuple):
     atomic: frozenset[str]  # Structs that server-side apply owns as a whole.
 
 
+@cache
 def struct(name: str) -> tuple[Field, ...]:
     """The fields of `core.v1.Pod`, in Go's order; KeyError if there is no such struct."""
     package, _, short = name.rpartition(".")

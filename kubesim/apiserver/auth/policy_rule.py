@@ -26,15 +26,10 @@ class Rule(msgspec.Struct, frozen=True):
 
     def allows_resource(self, verb: str, group: str, what: str, subresource: str) -> bool:
         """Whether the rule matches, ignoring resourceNames. `what` is a resource such as "pods" or "pods/log"."""
-        return (
-            (ALL in self.verbs or verb in self.verbs)
-            and (ALL in self.groups or group in self.groups)
-            and (
-                ALL in self.resources
-                or what in self.resources
-                or bool(subresource and f"{ALL}/{subresource}" in self.resources)
-            )
-        )
+        resources = self.resources
+        if not (what in resources or ALL in resources or (subresource and f"{ALL}/{subresource}" in resources)):
+            return False
+        return (verb in self.verbs or ALL in self.verbs) and (group in self.groups or ALL in self.groups)
 
     def allows(self, verb: str, group: str, what: str, subresource: str, name: str) -> bool:
         """Whether the rule allows a request for a named object."""

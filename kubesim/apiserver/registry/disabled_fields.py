@@ -54,15 +54,20 @@ def path_tree(paths: Iterable[Path]) -> Tree:
 
 def has_any_field(value: Object, tree: Tree) -> bool:
     """Whether the object has any of the fields. This is a fast pre-check, since few objects do."""
-    for name, below in tree.items():
-        part: Any = value.get(name)
+    for name in tree.keys() & value.keys():  # The order of this set does not affect the result.
+        part: Any = value[name]
+        below = tree[name]
         if part is None:
             continue
         if not below:
             return True
-        items = part if ITEMS in below else (part,)
-        for item in items:
-            if has_any_field(item, below.get(ITEMS, below)):
+        item_tree = below.get(ITEMS)
+        if item_tree is None:
+            if has_any_field(part, below):
+                return True
+            continue
+        for item in part:
+            if not item_tree.keys().isdisjoint(item) and has_any_field(item, item_tree):
                 return True
     return False
 

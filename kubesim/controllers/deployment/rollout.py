@@ -78,10 +78,7 @@ class Rollout:
     @property
     def limits(self) -> plan.Limits:
         """The limits of a rolling update. Recreate allows neither surge nor unavailable Pods."""
-        if not self.is_rolling:
-            return plan.Limits(self.replicas)
-        rolling = self.spec.strategy.rolling_update or RollingUpdateDeployment()
-        return plan.resolve_limits(self.replicas, rolling.max_surge, rolling.max_unavailable)
+        return self.deployment.derived(_resolve_limits)
 
     @property
     def new(self) -> Stored | None:
@@ -104,13 +101,13 @@ class Rollout:
         Available Pods that a ReplicaSet is about to delete are not counted.
         """
         limits = self.limits
-        views = [stored.view(ReplicaSet) for stored in self._sets.values()]
+        sizes = [size_of(stored) for stored in self._sets.values()]
         return {
             "replicas": limits.replicas,
-            "total": sum(deref(view.spec.replicas, 1) for view in views),
+            "total": sum(size.replicas for size in sizes),
             "total_max": limits.total_max,
             "max_surge": limits.max_surge,
-            "available": sum(min(view.status.available_replicas, deref(view.spec.replicas, 1)) for view in views),
+            "available": sum(min(size.available, size.replicas) for size in sizes),
             "available_min": limits.available_min,
             "max_unavailable": limits.max_unavailable,
         }
@@ -249,8 +246,21 @@ class Rollout:
         return True
 
 
+def _resolve_limits(deployment: Stored) -> plan.Limits:
+    spec = deployment.view(Deployment).spec
+    replicas = deref(spec.replicas, 1)
+    if spec.strategy.type == "Recreate":
+        return plan.Limits(replicas)
+    rolling = spec.strategy.rolling_update or RollingUpdateDeployment()
+    return plan.resolve_limits(replicas, rolling.max_surge, rolling.max_unavailable)
+
+
 def size_of(stored: Stored) -> plan.SetSize:
-    """Extracts the numbers that `plan.py` needs from a ReplicaSet."""
+    """Returns the numbers that `plan.py` needs from a ReplicaSet. A sync asks for them many times."""
+    return stored.derived(_read_size)
+
+
+def _read_size(stored: Stored) -> plan.SetSize:
     view = stored.view(ReplicaSet)
     annotations = view.metadata.annotations
     return plan.SetSize(

@@ -4,24 +4,37 @@
 adds the inside of each component for the web page, with one builder per component.
 """
 
-from kubesim.history.picture.beats import headline_of, is_news, news_of
-from kubesim.history.picture.entries import (
-    SIGN_WORDS,
-    ClusterSummary,
-    Countdown,
-    Headline,
-    Node,
-    Pod,
-    Workload,
-    by_number,
-    clock_of,
-    is_of_system,
-    node_of,
-    pod_of,
-    short,
-    total_requests,
-)
-from kubesim.history.picture.overview import POWER, Picture, PictureBuilder, show
+from typing import TYPE_CHECKING
+
+from kubesim.by_need import by_need
+
+if TYPE_CHECKING:
+    from kubesim.history.picture.beats import headline_of, is_news, news_of
+    from kubesim.history.picture.entries import (
+        SIGN_WORDS,
+        ClusterSummary,
+        Countdown,
+        Headline,
+        Node,
+        Pod,
+        Workload,
+        by_number,
+        clock_of,
+        is_of_system,
+        node_of,
+        pod_of,
+        short,
+        total_requests,
+    )
+    from kubesim.history.picture.overview import POWER, Picture, PictureBuilder, show
+else:
+    __getattr__ = by_need(
+        __name__,
+        beats="headline_of is_news news_of",
+        entries="SIGN_WORDS ClusterSummary Countdown Headline Node Pod Workload by_number clock_of is_of_system "
+        "node_of pod_of short total_requests",
+        overview="POWER Picture PictureBuilder show",
+    )
 
 __all__ = [
     "POWER",

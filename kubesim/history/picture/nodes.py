@@ -14,7 +14,7 @@ from collections.abc import Iterator
 import msgspec
 from typing_extensions import override
 
-from kubesim.api.services import NODE_LEASE_NAMESPACE, TERMINAL_PHASES
+from kubesim.api.services import TERMINAL_PHASES
 from kubesim.api.stored import Object
 from kubesim.api.traffic import PROXY_RULES, SERVICE_TRAFFIC
 from kubesim.history.decision_text import describe_decision
@@ -22,13 +22,11 @@ from kubesim.history.narration.events import What, name_of
 from kubesim.history.narration.narrator import HEARTBEAT_OVERDUE_SECONDS
 from kubesim.history.picture.actors import NODES, component_of
 from kubesim.history.picture.component import ComponentBuilder, Step
+from kubesim.history.picture.heartbeats import HEARTBEAT
 from kubesim.history.picture.services import ProxyEntries, traffic_entry
-from kubesim.history.recording import Change
 from kubesim.history.recording.moments import Write
 from kubesim.sim import DecisionRecord, Effect, Record
 
-HEARTBEAT = "heartbeat"  # A trace record that only the recordings of small scenarios have.
-HEARTBEAT_NODES_MAX = 6  # With more nodes, the picture draws tiles.
 COUNTDOWN = "\0"  # Marks the place of the remaining time in a text.
 # The rules that report a failing probe, and the kind of that probe unless the decision names it.
 FAILING = {
@@ -131,11 +129,6 @@ class NodesBuilder(ComponentBuilder):
         self.put(
             f"probes/{key}", {"node": pod["spec"].get("nodeName"), "pod": key, "probes": probes} if probes else None
         )
-
-
-def is_heartbeat(change: Change) -> bool:
-    """Whether a change renews the Lease of a node."""
-    return change.kind == "Lease" and change.new.namespace == NODE_LEASE_NAMESPACE and change.verb != "DELETED"
 
 
 def wait_entry(record: DecisionRecord, node: str) -> Object:

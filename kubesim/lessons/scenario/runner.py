@@ -10,7 +10,7 @@ import asyncio
 import math
 from collections.abc import Awaitable, Callable
 from contextlib import ExitStack, suppress
-from functools import partial
+from functools import cache, partial
 from typing import Protocol
 
 import msgspec
@@ -27,9 +27,8 @@ from kubesim.etcd.snapshot import StoreState
 from kubesim.history.imported import IMPORTED, IMPORTED_ABOUT, Source
 from kubesim.history.narration.events import Line, What
 from kubesim.history.narration.narrator import Narrator
+from kubesim.history.picture.heartbeats import HEARTBEAT, HEARTBEAT_NODES_MAX, is_heartbeat
 from kubesim.history.picture.layout import announce_layout
-from kubesim.history.picture.nodes import HEARTBEAT, HEARTBEAT_NODES_MAX, is_heartbeat
-from kubesim.history.picture.view_model import EVENTS
 from kubesim.history.recording import ATTEMPT, Change, Lines, Observer, RecordingWriter
 from kubesim.history.recording.moments import FAULT, follow
 from kubesim.kubectl import Kubectl, KubectlError, ManifestError
@@ -48,7 +47,6 @@ from kubesim.sim import Record, Simulation, Tasks, because
 LAST_EVENTS = 5
 HEARTBEAT_RUN_SECONDS_MAX = 3600  # The recording of a longer run has only the gaps between heartbeats.
 NO_SEED = -1  # The seed of a run on a real cluster, whose randomness kubesim does not control.
-RECORDED_EVENTS = (EVENTS | {ATTEMPT}) - {FAULT}  # Faults are recorded with their steps.
 ADDONS_SECONDS = 30  # Addons start before the scenario's time begins.
 # As etcd's docs recommend: more revisions than can have been written since the snapshot.
 REVISIONS_BUMPED = 1_000_000_000
@@ -406,10 +404,10 @@ class StagedRun:
         sim = self.stage.sim
         self._recording.callback(self._writer.follow_decisions(sim.clock.now_ns(), self._origin_ns))
         self._recording.callback(sim.trace.subscribe(self._noted))
-        self._recording.callback(sim.trace.enable_details(RECORDED_EVENTS))
+        self._recording.callback(sim.trace.enable_details(recorded_events()))
 
     def _noted(self, record: Record) -> None:
-        if self._writer is not None and record.event in RECORDED_EVENTS:
+        if self._writer is not None and record.event in recorded_events():
             self._writer.record(self._since(record.time_ns), record)
 
     def _since(self, time_ns: int) -> int:
@@ -490,3 +488,11 @@ class ScenarioRun(StagedRun):
             except BadRequestError as error:
                 raise ScenarioError(f"{self.loaded.locate('spec', 'cluster', 'addons')}: {error}") from None
         await self.cluster.run_for(ADDONS_SECONDS)
+
+
+@cache
+def recorded_events() -> frozenset[str]:
+    """The trace events that a recording needs. Faults are recorded with their steps."""
+    from kubesim.history.picture.view_model import EVENTS  # A run without a recording needs no picture.
+
+    return (EVENTS | {ATTEMPT}) - {FAULT}

@@ -21,7 +21,7 @@ from kubesim.history.narration.events import Line, name_of
 from kubesim.history.narration.narrator import HEARTBEAT_OVERDUE_SECONDS, Narrator, last_monitor_run_ns
 from kubesim.history.narration.words import date, time_of_day
 from kubesim.history.picture import POWER, show
-from kubesim.history.picture.nodes import HEARTBEAT_NODES_MAX, is_heartbeat
+from kubesim.history.picture.heartbeats import HEARTBEAT_NODES_MAX, is_heartbeat
 from kubesim.history.picture.view_model import EVENTS, Detail, ViewModel, apply_views, in_order, position_of
 from kubesim.history.recording import RECORDED
 from kubesim.history.recording.moments import FAULT, Moment, Write, follow

@@ -70,6 +70,8 @@ def _compare_maps(walker: Walker, old: dict[str, Any], new: dict[str, Any], take
                 taken[element] = LEAF
         else:
             _compare_values(element, child, before, after, taken, removed)
+    if old.keys() <= new.keys():  # The usual case, without a loop.
+        return
     for name, before in old.items():
         if name not in new:
             element, child, zero = known.get(name) or walker.step(name)

@@ -149,7 +149,7 @@ def _union_nodes(one: FieldSet, other: FieldSet) -> FieldSet:
         mine = one.get(element)
         if mine is None:
             updated = node
-        elif element == SELF or (updated := _union_nodes(mine, node)) is mine:
+        elif mine is node or element == SELF or (updated := _union_nodes(mine, node)) is mine:
             continue
         if result is one:
             result = dict(one)
