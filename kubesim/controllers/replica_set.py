@@ -121,11 +121,12 @@ class ReplicaSetController(PodOwnerController):
         siblings = self.sets.by_index("controller", controller.uid) if controller else ()
         related: dict[str, Stored] = {}
         for sibling in siblings:
-            selector = self.selector_of(sibling)
-            required = deref(self.spec_of(sibling).selector, LabelSelector()).match_labels
-            for pod in self.pods.labelled(sibling.namespace, required):
-                if pod.derived(Replica).is_selected_by(selector):
-                    related[pod.uid] = pod
+            required = deref(self.spec_of(sibling).selector, LabelSelector())
+            pods = self.pods.labelled(sibling.namespace, required.match_labels)
+            if required.match_expressions or not required.match_labels:  # Otherwise the labels decide alone.
+                selector = self.selector_of(sibling)
+                pods = [pod for pod in pods if selector.matches(pod.metadata.labels)]
+            related |= {pod.uid: pod for pod in pods}
         return related.values()
 
     async def _throttle(self, desired: int, actual: int) -> None:
