@@ -113,8 +113,11 @@ class HorizontalPodAutoscalerController(Controller):
         sync = _AutoscalerSync(self, autoscaler)
         try:
             await sync.run()
-        finally:
+        except Exception:
+            # Not in a `finally`: an error of this write would replace a cancellation, and the worker would not stop.
             await sync.update_status_if_needed()
+            raise
+        await sync.update_status_if_needed()
         self.queue.add_rate_limited(key)
 
     def decide_for_target(self, autoscaler: Stored, decision: Decision) -> DecisionScope:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from typing import Any
 
 from kubesim.api.extension import POD_METRICS
@@ -100,3 +101,24 @@ async def test_a_target_that_is_not_there_is_said_to_be_missing(sim: Simulation,
             "False",
             "FailedGetScale",
         )
+
+
+async def test_a_controller_that_stops_during_a_sync_writes_no_status(
+    sim: Simulation, make_world: Any, make_deployment: Any
+) -> None:
+    requests: list[Request] = []
+    async with make_world(sim, CONTROLLERS) as world:
+        plain = world.handle
+
+        async def handle(request: Request) -> Response:
+            requests.append(request)
+            if request.resource is POD_METRICS:
+                await asyncio.Event().wait()
+            answer: Response = await plain(request)
+            return answer
+
+        await world_with_pods(world, make_deployment)
+        await world.client.create(HORIZONTAL_POD_AUTOSCALERS, autoscaler())
+        world.handle = handle
+        await world.run_for(16)
+    assert requests[-1].resource is POD_METRICS
