@@ -18,7 +18,7 @@ from benchmarks.results import Results, Row, best, paired
 from benchmarks.worker import BenchmarkError, run_benchmark
 
 RUNS = 5
-REPEAT_SECONDS = 20  # A benchmark that has taken this long is not repeated.
+REPEAT_SECONDS = 15  # A benchmark that has taken this long is not repeated.
 
 
 def main() -> int:

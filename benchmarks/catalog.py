@@ -27,12 +27,14 @@ MODULES = {
     "browser": ("browser",),
 }
 BENCHMARKS = {name.replace("_", "-"): module for module, names in MODULES.items() for name in names}
-# Each of these takes minutes, or repeats another benchmark at a different size.
+# Each of these takes a minute or more, or repeats another benchmark at a different size.
 ON_REQUEST = (
     "served-pods",
     "huge",
     "huge-sets",
     "scheduling-curve",
+    "served",
+    "dashboard",
     "crowd",
     "long-lists",
     "explaining-long",

@@ -16,6 +16,7 @@ from kubesim.sim import Simulation, run
 PUTS = 20_000
 SYNCED_PUTS = 2_000
 WRITERS = 16
+CLIENT = "apiserver"  # The network endpoint of the writers.
 OBJECTS = 50_000
 VALUE = b"x" * 1500  # A Lease or a small Pod.
 
@@ -25,14 +26,14 @@ def etcd() -> list[Figure]:
     with tempfile.TemporaryDirectory() as folder:
         path = Path(folder)
         return [
-            Figure("etcd: puts in memory", rate(PUTS, lambda sim: make_etcd(sim, 1)), "per CPU s"),
+            Figure("etcd: puts in memory", rate(PUTS, lambda sim: make_etcd(sim, 1, CLIENT)), "per CPU s"),
             Figure("etcd: puts that survive the process", rate(PUTS, kept(path / "crash")), "per CPU s"),
             Figure(
                 f"etcd: puts that survive a power cut, {WRITERS} writers",
                 rate(SYNCED_PUTS, kept(path / "power", survives_power_loss=True), clock=now),
                 "per s",
             ),
-            Figure("etcd: puts on 3 members", rate(PUTS, lambda sim: make_etcd(sim, 3)), "per CPU s"),
+            Figure("etcd: puts on 3 members", rate(PUTS, lambda sim: make_etcd(sim, 3, CLIENT)), "per CPU s"),
             Figure(f"etcd: start after a crash with {OBJECTS:,} objects", restart_seconds(path / "restart"), "CPU s"),
         ]
 
@@ -55,7 +56,7 @@ def rate(puts: int, make: Callable[[Simulation], Etcd], clock: Callable[[], floa
         sim = Simulation()
         member = make(sim)
         if isinstance(member, Balancer):
-            sim.network.attach("apiserver", sim.add_host("control-plane", "192.168.49.2").name)
+            sim.network.attach(CLIENT, sim.add_host("control-plane", "192.168.49.2").name)
             for host in sim.faults.hosts.values():
                 host.start()
             await asyncio.sleep(1)

@@ -1,4 +1,4 @@
-"""Ten times the size: how many times the processor time does a command take? And does a long list hold others up?"""
+"""Ten times the size: how many times the CPU time does a command take? And does a long list hold others up?"""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ Rows = Iterator[tuple[str, float]]
 def growth() -> list[Figure]:
     """A row for each command."""
     return [
-        Figure(f"tenfold: {what}", large / small, f"times ({small:.2f} s, {large:.2f} s)", "≤", GROWTH_MAX)
+        Figure(f"tenfold: {what}", large / small, "times", "≤", GROWTH_MAX, f"{small:.2f} s, {large:.2f} s")
         for what, (small, large) in measured().items()
     ]
 
@@ -101,8 +101,9 @@ def long_lists() -> list[Figure]:
                     worked = max(worked, user.service_seconds() - before)
                     time.sleep(0.02)
                 crowd.result()
-                unit = f"ms ({worked * 1000:.0f} of the server's processor)"
-                figures.append(Figure(f"a GET while {CLIENTS} clients list {form}", longest * 1000, unit, "≤", 100))
+                note = f"{worked * 1000:.0f} ms of the server's CPU time"
+                what = f"a GET while {CLIENTS} clients list {form}"
+                figures.append(Figure(what, longest * 1000, "ms", "≤", 100, note))
     return figures
 
 

@@ -86,7 +86,7 @@ def autoscalers(nodes: int = 50, virtual_seconds: float = 30) -> list[Figure]:
             for number in range(AUTOSCALERS):
                 await cluster.client.create(DEPLOYMENTS, deployment(f"web-{number}"), "default")
                 await cluster.client.create(HORIZONTAL_POD_AUTOSCALERS, autoscaler(f"web-{number}"), "default")
-            await cluster.run_for(45)
+            await cluster.run_for(50)  # Between two syncs: kubesim 0.1 cannot stop during one.
             began = process_time()
             await cluster.run_for(virtual_seconds)
             return virtual_seconds / (process_time() - began)
