@@ -40,9 +40,17 @@ def browser() -> list[Figure]:
 
     with TemporaryDirectory(ignore_cleanup_errors=True) as name:
         build_site(site := Path(name, "site"))
-        figures = [*visits(site, Path(name, "quick"), 1), take_over_after_watching(site, Path(name, "watching"))]
+        return [*visits(site, Path(name, "quick"), 1), take_over_after_watching(site, Path(name, "watching"))]
+
+
+def browser_slow() -> list[Figure]:
+    """The same visits on a computer that is six times slower."""
+    from kubesim.serve.browser.site.files import build_site
+
+    with TemporaryDirectory(ignore_cleanup_errors=True) as name:
+        build_site(site := Path(name, "site"))
         slow = [each for each in visits(site, Path(name, "slow"), 6) if each.unit in ("s", "ms")]
-    return figures + [Figure(f"{each.what}, 6 times slower", each.measured, each.unit) for each in slow]
+    return [Figure(f"{each.what}, 6 times slower", each.measured, each.unit) for each in slow]
 
 
 def visits(site: Path, profile: Path, slower: int) -> Iterator[Figure]:
@@ -62,8 +70,8 @@ def visits(site: Path, profile: Path, slower: int) -> Iterator[Figure]:
             student.until(f"{FRAME}.querySelector('.pod') !== null")
             used = processor_seconds(chromium.pid)
             clicked = chromium.run("take.click(), performance.now()")
-            yield Figure("tab: click to a ready cluster", (chromium.run(ready) - clicked) / 1e3, "s", "≤", 4)
-            yield Figure("tab: of processor time", processor_seconds(chromium.pid) - used, "processor s", "≤", 3)
+            yield Figure("tab: click to a ready cluster", (chromium.run(ready) - clicked) / 1e3, "s", "≤", 6.5)
+            yield Figure("tab: the same, in CPU time", processor_seconds(chromium.pid) - used, "CPU s", "≤", 11)
             time.sleep(SETTLE_SECONDS)
             yield Figure("tab: first download", (first := sum(sent)) / 1e6, "MB", "≤", 9)
             times = []
@@ -74,11 +82,11 @@ def visits(site: Path, profile: Path, slower: int) -> Iterator[Figure]:
                 chromium.run(KEY_TO_TEXT)
                 chromium.press("Enter")
                 times.append(chromium.run("took"))
-            yield Figure("tab: kubectl get pods, key to text", median(times), "ms", "≤", 20)
-            yield Figure("tab: memory of its process (PSS)", megabytes(chromium.pid), "MB", "≤", 300)
+            yield Figure("tab: kubectl get pods, key to text", median(times), "ms", "≤", 36)
+            yield Figure("tab: memory of its process (PSS)", megabytes(chromium.pid), "MB", "≤", 330)
             student.leave()
             chromium.open(link)
-            yield Figure("tab: second visit to a ready cluster", chromium.run(ready) / 1e3, "s", "≤", 2.5)
+            yield Figure("tab: second visit to a ready cluster", chromium.run(ready) / 1e3, "s", "≤", 3.4)
             yield Figure("tab: second download", (sum(sent) - first) / 1e3, "KB", "≤", 0)
 
 

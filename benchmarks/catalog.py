@@ -24,7 +24,7 @@ MODULES = {
     "proxy": ("proxy",),
     "dashboard": ("dashboard",),
     "explaining": ("explaining", "explaining_long", "explaining_large"),
-    "browser": ("browser",),
+    "browser": ("browser", "browser_slow"),
 }
 BENCHMARKS = {name.replace("_", "-"): module for module, names in MODULES.items() for name in names}
 # Each of these takes a minute or more, or repeats another benchmark at a different size.
@@ -39,6 +39,7 @@ ON_REQUEST = (
     "long-lists",
     "explaining-long",
     "explaining-large",
+    "browser-slow",
 )
 DEFAULT = tuple(name for name in BENCHMARKS if name not in ON_REQUEST)
 # These measure other programs, so `--beside` does not apply. They return no figures if the programs are not in PATH.

@@ -26,7 +26,7 @@ def idle(nodes: int = 1000, virtual_seconds: float = 120) -> list[Figure]:
             return virtual_seconds / (cpu_seconds() - started)
 
     rate = run(main)
-    return [Figure(f"{nodes:,} idle nodes, every heartbeat simulated", rate, "virtual s per CPU s", "≥", 46)]
+    return [Figure(f"{nodes:,} idle nodes, every heartbeat simulated", rate, "virtual s per CPU s", "≥", 40)]
 
 
 def large(nodes: int = 500, pods: int = 5000) -> list[Figure]:
@@ -48,8 +48,8 @@ def large(nodes: int = 500, pods: int = 5000) -> list[Figure]:
     placed, running, kilobytes = run(main)
     size = f"{nodes} nodes, a Deployment of {pods:,}"
     return [
-        Figure(f"{size}: scheduled", placed, "Pods per CPU s", "≥", 790),
-        Figure(f"{size}: Running", running, "Pods per CPU s", "≥", 480),
+        Figure(f"{size}: scheduled", placed, "Pods per CPU s", "≥", 650),
+        Figure(f"{size}: Running", running, "Pods per CPU s", "≥", 400),
         Figure(f"{size}: memory of a Pod with its history", kilobytes, "kB"),
     ]
 

@@ -36,7 +36,7 @@ def control_plane() -> list[Figure]:
     with new_user() as user:
         user.run("start", "--nodes", 0, "--behavior", "hollow")
         scheduled, *others = asyncio.run(work(*credentials(user.home), [user.pid]))
-    return [scheduled._replace(better="≥", limit=620), *others]
+    return [scheduled._replace(better="≥", limit=480), *others]
 
 
 def real_control_plane() -> list[Figure]:

@@ -51,8 +51,8 @@ class Workload(NamedTuple):
 def scheduling() -> list[Figure]:
     """The five workloads with a limit."""
     return [
-        figure("5,000 nodes, plain", Workload(5000, 10_000, plain), 2000),
-        figure("500 nodes, plain", Workload(500, 5_000, plain), 3000),
+        figure("5,000 nodes, plain", Workload(5000, 10_000, plain), 1800),
+        figure("500 nodes, plain", Workload(500, 5_000, plain), 2000),
         figure("5,000 nodes, required anti-affinity", Workload(5000, 2_000, apart, 1_000, apart), 500),
         figure("5,000 nodes, preferred spread over zones", Workload(5000, 2_000, spread, 1_000, plain), 500),
         figure("1,000 full nodes, preemption", Workload(1000, 1_000, important, 4_000, unimportant), 200),

@@ -6,7 +6,7 @@ from collections.abc import Awaitable, Callable, Mapping
 from functools import partial
 
 from benchmarks.clusters import Progress
-from benchmarks.measure import Figure, cpu_seconds, now
+from benchmarks.measure import Figure, cpu_seconds
 from kubesim.addons import Addons
 from kubesim.api.meta import with_fields
 from kubesim.api.resources import (
@@ -36,7 +36,7 @@ VOLUMES = {"volumeClaimTemplates": [{"metadata": {"name": "data"}, "spec": CLAIM
 WORKS: dict[str, tuple[Resource, Object, Mapping[Resource, Object]]] = {
     "a Deployment": (DEPLOYMENTS, {}, {}),
     "a Deployment behind a Service": (DEPLOYMENTS, {}, SERVICE),
-    "a Deployment with a budget": (DEPLOYMENTS, {}, BUDGET),
+    "a Deployment with a PodDisruptionBudget": (DEPLOYMENTS, {}, BUDGET),
     "a StatefulSet": (STATEFUL_SETS, {}, {}),
     "a StatefulSet with anti-affinity": (STATEFUL_SETS, {"template": with_fields(TEMPLATE, APART, "spec")}, {}),
     "a StatefulSet with volumes": (STATEFUL_SETS, VOLUMES, {}),
@@ -56,7 +56,9 @@ Prepare = Callable[[SimCluster, int], Awaitable[Callable[[], Awaitable[None]]]]
 
 def sets(pods: int = 1000) -> list[Figure]:
     """Until all Pods are Running, each after a plausible time. A node has ten of them, or one of a daemon."""
-    return [Figure(f"{what}, {pods:,} Pods: Running", rate(pods, *work), "Pods per s") for what, work in WORKS.items()]
+    return [
+        Figure(f"{what}, {pods:,} Pods: Running", rate(pods, *work), "Pods per CPU s") for what, work in WORKS.items()
+    ]
 
 
 def huge_sets() -> list[Figure]:
@@ -84,10 +86,10 @@ def rate(pods: int, resource: Resource, more: Object, before: Mapping[Resource, 
             await cluster.run_for(10)
             progress = Progress()
             cluster.observer.listen(progress.see)
-            started = now()
+            started = cpu_seconds()
             await cluster.client.create(resource, {"metadata": {"name": "web"}, "spec": spec}, "default")
             await cluster.run_until(lambda: progress.running >= pods, timeout_seconds=3600)
-            return pods / (now() - started)
+            return pods / (cpu_seconds() - started)
 
     return run(main)
 

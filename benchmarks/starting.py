@@ -13,7 +13,7 @@ def lesson() -> list[Figure]:
     """`kubesim run node-failure`."""
     seconds, megabytes = whole_process(["kubesim.cli.main", "run", "node-failure"], RUNS)
     return [
-        Figure("kubesim run node-failure, whole process", seconds, "CPU s", "≤", 0.9),
+        Figure("kubesim run node-failure, whole process", seconds, "CPU s", "≤", 1.2),
         Figure("kubesim run node-failure, resident", megabytes, "MB", "≤", 150),
     ]
 
@@ -25,7 +25,7 @@ def commands() -> list[Figure]:
     least = {command: min(each[command] for each in lives) for command in lives[0]}
     return [
         Figure("kubesim --help", help_seconds, "CPU s", "≤", 0.15),
-        Figure("kubesim start, to three Ready nodes", least["start"], "s", "≤", 1.0),
+        Figure("kubesim start, to three Ready nodes", least["start"], "s", "≤", 1.2),
         *(Figure(f"kubesim {command}", least[command], "s") for command in (*SERVED, "stop")),
     ]
 

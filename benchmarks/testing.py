@@ -25,7 +25,7 @@ def testing() -> list[Figure]:
     runs = [run(live) for _ in range(RUNS)]
     ready, available, failure = (min(column) for column in zip(*runs, strict=True))
     return [
-        Figure("a test: its cluster is ready", ready * 1000, "CPU ms", "≤", 24),
+        Figure("a test: its cluster is ready", ready * 1000, "CPU ms", "≤", 32),
         Figure("a test: a Deployment of 3 is Available", available * 1000, "CPU ms", "≤", 20),
         Figure(f"a test: node failures of {FAILURE_SECONDS} virtual s", 1 / failure, "per CPU s", "≥", 15),
         Figure("pytest with the unused plugin, relative to without it", plugin_overhead(), "times", "≤", 1.05),

@@ -4,14 +4,17 @@ from __future__ import annotations
 
 import json
 import os
+import signal
 import subprocess
 import sys
 from importlib import import_module
 
-from benchmarks.catalog import BENCHMARKS
+from benchmarks.catalog import BENCHMARKS, DEFAULT
 from benchmarks.checkouts import ROOT, Checkout
 from benchmarks.measure import Figure
 from benchmarks.older_names import add_current_names
+
+TIMEOUT_SECONDS = 300  # For a default benchmark, so that one that hangs does not block the others.
 
 
 class BenchmarkError(Exception):
@@ -33,6 +36,9 @@ def run_benchmark(name: str, checkout: Checkout) -> list[Figure]:
 
 def main(name: str, directory: str) -> None:
     """The separate process: prints the figures as JSON."""
+    if name in DEFAULT:
+        signal.signal(signal.SIGALRM, signal.default_int_handler)  # As Ctrl-C, which stops served clusters too.
+        signal.alarm(TIMEOUT_SECONDS)
     sys.path.insert(0, directory)
     os.chdir(directory)  # `python -m kubesim…` in a benchmark must find the same version.
     add_current_names(BENCHMARKS[name])

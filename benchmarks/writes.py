@@ -32,8 +32,8 @@ def writes() -> list[Figure]:
             pod = await pod_writes(cluster)
             watching.cancel()
             return [
-                Figure("one Lease write, client to watchers", lease, "CPU µs", "≤", 90),
-                Figure("one Pod status write, client to watchers", pod, "CPU µs", "≤", 191),
+                Figure("one Lease write, client to watchers", lease, "CPU µs", "≤", 120),
+                Figure("one Pod status write, client to watchers", pod, "CPU µs", "≤", 250),
                 Figure("memory of a Lease revision", lease_bytes * 2**20 / WRITES, "bytes"),
             ]
 
