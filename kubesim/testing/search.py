@@ -38,6 +38,8 @@ FINDINGS = 5
 RUNS_AFTER_A_FINDING = 30  # Enough for one fault of each family.
 SHRINKING_RUNS_MAX = 40
 WRITE_FAULTS_WITHIN = 100  # A plan that has faults at writes has one among this many.
+FAMILIES_OF_A_LONG_PLAN = 10  # With these, the limit ends the search before the plan does.
+SECONDS_PER_RUN_MIN = 0.03
 OTHER_DRAWS = (Fault(DRAWS, 1),)
 
 
@@ -120,17 +122,11 @@ class Search:
         A known bug of the framework fails the test only if its fault family was selected explicitly.
         """
         workers = SearchWorkers(self._subject, 1 if self._exploration is None else self._workers)
-        started: list[tuple[Arguments, Tried]] = []
-        for arguments in examples:
-            without = self._baseline(arguments).run
-            if without.failure is not None:
-                self._add_finding(Failure((), arguments, without, without.failure))
-                return self._own[0]
-            self._tried.append(Tried(without.seen, [], []))
-            started.append((arguments, self._tried[-1]))
-            if self._runs_max is not None and self._is_over():
-                break
         with closing(workers):
+            workers.warm_up(next(iter(examples), {}), self._expected_seconds())
+            started = self._start_examples(examples)
+            if self._own:
+                return self._own[0]
             self._explore(round_robin(self._plan(*each) for each in started), workers)
         if workers.obstacle and not workers.is_automatic:
             self._questions["workers"] = f"Fewer workers than requested, because {workers.obstacle}"
@@ -149,6 +145,20 @@ class Search:
         advice = "To fail the test for it, set explore=faults.everything() | faults.lost_answers()"
         questions = [*self._questions.values(), *(f"{each.known_bug} {advice}" for each in self._known)]
         return coverage_of(test, self.runs, self._exploration or Exploration(), self._tried, questions)
+
+    def _start_examples(self, examples: Sequence[Arguments]) -> list[tuple[Arguments, Tried]]:
+        """Runs the examples without faults, until one of them fails."""
+        started: list[tuple[Arguments, Tried]] = []
+        for arguments in examples:
+            without = self._baseline(arguments).run
+            if without.failure is not None:
+                self._add_finding(Failure((), arguments, without, without.failure))
+                break
+            self._tried.append(Tried(without.seen, [], []))
+            started.append((arguments, self._tried[-1]))
+            if self._runs_max is not None and self._is_over():
+                break
+        return started
 
     def _plan(self, arguments: Arguments, tried: Tried) -> Iterator[PlannedRun]:
         """The runs for one example, the most promising first."""
@@ -295,6 +305,12 @@ class Search:
         self.runs += 1
         if self._on_progress is not None:
             self._on_progress(Progress(self.runs, faults, len(self.findings), min(self._share_used(), 1.0)))
+
+    def _expected_seconds(self) -> float:
+        """The CPU time that the search will need at least, as far as that is known before the first run."""
+        if self._exploration is None or len(self._exploration.families) < FAMILIES_OF_A_LONG_PLAN:
+            return 0.0
+        return self._seconds if self._runs_max is None else self._runs_max * SECONDS_PER_RUN_MIN
 
     def _seconds_left(self, planned_runs: int) -> float:
         """Estimates the CPU time of the rest of the search; 0 before the first run with faults."""

@@ -18,6 +18,7 @@ from typing import Generic, TypeVar
 
 from kubesim.system.processes import usable_cpus
 from kubesim.testing.errors import MistakeError
+from kubesim.testing.findings import Arguments
 from kubesim.testing.play import OperatorTest
 from kubesim.testing.sweep_runs import SWEEP
 from kubesim.testing.worker_pool import Pickled, Reply, Worker, WorkerDiedError, WorkerPool, pickled
@@ -27,6 +28,7 @@ WORKERS_MAX = 8  # By default.
 SECONDS_PER_WORKER = 1.5  # The least work for each process, because a worker needs about a second to start.
 RUNS_AHEAD = 8  # For each process.
 PLAN_AHEAD = 200  # How much of the plan is read in advance, to see whether it ends soon.
+CHECK = "check"  # Marks the task in which a worker has to reproduce the baseline.
 
 Item = TypeVar("Item")
 
@@ -57,7 +59,13 @@ class SearchWorkers:
         self._subject = subject
         self._state = state_of(subject) if self._processes_max > 1 else None
         self._pool: WorkerPool | None = None
-        self._ready: list[Worker] = []
+        self._is_check_sent = False
+        self._ready: list[Worker] = []  # Those that have passed the check.
+
+    def warm_up(self, arguments: Arguments, expected_seconds: float) -> None:
+        """Starts the workers before the first run, so that they import the operator while this process does."""
+        self._start_if_worthwhile(expected_seconds)
+        self._submit_to_all(None, Task((), arguments, None, is_slow=False))
 
     def ahead(
         self, plan: Iterator[Item], task_of: Callable[[Item], Task], seconds_left: Callable[[int], float]
@@ -75,7 +83,10 @@ class SearchWorkers:
                 return
             if self._pool is None and self._processes_max > 1:
                 runs_left = len(window) if len(window) < PLAN_AHEAD else sys.maxsize
-                self._start_if_worthwhile(task_of(window[0].item), seconds_left(runs_left))
+                self._start_if_worthwhile(seconds_left(runs_left))
+            if self._pool is not None and not self._is_check_sent:
+                self._is_check_sent = True
+                self._submit_to_all(CHECK, task_of(window[0].item)._replace(faults=()))
             slot = window.popleft()
             while self._pool is not None and (reply := self._pool.receive(wait=slot.is_open)) is not None:
                 self._accept(reply)
@@ -91,7 +102,7 @@ class SearchWorkers:
             self._pool.close()
             self._pool = None
 
-    def _start_if_worthwhile(self, first: Task, seconds_left: float) -> None:
+    def _start_if_worthwhile(self, seconds_left: float) -> None:
         processes = self._processes_max
         if self.is_automatic:
             processes = min(processes, int(seconds_left / SECONDS_PER_WORKER))
@@ -100,8 +111,15 @@ class SearchWorkers:
         try:
             self._pool = WorkerPool(self._work())
             for _ in range(processes - 1):
-                self._pool.start_worker().submit(None, first._replace(faults=()))
+                self._pool.start_worker()
         except (UnsuitableTestError, pickle.PicklingError, OSError) as error:
+            self._give_up(error)
+
+    def _submit_to_all(self, purpose: str | None, task: Task) -> None:
+        try:
+            for worker in self._pool.workers if self._pool is not None else ():
+                worker.submit(purpose, task)
+        except pickle.PicklingError as error:
             self._give_up(error)
 
     def _work(self) -> Pickled:
@@ -129,10 +147,10 @@ class SearchWorkers:
                 slot.is_open = True
 
     def _accept(self, reply: Reply) -> None:
-        if reply.task is not None:
+        if isinstance(reply.task, Slot):
             reply.task.is_open = False
             reply.task.passed = reply.result
-        elif reply.error is None:
+        elif reply.task == CHECK and reply.error is None:
             self._ready.append(reply.worker)
         if isinstance(reply.error, WorkerDiedError):
             self.obstacle = "a worker process died"

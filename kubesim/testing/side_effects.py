@@ -75,9 +75,11 @@ def parts_of(value: object) -> Iterable[object]:
     if isinstance(value, set | frozenset):
         return sorted(repr(each) if isinstance(each, PLAIN) else "" for each in value)
     if isinstance(value, ModuleType):
-        return variables_in(vars(value)) if is_users(value.__name__) else [value.__name__]
+        return variables_in(vars(value)) if is_users(value.__name__) else [value.__name__, *patches_in(value)]
     if isinstance(value, type):
-        return [*value.__bases__, *variables_in(vars(value))] if is_users(value.__module__) else [value.__qualname__]
+        if is_users(value.__module__):
+            return [*value.__bases__, *variables_in(vars(value))]
+        return [value.__qualname__, *patches_in(value)]
     if isinstance(value, FunctionType):
         return parts_of_function(value)
     is_test_body = type(value).__module__ == "kubesim.testing.simulated"
@@ -115,6 +117,15 @@ def parts_of_library_object(value: Any) -> list[object]:
     if isinstance(value, io.StringIO) and not value.closed:
         return [value.tell()]
     return [len(value.mock_calls)] if type(value).__module__ == "unittest.mock" and hasattr(value, "mock_calls") else []
+
+
+def patches_in(holder: ModuleType | type) -> list[str]:
+    """The names in a library's module or class that a test has replaced with a mock or with its own function."""
+    return [
+        name
+        for name, value in list(vars(holder).items())
+        if type(value).__module__ == "unittest.mock" or (type(value) is FunctionType and is_users(value.__module__))
+    ]
 
 
 def variables_in(names: Mapping[str, object]) -> list[object]:

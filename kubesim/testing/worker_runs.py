@@ -27,7 +27,7 @@ class Task(NamedTuple):
 
     faults: Faults
     arguments: Arguments
-    baseline: Baseline
+    baseline: Baseline | None  # None for a run that only loads what the test needs.
     is_slow: bool  # See `OperatorTest`.
 
 
@@ -73,7 +73,7 @@ class WorkerRuns:
             raise UnsuitableTestError(f"it {self._guard.effect}")
         if self._guard is not None and state_of(subject) != self._state:
             raise UnsuitableTestError("it changes its own variables")
-        if not task.faults and not task.baseline.is_reproduced_by(run):
+        if task.baseline is not None and not task.faults and not task.baseline.is_reproduced_by(run):
             raise UnsuitableTestError("its run without faults is different there")
         if run.failure is not None or run.difference:
             return None

@@ -217,6 +217,13 @@ def test_a_fingerprint_shows_the_usual_ways_of_counting(value, change):
     assert fingerprint([value]) != before
 
 
+@pytest.mark.parametrize("stand_in", [Mock(), one_site])
+def test_a_fingerprint_shows_a_patch_of_a_library(stand_in, monkeypatch):
+    before = fingerprint(subprocess)
+    monkeypatch.setattr(subprocess, "getoutput", stand_in)
+    assert fingerprint(subprocess) != before
+
+
 @pytest.mark.parametrize("variable", ["PYTEST_XDIST_WORKER", "KUBESIM_SWEEP"])
 def test_there_is_one_process_under_xdist_and_sweep(variable, monkeypatch):
     monkeypatch.setenv(variable, "{}")
