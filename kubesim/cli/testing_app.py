@@ -83,7 +83,7 @@ def check_quantity(_ctx: click.Context, _: click.Parameter, value: str | None) -
     "save_to",
     metavar="DIR",
     type=DIRECTORY,
-    default=".kubesim-findings",
+    default=".kubesim/findings",
     show_default=True,
     help="Where each finding is saved as a scenario.",
 )

@@ -64,6 +64,8 @@ def inspect_application(
     """Describes an application whose Pods are running. `has_operators`: custom resources may cause further Pods."""
     workloads = find_workloads(cluster, objects)
     pods = {each: found for each, found in pods_by_workload(cluster).items() if each in workloads}
+    if not pods:
+        raise ApplicationError("there is nothing to test: the workloads have no Pods; check their replicas and nodes")
     groups: dict[tuple[Workload, ...], list[str]] = {}
     broken = []
     notes = []
@@ -85,7 +87,7 @@ def inspect_application(
     resolved = [each for name, members in quorums.items() for each in _quorums(cluster, workloads, name, members)]
     measured = [*(each for group in groups for each in group), *(each.workload for each in resolved)]
     if unmeasured := ", ".join(each.subject for each in pods if each not in measured):
-        notes.append(f"Downtime is not measured for workloads without a Service (see --quorum): {unmeasured}.")
+        notes.append(f"Downtime is measured only behind a working Service or with --quorum, so not for {unmeasured}.")
     return Application(workloads, tuple(services), tuple(resolved), tuple(broken), tuple(notes))
 
 
@@ -133,5 +135,5 @@ def _quorums(cluster: SimCluster, workloads: Sequence[Workload], name: str, memb
         replicas = desired_replicas(current(cluster, workload))
         quorums.append(Quorum(workload, members or replicas // 2 + 1))
         if quorums[-1].members > replicas:
-            raise ApplicationError(f"--quorum: {workload.subject} has only {replicas} replicas")
+            raise ApplicationError(f"--quorum: {workload.subject} needs {quorums[-1].members} Pods, but has {replicas}")
     return quorums

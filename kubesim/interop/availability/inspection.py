@@ -10,6 +10,7 @@ from kubesim.api.meta import field
 from kubesim.api.resources import POD_DISRUPTION_BUDGETS, PODS, SERVICES, Resource
 from kubesim.api.stored import Object, Stored
 from kubesim.cluster import SimCluster
+from kubesim.cluster.waiting import nanoseconds
 from kubesim.history.decision_text import format_seconds
 from kubesim.history.recording import condition
 from kubesim.history.why import ClusterHistory, why
@@ -21,10 +22,10 @@ from kubesim.interop.availability.environment import format_time
 from kubesim.interop.availability.findings import Disruption, DisruptionKind, Finding, FindingKind, Fix, Replay
 from kubesim.interop.availability.monitor import Outage
 from kubesim.interop.availability.placement import Placement
-from kubesim.interop.availability.workloads import Workload, current, pods_by_workload, workload_of
+from kubesim.interop.availability.workloads import Workload, current, desired_replicas, pods_by_workload, workload_of
 
 CAUSES_MAX = 3
-CRASH_NOTICED_NS = 60_000_000_000  # Before that, no component has decided anything about a crashed node.
+CRASH_NOTICED_SECONDS = 60  # By then, the control plane has marked a crashed node as unreachable.
 REQUESTS_PER_OUTAGE_MIN = 4
 COUNTS = ("replicas", "updatedReplicas", "availableReplicas", "updatedNumberScheduled", "numberAvailable")
 INCOMPLETE = {
@@ -90,8 +91,7 @@ class Inspector:
             check = {"where": {f"status.{name}": status.get(name, {"exists": False}) for name in names}}
         fix = fixes.for_blockers(workload, obj, reasons, is_rollout=kind is FindingKind.STUCK_ROLLOUT)
         summary = INCOMPLETE[kind].format(workload.subject)
-        check = {"get": f"{workload.kind.lower()}/{workload.name}", "namespace": workload.namespace, **check}
-        return self._finding(kind, workload.subject, summary, reasons, fix, check)
+        return self._finding(kind, workload.subject, summary, reasons, fix, _reference(workload) | check)
 
     def without_endpoints(self, service: str) -> Finding:
         """A Service that does not work although all workloads are complete."""
@@ -165,7 +165,7 @@ class Inspector:
         self, kind: FindingKind, summary: str, outages: list[Outage], workloads: Sequence[Workload], needed: int
     ) -> Finding:
         longest = max(outages, key=lambda outage: outage.seconds)
-        workload = workloads[0]
+        workload = max(workloads, key=lambda each: desired_replicas(self._objects[each]))
         exposure = downtime_fixes.Exposure(
             workload, self._objects[workload], tuple(workloads), needed, self._sequence, self._placement, self._budgets
         )
@@ -174,10 +174,13 @@ class Inspector:
         if kind is not FindingKind.SINGLE_REPLICA:
             moment_ns = longest.start_ns
             if self._sequence[-1].kind in (DisruptionKind.CRASH, DisruptionKind.ZONE_LOSS):
-                moment_ns = min(moment_ns + CRASH_NOTICED_NS, longest.end_ns)
+                moment_ns = min(moment_ns + nanoseconds(CRASH_NOTICED_SECONDS), longest.end_ns)
             cause += _texts(self._reasons(workload.resource, workload.key, moment_ns))[: CAUSES_MAX - 1]
         start = self._run.now - (self._cluster.sim.clock.now_ns() - longest.start_ns) / 1e9
         steps = sorted([*self._steps, (round(start, 3), {"say": f"{summary}."})], key=lambda step: round(step[0], 3))
+        # The API shows a lost quorum unless Pods are Ready too early. Only requests show an outage.
+        is_visible = kind is FindingKind.LOST_QUORUM and not fix.field.endswith(downtime_fixes.READINESS_PROBE)
+        expect = (_too_few_ready(workload, needed, start),) if is_visible and workload.kind != "Pod" else ()
         return Finding(
             kind=kind,
             subject=workload.subject if kind is FindingKind.SINGLE_REPLICA else longest.subject,
@@ -185,7 +188,7 @@ class Inspector:
             sequence=self._sequence,
             cause=tuple(cause),
             fix=fix,
-            replay=Replay(tuple(steps), math.ceil(self._run.now), traffic=self._traffic(longest, start)),
+            replay=Replay(tuple(steps), math.ceil(self._run.now), expect, self._traffic(longest, start)),
             seconds=round(_total_seconds(outages), 3),
         )
 
@@ -232,6 +235,18 @@ class Inspector:
     def _reasons(self, resource: Resource, key: str, until_ns: int | None = None) -> list[Statement]:
         answer = why(ClusterHistory(self._cluster, until_ns), resource, key)
         return [] if answer is None else answer.reasons
+
+
+def _reference(workload: Workload) -> Object:
+    """The fields with which a scenario's check names a workload."""
+    return {"get": f"{workload.kind.lower()}/{workload.name}", "namespace": workload.namespace}
+
+
+def _too_few_ready(workload: Workload, needed: int, start: float) -> Object:
+    count = "status.numberReady" if workload.kind == "DaemonSet" else "status.readyReplicas"
+    where = {"anyOf": [{count: {"below": needed}}, {count: {"exists": False}}]}
+    say = f"Fewer than {needed} Pods of {workload.subject} are Ready"
+    return {"eventually": {**_reference(workload), "where": where}, "from": format_time(start), "say": say}
 
 
 def _texts(reasons: Sequence[Statement]) -> list[str]:

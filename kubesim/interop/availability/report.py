@@ -16,7 +16,7 @@ from kubesim.history.decision_text import format_seconds
 from kubesim.interop.availability.environment import Environment
 from kubesim.interop.availability.findings import Finding, FindingKind, Report, describe_sequence
 
-WIDTH = 118
+WIDTH = 100
 LABEL_WIDTH = 12
 Saved = tuple[Finding, Path]  # A finding and the directory of its scenario.
 
@@ -86,8 +86,10 @@ def _verdict(report: Report) -> Iterator[str]:
 
 def _wrap(text: str, label: str) -> str:
     first = label if label.endswith(" ") else label.ljust(LABEL_WIDTH)
-    indents = {"initial_indent": first, "subsequent_indent": " " * len(first)}
-    return textwrap.fill(text, WIDTH, break_long_words=False, break_on_hyphens=False, **indents)
+    rest = " " * len(first)
+    return textwrap.fill(
+        text, WIDTH, initial_indent=first, subsequent_indent=rest, break_long_words=False, break_on_hyphens=False
+    )
 
 
 def _count(number: int, noun: str) -> str:
@@ -130,4 +132,4 @@ def as_junit(report: Report, saved: Sequence[Saved]) -> str:
             ElementTree.SubElement(case, "skipped", message="The application does not start.")
     ElementTree.SubElement(suite, "system-out").text = "\n".join([*report.assumptions, *report.notes])
     ElementTree.indent(root)
-    return ElementTree.tostring(root, encoding="utf-8", xml_declaration=True).decode() + "\n"
+    return f'<?xml version="1.0" encoding="utf-8"?>\n{ElementTree.tostring(root, encoding="unicode")}\n'

@@ -14,7 +14,7 @@ from kubesim.history.recording import Change, condition
 from kubesim.interop.availability.application import Application
 from kubesim.interop.availability.disruptions import crashed, drain_command, drain_nodes, rollout_command
 from kubesim.interop.availability.findings import Disruption, DisruptionKind, Finding, FindingKind
-from kubesim.interop.availability.inspection import Inspector, TimedCluster
+from kubesim.interop.availability.inspection import CRASH_NOTICED_SECONDS, Inspector, TimedCluster
 from kubesim.interop.availability.monitor import OutageMonitor
 from kubesim.interop.availability.placement import placement_of
 from kubesim.interop.availability.workloads import (
@@ -105,7 +105,8 @@ class Trial:
         await self._align()
         self.inspector.record({"say": f"{subject} powered off.", "fault": [{"crash": node} for node in nodes]})
         with crashed(self.cluster, nodes):
-            findings = await self._wait_for_replacements(nodes, CRASH_SECONDS)
+            await self.cluster.run_for(CRASH_NOTICED_SECONDS)
+            findings = await self._wait_for_replacements(nodes, CRASH_SECONDS - CRASH_NOTICED_SECONDS)
             await self._align()
             self.inspector.record({"say": f"{subject} powered on.", "fault": [{"restart": node} for node in nodes]})
         return findings
