@@ -15,8 +15,11 @@ from kubesim.sim import DecisionRecord, subject_name
 REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
 REQUESTS = "containers[].resources.requests"
 LARGER_NODES = "If the real nodes are larger or more, pass --cpu, --memory, --nodes or --on."
+NO_NODE_LEFT = ("tolerations", "No available node accepts the Pod. Tolerate the taints of more nodes, or add a node.")
 # Rule → the field of the Pod's spec, and the advice.
 POD_FIELDS = {
+    "scheduler.cordoned": NO_NODE_LEFT,
+    "scheduler.taint": NO_NODE_LEFT,
     "scheduler.insufficient-resources": (REQUESTS, f"Lower the requests, or run fewer replicas. {LARGER_NODES}"),
     "scheduler.exceeds-allocatable": (REQUESTS, f"Lower the requests, so that a Pod fits on a node. {LARGER_NODES}"),
     "scheduler.pod-anti-affinity": (

@@ -251,7 +251,7 @@ def _too_few_ready(workload: Workload, needed: int, start: float) -> Object:
 
 def _texts(reasons: Sequence[Statement]) -> list[str]:
     telling = [each for each in reasons if not each.rule.startswith(fixes.SYMPTOMS)]
-    return [each.text for each in telling or reasons]
+    return [each.text for each in telling or reasons if not each.text.startswith("The same applies")]
 
 
 def _total_seconds(outages: Sequence[Outage]) -> float:

@@ -37,10 +37,10 @@ EXPECTED = {
 }
 
 
-def search(path: Path, save_to: Path) -> dict[str, Any]:
+def search(path: Path, save_to: Path, *options: str) -> dict[str, Any]:
     """Runs the command that the file's second line gives."""
     flags = path.read_text(encoding="utf-8").splitlines()[1].partition(path.name)[2].split()
-    arguments = ["test", "app", str(path), *flags, "--save", str(save_to), "-o", "json"]
+    arguments = ["test", "app", str(path), *flags, *options, "--save", str(save_to), "-o", "json"]
     result = CliRunner().invoke(kubesim, arguments, standalone_mode=False, catch_exceptions=False)
     report: dict[str, Any] = orjson.loads(result.stdout)
     assert result.return_value == (0 if report["ok"] else 1)
@@ -58,7 +58,8 @@ def test_every_example_is_tested_and_listed() -> None:
 @pytest.mark.parametrize("name", EXPECTED)
 def test_the_mistake_is_found_and_replayed(name: str, tmp_path: Path) -> None:
     kinds, sequence, field, cause = EXPECTED[name]
-    findings = search(EXAMPLES / name / "broken.yaml", tmp_path)["findings"]
+    depth = 2 if " " in sequence or sequence == "node-upgrade" else 1  # The twins are tested at the full depth.
+    findings = search(EXAMPLES / name / "broken.yaml", tmp_path, f"--depth={depth}")["findings"]
     assert [each["kind"] for each in findings] == kinds.split()
     assert {each["fix"]["field"] for each in findings} == {field}
     first = findings[0]
