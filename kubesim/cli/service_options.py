@@ -39,7 +39,7 @@ class Duration(Number):
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Any:
         """Converts a duration to seconds and checks its bounds."""
-        if isinstance(value, str) and value.endswith(("d", "h", "m", "s")):
+        if isinstance(value, str) and value[-1:].isalpha() and value.lower() not in ("nan", "inf"):
             from kubesim.api.durations import parse_duration  # Not needed for `--help`.
 
             try:

@@ -92,9 +92,12 @@ class Timeline:
         total = len(result.judged)
         style = "bold green" if result.ok else "bold red"
         told = f"{met} of {total} expectations met" if total else "no expectations were given"
-        time = f"{clock(result.seconds).strip()[:-4]} minutes of virtual time in {wall:.1f} s, seed {result.seed}"
+        length = clock(result.seconds).strip().partition(".")[0]
+        if ":" in length:
+            length += " minutes"
+        time = f"{length} of virtual time in {wall:.1f} s, seed {result.seed}"
         if result.seed < 0:  # A real cluster: there is no seed.
-            time = f"{clock(result.seconds).strip()[:-4]} minutes of cluster time"
+            time = f"{length} of cluster time"
         self._console.print()
         self._console.print(Text(told, style=style), Text(f"({time})", style="dim"))
 

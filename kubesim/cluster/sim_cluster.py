@@ -260,7 +260,7 @@ class SimCluster(ClusterReader):
 
         Raises:
             NotReachedError: `timeout_seconds` have passed.
-            StalledError: The cluster was idle for `stalled_seconds`.
+            StalledError: The cluster was idle for `stalled_seconds`, and no component waits for a deadline.
         """
         limits = {"timeout_seconds": timeout_seconds, "stalled_seconds": stalled_seconds}
         await self._waiter.run_until(holds, what=what, needs_heartbeats=needs_heartbeats, **limits)

@@ -38,7 +38,7 @@ class Waiter:
         """Waits until `holds()` is true, calling it after every change.
 
         Raises NotReachedError after `timeout_seconds`. Raises StalledError if only heartbeats were written for
-        `stalled_seconds`, because the condition would then never become true.
+        `stalled_seconds` and no component waits for a deadline, because the condition would then never become true.
         """
         reached = asyncio.get_running_loop().create_future()
 
@@ -57,7 +57,9 @@ class Waiter:
                 if now_ns >= deadline_ns:
                     raise NotReachedError(f"timed out after {timeout_seconds:g} virtual seconds waiting for {what}")
                 if now_ns >= stalled_ns:
-                    raise StalledError(what, (now_ns - quiet_since_ns) / 1e9)
+                    if not self._has_deadline_before(deadline_ns):
+                        raise StalledError(what, (now_ns - quiet_since_ns) / 1e9)
+                    stalled_ns = now_ns + nanoseconds(stalled_seconds)
                 with suppress(TimeoutError):
                     async with asyncio.timeout((min(deadline_ns, stalled_ns) - now_ns) / 1e9):
                         await asyncio.shield(reached)
@@ -74,6 +76,12 @@ class Waiter:
             if clock.now_ns() >= deadline_ns:
                 raise NotReachedError(f"the cluster was never quiet for {quiet_seconds:g} seconds")
             await asyncio.sleep(min(rest_ns, deadline_ns - clock.now_ns()) / 1e9)
+
+    def _has_deadline_before(self, end_ns: int) -> bool:
+        """Whether a component waits for a time before `end_ns`, as the CronJob controller does."""
+        now_ns = self.sim.clock.now_ns()
+        deadlines = (record.until_ns for record in self.sim.decisions.current())
+        return any(until_ns is not None and now_ns <= until_ns < end_ns for until_ns in deadlines)
 
     async def _instant_over(self) -> None:
         """Waits until the current instant has no more work and all its writes have been published."""

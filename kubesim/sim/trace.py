@@ -58,7 +58,8 @@ class Trace:
         """Adds a record with the present time."""
         record = Record(self.now_ns(), event, fields, self.decisions.revision, self.decisions.count)
         self.records.append(record)
-        self.idle.note_activity()
+        if event not in self.details:  # A detail only describes other work, which may be a heartbeat.
+            self.idle.note_activity()
         for observer in tuple(self._observers):
             observer(record)
 

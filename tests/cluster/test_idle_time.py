@@ -277,6 +277,8 @@ spec:
   until: 7d
   steps:
     - kubectl: create cronjob backup --image=busybox --schedule='0 3 * * *' -- sleep 600
+    - when: {get: jobs, count: 2}
+      say: The second backup has started.
     - {at: 3d, fault: {crash: node-2}}
     - {after: 1h, fault: {restart: node-2}}
 """
@@ -292,7 +294,7 @@ def test_a_scenario_can_span_a_week_and_its_recording_has_only_real_gaps(tmp_pat
         lesson = ScenarioRun(load_scenario(path), lines.append, trace_to=recording)
         async with lesson.cluster as cluster:
             await lesson.play()
-            assert skipped_seconds(cluster) > 0.98 * 7 * DAY
+            assert skipped_seconds(cluster) > 0.99 * 7 * DAY
             assert len(cluster.all(JOBS)) == 3
 
     run(main)

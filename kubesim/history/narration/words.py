@@ -341,13 +341,11 @@ def span(seconds: float) -> str:
 def clock(seconds: float) -> str:
     """`  6:02.150`: minutes, seconds and milliseconds; ` -0:08.190` is before the start.
 
-    After two hours it is `2h00m05s`, and after a day `3d02h00m`.
+    After two hours it is `2h00m05s`.
     """
     milliseconds = round(seconds * 1000)
     if seconds >= 2 * 3600:
         hours, rest = divmod(milliseconds // 1000, 3600)
-        if hours >= 24:
-            return f"{hours // 24}d{hours % 24:02d}h{rest // 60:02d}m".rjust(10)
         return f"{hours}h{rest // 60:02d}m{rest % 60:02d}s".rjust(10)
     minutes, rest = divmod(abs(milliseconds), 60_000)
     return f"{'-' if milliseconds < 0 else ''}{minutes}:{rest // 1000:02d}.{rest % 1000:03d}".rjust(10)

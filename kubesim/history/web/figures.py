@@ -322,7 +322,8 @@ def markdown_of(data: Object, title: str, seconds: float) -> str:
         what = f"**{what}**" if line["style"] in ("step", "fault", "failed") else what
         who = plain(line.get("actor", ""))
         because = plain(line.get("because", ""))
-        rows.append(f"| {clock(time_of(line)).strip()[:-2]} | {who} | {what} | {because} |")
+        whole, point, fraction = clock(time_of(line)).strip().partition(".")
+        rows.append(f"| {whole}{point}{fraction[:1]} | {who} | {what} | {because} |")
     frame = frame_at(data, seconds)
     rows += [
         "",
@@ -359,4 +360,4 @@ def time_of(line: Object) -> float:
 
 def minutes(seconds: float) -> str:
     """`1:35`."""
-    return clock(seconds).strip()[:-4]
+    return clock(seconds).strip().partition(".")[0]

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import sys
+from collections.abc import Iterable
 from contextlib import suppress
 from datetime import timedelta
 from functools import partial
@@ -90,7 +91,8 @@ class TabCluster:
         self.loop.replay_skip(Skip(self.loop.now_ns, self._begins_ns))  # A long lesson skips its idle time.
         self.control.player.is_watched = lambda: True  # The recording has already asked the earlier questions.
         self._skips_at_boot = len(self.loop.idle.skips)
-        for each in merge(leg.inputs, leg.skips, key=start_of):
+        entries: tuple[Iterable[Input | Skip], ...] = (leg.inputs, leg.skips)
+        for each in merge(*entries, key=start_of):
             if isinstance(each, Input):
                 self.loop.run_to(each.time_ns)
                 self._carry_out(each, lambda _: None)

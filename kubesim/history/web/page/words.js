@@ -3,15 +3,14 @@
 // Where a running cluster's second 0 is on the day's clock; the time of a recorded run counts from its start.
 const day = { begin: undefined };
 export const beginDay = (unixSeconds) => { day.begin = unixSeconds; };
-const ofDay = (t) => new Date((day.begin + t) * 1000).toISOString().slice(11, 19);
+const ofDay = (t) => new Date((day.begin + t) * 1000).toISOString().slice(11, 19) + (t < 86400 ? "" : `\u00a0+${Math.floor(t / 86400)}d`);
 
-const LONG = 2 * 3600; // From here on a time has units, as in the narration: `2h00m05s`, `3d02h00m`.
+const LONG = 2 * 3600; // From here on a time has units, as in the narration: `2h00m05s`.
 const two = (number) => String(Math.floor(number)).padStart(2, "0");
 
 function elapsed(t) {
   if (t < LONG) return `${Math.floor(t / 60)}:${two(t % 60)}`;
-  if (t < 86400) return `${Math.floor(t / 3600)}h${two((t / 60) % 60)}m${two(t % 60)}s`;
-  return `${Math.floor(t / 86400)}d${two((t / 3600) % 24)}h${two((t / 60) % 60)}m`;
+  return `${Math.floor(t / 3600)}h${two((t / 60) % 60)}m${two(t % 60)}s`;
 }
 
 export const clock = (t) => day.begin ? ofDay(t) : elapsed(t + 0.001);
