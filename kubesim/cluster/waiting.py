@@ -57,9 +57,10 @@ class Waiter:
                 if now_ns >= deadline_ns:
                     raise NotReachedError(f"timed out after {timeout_seconds:g} virtual seconds waiting for {what}")
                 if now_ns >= stalled_ns:
-                    if not self._has_deadline_before(deadline_ns):
+                    due_ns = self._next_deadline_ns(deadline_ns)
+                    if due_ns is None:
                         raise StalledError(what, (now_ns - quiet_since_ns) / 1e9)
-                    stalled_ns = now_ns + nanoseconds(stalled_seconds)
+                    stalled_ns = due_ns + nanoseconds(stalled_seconds)
                 with suppress(TimeoutError):
                     async with asyncio.timeout((min(deadline_ns, stalled_ns) - now_ns) / 1e9):
                         await asyncio.shield(reached)
@@ -77,11 +78,11 @@ class Waiter:
                 raise NotReachedError(f"the cluster was never quiet for {quiet_seconds:g} seconds")
             await asyncio.sleep(min(rest_ns, deadline_ns - clock.now_ns()) / 1e9)
 
-    def _has_deadline_before(self, end_ns: int) -> bool:
-        """Whether a component waits for a time before `end_ns`, as the CronJob controller does."""
+    def _next_deadline_ns(self, end_ns: int) -> int | None:
+        """The next time before `end_ns` that a component waits for, as the CronJob controller does."""
         now_ns = self.sim.clock.now_ns()
         deadlines = (record.until_ns for record in self.sim.decisions.current())
-        return any(until_ns is not None and now_ns <= until_ns < end_ns for until_ns in deadlines)
+        return min((each for each in deadlines if each is not None and now_ns <= each < end_ns), default=None)
 
     async def _instant_over(self) -> None:
         """Waits until the current instant has no more work and all its writes have been published."""
