@@ -10,6 +10,7 @@ import asyncio
 import re
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
+from http import HTTPStatus
 
 import msgspec
 
@@ -192,7 +193,8 @@ class OperatorProcess:
             response = await self._write_over_a_change(request, transport, what)
         else:
             response = await self._write(request, transport, what)
-        if request.verb == "create" and not request.subresource and response.stored is not None:
+        is_created = request.verb == "create" or response.code == HTTPStatus.CREATED  # Server-side apply creates too.
+        if is_created and not request.subresource and response.stored is not None:
             place = (request.resource, response.stored.key)
             self.made[place] = response.stored
             if (fault := self._planned_fault(verbs.DELETE, number)) is not None:

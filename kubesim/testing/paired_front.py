@@ -96,6 +96,9 @@ class ServerProxy:
     def __getattr__(self, name: str) -> Any:
         return getattr(self._cluster.apiserver, name)
 
+    def check_access(self, request: Request) -> None:
+        """Skips the early authorization of a write, so that the transport sees its denial."""
+
     async def handle(self, request: Request) -> Response:
         """Sends a request with any verb except watch."""
         self.under_way.append(task := asyncio.current_task())
