@@ -6,6 +6,7 @@ Virtual runs start at 2024-01-13T09:00:00Z, so two runs with the same seed print
 
 from __future__ import annotations
 
+import os
 import time as wall
 from datetime import UTC, datetime, timedelta
 from functools import lru_cache
@@ -119,6 +120,12 @@ def wall_seconds() -> float:
     return wall.perf_counter()
 
 
+def wall_sleep(seconds: float) -> None:
+    """Blocks for real seconds, during which virtual time does not pass."""
+    wall.sleep(seconds)
+
+
 def computing_seconds() -> float:
-    """The CPU time of this process, which does not depend on the system's load."""
-    return wall.process_time()
+    """The CPU time of this process and of its finished children, which does not depend on the system's load."""
+    times = os.times()
+    return wall.process_time() + times.children_user + times.children_system

@@ -7,13 +7,16 @@ import shlex
 import shutil
 import signal
 import sys
-from collections.abc import Mapping, Sequence
-from contextlib import suppress
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
 from enum import IntEnum
 from pathlib import Path
+from types import FrameType
 from typing import Any
 
 from kubesim.system import IS_WINDOWS
+
+PR_SET_PDEATHSIG = 1
 
 
 class Signal(IntEnum):
@@ -36,6 +39,21 @@ def send_signal(pid: int, number: Signal) -> None:
             os.kill(pid, signal.SIGTERM)  # Calls TerminateProcess.
         return
     os.kill(pid, number)
+
+
+@contextmanager
+def termination_as_interrupt() -> Iterator[None]:
+    """Handles SIGTERM like Ctrl-C, so that cleanup code runs."""
+
+    def interrupt(_: int, frame: FrameType | None) -> None:
+        handler = signal.getsignal(signal.SIGINT)  # asyncio installs its own while a loop runs.
+        (handler if callable(handler) else signal.default_int_handler)(signal.SIGINT, frame)
+
+    before = signal.signal(signal.SIGTERM, interrupt)
+    try:
+        yield
+    finally:
+        signal.signal(signal.SIGTERM, before)
 
 
 def is_running(pid: int) -> bool:
@@ -78,6 +96,25 @@ def detached(*descriptors: int) -> dict[str, Any]:
             "startupinfo": subprocess.STARTUPINFO(lpAttributeList={"handle_list": handles}),
         }
     return {"start_new_session": True, "pass_fds": descriptors}
+
+
+def tied_to_parent(before_exec: Callable[[], None] | None = None) -> dict[str, Any]:
+    """The options of `Popen` for a process that Linux kills when this one ends, even by SIGKILL.
+
+    On Linux, `before_exec` also runs in the child.
+    """
+    if sys.platform != "linux":
+        return {}
+    import ctypes
+
+    prctl = ctypes.CDLL(None).prctl
+
+    def prepare() -> None:
+        prctl(PR_SET_PDEATHSIG, int(Signal.SIGKILL), 0, 0, 0)
+        if before_exec is not None:
+            before_exec()
+
+    return {"preexec_fn": prepare}
 
 
 def inherited_number(descriptor: int) -> int:

@@ -1,0 +1,50 @@
+"""The check whether a child's clock can be controlled. tests/e2e/test_go_operators.py runs real Go programs."""
+
+from __future__ import annotations
+
+import platform
+import sys
+from pathlib import Path
+
+import pytest
+
+from kubesim.system import child_clock
+from kubesim.system.child_clock import GO_MAGIC, why_unavailable
+
+on_linux = pytest.mark.skipif((sys.platform, platform.machine()) != ("linux", "x86_64"), reason="needs Linux on x86-64")
+
+
+def binary(directory: Path, machine: bytes = b"\x3e\x00", rest: bytes = GO_MAGIC) -> Path:
+    path = directory / "manager"
+    path.write_bytes(b"\x7fELF".ljust(18, b"\0") + machine + rest)
+    return path
+
+
+@on_linux
+def test_a_child_reads_the_time_that_its_parent_sets(tmp_path: Path) -> None:
+    """Teaches: the check uses the mechanism itself, on a small process."""
+    assert child_clock.probe() == child_clock.PROBE_NS
+    assert why_unavailable(binary(tmp_path)) == ""
+
+
+@on_linux
+def test_only_go_binaries_for_this_cpu_qualify(tmp_path: Path) -> None:
+    """Teaches: idleness and the next timer are read from the behavior of Go's runtime."""
+    reason = "it is not a Go binary for x86-64"
+    assert why_unavailable(binary(tmp_path, rest=b"written in C")) == reason
+    assert why_unavailable(binary(tmp_path, machine=b"\xb7\x00")) == reason
+    (tmp_path / "empty").touch()
+    assert why_unavailable(tmp_path / "empty") == reason
+
+
+@on_linux
+def test_a_kernel_that_refuses_is_named(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Teaches: a sandbox may forbid ptrace."""
+    monkeypatch.setattr(child_clock, "PTRACE_TRACEME", -1)
+    assert why_unavailable(binary(tmp_path)).endswith("(ptrace is not permitted)")
+
+
+def test_another_cpu_is_named(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Teaches: the replacement is machine code."""
+    monkeypatch.setattr(platform, "machine", lambda: "aarch64")
+    assert why_unavailable(binary(tmp_path)) == "virtual time needs Linux on x86-64"
