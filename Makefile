@@ -108,6 +108,7 @@ nightly: $(VENV)/.dev  ## Random tests with many more examples (two hours), and 
 	WHOLE_LIBRARY=1 $(BIN)/pytest -q -m e2e tests/e2e/test_course.py
 	DASHBOARD_MINUTES=$(MINUTES) $(BIN)/pytest -q -m e2e tests/e2e/test_dashboard_memory.py
 	CLASS_DAYS=$(DAYS) $(BIN)/pytest -q -s -m e2e tests/e2e/test_long_use.py -k class
+	EVERY_FAULT=1 $(BIN)/pytest -q -s -m e2e tests/e2e/test_real_search.py tests/e2e/test_go_operators.py
 	$(MAKE) newest
 
 pythons: $(VENV)/.dev  ## Compare the lessons' traces on every installed Python, and with the lowest dependency versions

@@ -50,7 +50,9 @@ def command_entries(command: click.Command, context: click.Context, indent: str)
         usage = ""
     yield f"{indent}`{f'{context.command_path} {usage}'.strip()}`: {help_of(command)[0]}"
     if isinstance(command, click.Group):
-        for name, below in command.commands.items():
+        for name in command.commands or command.list_commands(context):  # `kubesim test` imports them on demand.
+            below = command.get_command(context, name)
+            assert below is not None, "the group has listed it"
             yield from command_entries(below, click.Context(below, context, name), f"  {indent}")
 
 

@@ -1,4 +1,4 @@
-"""`kubesim replay-test`: replays in pytest a failure that `kubesim.testing.simulate` found."""
+"""`kubesim replay-test`: replays a failure that `simulate` or `kubesim test operator` found."""
 
 from __future__ import annotations
 
@@ -17,20 +17,26 @@ import click
 def replay_test(file: Path, until: float | None, pdb: bool) -> None:
     """Replay the test failure in FILE, and narrate the whole run.
 
-    A test decorated with `simulate` writes such a file when it fails (docs/testing.md). Run this command in the
-    directory where the test ran. If the recorded failure is not reproduced, the command reports that and searches
-    again. The exit code is 1 if the test still fails.
+    `kubesim test operator` and tests decorated with `simulate` write such files (docs/testing.md). Run this command in
+    the directory where the test ran: it starts the test or the operator that the file names. If the recorded failure is
+    not reproduced, the command reports that and searches again. The exit code is 1 if the test still fails.
 
     \b
     Example:
       kubesim replay-test .kubesim/test_website.py-test_website.json --until 30
     """
-    from kubesim.testing.failure_file import REPLAY, UNTIL, read_failure
+    from kubesim.testing.failure_file import COMMAND, REPLAY, UNTIL, read_failure
 
     try:
         failure = read_failure(file)
     except ValueError as error:
         raise click.ClickException(str(error)) from None
+    if failure.test.startswith(COMMAND):
+        from kubesim.cli.testing_operator import replay_failure
+
+        if pdb:
+            raise click.ClickException("--pdb needs a failure from pytest; this one is from `kubesim test operator`")
+        raise SystemExit(replay_failure(failure, until))
     environment = {**os.environ, REPLAY: str(file.resolve())}
     if until is not None:
         environment[UNTIL] = str(until)

@@ -7,7 +7,8 @@ import importlib
 import click
 from typing_extensions import override
 
-SUBCOMMANDS = {"app": "kubesim.cli.testing_app:app"}  # Name → import path.
+# Name → import path.
+SUBCOMMANDS = {"app": "kubesim.cli.testing_app:app", "operator": "kubesim.cli.testing_operator:operator"}
 
 
 class Subcommands(click.Group):
@@ -38,4 +39,5 @@ def test() -> None:
     \b
     Example:
       kubesim test app manifests/
+      kubesim test operator --crd config/crd/bases -- bin/manager
     """

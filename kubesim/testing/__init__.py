@@ -3,6 +3,7 @@
 * `simulate` reruns an operator test with crashes, stale caches and other faults; `faults` selects them.
 * `crd` loads a custom kind, with Hypothesis strategies, from its CustomResourceDefinition.
 * `program` and `kopf_operator` create an operator from a Python command or from kopf handlers.
+* `executable` creates one from any other command, such as a Go binary.
 * `always`, `never`, `eventually`, `until` and `leads_to` assert conditions over time.
 * `service_answers`, `stays_available` and `survives` test an application's availability.
 * `checked_cluster` is a cluster whose invariants are checked, for any test framework.
@@ -25,6 +26,7 @@ if TYPE_CHECKING:
     from kubesim.testing.clusters import checked_cluster
     from kubesim.testing.conditions import always, eventually, leads_to, never, until
     from kubesim.testing.custom_kind import crd
+    from kubesim.testing.executables import executable
     from kubesim.testing.programs import kopf_operator, program
     from kubesim.testing.simulated import simulate
 
@@ -33,6 +35,7 @@ _MODULES = {
     "checked_cluster": "clusters",
     "crd": "custom_kind",
     "eventually": "conditions",
+    "executable": "executables",
     "kopf_operator": "programs",
     "leads_to": "conditions",
     "never": "conditions",
@@ -49,6 +52,7 @@ __all__ = [
     "checked_cluster",
     "crd",
     "eventually",
+    "executable",
     "faults",
     "kopf_operator",
     "leads_to",

@@ -9,6 +9,7 @@ from __future__ import annotations
 import os
 import re
 import textwrap
+import zlib
 from collections.abc import Sequence
 from importlib.metadata import version
 from pathlib import Path
@@ -21,6 +22,7 @@ from kubesim.testing.fault import TEXTS, Fault
 
 REPLAY = "KUBESIM_REPLAY"
 UNTIL = "KUBESIM_REPLAY_UNTIL"
+COMMAND = "kubesim test operator "
 FOLDER = Path(".kubesim")
 DIFFERENCE = "the final state differs from the run without faults:\n"
 FORMAT_1_DIFFERENCE = "it ends otherwise than without faults:\n"
@@ -28,7 +30,7 @@ NAMESPACE = re.compile(r"^(  \S+ )[^\s/]+/", re.MULTILINE)  # In a line of a dif
 
 
 class FailureFile(msgspec.Struct, frozen=True, kw_only=True):
-    """One failed run. `test` is its pytest node ID."""
+    """One failed run. `test` is its pytest node ID, or the command line of `kubesim test operator`."""
 
     test: str
     faults: tuple[Fault, ...]
@@ -51,6 +53,8 @@ class FailureFile(msgspec.Struct, frozen=True, kw_only=True):
     def write(self, suffix: str = "") -> Path | None:
         """Writes the file below the working directory. Returns None if it cannot be serialized or written."""
         name = re.sub(r"[^\w.-]+", "-", self.test.rpartition("/")[2])
+        if self.test.startswith(COMMAND):
+            name = f"operator-{zlib.crc32(self.test.encode(errors='replace')):08x}"
         path = FOLDER / f"{name}{suffix}.json"
         try:
             text = msgspec.json.format(msgspec.json.encode(self), indent=1)
@@ -71,7 +75,8 @@ def read_failure(path: Path) -> FailureFile:
         raise ValueError(f"{path}: this is not a kubesim failure file ({error})") from None
     for fault in recorded.faults:
         if fault.verb not in TEXTS:
-            raise ValueError(f'{path}: this kubesim has no fault "{fault.verb}"; search again: pytest {recorded.test}')
+            command = recorded.test if recorded.test.startswith(COMMAND) else f"pytest {recorded.test}"
+            raise ValueError(f'{path}: this kubesim has no fault "{fault.verb}"; search again: {command}')
     return recorded
 
 

@@ -28,6 +28,7 @@ class Failure(NamedTuple):
     reason: BaseException | str
     known_bug: str = ""  # Describes the bug if it is in the operator's framework.
     run_number: int = 0  # The run of the search that first showed it.
+    replays: tuple[bool, ...] = ()  # Whether each replay showed it again. Only child processes need replays.
 
     def is_like(self, other: Failure) -> bool:
         """Whether both probably have the same cause."""

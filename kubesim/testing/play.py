@@ -30,6 +30,7 @@ from kubesim.testing.conditions import PRESENT, ConditionScope
 from kubesim.testing.container import Container
 from kubesim.testing.custom_kind import CustomKind
 from kubesim.testing.errors import BrokenInvariantError, MistakeError
+from kubesim.testing.executables import Executable
 from kubesim.testing.fault import Fault, InjectionPoints
 from kubesim.testing.final_state import LeftoverObject, compare, existing_state_of, final_state_of, left_behind
 from kubesim.testing.life_cycle import LIFE, default_life_cycle
@@ -65,6 +66,16 @@ class OperatorTest(NamedTuple):
     is_slow: bool = False  # It was seen to finish its work minutes after the cluster was quiet.
 
     @property
+    def executable(self) -> Executable | None:
+        """The operator if it runs as a child process."""
+        return self.operator if isinstance(self.operator, Executable) else None
+
+    @property
+    def is_paced(self) -> bool:
+        """Whether the operator keeps the real clock."""
+        return self.executable is not None and self.executable.speed is not None
+
+    @property
     def name(self) -> str:
         """The name of the operator's process, such as `website-controller`."""
         if isinstance(self.operator, str):
@@ -97,9 +108,10 @@ class Baseline(NamedTuple):
     run: Run
     drawn: VaryingValues
 
-    def is_reproduced_by(self, run: Run) -> bool:
-        """Whether another fault-free run passed with the same writes and the same final state."""
-        is_same = run.seen.writes == self.run.seen.writes and not compare(self.run.ending, run.ending, self.drawn)
+    def is_reproduced_by(self, run: Run, *, exactly: bool = True) -> bool:
+        """Whether another fault-free run passed with the same final state and, if `exactly`, the same writes."""
+        has_same_writes = run.seen.writes == self.run.seen.writes or not exactly
+        is_same = has_same_writes and not compare(self.run.ending, run.ending, self.drawn)
         return is_same and run.failure is None
 
 
@@ -276,7 +288,7 @@ class Runner:
         operator = self._subject.operator
         if isinstance(operator, str):
             if name not in cluster.faults.targets():
-                raise MistakeError(f'"{name}" is neither a Python command nor a process of the cluster')
+                raise MistakeError(f'"{name}" is neither a command nor a process of the cluster; give a path')
             cluster.faults.crash(name)
             cluster.faults.restart(name)
         else:
@@ -423,6 +435,8 @@ def component(operator: Make, cluster: SimCluster, client: Client) -> Any:
     if inspect.iscoroutinefunction(operator):
         return ContainedOperator(cluster, client, None, lambda: operator(*arguments))
     made = operator(*arguments)
+    if isinstance(operator, Executable):
+        return made
     if not callable(getattr(made, "run", None)):
         raise MistakeError(f"the operator has no coroutine method `run`: it is a {type(made).__name__}")
     return made if isinstance(made, Program) else ContainedOperator(cluster, client, made, made.run)

@@ -84,7 +84,7 @@ def program_factory(command: str | Sequence[str] | Callable[[], object], variabl
     else:
         raise MistakeError(
             f'"{command}" is not a Python program: use `python FILE.py`, `python -m MODULE` or the script of an '
-            "installed package; other programs can use the fixture kubesim_server"
+            "installed package; use `executable` for other programs"
         )
     return operator_factory(
         next(iter([*(file.stem for file in files), *modules[-1:], Path(words[0]).name])), main, words, variables

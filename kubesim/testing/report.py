@@ -4,11 +4,15 @@ from __future__ import annotations
 
 import textwrap
 from collections.abc import Sequence
+from pathlib import Path
+from typing import Any
 
 from kubesim.testing.failure_file import DIFFERENCE, FailureFile
 from kubesim.testing.findings import Failure
 from kubesim.testing.life_cycle import LIFE
 from kubesim.testing.story import as_text, last_lines
+
+NOT_REPRODUCIBLE = "not reproducible: {share} failed this way, so it also depends on timing or on random numbers"
 
 
 def report_findings(name: str, findings: Sequence[Failure], file_suffix: str = "") -> str:
@@ -34,15 +38,42 @@ def summary_of(failure: Failure, run_number: int) -> list[str]:
     """The lines that say what failed, and with which faults."""
     faults = " and ".join(map(str, failure.faults)) or "no faults"
     lines = [describe(failure.reason), f"with {faults}, found in run {run_number}"]
+    if failure.replays:
+        share = f"{sum(failure.replays)} of {len(failure.replays)} replays"
+        lines.append(f"reproduced in {share}" if all(failure.replays) else NOT_REPRODUCIBLE.format(share=share))
     return [failure.known_bug, *lines] if failure.known_bug else lines
 
 
 def replay_advice(name: str, failure: Failure, file_suffix: str) -> list[str]:
     """Writes the failure file, and returns the line with its replay command; no line if it cannot be written."""
+    file = write_failure_file(name, failure, file_suffix)
+    return [] if file is None else [f"to replay: kubesim replay-test {file}"]
+
+
+def findings_as_data(name: str, findings: Sequence[Failure]) -> list[dict[str, Any]]:
+    """The findings for JSON output. Each gets a failure file."""
+    data = []
+    for number, failure in enumerate(findings, 1):
+        file = write_failure_file(name, failure, "" if number == 1 else f"-{number}")
+        data.append(
+            {
+                "reason": describe(failure.reason),
+                "faults": [str(fault) for fault in failure.faults],
+                "knownBug": failure.known_bug or None,
+                "reproducible": all(failure.replays),
+                "steps": [step for _, step in failure.run.steps],
+                "lastEvents": [as_text(line) for line in last_lines(failure.run.story.lines())],
+                "file": None if file is None else str(file),
+            }
+        )
+    return data
+
+
+def write_failure_file(name: str, failure: Failure, file_suffix: str) -> Path | None:
+    """Returns the file's path, or None if it cannot be written."""
     reason = describe(failure.reason)
     recorded = FailureFile(test=name, faults=failure.faults, arguments=dict(failure.arguments), reason=reason)
-    file = recorded.write(file_suffix)
-    return [] if file is None else [f"to replay: kubesim replay-test {file}"]
+    return recorded.write(file_suffix)
 
 
 def describe(reason: BaseException | str) -> str:

@@ -18,7 +18,7 @@ from typing import NamedTuple
 import msgspec
 
 from kubesim.cluster import NotReachedError
-from kubesim.sim.clock import computing_seconds
+from kubesim.sim.clock import computing_seconds, wall_seconds
 from kubesim.testing.coverage import Coverage, Tried, coverage_of
 from kubesim.testing.errors import BrokenInvariantError, MistakeError
 from kubesim.testing.fault import AGAIN, AT_WRITES, DRAWS, GROWN, OTHER_AWAY, OTHER_SLOW, Fault, Faults
@@ -37,6 +37,7 @@ __all__ = ["FINDINGS", "Arguments", "Failure", "Progress", "Search"]
 FINDINGS = 5
 RUNS_AFTER_A_FINDING = 30  # Enough for one fault of each family.
 SHRINKING_RUNS_MAX = 40
+REPLAYS = 2
 WRITE_FAULTS_WITHIN = 100  # A plan that has faults at writes has one among this many.
 FAMILIES_OF_A_LONG_PLAN = 10  # With these, the limit ends the search before the plan does.
 SECONDS_PER_RUN_MIN = 0.03
@@ -104,6 +105,11 @@ class Search:
         """The distinct failures that `find` has found: the operator's own first, then known bugs of its framework."""
         return [*self._own, *self._known]
 
+    @property
+    def notice(self) -> str:
+        """Says that the operator runs in paced time; "" if it runs in virtual time."""
+        return "" if self._subject.executable is None else self._subject.executable.notice
+
     def with_new_budget(self) -> Search:
         """The same search, with none of its time or runs used."""
         return Search(
@@ -144,6 +150,7 @@ class Search:
         """What has been tried, and what is left."""
         advice = "To fail the test for it, set explore=faults.everything() | faults.lost_answers()"
         questions = [*self._questions.values(), *(f"{each.known_bug} {advice}" for each in self._known)]
+        questions += filter(None, [self.notice])
         return coverage_of(test, self.runs, self._exploration or Exploration(), self._tried, questions)
 
     def _start_examples(self, examples: Sequence[Arguments]) -> list[tuple[Arguments, Tried]]:
@@ -202,9 +209,10 @@ class Search:
             raise MistakeError("no fault hit a write: the operator does not repeat the writes of its first run")
 
     def _try(self, planned: PlannedRun) -> None:
-        began = computing_seconds()
+        spent_seconds = wall_seconds if self._subject.is_paced else computing_seconds  # A paced run mostly waits.
+        began = spent_seconds()
         result = self._run_with_faults(planned.faults, planned.arguments)
-        self._seconds_used += computing_seconds() - began
+        self._seconds_used += spent_seconds() - began
         planned.tried.add(planned.faults, result.run.injected)
         if result.reason and not any(map(result.is_like, self.findings)):
             self._add_finding(result)
@@ -214,7 +222,7 @@ class Search:
         if failure.known_bug:
             self._known.append(failure._replace(run_number=number))
             return
-        self._own.append(self._shrink(failure)._replace(run_number=number))
+        self._own.append(self._replay(self._shrink(failure))._replace(run_number=number))
         self._shrinking_runs += self.runs - number
         self._last_finding_run = self.runs
 
@@ -294,6 +302,18 @@ class Search:
                 if self.runs >= limit:
                     break
         return failure
+
+    def _replay(self, failure: Failure) -> Failure:
+        """Repeats a failure of a child process, whose runs are not exactly deterministic."""
+        if self._subject.executable is None:
+            return failure
+        replays = []
+        for _ in range(REPLAYS):
+            if not failure.faults:
+                del self._baselines[repr(failure.arguments)]
+            again = self.play(failure.faults, failure.arguments)
+            replays.append(bool(again.reason) and again.is_like(failure))
+        return failure._replace(replays=tuple(replays))
 
     def _play(self, faults: Faults, arguments: Arguments, baseline: Baseline | None = None) -> Run:
         self._count_run(faults)

@@ -54,6 +54,8 @@ class SearchWorkers:
     def __init__(self, subject: OperatorTest, workers: int | None) -> None:
         self.obstacle = ""
         workers = requested_workers(workers)
+        if workers is None and subject.executable is not None:
+            workers = 1  # The ports and files of a child process could collide, and cannot be checked.
         self.is_automatic = workers is None
         self._processes_max = min(usable_cpus(), WORKERS_MAX) if workers is None else workers
         self._subject = subject

@@ -9,11 +9,11 @@ from __future__ import annotations
 import inspect
 import os
 import pickle
+import re
 import sys
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
 from functools import wraps
-from importlib.metadata import entry_points
 from pathlib import Path
 from typing import Any, Literal, NoReturn
 
@@ -24,6 +24,7 @@ from kubesim.sim import collecting_rarely
 from kubesim.testing.coverage import COVERED
 from kubesim.testing.custom_kind import CustomKind, custom_kinds
 from kubesim.testing.errors import BrokenInvariantError, MistakeError
+from kubesim.testing.executables import executable, is_python
 from kubesim.testing.failure_file import FailureFile, not_reproduced, requested_replay, requested_until
 from kubesim.testing.faults import Exploration, everything
 from kubesim.testing.play import OperatorTest
@@ -36,6 +37,8 @@ from kubesim.testing.sweep_runs import swept
 SEED = 7
 SECONDS = 10.0
 PARAMETERS = (str, int, float, type, type(None))  # The arguments of a test that a worker process can get as copies.
+PROCESS_NAME = re.compile(r"(?!bin/)[\w-]+(/[\w.-]+)?")  # Such as scheduler or kubelet/node-1.
+CLUSTER_OPTIONS = {"seed": SEED, "behavior": "hollow", "without": ["leader-election"]}
 
 Test = Callable[..., Awaitable[None]]
 
@@ -57,8 +60,8 @@ def simulate(
 ) -> Callable[[Test], Callable[..., None]]:
     """Decorates an async test so that it runs repeatedly against `operator`, with a different fault each time.
 
-    * `operator`: a Python command, or a callable that takes `(sim, client)` or `(client)` and returns an object with a
-      `run` coroutine method.
+    * `operator`: a command that starts a Python program or a Go binary, or a callable that takes `(sim, client)` or
+      `(client)` and returns an object with a `run` coroutine method.
     * `explore`: the faults to inject; "all" is `faults.everything()`.
     * `kinds`: the custom kinds, or files and directories with CustomResourceDefinitions; by default the kinds that
       `crd` loaded in the test's module.
@@ -76,7 +79,7 @@ def simulate(
         raise MistakeError(f'`explore` must be "all" or families such as faults.late_events(), not {explore!r}')
     exploration = everything() if explore == "all" else explore
     allowed = rules_in(Path(rules)) if isinstance(rules, str | Path) else tuple(rules)
-    options = {"seed": SEED, "behavior": "hollow", "without": ["leader-election"], **cluster}
+    options = {**CLUSTER_OPTIONS, **cluster}
 
     def decorate(test: Test) -> Callable[..., None]:
         parameters = inspect.signature(test).parameters
@@ -139,19 +142,22 @@ def operator_of(given: Callable[..., Any] | str | Sequence[str]) -> Callable[...
     """Wraps a command or a function without parameters as a program. Any other name refers to a built-in process."""
     if callable(given):
         return program(given) if inspect.isfunction(given) and not inspect.signature(given).parameters else given
-    if isinstance(given, str):
-        is_command = " " in given or given.endswith(".py") or entry_points(group="console_scripts", name=given)
-        return program(given) if is_command else given
-    if not isinstance(given, list | tuple):
+    if not isinstance(given, str | list | tuple):
         raise MistakeError(f"`operator` must be a class, a function or a command, not a {type(given).__name__}")
-    return program(given)
+    if is_python(given):
+        return program(given)
+    if isinstance(given, str) and PROCESS_NAME.fullmatch(given) and not Path(given).is_file():
+        return given
+    return executable(given)
 
 
 def run_test(name: str, search: Search, strategies: dict[str, Any], examples: int) -> None:
     """Runs the search or a replay, and either fails the test or reports its coverage."""
     __tracebackhide__ = True
+    if search.notice:
+        print(search.notice)
     if (recorded := requested_replay(name)) is not None:
-        replay(recorded, search, strategies, examples)
+        replay(recorded, search, strategies, examples, requested_until())
         return
     with collecting_rarely():
         failure = search.find(generate_examples(strategies, examples))
@@ -163,14 +169,21 @@ def run_test(name: str, search: Search, strategies: dict[str, Any], examples: in
         (publish or print)(coverage)
 
 
-def replay(recorded: FailureFile, search: Search, strategies: dict[str, Any], examples: int) -> None:
+def replay(
+    recorded: FailureFile,
+    search: Search,
+    strategies: dict[str, Any],
+    examples: int,
+    until: float,
+    show: Callable[[str], None] = print,
+) -> None:
     """Replays a failure file. If that run passes, a new search decides whether the operator is fixed.
 
     A passing run alone proves little: after a change to kubesim or the operator the same faults can miss the bug.
     """
     __tracebackhide__ = True
     replayed = search.play(recorded.faults, recorded.arguments)
-    print("\n".join(as_text(line) for line in replayed.run.story.lines() if line.seconds <= requested_until()))
+    show("\n".join(as_text(line) for line in replayed.run.story.lines() if line.seconds <= until))
     outcome = replayed.run.failure or replayed.run.difference
     if outcome and recorded.has_reason(describe(outcome)):
         replayed = replayed._replace(reason=outcome)  # A search may report it only as a question.
@@ -183,9 +196,9 @@ def replay(recorded: FailureFile, search: Search, strategies: dict[str, Any], ex
     if failure is not None:
         found = report_findings(recorded.test, search.findings, file_suffix="-new")
         fail(f"{notice}\nThe test still fails. A new search found:\n{found}", reason_of(failure))
-    print(notice)
-    print(f"A new search of {search.runs} runs found no failure either.")
-    print("If you have not fixed the operator, search again with a higher `seconds` or `runs`.")
+    show(notice)
+    show(f"A new search of {search.runs} runs found no failure either.")
+    show("If you have not fixed the operator, search again with a higher `seconds` or `runs`.")
 
 
 def fail(text: str, reason: BaseException | None) -> NoReturn:

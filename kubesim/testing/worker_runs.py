@@ -12,7 +12,7 @@ from contextlib import ExitStack, redirect_stderr, redirect_stdout
 from typing import Any, NamedTuple
 
 from kubesim.sim import collecting_rarely
-from kubesim.sim.clock import computing_seconds
+from kubesim.sim.clock import computing_seconds, wall_seconds
 from kubesim.testing.fault import Fault, Faults
 from kubesim.testing.findings import Arguments
 from kubesim.testing.play import Baseline, OperatorTest, Runner
@@ -62,18 +62,20 @@ class WorkerRuns:
         stderr = io.StringIO()
         with redirect_stdout(stdout), redirect_stderr(stderr):
             subject = self._subject or self._load()
-            began = computing_seconds()
+            spent_seconds = wall_seconds if subject.is_paced else computing_seconds
+            began = spent_seconds()
             baseline = task.baseline if task.faults else None
             run = Runner(subject._replace(is_slow=task.is_slow), task.faults, task.arguments, baseline).run()
             self._runs += 1
             if self._runs % RUNS_BETWEEN_COLLECTIONS == 0:
                 gc.collect(1)
-            seconds = computing_seconds() - began
+            seconds = spent_seconds() - began
         if self._guard is not None and self._guard.effect:
             raise UnsuitableTestError(f"it {self._guard.effect}")
         if self._guard is not None and state_of(subject) != self._state:
             raise UnsuitableTestError("it changes its own variables")
-        if task.baseline is not None and not task.faults and not task.baseline.is_reproduced_by(run):
+        is_exact = subject.executable is None  # The order of a child process's writes varies.
+        if task.baseline is not None and not task.faults and not task.baseline.is_reproduced_by(run, exactly=is_exact):
             raise UnsuitableTestError("its run without faults is different there")
         if run.failure is not None or run.difference:
             return None

@@ -268,8 +268,8 @@ class WatchesSights(SiteController):
         (WatchesSights, nothing, "waits for sights.example.com, which this cluster does not serve"),
         (lambda sim, client, config: None, nothing, "missing a required argument: 'config'"),
         ("python missing.py", nothing, "there is no file"),
-        ("go run .", nothing, "is not a Python program"),
-        ("schedular", nothing, "neither a Python command nor a process"),
+        ("go run .", nothing, "would compile at every start"),
+        ("schedular", nothing, "neither a command nor a process"),
     ],
 )
 def test_a_mistake_of_the_test_is_called_that(operator, test, said):

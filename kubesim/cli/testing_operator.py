@@ -1,0 +1,215 @@
+"""`kubesim test operator`: the fault search of `simulate` without pytest, and the replay of its failures."""
+
+from __future__ import annotations
+
+import math
+import shlex
+import shutil
+import sys
+import traceback
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+import click
+from typing_extensions import override
+
+from kubesim.cli.main import FAILED
+from kubesim.cli.output import output_option, print_json
+from kubesim.cli.service_options import SPEED, Number
+from kubesim.cli.start import ComponentsType
+from kubesim.cli.visible import visible
+from kubesim.system.processes import termination_as_interrupt
+
+if TYPE_CHECKING:
+    from kubesim.testing.failure_file import FailureFile
+    from kubesim.testing.search import Progress, Search
+
+ARGUMENTS = "kubesim.arguments"  # A key in a context's meta: the command line, which failure files store.
+MANIFESTS = click.Path(exists=True, path_type=Path)
+FAIL_ON = click.Choice(["leftovers", "changes", "detours", "framework-bugs"])
+LOG_LINES = 10  # Of progress, if standard error is not a terminal.
+TRACEBACK_FRAMES = 4
+NO_WRITES = "the operator made no writes: check that it watches the kinds and the namespace of the test's objects"
+
+
+class ReplayableCommand(click.Command):
+    """A command that remembers its arguments."""
+
+    @override
+    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
+        ctx.meta[ARGUMENTS] = shlex.join(args)
+        return super().parse_args(ctx, args)
+
+
+@click.command(
+    cls=ReplayableCommand,
+    short_help="Search for the faults that break an operator.",
+    context_settings={"allow_interspersed_args": False},
+)
+@click.option("--crd", type=MANIFESTS, multiple=True, help="A file or directory with the operator's CRDs.")
+@click.option("--apply", type=MANIFESTS, multiple=True, help="Objects to apply. Repeat it for later changes.")
+@click.option("--rbac", type=MANIFESTS, multiple=True, help="The operator's roles. A forbidden request is a finding.")
+@click.option(
+    "--seconds",
+    type=Number(0, min_open=True),
+    metavar="N",
+    default=60,
+    help="Stop after this much CPU time (default 60).",
+)
+@click.option("--runs", type=click.IntRange(min=1), metavar="N", help="Stop after this many runs instead.")
+@click.option("--workers", type=click.IntRange(1, 256), metavar="N", help="Share the runs among N processes.")
+@click.option("--skip", metavar="FAMILY", multiple=True, help="Do not try this fault family.")
+@click.option("--fail-on", type=FAIL_ON, multiple=True, help="Make this a finding instead of a question.")
+@click.option("--keep", metavar="KIND", multiple=True, help="The only kinds that may outlive their custom resource.")
+@click.option("--nodes", type=click.IntRange(1, 100), metavar="N", default=3, help="The number of nodes (default 3).")
+@click.option("--without", metavar="COMPONENTS", type=ComponentsType(), help="Disable these built-in components.")
+@click.option("--speed", type=SPEED, metavar="N", help="Run a binary in paced time, at N times real time.")
+@output_option
+@click.argument("command", nargs=-1, required=True)
+@click.pass_context
+def operator(ctx: click.Context, output: str, **options: Any) -> None:
+    """Run the operator COMMAND again and again, each time with a different fault.
+
+    COMMAND is a Python program or an unmodified Go binary, and may begin with NAME=value. Each run starts a new
+    cluster, applies the files a minute apart, and deletes their objects. With crashes, lost responses or stale caches,
+    the operator must reach the same state as without them. Without --apply, objects are generated from the CRDs.
+
+    The operator gets the simulated cluster's $KUBECONFIG; {kubeconfig} in COMMAND is that path. Go runs in virtual
+    time on Linux on x86-64, and elsewhere in slower, paced time. See docs/testing-operators.md.
+
+    The exit code is 1 if there are findings, and 2 if the test cannot run.
+
+    \b
+    Example:
+      kubesim test operator --crd config/crd/bases --apply sample.yaml -- bin/manager
+    """
+    from kubesim.testing.failure_file import COMMAND
+
+    with searching(**options) as search:
+        baseline = search.play((), {})
+        if not baseline.reason and not baseline.run.seen.writes:
+            raise click.ClickException(f"{NO_WRITES}\n{baseline.run.story}")
+        has_failed = search.find([{}]) is not None
+    if output == "json":
+        print_json(as_data(COMMAND + ctx.meta[ARGUMENTS], search, has_failed=has_failed))
+    else:
+        print_result(COMMAND + ctx.meta[ARGUMENTS], search, has_failed=has_failed)
+    ctx.exit(FAILED if has_failed else 0)
+
+
+def replay_failure(recorded: FailureFile, until: float | None) -> int:
+    """Replays a failure file of this command, and returns the exit code."""
+    from kubesim.testing.errors import MistakeError
+    from kubesim.testing.failure_file import COMMAND
+    from kubesim.testing.simulated import replay
+
+    click.echo(f"replaying {visible(recorded.test)}", err=True)
+    try:
+        options = operator.make_context("operator", shlex.split(recorded.test.removeprefix(COMMAND))).params
+    except (click.UsageError, ValueError) as error:
+        reason = error.format_message() if isinstance(error, click.UsageError) else error
+        raise click.ClickException(f"{reason} Replay it in the directory where the test ran.") from None
+    del options["output"]
+    with searching(**options, shows_progress=False) as search:
+        try:
+            replay(recorded, search, {}, 1, math.inf if until is None else until, show)
+        except MistakeError:
+            raise
+        except AssertionError as failure:
+            show(f"\n{failure}")
+            return FAILED
+    return 0
+
+
+@contextmanager
+def searching(
+    seconds: float, runs: int | None, workers: int | None, *, shows_progress: bool = True, **options: Any
+) -> Iterator[Search]:
+    """Prepares the search, shows its progress, and turns mistakes in the input into errors of the command."""
+    from kubesim.api.errors import ApiError
+    from kubesim.kubectl import KubectlError
+    from kubesim.kubectl.manifests import ManifestError
+    from kubesim.sim import collecting_rarely
+    from kubesim.testing.errors import MistakeError
+    from kubesim.testing.operator_command import OperatorCommand, with_option_names
+    from kubesim.testing.search import Search
+
+    line = ProgressLine()
+    try:
+        test = OperatorCommand(**options)
+        on_progress = line.show if shows_progress else None
+        search = Search(test.subject(), test.exploration(), seconds, runs, workers=workers, on_progress=on_progress)
+        if search.notice:
+            click.echo(visible(search.notice), err=True)
+        with termination_as_interrupt(), collecting_rarely():
+            yield search
+    except MistakeError as error:
+        raise click.ClickException(with_option_names(error.args[0])) from None
+    except (ManifestError, KubectlError, ApiError) as error:
+        raise click.ClickException(str(error)) from None
+    finally:
+        line.clear()
+
+
+class ProgressLine:
+    """The progress on standard error: one changing line on a terminal, and a few lines in a log."""
+
+    def __init__(self) -> None:
+        self._is_terminal = sys.stderr.isatty()
+        self._logged = -1
+
+    def show(self, progress: Progress) -> None:
+        """Shows the run that is about to start."""
+        faults = " and ".join(map(str, progress.faults)) or "no faults"
+        findings = f"{progress.findings} finding{'' if progress.findings == 1 else 's'}"
+        text = f"{progress.share:4.0%}  run {progress.runs}, {findings}: {faults}"
+        if self._is_terminal:
+            click.echo(f"\r\x1b[K{text[: shutil.get_terminal_size().columns - 1]}", nl=False, err=True)
+        elif int(progress.share * LOG_LINES) > self._logged:
+            self._logged = int(progress.share * LOG_LINES)
+            click.echo(text, err=True)
+
+    def clear(self) -> None:
+        """Removes the line from the terminal."""
+        if self._is_terminal:
+            click.echo("\r\x1b[K", nl=False, err=True)
+
+
+def print_result(test: str, search: Search, *, has_failed: bool) -> None:
+    """Prints the findings or the coverage, and a verdict."""
+    from kubesim.testing.report import report_findings
+
+    if not has_failed:
+        show(str(search.coverage("passed")))
+        return
+    reason = search.findings[0].reason
+    if isinstance(reason, Exception) and not isinstance(reason, AssertionError):  # From a Python operator.
+        show("".join(traceback.format_exception(reason, limit=-TRACEBACK_FRAMES)))
+    show(report_findings(test, search.findings))
+    count = len(search.findings)
+    show(f"\nfailed: {count} finding{'' if count == 1 else 's'} in {search.runs} runs")
+
+
+def as_data(test: str, search: Search, *, has_failed: bool) -> dict[str, Any]:
+    """The result for `--output json`."""
+    from kubesim.testing.operator_command import with_option_names
+    from kubesim.testing.report import findings_as_data
+
+    coverage = search.coverage(test).as_data()
+    del coverage["text"]
+    coverage["questions"] = [with_option_names(each) for each in coverage["questions"]]
+    return {
+        "passed": not has_failed,
+        "time": "paced" if search.notice else "virtual",
+        "findings": findings_as_data(test, search.findings),
+        "coverage": coverage,
+    }
+
+
+def show(text: str) -> None:
+    """Prints a message of the search, which may contain the operator's output."""
+    from kubesim.testing.operator_command import with_option_names
+
+    click.echo(visible(with_option_names(text)))

@@ -1,0 +1,207 @@
+"""Runs an operator as a child process, serves it the API on a loopback port, and restarts it when it exits.
+
+Each start gets a new port, a new home directory and a kubeconfig for only that port. Like a container, the program does
+not inherit the user's environment, so it finds neither the user's kubeconfig nor cloud credentials by default.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import os
+import socket
+import subprocess
+import textwrap
+import weakref
+from collections import deque
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import AsyncExitStack, suppress
+from functools import partial
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Any, BinaryIO
+
+from kubesim.client.client import Client
+from kubesim.client.informer import Informers
+from kubesim.history.recording.moments import PROGRAM
+from kubesim.system.child_clock import ChildClock
+from kubesim.system.processes import detached, kill_group, tied_to_parent
+from kubesim.testing.conditions import present
+from kubesim.testing.container import HOST, KUBECONFIG
+from kubesim.testing.errors import BrokenInvariantError, MistakeError
+from kubesim.testing.lockstep import Gate, Lockstep
+from kubesim.testing.paired_front import SocketPairServer
+from kubesim.testing.program_output import LINE_LENGTH_MAX, LINES_MAX
+from kubesim.testing.programs import RESTART_SECONDS, SHORT_LIVES_MAX, SHORT_SECONDS
+from kubesim.testing.story import OUTPUT_LINES_MAX
+
+CONNECT_SECONDS = 30.0
+PACED_POLL_SECONDS = 0.5  # Virtual seconds between two checks for output and for an exit.
+LAST_LINES = 15
+PANICS = ("panic: ", "fatal error: ")
+INHERITED = ("PATH", "LD_LIBRARY_PATH", "LANG", "SYSTEMROOT", "PATHEXT")
+# With one processor and no garbage collection below the limit, goroutines run in nearly the same order every time.
+GO_RUNTIME = {"GOMAXPROCS": "1", "GOGC": "off", "GOMEMLIMIT": "1GiB"}
+# What a program prints when its configuration does not suit a test, and the fix.
+HINTS = {
+    "address already in use": (
+        "several copies of the operator run at once, so turn off its listening ports, for example with "
+        "--health-probe-bind-address=0 --metrics-bind-address=0"
+    ),
+    "unable to find leader election namespace": (
+        "outside a Pod, controller-runtime needs the manager option LeaderElectionNamespace; set it, or turn off "
+        "leader election"
+    ),
+    "serving-certs": "the API server cannot call the operator's webhooks, so turn them off: ENABLE_WEBHOOKS=false",
+}
+NO_CONNECTION = (
+    "kubesim sets $KUBECONFIG; if the program needs a flag instead, add --kubeconfig={kubeconfig}. It does not inherit "
+    "your environment variables: write NAME=value before the command"
+)
+
+
+class ExternalProgram:
+    """Runs a program until cancelled: in virtual time, or with the cluster paced at `speed`."""
+
+    def __init__(self, client: Client, words: Sequence[str], variables: Mapping[str, str], speed: float | None) -> None:
+        self._cluster = present()
+        self._loop = self._cluster.sim.loop
+        self.informers = Informers(self._cluster.sim, client)  # None: it has its own.
+        self._client = client
+        self._words = words
+        self._variables = variables
+        self._speed = speed
+        self._has_connected = False
+
+    async def run(self) -> None:
+        """Raises an error if the program never connects, cannot run in a test, or is in a crash loop."""
+        short_lives = 0
+        while True:
+            began = self._loop.time()
+            status, output = await self._run_once()
+            self._record(f"exits with {status}" if status else "exits", "warning")
+            exits = f"{self._client.name} exits with {status}"
+            for symptom, hint in HINTS.items():
+                if status and any(symptom in line for line in output.last_lines):
+                    raise MistakeError(output.after(f"{exits}: {hint}"))
+            if not self._has_connected:
+                raise MistakeError(output.after(f"{exits} before its first request: {NO_CONNECTION}"))
+            short_lives = short_lives + 1 if status and self._loop.time() - began < SHORT_SECONDS else 0
+            if short_lives >= SHORT_LIVES_MAX:
+                raise BrokenInvariantError(output.after(f"crash loop: {exits} right after each start"))
+            await asyncio.sleep(RESTART_SECONDS)
+            self._record("is restarted", "change")
+
+    async def _run_once(self) -> tuple[int, Output]:
+        """Returns the program's exit code and output. It is killed if this task is cancelled."""
+        self._has_connected = False
+        async with AsyncExitStack() as stack:
+            home = Path(stack.enter_context(TemporaryDirectory(prefix="kubesim-operator-", ignore_cleanup_errors=True)))
+            gate = Gate(self._client.transport)
+            transport = gate if self._speed is None else self._client.transport
+            port = self._serve(stack, Client(transport, self._client.name, self._client.credential))
+            # A file never blocks the program, as a full pipe would.
+            log = stack.enter_context((home / "output.log").open("wb"))
+            output = Output(
+                stack.enter_context((home / "output.log").open("rb")), partial(self._record, style="output")
+            )
+            stack.callback(output.read)
+            stack.callback(self._loop.call_later(CONNECT_SECONDS, self._check_connected, output).cancel)
+            process, clock = self._start(write_kubeconfig(home, port), log)
+            stack.callback(process.wait)
+            stack.callback(weakref.finalize(process, kill_group, process.pid))  # Also if a worker process exits.
+            if clock is None:
+                await self._run_paced(process, output)
+            else:
+                stack.callback(clock.close)
+                await Lockstep(self._cluster.sim, self._client.name, clock, gate, output.read).run()
+            return process.returncode, output
+
+    def _serve(self, stack: AsyncExitStack, client: Client) -> int:
+        """Serves the API until the stack is closed, and returns the port."""
+        server = SocketPairServer(self._cluster, client)
+        stack.push_async_callback(server.stop)
+        listener = stack.enter_context(socket.create_server((HOST, 0), backlog=socket.SOMAXCONN))
+        listener.setblocking(False)
+
+        def accept() -> None:
+            with suppress(BlockingIOError, ConnectionError):  # The program has closed the connection again.
+                connection = listener.accept()[0]
+                connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+                server.accept(connection, None)
+                if self._speed is not None and not self._has_connected:
+                    self._loop.pace(self._speed, work_takes_time=False)
+                self._has_connected = True
+
+        self._loop.add_reader(listener, accept)
+        stack.callback(self._loop.remove_reader, listener)
+        return int(listener.getsockname()[1])
+
+    def _start(self, kubeconfig: Path, log: BinaryIO) -> tuple[subprocess.Popen[bytes], ChildClock | None]:
+        home = str(kubeconfig.parent.parent)
+        variables = {
+            **{name: os.environ[name] for name in INHERITED if name in os.environ},
+            **(GO_RUNTIME if self._speed is None else {}),
+            **dict.fromkeys(("TMPDIR", "TEMP"), home),
+            "HOSTNAME": self._client.name,
+            **{name: value.replace("{kubeconfig}", str(kubeconfig)) for name, value in self._variables.items()},
+            **dict.fromkeys(("HOME", "USERPROFILE"), home),
+            "KUBECONFIG": str(kubeconfig),
+        }
+        command = [word.replace("{kubeconfig}", str(kubeconfig)) for word in self._words]
+        options: dict[str, Any] = {"env": variables, "stdin": subprocess.DEVNULL, "stdout": log, "stderr": log}
+        try:
+            if self._speed is not None:
+                return subprocess.Popen(command, **options, **detached(), **tied_to_parent()), None
+            clock = ChildClock(command, self._cluster.sim.clock.unix_ns(), **options, **detached())
+        except OSError as error:
+            raise MistakeError(f"cannot start {command[0]}: {error.strerror or error}") from None
+        return clock.process, clock
+
+    async def _run_paced(self, process: subprocess.Popen[bytes], output: Output) -> None:
+        self._loop.pace(1.0, work_takes_time=False)  # Until it connects, so that a slow start costs little time.
+        while process.poll() is None:
+            await asyncio.sleep(PACED_POLL_SECONDS)
+            output.read()
+
+    def _check_connected(self, output: Output) -> None:
+        if not self._has_connected:
+            what = f"{self._client.name} has sent no request in {CONNECT_SECONDS:g} s"
+            raise MistakeError(output.after(f"{what}: {NO_CONNECTION}"))
+
+    def _record(self, text: str, style: str) -> None:
+        self._cluster.sim.trace.emit(PROGRAM, name=self._client.name, text=text, style=style)
+
+
+class Output:
+    """Follows the file with a program's output, and passes its lines to `on_line`."""
+
+    def __init__(self, file: BinaryIO, on_line: Callable[[str], None]) -> None:
+        self.last_lines: deque[str] = deque(maxlen=LAST_LINES)
+        self._file = file
+        self._on_line = on_line
+        self._lines_left = LINES_MAX
+
+    def read(self) -> None:
+        """Reads the new lines. A long stack trace is cut, so that a report still shows the panic's message."""
+        lines = [data[:LINE_LENGTH_MAX].decode(errors="replace").rstrip() for data in self._file if data.strip()]
+        panic = next((number for number, line in enumerate(lines) if line.startswith(PANICS)), len(lines))
+        del lines[panic + OUTPUT_LINES_MAX :]
+        self.last_lines += lines
+        for line in lines[: self._lines_left]:
+            self._lines_left -= 1
+            self._on_line(line)
+
+    def after(self, message: str) -> str:
+        """Appends the last lines to an error message."""
+        lines = textwrap.indent("\n".join(self.last_lines), "  ")
+        return f"{message}\nits last output:\n{lines}" if lines else message
+
+
+def write_kubeconfig(home: Path, port: int) -> Path:
+    """Writes ~/.kube/config, for programs that ignore $KUBECONFIG."""
+    path = home / ".kube" / "config"
+    path.parent.mkdir()
+    clusters = [{"name": "kubesim", "cluster": {"server": f"http://{HOST}:{port}"}}]
+    path.write_text(json.dumps({**KUBECONFIG, "clusters": clusters}), encoding="utf-8")
+    return path

@@ -1,0 +1,172 @@
+"""Runs a Go program in lockstep with the cluster: virtual time passes only while both are idle (ADR 39).
+
+The program's requests, their responses and its watch events wait at a gate. Whenever the program and the cluster are
+both idle, one of them passes, in a fixed order. So the result depends little on how the operating system schedules the
+two processes. When nothing waits, time advances to the next timer of either.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import math
+from collections.abc import Awaitable, Callable, Sequence
+from contextlib import suppress
+from enum import IntEnum
+from typing import TypeVar
+
+from kubesim.api.errors import TransportError
+from kubesim.api.session import Session
+from kubesim.api.wire import Request, Response, Transport, WatchEvent, WatchStream
+from kubesim.sim import NANOSECONDS_PER_SECOND, Simulation
+from kubesim.sim.clock import wall_sleep
+from kubesim.system.child_clock import ChildClock
+from kubesim.testing.errors import BrokenInvariantError
+from kubesim.testing.steps import name_in
+
+POLL_SECONDS_MIN = 0.0001  # Real seconds between two checks of a busy program.
+POLL_SECONDS_MAX = 0.002
+BUSY_SECONDS_MAX = 10  # Of CPU time, without becoming idle.
+LATENESS_SECONDS_MAX = 10.0
+
+Result = TypeVar("Result")
+
+
+class Message(IntEnum):
+    """What waits at the gate, in the order in which it passes."""
+
+    EVENT = 0
+    RESPONSE = 1
+    REQUEST = 2
+
+
+class Lockstep:
+    """Advances the program `name` and its clock. All its API traffic must pass through `gate`."""
+
+    def __init__(self, sim: Simulation, name: str, child: ChildClock, gate: Gate, on_idle: Callable[[], None]) -> None:
+        self._on_idle = on_idle
+        self._sim = sim
+        self._name = name
+        self._child = child
+        self._gate = gate
+
+    async def run(self) -> None:
+        """Returns when the program has exited."""
+        clock = self._sim.clock
+        active_at = clock.now()
+        while await self._wait_until_idle():
+            self._on_idle()
+            if self._gate.release_next():
+                active_at = clock.now()
+            else:
+                await self._sleep(clock.now() - active_at)
+                self._child.set(clock.unix_ns())
+
+    async def _wait_until_idle(self) -> bool:
+        """Waits until neither side has work, without advancing time. Returns false if the program has exited."""
+        child = self._child
+        began_ns = child.cpu_ns()
+        poll_seconds = POLL_SECONDS_MIN
+        while child.process.poll() is None:
+            before_ns = child.cpu_ns()
+            await self._end_of_instant()  # The loop reads all sockets first.
+            if not child.is_idle():
+                wall_sleep(poll_seconds)
+                poll_seconds = min(1.5 * poll_seconds, POLL_SECONDS_MAX)
+            elif child.cpu_ns() == before_ns:  # Otherwise it may have sent something that the loop has not read.
+                return True
+            if before_ns - began_ns > BUSY_SECONDS_MAX * NANOSECONDS_PER_SECOND:
+                raise BrokenInvariantError(
+                    f"{self._name} is in a busy loop: it has used {BUSY_SECONDS_MAX} s of CPU time without waiting"
+                )
+        return False
+
+    async def _end_of_instant(self) -> None:
+        ended = asyncio.Event()
+        self._sim.loop.call_at_end_of_instant(ended.set)
+        await ended.wait()
+
+    async def _sleep(self, idle_seconds: float) -> None:
+        """Waits for the program's next timer, or until something arrives at the gate.
+
+        Controllers have timers that fire several times a second and do nothing. To keep idle minutes cheap, a timer
+        may be late by half of the time since the last API traffic.
+        """
+        seconds = max(self._child.timer_seconds, min(idle_seconds / 2, LATENESS_SECONDS_MAX))
+        self._gate.has_arrived.clear()
+        with suppress(TimeoutError):
+            async with asyncio.timeout(None if math.isinf(seconds) else seconds):
+                await self._gate.has_arrived.wait()
+
+
+class Gate:
+    """A transport that holds every request, response and watch event until `release_next` lets it pass."""
+
+    def __init__(self, transport: Transport) -> None:
+        self.has_arrived = asyncio.Event()
+        self._transport = transport
+        self._held: dict[asyncio.Event, tuple[Message, *tuple[str, ...]]] = {}  # With its sort key.
+
+    def release_next(self) -> bool:
+        """Lets one message pass. Returns false if none waits."""
+        if not self._held:
+            return False
+        first = min(self._held, key=self._held.__getitem__)
+        del self._held[first]
+        first.set()
+        return True
+
+    async def request(self, request: Request) -> Response:
+        """Sends a request with any verb except watch."""
+        await self._hold(Message.REQUEST, request)
+        return await self.hold_result(self._transport.request(request), Message.RESPONSE, request)
+
+    async def watch(self, request: Request) -> WatchStream:
+        """Starts a watch."""
+        await self._hold(Message.REQUEST, request)
+        stream = await self.hold_result(self._transport.watch(request), Message.RESPONSE, request)
+        return GatedStream(self, stream, request)
+
+    async def connect(self, request: Request) -> Session:
+        """Connects to a process behind the API server."""
+        return await self._transport.connect(request)
+
+    async def hold_result(self, work: Awaitable[Result], message: Message, request: Request) -> Result:
+        """Awaits `work`, and holds its result or its error."""
+        try:
+            result = await work
+        except Exception:
+            await self._hold(message, request)
+            raise
+        await self._hold(message, request)
+        return result
+
+    async def _hold(self, message: Message, request: Request) -> None:
+        released = asyncio.Event()
+        name = request.name or name_in(request.body)
+        target = (request.resource.qualified, request.verb, request.namespace, name, request.subresource)
+        self._held[released] = (message, *target)
+        self.has_arrived.set()
+        try:
+            await released.wait()
+        finally:
+            self._held.pop(released, None)
+
+
+class GatedStream:
+    """A watch whose events wait at the gate."""
+
+    def __init__(self, gate: Gate, stream: WatchStream, request: Request) -> None:
+        self._gate = gate
+        self._stream = stream
+        self._request = request
+
+    async def next(self) -> Sequence[WatchEvent]:
+        """The next events; empty when the watch ended."""
+        try:
+            return await self._gate.hold_result(self._stream.next(), Message.EVENT, self._request)
+        except TransportError as error:
+            raise ConnectionResetError from error  # The response has begun, so it cannot become an error status.
+
+    def close(self) -> None:
+        """Stops watching."""
+        self._stream.close()

@@ -1,0 +1,41 @@
+// Programs that behave in unusual ways, for test_go_operators.py.
+package main
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"regexp"
+	"time"
+)
+
+func main() {
+	config, _ := os.ReadFile(os.Getenv("KUBECONFIG"))
+	http.Get(regexp.MustCompile(`http://[\d.:]+`).FindString(string(config)) + "/version")
+	switch os.Args[1] {
+	case "clock":
+		for range 3 {
+			fmt.Println(time.Now().UTC().Format(time.DateTime))
+			time.Sleep(time.Hour)
+		}
+	case "busy":
+		for {
+		}
+	case "panic":
+		descend(30)
+	case "flaky": // It fails at its first four starts, which it counts in a file.
+		starts, _ := os.ReadFile(os.Args[2])
+		os.WriteFile(os.Args[2], append(starts, '.'), 0o600)
+		if len(starts) < 4 {
+			os.Exit(1)
+		}
+	}
+	time.Sleep(1000 * time.Hour)
+}
+
+func descend(depth int) {
+	if depth == 0 {
+		panic("the cache is nil")
+	}
+	descend(depth - 1)
+}

@@ -1,0 +1,156 @@
+"""Go binaries in virtual time: the examples' bugs are found, and their repaired twins pass."""
+
+from __future__ import annotations
+
+import json
+import os
+import subprocess
+from pathlib import Path
+
+import pytest
+from click.testing import CliRunner, Result
+
+from kubesim.api.resources import CONFIG_MAPS
+from kubesim.cli.main import kubesim
+from kubesim.cluster import SimCluster
+from kubesim.history.recording.moments import PROGRAM
+from kubesim.kubectl.manifests import read_manifests
+from kubesim.system import child_clock
+from kubesim.testing import executable, faults, lockstep, simulate
+
+pytestmark = [pytest.mark.e2e, pytest.mark.timeout(3600)]
+
+EXAMPLES = Path(__file__).parents[2] / "examples" / "go-operators"
+UNUSUAL = Path(__file__).parent / "go_program"
+WEBSITES = [EXAMPLES / "website.yaml", EXAMPLES / "website-changed.yaml"]
+OPTIONS = [f"--crd={EXAMPLES / 'crd.yaml'}", *(f"--apply={file}" for file in WEBSITES)]
+# The operator, the fault family that shows its bug, and the finding.
+BUGS = [
+    ("duplicate", faults.lost_answers(), "ConfigMap default/shop-…: there are 2 instead of 1"),
+    ("finalizer", faults.refused_writes(), "leaves behind ConfigMap kube-public/dns-shop"),
+    ("no-retry", faults.refused_writes(), "data.title is Shop instead of Summer sale"),
+    ("status-first", faults.crash_after_each_write(), "data.title is Shop instead of Summer sale"),
+    ("former-leader", faults.second_replica(), "although operators-2 has taken over the Lease default/websites"),
+]
+
+
+@pytest.fixture(scope="module")
+def binaries(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    directory = tmp_path_factory.mktemp("bin")
+    for source in (EXAMPLES, UNUSUAL):
+        go(source, "go", "build", "-buildvcs=false", "-o", str(directory), ".")
+    return directory
+
+
+@pytest.fixture(autouse=True)
+def _in_a_directory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
+
+
+def go(directory: Path, *command: str) -> str:
+    environment = {**os.environ, "CGO_ENABLED": "0", "GOTOOLCHAIN": "local", "GOPROXY": "off"}
+    done = subprocess.run(command, cwd=directory, env=environment, capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stderr
+    return done.stdout
+
+
+def invoke(*arguments: object) -> Result:
+    return CliRunner().invoke(kubesim, list(map(str, arguments)), catch_exceptions=False)
+
+
+async def create_and_change(cluster: SimCluster) -> None:
+    for file in WEBSITES:
+        await cluster.apply(read_manifests(file)[0].object)
+        await cluster.run_for(20)
+
+
+def test_the_go_sources_are_formatted_and_vetted() -> None:
+    """Teaches: the examples are there to be read."""
+    assert go(EXAMPLES, "gofmt", "-l", ".", str(UNUSUAL)) == ""
+    go(EXAMPLES, "go", "vet", ".")
+
+
+@pytest.mark.parametrize(("name", "family", "finding"), BUGS, ids=[bug[0] for bug in BUGS])
+def test_a_bug_is_found_and_its_repaired_twin_passes_the_same_faults(
+    binaries: Path, name: str, family: faults.Exploration, finding: str
+) -> None:
+    """Teaches: each of these operators works until one fault hits one write."""
+    operator = binaries / "operators"
+    options = {"explore": family, "kinds": EXAMPLES / "crd.yaml", "findings": 1}
+    with pytest.raises(AssertionError, match="reproduced in 2 of 2 replays") as failure:
+        simulate(operator=f"{operator} {name}", runs=30, **options)(create_and_change)()
+    assert finding in str(failure.value)
+    runs = int(str(failure.value).partition("found in run ")[2].split()[0])
+    simulate(operator=f"{operator} --repaired {name}", runs=runs + 1, **options)(create_and_change)()
+
+
+@pytest.mark.skipif("EVERY_FAULT" not in os.environ, reason="takes minutes; part of `make nightly`")
+@pytest.mark.parametrize(("name", "finding"), [(name, finding) for name, _, finding in BUGS])
+def test_the_command_finds_each_bug_and_no_single_fault_breaks_its_twin(
+    binaries: Path, name: str, finding: str
+) -> None:
+    """Teaches: the search needs no hint, and raises no false alarm."""
+    command = ["test", "operator", *OPTIONS, "--runs=220", "--", binaries / "operators"]
+    assert finding in invoke(*command, name).stdout
+    repaired = invoke(*command, "--repaired", name)
+    assert repaired.exit_code == 0, repaired.stdout
+    assert "tried every single fault" in repaired.stdout
+
+
+def test_a_finding_of_the_command_can_be_replayed(binaries: Path) -> None:
+    """Teaches: the failure file has the command line and the faults."""
+    found = invoke("test", "operator", *OPTIONS, "--runs=4", "-o", "json", "--", binaries / "operators", "duplicate")
+    result = json.loads(found.stdout)
+    assert (found.exit_code, result["passed"], result["time"]) == (1, False, "virtual")
+    (finding,) = result["findings"]
+    assert (finding["faults"], finding["reproducible"]) == (["crash after write 1"], True)
+    replayed = invoke("replay-test", finding["file"])
+    assert replayed.exit_code == 1
+    assert finding["reason"] in replayed.stdout
+
+
+async def test_a_go_program_sleeps_in_virtual_time(binaries: Path, cluster: SimCluster) -> None:
+    """Teaches: the program's clock is the cluster's."""
+    began = cluster.sim.clock.timestamp()
+    cluster.add("mine", executable([binaries / "program", "clock"]))
+    await cluster.run_for(2 * 3600 + 1)
+    printed = [record.fields["text"] for record in cluster.sim.trace.records if record.event == PROGRAM]
+    assert printed == [f"2024-01-13 {hour:02}{began[13:19]}" for hour in (9, 10, 11)]
+
+
+def test_a_crash_loop_shows_the_message_of_the_panic(binaries: Path) -> None:
+    """Teaches: the stack trace comes after the message, and must not displace it."""
+    result = invoke("test", "operator", *OPTIONS, "--", binaries / "program", "panic")
+    assert result.exit_code == 1
+    assert result.stdout.startswith("crash loop: program exits with 2 right after each start\nits last output:\n")
+    assert "panic: the cache is nil" in result.stdout.partition("last events:")[2]
+
+
+def test_a_failure_that_does_not_repeat_is_reported_as_such(binaries: Path, tmp_path: Path) -> None:
+    """Teaches: it still happened, so the test fails."""
+    result = invoke("test", "operator", *OPTIONS, "--", binaries / "program", "flaky", tmp_path / "starts")
+    assert result.exit_code == 1
+    assert "not reproducible: 0 of 2 replays failed this way" in result.stdout
+
+
+def test_a_busy_loop_is_a_finding(binaries: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Teaches: virtual time waits for the program, so it would never pass."""
+    monkeypatch.setattr(lockstep, "BUSY_SECONDS_MAX", 0.3)
+    result = invoke("test", "operator", *OPTIONS, "--", binaries / "program", "busy")
+    assert (result.exit_code, "program is in a busy loop" in result.stdout) == (1, True)
+
+
+def test_a_go_binary_runs_in_paced_time_where_ptrace_is_refused(
+    binaries: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    """Teaches: the fallback needs nothing but a child process and a socket."""
+    monkeypatch.setattr(child_clock, "PTRACE_TRACEME", -1)  # The kernel refuses this request.
+    monkeypatch.setattr("kubesim.testing.executables.PACED_SPEED", 500.0)
+
+    @simulate(operator=f"{binaries / 'operators'} --repaired duplicate", kinds=EXAMPLES / "crd.yaml")
+    async def test(cluster: SimCluster) -> None:
+        await cluster.apply(read_manifests(WEBSITES[0])[0].object)
+        await cluster.run_until(lambda: cluster.get(CONFIG_MAPS, "default/shop") is not None, timeout_seconds=1e6)
+
+    test()
+    assert "paced time, because this system does not let kubesim control the clock" in capsys.readouterr().out

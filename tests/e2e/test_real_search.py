@@ -1,0 +1,63 @@
+"""The real kube-controller-manager is a correct operator, so the fault search must find nothing in it."""
+
+from __future__ import annotations
+
+import json
+import os
+import subprocess
+import sys
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from kubesim.testing.workloads import made, selected
+
+pytestmark = [pytest.mark.e2e, pytest.mark.timeout(7200)]
+
+MANAGER = ["kube-controller-manager", "--kubeconfig={kubeconfig}", "--secure-port=0"]
+ROLLOUT_CONTROLLERS = ",".join(
+    f"{name}-controller"
+    for name in ("deployment", "replicaset", "serviceaccount", "garbage-collector", "node-lifecycle")
+)
+
+
+def search(directory: Path, runs: int, *flags: str, workers: int = 1) -> Any:
+    """Tests a rollout, and returns the coverage."""
+    options = ["--without=controller-manager", "--nodes=1", f"--runs={runs}", f"--workers={workers}", "--output=json"]
+    for image in ("nginx:1.27", "nginx:1.28"):
+        deployment = made("apps/v1", "Deployment", "web", selected("web", replicas=1))
+        deployment["spec"]["template"]["spec"]["containers"][0]["image"] = image
+        file = directory / f"{image.partition(':')[2]}.json"
+        file.write_text(json.dumps(deployment))
+        options.append(f"--apply={file}")
+    command = [sys.executable, "-m", "kubesim.cli.main", "test", "operator", *options, "--", *MANAGER, *flags]
+    done = subprocess.run(command, cwd=directory, stdout=subprocess.PIPE, text=True, check=False)
+    assert done.returncode == 0, done.stdout
+    result = json.loads(done.stdout)
+    print(result["coverage"])
+    assert not [question for question in result["coverage"]["questions"] if "workers" in question]
+    assert result["time"] == "virtual"
+    return result["coverage"]
+
+
+def test_the_real_controller_manager_passes_the_first_faults(tmp_path: Path) -> None:
+    """Teaches: a controller that reconciles from the current state survives crashes, conflicts and server errors."""
+    coverage = search(tmp_path, 6, "--leader-elect=false")
+    assert coverage["writes"] > 20
+    assert coverage["families"]["crash_after_each_write"]["tried"] > 0
+
+
+@pytest.mark.skipif("EVERY_FAULT" not in os.environ, reason="takes a quarter of an hour; part of `make nightly`")
+class TestNightly:
+    def test_it_passes_every_family_with_leader_election(self, tmp_path: Path) -> None:
+        """Teaches: after a crash it waits for its old Lease, and a partitioned leader stops writing."""
+        families = search(tmp_path, 40)["families"]
+        assert families["second_replica"]["tried"] > 0
+        assert all(family["tried"] or not family["left"] for family in families.values())
+
+    def test_it_passes_every_single_fault(self, tmp_path: Path) -> None:
+        """Teaches: no fault at any of its writes changes the final state."""
+        coverage = search(tmp_path, 400, "--leader-elect=false", f"--controllers={ROLLOUT_CONTROLLERS}", workers=3)
+        assert coverage["writesHit"] == coverage["writes"]
+        assert sum(family["left"] for family in coverage["families"].values()) == 0
