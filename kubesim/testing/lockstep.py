@@ -13,12 +13,14 @@ from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from enum import IntEnum
 from typing import TypeVar
+from weakref import WeakValueDictionary
 
 from kubesim.api.errors import TransportError
 from kubesim.api.session import Session
 from kubesim.api.wire import Request, Response, Transport, WatchEvent, WatchStream
 from kubesim.sim import NANOSECONDS_PER_SECOND, Simulation
 from kubesim.sim.clock import wall_sleep
+from kubesim.sim.loop import SimLoop
 from kubesim.system.child_clock import ChildClock
 from kubesim.testing.errors import BrokenInvariantError
 from kubesim.testing.steps import name_in
@@ -27,6 +29,8 @@ POLL_SECONDS_MIN = 0.0001  # Real seconds between two checks of a busy program.
 POLL_SECONDS_MAX = 0.002
 BUSY_SECONDS_MAX = 10  # Of CPU time, without becoming idle.
 LATENESS_SECONDS_MAX = 10.0
+# The programs of one cluster take turns. Otherwise real time would decide which replica gets the Lease.
+TURNS: WeakValueDictionary[SimLoop, asyncio.Lock] = WeakValueDictionary()
 
 Result = TypeVar("Result")
 
@@ -52,14 +56,19 @@ class Lockstep:
     async def run(self) -> None:
         """Returns when the program has exited."""
         clock = self._sim.clock
+        turn = TURNS.setdefault(self._sim.loop, asyncio.Lock())
         active_at = clock.now()
-        while await self._wait_until_idle():
-            self._on_idle()
-            if self._gate.release_next():
-                active_at = clock.now()
-            else:
-                await self._sleep(clock.now() - active_at)
-                self._child.set(clock.unix_ns())
+        while True:
+            async with turn:
+                while await self._wait_until_idle():
+                    self._on_idle()
+                    if not self._gate.release_next():
+                        break
+                    active_at = clock.now()
+            if self._child.process.returncode is not None:
+                return
+            await self._sleep(clock.now() - active_at)
+            self._child.set(clock.unix_ns())
 
     async def _wait_until_idle(self) -> bool:
         """Waits until neither side has work, without advancing time. Returns false if the program has exited."""

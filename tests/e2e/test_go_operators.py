@@ -113,9 +113,9 @@ async def test_a_go_program_sleeps_in_virtual_time(binaries: Path, cluster: SimC
     """Teaches: the program's clock is the cluster's."""
     began = cluster.sim.clock.timestamp()
     cluster.add("mine", executable([binaries / "program", "clock"]))
-    await cluster.run_for(2 * 3600 + 1)
+    await cluster.run_for(121)
     printed = [record.fields["text"] for record in cluster.sim.trace.records if record.event == PROGRAM]
-    assert printed == [f"2024-01-13 {hour:02}{began[13:19]}" for hour in (9, 10, 11)]
+    assert printed == [f"2024-01-13 09:0{minute}{began[16:19]}" for minute in range(3)]
 
 
 def test_a_crash_loop_shows_the_message_of_the_panic(binaries: Path) -> None:

@@ -16,7 +16,7 @@ func main() {
 	case "clock":
 		for range 3 {
 			fmt.Println(time.Now().UTC().Format(time.DateTime))
-			time.Sleep(time.Hour)
+			time.Sleep(time.Minute)
 		}
 	case "busy":
 		for {
