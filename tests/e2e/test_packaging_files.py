@@ -53,7 +53,7 @@ def test_the_action_tests_an_application(unstarted: Served) -> None:
     manifest.write_text(SINGLE_REPLICA)
     done = run_action(unstarted, {**given, "manifests": f"{manifest}\n\n"})
     assert done.code == 1, done.output
-    assert "Deployment default/web" in (unstarted.home / "GITHUB_STEP_SUMMARY").read_text()
+    assert "1 finding" in (unstarted.home / "GITHUB_STEP_SUMMARY").read_text()
     outputs = dict(line.split("=", 1) for line in (unstarted.home / "GITHUB_OUTPUT").read_text().splitlines())
     assert "<failure" in Path(outputs["junit"]).read_text()
     assert [path.parent.name for path in Path(outputs["findings"]).glob("*/scenario.yaml")] == ["single-replica-web"]

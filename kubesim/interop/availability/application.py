@@ -68,24 +68,27 @@ def inspect_application(
         raise ApplicationError("there is nothing to test: the workloads have no Pods; check their replicas and nodes")
     groups: dict[tuple[Workload, ...], list[str]] = {}
     broken = []
-    notes = []
+    skipped: dict[str, list[str]] = {"individual Pods of a workload": [], "no Pod of these workloads": []}
     for service in cluster.all(SERVICES):
         if not service.object["spec"].get("selector") or service.object["spec"]["type"] == "ExternalName":
             continue
         selected = {each: count for each in pods if (count := len(selected_pods(service, pods[each])))}
         if any(count < len(pods[each]) for each, count in selected.items()):
-            notes.append(f"Service {service.key} is not measured, because it selects individual Pods of a workload.")
+            skipped["individual Pods of a workload"].append(service.key)
         elif selected and answering_pods(cluster, service.key):
             groups.setdefault(tuple(selected), []).append(service.key)
         elif not _is_tested("Service", service.key, objects):
             continue
         elif not selected and (has_operators or _may_select_other_pods(cluster, service)):
-            notes.append(f"Service {service.key} is not measured, because it selects no Pod of these workloads.")
+            skipped["no Pod of these workloads"].append(service.key)
         else:
             broken.append(service.key)
     services = [ServiceGroup(tuple(keys), each, sum(len(pods[one]) for one in each)) for each, keys in groups.items()]
     resolved = [each for name, members in quorums.items() for each in _quorums(cluster, workloads, name, members)]
     measured = [*(each for group in groups for each in group), *(each.workload for each in resolved)]
+    notes = [
+        f"Services that select {what} are not measured: {', '.join(keys)}." for what, keys in skipped.items() if keys
+    ]
     if unmeasured := ", ".join(each.subject for each in pods if each not in measured):
         notes.append(f"Downtime is measured only behind a working Service or with --quorum, so not for {unmeasured}.")
     return Application(workloads, tuple(services), tuple(resolved), tuple(broken), tuple(notes))

@@ -158,8 +158,9 @@ class Inspector:
 
     def _outage(self, group: ServiceGroup, outages: list[Outage]) -> Finding:
         summary = f"{outages[0].subject} has no endpoint that answers for {self._duration(outages)}"
-        kind = FindingKind.SINGLE_REPLICA if group.pods == 1 else FindingKind.OUTAGE
-        return self._downtime(kind, summary, outages, group.workloads, 1)
+        if group.pods == len(group.workloads):  # Also for a Service across single replicas, such as a gossip ring.
+            return self._downtime(FindingKind.SINGLE_REPLICA, summary, outages, group.workloads[:1], 1)
+        return self._downtime(FindingKind.OUTAGE, summary, outages, group.workloads, 1)
 
     def _downtime(
         self, kind: FindingKind, summary: str, outages: list[Outage], workloads: Sequence[Workload], needed: int

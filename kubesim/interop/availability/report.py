@@ -65,7 +65,7 @@ def _details(finding: Finding, path: Path) -> Iterator[str]:
 def _single_replicas(singles: Sequence[Saved]) -> str:
     names = ", ".join(f"{each.subject.rpartition('/')[2]} ({format_seconds(each.seconds or 0)})" for each, _ in singles)
     return (
-        f"✘ Single replica, down whenever its Pod is replaced: {names}. Raise spec.replicas, or pass "
+        f"✘ Single replica, down when its Pod is lost: {names}. Raise spec.replicas, or pass "
         f"--allow-single-replica. Replay: kubesim run {shlex.quote(str(singles[0][1]))}"
     )
 
