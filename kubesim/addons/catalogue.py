@@ -68,7 +68,8 @@ def _network_disk(cluster: SimCluster) -> Component:
     client = cluster.client_for(
         "disk-csi-controller", ClientCertificate("disk-csi-controller", ("system:masters",)), is_built_in=True
     )
-    return network_disk.make_program(_machine(cluster), client, cluster.trust)
+    is_healthy = any(runtime.assumes_healthy for runtime in cluster.runtimes.values())
+    return network_disk.make_program(_machine(cluster), client, cluster.trust, replaces_others=is_healthy)
 
 
 def _dns(cluster: SimCluster) -> Component:

@@ -13,6 +13,7 @@ from __future__ import annotations
 
 import asyncio
 
+from kubesim.addons import host_path
 from kubesim.addons.program import Program
 from kubesim.addons.provisioner import Provisioner, VolumeType
 from kubesim.api.errors import AlreadyExistsError, NotFoundError
@@ -57,9 +58,15 @@ OBJECTS: tuple[Object, ...] = (
 )
 
 
-def make_program(sim: Simulation, client: Client, trust: Trust) -> Program:
-    """Creates the driver's controllers, with their own identity."""
-    kind = VolumeType(DRIVER, PROVISION_SECONDS, disk_of, has_finalizer=True)
+def make_program(sim: Simulation, client: Client, trust: Trust, *, replaces_others: bool = False) -> Program:
+    """Creates the driver's controllers. With `replaces_others`, it also serves provisioners that are not simulated."""
+    kind = VolumeType(
+        DRIVER,
+        PROVISION_SECONDS,
+        disk_of,
+        has_finalizer=True,
+        replaces=lambda name: replaces_others and is_foreign(name),
+    )
     source = f"{DRIVER}_disk-csi-controller_{sim.chance.uid()}"
     return Program(
         sim, client, trust,
@@ -70,6 +77,11 @@ def make_program(sim: Simulation, client: Client, trust: Trust) -> Program:
             (NodeRegistrar, "node-driver-registrar"),
         ],
     )  # fmt: skip
+
+
+def is_foreign(provisioner: str) -> bool:
+    """Whether a StorageClass needs a provisioner that no addon simulates, such as ebs.csi.aws.com."""
+    return provisioner not in (DRIVER, host_path.PROVISIONER, "kubernetes.io/no-provisioner")
 
 
 def disk_of(claim: Object) -> Object:

@@ -42,6 +42,7 @@ class VolumeType(msgspec.Struct, frozen=True):
     source: Callable[[Object], Object]
     annotations: Callable[[Object], dict[str, str]] = lambda _claim: {}
     has_finalizer: bool = False
+    replaces: Callable[[str], bool] = lambda _provisioner: False  # Whether it also does another provisioner's work.
 
 
 class Provisioner(Controller):
@@ -103,7 +104,7 @@ class Provisioner(Controller):
     async def _zone_for(self, claim: Object, class_: Object) -> str:
         """The zone of the node that the scheduler selected; "" if the volume is not restricted to a zone."""
         node_name = annotations_of(claim).get(SELECTED_NODE)
-        is_zonal = (class_.get("parameters") or {}).get(ZONAL) == "true"
+        is_zonal = (class_.get("parameters") or {}).get(ZONAL) == "true" or self._kind.replaces(class_["provisioner"])
         if not (is_zonal and node_name) or SHARED_MODES.intersection(claim["spec"]["accessModes"]):
             return ""
         node = await self.client.get(NODES, node_name)
@@ -151,7 +152,8 @@ class Provisioner(Controller):
         annotations = annotations_of(claim.object)
         if claim.object["spec"].get("volumeName") or "deletionTimestamp" in claim.object["metadata"]:
             return False
-        if self._kind.provisioner not in [annotations.get(name) for name in ASKED]:
+        asked = [annotations[name] for name in ASKED if name in annotations]
+        if self._kind.provisioner not in asked and not any(map(self._kind.replaces, asked)):
             return False
         class_ = self._classes.get(class_of(claim.object))
         waits = class_ is not None and class_.object.get("volumeBindingMode") == "WaitForFirstConsumer"

@@ -147,3 +147,18 @@ def test_bad_input_gets_a_clear_error(arguments: str, stdin: str, message: str) 
     with pytest.raises(click.ClickException) as raised:
         invoke("test", "app", *arguments.split(), stdin=stdin)
     assert message in raised.value.format_message()
+
+
+def test_a_service_across_single_replicas_is_a_single_replica_finding() -> None:
+    labels = {"ring": "member"}
+    objects: list[dict[str, Any]] = [
+        {"apiVersion": "v1", "kind": "Service", "metadata": {"name": "ring"}, "spec": {"selector": labels}}
+    ]
+    objects[0]["spec"]["ports"] = [{"port": 7946}]
+    for name in ("reader", "writer"):
+        own = {**labels, "app": name}
+        template = {"metadata": {"labels": own}, "spec": {"containers": [{"name": name, "image": name}]}}
+        spec = {"selector": {"matchLabels": own}, "template": template}
+        objects.append({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": name}, "spec": spec})
+    findings = report_of("-", stdin=yaml.safe_dump_all(objects))["findings"]
+    assert [(each["kind"], each["fix"]["field"]) for each in findings] == [("single-replica", "spec.replicas")]

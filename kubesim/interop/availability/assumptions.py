@@ -22,7 +22,7 @@ from kubesim.api.resources import NAMESPACES, PRIORITY_CLASSES, RUNTIME_CLASSES,
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
 from kubesim.containers.profile import BEHAVIOUR_ANNOTATION, HEALTHY_STARTUP_SECONDS
-from kubesim.interop.availability.prerequisites import supply_prerequisites
+from kubesim.interop.availability.prerequisites import DISKS, foreign_storage_classes, supply_prerequisites
 from kubesim.interop.availability.selection import listing, select_objects
 from kubesim.interop.importing.world import key_of, pod_specs
 from kubesim.kubectl.errors import FAILURES
@@ -89,7 +89,9 @@ def plan_installation(objects: Sequence[Object], existing: Sequence[Object] = ()
     ordered = sorted({key_of(obj): obj for obj in everything}.values(), key=_install_rank)
     assumptions = [*PROGRAMS_WORK, *_undeclared_ports(well_formed), *_constant_load(ordered)]
     assumptions += [*(each.assumption for each in supplied), *left_out]
-    needs_disks = any(obj.get("provisioner") == DRIVER for obj in ordered)
+    if foreign := foreign_storage_classes(well_formed, existing):
+        assumptions.append(f"A simulated driver serves these StorageClasses: {listing(foreign)}. {DISKS}.")
+    needs_disks = foreign or any(obj.get("provisioner") == DRIVER for obj in ordered)
     return Installation(tuple(ordered), tuple(assumptions), ("network-disk",) if needs_disks else ())
 
 

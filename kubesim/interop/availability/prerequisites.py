@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from kubesim.addons.network_disk import DRIVER
+from kubesim.addons.network_disk import DRIVER, is_foreign
 from kubesim.addons.provisioner import ZONAL
 from kubesim.api.meta import with_fields
 from kubesim.api.stored import Object
@@ -20,7 +20,6 @@ from kubesim.interop.importing.world import Key, key_of, missing_namespaces, pod
 DEFAULT_CLASS = "storageclass.kubernetes.io/is-default-class"
 LEGACY_CLASS = "volume.beta.kubernetes.io/storage-class"
 DEFAULT_CLASS_NAME = "zonal-disk"
-NO_PROVISIONER = "kubernetes.io/no-provisioner"
 PLACEHOLDER = "placeholder"
 ASSUMED_PRIORITY = 1000
 DISKS = (
@@ -43,12 +42,19 @@ def supply_prerequisites(objects: Sequence[Object], existing: Sequence[Object]) 
         _missing_secrets(objects, known),
         _empty_secrets(objects),
         _storage_classes(objects, known),
-        _provisioners(objects),
         _csi_drivers(objects, known),
         _priority_classes(objects, known),
         _runtime_classes(objects, known),
     ]
     return [each for each in supplied if each.objects]
+
+
+def foreign_storage_classes(objects: Sequence[Object], existing: Sequence[Object]) -> list[str]:
+    """The StorageClasses whose provisioners are not simulated, if `objects` request any volume."""
+    if not any(claim for obj in objects for claim in _claims(obj)):
+        return []
+    classes = (obj for obj in (*existing, *objects) if obj["kind"] == "StorageClass")
+    return [obj["metadata"]["name"] for obj in classes if is_foreign(obj.get("provisioner", DRIVER))]
 
 
 def _namespaces(objects: Sequence[Object], known: dict[Key, Object]) -> Supplied:
@@ -95,15 +101,6 @@ def _storage_classes(objects: Sequence[Object], known: dict[Key, Object]) -> Sup
         missing.append(with_fields(_storage_class(DEFAULT_CLASS_NAME), annotations, "metadata"))
         described.append("a default StorageClass")
     return Supplied(missing, f"The cluster has {' and '.join(described)}. {DISKS}.")
-
-
-def _provisioners(objects: Sequence[Object]) -> Supplied:
-    replaced = [
-        with_fields(obj, {"provisioner": DRIVER, "parameters": {ZONAL: "true"}})
-        for obj in objects
-        if obj["kind"] == "StorageClass" and obj.get("provisioner") not in (None, DRIVER, NO_PROVISIONER)
-    ]
-    return Supplied(replaced, f"A simulated driver provisions the volumes of these StorageClasses: {_names(replaced)}.")
 
 
 def _csi_drivers(objects: Sequence[Object], known: dict[Key, Object]) -> Supplied:

@@ -146,6 +146,18 @@ async def test_an_invalid_object_is_rejected_by_name(text, message):
             await install(cluster, objects_of(text))
 
 
+async def test_a_storage_class_of_a_cloud_provisions_zonal_volumes():
+    metadata = {"name": "gp3", "annotations": {"storageclass.kubernetes.io/is-default-class": "true"}}
+    fields = {"provisioner": "ebs.csi.aws.com", "volumeBindingMode": "WaitForFirstConsumer"}
+    async with SimCluster([NodeConfig("node-1", zone="a")], behavior=BEHAVIOR) as cluster:
+        await cluster.apply({"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "metadata": metadata, **fields})
+        installation = await install(cluster, objects_of(CHART.replace("storageClassName: fast, ", "")))
+        await cluster.run_until(lambda: cluster.all_ready(STATEFUL_SETS), timeout_seconds=120)
+        specs = [volume.object["spec"] for volume in cluster.all(PERSISTENT_VOLUMES)]
+    assert [(spec["storageClassName"], "nodeAffinity" in spec) for spec in specs] == [("gp3", True)] * 4
+    assert "serves these StorageClasses: gp3" in " ".join(installation.assumptions)
+
+
 def test_what_the_cluster_already_has_is_not_supplied():
     first = plan_installation(objects_of(CHART))
     second = plan_installation(objects_of(CHART), existing=first.objects)
