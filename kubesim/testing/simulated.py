@@ -75,9 +75,7 @@ def simulate(
 
     All other arguments are passed to SimCluster.
     """
-    if not isinstance(explore, Exploration) and explore not in ("all", None):
-        raise MistakeError(f'`explore` must be "all" or families such as faults.late_events(), not {explore!r}')
-    exploration = everything() if explore == "all" else explore
+    exploration = exploration_of(explore)
     allowed = rules_in(Path(rules)) if isinstance(rules, str | Path) else tuple(rules)
     options = {**CLUSTER_OPTIONS, **cluster}
 
@@ -136,6 +134,13 @@ class Body:
 def import_body(test: Test, fixtures: dict[str, Any]) -> Body:
     """Rebuilds a body in a worker process."""
     return Body(getattr(test, "undecorated", test), (), fixtures)
+
+
+def exploration_of(explore: Exploration | Literal["all"] | None) -> Exploration | None:
+    """The fault families that `explore` selects."""
+    if not isinstance(explore, Exploration) and explore not in ("all", None):
+        raise MistakeError(f'`explore` must be "all" or families such as faults.late_events(), not {explore!r}')
+    return everything() if explore == "all" else explore
 
 
 def operator_of(given: Callable[..., Any] | str | Sequence[str]) -> Callable[..., Any] | str:
