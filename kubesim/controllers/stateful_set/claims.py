@@ -129,8 +129,10 @@ def retention_policy(owner: Stored) -> tuple[str, str]:
 
 def desired_owner_references(owner: Stored, pod: Stored, claim: Stored) -> list[Object] | None:
     """Returns the new owner references of a Pod's PVC, or None if they need no change."""
-    uids = _own_uids(owner, pod)
     references = claim.metadata.owner_references
+    if not references and DELETE not in retention_policy(owner):
+        return None  # The default policy, which a sync checks for each Pod that is not ready.
+    uids = _own_uids(owner, pod)
     own = [reference for reference in references if _identity(reference) in uids]
     if any(reference.uid != uids[_identity(reference)] for reference in own):
         return None  # An earlier StatefulSet or Pod of the same name owns the PVC, so it is about to be deleted.
