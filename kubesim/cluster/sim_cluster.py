@@ -157,9 +157,6 @@ class SimCluster(ClusterReader):
         self.on_booted: list[Callable[[], None]] = []  # Called once, when `start` is done.
         self.on_machines: list[Callable[[], None]] = []  # Called when a host is added, removed, or powered on or off.
         self._waiter = Waiter(self.sim, self.observer)
-        self._allow_skips = self.sim.loop.idle.prevent_skips(
-            partial(heartbeats_have_effects, self.sim.network, self._apiservers)
-        )
 
     # -- lifecycle ------------------------------------------------------------------------------------
 
@@ -392,6 +389,7 @@ class SimCluster(ClusterReader):
         host = self.sim.add_host(CONTROL_PLANE, "192.168.49.2")
         sim = self.sim.on(host)
         self._apiservers.install(host, self.etcd, self._make_apiserver)
+        self._allow_skips = sim.loop.idle.prevent_skips(partial(heartbeats_have_effects, sim.network, self._apiservers))
         # A hollow cluster is one whose control plane was started by hand: it allocates no Pod networks.
         is_hollow = getattr(self.behavior, "name", self.behavior) == "hollow"
         kinds = ALL_CONTROLLERS if is_hollow else ALLOCATING_CONTROLLERS
