@@ -90,15 +90,10 @@ def simulate(
                 raise MistakeError(f"the test has no `cluster` parameter: write `async def {test.__name__}(cluster)`")
             loaded = [each for each in test.__globals__.values() if isinstance(each, CustomKind)]
             known = custom_kinds(kinds or loaded)
-
             body = Body(test, arguments, fixtures)
             subject = OperatorTest(body, operator_of(operator), known, {**options, **swept()}, allowed, keeps, rests)
-            run_test(
-                id_of(test),
-                Search(subject, exploration, seconds, runs, findings=findings, workers=workers),
-                strategies,
-                examples,
-            )
+            search = Search(subject, exploration, seconds, runs, findings=findings, workers=workers)
+            run_test(id_of(test), search, strategies, examples)
 
         del play.__wrapped__
         fixtures = [each for name, each in parameters.items() if name != "cluster" and name not in strategies]
