@@ -58,6 +58,6 @@ class TestNightly:
 
     def test_it_passes_every_single_fault(self, tmp_path: Path) -> None:
         """Teaches: no fault at any of its writes changes the final state."""
-        coverage = search(tmp_path, 400, "--leader-elect=false", f"--controllers={ROLLOUT_CONTROLLERS}", workers=3)
+        coverage = search(tmp_path, 460, "--leader-elect=false", f"--controllers={ROLLOUT_CONTROLLERS}", workers=3)
         assert coverage["writesHit"] == coverage["writes"]
         assert sum(family["left"] for family in coverage["families"].values()) == 0
