@@ -69,7 +69,7 @@ class ReplayableCommand(click.Command):
 @output_option
 @click.argument("command", nargs=-1, required=True)
 @click.pass_context
-def operator(ctx: click.Context, output: str, **options: Any) -> None:
+def operator(ctx: click.Context, /, output: str, **options: Any) -> None:
     """Run the operator COMMAND again and again, each time with a different fault.
 
     COMMAND is a Python program or an unmodified Go binary, and may begin with NAME=value. Each run starts a new

@@ -5,7 +5,7 @@ every process. The child is started like a program under a debugger, so it stops
 copy of that function is then replaced with one that returns a number which the parent writes. No file changes, and no
 other process is affected.
 
-An idle Go program has one thread, the network poller, that waits in `epoll_pwait` until the next timer is due. /proc
+An idle Go program has one thread, the network poller, that waits in epoll until the next timer is due. /proc
 shows the timeout of that call. A signal interrupts the call, and Go then reads the clock and runs the due timers.
 
 This works only on Linux on x86-64. `why_unavailable` checks it.
