@@ -39,7 +39,6 @@ from kubesim.kubelet.runtime_state import RuntimeState
 from kubesim.runtime import ContainerRuntime
 from kubesim.sim import CAUSES, NANOSECONDS_PER_SECOND, Effect, Rule, Simulation, as_heartbeat
 from kubesim.sim.clock import format_seconds
-from kubesim.sim.idle import PeriodicTimer
 
 # The event that the kubelet records when a condition changes to a status.
 EVENT_REASONS = {
@@ -103,7 +102,7 @@ class NodeReporter:
         self.is_new = True  # The Node did not exist before this kubelet registered it.
         self._loop = sim.loop
         self._due = asyncio.Event()
-        self._timer: PeriodicTimer | None = None
+        self._timer: asyncio.TimerHandle | None = None
 
     async def register_with_api_server(self) -> Stored:
         """Creates the Node, or reuses an existing one. Retries with backoff until that succeeds."""
@@ -140,11 +139,17 @@ class NodeReporter:
         """Checks whether a report is due. This is only a timer callback, which keeps idle nodes cheap."""
         now_ns = self._loop.now_ns
         period_ns = self._check_period_ns
-        if self._timer is not None and self._timer.skipped_ns:
-            self._skipped_report_ns = last_report_ns(self._report_due_ns, now_ns, period_ns)
-        self._timer = self._loop.call_periodic(now_ns + period_ns, period_ns, self._check, is_idle=self._is_idle)
+        self._timer = self._loop.call_periodic(
+            now_ns + period_ns, period_ns, self._check, is_idle=self._is_idle, on_skip=self._send_skipped_report
+        )
         self._ready = self._ready_condition()
         if self._is_due():
+            self._due.set()
+
+    def _send_skipped_report(self, last_check_ns: int) -> None:
+        """Sends the last report of skipped idle time at once. Later, it could count as the last heartbeat."""
+        if last_check_ns >= self._report_due_ns:
+            self._skipped_report_ns = last_report_ns(self._report_due_ns, last_check_ns, self._check_period_ns)
             self._due.set()
 
     def report_now(self) -> None:
@@ -272,13 +277,11 @@ class NodeReporter:
                 self.event(reason, f"Node {name} status is now: {reason}")
 
 
-def last_report_ns(due_ns: int, now_ns: int, check_period_ns: int) -> int | None:
-    """The time of the last periodic report if no check had been skipped; None if none was due. A check runs now."""
-    if now_ns < due_ns:
-        return None
-    first_ns = due_ns + (now_ns - due_ns) % check_period_ns
+def last_report_ns(due_ns: int, last_check_ns: int, check_period_ns: int) -> int:
+    """The time of the last periodic report up to a check. The first one is sent by the first check from `due_ns` on."""
+    first_ns = due_ns + (last_check_ns - due_ns) % check_period_ns
     interval_ns = -(-REPORT_NS // check_period_ns) * check_period_ns
-    return now_ns - (now_ns - first_ns) % interval_ns
+    return last_check_ns - (last_check_ns - first_ns) % interval_ns
 
 
 NODE_RUNTIME_DOWN = Rule(

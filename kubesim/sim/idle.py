@@ -35,12 +35,13 @@ Timer = tuple[int, int, asyncio.TimerHandle]  # (nanoseconds, serial, handle): u
 class PeriodicTimer(FastTimerHandle):
     """The next run of a job that repeats every `period_ns`, and has no effect unless something else has changed."""
 
-    __slots__ = ("is_idle", "period_ns", "set_ns", "skipped_ns")
+    __slots__ = ("is_idle", "on_skip", "period_ns", "set_ns", "was_moved")
 
     is_idle: Callable[[], bool] | None
+    on_skip: Callable[[int], object] | None
     period_ns: int
     set_ns: int
-    skipped_ns: int  # How far it was moved.
+    was_moved: bool
 
 
 class Skip(NamedTuple):
@@ -111,8 +112,8 @@ class IdleTime:
         return timer.set_ns > self.last_activity_ns if timer.is_idle is None else timer.is_idle()
 
 
-def move_timers(timers: Sequence[Timer], end_ns: int, serial: int) -> list[Timer]:
-    """Moves each timer before `end_ns` by whole periods, to its first run from then on.
+def moved_timers(timers: Sequence[Timer], end_ns: int, serial: int) -> list[tuple[int, int, PeriodicTimer]]:
+    """The timers before `end_ns`, each moved by whole periods to its first run from then on.
 
     Timers for the same instant fire in the order in which they were set. So the moved ones get new serials after
     `serial`, in the order in which their skipped runs would have set them.
@@ -122,13 +123,9 @@ def move_timers(timers: Sequence[Timer], end_ns: int, serial: int) -> list[Timer
         if when_ns < end_ns:
             assert isinstance(handle, PeriodicTimer), "a skip ends before the next ordinary timer"
             skipped_ns = -((when_ns - end_ns) // handle.period_ns) * handle.period_ns
-            handle.skipped_ns += skipped_ns
             moved.append((when_ns + skipped_ns - handle.period_ns, old_serial, handle))
     moved.sort()
-    kept = [timer for timer in timers if timer[0] >= end_ns]
-    return kept + [
-        (set_ns + handle.period_ns, number, handle) for number, (set_ns, _, handle) in enumerate(moved, serial + 1)
-    ]
+    return [(set_ns + handle.period_ns, number, handle) for number, (set_ns, _, handle) in enumerate(moved, serial + 1)]
 
 
 @contextmanager

@@ -33,7 +33,7 @@ from typing import Any, TypeVar, TypeVarTuple
 
 from kubesim.sim.errors import DeadlockError, LivelockError
 from kubesim.sim.handles import FastHandle, FastTimerHandle
-from kubesim.sim.idle import IdleTime, PeriodicTimer, Timer, move_timers
+from kubesim.sim.idle import IdleTime, PeriodicTimer, Timer, moved_timers
 from kubesim.sim.orders import Order
 from kubesim.sim.tasks import settle
 from kubesim.system.event_loop import EventLoop
@@ -169,18 +169,20 @@ class SimLoop(EventLoop):
         callback: Callable[..., object],
         *args: Any,
         is_idle: Callable[[], bool] | None = None,
+        on_skip: Callable[[int], object] | None = None,
     ) -> PeriodicTimer:
         """Like `call_at_ns`, for the next run of a job that repeats every `period_ns`. The job sets each timer itself.
 
         After a quiet period the run may be postponed by whole periods, if `is_idle()` says that it would do nothing but
         send a heartbeat. By default that is assumed once the job has run since the last activity. An idle run must not
-        draw random numbers.
+        draw random numbers. At the end of a skip, `on_skip` is called with the time of the last skipped run.
         """
         handle = PeriodicTimer(when_ns / NANOSECONDS_PER_SECOND, callback, args, self, None)
         handle.is_idle = is_idle
         handle.period_ns = period_ns
         handle.set_ns = self.now_ns
-        handle.skipped_ns = 0
+        handle.on_skip = on_skip
+        handle.was_moved = False
         self._serial += 1
         heappush(self._timers, (when_ns, self._serial, handle))
         return handle
@@ -194,7 +196,7 @@ class SimLoop(EventLoop):
             await woken
         finally:
             timer.cancel()
-        return timer.skipped_ns > 0
+        return timer.was_moved
 
     def call_at_end_of_instant(self, callback: Callable[..., object], *args: Any) -> None:
         """Runs `callback` once nothing else is left to do at the present time."""
@@ -297,8 +299,8 @@ class SimLoop(EventLoop):
 
     def _jump_to_next_timer(self) -> None:
         """Virtual mode: advances time to the next timer."""
-        if self.now_ns >= self.idle.next_attempt_ns:
-            self._skip_idle_time(None)
+        if self.now_ns >= self.idle.next_attempt_ns and self._skip_idle_time(None):
+            return
         if (when_ns := self._next_timer_ns()) is None:
             self._poll(0)  # A signal handler or another thread may have something for us.
             if not self._ready and not self._stopping:  # type: ignore[attr-defined]
@@ -326,8 +328,9 @@ class SimLoop(EventLoop):
 
     def _wait_paused(self) -> None:
         """Paused mode: serves sockets and due timers, and advances time only as far as `step` allows."""
-        if self._limit_ns is not None and self.now_ns >= self.idle.next_attempt_ns:
-            self._skip_idle_time(self._limit_ns)
+        is_stepping = self._limit_ns is not None
+        if is_stepping and self.now_ns >= self.idle.next_attempt_ns and self._skip_idle_time(self._limit_ns):
+            return
         when_ns = self._next_timer_ns()
         limit_ns = self._limit_ns if self._limit_ns is not None else self.now_ns
         if when_ns is not None and when_ns <= limit_ns:
@@ -339,20 +342,26 @@ class SimLoop(EventLoop):
         self._limit_ns = None
         self._poll(None)
 
-    def _skip_idle_time(self, limit_ns: int | None) -> None:
-        """Moves the clock and the periodic timers over idle time, if there is any, but not past `limit_ns`."""
+    def _skip_idle_time(self, limit_ns: int | None) -> bool:
+        """Moves the clock and the periodic timers over idle time, not past `limit_ns`. False if there is none."""
         if not self.skips_idle_time:
-            return
+            return False
         timers = [timer for timer in self._timers if not timer[2]._cancelled]
         skip = self.idle.plan_skip(timers, limit_ns)
         if skip is None:
-            return
-        self._timers = move_timers(timers, skip.end_ns, self._serial)
+            return False
+        moved = moved_timers(timers, skip.end_ns, self._serial)
+        for when_ns, _, timer in moved:
+            timer.was_moved = True
+            if timer.on_skip is not None:
+                self.call_soon(timer.on_skip, when_ns - timer.period_ns)
+        self._timers = [*(timer for timer in timers if timer[0] >= skip.end_ns), *moved]
         heapify(self._timers)
-        self._serial += len(timers)
+        self._serial += len(moved)
         self._timer_cancelled_count = 0
         self.idle.skips.append(skip)
         self._set_time(skip.end_ns)
+        return True
 
     def _wait_for_io(self) -> bool:
         """Waits for external I/O and returns whether any arrived. The wait is limited so that timeouts can fire."""

@@ -140,9 +140,8 @@ class TurnLoop(SimLoop):
             return  # The timer that kept them waiting was a cancelled one.
         until_ns = self._until_ns()
         may_skip = self._is_replaying_skip if self._is_replaying else self.mode is Mode.PAUSED
-        if may_skip and self.idle.next_attempt_ns <= self.now_ns < until_ns:
-            self._skip_idle_time(until_ns)
-            when_ns = self._next_timer_ns()
+        if may_skip and self.idle.next_attempt_ns <= self.now_ns < until_ns and self._skip_idle_time(until_ns):
+            return
         if when_ns is None or when_ns > until_ns:
             self._set_time(until_ns)
             self.stop()

@@ -161,6 +161,7 @@ async def inject(cluster, verb, target, seconds):
     fault_seconds=st.integers(1, 500),
 )
 @example(0, 3, ["a script that breaks its probe", "probes"], [], ("crash", "node-1"), 700, 450)
+@example(78, 4, [], [], ("skew", "node-1"), 727, 100)  # The skipped report must not count as the last heartbeat.
 def test_a_fault_during_idle_time_has_the_same_effects(
     seed, nodes, workloads, addons, fault, idle_seconds, fault_seconds
 ):
