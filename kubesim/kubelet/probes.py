@@ -349,7 +349,7 @@ class ProbeManager:
         """Whether a probe passes, and will until something else changes. The result of a command may change."""
         if worker.successes < (worker.probe.success_threshold or 1) or worker.is_explained or worker.is_postponed:
             return False
-        if worker.probe.exec is not None and not self._runtime.is_hollow:
+        if worker.probe.exec is not None and not (self._runtime.is_hollow or worker.container.is_assumed_healthy):
             return False
         if not self._sim.loop.idle.is_quiet_for(worker.period_seconds):
             return False

@@ -79,11 +79,12 @@ class SimulatedRuntime(RuntimeService):
 
     def has_constant_responses(self, pod_uid: str, since_ns: int) -> bool:
         """Whether, from `since_ns` on, time alone cannot change how the containers of a Pod respond to probes."""
-        return all(
-            not responses_depend_on_age(container, since_ns)
-            and (self.is_hollow or not self.running_container(container).simulates_entrypoint())
-            for container in self.pod_status(pod_uid).running()
-        )
+        containers = self.pod_status(pod_uid).running()
+        if any(responses_depend_on_age(each, since_ns) for each in containers):
+            return False
+        if not self._profile.interprets_commands:
+            return True
+        return not any(self.running_container(each).simulates_entrypoint() for each in containers)
 
     def probe_exec(self, container: Container, words: Sequence[str]) -> ExecProbeResult | None:
         """The result of an exec probe; None if its command cannot be simulated."""

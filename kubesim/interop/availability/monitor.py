@@ -86,7 +86,7 @@ class OutageMonitor:
 
     def __enter__(self) -> Self:
         self._is_active = True
-        self._subscriptions.callback(self._cluster.observer.listen(self._on_object))
+        self._subscriptions.callback(self._cluster.observer.listen(self._on_object, needs_heartbeats=False))
         self._subscriptions.callback(self._cluster.sim.network.subscribe(self._request_check))
         self._check()
         return self

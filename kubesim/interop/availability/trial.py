@@ -56,7 +56,7 @@ class Trial:
         self._ready_pods: set[str] = set()  # The UIDs of the Pods that have ever been Ready.
         self._progress_at = 0.0
         self._changes = 0
-        self.cluster.observer.listen(self._on_change)
+        self.cluster.observer.listen(self._on_change, needs_heartbeats=False)
 
     async def start(self) -> list[Finding]:
         """Waits until the application runs, with the fewest replicas that its HorizontalPodAutoscalers allow."""
@@ -171,7 +171,9 @@ class Trial:
 
         await self.cluster.run_for(1)  # The controllers have to see the last action first.
         with suppress(NotReachedError):
-            await self.cluster.run_until(holds_after_change, timeout_seconds=seconds, stalled_seconds=seconds + 1)
+            await self.cluster.run_until(
+                holds_after_change, timeout_seconds=seconds, stalled_seconds=seconds + 1, needs_heartbeats=False
+            )
             return True
         return False
 

@@ -133,7 +133,7 @@ def adaptations_of(loaded: Loaded, cpu: CpuFit) -> list[str]:
     for image, stand_in in loaded.scenario.spec.replay.stand_ins.items():
         words = " ".join(stand_in.command).strip().replace("\n", "; ")
         command = f" with the command `{words}`" if words else ""
-        found.append(f"{stand_in.image}{command} stands in for {image}")
+        found.append(f"{stand_in.image}{command} replaces {image}")
     crashed = {step.fault.crash for step in loaded.scenario.spec.steps if step.fault is not None}
     found += [f"the {name} is stopped gracefully instead of crashing" for name in COMPONENTS if name in crashed]
     if cpu.percent < 100:
