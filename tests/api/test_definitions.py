@@ -13,7 +13,7 @@ from kubesim.api.schema import STRICT, Schema
 from kubesim.api.schema.definitions import definition, descriptions
 
 CORE = "io.k8s.api.core.v1."
-CACHES = (types.read_package, message, codec_of)
+CACHES = (types.read_package, types.struct, message, codec_of)
 
 
 def test_a_definition_is_published_as_upstream_writes_it(schema: Schema) -> None:

@@ -13,6 +13,7 @@ import importlib
 import inspect
 import re
 import shlex
+import subprocess
 import sys
 import textwrap
 from collections.abc import Iterator
@@ -178,8 +179,9 @@ def snippets() -> Iterator[tuple[str, str]]:
             yield ".".join(path.relative_to(ROOT).with_suffix("").parts), code
 
 
+@pytest.mark.timeout(300)
 @pytest.mark.parametrize(("name", "code"), [pytest.param(*found, id=found[0]) for found in snippets()])
-def test_a_snippet_runs(name: str, code: str) -> None:
+def test_a_snippet_runs(name: str, code: str, tmp_path: Path) -> None:
     """Teaches: a snippet brings its imports; in a docstring the names of its module are known."""
     names: dict[str, Any] = {} if name.endswith(".md") else dict(vars(importlib.import_module(name)))
     compiled = compile(code, name, "exec", ast.PyCF_ALLOW_TOP_LEVEL_AWAIT)
@@ -188,6 +190,11 @@ def test_a_snippet_runs(name: str, code: str) -> None:
     if any(word in code for word in OF_THE_READER):
         for line in re.findall(r"^from kubesim.*$", code, re.MULTILINE):
             exec(line, names)
+        return
+    if "@given" in code:  # Only the pytest plugin can run an async test with Hypothesis.
+        (tmp_path / "test_snippet.py").write_text(code, encoding="utf-8")
+        done = subprocess.run([sys.executable, "-m", "pytest", "-q"], cwd=tmp_path, capture_output=True, check=False)
+        assert done.returncode == 0, done.stdout.decode()
         return
 
     async def main() -> None:

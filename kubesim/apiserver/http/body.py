@@ -52,7 +52,7 @@ async def read_body(http: web.BaseRequest) -> bytes:
 
 def content_type_of(http: web.BaseRequest) -> str:
     """The media type of the body without parameters, "" if none is given."""
-    return http.content_type if "Content-Type" in http.headers else ""
+    return http.content_type if http.headers.get("Content-Type") else ""
 
 
 BODY_BYTES_MAX = 3 * 1024 * 1024

@@ -1,9 +1,7 @@
 """Installs an application in a simulated cluster, and lists everything that is assumed for it to run.
 
-The programs are assumed to work through the cluster's container behaviour, so the workloads are applied unchanged:
-
-    async with SimCluster(nodes, behavior=BEHAVIOR) as cluster:
-        installation = await install(cluster, read_application(paths))
+The programs are assumed to work through the cluster's container behaviour, so the workloads are applied unchanged.
+`install` therefore needs a `SimCluster` with `behavior=BEHAVIOR`.
 
 A scenario gets the same state from `cluster: {behavior: BEHAVIOR, addons: installation.addons}` and a step that
 applies `installation.objects` in their order.

@@ -42,6 +42,7 @@ async def revision(http: Any) -> str:
         (b'{"data":{"a":"\\ud800"}}', "application/json", 400, "json parse error"),
         (b"\xff\xfe", "application/json", 400, "json parse error"),
         (b"[]", "application/json", 400, "the object provided is unrecognized (must be of type ConfigMap)"),
+        (b"[]", "", 400, "the object provided is unrecognized (must be of type ConfigMap)"),
         (b"k8s\x00\xff\xff", "application/vnd.kubernetes.protobuf", 400, "the object provided is unrecognized"),
         (b"\xa1aa\x01", "application/cbor", 415, "the body of the request was in an unknown format"),
         (b"{}", "text/plain", 415, "the body of the request was in an unknown format"),
