@@ -1,4 +1,4 @@
-"""The HTTP server: lists, creates and watches over HTTPS. The client is a process of its own; both share the machine.
+"""The HTTP server: lists, creates and watches over HTTPS. The client is a separate process on the same machine.
 
 A cluster is started as users start it (`kubesim start`, in a home of its own), without nodes; Pods are created with a
 scheduler that does not exist, so that nobody but the apiserver works on them.

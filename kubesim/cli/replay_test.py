@@ -33,9 +33,15 @@ def replay_test(file: Path, until: float | None, pdb: bool) -> None:
         raise click.ClickException(str(error)) from None
     if failure.test.startswith(COMMAND):
         from kubesim.cli.testing_operator import replay_failure
+        from kubesim.cli.trust import consent_for
+        from kubesim.lessons.scenario import ScenarioError
 
         if pdb:
             raise click.ClickException("--pdb needs a failure from pytest; this one is from `kubesim test operator`")
+        try:  # The file may come from a bug report, and can name any command.
+            consent_for(file).ask("runs a program", failure.test)
+        except ScenarioError as error:
+            raise click.ClickException(str(error)) from None
         raise SystemExit(replay_failure(failure, until))
     environment = {**os.environ, REPLAY: str(file.resolve())}
     if until is not None:

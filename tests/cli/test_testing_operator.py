@@ -20,6 +20,7 @@ from kubesim.cli.main import kubesim
 from kubesim.cluster import SimCluster
 from kubesim.sim.clock import computing_seconds
 from kubesim.testing import executable, faults, simulate
+from kubesim.testing.failure_file import COMMAND, FailureFile
 from kubesim.testing.operator_command import OperatorCommand
 from kubesim.testing.worker_pool import pickled
 from kubesim.testing.worker_runs import state_of
@@ -82,6 +83,15 @@ def test_a_finding_is_reported_with_the_last_output_and_replayed_until_it_is_fix
     fixed = invoke("replay-test", file)
     assert fixed.exit_code == 0
     assert "search again with a higher --seconds or --runs" in fixed.stdout
+
+
+def test_a_replay_runs_no_command_that_the_user_does_not_trust(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Teaches: a failure file from a stranger can name any program."""
+    monkeypatch.setattr("kubesim.cli.trust.has_terminal", lambda: True)
+    file = FailureFile(test=f"{COMMAND}-- touch started", faults=(), arguments={}, reason="").write()
+    result = CliRunner().invoke(kubesim, ["replay-test", str(file)], input="n\n")
+    assert "runs a program (kubesim test operator -- touch started), and you do not trust it" in result.stderr
+    assert not Path("started").exists()
 
 
 def test_objects_from_server_side_apply_are_compared() -> None:

@@ -85,6 +85,7 @@ async def test_a_starting_kubelet_tells_it_in_events(sim: Simulation, new_world:
 
 async def test_a_healthy_node_reports_only_every_five_minutes(sim: Simulation, new_world: NewWorld) -> None:
     """Teaches: the lease is the heartbeat; the big Node object is written rarely."""
+    sim.loop.skips_idle_time = False
     world = new_world(sim)
     await world.run_until(3600)
     writes = node_writes(world)
@@ -104,6 +105,7 @@ async def test_a_pulled_image_is_reported_at_the_next_check(sim: Simulation, new
 
 async def test_the_lease_is_renewed_every_ten_seconds(sim: Simulation, new_world: NewWorld) -> None:
     """Teaches: who is alive writes a Lease of 40 s every 10 s; it belongs to its Node."""
+    sim.loop.skips_idle_time = False
     world = new_world(sim)
     await world.run_until(600)
     renewals = [(second, stored.object) for second, _, plural, stored in world.api.log if plural == "leases"]

@@ -25,6 +25,7 @@ class Probed:
 
     def __init__(self, sim, *, is_up=True, failing=(), status=None, started_ns=None, **probes):
         self.sim = sim
+        sim.loop.skips_idle_time = False  # The tests count every run of a probe.
         self.is_up = is_up
         self.failing = failing
         self.runs = []
@@ -49,7 +50,9 @@ class Probed:
         self.container = self.start("c", started_ns)
 
     def start(self, name, started_ns=0):
-        container = SimpleNamespace(name=name, id=name, started_ns=started_ns, state=ContainerState.RUNNING, spec=None)
+        container = SimpleNamespace(
+            name=name, id=name, started_ns=started_ns, state=ContainerState.RUNNING, spec=None, is_assumed_healthy=False
+        )
         self.manager.container_started(self.pod, container)
         return container
 

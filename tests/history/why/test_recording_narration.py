@@ -63,5 +63,6 @@ def test_a_silence_that_is_over_can_be_narrated_again() -> None:
     recording, told, again = io.BytesIO(), list[Line](), list[Line]()
     run(lambda: run_scenario(load_scenario(find_scenario("apiserver-dies")), told.append, trace_to=recording))
     narrate_recording(decode_lines(recording.getvalue().splitlines()), again.append)
-    silent = "sends heartbeats again after 40.4 s"
-    assert [line.text for line in again].count(silent) == [line.text for line in told].count(silent) == 3
+    for lines in (told, again):
+        resumed = [line.text for line in lines if line.text.startswith("sends heartbeats again")]
+        assert resumed == [f"sends heartbeats again after {seconds} s" for seconds in (40.1, 40.2, 40.3)]

@@ -26,7 +26,11 @@ spec:
         ("{nodes: x}", "{at: 1s, say: a}", "line 7: spec.cluster.nodes: expected a whole number, found 'x'"),
         ("{nodes: 1.5}", "{at: 1s, say: a}", "line 7: spec.cluster.nodes: expected a whole number, found 1.5"),
         ("{addons: 3}", "{at: 1s, say: a}", "line 7: spec.cluster.addons: expected a list, found 3"),
-        ("{behavior: odd}", "{at: 1s, say: a}", "spec.cluster.behavior: expected 'plausible' or 'hollow', found 'odd'"),
+        (
+            "{behavior: odd}",
+            "{at: 1s, say: a}",
+            "spec.cluster.behavior: expected 'plausible', 'healthy' or 'hollow', found 'odd'",
+        ),
         ("3", "{at: 1s, say: a}", "line 7: spec.cluster: expected a mapping, found 3"),
         ("{}", "{at: 1s, say: [a]}", "line 8: spec.steps.0.say: expected text"),
         ("{}", "{at: 1s, fault: {crash: 3}}", "line 8: spec.steps.0.fault.crash: expected text, found 3"),
