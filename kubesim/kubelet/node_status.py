@@ -91,7 +91,7 @@ class NodeReporter:
         self._volumes_reported: tuple[str, ...] = ()
         self._pressures_reported: tuple[str, ...] = ()
         self._reference: Object = {"kind": "Node", "name": config.name, "uid": config.name, "apiVersion": "v1"}
-        self._report_due_ns = REPORT_NS
+        self._report_due_ns = 0  # A kubelet that starts always reports.
         self._skipped_report_ns: int | None = None  # The time of the last report that was skipped with idle time.
         self._check_period_ns = 0  # Drawn at the first check.
         self._images_reported = runtime.images_changed()

@@ -23,6 +23,7 @@ LIMIT = 2_000_000  # Five minutes with all heartbeats, and some hours without.
 @pytest.mark.slow
 async def test_the_past_beyond_the_limit_is_forgotten(cluster: SimCluster) -> None:
     """Teaches: whoever asks for a revision that is gone is told so, and nobody else notices."""
+    cluster.sim.loop.skips_idle_time = False
     began = cluster.etcd.store.revision
     async with Tasks("test") as tasks:
         tasks.spawn(enforce_history_limit(cluster, LIMIT), "history")
@@ -42,6 +43,7 @@ async def test_the_past_beyond_the_limit_is_forgotten(cluster: SimCluster) -> No
 
 async def test_of_old_heartbeats_only_their_times_are_kept(cluster: SimCluster) -> None:
     """Teaches: the past reaches further back, and still knows when a node was heard last."""
+    cluster.sim.loop.skips_idle_time = False
     async with Tasks("test") as tasks:
         tasks.spawn(enforce_history_limit(cluster, 256_000_000), "history")
         await cluster.run_for(100)

@@ -37,7 +37,7 @@ async def test_lines_come_once_and_say_what_is_due(cluster: SimCluster) -> None:
     told = [line["text"] for line in (await ask(control, after=first["next"]))["lines"]]
     assert told[0] == "crash node-2"
     assert told[1].startswith("has stopped sending heartbeats; the last one was at 09:00:")
-    assert told[2] == "in 41 s node-2 is marked Ready=Unknown if no heartbeat arrives"
+    assert told[2] == "in 40 s node-2 is marked Ready=Unknown if no heartbeat arrives"
     assert any(re.fullmatch("in 300 s Pod web-.* is evicted if the taint remains", text) for text in told)
 
 
