@@ -35,7 +35,7 @@ def test_several_lessons_get_one_table_and_one_report(call: Call, tmp_path: Path
     assert done.code == 0
     assert re.search(r"✔ job-retries +agrees: .*\n≈ eager-liveness-probe +explained: ", done.out)
     assert "behaves like kubesim in 1 of the 2 lessons that it ran. Different for known reasons: 1 lesson." in done.out
-    assert "replaces example.com/flaky:1" in page.read_text(encoding="utf-8")
+    assert re.search(r"On the real cluster: busybox:1.36 .* example.com/flaky:1<", page.read_text(encoding="utf-8"))
 
 
 def test_a_skipped_lesson_is_no_failure_but_an_unmet_expectation_or_an_error_is(tmp_path: Path) -> None:
