@@ -192,6 +192,19 @@ def test_a_failed_preload_shows_no_error_and_is_retried_on_the_click(site: Path,
             assert requests.counts[refused] == 2
 
 
+def test_leaving_a_page_ends_its_preload_but_not_its_cluster(site: Path, student: Student, browser: Browser) -> None:
+    """A worker that is frozen in the back/forward cache while it opens IndexedDB blocks the next page's worker."""
+    leave = "(dispatchEvent(new PageTransitionEvent('pagehide', {persisted: true})), workers.map((w) => w.hasEnded))"
+    browser.before_every_page(WATCH_WORKERS)
+    with serving(site) as (root, _):
+        browser.open(f"{root}class/{LESSON}")
+        student.until("workers.length")
+        assert browser.run(leave) == [True]
+        student.click("Take over")
+        student.until(READY)
+        assert browser.run(leave) == [True, False]
+
+
 def test_a_course_page_stores_python_for_its_steps_once(site: Path, student: Student, browser: Browser) -> None:
     requests = Requests()
     browser.before_every_page(WATCH_WORKERS)

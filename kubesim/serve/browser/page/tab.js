@@ -5,7 +5,7 @@ import { KEY, SITE, fetched, fileOf, link, listed } from "./link.js";
 import { entitle, frame, offer, read, tell } from "./panels.js";
 
 const isEmbedded = link.embed !== null;
-let worker;
+let worker, isLive;
 
 // Starts the cluster's worker with a request: "load" starts Python, and "download" only stores it for the next page.
 function startWorker(path) {
@@ -19,9 +19,12 @@ function startWorker(path) {
 function preload(path) {
   if (isEmbedded || navigator.connection?.saveData) return;
   const discard = () => {
-    worker.terminate();
+    if (isLive) return;
+    worker?.terminate();
     worker = undefined;
   };
+  // The back/forward cache would freeze the worker, and its open IndexedDB transaction would block the next page.
+  addEventListener("pagehide", discard);
   requestAnimationFrame(() => setTimeout(() => {
     if (worker) return; // The visitor has already taken over.
     worker = startWorker(path);
@@ -30,12 +33,17 @@ function preload(path) {
   }));
 }
 
+function connect(cluster) {
+  isLive = true;
+  cluster.prepare(worker ??= startWorker("load"));
+  return cluster;
+}
+
 async function goLive(seconds) {
   $("take").hidden = true;
   tell("Loading the cluster …", NaN);
   try {
-    const [{ open }, { furnish }] = await Promise.all([
-      import("./cluster.js").then((cluster) => { cluster.prepare(worker ??= startWorker("load")); return cluster; }), import("./desk.js")]);
+    const [{ open }, { furnish }] = await Promise.all([import("./cluster.js").then(connect), import("./desk.js")]);
     await furnish(open({ step: link.step, shared: link.shared, seconds }));
   } catch (error) {
     tell(`The cluster could not be started: ${error.message}`);
