@@ -80,7 +80,7 @@ class SimulatedRuntime(RuntimeService):
     def has_constant_responses(self, pod_uid: str, since_ns: int) -> bool:
         """Whether, from `since_ns` on, time alone cannot change how the containers of a Pod respond to probes."""
         containers = self.pod_status(pod_uid).running()
-        if any(responses_depend_on_age(each, since_ns) for each in containers):
+        if any(responses_may_change(each, since_ns) for each in containers):
             return False
         if not self._profile.interprets_commands:
             return True
@@ -268,13 +268,19 @@ def probe_answer(container: Container, kind: str, now_ns: int) -> ProbeResponse:
     return ProbeResponse(_fails(container, kind, age_seconds), behaviour.answer_seconds, is_up)
 
 
-def responses_depend_on_age(container: Container, since_ns: int) -> bool:
-    """Whether its behaviour, its Workload class or a dependency may change a container's responses after `since_ns`."""
+def responses_may_change(container: Container, since_ns: int) -> bool:
+    """Whether a container's age, a dependency or the number of probes may change its responses after `since_ns`."""
     behaviour = container.behaviour
     if container.workload is not None or behaviour.depends_on:
         return True
+    listener = listener_of(container.main)
+    known = (listener and listener.known) or container.main.known
+    of_image = known.http if known is not None else ()
+    if any(answer.every > 1 or answer.from_request > 1 for answer in of_image):  # Only an image counts probes.
+        return True
     changes = [behaviour.ready_after_seconds, behaviour.ready_for_seconds, behaviour.live_for_seconds]
-    changes += [seconds for answer in behaviour.http for seconds in (answer.after_seconds, answer.until_seconds)]
+    for answer in (*behaviour.http, *of_image):
+        changes += [answer.after_seconds, answer.until_seconds]
     age_seconds = (since_ns - container.started_ns) / NANOSECONDS_PER_SECOND
     return any(seconds is not None and seconds > age_seconds for seconds in changes)
 
