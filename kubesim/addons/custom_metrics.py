@@ -11,13 +11,14 @@ from __future__ import annotations
 
 from kubesim.api.errors import ApiError, MethodNotSupportedError, NotFoundError
 from kubesim.api.extension import (
+    CUSTOM_METRICS_ADAPTER,
+    CUSTOM_METRICS_ENDPOINT,
     CUSTOM_METRICS_GROUP,
     CUSTOM_METRICS_VERSION,
     DISCOVER,
     EXTERNAL_METRICS_GROUP,
     EXTERNAL_METRICS_VERSION,
     custom_metric_of,
-    endpoint_of,
     external_metric,
 )
 from kubesim.api.quantity import parse
@@ -29,9 +30,8 @@ from kubesim.client.client import Client
 from kubesim.client.informer import Informers
 from kubesim.sim import Simulation, Tasks
 
-NAME = "custom-metrics-adapter"
+NAME = CUSTOM_METRICS_ADAPTER
 NAMESPACE = "kube-system"
-ENDPOINT = endpoint_of(NAMESPACE, NAME)
 PREFIX = "metrics.kubesim.dev/"
 EXTERNAL = "external-metrics"
 APP = {"app": NAME}
@@ -97,10 +97,10 @@ class CustomMetricsAdapter:
         try:
             self._tasks.spawn(self.informers.run(), "informers")
             await self._pods.wait_synced()
-            self._sim.network.attach(ENDPOINT, self._host, self.handle)
+            self._sim.network.attach(CUSTOM_METRICS_ENDPOINT, self._host, self.handle)
             await self._sim.loop.create_future()
         finally:
-            self._sim.network.detach(ENDPOINT)
+            self._sim.network.detach(CUSTOM_METRICS_ENDPOINT)
             await self._tasks.stop()
 
     async def handle(self, message: Request | str) -> object:

@@ -34,6 +34,8 @@ def endpoint_of(namespace: str, service: str) -> str:
 
 METRICS_SERVER = "metrics-server"
 METRICS_SERVER_ENDPOINT = endpoint_of("kube-system", METRICS_SERVER)
+CUSTOM_METRICS_ADAPTER = "custom-metrics-adapter"
+CUSTOM_METRICS_ENDPOINT = endpoint_of("kube-system", CUSTOM_METRICS_ADAPTER)
 
 
 def is_metrics_server(image: str) -> bool:

@@ -26,7 +26,13 @@ from kubesim.api.errors import (
     ServiceUnavailableError,
     TransportError,
 )
-from kubesim.api.extension import DISCOVER, METRICS_SERVER_ENDPOINT, endpoint_of, is_metrics_server
+from kubesim.api.extension import (
+    CUSTOM_METRICS_ENDPOINT,
+    DISCOVER,
+    METRICS_SERVER_ENDPOINT,
+    endpoint_of,
+    is_metrics_server,
+)
 from kubesim.api.http_answers import decode, error_of, response_of
 from kubesim.api.http_requests import http_request
 from kubesim.api.meta import with_fields
@@ -176,7 +182,8 @@ class Aggregation:
 
     def _is_idle(self) -> bool:
         """Whether a check would find nothing new. The responses of a program in a Pod may change over time."""
-        are_built_in = all(self._endpoints.get(name) == METRICS_SERVER_ENDPOINT for name in self._backends)
+        built_in = (METRICS_SERVER_ENDPOINT, CUSTOM_METRICS_ENDPOINT)
+        are_built_in = all(self._endpoints.get(name) in built_in for name in self._backends)
         return are_built_in and self._server.sim.loop.idle.is_quiet_for(CHECK_SECONDS)
 
     async def _run_worker(self) -> None:

@@ -15,7 +15,7 @@ from __future__ import annotations
 import asyncio
 from bisect import bisect_left
 from collections import deque
-from collections.abc import Hashable, Iterator
+from collections.abc import Callable, Hashable, Iterator
 from typing import Generic, NamedTuple, TypeVar
 
 from kubesim.client.rate_limit import (
@@ -113,6 +113,21 @@ class WorkQueue(Generic[Key]):
         """Adds `key` after the rate limiter's backoff. Call it when processing the key has failed."""
         self.retries += 1
         self.add_after(key, self._rate_limiter.when(key))
+
+    def poll_after(self, key: Key, period_seconds: float, is_idle: Callable[[], bool]) -> None:
+        """Like `add_rate_limited` with a fixed delay. The simulation may skip polls while `is_idle()` is true."""
+        self.retries += 1
+        if self.is_shut_down or key in self._delayed:
+            self.add_after(key, period_seconds)
+            return
+        period_ns = round(period_seconds * NANOSECONDS_PER_SECOND)
+
+        def on_skip(last_poll_ns: int) -> None:
+            self._delayed[key] = self._delayed[key]._replace(ready_at_ns=last_poll_ns + period_ns)
+
+        when_ns = self._loop.now_ns + period_ns
+        timer = self._loop.call_periodic(when_ns, period_ns, self._add_delayed, key, is_idle=is_idle, on_skip=on_skip)
+        self._delayed[key] = WaitFor(when_ns, timer, CAUSES.get())
 
     def seconds_until_added(self, key: Key) -> float:
         """Returns the remaining delay of a key that was added with `add_after`, or 0 if it is not delayed."""

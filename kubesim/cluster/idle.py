@@ -1,13 +1,39 @@
-"""The settings of a cluster under which a heartbeat has side effects, so that idle time must not be skipped."""
+"""When a cluster's idle time must not be skipped: a heartbeat has side effects, or a polled metric changes."""
 
 from __future__ import annotations
 
-from kubesim.api.resources import MUTATING_WEBHOOKS, VALIDATING_WEBHOOKS
+from collections.abc import Callable, Mapping
+from contextlib import ExitStack
+
+from kubesim.api.resources import HORIZONTAL_POD_AUTOSCALERS, MUTATING_WEBHOOKS, VALIDATING_WEBHOOKS
 from kubesim.api.stored import Object
 from kubesim.cluster.apiservers import ApiServers
-from kubesim.sim import Network
+from kubesim.runtime import ContainerRuntime
+from kubesim.runtime.processes import next_usage_change_ns
+from kubesim.sim import NANOSECONDS_PER_SECOND, Network, Simulation
 
 HEARTBEAT_RESOURCES = frozenset({"leases", "nodes/status", "nodes/*", "*/status", "*", "*/*"})
+METRICS_LAG_NS = 35 * NANOSECONDS_PER_SECOND  # Until a scrape and the next sync of an HPA have seen a change.
+
+
+def restrict_skips(
+    sim: Simulation, apiservers: ApiServers, runtimes: Mapping[str, ContainerRuntime]
+) -> Callable[[], None]:
+    """Registers these conditions with the loop. Returns a function that withdraws them."""
+    idle = sim.loop.idle
+    withdrawals = ExitStack()
+    withdrawals.callback(idle.prevent_skips(lambda: heartbeats_have_effects(sim.network, apiservers)))
+    withdrawals.callback(idle.limit_skips(lambda: next_metrics_change_ns(apiservers, runtimes, sim.loop.now_ns)))
+    return withdrawals.close
+
+
+def next_metrics_change_ns(apiservers: ApiServers, runtimes: Mapping[str, ContainerRuntime], now_ns: int) -> int | None:
+    """The first change of a container's usage that a HorizontalPodAutoscaler may not have seen yet."""
+    if not any(server.all_latest(HORIZONTAL_POD_AUTOSCALERS) for server in apiservers.servers()):
+        return None
+    pods = (runtime.pod_status(uid) for runtime in runtimes.values() for uid in runtime.pods())
+    changes = (next_usage_change_ns(each, now_ns - METRICS_LAG_NS) for pod in pods for each in pod.running())
+    return min((change_ns for change_ns in changes if change_ns is not None), default=None)
 
 
 def heartbeats_have_effects(network: Network, apiservers: ApiServers) -> bool:

@@ -36,7 +36,7 @@ from kubesim.client.informer import Informer, Informers, Selection
 from kubesim.client.throttle import CONTROLLER_RATE_LIMIT, SCHEDULER_RATE_LIMIT
 from kubesim.cluster.apiservers import APISERVER, ApiServers
 from kubesim.cluster.disabled import checked_names
-from kubesim.cluster.idle import heartbeats_have_effects
+from kubesim.cluster.idle import restrict_skips
 from kubesim.cluster.reader import ClusterReader
 from kubesim.cluster.waiting import STALLED_SECONDS, Waiter
 from kubesim.controllers import ALL_CONTROLLERS, ALLOCATING_CONTROLLERS, ControllerManager
@@ -389,7 +389,7 @@ class SimCluster(ClusterReader):
         host = self.sim.add_host(CONTROL_PLANE, "192.168.49.2")
         sim = self.sim.on(host)
         self._apiservers.install(host, self.etcd, self._make_apiserver)
-        self._allow_skips = sim.loop.idle.prevent_skips(partial(heartbeats_have_effects, sim.network, self._apiservers))
+        self._allow_skips = restrict_skips(sim, self._apiservers, self.runtimes)
         # A hollow cluster is one whose control plane was started by hand: it allocates no Pod networks.
         is_hollow = getattr(self.behavior, "name", self.behavior) == "hollow"
         kinds = ALL_CONTROLLERS if is_hollow else ALLOCATING_CONTROLLERS

@@ -284,6 +284,18 @@ def memory_demand(container: Container, when_ns: int) -> int:
     return behaviour.usage_at(age_seconds)[1] + added_memory(container)
 
 
+def next_usage_change_ns(container: Container, since_ns: int) -> int | None:
+    """The first time from `since_ns` on at which the container's age alone changes its CPU or memory usage."""
+    behaviour = container.behaviour
+    if container.workload is not None or behaviour.leak_bytes_per_second:
+        return since_ns
+    for point in behaviour.usage:
+        point_ns = container.started_ns + round(point.after_seconds * NANOSECONDS_PER_SECOND)
+        if point_ns >= since_ns:
+            return since_ns if point.ramp else point_ns
+    return None
+
+
 def added_memory(container: Container) -> int:
     """The memory allocated by requests and simulated programs."""
     return container.requests * container.behaviour.request_leak_bytes + container.held_bytes + container.cached_bytes

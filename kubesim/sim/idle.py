@@ -19,7 +19,7 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
 from operator import attrgetter
-from typing import NamedTuple
+from typing import NamedTuple, TypeVar
 
 from kubesim.sim.handles import FastTimerHandle
 
@@ -29,6 +29,7 @@ SKIP_NS_MIN = 15 * 10**9
 HEARTBEAT_NS_MAX = 12 * 10**9  # The longest interval between two heartbeats of a healthy node.
 IS_HEARTBEAT: ContextVar[bool] = ContextVar("kubesim_is_heartbeat", default=False)
 
+Function = TypeVar("Function")
 Timer = tuple[int, int, asyncio.TimerHandle]  # (nanoseconds, serial, handle): unique, so the heap has no ties.
 
 
@@ -60,6 +61,7 @@ class IdleTime:
         self.next_attempt_ns = QUIET_NS  # An earlier attempt to skip would fail.
         self._now_ns = now_ns
         self._vetoes: dict[object, Callable[[], bool]] = {}
+        self._limits: dict[object, Callable[[], int | None]] = {}
 
     def note_activity(self) -> None:
         """Starts a new quiet period."""
@@ -72,13 +74,11 @@ class IdleTime:
 
     def prevent_skips(self, condition: Callable[[], bool] = lambda: True) -> Callable[[], None]:
         """Prevents skips while `condition` is true. Returns a function that withdraws this."""
-        key = object()
-        self._vetoes[key] = condition
+        return _register(self._vetoes, condition)
 
-        def withdraw() -> None:
-            self._vetoes.pop(key, None)
-
-        return withdraw
+    def limit_skips(self, next_change_ns: Callable[[], int | None]) -> Callable[[], None]:
+        """Ends skips before a change that has no timer. Returns a function that withdraws this."""
+        return _register(self._limits, next_change_ns)
 
     def continues_heartbeat(self, heartbeat_ns: int) -> bool:
         """Whether the heartbeats of a node after the one at this time were skipped, and are not missing."""
@@ -94,6 +94,9 @@ class IdleTime:
         due_ns = self._next_work_ns(timers, now_ns + SKIP_NS_MIN + LEAD_NS)
         if due_ns is None:
             return None  # Only an event from outside can end the wait, so there is no time to skip to.
+        for next_change_ns in self._limits.values():
+            if due_ns > now_ns + QUIET_NS and (change_ns := next_change_ns()) is not None:
+                due_ns = min(due_ns, max(change_ns, now_ns + QUIET_NS))
         self.next_attempt_ns = due_ns
         end_ns = due_ns - LEAD_NS if limit_ns is None else min(due_ns - LEAD_NS, limit_ns)
         return Skip(now_ns, end_ns) if end_ns - now_ns >= SKIP_NS_MIN else None
@@ -110,6 +113,16 @@ class IdleTime:
 
     def _is_idle(self, timer: PeriodicTimer) -> bool:
         return timer.set_ns > self.last_activity_ns if timer.is_idle is None else timer.is_idle()
+
+
+def _register(functions: dict[object, Function], function: Function) -> Callable[[], None]:
+    key = object()
+    functions[key] = function
+
+    def withdraw() -> None:
+        functions.pop(key, None)
+
+    return withdraw
 
 
 def moved_timers(timers: Sequence[Timer], end_ns: int, serial: int) -> list[tuple[int, int, PeriodicTimer]]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import io
 import os
 import re
+from pathlib import Path
 
 import orjson
 import pytest
@@ -80,6 +81,21 @@ def deployment(name, replicas, probes=(), period=10, behavior=None):
     return {"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": name}, "spec": spec}
 
 
+def autoscaler(metric, name="web", **spec):
+    target = {"apiVersion": "apps/v1", "kind": "Deployment", "name": name}
+    spec = {"scaleTargetRef": target, "maxReplicas": 4, "metrics": [metric], **spec}
+    return {
+        "apiVersion": "autoscaling/v2",
+        "kind": "HorizontalPodAutoscaler",
+        "metadata": {"name": name},
+        "spec": spec,
+    }
+
+
+def resource_metric(name, average):
+    return {"type": "Resource", "resource": {"name": name, "target": {"type": "AverageValue", "averageValue": average}}}
+
+
 @pytest.mark.slow
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize("name", list(library()))
@@ -114,6 +130,7 @@ WORKLOADS = {
     ),
     "cronjob": "create cronjob tick --image=busybox --schedule='*/7 * * * *' -- sleep 50",
     "job": "create job long --image=busybox -- sleep 444",
+    "autoscaler": autoscaler(resource_metric("cpu", "8m"), "probes"),
     "quota": "create quota limits --hard=pods=20",
     "service": "create service clusterip probes --tcp=80",
     "missing image": "run broken --image=nginx:nope",
@@ -161,6 +178,7 @@ async def inject(cluster, verb, target, seconds):
     fault_seconds=st.integers(1, 500),
 )
 @example(0, 3, ["a script that breaks its probe", "probes"], [], ("crash", "node-1"), 700, 450)
+@example(1, 3, ["probes", "autoscaler"], ["metrics-server"], ("crash", "node-1"), 790, 480)
 @example(78, 4, [], [], ("skew", "node-1"), 727, 100)  # The skipped report must not count as the last heartbeat.
 def test_a_fault_during_idle_time_has_the_same_effects(
     seed, nodes, workloads, addons, fault, idle_seconds, fault_seconds
@@ -184,6 +202,96 @@ def test_a_fault_during_idle_time_has_the_same_effects(
     plain = run(lambda: play(skips=False))
     assert_same(skipping[0], plain[0])
     assert skipping[1:] == plain[1:]
+
+
+def compare_runs(setup, seconds):
+    """Asserts that a cluster does the same with and without skipping. Returns the writes and the skipped seconds."""
+
+    async def play(*, skips):
+        cluster = SimCluster(2)
+        cluster.sim.loop.skips_idle_time = skips
+        writes = Writes(cluster)
+        async with cluster:
+            await setup(cluster)
+            await cluster.run_for(seconds)
+            decisions = [(each.time_ns, each.subject, each.decision) for each in cluster.sim.decisions.current()]
+            return writes.found, decisions, skipped_seconds(cluster)
+
+    skipping = run(lambda: play(skips=True))
+    plain = run(lambda: play(skips=False))
+    assert_same(skipping[0], plain[0])
+    assert skipping[1] == plain[1]
+    return skipping[0], skipping[2]
+
+
+@pytest.mark.parametrize(
+    ("image", "port"), [("luksa/kubia-unhealthy", 8080), ("jakousa/dwk-app8:v3", 3541), ("jakousa/dwk-app8:v4", 3541)]
+)
+def test_probes_are_not_skipped_if_the_responses_of_an_image_change(image, port):
+    probe = {"httpGet": {"path": "/", "port": port}, "failureThreshold": 1}
+    web = deployment("web", 1, behavior={"image": image, "livenessProbe": probe})
+    writes, _ = compare_runs(lambda cluster: cluster.apply(web), 200)
+    assert any(b'"restartCount":1' in value for _, _, value in writes)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("behavior", "metric", "skipped_min"),
+    [
+        ({"usage": [{"afterSeconds": 1000, "cpuMilli": 150}]}, resource_metric("cpu", "100m"), 500),
+        (
+            {"usage": [{"afterSeconds": 900, "cpuMilli": 10}, {"afterSeconds": 1500, "cpuMilli": 150, "ramp": True}]},
+            resource_metric("cpu", "100m"),
+            400,
+        ),
+        ({"leakBytesPerSecond": 30}, resource_metric("memory", "19500Ki"), 0),
+    ],
+    ids=["step", "ramp", "leak"],
+)
+def test_an_autoscaler_sees_usage_that_changes_without_a_timer(behavior, metric, skipped_min):
+    async def setup(cluster):
+        await Addons(cluster).enable("metrics-server")
+        web = deployment("web", 1)
+        web["spec"]["template"]["metadata"]["annotations"] = {"kubesim.dev/behavior": orjson.dumps(behavior).decode()}
+        await cluster.apply(web, autoscaler(metric, behavior={"scaleUp": {"tolerance": "0.052"}}))
+
+    writes, skipped = compare_runs(setup, 2000)
+    rescaled = [time_ns for time_ns, _, value in writes if b"SuccessfulRescale" in value]
+    assert rescaled[0] > 900e9
+    assert skipped >= skipped_min
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "behavior",
+    [
+        None,
+        {"scaleDown": {"stabilizationWindowSeconds": 900}},
+        {"scaleUp": {"stabilizationWindowSeconds": 500}},
+        {
+            "scaleDown": {
+                "stabilizationWindowSeconds": 0,
+                "policies": [{"type": "Pods", "value": 2, "periodSeconds": 700}],
+            }
+        },
+    ],
+    ids=["default", "slow scale-down", "slow scale-up", "rate limit"],
+)
+def test_an_autoscaler_keeps_its_windows_across_a_skip(behavior):
+    target = {"type": "AverageValue", "averageValue": "10"}
+    metric = {"type": "External", "external": {"metric": {"name": "queue"}, "target": target}}
+
+    async def setup(cluster):
+        await Addons(cluster).enable("custom-metrics")
+        await cluster.kubectl.run("create configmap external-metrics --from-literal=queue=40")
+        await cluster.apply(deployment("web", 1), autoscaler(metric, behavior=behavior))
+        await cluster.run_for(1607)
+        await cluster.kubectl.run("""patch configmap external-metrics -p '{"data": {"queue": "1"}}'""")
+
+    writes, skipped = compare_runs(setup, 1200)
+    assert any(b"New size: 4" in value for _, _, value in writes)
+    assert any(b"New size: 1" in value for _, _, value in writes)
+    assert skipped > 300
 
 
 def test_an_idle_week_is_skipped_and_ends_with_fresh_heartbeats():
@@ -305,3 +413,14 @@ def test_a_scenario_can_span_a_week_and_its_recording_has_only_real_gaps(tmp_pat
         ("node-2", 36)
     ]
     assert [line.nodes for line in lines if line.type == "heartbeat_missed"] == [("node-2",)]
+
+
+@pytest.mark.slow
+def test_the_example_of_a_week_with_daily_load_is_mostly_skipped():
+    async def main():
+        lesson = ScenarioRun(load_scenario(Path(__file__).parents[2] / "examples/week/scenario.yaml"), lambda _: None)
+        async with lesson.cluster as cluster:
+            assert (await lesson.play()).ok
+            assert skipped_seconds(cluster) > 0.97 * 7 * DAY
+
+    run(main)

@@ -37,12 +37,15 @@ from kubesim.controllers.horizontal_pod_autoscaler.limits import (
     READY,
     ConditionValue,
     ScalingHistory,
+    longest_window_seconds,
     set_condition_in_list,
 )
 from kubesim.controllers.horizontal_pod_autoscaler.metrics_reader import MetricsReader
+from kubesim.controllers.horizontal_pod_autoscaler.replica_calculator import CPU_INITIALIZATION_SECONDS
 from kubesim.sim import Decision, DecisionScope
 
 SYNC_SECONDS = 15.0  # --horizontal-pod-autoscaler-sync-period
+METRICS_LAG_SECONDS = 65.0  # Until a sync sees a change of CPU usage: a window of 30 s, a scrape and a sync period.
 ABLE_TO_SCALE = "AbleToScale"
 SCALING_ACTIVE = "ScalingActive"
 SCALING_LIMITED = "ScalingLimited"
@@ -93,6 +96,7 @@ class HorizontalPodAutoscalerController(Controller):
         self._pods = self.informers.of(PODS)
         self.kinds = CustomKinds(self.informers)
         self._histories: dict[str, ScalingHistory] = {}
+        self._unchanged: dict[str, tuple[list[object], float]] = {}  # HPA key → what its syncs see, and since when.
         self._groups: PodGroups | None = None
         # HPA key → its selector, and the Pod groups that it matches.
         self._selected: dict[str, tuple[str, Sequence[Labels]]] = {}
@@ -109,6 +113,7 @@ class HorizontalPodAutoscalerController(Controller):
         autoscaler = self._autoscalers.get(key)
         if autoscaler is None:
             self._histories.pop(key, None)
+            self._unchanged.pop(key, None)
             return
         sync = _AutoscalerSync(self, autoscaler)
         try:
@@ -118,7 +123,19 @@ class HorizontalPodAutoscalerController(Controller):
             await sync.update_status_if_needed()
             raise
         await sync.update_status_if_needed()
-        self.queue.add_rate_limited(key)
+        is_settled = self._is_settled(autoscaler, sync.observed)
+        idle = self.sim.loop.idle
+        self.queue.poll_after(key, SYNC_SECONDS, lambda: is_settled and idle.is_quiet_for(METRICS_LAG_SECONDS))
+
+    def _is_settled(self, autoscaler: Stored, observed: list[object]) -> bool:
+        """Whether the syncs have seen the same for so long that time alone cannot change their result."""
+        now = self.sim.clock.now()
+        previous, since = self._unchanged.get(autoscaler.key, (None, now))
+        if observed != previous:
+            self._unchanged[autoscaler.key] = (observed, now)
+            return False
+        behavior = autoscaler.view(HorizontalPodAutoscaler).spec.behavior
+        return now - since > max(longest_window_seconds(behavior), CPU_INITIALIZATION_SECONDS)
 
     def decide_for_target(self, autoscaler: Stored, decision: Decision) -> DecisionScope:
         """Records a decision about both the HPA and its scale target."""
@@ -169,7 +186,10 @@ class HorizontalPodAutoscalerController(Controller):
 
 
 class _AutoscalerSync:
-    """One sync of one HPA. It modifies `_status`, which is written at the end."""
+    """One sync of one HPA. It modifies `_status`, which is written at the end.
+
+    `observed` identifies what it has read and decided, so that the simulation can skip syncs that only repeat it.
+    """
 
     def __init__(self, controller: HorizontalPodAutoscalerController, autoscaler: Stored) -> None:
         self._controller = controller
@@ -179,6 +199,7 @@ class _AutoscalerSync:
         self._spec = autoscaler.view(HorizontalPodAutoscaler).spec
         self._desired_before = autoscaler.view(HorizontalPodAutoscaler).status.desired_replicas
         self._status: Object = dict(autoscaler.object.get("status") or {})
+        self.observed: list[object] = [autoscaler.revision]
 
     async def run(self) -> None:
         """Reads the scale subresource, calculates the desired replicas from the metrics, and updates the scale."""
@@ -187,6 +208,7 @@ class _AutoscalerSync:
         current = scale.view(Scale).spec.replicas
         history = self._controller.history_of(self._autoscaler.key, current)
         recommendation = await self._recommend(scale, current, history)
+        self.observed += [scale.revision, recommendation]
         scope = self._decide(recommendation.decision)
         if recommendation.replicas != current:
             with scope:
@@ -291,6 +313,7 @@ class _AutoscalerSync:
         if len(hpa_keys) > 1:
             message = f"pods by selector {text} are controlled by multiple HPAs: [{' '.join(hpa_keys)}]"
             self._reject_selector(current, "AmbiguousSelector", message)
+        self.observed += [pod.revision for pod in pods]
         return ScaleTarget(self._autoscaler.namespace, text, pods, current, status.replicas)
 
     def _reject_selector(

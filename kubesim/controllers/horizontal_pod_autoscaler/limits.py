@@ -206,6 +206,15 @@ def convert_desired_replicas_with_rules(
     return (upper, reason) if desired > upper else (desired, IN_RANGE)
 
 
+def longest_window_seconds(behavior: Behavior | None) -> float:
+    """Returns how long a recommendation or a scale event can affect later syncs."""
+    windows = [STABILIZATION_SECONDS]
+    for rules in (rules_of(behavior, up=True), rules_of(behavior, up=False)) if behavior is not None else ():
+        windows.append(deref(rules.stabilization_window_seconds, 0))
+        windows.extend(policy.period_seconds for policy in rules.policies)
+    return max(windows)
+
+
 def rules_of(behavior: Behavior, *, up: bool) -> HPAScalingRules:
     """Returns the scaling rules for one direction."""
     return (behavior.scale_up if up else behavior.scale_down) or HPAScalingRules()
