@@ -7,7 +7,7 @@ from typing import Any
 
 import click
 
-from kubesim.cli.service_options import SPEED, Duration, output_option, print_json, profile_options
+from kubesim.cli.service_options import SPEED, Duration, Number, output_option, print_json, profile_options
 from kubesim.serve.service.control.client import ask
 from kubesim.serve.service.profile import STEP_SECONDS_MAX, existing_profile
 
@@ -42,7 +42,7 @@ def resume(profile_name: str, home: Path) -> None:
 
 
 @click.command(short_help="Advance a paused cluster by one step.")
-@click.argument("seconds", metavar="[N]", type=Duration(0, STEP_SECONDS_MAX, min_open=True), required=False)
+@click.argument("seconds", metavar="[N]", type=Duration(Number(0, STEP_SECONDS_MAX, min_open=True)), required=False)
 @click.option("--event", is_flag=True, help="Run until one component has changed one object, and print the change.")
 @profile_options
 def step(seconds: float | None, profile_name: str, home: Path, *, event: bool) -> None:

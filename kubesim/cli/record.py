@@ -16,27 +16,13 @@ from kubesim.cli.completion_items import scenario_names
 from kubesim.cli.main import FAILED
 from kubesim.cli.real_options import print_message, real_options, until_interrupted
 from kubesim.cli.run import write_trace
+from kubesim.cli.service_options import Duration
 
 if TYPE_CHECKING:
     from kubesim.client.kubeconfig import Access
     from kubesim.interop.realcluster.namespace_recording import NamespaceRecording
     from kubesim.interop.realcluster.session import Options
     from kubesim.sim import Simulation
-
-
-class DurationType(click.ParamType[float]):
-    """`90`, `90s`, `1m30s`."""
-
-    name = "duration"
-
-    def convert(self, value: object, param: click.Parameter | None, ctx: click.Context | None) -> float:
-        """Parses a duration."""
-        from kubesim.api.durations import parse_duration
-
-        try:
-            return parse_duration(f"{value}s" if str(value).isdecimal() else str(value))
-        except ValueError:
-            self.fail(f'"{value}" is not a duration; use 90s or 5m', param, ctx)
 
 
 @click.command(short_help="Record what happens on a real cluster.")
@@ -48,7 +34,7 @@ class DurationType(click.ParamType[float]):
 @click.option(
     "-n", "--namespace", default="", metavar="NAME", help="With --attach: the namespace [default: the context's]."
 )
-@click.option("--for", "seconds", type=DurationType(), help="With --attach: the duration [default: until Ctrl-C].")
+@click.option("--for", "seconds", type=Duration(), help="With --attach: the duration [default: until Ctrl-C].")
 @click.option(
     "--draft", metavar="FOLDER", type=click.Path(file_okay=False, path_type=Path),
     help="With --attach: write a draft scenario to this directory.",

@@ -34,19 +34,23 @@ class Number(click.FloatRange):
         return self.fail(f'"{value}" is not a number', param, ctx) if math.isnan(number) else number
 
 
-class Duration(Number):
-    """A number of seconds, or a duration such as 1m30s or 7d."""
+class Duration(click.ParamType[float]):
+    """A number of seconds, or a duration such as 1m30s or 7d. `bounds` checks the seconds."""
 
-    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Any:
-        """Converts a duration to seconds and checks its bounds."""
-        if isinstance(value, str) and value[-1:].isalpha() and value.lower() not in ("nan", "inf"):
-            from kubesim.api.durations import parse_duration  # Not needed for `--help`.
+    name = "duration"
 
-            try:
-                value = parse_duration(value)
-            except ValueError as error:
-                self.fail(f'"{value}": {error}', param, ctx)
-        return super().convert(value, param, ctx)
+    def __init__(self, bounds: Number | None = None) -> None:
+        self._bounds = bounds or Number(0, math.inf, max_open=True)
+
+    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> float:
+        """Converts a duration to seconds."""
+        from kubesim.api.durations import parse_duration  # Not needed for `--help`.
+
+        try:
+            seconds = parse_duration(value) if str(value).endswith(tuple("dhms")) else float(value)
+        except ValueError:
+            self.fail(f'"{value}" is not a duration; use 90s or 5m', param, ctx)
+        return float(self._bounds.convert(seconds, param, ctx))
 
 
 SPEED = Number(SPEED_MIN, SPEED_MAX)

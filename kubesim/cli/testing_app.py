@@ -15,7 +15,7 @@ import click
 from kubesim.cli.completion_items import scenario_names
 from kubesim.cli.main import FAILED
 from kubesim.cli.output import FORM, print_json
-from kubesim.cli.record import DurationType
+from kubesim.cli.service_options import Duration
 from kubesim.cli.visible import visible
 
 if TYPE_CHECKING:
@@ -64,7 +64,7 @@ def check_quantity(_ctx: click.Context, _: click.Parameter, value: str | None) -
     help="Use this cluster: a scenario, or the output of `kubesim import`. Without FILE, test its workloads.",
 )
 @click.option(
-    "--max-downtime", type=DurationType(), default="0s", show_default=True, help="Tolerated downtime per disruption."
+    "--max-downtime", type=Duration(), default="0s", show_default=True, help="Tolerated downtime per disruption."
 )
 @click.option("--allow-single-replica", is_flag=True, help="Tolerate any downtime of workloads with one replica.")
 @click.option(

@@ -14,8 +14,7 @@ import click
 from kubesim.cli.completion_items import scenario_names
 from kubesim.cli.main import FAILED
 from kubesim.cli.output import output_option
-from kubesim.cli.record import DurationType
-from kubesim.cli.service_options import print_json
+from kubesim.cli.service_options import Duration, print_json
 
 if TYPE_CHECKING:
     from kubesim.interop.what_if import Question
@@ -24,7 +23,7 @@ if TYPE_CHECKING:
 Command = Callable[..., Any]
 T = TypeVar("T")
 HELP = {"help_option_names": ["-h", "--help"]}
-MINUTES = DurationType()
+MINUTES = Duration()
 
 
 @click.group("what-if", short_help="Try a change on a copy of a cluster.", context_settings=HELP)
