@@ -425,6 +425,10 @@ class SimLoop(EventLoop):
             heapify(self._timers)
             self._timer_cancelled_count = 0
 
+    def restore_order(self) -> None:
+        """Runs callbacks in their normal order from now on, including one that the ordering strategy has delayed."""
+        self._order = None
+
     def _run_ready(self) -> None:
         """Runs the ready callbacks. In virtual mode it continues with newly ready ones, without polling sockets."""
         self._run_round()

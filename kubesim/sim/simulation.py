@@ -72,9 +72,13 @@ def run(
         task = asyncio.current_task()
         assert task is not None
         asyncio.get_running_loop().set_exception_handler(_cancel_on_error(task, failures))
-        return await main()
+        try:
+            return await main()
+        finally:
+            loop.restore_order()  # A delayed callback may have to close a connection.
 
-    with collecting_rarely(), asyncio.Runner(loop_factory=lambda: virtual_loop(permute_seed, order)) as runner:
+    loop = virtual_loop(permute_seed, order)
+    with collecting_rarely(), asyncio.Runner(loop_factory=lambda: loop) as runner:
         try:
             result = runner.run(guarded())
         except asyncio.CancelledError:

@@ -9,7 +9,6 @@ from contextlib import suppress
 from functools import cache
 from pathlib import Path
 from typing import Any, cast
-from weakref import WeakSet
 
 from aiohttp import web
 from msgspec.structs import replace
@@ -44,7 +43,6 @@ class SocketPairServer:
         self._handler.bind("kubesim")
         self._accepting = Tasks("handshakes")
         self._ends: list[socket.socket] = []
-        self._plain: WeakSet[asyncio.Transport] = WeakSet()  # The transports without TLS.
         self._connections = web.Server(
             self._handle,
             handler_cancellation=True,
@@ -60,9 +58,7 @@ class SocketPairServer:
 
         async def connect() -> None:
             with suppress(OSError):  # The client has hung up.
-                transport, _ = await self._loop.connect_accepted_socket(self._connections, end, ssl=context)
-                if context is None:
-                    self._plain.add(transport)
+                await self._loop.connect_accepted_socket(self._connections, end, ssl=context)
 
         self._ends = [*(each for each in self._ends if each.fileno() >= 0), end]
         self._accepting.spawn(connect(), "accept")
@@ -74,8 +70,6 @@ class SocketPairServer:
         for connection in self._connections.connections:
             if connection.transport is not None:
                 connection.transport.abort()
-        for transport in self._plain:  # aiohttp has forgotten those that are closing but still have data to send.
-            transport.abort()
         self._timers.stop()
         await asyncio.sleep(0)
         for task in self._through.under_way:

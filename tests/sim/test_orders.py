@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from contextvars import copy_context
 from functools import partial
 from random import Random
 
@@ -114,3 +115,20 @@ def test_a_wake_up_that_others_poll_for_comes_in_the_end() -> None:
     order = DelayedOrder(2)
     order.life = lambda: life
     run(main, order=order)
+
+
+def test_a_callback_that_is_still_delayed_runs_before_the_loop_closes():
+    order = DelayedOrder(1)
+    life = object()
+    order.life = lambda: life
+    calls = []
+
+    async def main():
+        context = copy_context()
+        context.run(LIFE.set, life)
+        asyncio.get_running_loop().call_soon(calls.append, "delayed", context=context)
+        await asyncio.sleep(0)
+        calls.append("main")
+
+    run(main, order=order)
+    assert calls == ["main", "delayed"]
