@@ -1,13 +1,15 @@
 """`python -m benchmarks [NAME…]`: runs benchmarks, each in a separate process, and prints a table.
 
-With `--beside`, each benchmark also runs with another version of kubesim. The two alternate, because a machine's speed
-drifts.
+With `--beside`, each benchmark also runs with another version of kubesim. A machine's speed drifts, so the two
+share one CPU at the same time if only their CPU time is measured, and alternate otherwise.
 """
 
 from __future__ import annotations
 
 import argparse
+import os
 import sys
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 from pathlib import Path
 
@@ -85,18 +87,21 @@ def run_all(arguments: argparse.Namespace, checkout: Checkout, baseline: Checkou
 
 
 def measure(name: str, checkout: Checkout, baseline: Checkout | None, runs: int) -> list[Row]:
-    """Runs one benchmark with both versions in turn. A baseline that cannot run it gets no figures."""
+    """Runs one benchmark with both versions. A baseline that cannot run it gets no figures."""
     started = now()
     figures: list[list[Figure]] = []
     baseline_figures: list[list[Figure]] = []
-    while len(figures) < runs and now() - started < REPEAT_SECONDS:
-        figures.append(run_benchmark(name, checkout))
-        if baseline:
-            try:
-                baseline_figures.append(run_benchmark(name, baseline))
-            except BenchmarkError as error:
-                print(error, file=sys.stderr)
-                baseline = None
+    cpu = max(os.sched_getaffinity(0)) if baseline and name in catalog.CPU_BOUND else None
+    with ThreadPoolExecutor(1 if cpu is None else 2) as threads:
+        while len(figures) < runs and now() - started < REPEAT_SECONDS:
+            own = threads.submit(run_benchmark, name, checkout, cpu)
+            if baseline:
+                try:
+                    baseline_figures.append(threads.submit(run_benchmark, name, baseline, cpu).result())
+                except BenchmarkError as error:
+                    print(error, file=sys.stderr)
+                    baseline = None
+            figures.append(own.result())
     return paired(name, best(figures), best(baseline_figures))
 
 

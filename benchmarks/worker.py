@@ -14,15 +14,17 @@ from benchmarks.checkouts import ROOT, Checkout
 from benchmarks.measure import Figure
 from benchmarks.older_names import add_current_names
 
-TIMEOUT_SECONDS = 300  # For a default benchmark, so that one that hangs does not block the others.
+TIMEOUT_SECONDS = 600  # For a default benchmark, so that one that hangs does not block the others.
 
 
 class BenchmarkError(Exception):
     """A benchmark's process has failed."""
 
 
-def run_benchmark(name: str, checkout: Checkout) -> list[Figure]:
-    """The figures of one run."""
+def run_benchmark(name: str, checkout: Checkout, cpu: int | None = None) -> list[Figure]:
+    """The figures of one run. With `cpu`, the calling thread and the benchmark's processes use only that CPU."""
+    if cpu is not None:
+        os.sched_setaffinity(0, {cpu})
     environment = {**os.environ, "PYTHONPATH": str(checkout.directory), "PYTHONHASHSEED": "0"}
     # An installed kubesim has bytecode. Without it, every import would be measured with its compilation.
     environment.pop("PYTHONDONTWRITEBYTECODE", None)
