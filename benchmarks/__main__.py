@@ -70,7 +70,7 @@ def run_all(arguments: argparse.Namespace, checkout: Checkout, baseline: Checkou
     for name in arguments.names or catalog.DEFAULT:
         started = now()
         try:
-            rows = measure(name, checkout, None if name in catalog.NOT_KUBESIM else baseline, arguments.runs)
+            rows = measure(name, checkout, None if name in catalog.WITHOUT_BASELINE else baseline, arguments.runs)
         except BenchmarkError as error:
             print(error, file=sys.stderr)
             results.failed.append(name)

@@ -45,7 +45,8 @@ DEFAULT = tuple(name for name in BENCHMARKS if name not in ON_REQUEST)
 # These measure only CPU time and memory, so two versions can run at once on one CPU.
 CPU_BOUND = (
     "lesson", "testing", "kubectl", "writes", "creates", "idle", "large", "huge", "sets", "huge-sets", "set-growth",
-    "scheduling", "scheduling-curve", "rollout", "rack", "autoscalers", "idle-objects", "growth", "proxy", "explaining",
+    "scheduling", "scheduling-curve", "rollout", "rack", "autoscalers", "idle-objects", "proxy", "explaining",
 )  # fmt: skip
-# These measure other programs, so `--beside` does not apply. They return no figures if the programs are not in PATH.
-NOT_KUBESIM = ("real-control-plane", "real-etcd")
+# `--beside` does not apply to these. The first two measure other programs, and return no figures if those are not in
+# PATH. `growth` compares a version with itself.
+WITHOUT_BASELINE = ("real-control-plane", "real-etcd", "growth")

@@ -73,7 +73,7 @@ def test_an_unknown_version_is_an_error(tmp_path: Path) -> None:
 def test_every_benchmark_and_every_name_with_an_alias_exists() -> None:
     for name, module in catalog.BENCHMARKS.items():
         assert callable(resolve_name(f"benchmarks.{module}:{name.replace('-', '_')}"))
-    assert {*catalog.ON_REQUEST, *catalog.NOT_KUBESIM} <= catalog.BENCHMARKS.keys()
+    assert {*catalog.ON_REQUEST, *catalog.WITHOUT_BASELINE, *catalog.CPU_BOUND} <= catalog.BENCHMARKS.keys()
     for names in OLDER_NAMES.values():
         for current in names:
             assert resolve_name(f"kubesim.{current}") is not None
