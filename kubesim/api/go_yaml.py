@@ -61,10 +61,8 @@ class Loader(SafeConstructor):
 
     def documents(self) -> Iterator[yaml.Node]:
         """The root node of each document."""
-        for root in compose_all(self._text, self.yaml_implicit_resolvers):
-            if self.follows_go_syntax:
-                check_go_syntax(root, self._text)
-            yield root
+        roots = compose_all(self._text, self.yaml_implicit_resolvers)
+        return check_go_syntax(roots, self._text) if self.follows_go_syntax else roots
 
     def single_document(self) -> yaml.Node | None:
         """The root node of the only document, or None if the text is empty."""

@@ -97,17 +97,18 @@ def check_depth(text: str) -> None:
             raise yaml.constructor.ConstructorError(None, None, TOO_DEEP, event.start_mark)  # type: ignore[arg-type]
 
 
-def check_go_syntax(root: yaml.Node, text: str) -> None:
-    r"""Rejects the valid YAML that Go's parser rejects: an unquoted `?` inside [ ] or { }, and the escape `\/`."""
+def check_go_syntax(roots: Iterator[yaml.Node], text: str) -> Iterator[yaml.Node]:
+    r"""Yields the documents, but rejects the valid YAML that Go rejects: an unquoted `?` in [ ] or { }, and `\/`."""
     checks_escapes = "\\/" in text and not text.lstrip().startswith("{")  # kubectl reads such a text as JSON.
-    if "?" not in text and not checks_escapes:
-        return
-    for scalar, bracket in _scalars(root):
-        start = scalar.start_mark
-        if bracket and not scalar.style and "?" in scalar.value:
-            raise ParserError(None, None, f"did not find expected ',' or '{bracket}'", start)
-        if checks_escapes and scalar.style == '"' and ESCAPED_SLASH.match(text, start.index, scalar.end_mark.index):
-            raise ScannerError(None, None, "found unknown escape character", start)
+    needs_check = checks_escapes or "?" in text
+    for root in roots:
+        for scalar, bracket in _scalars(root) if needs_check else ():
+            start = scalar.start_mark
+            if bracket and not scalar.style and "?" in scalar.value:
+                raise ParserError(None, None, f"did not find expected ',' or '{bracket}'", start)
+            if checks_escapes and scalar.style == '"' and ESCAPED_SLASH.match(text, start.index, scalar.end_mark.index):
+                raise ScannerError(None, None, "found unknown escape character", start)
+        yield root
 
 
 def _scalars(root: yaml.Node) -> Iterator[tuple[yaml.ScalarNode, str]]:

@@ -53,6 +53,7 @@ def import_cluster(
     from kubesim.interop.importing import ImportingError, assemble, read_objects, write_scenario
     from kubesim.serve.service.home import home_folder
     from kubesim.serve.service.profile import DEFAULT_NAME
+    from kubesim.sim import collecting_rarely
 
     if bool(files) == (context is not None):
         raise click.UsageError("specify files, or a live cluster with --context")
@@ -62,12 +63,13 @@ def import_cluster(
         raise click.UsageError("-p requires --start")
     if folder is None:
         folder = home_folder(None) / "imported" / (profile_name or DEFAULT_NAME)  # A later start reads it again.
-    try:
-        world = assemble(read_objects(files) if files else live_objects(kubeconfig, context or "", namespace))
-        path = write_scenario(world, folder)
-    except ImportingError as error:
-        raise click.ClickException(str(error)) from None
-    check(path)
+    with collecting_rarely():
+        try:
+            world = assemble(read_objects(files) if files else live_objects(kubeconfig, context or "", namespace))
+            path = write_scenario(world, folder)
+        except ImportingError as error:
+            raise click.ClickException(str(error)) from None
+        check(path)
     counts = ", ".join(f"{len(objects)} in {name}" for name, objects in world.stages.items())
     click.echo(f"{path}: {len(world.nodes)} nodes; {counts or 'no objects'}")
     for note in world.notes:
