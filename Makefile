@@ -11,7 +11,7 @@ COMPILE := $(BIN)/uv --quiet pip compile --upgrade --no-annotate --custom-compil
 EVERYWHERE := --universal --generate-hashes --python-version 3.11
 PYTEST := $(BIN)/pytest -q -n 2
 CORE_TESTS := $(addprefix tests/,apiserver etcd scheduler controllers kubelet proxy cluster sim)
-DEPENDENCY_TESTS := tests/api tests/apiserver/http tests/cli tests/client tests/kubectl tests/serve/service
+DEPENDENCY_TESTS := tests/api tests/apiserver/http tests/cli tests/client tests/kubectl tests/serve
 JS_BIN := tools/js/node_modules/.bin
 CHECKED_JS = $(shell git grep --untracked -l '^// @ts-check' -- '*.js')
 

@@ -10,6 +10,7 @@ import os
 import re
 import signal
 import subprocess
+import sys
 import time
 from collections.abc import Iterator
 from contextlib import closing, contextmanager, suppress
@@ -35,9 +36,11 @@ KEY_TO_TEXT = """void (window.took = new Promise((end) => addEventListener("keyd
 }, { capture: true, once: true })))"""
 
 
-def browser() -> list[Figure]:
-    from kubesim.serve.browser.site.files import build_site
+def build_site(folder: Path) -> None:
+    subprocess.run([sys.executable, "-m", "kubesim.cli.main", "site", str(folder)], check=True, capture_output=True)
 
+
+def browser() -> list[Figure]:
     with TemporaryDirectory(ignore_cleanup_errors=True) as name:
         build_site(site := Path(name, "site"))
         return [*visits(site, Path(name, "quick"), 1), take_over_after_watching(site, Path(name, "watching"))]
@@ -45,8 +48,6 @@ def browser() -> list[Figure]:
 
 def browser_slow() -> list[Figure]:
     """The same visits on a computer that is six times slower."""
-    from kubesim.serve.browser.site.files import build_site
-
     with TemporaryDirectory(ignore_cleanup_errors=True) as name:
         build_site(site := Path(name, "site"))
         slow = [each for each in visits(site, Path(name, "slow"), 6) if each.unit in ("s", "ms")]

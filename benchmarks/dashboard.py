@@ -17,7 +17,7 @@ from benchmarks.measure import Figure
 from kubesim.api.resources import PODS
 from kubesim.apiserver.auth.users import MASTERS, User
 from kubesim.cluster import SimCluster
-from kubesim.serve.service.control.control import PREFIX, Control
+from kubesim.serve.daemon.control_api import PREFIX, Control
 from kubesim.sim import SimLoop, run
 from kubesim.sim.blocking_work import off_loop
 from tests.e2e.browser import Browser

@@ -12,10 +12,10 @@ from benchmarks.measure import Figure
 from benchmarks.user import DEPLOYMENTS, ROOT, User, deployment, new_user
 from kubesim.cluster import SimCluster
 from kubesim.history.why import ClusterHistory
-from kubesim.serve.service.control.watch import NarrationStream
-from kubesim.serve.service.control.why import answer_as_data
-from kubesim.serve.service.dashboard_feed import Feed
-from kubesim.serve.service.history_limit import enforce_history_limit
+from kubesim.serve.control.watch import NarrationStream
+from kubesim.serve.control.why import answer_as_data
+from kubesim.serve.daemon.history_limit import enforce_history_limit
+from kubesim.serve.dashboard.feed import Feed
 from kubesim.sim import Tasks, run
 
 

@@ -1,30 +1,26 @@
-"""Lets the benchmarks run with kubesim 0.1, in which some of the internals that they use had other names."""
+"""Lets the benchmarks run with earlier releases, in which some of the internals that they use had other names."""
 
 from __future__ import annotations
 
 import sys
 from importlib import import_module
 from pkgutil import resolve_name
-from types import ModuleType
 
 # Benchmark module → current name → name in 0.1, both below `kubesim.`.
 OLDER_NAMES = {
-    "browser": {
-        "serve.browser.site.files:build_site": "browser.site.files:build_site",
-        "serve.browser.site.files:SiteHandler": "browser.site.files:SiteHandler",
-    },
+    "browser": {"serve.browser.site.files:SiteHandler": "browser.site.files:SiteHandler"},
     "dashboard": {
-        "serve.service.control.control:Control": "service.control.control:Control",
-        "serve.service.control.control:PREFIX": "service.control.control:PREFIX",
+        "serve.daemon.control_api:Control": "service.control.control:Control",
+        "serve.daemon.control_api:PREFIX": "service.control.control:PREFIX",
     },
     "etcd": {"etcd:Member.attach_storage": "etcd:Member.keep_in"},
     "etcd_served": {"sim.real_time:run_in_wall_time": "sim.wall_timers:run_in_wall_time"},
     "explaining": {
         "history.why:ClusterHistory": "history.why:PastOfCluster",
-        "serve.service.control.watch:NarrationStream": "service.control.watch:Telling",
-        "serve.service.control.why:answer_as_data": "service.control.why:answered",
-        "serve.service.dashboard_feed:Feed": "service.dashboard_feed:Feed",
-        "serve.service.history_limit:enforce_history_limit": "service.history_limit:keep_history_short",
+        "serve.control.watch:NarrationStream": "service.control.watch:Telling",
+        "serve.control.why:answer_as_data": "service.control.why:answered",
+        "serve.dashboard.feed:Feed": "service.dashboard_feed:Feed",
+        "serve.daemon.history_limit:enforce_history_limit": "service.history_limit:keep_history_short",
     },
     "proxy": {
         "proxy.config:ProxyNode": "proxy.config:NodeFacts",
@@ -40,7 +36,7 @@ def add_current_names(benchmark_module: str) -> None:
         try:
             module = import_module(module_name)
         except ModuleNotFoundError:
-            module = sys.modules[module_name] = ModuleType(module_name)
+            module = sys.modules[module_name] = import_module(f"kubesim.{older.partition(':')[0]}")
         class_name, _, attribute = path.rpartition(".")
         owner = getattr(module, class_name) if class_name else module
         if not hasattr(owner, attribute):

@@ -14,6 +14,7 @@ from types import CodeType, ModuleType
 from typing import Any
 
 # Old path -> new path, both below `kubesim.`. The submodules of a package move with it; the longest match applies.
+# A module that left a renamed package is listed below the package's new name, so `from old import module` finds it.
 MOVED = {
     "apiserver.cel.regexp": "api.regexp",
     "apiserver.http.answers": "apiserver.http.encoding",
@@ -26,8 +27,10 @@ MOVED = {
     "apiserver.http.streaming": "apiserver.http.watch",
     "bridge": "serve.bridge",
     "browser": "serve.browser",
-    "browser.site.fetching": "serve.service.pinned_packages",
+    "browser.site.fetching": "serve.pinned_packages",
     "checks": "testing.checks",
+    "cli.compare_runs": "interop.comparison.recordings",
+    "cli.selftest": "interop.comparison.selftest",
     "client.kubectl": "kubectl",
     "client.shell": "kubectl.shell",
     "cluster.looking": "cluster.reader",
@@ -38,14 +41,55 @@ MOVED = {
     "exercise": "lessons.exercise",
     "fidelity": "cli.coverage",
     "importing": "interop.importing",
+    "interop.availability": "availability",
+    "interop.what_if": "what_if",
     "kubelet.runtime": "runtime",
     "kubelet.runtime.pages": "runtime",
+    "labs.grading": "grading.labs",
+    "lessons.exercise.workplace": "lessons.exercise.goal_shell",
     "protobuf": "api.protobuf",
     "realcluster": "interop.realcluster",
     "recording": "history.recording",
     "runtime.answering": "runtime.http_handler",
     "scenario": "lessons.scenario",
-    "service": "serve.service",
+    "serve.browser.desk": "serve.browser.terminal",
+    "serve.browser.replay": "grading.journal_replay",
+    "serve.browser.site.compiling": "cli.site_compiling",
+    "serve.control.control": "serve.daemon.control_api",
+    "serve.control.workplace": "serve.control.dashboard_actions",
+    "serve.daemon.agent_tools": "serve.agent_tools",
+    "serve.daemon.certificates": "serve.profiles.certificates",
+    "serve.daemon.control": "serve.control",
+    "serve.daemon.course": "serve.courses.course",
+    "serve.daemon.daemon": "serve.profiles.daemon",
+    "serve.daemon.dashboard": "serve.dashboard.server",
+    "serve.daemon.dashboard_feed": "serve.dashboard.feed",
+    "serve.daemon.dashboard_guard": "serve.dashboard.guard",
+    "serve.daemon.dashboard_terminal": "serve.dashboard.terminal",
+    "serve.daemon.desk": "serve.host_shell",
+    "serve.daemon.editor_library": "serve.dashboard.editor_library",
+    "serve.daemon.errors": "serve.errors",
+    "serve.daemon.exercise": "serve.courses.exercise",
+    "serve.daemon.exercise_cluster": "serve.courses.exercise_cluster",
+    "serve.daemon.grading": "grading.attempts",
+    "serve.daemon.hints": "serve.courses.hints",
+    "serve.daemon.home": "serve.profiles.home",
+    "serve.daemon.kubeconfig": "serve.profiles.kubeconfig",
+    "serve.daemon.loopback_server": "serve.control.loopback_server",
+    "serve.daemon.pinned_packages": "serve.pinned_packages",
+    "serve.daemon.profile": "serve.profiles.profile",
+    "serve.daemon.request_body": "serve.control.request_body",
+    "serve.daemon.saved_nodes": "serve.control.saved_nodes",
+    "serve.daemon.saved_scenario": "serve.control.saved_scenario",
+    "serve.daemon.scenario_player": "serve.control.scenario_player",
+    "serve.daemon.script_place": "serve.courses.script_environment",
+    "serve.daemon.task_run": "serve.courses.task_run",
+    "serve.daemon.tls": "serve.profiles.tls",
+    "serve.daemon.trace_in_run": "serve.control.trace_in_run",
+    "serve.daemon.yaml_edit": "serve.profiles.yaml_edit",
+    "serve.service": "serve.daemon",
+    "serve.submissions": "grading.submissions",
+    "service": "serve.daemon",
     "testing.drawn": "testing.varying",
     "testing.ending": "testing.final_state",
     "testing.exploration": "testing.search",
@@ -59,8 +103,8 @@ MOVED = {
     "types": "api.types",
     "waiting": "cluster.waiting",
     "web": "history.web",
-    "what_if": "interop.what_if",
 }
+OLD_CONFORMANCE = "kubesim_fidelity.images"  # The only old path in another root package.
 _OLD_PREFIXES = tuple(f"kubesim.{old}" for old in MOVED)
 
 
@@ -71,6 +115,8 @@ def current_name(name: str) -> str:
         for length in range(len(parts), 1, -1):
             if new := MOVED.get(".".join(parts[1:length])):
                 return current_name(".".join(["kubesim", new, *parts[length:]]))
+    if f"{name}.".startswith(f"{OLD_CONFORMANCE}."):
+        return name.replace(OLD_CONFORMANCE, "kubesim.containers.conformance", 1)
     return name
 
 

@@ -38,7 +38,7 @@ from kubesim.kubectl.shell import StudentShell
 from kubesim.kubelet import NodeConfig
 from kubesim.scheduler.config.file import API_VERSION, KIND, parse_configuration
 from kubesim.scheduler.framework.interface import Plugin
-from kubesim.serve.service.control.why import explain_object
+from kubesim.serve.control.why import explain_object
 from kubesim.sim import SimLoop
 from kubesim.sim.simulation import resume, virtual_loop
 from kubesim.testing.story import Story

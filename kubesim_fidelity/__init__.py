@@ -1,5 +1,6 @@
 """Measures kubesim's fidelity: replays recordings of a real control plane and counts the matches.
 
-`kubesim fidelity` and the tests use this package. `kubesim` refers to its command and to the programs in `images` only
-by name.
+`kubesim fidelity` and the tests use this package.
 """
+
+import kubesim  # noqa: F401  Its import finder also serves this package's old paths.

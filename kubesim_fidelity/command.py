@@ -15,7 +15,7 @@ import msgspec
 
 from kubesim.cli.output import output_option
 from kubesim.cli.service_options import print_json
-from kubesim.serve.service import ServiceError
+from kubesim.serve.errors import ServiceError
 from kubesim_fidelity.api.command import api
 from kubesim_fidelity.kubectl import (
     Case,
@@ -214,8 +214,8 @@ def cluster(kubeconfig: Path | None) -> Iterator[Path]:
         yield kubeconfig
         return
     from kubesim.cli.start import prepare, write_kubeconfig
-    from kubesim.serve.service import daemon
-    from kubesim.serve.service.profile import Profile, Settings
+    from kubesim.serve.profiles import daemon
+    from kubesim.serve.profiles.profile import Profile, Settings
 
     with tempfile.TemporaryDirectory(prefix="kubesim-fidelity-") as folder:
         profile = Profile(Path(folder), PROFILE)

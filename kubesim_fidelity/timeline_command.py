@@ -111,7 +111,7 @@ def replay_all(
     """Replays all recordings in parallel, and yields the results in order."""
     workers = min(jobs or min(os.cpu_count() or 1, JOBS_MAX), len(files))
     if program:
-        from kubesim.serve.service.certificates import ensure
+        from kubesim.serve.profiles.certificates import ensure
     with tempfile.TemporaryDirectory(prefix="kubesim-fidelity-") as folder:
         if program:
             ensure(Path(folder))
@@ -157,7 +157,7 @@ def play_with(file: Path, seeds: Sequence[int], program: str, certificates: Path
     lines: Sequence[Object] = read_timeline(file)
     if not program:
         return best_attempt(lines, seeds)
-    from kubesim.serve.service.temporary_endpoint import served
+    from kubesim.serve.daemon.temporary_endpoint import served
     from kubesim_fidelity.timeline.bash import real_shell
     from kubesim_fidelity.timeline.kubectl_program import KubectlProgram
 

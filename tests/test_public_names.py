@@ -94,6 +94,19 @@ def test_an_old_path_gives_the_module_at_the_new_path(old: str) -> None:
     assert importlib.import_module(f"kubesim.{old}") is importlib.import_module(f"kubesim.{MOVED[old]}")
 
 
+def test_a_module_that_left_a_package_can_be_imported_from_it() -> None:
+    code = "from kubesim_fidelity.images import agnhost; from kubesim.serve.service import profile, control, grading"
+    code += (
+        "; from kubesim.service.control import control as api; print(agnhost.__name__, profile.__name__, api.__name__)"
+    )
+    printed = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True).stdout
+    assert printed.split() == [
+        "kubesim.containers.conformance.agnhost",
+        "kubesim.serve.profiles.profile",
+        "kubesim.serve.daemon.control_api",
+    ]
+
+
 def test_a_submodule_moves_with_its_package() -> None:
     """Teaches: a pickle that names an old path still loads."""
     found = pickle.loads(b"ckubesim.client.kubectl.errors\nKubectlError\n.")

@@ -133,7 +133,7 @@ def test_every_module_says_what_it_is() -> None:
 def test_every_module_is_used() -> None:
     """Teaches: dead code teaches nothing. Entry points are used from outside."""
     used = {
-        "kubesim.serve.browser.site.compiling",
+        "kubesim.cli.site_compiling",
         "kubesim.serve.browser.site.orjson_on_msgspec",
         "kubesim.cli.main",
         "kubesim.cli.reference",

@@ -1,4 +1,4 @@
-"""Runs `kubesim compare --random` against a real control plane whose three nodes run kubesim's kubelet.
+"""Runs `kubesim compare random` against a real control plane whose three nodes run kubesim's kubelet.
 
     python -m tools.compare_random 50 [OPTIONS OF kubesim compare]
 
@@ -55,7 +55,7 @@ def main() -> int:
             try:
                 wait_for_nodes(plane.kubeconfig)
                 allowed = (f"--allow-context={CONTEXT}", "--allow-disruption")
-                return subprocess.call([*KUBESIM, "compare", *access, *allowed, "--random", *sys.argv[1:]])
+                return subprocess.call([*KUBESIM, "compare", "random", *access, *allowed, *sys.argv[1:]])
             finally:
                 kubelets.kill()
 

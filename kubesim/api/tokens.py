@@ -1,7 +1,7 @@
 """Signed tokens (JWT): anyone can read their claims, but only the holder of the key can issue them.
 
 A token is three unpadded base64 parts joined by dots: header, claims and signature. A `TokenSigner` signs it. A served
-cluster uses an RSA key (kubesim.serve.service). A simulation uses an HMAC, which needs no external program and gives
+cluster uses an RSA key (kubesim.serve.daemon). A simulation uses an HMAC, which needs no external program and gives
 the same token for the same seed.
 
 Upstream: pkg/serviceaccount/jwt.go, with go-jose.

@@ -9,8 +9,8 @@ import click
 from kubesim.cli.completion_items import names_in
 from kubesim.cli.minikube_commands import note_addon
 from kubesim.cli.service_options import output_option, print_json, profile_options
-from kubesim.serve.service.control.client import ask
-from kubesim.serve.service.profile import existing_profile
+from kubesim.serve.control.client import ask
+from kubesim.serve.profiles.profile import existing_profile
 
 
 @click.group(short_help="List, enable and disable addons.", context_settings={"help_option_names": ["-h", "--help"]})

@@ -8,8 +8,8 @@ from typing import Any
 import click
 
 from kubesim.cli.service_options import SPEED, Duration, Number, output_option, print_json, profile_options
-from kubesim.serve.service.control.client import ask
-from kubesim.serve.service.profile import STEP_SECONDS_MAX, existing_profile
+from kubesim.serve.control.client import ask
+from kubesim.serve.profiles.profile import STEP_SECONDS_MAX, existing_profile
 
 
 @click.command(short_help="Pause a cluster's clock.")

@@ -1,233 +1,233 @@
-"""`kubesim compare`: two recordings, or two sets of them, side by side."""
+"""`kubesim compare`: kubesim beside a real cluster, or two recordings side by side."""
 
 from __future__ import annotations
 
-import functools
-import re
-from collections.abc import Callable
-from pathlib import Path
-from typing import TYPE_CHECKING, Any
+import os
+from collections.abc import Iterator
+from contextlib import contextmanager
+from typing import Any
 
 import click
-from click.core import ParameterSource
+from typing_extensions import override
 
-from kubesim.cli.compare_lessons import compare_lessons
-from kubesim.cli.compare_runs import PARALLEL, RUNS_MAX, RealRuns, compared, recorded, without_paths
+from kubesim.cli.compare_options import CLUSTER, RULES, comparison_rules, options, real_runs
 from kubesim.cli.completion_items import scenario_names
-from kubesim.cli.main import FAILED
 from kubesim.cli.output import output_option
-from kubesim.cli.report import write_page
-from kubesim.cli.selftest import selftest
-from kubesim.cli.service_options import print_json
+from kubesim.interop.comparison.errors import ComparisonError
 
-if TYPE_CHECKING:
-    from kubesim.history.compare.findings import Tolerance
-    from kubesim.history.compare.runs import Report
-
-AMOUNT = re.compile(r"(\d+(?:\.\d+)?)\s*(ms|s|m|%)")
-SECONDS = {"ms": 0.001, "s": 1.0, "m": 60.0}
-NEEDS_SCENARIO = ("context", "kubeconfig", "keep", "allowed", "allow_disruption", "skip_impossible", "recorded")
-LESSON_SLACK_SECONDS = 10.0  # The lessons' deadlines assume that a container starts in a fraction of a second.
-
-Command = Callable[..., Any]
+NEED_A_CLUSTER = ("context", "kubeconfig", "keep", "allowed", "allow_disruption", "skip_impossible", "recorded")
 
 
-class ToleranceType(click.ParamType["Tolerance"]):
-    """`2s`, `5%`, or both."""
+class CompareGroup(click.Group):
+    """A group that is also a command: if the first argument is no subcommand, the arguments are recordings."""
 
-    name = "2s,5%"
+    allow_extra_args = False
+    allow_interspersed_args = True
 
-    def convert(self, value: object, param: click.Parameter | None, ctx: click.Context | None) -> Tolerance:
-        """Parses the allowed timing difference."""
-        from kubesim.history.compare.findings import Tolerance
+    @override
+    def make_context(
+        self, info_name: str | None, args: list[str], parent: click.Context | None = None, **extra: Any
+    ) -> click.Context:
+        if args and args[0] in self.commands and not self._names_recordings(args):
+            return self.commands[args[0]].make_context(f"{info_name} {args[0]}", args[1:], parent, **extra)
+        return super().make_context(info_name, args, parent, **extra)
 
-        if isinstance(value, Tolerance):
-            return value
-        amounts = {"seconds": 0.0, "share": 0.0}
-        for word in str(value).split(","):
-            found = AMOUNT.fullmatch(word.strip())
-            if found is None:
-                self.fail(
-                    f"a tolerance is seconds, a percentage of the delay, or both (2s,5%), not {value}", param, ctx
-                )
-            if found[2] == "%":
-                amounts["share"] = float(found[1]) / 100
-            else:
-                amounts["seconds"] = float(found[1]) * SECONDS[found[2]]
-        return Tolerance(**amounts)
+    def _names_recordings(self, args: list[str]) -> bool:
+        """Whether the arguments are two sides that exist, as in `kubesim compare lessons other-lessons`."""
+        if not os.path.exists(args[0]):
+            return False
+        given = super().make_context(self.name, list(args), resilient_parsing=True).params
+        others = [given["b"], *(given["more_b"] or ())]
+        return any(place and _has_recordings(place) for place in others)
 
+    @override
+    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
+        return click.Command.parse_args(self, ctx, args)
 
-def request_of(given: dict[str, Any], scenario: str | None, *, selftest: bool, all_lessons: bool) -> RealRuns | None:
-    """Checks that the options for new runs fit together. Returns None if there are none."""
-    has_lessons = all_lessons or bool(given["lessons"])
-    has_runs = bool(scenario) or selftest or has_lessons or bool(given["random"])
-    if not has_runs and any(given[name] for name in NEEDS_SCENARIO):
-        raise click.UsageError(
-            "--context, --kubeconfig, --keep and --recorded require --scenario FILE_OR_NAME, --all-lessons or "
-            "--random N"
-        )
-    if given["seed"] is not None and not given["random"]:
-        raise click.UsageError("--seed requires --random N")
-    if given["random"] and (scenario or selftest or has_lessons or given["recorded"]):
-        raise click.UsageError(
-            "--random generates its scenarios; omit --scenario, --selftest, --recorded and the lessons"
-        )
-    if selftest and (scenario or given["keep"] or has_lessons or given["recorded"]):
-        raise click.UsageError(
-            "--selftest uses its own scenarios and output file; omit --scenario, --keep, --recorded and the lessons"
-        )
-    if scenario and has_lessons:
-        raise click.UsageError("specify either --scenario or --all-lessons or --lessons")
-    if given["recorded"] and (given["context"] or given["kubeconfig"] or given["runs"] > 1):
-        raise click.UsageError("--recorded uses no cluster; omit --context, --kubeconfig and --runs")
-    if given["slack_seconds"] is None:
-        given["slack_seconds"] = 0.0 if scenario else LESSON_SLACK_SECONDS
-    return RealRuns(scenario=scenario or "", **given) if has_runs else None
+    @override
+    def invoke(self, ctx: click.Context) -> Any:
+        return click.Command.invoke(self, ctx)
+
+    @override
+    def format_usage(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
+        formatter.write_usage(ctx.command_path, "COMMAND [OPTIONS]")
+        formatter.write_usage(ctx.command_path, "[OPTIONS] A B", prefix="   or: ")
+
+    @override
+    def list_commands(self, ctx: click.Context) -> list[str]:
+        return list(self.commands)
 
 
-def recording_options(command: Command) -> Command:
-    """Adds the options for new runs as the parameters `request` and `is_selftest`. `request` is None without them."""
+def _has_recordings(place: str) -> bool:
+    from kubesim.history.compare.recorded_run import RecordingError, recordings_in
 
-    @functools.wraps(command)
-    def wrapper(*args: Any, scenario: str | None, selftest: bool, all_lessons: bool, **options: Any) -> Any:
-        given = {name: options.pop(name) for name in RealRuns._fields if name != "scenario"}
-        request = request_of(given, scenario, selftest=selftest, all_lessons=all_lessons)
-        if given["random"] and options["report"]:
-            raise click.UsageError("--random saves the scenarios that differ, and writes no report; omit --report")
-        return command(*args, request=request, is_selftest=selftest, **options)
-
-    for decorate in reversed(
-        (
-            click.option("--scenario", metavar="FILE_OR_NAME", shell_complete=scenario_names,
-                         help="Run this scenario first: A on a real cluster, B simulated."),
-            click.option("--selftest", is_flag=True, help="Compare three lessons, and write the results to one file."),
-            click.option("--all-lessons", is_flag=True, help="Compare every lesson that the cluster can run."),
-            click.option("--lessons", metavar="NAME,NAME", default="", help="Like --all-lessons, but only these."),
-            click.option("--parallel", type=click.IntRange(1), default=PARALLEL, show_default=True, metavar="N",
-                         help="The most lessons that run on the real cluster at one time."),
-            click.option("--recorded", is_flag=True,
-                         help="Use the recordings of a real minikube that come with kubesim, instead of a cluster."),
-            click.option("--random", type=click.IntRange(1), metavar="N",
-                         help="Compare N generated scenarios, and save the smallest form of each that differs."),
-            click.option("--seed", type=click.IntRange(0),
-                         help="With --random: the seed of the first scenario [default: a new one]."),
-            click.option("--context", metavar="NAME", default="", help="With --scenario: the context."),
-            click.option("--kubeconfig", metavar="FILE", type=click.Path(path_type=Path),
-                         help="With --scenario: the kubeconfig file."),
-            click.option("--runs", type=click.IntRange(1, RUNS_MAX), default=1, show_default=True,
-                         help="With --scenario: the number of runs on each side."),
-            click.option("--keep", metavar="FOLDER", type=click.Path(file_okay=False, path_type=Path),
-                         help="Save the recordings in this directory; with --random, the scenarios that differ."),
-            click.option("--driver", default="auto", metavar="NAME", help="As for `kubesim replay`."),
-            click.option("--allow-context", "allowed", multiple=True, metavar="NAME", help="As for `kubesim replay`."),
-            click.option("--allow-disruption", is_flag=True, help="As for `kubesim replay`."),
-            click.option("--skip-impossible", is_flag=True, help="As for `kubesim replay`."),
-            click.option("--any-version", is_flag=True, help="As for `kubesim replay`."),
-            click.option("--slack", "slack_seconds", type=click.FloatRange(0), metavar="SECONDS",
-                         help=f"As for `kubesim replay` [default: 0; for several lessons {LESSON_SLACK_SECONDS:g}]."),
-        )
-    ):  # fmt: skip
-        wrapper = decorate(wrapper)
-    return wrapper
+    try:
+        return any(path.is_file() for path in recordings_in(place))
+    except RecordingError:
+        return False
 
 
-@click.command(short_help="Compare two recordings.")
+@contextmanager
+def reporting_errors() -> Iterator[None]:
+    """Turns the errors of a comparison into exit codes."""
+    from kubesim.interop.realcluster.interruption import InterruptedRunError
+
+    try:
+        yield
+    except ComparisonError as error:
+        raise click.ClickException(str(error)) from None
+    except InterruptedRunError:
+        raise click.Abort from None
+
+
+@click.group(
+    cls=CompareGroup, no_args_is_help=False, short_help="Compare kubesim with a real cluster, or two recordings."
+)
 @click.argument("a", metavar="A", required=False)
 @click.argument("b", metavar="B", required=False)
 @click.option(
     "-a", "--more-a", "more_a", metavar="A", multiple=True, help="More runs of A: files, directories or glob patterns."
 )
 @click.option("-b", "--more-b", "more_b", metavar="B", multiple=True, help="More runs of B.")
-@click.option(
-    "--tolerance",
-    type=ToleranceType(),
-    default="2s",
-    show_default=True,
-    help="The allowed timing difference, measured from the cause: seconds, a percentage, or both.",
-)
-@click.option("--strict", is_flag=True, help="Also count notes, and what varies between runs on the same real cluster.")
-@click.option("--exact-nodes", is_flag=True, help="Compare placements by node name, even among equal nodes.")
-@click.option("--all", "everything", is_flag=True, help="Also show what is identical.")
-@click.option(
-    "--report",
-    metavar="FILE",
-    type=click.Path(dir_okay=False, path_type=Path),
-    help="Write an HTML page with both runs side by side.",
-)
+@options(*RULES, "everything")
 @output_option
-@recording_options
-def compare(
-    a: str | None,
-    b: str | None,
-    more_a: tuple[str, ...],
-    more_b: tuple[str, ...],
-    tolerance: Tolerance,
-    request: RealRuns | None,
-    *,
-    is_selftest: bool,
-    strict: bool,
-    exact_nodes: bool,
-    everything: bool,
-    report: Path | None,
-    output: str,
-) -> int:
-    """Compare two recordings of one scenario: the changes to each object, their messages, their order and their timing.
+# Released scripts select a subcommand with an option.
+@click.option("--scenario", "name", hidden=True)
+@click.option("--selftest", is_flag=True, hidden=True)
+@click.option("--all-lessons", is_flag=True, hidden=True)
+@click.option("--lessons", hidden=True)
+@click.option("--random", "count", type=click.IntRange(1), hidden=True)
+@options(*CLUSTER, "recorded", "runs", "parallel", "keep", "seed", hidden=True)
+@reporting_errors()
+def compare(a: str | None, b: str | None, more_a: tuple[str, ...], more_b: tuple[str, ...], **given: Any) -> int:
+    """Compare kubesim with a real cluster, or compare two recordings of one scenario.
 
-    Absolute times and random names are ignored; objects are matched by owner, template and role. A and B are files
-    (*.jsonl, *.jsonl.gz), directories or glob patterns. With several runs, a difference counts only if every pair of
-    runs shows it. The exit code is 0 if nothing differs, 1 if something does, and 2 if a file is not a recording.
+    The comparison covers the changes to each object, their messages, their order and their timing. Absolute times and
+    random names are ignored; objects are matched by owner, template and role. A and B are files (*.jsonl, *.jsonl.gz),
+    directories or glob patterns. With several runs, a difference counts only if every pair of runs shows it. The exit
+    code is 0 if nothing differs, 1 if something does, and 2 if a file is not a recording.
 
     \b
     Example:
+      kubesim compare scenario rolling-update --recorded
       kubesim compare real.jsonl.gz run.jsonl.gz --report report.html
       kubesim compare 'minikube/*.jsonl.gz' simulated/ --tolerance 3s,5%
-      kubesim compare --scenario scale-up-and-down --context minikube --runs 3
-      kubesim compare --selftest --context minikube --allow-disruption
-      kubesim compare --all-lessons --context minikube --report lessons.html
-      kubesim compare --random 20 --context minikube --allow-disruption
-      kubesim compare --scenario rolling-update --recorded --report report.html
     """
-    from kubesim.history.compare.pair import Rules
+    from kubesim.cli.compare_recordings import show
+    from kubesim.interop.comparison.recordings import compared
 
-    sides = tuple(place for place in (a, *more_a) if place), tuple(place for place in (b, *more_b) if place)
-    if request is not None and any(sides):
-        raise click.UsageError("specify either recordings or --scenario, not both")
-    if request is None and not all(sides):
-        raise click.UsageError("specify two recordings: kubesim compare A B")
-    if report is not None:
-        write_page(report, "")  # A path that cannot be written is reported before the work begins.
-    is_default = click.get_current_context().get_parameter_source("tolerance") is ParameterSource.DEFAULT
-    rules = Rules(tolerance, strict=strict, exact_nodes=exact_nodes, follows_delay=is_default)
-    if request is not None and request.random:
-        from kubesim.cli.compare_random import compare_random
-
-        return compare_random(request, request.random, output=output)
-    if request is not None and not request.scenario:
-        run = selftest if is_selftest else compare_lessons
-        return run(request, rules, report=report, output=output)
-    if request is None:
-        result = compared(*sides, rules)
-    else:
-        with recorded(request) as (real, simulated):
-            result = compared((str(real),), (str(simulated),), rules)
-        if request.keep is None:
-            result = without_paths(result)
-    return show(result, everything=everything, report=report, output=output)
+    side_a = tuple(place for place in (a, *more_a) if place)
+    side_b = tuple(place for place in (b, *more_b) if place)
+    if (subcommand := selected_by_option(given)) is not None:
+        if side_a or side_b:
+            raise click.UsageError("specify either recordings or --scenario, not both")
+        assert subcommand.callback is not None
+        code: int = subcommand.callback(names=given["lessons"].split(",") if given["lessons"] else [], **given)
+        return code
+    if not side_a or not side_b:
+        raise click.UsageError(f"specify two recordings, or a subcommand: {', '.join(compare.commands)}")
+    result = compared(side_a, side_b, comparison_rules(given))
+    return show(result, everything=given["everything"], report=given["report"], output=given["output"])
 
 
-def show(result: Report, *, everything: bool, report: Path | None, output: str) -> int:
-    """Outputs the result in all requested formats. Returns 1 if anything differs."""
-    from kubesim.cli.compare_table import print_report
-    from kubesim.history.compare.runs import as_object
+def selected_by_option(given: dict[str, Any]) -> click.Command | None:
+    """The subcommand that a hidden option selects, after checking that the options fit together."""
+    has_lessons = given["all_lessons"] or given["lessons"]
+    if given["seed"] is not None and not given["count"]:
+        raise click.UsageError("--seed requires `kubesim compare random N`")
+    if given["count"]:
+        if given["name"] or given["selftest"] or has_lessons or given["recorded"]:
+            raise click.UsageError(
+                "--random generates its scenarios; omit --scenario, --selftest, --recorded and the lessons"
+            )
+        if given["report"]:
+            raise click.UsageError("--random saves the scenarios that differ, and writes no report; omit --report")
+        return random
+    if given["selftest"]:
+        if given["name"] or given["keep"] or has_lessons or given["recorded"]:
+            raise click.UsageError(
+                "--selftest uses its own scenarios and output file; omit --scenario, --keep, --recorded and the lessons"
+            )
+        return selftest
+    if given["name"] and has_lessons:
+        raise click.UsageError("specify either --scenario or --all-lessons or --lessons")
+    if given["name"]:
+        return scenario
+    if has_lessons:
+        return lessons
+    if any(given[name] for name in NEED_A_CLUSTER):
+        raise click.UsageError(
+            "--context, --kubeconfig, --keep and --recorded need a subcommand, such as `kubesim compare lessons`"
+        )
+    return None
 
-    if report is not None:
-        from kubesim.history.web.compared import compared_page
 
-        write_page(report, compared_page(result))
-    if output == "json":
-        print_json(as_object(result, everything=everything))
-    else:
-        print_report(result, everything=everything)
-        if report is not None:
-            click.echo(f"HTML report of the comparison: {report}")
-    return FAILED if result.differences else 0
+@compare.command(short_help="Run one scenario on a real and a simulated cluster.")
+@click.argument("name", metavar="FILE_OR_NAME", shell_complete=scenario_names)
+@options("recorded", *CLUSTER, "runs", "keep", *RULES, "everything")
+@output_option
+@reporting_errors()
+def scenario(name: str, output: str, **given: Any) -> int:
+    """Run a scenario on a real cluster (A) and in the simulator (B), and compare the runs.
+
+    \b
+    Example:
+      kubesim compare scenario rolling-update --recorded --report report.html
+      kubesim compare scenario scale-up-and-down --context minikube --runs 3
+    """
+    from kubesim.cli.compare_recordings import compare_scenario, show
+
+    result = compare_scenario(real_runs(given, slack_seconds=0.0), name, comparison_rules(given))
+    return show(result, everything=given["everything"], report=given["report"], output=output)
+
+
+@compare.command(short_help="Compare several lessons, in one table.")
+@click.argument("names", metavar="[NAME]...", nargs=-1, shell_complete=scenario_names)
+@options("recorded", *CLUSTER, "runs", "parallel", "keep", *RULES)
+@output_option
+@reporting_errors()
+def lessons(names: tuple[str, ...], output: str, **given: Any) -> int:
+    """Compare the named lessons, or every lesson that the cluster can run.
+
+    \b
+    Example:
+      kubesim compare lessons --context minikube --report lessons.html
+      kubesim compare lessons drain quota --recorded
+    """
+    from kubesim.cli.compare_lessons import compare_lessons
+
+    return compare_lessons(real_runs(given), names, comparison_rules(given), report=given["report"], output=output)
+
+
+@compare.command(short_help="Search for differences with generated scenarios.")
+@click.argument("count", metavar="N", type=click.IntRange(1))
+@options("seed", *CLUSTER)
+@options("keep", help="Save the scenarios that differ in this directory [default: kubesim-differences].")
+@output_option
+@reporting_errors()
+def random(count: int, seed: int | None, output: str, **given: Any) -> int:
+    """Compare N generated scenarios, and save the smallest form of each that differs.
+
+    \b
+    Example:
+      kubesim compare random 20 --context minikube --allow-disruption
+    """
+    from kubesim.cli.compare_random import compare_random
+
+    return compare_random(real_runs(given), count, seed, output=output)
+
+
+@compare.command(short_help="Check that the comparison works with your cluster.")
+@options(*CLUSTER, "runs", "parallel", *RULES)
+@output_option
+@reporting_errors()
+def selftest(output: str, **given: Any) -> int:
+    """Compare three lessons, and write the results and recordings to kubesim-selftest-CONTEXT.zip.
+
+    \b
+    Example:
+      kubesim compare selftest --context minikube --allow-disruption
+    """
+    from kubesim.cli import compare_lessons
+
+    return compare_lessons.selftest(real_runs(given), comparison_rules(given), report=given["report"], output=output)

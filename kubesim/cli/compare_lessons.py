@@ -1,108 +1,49 @@
-"""`kubesim compare --all-lessons`: runs the replayable lessons on a real and a simulated cluster, with one table."""
+"""`kubesim compare lessons` and `selftest`: prints the results of several lessons as one table."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import click
 
-from kubesim.cli.compare_runs import (
-    REAL,
-    SUFFIX,
-    RealRuns,
-    compared,
-    connect,
-    output_directory,
-    run_directories,
-    shipped_recordings,
-    simulate_beside,
-    write_shipped,
-)
-from kubesim.cli.main import FAILED, INTERRUPTED
+from kubesim.cli.compare_table import NOTES_TITLE, print_differences, print_reasons
+from kubesim.cli.main import FAILED
+from kubesim.cli.real_options import print_message
+from kubesim.cli.replay import load
 from kubesim.cli.report import write_page
 from kubesim.cli.service_options import print_json
-
-if TYPE_CHECKING:
-    from kubesim.history.compare.lesson_results import LessonResult
-    from kubesim.history.compare.pair import Rules
-    from kubesim.interop.realcluster.batch import Replayed
-    from kubesim.lessons.scenario import Loaded
-    from kubesim.sim import Simulation
+from kubesim.history.compare.lesson_results import LessonResult, is_success, verdict_of
+from kubesim.history.compare.pair import Rules
+from kubesim.interop.comparison.lessons import comparable_lessons, lesson_results
+from kubesim.interop.comparison.recordings import output_directory
+from kubesim.interop.comparison.request import RealRuns
+from kubesim.interop.comparison.selftest import run_selftest
 
 API_VERSION = "kubesim.dev/lessons-comparison/v1"
 MARKS = {"agrees": "✔", "explained": "≈", "differs": "✘", "skipped": "-", "not run": "✘"}
 
 
-def compare_lessons(request: RealRuns, rules: Rules, *, report: Path | None, output: str) -> int:
-    """Compares the lessons and prints the table. Returns 1 if one differs without a known reason."""
-    from kubesim.history.compare.lesson_results import is_success
-
+def compare_lessons(request: RealRuns, names: Sequence[str], rules: Rules, *, report: Path | None, output: str) -> int:
+    """Compares these lessons, or all. Returns 1 if one differs without a known reason."""
+    chosen = [load(name.strip(), force=False) for name in names]
+    lessons = {each.scenario.metadata.name: each for each in chosen} or comparable_lessons(recorded=request.recorded)
     with output_directory(request.keep) as directory:
-        results = lesson_results(request, load_lessons(request), rules, directory)
+        results = lesson_results(request, lessons, rules, directory, print_message)
     show_results(results, report=report, output=output)
     return 0 if is_success(results) else FAILED
 
 
-def load_lessons(request: RealRuns) -> dict[str, Loaded]:
-    """The lessons of --lessons; by default all that are replayable, or that have a recording."""
-    from kubesim.cli.replay import load
-    from kubesim.lessons.scenario import library, load_scenario
-
-    if request.lessons:
-        chosen = [load(name.strip(), force=False) for name in request.lessons.split(",")]
-        return {loaded.scenario.metadata.name: loaded for loaded in chosen}
-    lessons = {name: load_scenario(path) for name, path in library().items()}
-    if request.recorded:
-        return {name: loaded for name, loaded in lessons.items() if name in shipped_recordings()}
-    return {name: loaded for name, loaded in lessons.items() if loaded.scenario.spec.replayable}
-
-
-def lesson_results(request: RealRuns, lessons: dict[str, Loaded], rules: Rules, directory: Path) -> list[LessonResult]:
-    """Records both sides of each lesson in a subdirectory of `directory`, and compares them."""
-    from kubesim.history.compare.lesson_results import LessonResult
-
-    directories = {name: run_directories(directory / name) for name in lessons}
-    replayed = {} if request.recorded else replay_lessons(request, lessons, directory)
-    results = []
-    for name, loaded in lessons.items():
-        real, simulated = directories[name]
-        if request.recorded:
-            write_shipped(name, real)
-        elif replayed[name].skipped or replayed[name].error:
-            results.append(LessonResult(name, skipped=replayed[name].skipped, problem=replayed[name].error))
-            continue
-        try:
-            simulate_beside(loaded, real, simulated)
-            results.append(LessonResult(name, compared((str(real),), (str(simulated),), rules)))
-        except click.ClickException as error:
-            results.append(LessonResult(name, problem=error.format_message()))
-    return results
-
-
-def replay_lessons(request: RealRuns, lessons: dict[str, Loaded], directory: Path) -> dict[str, Replayed]:
-    """Replays the lessons on the real cluster."""
-    from kubesim.cli.real_options import print_message, until_interrupted
-    from kubesim.cli.run import write_trace
-    from kubesim.interop.realcluster.batch import Batch
-
-    results: dict[str, Replayed] = {}
-
-    def save(name: str, run: int, recording: bytes) -> None:
-        write_trace(directory / name / REAL / f"{run}{SUFFIX}", recording)
-
-    async def replay(sim: Simulation) -> int:
-        batch = Batch(sim, access, options, lessons, print_message, save)
-        await batch.run(parallel=request.parallel, runs=request.runs)
-        results.update(batch.results)
-        return 0
-
-    with connect(request) as (access, options):
-        if until_interrupted(replay) == INTERRUPTED:
-            raise click.Abort
-    print_message("running the same lessons in simulation")
-    return results
+def selftest(request: RealRuns, rules: Rules, *, report: Path | None, output: str) -> int:
+    """Runs the self-test. Returns 1 if a lesson differs or fails with an error."""
+    file = Path(f"kubesim-selftest-{request.context or 'current'}.zip".replace("/", "-"))
+    results = run_selftest(request, rules, file, print_message)
+    show_results(results, report=report, output=output)
+    click.echo(
+        f"{file} contains the results and the recordings of both sides; review it before you share it.",
+        err=output == "json",
+    )
+    return 0 if is_success(results) else FAILED
 
 
 def show_results(results: Sequence[LessonResult], *, report: Path | None, output: str) -> None:
@@ -123,9 +64,6 @@ def show_results(results: Sequence[LessonResult], *, report: Path | None, output
 
 def print_results(results: Sequence[LessonResult], cluster: str) -> None:
     """Prints the differences of each lesson, the reasons of all notes, the table and the verdict."""
-    from kubesim.cli.compare_table import NOTES_TITLE, print_differences, print_reasons
-    from kubesim.history.compare.lesson_results import verdict_of
-
     reports = [result.report for result in results if result.report is not None]
     for result in results:
         if result.report is not None and result.status == "differs":

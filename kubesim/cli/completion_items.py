@@ -41,8 +41,8 @@ def course_names(_context: Any, _parameter: Any, incomplete: str) -> list[str]:
 
 def profile_names(context: Any, _parameter: Any, incomplete: str) -> list[str]:
     """The profiles in the data directory."""
-    from kubesim.serve.service.home import home_folder
-    from kubesim.serve.service.profile import all_profiles
+    from kubesim.serve.profiles.home import home_folder
+    from kubesim.serve.profiles.profile import all_profiles
 
     names = [profile.name for profile in all_profiles(home_folder(context.params.get("data_dir")))]
     return [name for name in names if name.startswith(incomplete)]
@@ -52,10 +52,10 @@ def names_in(path: str) -> Callable[[Any, Any, str], list[str]]:
     """The names in the list that a running cluster returns for a path of its control API or the Kubernetes API."""
 
     def names(context: Any, _parameter: Any, incomplete: str) -> list[str]:
-        from kubesim.serve.service import ServiceError
-        from kubesim.serve.service.control.client import ask
-        from kubesim.serve.service.home import home_folder
-        from kubesim.serve.service.profile import DEFAULT_NAME, existing_profile
+        from kubesim.serve.control.client import ask
+        from kubesim.serve.errors import ServiceError
+        from kubesim.serve.profiles.home import home_folder
+        from kubesim.serve.profiles.profile import DEFAULT_NAME, existing_profile
 
         home = home_folder(context.params.get("data_dir"))
         name = context.params.get("profile_name")

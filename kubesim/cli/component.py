@@ -15,7 +15,7 @@ from kubesim.api.files import read_file
 from kubesim.cli.component_switch import start, stop
 from kubesim.cli.context_options import kubeconfig_options
 from kubesim.cli.main import INTERRUPTED
-from kubesim.serve.service import ServiceError
+from kubesim.serve.errors import ServiceError
 
 if TYPE_CHECKING:
     from kubesim.api.tokens import Trust
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from kubesim.interop.realcluster.reporting_transport import Tell
     from kubesim.kubelet import NodeConfig
     from kubesim.scheduler import SchedulerConfiguration
-    from kubesim.serve.service.component import Install, Look
+    from kubesim.serve.daemon.component import Install, Look
     from kubesim.sim import Host, Simulation
 
 HELP = {"help_option_names": ["-h", "--help"]}
@@ -233,7 +233,7 @@ def check_writable(file: Path) -> None:
 
 def run(name: str, access: Access, install: Install, *, any_version: bool, look: Look | None = None) -> int:
     """Runs a component until a signal stops it. `look` can reject the cluster after connecting."""
-    from kubesim.serve.service.component import ComponentProcess
+    from kubesim.serve.daemon.component import ComponentProcess
     from kubesim.sim.real_time import run_in_wall_time
 
     process = ComponentProcess(name, access, install, sys.stderr, any_version=any_version, look=look)
@@ -255,7 +255,7 @@ def read_scheduler_configuration(config: Path) -> SchedulerConfiguration:
 def trust_of(key_file: Path | None, authority: bytes) -> Trust:
     """The signing keys of the controllers."""
     from kubesim.interop.realcluster.components import trust_without_key
-    from kubesim.serve.service.signing import key_pair_trust
+    from kubesim.serve.daemon.signing import key_pair_trust
 
     text = authority.decode(errors="replace")
     if key_file is None:

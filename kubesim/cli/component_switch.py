@@ -10,8 +10,8 @@ from typing import Any
 import click
 
 from kubesim.cli.service_options import profile_options
-from kubesim.serve.service.control.client import ask
-from kubesim.serve.service.profile import Profile, existing_profile
+from kubesim.serve.control.client import ask
+from kubesim.serve.profiles.profile import Profile, existing_profile
 
 NAMES = ("scheduler", "controller-manager", "apiserver", "etcd", "kubelet", "kube-proxy", "container-runtime")
 WITHOUT = {

@@ -11,7 +11,7 @@ import click
 
 from kubesim.cli.service_options import profile_options
 from kubesim.cli.visible import visible
-from kubesim.serve.service.profile import Profile
+from kubesim.serve.profiles.profile import Profile
 
 if TYPE_CHECKING:
     from kubesim.interop.compose import Conversion

@@ -18,8 +18,8 @@ from kubesim.client.kubeconfig import access_of, load
 from kubesim.cluster.reader import is_ready
 from kubesim.interop.compose import Conversion
 from kubesim.kubectl import Kubectl
-from kubesim.serve.service import ServiceError
-from kubesim.serve.service.profile import Profile
+from kubesim.serve.errors import ServiceError
+from kubesim.serve.profiles.profile import Profile
 from kubesim.sim import Simulation
 
 NAMESPACE = "default"

@@ -13,9 +13,9 @@ from kubesim.cli.completion_items import course_names
 from kubesim.cli.dashboard import open_dashboard
 from kubesim.cli.library_list import step_line
 from kubesim.cli.service_options import classroom_options, data_dir_option, output_option, print_json, print_table
-from kubesim.serve.service import ServiceError
-from kubesim.serve.service.home import mark_step_done
-from kubesim.serve.service.profile import Profile
+from kubesim.serve.errors import ServiceError
+from kubesim.serve.profiles.home import mark_step_done
+from kubesim.serve.profiles.profile import Profile
 
 if TYPE_CHECKING:
     from kubesim.lessons.exercise.course import CourseProgress
@@ -58,7 +58,7 @@ def show(name: str, home: Path, output: str) -> None:
       kubesim course show ckad
     """
     from kubesim.lessons.exercise.course import overview
-    from kubesim.serve.service.course import load_progress
+    from kubesim.serve.courses.course import load_progress
 
     learned = load_progress(home)
     first_open = move_to_step(learned, name).at if name else ""
@@ -110,7 +110,7 @@ def start(
       kubesim course start cka 3
     """
     from kubesim.cli.bus_options import classroom_settings
-    from kubesim.serve.service.course import load_progress
+    from kubesim.serve.courses.course import load_progress
 
     learned = move_to_step(load_progress(home), name, step)
     if mqtt and learned.at.startswith("lesson/"):
@@ -137,7 +137,7 @@ def next_(profile_name: str, home: Path, seconds: float, *, skip: bool) -> int:
       kubesim course next --skip
     """
     from kubesim.lessons.exercise.course import read_course
-    from kubesim.serve.service.course import load_progress, loaded_step
+    from kubesim.serve.courses.course import load_progress, loaded_step
 
     profile = Profile(home, profile_name)
     learned = load_progress(home)
@@ -176,7 +176,7 @@ def start_step(profile: Profile, learned: CourseProgress, *, replace: bool, **cl
     from kubesim.cli.exercise_texts import print_prose
     from kubesim.cli.run import run
     from kubesim.lessons.exercise.course import file_of, read_course
-    from kubesim.serve.service.course import save_position
+    from kubesim.serve.courses.course import save_position
 
     for number, chapter in enumerate(read_course(learned.course).chapters, 1):
         if learned.at in chapter.steps:
@@ -203,7 +203,7 @@ def start_step(profile: Profile, learned: CourseProgress, *, replace: bool, **cl
 def serve_lesson(profile: Profile, learned: CourseProgress, *, replace: bool) -> None:
     """Starts a cluster that runs the current lesson live, for the dashboard."""
     from kubesim.cli.exercise_cluster import begin_lesson
-    from kubesim.serve.service.course import save_position
+    from kubesim.serve.courses.course import save_position
 
     exercise.confirm_replacement(profile, replace=replace)
     begin_lesson(profile, learned.at, Path.cwd())

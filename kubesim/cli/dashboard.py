@@ -29,8 +29,8 @@ def open_dashboard(home: Path, profile_name: str, *, only_url: bool = False) -> 
     """Opens a profile's dashboard in the browser, or prints its URL."""
     import webbrowser
 
-    from kubesim.serve.service.control.client import ask
-    from kubesim.serve.service.profile import existing_profile
+    from kubesim.serve.control.client import ask
+    from kubesim.serve.profiles.profile import existing_profile
 
     url = ask(existing_profile(home, profile_name), "POST", "dashboard")["url"]
     if only_url:

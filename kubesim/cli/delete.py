@@ -10,8 +10,8 @@ import click
 
 from kubesim.cli.service_options import each_profile
 from kubesim.cli.visible import visible
-from kubesim.serve.service import daemon, kubeconfig
-from kubesim.serve.service.profile import DEFAULT_NAME, Profile, all_profiles
+from kubesim.serve.profiles import daemon, kubeconfig
+from kubesim.serve.profiles.profile import DEFAULT_NAME, Profile, all_profiles
 
 NO_CONTEXT = (
     "kubectl has no current context: `kubesim start` creates one, `kubectl config get-contexts` lists the others"

@@ -13,8 +13,8 @@ from kubesim.api.files import read_file
 from kubesim.cli.etcd_options import check_packages
 from kubesim.cli.main import FAILED, INTERRUPTED
 from kubesim.cli.service_options import output_option, print_json, print_table, profile_options
-from kubesim.serve.service.control.client import ask
-from kubesim.serve.service.profile import existing_profile
+from kubesim.serve.control.client import ask
+from kubesim.serve.profiles.profile import existing_profile
 
 # -- etcd snapshot -------------------------------------------------------------------------------------
 # `kubesim etcd snapshot`: saves and restores snapshots in the file format of a real etcd.

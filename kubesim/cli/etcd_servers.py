@@ -10,8 +10,8 @@ from urllib.parse import urlsplit
 import click
 
 from kubesim.cli.etcd_options import check_packages
-from kubesim.serve.service.errors import ServiceError
-from kubesim.serve.service.profile import Profile
+from kubesim.serve.errors import ServiceError
+from kubesim.serve.profiles.profile import Profile
 
 Command = Callable[..., Any]
 FILES = ("etcd_cafile", "etcd_certfile", "etcd_keyfile")

@@ -15,9 +15,9 @@ from kubesim.cli.completion_items import exercise_names, profile_names
 from kubesim.cli.library_list import list_options, print_library
 from kubesim.cli.service_options import Number, classroom_options, data_dir_option, output_option, print_json
 from kubesim.cli.visible import visible
-from kubesim.serve.service import ServiceError
-from kubesim.serve.service.hints import PROFILE, forget_hints, give_hint, with_profile_flag
-from kubesim.serve.service.profile import Profile, Settings
+from kubesim.serve.courses.hints import PROFILE, forget_hints, give_hint, with_profile_flag
+from kubesim.serve.errors import ServiceError
+from kubesim.serve.profiles.profile import Profile, Settings
 
 if TYPE_CHECKING:
     from kubesim.cli.exercise_texts import Texts
@@ -98,7 +98,7 @@ def start(
     from kubesim.cli.bus_options import classroom_settings
     from kubesim.cli.exercise_cluster import confirm_scripts
     from kubesim.lessons.exercise import Task
-    from kubesim.serve.service.script_place import check_scripts_can_run
+    from kubesim.serve.courses.script_environment import check_scripts_can_run
 
     profile = Profile(home, profile_name)
     refuse_other_clusters(profile)
@@ -116,7 +116,7 @@ def open_exercise(profile: Profile, found: Exercise | Task, *, replace: bool, **
     """Starts the exercise's cluster in the profile, and gives the student its question and files."""
     from kubesim.cli.exercise_cluster import begin
     from kubesim.cli.exercise_texts import location_notes
-    from kubesim.serve.service.task_run import PLACE
+    from kubesim.serve.courses.task_run import PLACE
 
     confirm_replacement(profile, replace=replace)
     begin(profile, found, Path.cwd(), **classroom)
@@ -200,7 +200,7 @@ def print_goals(goals: list[dict[str, Any]]) -> None:
 
 def check_goals(profile: Profile, seconds: float) -> tuple[list[dict[str, Any]], bool]:
     """The goals and whether all are reached. Polls until the timeout while the rest can still be reached."""
-    from kubesim.serve.service.control.client import ask
+    from kubesim.serve.control.client import ask
 
     if seconds and exercise_settings(profile).exercise_scripts:  # The scripts are slow, so they run only once.
         ask(profile, "POST", "skip", {"seconds": seconds})
@@ -216,11 +216,11 @@ def check_goals(profile: Profile, seconds: float) -> tuple[list[dict[str, Any]],
 
 def goals_now(profile: Profile) -> list[dict[str, Any]]:
     """The current result of every goal. Runs the verification scripts, if there are any."""
-    from kubesim.serve.service.control.client import ask
+    from kubesim.serve.control.client import ask
 
     settings = exercise_settings(profile)
     if settings.exercise_scripts:
-        from kubesim.serve.service.task_run import task_run
+        from kubesim.serve.courses.task_run import task_run
 
         for problem in task_run(profile).check():
             click.echo(visible(problem), err=True)
@@ -284,7 +284,7 @@ def reset(profile_name: str, home: Path) -> None:
     """
     profile = Profile(home, profile_name)
     settings = exercise_settings(profile)
-    from kubesim.serve.service import daemon
+    from kubesim.serve.profiles import daemon
 
     if not settings.exercise_scripts and daemon.reset_exercise_cluster(profile):
         from kubesim.cli.start import write_kubeconfig
@@ -363,7 +363,7 @@ def exercise_settings(profile: Profile) -> Settings:
 
 def current_exercise(profile: Profile) -> Exercise | Task:
     """A profile's exercise. Raises ServiceError if it has none."""
-    from kubesim.serve.service.exercise import read_exercise
+    from kubesim.serve.courses.exercise import read_exercise
 
     return read_exercise(Path(exercise_settings(profile).exercise))
 
@@ -373,7 +373,7 @@ def exercise_named(name: str) -> Exercise | Task:
     from kubesim.cli.trust import consent_for
     from kubesim.lessons.exercise import find_exercise
     from kubesim.lessons.scenario import ScenarioError
-    from kubesim.serve.service.exercise import read_exercise
+    from kubesim.serve.courses.exercise import read_exercise
 
     try:
         path = find_exercise(name)
@@ -392,7 +392,7 @@ def step_of(profile: Profile) -> int:
     """How many steps of a task the student has done."""
     if not exercise_settings(profile).exercise_scripts:
         return 0
-    from kubesim.serve.service.task_run import TaskProgress
+    from kubesim.serve.courses.task_run import TaskProgress
 
     return TaskProgress.of(profile).step
 

@@ -13,11 +13,12 @@ from kubesim.cli.visible import visible
 from kubesim.lessons.exercise import Exercise, Task
 from kubesim.lessons.exercise.files import write_given_files
 from kubesim.lessons.scenario.library import NUMBER
-from kubesim.serve.service import ServiceError, kubeconfig
-from kubesim.serve.service.control.client import ask
-from kubesim.serve.service.course import settings_for
-from kubesim.serve.service.exercise_cluster import renew, settings_of
-from kubesim.serve.service.profile import Profile, Settings
+from kubesim.serve.control.client import ask
+from kubesim.serve.courses.course import settings_for
+from kubesim.serve.courses.exercise_cluster import renew, settings_of
+from kubesim.serve.errors import ServiceError
+from kubesim.serve.profiles import kubeconfig
+from kubesim.serve.profiles.profile import Profile, Settings
 
 SCRIPTS_SHOWN = 5
 

@@ -16,7 +16,7 @@ from kubesim.lessons.exercise import Exercise, Task
 from kubesim.lessons.exercise.schema import SHELL_BLOCK, Value
 from kubesim.lessons.exercise.script import ScriptEnvironment
 from kubesim.lessons.exercise.task import CONTEXT
-from kubesim.serve.service.hints import with_profile_flag
+from kubesim.serve.courses.hints import with_profile_flag
 
 
 class Texts(NamedTuple):

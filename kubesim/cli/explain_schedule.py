@@ -10,7 +10,7 @@ import click
 from kubesim.cli.completion_items import scenario_names
 from kubesim.cli.recording_file import read, record_scenario
 from kubesim.cli.service_options import output_option, print_json, profile_options
-from kubesim.serve.service import ServiceError
+from kubesim.serve.errors import ServiceError
 
 Fields = dict[str, Any]
 
@@ -78,8 +78,8 @@ def explain_schedule(
 
 
 def _of_cluster(home: Path, profile_name: str, namespace: str, pod: str | None, attempt: int | None) -> Fields:
-    from kubesim.serve.service.control.client import ask
-    from kubesim.serve.service.profile import existing_profile
+    from kubesim.serve.control.client import ask
+    from kubesim.serve.profiles.profile import existing_profile
 
     profile = existing_profile(home, profile_name)
     if pod is None:

@@ -4,13 +4,10 @@ from __future__ import annotations
 
 import math
 import os
-from collections.abc import Callable, Mapping, Sequence
-from concurrent.futures import ThreadPoolExecutor
-from functools import partial
+from collections.abc import Mapping, Sequence
 from pathlib import Path
-from queue import SimpleQueue
 from tempfile import TemporaryDirectory
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING
 
 import click
 
@@ -18,27 +15,20 @@ from kubesim.cli.completion_items import exercise_names
 from kubesim.cli.grade_report import ignored_remarks, print_csv, print_grades
 from kubesim.cli.service_options import Number
 from kubesim.cli.visible import visible
-from kubesim.serve.service import ServiceError
+from kubesim.serve.errors import ServiceError
 from kubesim.system.processes import split_command
 
 if TYPE_CHECKING:
+    from kubesim.grading.attempts import Grade
+    from kubesim.grading.jobs import Job
+    from kubesim.grading.submissions.grading import Submission
     from kubesim.lessons.exercise import Exercise, Task
-    from kubesim.serve.service.grading import Grade, GradingAttempt
-    from kubesim.serve.service.profile import Profile
 
 STUDENT_SECONDS = 60
 AGENT_SECONDS = 600
 LAB_CPU_SECONDS = 120
 LAB_MEGABYTES = 2000
 PARALLEL_MAX = 64
-
-
-class Job(NamedTuple):
-    """One cell of the table of grades. `scripts` are the student's, which the teacher must allow."""
-
-    attempt: GradingAttempt
-    grade: Callable[[Profile], Grade]
-    scripts: Sequence[str] = ()
 
 
 @click.command(short_help="Grade the work of students or AI agents.")
@@ -130,7 +120,7 @@ def grade(
     try:
         if labs := labs_named(names):
             from kubesim.cli.grade_labs import LabOptions, grade_labs
-            from kubesim.labs.grading.worker import Limits
+            from kubesim.grading.labs.worker import Limits
 
             path = students or submission
             if path is None or (students and submission) or agents or times > 1:
@@ -190,6 +180,8 @@ def grade_exercises(
     output: str,
 ) -> list[Grade]:
     """Grades the students or the agents in each exercise."""
+    from kubesim.grading.jobs import agent_jobs, student_jobs
+
     if (students is None) == (not agents):
         raise click.UsageError("specify either --students DIR or --agent COMMAND")
     for command in agents:
@@ -202,7 +194,7 @@ def grade_exercises(
         if students is None:
             jobs = agent_jobs(exercises, agents, times, limit or AGENT_SECONDS)
         else:
-            jobs = student_jobs(exercises, students, Path(scratch), limit)
+            jobs = student_jobs(read_class(exercises, students, Path(scratch)), limit)
         if not allow_scripts:
             ask_before_scripts(exercises, jobs)
         return run(jobs, parallel, output)
@@ -232,33 +224,16 @@ def path_of(exercise: Exercise | Task) -> Path:
     return (exercise.path if isinstance(exercise, Task) else exercise.start.path).resolve()
 
 
-def agent_jobs(exercises: Sequence[Exercise | Task], agents: Sequence[str], times: int, limit: float) -> list[Job]:
-    """One job per agent, exercise and attempt."""
-    from kubesim.serve.service import grading
-
-    tries = [
-        grading.GradingAttempt(command, exercise, None, command, number, limit)
-        for command in agents
-        for exercise in exercises
-        for number in range(1, times + 1)
-    ]
-    return [Job(each, partial(grading.grade, each=each)) for each in tries]
-
-
-def student_jobs(exercises: Sequence[Exercise | Task], path: Path, scratch: Path, limit: float | None) -> list[Job]:
-    """A job for each student and exercise. Reports the files that belong to no student."""
-    from kubesim.serve.service.grading import GradingAttempt
-    from kubesim.serve.submissions.grading import grade_submission, read_submissions
+def read_class(exercises: Sequence[Exercise | Task], path: Path, scratch: Path) -> list[Submission]:
+    """A submission for each student and exercise. Reports the files that belong to no student."""
+    from kubesim.grading.submissions.grading import read_submissions
 
     submissions, ignored = read_submissions(path, exercises, scratch)
     for remark in ignored_remarks([each._asdict() for each in ignored]):
         click.echo(visible(remark), err=True)
     if not submissions:
         raise ServiceError(f"{path} has no directories, zip archives or downloads; expected one per student")
-    return [
-        Job(GradingAttempt(each.student, each.exercise), partial(grade_submission, each, limit), each.script_origins)
-        for each in submissions
-    ]
+    return submissions
 
 
 def ask_before_scripts(exercises: Sequence[Exercise | Task], jobs: Sequence[Job]) -> None:
@@ -276,37 +251,14 @@ def run(jobs: Sequence[Job], parallel: int, output: str) -> list[Grade]:
     import orjson
 
     from kubesim.cli.start import hide_progress, show_progress
-    from kubesim.serve.service.grading import not_graded, stop
-    from kubesim.serve.service.profile import Profile
+    from kubesim.grading.jobs import run_jobs
 
-    with TemporaryDirectory(prefix="kubesim-grade-") as home:
-        profiles = [Profile(Path(home), f"grade-{number}") for number in range(1, min(parallel, len(jobs)) + 1)]
-        free = SimpleQueue[Profile]()
-        for profile in profiles:
-            free.put(profile)
+    def show(grade: Grade, count: int) -> None:
+        show_progress(f"{count} of {len(jobs)} graded")
+        if output == "json":
+            click.echo(orjson.dumps(grade._asdict()))
 
-        def on_a_free_profile(job: Job) -> Grade:
-            profile = free.get()
-            try:
-                return job.grade(profile)
-            except Exception as error:  # One failed attempt must not abort the grading of the class.
-                stop(profile)
-                return not_graded(job.attempt, f"internal error, grade it by hand: {type(error).__name__}: {error}")
-            finally:
-                free.put(profile)
-
-        grades = []
-        pool = ThreadPoolExecutor(len(profiles))
-        try:
-            for found in pool.map(on_a_free_profile, jobs):
-                grades.append(found)
-                show_progress(f"{len(grades)} of {len(jobs)} graded")
-                if output == "json":
-                    click.echo(orjson.dumps(found._asdict()))
-        finally:
-            hide_progress()
-            pool.shutdown(wait=False, cancel_futures=True)
-            for profile in profiles:
-                stop(profile)
-            pool.shutdown()
-    return grades
+    try:
+        return run_jobs(jobs, parallel, show)
+    finally:
+        hide_progress()

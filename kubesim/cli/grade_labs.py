@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from itertools import product
 from pathlib import Path
@@ -15,18 +14,17 @@ import orjson
 from kubesim.api.consent import TRUSTED
 from kubesim.cli.exercise_cluster import confirm_scripts
 from kubesim.cli.grade_report import ignored_remarks
-from kubesim.cli.gradescope import LabGrade, write_class_results, write_results
+from kubesim.cli.gradescope import write_class_results, write_results
 from kubesim.cli.lab import reporting_errors
 from kubesim.cli.start import hide_progress, show_progress
 from kubesim.cli.trust import consent_for
 from kubesim.cli.visible import visible
+from kubesim.grading.attempts import Grade
+from kubesim.grading.labs.jobs import LabGrade, grade_submissions
+from kubesim.grading.labs.submissions import LabSubmission, prepare, read_student, read_students
+from kubesim.grading.labs.worker import Limits
 from kubesim.labs.checker import check_dependencies
-from kubesim.labs.grading.grades import grade_of
-from kubesim.labs.grading.process import Checked, Workers
-from kubesim.labs.grading.submissions import LabSubmission, prepare, read_student, read_students
-from kubesim.labs.grading.worker import Limits
 from kubesim.labs.library import LoadedLab, load_lab
-from kubesim.serve.service.grading import Grade
 
 NO_SANDBOX = (
     "Warning: the students' code runs with limits on time and memory, but not in a sandbox. It can read your files, "
@@ -82,26 +80,14 @@ def read_submissions(labs: Sequence[LoadedLab], options: LabOptions, scratch: Pa
 
 def run(submissions: Sequence[LabSubmission], options: LabOptions) -> list[LabGrade]:
     """Checks the submissions in parallel. JSON results are printed in order as they become available."""
-    workers = Workers(options.limits)
 
-    def grade(submission: LabSubmission) -> LabGrade:
-        if submission.directory is None:
-            checked = Checked([], "no Python file was submitted for this lab")
-        else:
-            checked = workers.check(submission.lab, submission.directory)
-        return LabGrade(grade_of(submission, checked), checked.stages)
+    def show(grade: Grade, count: int) -> None:
+        show_progress(f"{count} of {len(submissions)} graded")
+        if options.prints_json:
+            click.echo(orjson.dumps(grade._asdict()))
 
-    grades = []
-    pool = ThreadPoolExecutor(options.parallel)
     try:
         show_progress(f"0 of {len(submissions)} graded")
-        for graded in pool.map(grade, submissions):
-            grades.append(graded)
-            show_progress(f"{len(grades)} of {len(submissions)} graded")
-            if options.prints_json:
-                click.echo(orjson.dumps(graded.grade._asdict()))
+        return grade_submissions(submissions, options.limits, options.parallel, show)
     finally:
         hide_progress()
-        workers.stop()
-        pool.shutdown(cancel_futures=True)
-    return grades

@@ -14,7 +14,7 @@ from kubesim.cli.service_options import print_table
 from kubesim.cli.visible import visible
 
 if TYPE_CHECKING:
-    from kubesim.serve.service.grading import Grade
+    from kubesim.grading.attempts import Grade
 
 # Where a formula could begin. In many locales a spreadsheet also splits a line at semicolons and tabs.
 FORMULA = re.compile(r"(^|[;\t\n])(?=[\s\"]*[=+@-])")

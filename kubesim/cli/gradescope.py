@@ -5,24 +5,16 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Any
 
 import click
 import orjson
 
 from kubesim.cli.grade_report import remarks_on
 from kubesim.cli.lab_output import failure_lines
-from kubesim.labs.results import StageResult
-from kubesim.serve.service.grading import Grade
+from kubesim.grading.labs.jobs import LabGrade
 
 FILE = "results.json"
-
-
-class LabGrade(NamedTuple):
-    """A grade, and the details of the stages that were checked."""
-
-    grade: Grade
-    stages: Sequence[StageResult]
 
 
 def write_class_results(directory: Path, grades: Sequence[LabGrade]) -> None:

@@ -51,8 +51,8 @@ def import_cluster(
       kubesim import --context prod -o my-cluster && kubesim what-if drain node-3 --on my-cluster
     """
     from kubesim.interop.importing import ImportingError, assemble, read_objects, write_scenario
-    from kubesim.serve.service.home import home_folder
-    from kubesim.serve.service.profile import DEFAULT_NAME
+    from kubesim.serve.profiles.home import home_folder
+    from kubesim.serve.profiles.profile import DEFAULT_NAME
     from kubesim.sim import collecting_rarely
 
     if bool(files) == (context is not None):

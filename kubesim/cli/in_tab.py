@@ -1,7 +1,7 @@
 """`kubesim` in the terminal of the browser version: the commands that query a running cluster.
 
 These commands call `ask` and block for the response, which the browser's single thread cannot do. So the first request
-without a stored response aborts the command, and `kubesim.serve.browser.desk` runs it again with that response.
+without a stored response aborts the command, and `kubesim.serve.browser.terminal` runs it again with that response.
 """
 
 from __future__ import annotations
@@ -11,6 +11,7 @@ import os
 from collections.abc import Mapping, Sequence
 from contextlib import chdir, redirect_stderr, redirect_stdout
 from contextvars import copy_context
+from functools import partial
 from io import BytesIO, TextIOWrapper
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -19,9 +20,10 @@ import click
 
 from kubesim.api.stored import Object
 from kubesim.cli.main import BAD_INPUT, Commands
+from kubesim.serve.browser import tab
 from kubesim.serve.browser.journal import Attempt
-from kubesim.serve.service.control.client import IN_PROCESS
-from kubesim.serve.service.profile import Profile, Settings
+from kubesim.serve.control.client import IN_PROCESS
+from kubesim.serve.profiles.profile import Profile, Settings
 
 HERE = (
     "why", "explain-schedule", "trace-packet", "proxy", "etcd get", "node", "component stop", "component start", "ssh",
@@ -92,3 +94,6 @@ def invoke_command(words: Sequence[str], environment: Mapping[str, str]) -> Atte
     out.seek(0)
     err.seek(0)
     return Attempt(out=out.read(), err=err.read(), code=code)
+
+
+open_tab = partial(tab.open_tab, attempt)  # The entry point of the browser version; page/loading.js calls it.

@@ -11,8 +11,8 @@ from pathlib import Path
 import click
 
 from kubesim.cli.service_options import profile_options
-from kubesim.serve.service import ServiceError
-from kubesim.serve.service.profile import Profile, existing_profile
+from kubesim.serve.errors import ServiceError
+from kubesim.serve.profiles.profile import Profile, existing_profile
 from kubesim.system.processes import replace_process
 
 KUBECTL_CONFIG = "kubectl.config"

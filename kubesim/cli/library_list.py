@@ -9,7 +9,7 @@ from typing import Any
 import click
 
 from kubesim.cli.service_options import Command, data_dir_option, output_option, print_json
-from kubesim.serve.service.home import steps_done
+from kubesim.serve.profiles.home import steps_done
 
 
 def list_options(command: Command) -> Command:

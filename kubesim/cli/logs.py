@@ -8,8 +8,8 @@ from threading import Event
 import click
 
 from kubesim.cli.service_options import profile_options
-from kubesim.serve.service.daemon import last_lines
-from kubesim.serve.service.profile import existing_profile
+from kubesim.serve.profiles.daemon import last_lines
+from kubesim.serve.profiles.profile import existing_profile
 
 POLL_SECONDS = 0.25
 

@@ -86,14 +86,13 @@ GROUPS = {
     "Test and compare": {
         "test": ("kubesim.cli.testing:test", "Test an application or an operator under faults."),
         "sweep": ("kubesim.cli.sweep:sweep", "Run a scenario or a test with many seeds."),
-        "replay-test": ("kubesim.cli.replay_test:replay_test", "Replay a recorded test failure."),
         "envtest": ("kubesim.cli.envtest:envtest", "Run Go operators' envtest suites on kubesim."),
         "scheduler": ("kubesim.cli.scheduler:scheduler", "Compare scheduler configurations."),
         "import": ("kubesim.cli.import_cluster:import_cluster", "Import a real cluster into the simulator."),
         "what-if": ("kubesim.cli.what_if:what_if", "Try a change on a copy of a cluster."),
         "replay": ("kubesim.cli.replay:replay", "Run a scenario on a real cluster."),
         "record": ("kubesim.cli.record:record", "Record what happens on a real cluster."),
-        "compare": ("kubesim.cli.compare:compare", "Compare two recordings."),
+        "compare": ("kubesim.cli.compare:compare", "Compare kubesim with a real cluster, or two recordings."),
         "fidelity": ("kubesim_fidelity.command:fidelity", "Measure kubesim against recordings of a real cluster."),
     },
     "Other": {
@@ -101,7 +100,13 @@ GROUPS = {
         "completion": ("kubesim.cli.completion:completion", "Print a shell completion script."),
     },
 }
+# What a new user needs. `kubesim --help` lists these, and `--help --all` every command.
+ESSENTIAL = (
+    "course", "run", "scenarios", "exercise", "lab", "start", "status", "stop", "delete", "kubectl", "dashboard",
+    "watch", "why", "test", "compare",
+)  # fmt: skip
 ALIASES = {"unpause": "resume"}  # Accepted, but not listed.
+RENAMED = {"replay-test": "kubesim.cli.replay_test:replay_test"}  # Now `test replay`; accepted, but not listed.
 # minikube's commands that have no effect here. They are accepted, but not listed.
 WITHOUT_EFFECT = {
     "config": "kubesim.cli.minikube_commands:config",
@@ -120,6 +125,7 @@ TABLE = {name: row for group in GROUPS.values() for name, row in group.items()}
 COMMANDS = {name: target for name, (target, _) in TABLE.items()}
 SUMMARIES = {name: summary for name, (_, summary) in TABLE.items()}
 LISTS = "kubesim.lists"  # A key in a context's meta: only the names and summaries of commands are needed.
+LISTS_ALL = "kubesim.lists_all"  # A key in a context's meta: --help lists every command.
 FAILED = 1
 BAD_INPUT = 2
 OUR_BUG = 3
@@ -134,17 +140,21 @@ class Commands(click.Group):
         return list(COMMANDS)
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        """Writes the commands into --help, one section per group."""
-        ctx.meta[LISTS] = True
-        name_width = max(map(len, COMMANDS))
+        """Writes the essential commands into --help, or with --all every command, one section per group."""
+        listed = COMMANDS if ctx.meta.get(LISTS_ALL) else ESSENTIAL
+        name_width = max(map(len, listed))
         for heading, names in GROUPS.items():
-            rows = []
-            for name in names:
-                command = self.get_command(ctx, name)
-                assert command is not None, "it is in the table"
-                rows.append((name.ljust(name_width), command.get_short_help_str(formatter.width)))
-            with formatter.section(heading):
-                formatter.write_dl(rows)
+            if rows := [(name.ljust(name_width), SUMMARIES[name]) for name in names if name in listed]:
+                with formatter.section(heading):
+                    formatter.write_dl(rows)
+        if others := len(COMMANDS) - len(listed):
+            formatter.write_paragraph()
+            formatter.write(f"`{ctx.command_path} --help --all` lists {others} more commands.\n")
+
+    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
+        """Notes --all first, because --help prints as soon as it is processed."""
+        ctx.meta[LISTS_ALL] = "--all" in args
+        return super().parse_args(ctx, args)
 
     def shell_complete(self, ctx: click.Context, incomplete: str) -> list[CompletionItem]:
         """Completes a command name."""
@@ -155,7 +165,7 @@ class Commands(click.Group):
         """Imports the command."""
         if ctx.meta.get(LISTS) and cmd_name in SUMMARIES:
             return click.Command(cmd_name, short_help=SUMMARIES[cmd_name])
-        target = COMMANDS.get(ALIASES.get(cmd_name, cmd_name)) or WITHOUT_EFFECT.get(cmd_name)
+        target = COMMANDS.get(ALIASES.get(cmd_name, cmd_name)) or (RENAMED | WITHOUT_EFFECT).get(cmd_name)
         if target is None:
             return None
         module, _, attribute = target.partition(":")
@@ -168,11 +178,11 @@ class Commands(click.Group):
         """Suggests the closest command for a misspelled one, and passes a leading -p on to the command."""
         if args and args[0] in REPLACED:
             ctx.fail(f'kubesim does not have minikube\'s command "{args[0]}"; {REPLACED[args[0]]}')
-        if args and args[0] not in (*COMMANDS, *ALIASES, *WITHOUT_EFFECT):
+        if args and args[0] not in (*COMMANDS, *ALIASES, *RENAMED, *WITHOUT_EFFECT):
             import difflib
 
             near = difflib.get_close_matches(args[0], COMMANDS, n=1)
-            hint = f'; did you mean "{near[0]}"?' if near else "; `kubesim --help` lists the commands"
+            hint = f'; did you mean "{near[0]}"?' if near else "; `kubesim --help --all` lists the commands"
             ctx.fail(f'unknown command "{args[0]}"{hint}')
         name, command, rest = super().resolve_command(ctx, args)
         profile = ctx.params.get("leading_profile")
@@ -193,7 +203,7 @@ def with_profile(ctx: click.Context, command: click.Command, arguments: list[str
     """Inserts -p after the name of the command or subcommand that has this option."""
     if any("--profile" in parameter.opts for parameter in command.params):
         return ["--profile", profile, *arguments]
-    if not isinstance(command, click.Group):
+    if not isinstance(command, click.Group) or command.allow_interspersed_args:  # The latter is `compare`.
         ctx.fail(f"the command `{command.name}` does not use a profile; omit -p")
     subcommand = command.get_command(ctx, arguments[0]) if arguments else None
     if subcommand is None:
@@ -210,9 +220,19 @@ def show_version(ctx: click.Context, _: click.Parameter, wanted: bool) -> None:
         ctx.exit()
 
 
+def show_all_commands(ctx: click.Context, _: click.Parameter, wanted: bool) -> None:
+    """Handles `kubesim --all`."""
+    if wanted and not ctx.resilient_parsing:
+        click.echo(ctx.get_help())
+        ctx.exit()
+
+
 @click.command(cls=Commands, context_settings={"help_option_names": ["-h", "--help"]})
 @click.option(
     "--version", is_flag=True, is_eager=True, expose_value=False, callback=show_version, help="Print the version."
+)
+@click.option(
+    "--all", is_flag=True, expose_value=False, callback=show_all_commands, help="With --help: list every command."
 )
 @click.option("-p", "--profile", "leading_profile", metavar="PROFILE", help="The same as -p after the command.")
 def kubesim(**_: str | None) -> None:

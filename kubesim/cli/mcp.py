@@ -13,8 +13,8 @@ from typing import Any
 import click
 
 from kubesim.cli.service_options import profile_options
-from kubesim.serve.service import ServiceError
-from kubesim.serve.service.profile import existing_profile
+from kubesim.serve.errors import ServiceError
+from kubesim.serve.profiles.profile import existing_profile
 
 
 @click.command(short_help="Serve a cluster to an AI agent over MCP.")
@@ -32,7 +32,7 @@ def mcp(tools: str | None, config: bool, profile_name: str, home: Path) -> None:
     Example:
       kubesim mcp --config --tools kubectl,why
     """
-    from kubesim.serve.service.agent_tools import READ_ONLY, TOOLS, AgentTools, client_settings, need_mcp, parse_tools
+    from kubesim.serve.agent_tools import READ_ONLY, TOOLS, AgentTools, client_settings, need_mcp, parse_tools
 
     need_mcp()
     profile = existing_profile(home, profile_name)

@@ -9,8 +9,8 @@ import click
 from kubesim.cli.completion_items import names_in
 from kubesim.cli.service_options import output_option, print_json, profile_options
 from kubesim.cli.status import show_nodes
-from kubesim.serve.service.control.client import ask
-from kubesim.serve.service.profile import existing_profile
+from kubesim.serve.control.client import ask
+from kubesim.serve.profiles.profile import existing_profile
 
 
 @click.group(
@@ -144,6 +144,6 @@ def join(name: str, port: int | None, profile_name: str, home: Path) -> None:
     Example:
       kubesim node join laptop
     """
-    from kubesim.serve.service.join import write_files
+    from kubesim.serve.daemon.join import write_files
 
     click.echo(write_files(existing_profile(home, profile_name), name, port))

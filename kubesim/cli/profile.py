@@ -11,9 +11,9 @@ from kubesim import KUBERNETES_VERSION
 from kubesim.cli.completion_items import names_in
 from kubesim.cli.output import is_minikube, minikube_output_option, print_json
 from kubesim.cli.service_options import data_dir_option, print_table, profile_options
-from kubesim.serve.service import ServiceError
-from kubesim.serve.service.control.client import ask
-from kubesim.serve.service.profile import DEFAULT_NAME, Profile, all_profiles, existing_profile
+from kubesim.serve.control.client import ask
+from kubesim.serve.errors import ServiceError
+from kubesim.serve.profiles.profile import DEFAULT_NAME, Profile, all_profiles, existing_profile
 
 
 @click.group(

@@ -7,8 +7,8 @@ from pathlib import Path
 import click
 
 from kubesim.cli.service_options import output_option, print_json, print_table, profile_options
-from kubesim.serve.service.control.client import ask
-from kubesim.serve.service.profile import existing_profile
+from kubesim.serve.control.client import ask
+from kubesim.serve.profiles.profile import existing_profile
 
 MODES = ("iptables", "ipvs", "nftables")
 

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
-import signal
 from collections.abc import Callable, Coroutine
 from typing import TYPE_CHECKING, Any
 
@@ -54,29 +52,13 @@ def real_options(command: Command) -> Command:
 
 
 def until_interrupted(main: Callable[[Simulation], Coroutine[Any, Any, int]]) -> int:
-    """Runs in real time. The first Ctrl-C stops it with cleanup, and a second one without."""
-    from kubesim.sim.real_time import run_in_wall_time
+    """Runs in real time, and returns the exit code of `main`, or that for Ctrl-C."""
+    from kubesim.interop.realcluster.interruption import InterruptedRunError, run_until_interrupted
 
-    interrupted: list[int] = []
-
-    async def begin(sim: Simulation) -> int:
-        task = asyncio.current_task()
-        assert task is not None
-
-        def interrupt(number: int) -> None:
-            interrupted.append(number)
-            task.cancel()
-
-        for number in (signal.SIGINT, signal.SIGTERM):
-            sim.loop.add_signal_handler(number, interrupt, number)
-        try:
-            return await main(sim)
-        except asyncio.CancelledError:
-            if not interrupted:
-                raise
-            return INTERRUPTED
-
-    return run_in_wall_time(begin)
+    try:
+        return run_until_interrupted(main)
+    except InterruptedRunError:
+        return INTERRUPTED
 
 
 def print_message(text: str) -> None:

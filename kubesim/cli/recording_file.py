@@ -8,7 +8,7 @@ from typing import Any
 
 import click
 
-from kubesim.serve.service import ServiceError
+from kubesim.serve.errors import ServiceError
 
 
 def read(path: Path) -> list[dict[str, Any]]:

@@ -47,7 +47,7 @@ def command_entries(command: click.Command, context: click.Context, indent: str)
     """Yields an entry for a command and for each of its subcommands."""
     usage = " ".join(piece for piece in command.collect_usage_pieces(context) if not piece.startswith("[OPTIONS]"))
     if isinstance(command, click.Group):
-        usage = ""
+        usage = usage.removesuffix(command.subcommand_metavar)
     yield f"{indent}`{f'{context.command_path} {usage}'.strip()}`: {help_of(command)[0]}"
     if isinstance(command, click.Group):
         for name in command.commands or command.list_commands(context):  # `kubesim test` imports them on demand.

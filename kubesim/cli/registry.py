@@ -9,9 +9,9 @@ import click
 import msgspec
 
 from kubesim.cli.service_options import output_option, print_json, print_table, profile_options
-from kubesim.serve.service import ServiceError
-from kubesim.serve.service.control.client import ask
-from kubesim.serve.service.profile import existing_profile
+from kubesim.serve.control.client import ask
+from kubesim.serve.errors import ServiceError
+from kubesim.serve.profiles.profile import existing_profile
 
 
 @click.group(

@@ -1,4 +1,4 @@
-"""`kubesim replay-test`: replays a failure that `simulate` or `kubesim test operator` found."""
+"""`kubesim test replay`: replays a failure that `simulate` or `kubesim test operator` found."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from pathlib import Path
 import click
 
 
-@click.command("replay-test", short_help="Replay a recorded test failure.")
+@click.command("replay", short_help="Replay a recorded test failure.")
 @click.argument("file", type=click.Path(dir_okay=False, path_type=Path))
 @click.option("--until", type=float, metavar="SECONDS", help="Narrate only up to this second.")
 @click.option("--pdb", is_flag=True, help="Stop in Python's debugger where the run fails.")
@@ -23,7 +23,7 @@ def replay_test(file: Path, until: float | None, pdb: bool) -> None:
 
     \b
     Example:
-      kubesim replay-test .kubesim/test_website.py-test_website.json --until 30
+      kubesim test replay .kubesim/test_website.py-test_website.json --until 30
     """
     from kubesim.testing.failure_file import COMMAND, REPLAY, UNTIL, read_failure
 

@@ -32,7 +32,7 @@ from kubesim.lessons.scenario import (
 from kubesim.lessons.scenario.chapters import QUICK_SECONDS, Chapters
 from kubesim.lessons.scenario.questions import Question
 from kubesim.lessons.scenario.runner import StepTimeoutError
-from kubesim.serve.service.home import home_of_environment, mark_step_done
+from kubesim.serve.profiles.home import home_of_environment, mark_step_done
 from kubesim.sim import Mode, SimLoop, SimulationError
 from kubesim.sim import run as run_on_virtual_time
 from kubesim.sim.clock import wall_seconds
@@ -170,7 +170,7 @@ def is_browser_download(path: Path) -> bool:
     """Whether the file was saved by the browser version, which users and learning platforms may have renamed."""
     if path.suffix.lower() not in (".json", ".txt"):
         return False
-    from kubesim.serve.submissions.downloads import HEAD_BYTES, is_download
+    from kubesim.grading.submissions.downloads import HEAD_BYTES, is_download
 
     head = b""
     with suppress(OSError), path.open("rb") as file:  # Whatever reads the file next reports the error.

@@ -97,8 +97,8 @@ def save(folder: Path, profile_name: str, home: Path) -> None:
       kubesim run my-lesson/
     """
     from kubesim.history.scenario_writer import write_files
-    from kubesim.serve.service.control.client import ask
-    from kubesim.serve.service.profile import existing_profile
+    from kubesim.serve.control.client import ask
+    from kubesim.serve.profiles.profile import existing_profile
 
     if folder.is_dir() and any(folder.iterdir()):
         raise click.ClickException(f"{folder} is not empty; choose a new directory")

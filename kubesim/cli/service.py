@@ -10,9 +10,9 @@ import click
 from kubesim.cli.completion_items import names_in
 from kubesim.cli.service_options import output_option, print_json, print_table, profile_options
 from kubesim.cli.service_ports import ServicePort, tcp_ports
-from kubesim.serve.service import ServiceError
-from kubesim.serve.service.control.client import ask
-from kubesim.serve.service.profile import existing_profile
+from kubesim.serve.control.client import ask
+from kubesim.serve.errors import ServiceError
+from kubesim.serve.profiles.profile import existing_profile
 
 
 @click.command(short_help="Open a Service, or list all Services.")

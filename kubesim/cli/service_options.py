@@ -16,10 +16,9 @@ from kubesim.cli.output import is_minikube
 from kubesim.cli.output import output_option as output_option
 from kubesim.cli.output import print_json as print_json
 from kubesim.cli.visible import visible
-from kubesim.serve.service import ServiceError
-from kubesim.serve.service.errors import NoProfileError, StoppedError
-from kubesim.serve.service.home import home_folder
-from kubesim.serve.service.profile import DEFAULT_NAME, SPEED_MAX, SPEED_MIN, all_profiles, existing_profile
+from kubesim.serve.errors import NoProfileError, ServiceError, StoppedError
+from kubesim.serve.profiles.home import home_folder
+from kubesim.serve.profiles.profile import DEFAULT_NAME, SPEED_MAX, SPEED_MIN, all_profiles, existing_profile
 
 Command = Callable[..., Any]
 MINIKUBE_CODES: dict[type, int] = {NoProfileError: 85, StoppedError: 83}

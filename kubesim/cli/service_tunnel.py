@@ -13,9 +13,9 @@ import click
 from kubesim.api.session import STDERR, STDIN
 from kubesim.cli.service_ports import ServicePort
 from kubesim.client.http.sessions import PROTOCOLS
-from kubesim.serve.service.control.client import PREFIX, admin_context
-from kubesim.serve.service.errors import StoppedError
-from kubesim.serve.service.profile import Profile
+from kubesim.serve.control.client import PREFIX, admin_context
+from kubesim.serve.errors import StoppedError
+from kubesim.serve.profiles.profile import Profile
 from kubesim.sim import Tasks
 from kubesim.sim.blocking_work import off_loop
 

@@ -18,8 +18,8 @@ import click
 from kubesim.api.session import STDERR, STDIN, Frame, session_pair
 from kubesim.cli.service_options import profile_options
 from kubesim.cli.ssh import forward_stdin
-from kubesim.serve.service import ServiceError
-from kubesim.serve.service.profile import Profile, existing_profile, write_atomically
+from kubesim.serve.errors import ServiceError
+from kubesim.serve.profiles.profile import Profile, existing_profile, write_atomically
 from kubesim.system.event_loop import EventLoop
 from kubesim.system.processes import Signal
 from kubesim.system.terminal import current_mode, raw_terminal, terminal_mode
@@ -55,7 +55,7 @@ def shell(script: str | None, folder: Path | None, profile_name: str, home: Path
 
 async def run_shell(profile: Profile, script: str | None, folder: Path | None) -> int:
     """Loads the saved home directory, runs the shell, and saves the changes."""
-    from kubesim.serve.service.desk import COMMANDS, ProfileShell
+    from kubesim.serve.host_shell import COMMANDS, ProfileShell
 
     is_terminal = sys.stdin.isatty() and sys.stdout.isatty()
     path = profile.folder / SAVED

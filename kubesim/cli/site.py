@@ -25,6 +25,9 @@ def web_address(_: click.Context, __: click.Parameter, text: str | None) -> str 
     return text if not text or text.endswith(("/", ".html")) else f"{text}/"
 
 
+VISIT = Path(__file__).with_name("site_compiling.py")
+
+
 @click.command(short_help="Build or serve the browser version.")
 @click.argument("folder", required=False, type=click.Path(file_okay=False, path_type=Path))
 @click.option("--serve", is_flag=True, help="Serve the site locally until Ctrl-C; FOLDER is then optional.")
@@ -49,7 +52,7 @@ def site(folder: Path | None, port: int, *, serve: bool, cdn: bool) -> None:
       kubesim site public/
     """
     from kubesim.serve.browser.site.files import CDN, build_site, server_of
-    from kubesim.serve.service.pinned_packages import SiteError, cache_folder
+    from kubesim.serve.pinned_packages import SiteError, cache_folder
 
     if folder is None and not serve:
         raise click.UsageError("specify a FOLDER for the site, or use --serve")
@@ -57,7 +60,7 @@ def site(folder: Path | None, port: int, *, serve: bool, cdn: bool) -> None:
         folder = folder or cache_folder() / "served"
         with server_of(folder, port) if serve else nullcontext() as server:  # Fails early if the port is taken.
             try:
-                size = build_site(folder, show_progress, CDN if cdn else "")
+                size = build_site(folder, VISIT, show_progress, CDN if cdn else "")
             finally:
                 show_progress("")
             if server is None:
@@ -122,8 +125,8 @@ def share(folder: Path, address: str, *, embed: bool) -> None:
 def run_journal(path: Path, shared: Path | None, *, quiet: bool) -> int:
     """Replays a student's download: prints the terminal, the goals, and whether the final state matches."""
     from kubesim.cli.exercise import print_goals
+    from kubesim.grading.journal_replay import read_journal, replay
     from kubesim.serve.browser.journal import OpeningError
-    from kubesim.serve.browser.replay import read_journal, replay
 
     try:
         ended = replay(read_journal(path, shared))

@@ -16,8 +16,8 @@ from kubesim.api.session import ERROR, STDERR, STDIN, Session, Status, session_p
 from kubesim.cli.completion_items import names_in
 from kubesim.cli.output import is_minikube
 from kubesim.cli.service_options import profile_options
-from kubesim.serve.service.control.client import PREFIX, admin_context, ask
-from kubesim.serve.service.profile import Profile, existing_profile
+from kubesim.serve.control.client import PREFIX, admin_context, ask
+from kubesim.serve.profiles.profile import Profile, existing_profile
 from kubesim.system.terminal import raw_terminal, read_stdin
 
 PAUSED = "The clock is paused: a command that takes time waits until you run `kubesim step` or `kubesim resume`."

@@ -20,8 +20,9 @@ from kubesim.cli.main import INTERRUPTED
 from kubesim.cli.many_nodes import advise_numpy
 from kubesim.cli.minikube_commands import note_addon
 from kubesim.cli.service_options import SPEED, classroom_options, profile_options
-from kubesim.serve.service import ServiceError, daemon, kubeconfig
-from kubesim.serve.service.profile import NEW_ADDONS, STARTING, Profile, Settings
+from kubesim.serve.errors import ServiceError
+from kubesim.serve.profiles import daemon, kubeconfig
+from kubesim.serve.profiles.profile import NEW_ADDONS, STARTING, Profile, Settings
 
 if TYPE_CHECKING:
     from kubesim.lessons.scenario import Loaded
@@ -141,7 +142,7 @@ class SizeType(click.ParamType[int]):
 
     def convert(self, value: object, param: click.Parameter | None, ctx: click.Context | None) -> int:
         """Parses a size, and rejects one below the minimum."""
-        from kubesim.serve.service.history_limit import parse_size
+        from kubesim.serve.daemon.history_limit import parse_size
 
         try:
             size = parse_size(str(value))
@@ -413,7 +414,7 @@ def is_free(port: int) -> bool:
 
 def prepare(profile: Profile) -> None:
     """Creates the files that the background process needs before it can serve."""
-    from kubesim.serve.service.certificates import ensure
+    from kubesim.serve.profiles.certificates import ensure
 
     ensure(profile.folder)
 
@@ -485,7 +486,7 @@ def report(profile: Profile, settings: Settings, path: Path, ready: dict[str, An
     if settings.speed != 1:
         click.echo(f"The clock runs at {settings.speed:g} virtual seconds per second")
     if "kubelet" in settings.without:
-        from kubesim.serve.service.join import FIRST_NODE, write_files
+        from kubesim.serve.daemon.join import FIRST_NODE, write_files
 
         click.echo(write_files(profile, FIRST_NODE))
 
@@ -495,7 +496,7 @@ def run_in_foreground(profile: Profile, settings: Settings, path: Path) -> int:
     import os
     import signal
 
-    from kubesim.serve.service.serve import run_service
+    from kubesim.serve.daemon.serve import run_service
 
     profile.write_pid(os.getpid(), STARTING)
     prepare(profile)

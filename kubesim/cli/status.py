@@ -11,8 +11,8 @@ import click
 from kubesim.cli.main import FAILED
 from kubesim.cli.output import is_minikube, minikube_output_option, print_json
 from kubesim.cli.service_options import print_table, profile_options
-from kubesim.serve.service.control.client import ask
-from kubesim.serve.service.profile import existing_profile
+from kubesim.serve.control.client import ask
+from kubesim.serve.profiles.profile import existing_profile
 
 PARTS = ("Host", "Kubelet", "APIServer", "Kubeconfig")
 # minikube's exit code is the sum of these flags.

@@ -5,8 +5,8 @@ from __future__ import annotations
 import click
 
 from kubesim.cli.service_options import each_profile
-from kubesim.serve.service import daemon
-from kubesim.serve.service.profile import Profile
+from kubesim.serve.profiles import daemon
+from kubesim.serve.profiles.profile import Profile
 
 
 @click.command(short_help="Stop a cluster and keep its state.")

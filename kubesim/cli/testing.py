@@ -8,7 +8,11 @@ import click
 from typing_extensions import override
 
 # Name → import path.
-SUBCOMMANDS = {"app": "kubesim.cli.testing_app:app", "operator": "kubesim.cli.testing_operator:operator"}
+SUBCOMMANDS = {
+    "app": "kubesim.cli.testing_app:app",
+    "operator": "kubesim.cli.testing_operator:operator",
+    "replay": "kubesim.cli.replay_test:replay_test",
+}
 
 
 class Subcommands(click.Group):

@@ -19,9 +19,9 @@ from kubesim.cli.service_options import Duration
 from kubesim.cli.visible import visible
 
 if TYPE_CHECKING:
-    from kubesim.interop.availability.environment import ClusterShape
-    from kubesim.interop.availability.findings import Disruption, Report
-    from kubesim.interop.availability.report import Saved
+    from kubesim.availability.environment import ClusterShape
+    from kubesim.availability.findings import Disruption, Report
+    from kubesim.availability.report import Saved
     from kubesim.lessons.scenario import Loaded
 
 NODES_MAX = 100
@@ -102,10 +102,10 @@ def app(files: tuple[Path, ...], on: str | None, seed: int | None, save_to: Path
       kubesim test app manifests/ --nodes 6 --zones 3
       helm template CHART | kubesim test app - --quorum etcd
     """
-    from kubesim.interop.availability.environment import Environment
-    from kubesim.interop.availability.manifests import read_application
-    from kubesim.interop.availability.report import save_findings
-    from kubesim.interop.availability.search import Search, SearchOptions
+    from kubesim.availability.environment import Environment
+    from kubesim.availability.manifests import read_application
+    from kubesim.availability.report import save_findings
+    from kubesim.availability.search import Search, SearchOptions
 
     if not files and on is None:
         raise click.UsageError("specify the application's manifests: a file, a directory, or - for standard input")
@@ -129,8 +129,8 @@ def app(files: tuple[Path, ...], on: str | None, seed: int | None, save_to: Path
 
 def choose_cluster(on: str | None, options: dict[str, Any]) -> ClusterShape | Loaded:
     """The scenario of --on, or else the shape of a new cluster."""
+    from kubesim.availability.environment import ClusterShape
     from kubesim.cli.trust import load_with_consent
-    from kubesim.interop.availability.environment import ClusterShape
 
     given = {name: options[name] for name in ("nodes", "zones", "cpu", "memory") if options[name] is not None}
     if on is not None and given:
@@ -146,8 +146,8 @@ def choose_cluster(on: str | None, options: dict[str, Any]) -> ClusterShape | Lo
 @contextmanager
 def bad_input_as_errors() -> Iterator[None]:
     """Ends the command with exit code 2 if the application, the cluster or a path is unusable."""
+    from kubesim.availability.application import ApplicationError
     from kubesim.cluster import NotReachedError
-    from kubesim.interop.availability.application import ApplicationError
     from kubesim.kubectl import ManifestError
     from kubesim.lessons.scenario import ScenarioError
     from kubesim.sim import SimulationError
@@ -177,7 +177,7 @@ class Progress:
 
     def show(self, sequence: Sequence[Disruption]) -> None:
         """Shows the sequence that is about to run."""
-        from kubesim.interop.availability.findings import describe_sequence
+        from kubesim.availability.findings import describe_sequence
 
         self._count += bool(sequence)
         self._replace_line(f"Sequence {self._count}: {describe_sequence(sequence)}" if sequence else "Installing")
@@ -189,7 +189,7 @@ class Progress:
 
 def print_report(report: Report, saved: Sequence[Saved], output: str, junit: Path | None) -> None:
     """Prints the report in the requested format, and writes the JUnit file."""
-    from kubesim.interop.availability.report import as_data, as_junit, as_text
+    from kubesim.availability.report import as_data, as_junit, as_text
 
     if junit is not None:
         junit.parent.mkdir(parents=True, exist_ok=True)

@@ -12,8 +12,8 @@ from kubesim.cli.completion_items import scenario_names
 from kubesim.cli.main import FAILED
 from kubesim.cli.recording_file import seconds_of
 from kubesim.cli.service_options import output_option, print_json, profile_options
-from kubesim.serve.service.control.client import ask
-from kubesim.serve.service.profile import existing_profile
+from kubesim.serve.control.client import ask
+from kubesim.serve.profiles.profile import existing_profile
 
 
 @click.command("trace-packet", short_help="Trace a packet to a Pod, hop by hop.")
@@ -66,7 +66,7 @@ def in_scenario(name: str, seconds: float | None, body: dict[str, object]) -> di
     """Runs a scenario up to the given time, and traces the packet then."""
     from kubesim.cli.trust import load_with_consent
     from kubesim.lessons.scenario import ScenarioError
-    from kubesim.serve.service.trace_in_run import trace_in_run
+    from kubesim.serve.control.trace_in_run import trace_in_run
 
     try:
         loaded = load_with_consent(name)

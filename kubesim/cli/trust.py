@@ -12,7 +12,7 @@ from kubesim.api.consent import TRUSTED, Consent, is_inside
 from kubesim.cli.visible import visible
 from kubesim.lessons.scenario import Loaded, ScenarioError, find_scenario, load_scenario
 from kubesim.lessons.scenario.library import library_folder
-from kubesim.serve.service.home import home_of_environment
+from kubesim.serve.profiles.home import home_of_environment
 
 TRUSTED_LIST = "trusted-folders"  # A file in the data directory, with one directory per line.
 

@@ -9,8 +9,8 @@ import click
 
 from kubesim.cli.service_options import profile_options
 from kubesim.cli.service_ports import ServicePort, tcp_ports
-from kubesim.serve.service.control.client import ask
-from kubesim.serve.service.profile import existing_profile
+from kubesim.serve.control.client import ask
+from kubesim.serve.profiles.profile import existing_profile
 
 ALLOCATORS = ("metallb", "cloud-load-balancers")
 INGRESS_CONTROLLER = ("ingress-nginx", "ingress-nginx-controller")

@@ -9,7 +9,7 @@ import click
 
 from kubesim.cli.narration_options import line_printer, tell_option
 from kubesim.cli.service_options import profile_options
-from kubesim.serve.service import ServiceError
+from kubesim.serve.errors import ServiceError
 
 ASK_SECONDS = 0.3
 
@@ -29,9 +29,9 @@ def watch(tell: str, profile_name: str, home: Path, output: str) -> None:
       kubesim watch
       kubesim watch --tell components
     """
-    from kubesim.serve.service.control.client import ask
-    from kubesim.serve.service.daemon import wait_until_gone
-    from kubesim.serve.service.profile import existing_profile
+    from kubesim.serve.control.client import ask
+    from kubesim.serve.profiles.daemon import wait_until_gone
+    from kubesim.serve.profiles.profile import existing_profile
 
     profile = existing_profile(home, profile_name)
     show = line_printer(output, of_day=True)

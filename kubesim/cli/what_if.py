@@ -17,8 +17,8 @@ from kubesim.cli.output import output_option
 from kubesim.cli.service_options import Duration, print_json
 
 if TYPE_CHECKING:
-    from kubesim.interop.what_if import Question
     from kubesim.lessons.scenario import Loaded
+    from kubesim.what_if import Question
 
 Command = Callable[..., Any]
 T = TypeVar("T")
@@ -80,9 +80,9 @@ class ClusterCopy:
     def ask(self, question: Question[T]) -> T:
         """Computes the answer; an invalid question ends with exit code 2."""
         from kubesim.cluster import NotReachedError
-        from kubesim.interop.what_if import WhatIfError, ask
         from kubesim.lessons.scenario import ScenarioError
         from kubesim.sim import SimulationError, run
+        from kubesim.what_if import WhatIfError, ask
 
         try:
             return run(lambda: ask(self._loaded, question, self._seed))
@@ -125,9 +125,9 @@ def load_source_cluster(
 def kubeconfig_of(profile_name: str, data_dir: Path | None) -> Path:
     """The kubeconfig of a running profile."""
     from kubesim.cli.kubectl import own_kubeconfig
-    from kubesim.serve.service import ServiceError
-    from kubesim.serve.service.home import home_folder
-    from kubesim.serve.service.profile import existing_profile
+    from kubesim.serve.errors import ServiceError
+    from kubesim.serve.profiles.home import home_folder
+    from kubesim.serve.profiles.profile import existing_profile
 
     try:
         return own_kubeconfig(existing_profile(home_folder(data_dir), profile_name))
@@ -153,7 +153,7 @@ def drain(nodes: tuple[str, ...], seconds: float, *, copy: ClusterCopy, output: 
     Example:
       kubesim what-if drain node-1 node-2 --on my-cluster
     """
-    from kubesim.interop.what_if import drain as question
+    from kubesim.what_if import drain as question
 
     return print_result(copy.ask(lambda cluster: question(cluster, nodes, seconds)), output)
 
@@ -169,7 +169,7 @@ def crash(nodes: tuple[str, ...], seconds: float, *, copy: ClusterCopy, output: 
     Example:
       kubesim what-if crash node-2 --on my-cluster --for 30m
     """
-    from kubesim.interop.what_if import crash as question
+    from kubesim.what_if import crash as question
 
     return print_result(copy.ask(lambda cluster: question(cluster, nodes, seconds)), output)
 
@@ -187,7 +187,7 @@ def scale(target: str, replicas: int, namespace: str, seconds: float, *, copy: C
     Example:
       kubesim what-if scale deployment/web 20 --on my-cluster
     """
-    from kubesim.interop.what_if import scale as question
+    from kubesim.what_if import scale as question
 
     return print_result(copy.ask(lambda cluster: question(cluster, target, replicas, namespace, seconds)), output)
 
@@ -208,7 +208,7 @@ def fit(file: Path, replicas: int | None, *, as_many: bool, copy: ClusterCopy, o
 
     from kubesim.cli.what_if_table import print_capacity, print_not_running
     from kubesim.interop.importing import ImportingError, read_objects
-    from kubesim.interop.what_if import fit as question
+    from kubesim.what_if import fit as question
 
     if as_many and replicas is not None:
         raise click.UsageError("specify either --replicas or --max")

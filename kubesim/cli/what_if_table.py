@@ -7,7 +7,7 @@ from collections.abc import Sequence
 import click
 
 from kubesim.cli.service_options import print_table
-from kubesim.interop.what_if import Answer, Capacity, Move, NotRunning
+from kubesim.what_if import Answer, Capacity, Move, NotRunning
 
 NONE = "-"
 HEADS = ("POD", "FROM", "SUCCESSOR", "TO", "STATE", "AFTER")

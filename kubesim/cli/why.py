@@ -11,7 +11,7 @@ import click
 from kubesim.cli.completion_items import scenario_names
 from kubesim.cli.recording_file import read, record_scenario
 from kubesim.cli.service_options import output_option, print_json, profile_options
-from kubesim.serve.service import ServiceError
+from kubesim.serve.errors import ServiceError
 
 
 @click.command(short_help="Explain the state of an object.")
@@ -77,8 +77,8 @@ def why(
 
 def of_cluster(home: Path, profile_name: str, body: dict[str, object]) -> dict[str, Any]:
     """Requests the explanation from the running cluster."""
-    from kubesim.serve.service.control.client import ask
-    from kubesim.serve.service.profile import existing_profile
+    from kubesim.serve.control.client import ask
+    from kubesim.serve.profiles.profile import existing_profile
 
     return ask(existing_profile(home, profile_name), "POST", "why", body)
 
@@ -110,7 +110,7 @@ def of_lines(lines: list[dict[str, Any]], wanted: str, namespace: str, at: str |
     from kubesim.api.durations import parse_duration
     from kubesim.api.errors import ApiError
     from kubesim.history.why import RecordingHistory
-    from kubesim.serve.service.control.why import answer_as_data
+    from kubesim.serve.control.why import answer_as_data
 
     try:
         return answer_as_data(RecordingHistory(lines, parse_duration(at) if at else None), wanted, namespace)

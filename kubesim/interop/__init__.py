@@ -1,1 +1,1 @@
-"""Works with other systems: replay on real clusters, importing a cluster, what-if analysis and Compose files."""
+"""Works with other systems: replay on and comparison with real clusters, importing a cluster, and Compose files."""

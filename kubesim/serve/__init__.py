@@ -1,4 +1,5 @@
-"""Long-running clusters: `service` runs one in a background process, and `browser` in a web page.
+"""Long-running clusters: `daemon` runs one in a background process, and `browser` in a web page.
 
-`bridge` publishes a cluster over MQTT, and `submissions` grades the work of a class on such clusters.
+Both use `control` for commands, `courses` for exercises and `dashboard` for the picture. `profiles` has the files of
+a cluster, and `bridge` publishes a cluster over MQTT.
 """

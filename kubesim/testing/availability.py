@@ -13,12 +13,12 @@ from contextlib import contextmanager
 
 import msgspec
 
+from kubesim.availability.application import Application, find_workloads, inspect_application
+from kubesim.availability.findings import Disruption, DisruptionKind, Finding, describe_sequence
+from kubesim.availability.monitor import OutageMonitor, answering_pods
+from kubesim.availability.placement import placement_of
+from kubesim.availability.trial import Trial
 from kubesim.cluster import SimCluster
-from kubesim.interop.availability.application import Application, find_workloads, inspect_application
-from kubesim.interop.availability.findings import Disruption, DisruptionKind, Finding, describe_sequence
-from kubesim.interop.availability.monitor import OutageMonitor, answering_pods
-from kubesim.interop.availability.placement import placement_of
-from kubesim.interop.availability.trial import Trial
 from kubesim.testing.conditions import present
 from kubesim.testing.errors import BrokenInvariantError
 

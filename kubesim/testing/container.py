@@ -176,7 +176,7 @@ def account_folder() -> Path:
     import atexit
     import shutil
 
-    from kubesim.serve.service import certificates
+    from kubesim.serve.profiles import certificates
 
     folder = Path(mkdtemp(prefix="kubesim-operator-"))
     atexit.register(shutil.rmtree, folder, ignore_errors=True)

@@ -23,7 +23,7 @@ from urllib.parse import urlsplit
 from kubesim.apiserver.http import HttpServer
 from kubesim.cluster import SimCluster
 from kubesim.cluster.disabled import ADMISSION_PLUGINS
-from kubesim.serve.service.request_faults import RequestFaults
+from kubesim.serve.daemon.request_faults import RequestFaults
 from kubesim.sim import SimLoop, run
 from kubesim.sim.clock import wall_now
 

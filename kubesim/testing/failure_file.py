@@ -1,6 +1,6 @@
 """Failure files, which store what is needed to replay a `simulate` failure, also with a later kubesim version.
 
-`kubesim replay-test FILE` runs the file's test with `REPLAY` in its environment. The test replays that run first, and
+`kubesim test replay FILE` runs the file's test with `REPLAY` in its environment. The test replays that run first, and
 searches only if the replay passes.
 """
 
@@ -92,7 +92,7 @@ def not_reproduced(recorded: FailureFile, steps: Sequence[str]) -> str:
 
 
 def requested_replay(test: str) -> FailureFile | None:
-    """The failure that `test` should replay, if it was started by `kubesim replay-test`."""
+    """The failure that `test` should replay, if it was started by `kubesim test replay`."""
     path = os.environ.get(REPLAY)
     if not path:
         return None

@@ -22,8 +22,8 @@ from kubesim.apiserver.http.metrics import Metrics
 from kubesim.apiserver.managed_fields.tracking import manager_of
 from kubesim.client.client import Client
 from kubesim.cluster import SimCluster
-from kubesim.serve.service import certificates
-from kubesim.serve.service.request_faults import hang_up
+from kubesim.serve.daemon.request_faults import hang_up
+from kubesim.serve.profiles import certificates
 from kubesim.sim import Tasks
 from kubesim.sim.wall_timers import WallTimer, WallTimers
 

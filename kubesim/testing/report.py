@@ -47,7 +47,7 @@ def summary_of(failure: Failure, run_number: int) -> list[str]:
 def replay_advice(name: str, failure: Failure, file_suffix: str) -> list[str]:
     """Writes the failure file, and returns the line with its replay command; no line if it cannot be written."""
     file = write_failure_file(name, failure, file_suffix)
-    return [] if file is None else [f"to replay: kubesim replay-test {file}"]
+    return [] if file is None else [f"to replay: kubesim test replay {file}"]
 
 
 def findings_as_data(name: str, findings: Sequence[Failure]) -> list[dict[str, Any]]:

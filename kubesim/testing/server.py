@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import Any, TypeVar
 
 from kubesim.cluster import SimCluster
-from kubesim.serve.service.temporary_endpoint import served
+from kubesim.serve.daemon.temporary_endpoint import served
 from kubesim.sim import SimLoop, run
 from kubesim.sim.clock import wall_now
 

@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 from hypothesis.strategies import SearchStrategy
 
 from kubesim.api.stored import Object
-from kubesim.interop.availability.findings import Disruption
+from kubesim.availability.findings import Disruption
 from kubesim.sim import Faults
 from kubesim.testing.availability import crash, drain, rollout, zone_loss
 

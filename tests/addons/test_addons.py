@@ -15,7 +15,7 @@ from kubesim.api.stored import Object
 from kubesim.api.wire import Options
 from kubesim.apiserver.auth.users import MASTERS, User
 from kubesim.cluster import SimCluster
-from kubesim.serve.service.control.control import PREFIX, Control
+from kubesim.serve.daemon.control_api import PREFIX, Control
 
 ADMIN = User("kubernetes-admin", (MASTERS,))
 NAME = "v1beta1.metrics.k8s.io"

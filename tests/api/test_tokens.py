@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from kubesim.api.tokens import is_signed_with, make_token, parse_token
-from kubesim.serve.service.signing import RsaSigner
+from kubesim.serve.daemon.signing import RsaSigner
 
 
 @pytest.fixture(scope="module")

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import gzip
 import json
+import shutil
 from html.parser import HTMLParser
 from pathlib import Path
 from typing import Any
@@ -203,7 +204,7 @@ def test_a_compressed_file_that_was_cut_off_is_refused(call: Call, tmp_path: Pat
 @pytest.mark.parametrize(
     ("arguments", "words"),
     [
-        ([], "specify two recordings: kubesim compare A B"),
+        ([], "specify two recordings, or a subcommand: scenario, lessons, random, selftest"),
         ([FIRST_POD], "specify two recordings"),
         ([FIRST_POD, "nowhere.jsonl"], "nowhere.jsonl: there is no such file"),
         ([FIRST_POD, "nowhere/*.jsonl"], "nowhere/*.jsonl: no file matches"),
@@ -213,11 +214,11 @@ def test_a_compressed_file_that_was_cut_off_is_refused(call: Call, tmp_path: Pat
         ([FIRST_POD, FIRST_POD, "--report", "nowhere/report.html"], "cannot write the report"),
         ([FIRST_POD, str(GOLDEN)], "different scenarios"),
         ([FIRST_POD, FIRST_POD, "--scenario", "node-failure"], "specify either recordings or --scenario, not both"),
-        ([FIRST_POD, FIRST_POD, "--keep", "here"], "require --scenario FILE_OR_NAME"),
-        ([FIRST_POD, FIRST_POD, "--seed", "1"], "--seed requires --random N"),
+        ([FIRST_POD, FIRST_POD, "--keep", "here"], "need a subcommand"),
+        ([FIRST_POD, FIRST_POD, "--seed", "1"], "--seed requires `kubesim compare random N`"),
         (["--random", "2", "--scenario", "hello"], "--random generates its scenarios"),
         (["--random", "2", "--keep", f"{FIRST_POD}/below"], "cannot be written"),
-        (["--recorded"], "require --scenario FILE_OR_NAME, --all-lessons"),
+        (["--recorded"], "need a subcommand"),
         (["--scenario", "drain", "--all-lessons"], "specify either --scenario or --all-lessons"),
         (["--all-lessons", "--recorded", "--context", "a"], "--recorded uses no cluster"),
         (["--lessons", "drain,etcd-full"], "not marked replayable"),
@@ -253,7 +254,7 @@ def test_a_tolerance_is_seconds_or_a_share(call: Call, tmp_path: Path) -> None:
 def test_a_selftest_says_what_could_not_be_played(call: Call, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Teaches: the file is written all the same: why a lesson cannot be played is a result, too."""
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr("kubesim.cli.selftest.LESSONS", ("scale-up-and-down",))
+    monkeypatch.setattr("kubesim.interop.comparison.selftest.LESSONS", ("scale-up-and-down",))
     kubeconfig = {
         "clusters": [{"name": "c", "cluster": {"server": "https://127.0.0.1:1"}}],
         "contexts": [{"name": "kind-lab", "context": {"cluster": "c"}}],
@@ -267,3 +268,29 @@ def test_a_selftest_says_what_could_not_be_played(call: Call, tmp_path: Path, mo
     assert "connection refused" in result["lessons"]["scale-up-and-down"]["problem"]
     done = call("compare", "--selftest", "--scenario", "node-failure")
     assert (done.code, "--selftest uses its own scenarios and output file" in done.err) == (2, True)
+
+
+@pytest.mark.parametrize(
+    ("subcommand", "option"),
+    [
+        ("scenario life-of-a-request --recorded", "--scenario life-of-a-request --recorded"),
+        ("lessons life-of-a-request sidecar --recorded", "--recorded --lessons life-of-a-request,sidecar"),
+        ("random 1 --kubeconfig missing", "--random 1 --kubeconfig missing"),
+    ],
+)
+def test_a_subcommand_and_its_released_option_give_the_same_result(call: Call, subcommand: str, option: str) -> None:
+    new = call("compare", *subcommand.split())
+    old = call("compare", *option.split())
+    assert (new.code, new.out, new.err) == (old.code, old.out, old.err)
+    assert new.code == (2 if "missing" in option else 0)
+
+
+def test_a_directory_of_recordings_may_have_the_name_of_a_subcommand(
+    call: Call, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    Path("lessons").mkdir()
+    shutil.copy(FIRST_POD, "lessons")
+    assert call("compare", "lessons", FIRST_POD).code == 0
+    assert call("compare", "lessons", "--strict", "-b", FIRST_POD).code == 0
+    assert "✔ life-of-a-request" in call("compare", "lessons", "life-of-a-request", "--recorded").out

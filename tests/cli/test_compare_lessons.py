@@ -10,9 +10,9 @@ from pathlib import Path
 import pytest
 from msgspec import structs
 
-from kubesim.cli.compare_runs import compared, shipped_recordings, simulate_beside, write_shipped
 from kubesim.history.compare.lesson_results import LessonResult, is_success, verdict_of
 from kubesim.history.compare.pair import Rules
+from kubesim.interop.comparison.recordings import compared, shipped_recordings, simulate_beside, write_shipped
 from kubesim.lessons.scenario import library, load_scenario
 from tests.cli.conftest import Call
 

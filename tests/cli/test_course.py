@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 
 from kubesim.lessons.exercise.course import LEVELS, CourseProgress, courses, files, overview, read_course, topics
-from kubesim.serve.service.course import load_progress
-from kubesim.serve.service.hints import with_profile_flag
+from kubesim.serve.courses.course import load_progress
+from kubesim.serve.courses.hints import with_profile_flag
 from tests.cli.conftest import Call
 from tools import first_class
 

@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
-from kubesim.serve.service import profile
-from kubesim.serve.service.control import client as control_client
+from kubesim.serve.control import client as control_client
+from kubesim.serve.profiles import profile
 
 ADDRESS = "http://127.0.0.1:4000/?token=abc"
 

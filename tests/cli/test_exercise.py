@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from kubesim.lessons.exercise import exercises
-from kubesim.serve.service.profile import Profile, Settings
+from kubesim.serve.profiles.profile import Profile, Settings
 from tests.cli.conftest import Call
 
 

@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 
 from kubesim.cli.grade_report import print_csv, print_grades
+from kubesim.grading.attempts import Grade
 from kubesim.lessons.exercise.progress import Result, points_of
-from kubesim.serve.service.grading import Grade
 from tests.cli.conftest import Call
 
 
@@ -85,7 +85,7 @@ def test_no_student_gets_zero_without_the_reason(call: Call, tmp_path: Path) -> 
 
 def test_an_internal_error_costs_only_one_grade(call: Call, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Teaches: the class gets its table."""
-    monkeypatch.setattr("kubesim.serve.submissions.grading.grade", lambda *_: 1 / 0)
+    monkeypatch.setattr("kubesim.grading.submissions.grading.grade", lambda *_: 1 / 0)
     (tmp_path / "ana").mkdir()
     (tmp_path / "ana" / "a.yaml").write_text("kind: Pod")
     (tmp_path / "bo").mkdir()

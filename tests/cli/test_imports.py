@@ -81,7 +81,7 @@ def test_a_lesson_imports_what_it_plays(tmp_path: Path) -> None:
 def test_a_service_starts_without_what_few_clusters_need(served: Path) -> None:
     """Teaches: the command makes the certificates meanwhile, and scenarios are read when there is one."""
     modules = set(re.findall(r"^import time:.*\| +(\S+)$", (served / "log-of-start").read_text(), re.MULTILINE))
-    assert "kubesim.serve.service.https_server" in modules
+    assert "kubesim.serve.daemon.https_server" in modules
     assert among(modules, (*SELDOM, "click", "cryptography", "pydantic", "rich")) == []
 
 

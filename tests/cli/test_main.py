@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import signal
 import subprocess
 import sys
@@ -14,31 +15,40 @@ import click
 import pytest
 
 from kubesim.cli import run as run_module
-from kubesim.cli.main import COMMANDS, SUMMARIES, kubesim
+from kubesim.cli.main import COMMANDS, ESSENTIAL, SUMMARIES, kubesim
 
 PROGRAM = [sys.executable, "-m", "kubesim.cli.main"]
+
+
+def listed_commands(text: str) -> list[str]:
+    return re.findall(r"^  (\S+)", text.partition("Learn:")[2], re.MULTILINE)
 
 
 def test_an_unknown_command_suggests_the_nearest(call: Any) -> None:
     """Teaches: everybody mistypes."""
     done = call("rnu")
     assert (done.code, done.err) == (2, 'Error: unknown command "rnu"; did you mean "run"?\n')
-    assert "`kubesim --help` lists the commands" in call("xyzzy").err
+    assert "`kubesim --help --all` lists the commands" in call("xyzzy").err
 
 
 def test_without_a_command_there_is_help(call: Any) -> None:
     """Teaches: the commands for learning come first."""
     done = call()
     assert done.code == 2
-    commands = [line.split()[0] for line in done.err.partition("Learn:")[2].splitlines() if line.startswith(" ")]
-    assert commands[:3] == ["course", "run", "scenarios"]
-    assert commands == list(COMMANDS)
-    assert call("--help").code == 0
+    assert listed_commands(done.err) == list(ESSENTIAL)
+    assert done.err.endswith(f"`kubesim --help --all` lists {len(COMMANDS) - len(ESSENTIAL)} more commands.\n")
+    assert call("--help").out == done.err
+
+
+@pytest.mark.parametrize("options", ["--help --all", "--all -h", "--all"])
+def test_help_with_all_lists_every_command(call: Any, options: str) -> None:
+    done = call(*options.split())
+    assert (done.code, listed_commands(done.out)) == (0, list(COMMANDS))
 
 
 def test_the_help_is_grouped_and_hides_aliases(call: Any) -> None:
     """Teaches: an alias works, but is not listed."""
-    out = call("--help").out
+    out = call("--help", "--all").out
     assert "\nControl time:\n  clock " in out
     assert "unpause" not in out
     assert "Usage: kubesim unpause" in call("unpause", "--help").out

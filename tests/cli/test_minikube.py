@@ -15,8 +15,8 @@ from click.shell_completion import ShellComplete
 from kubesim.cli import node  # noqa: F401 (imported during a test, it would keep the stand-in for `ask`)
 from kubesim.cli.main import kubesim
 from kubesim.cli.start import MemoryType
-from kubesim.serve.service import certificates
-from kubesim.serve.service.profile import Profile, Settings
+from kubesim.serve.profiles import certificates
+from kubesim.serve.profiles.profile import Profile, Settings
 from tests.cli.conftest import Call
 
 SERVICES = [
@@ -135,7 +135,7 @@ def test_the_version_that_is_emulated_is_no_news(call: Call, home: Path, version
 def test_a_shell_completes_what_a_cluster_has(running: Profile, monkeypatch: pytest.MonkeyPatch) -> None:
     """Teaches: Tab asks the cluster; where none runs, nothing is completed and nothing is said."""
     answers = {"nodes": {"nodes": [{"name": "node-1"}, {"name": "gpu"}]}, "/api/v1/services": {"items": SERVICES}}
-    monkeypatch.setattr("kubesim.serve.service.control.client.ask", lambda profile, _, path: answers[path])
+    monkeypatch.setattr("kubesim.serve.control.client.ask", lambda profile, _, path: answers[path])
     for words, completed in {
         ("stop", "-p", ""): ["lesson"],
         ("node", "stop", "-p", "lesson", "g"): ["gpu"],

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from kubesim.cli.start import chosen_settings
-from kubesim.serve.service.profile import Profile, Settings
+from kubesim.serve.profiles.profile import Profile, Settings
 
 STORAGE = ("default-storageclass", "storage-provisioner")
 

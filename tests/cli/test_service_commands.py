@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from kubesim.cli.main import main
-from kubesim.serve.service.profile import Profile, Settings
+from kubesim.serve.profiles.profile import Profile, Settings
 
 
 @pytest.fixture

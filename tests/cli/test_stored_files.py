@@ -1,6 +1,6 @@
 """Files of the first release, in tests/golden/stored: whatever is new, they open and mean what they meant.
 
-The state of a cluster is opened in tests/serve/service/test_state.py. Never write these files again.
+The state of a cluster is opened in tests/serve/daemon/test_state.py. Never write these files again.
 """
 
 from __future__ import annotations

@@ -76,11 +76,11 @@ def test_a_finding_is_reported_with_the_last_output_and_replayed_until_it_is_fix
     assert found.stdout.splitlines()[-1].startswith("failed: 1 finding in ")
     assert "run 1, 0 findings: no faults" in found.stderr
     (file,) = map(str, Path(".kubesim").iterdir())
-    assert f"to replay: kubesim replay-test {file}" in found.stdout
-    assert invoke("replay-test", file).exit_code == 1
-    assert "--pdb needs a failure from pytest" in invoke("replay-test", file, "--pdb").stderr
+    assert f"to replay: kubesim test replay {file}" in found.stdout
+    assert invoke("test", "replay", file).exit_code == 1
+    assert "--pdb needs a failure from pytest" in invoke("test", "replay", file, "--pdb").stderr
     Path("mine.py").write_text(OPERATOR.replace('"repaired" in sys.argv', "True"))
-    fixed = invoke("replay-test", file)
+    fixed = invoke("test", "replay", file)
     assert fixed.exit_code == 0
     assert "search again with a higher --seconds or --runs" in fixed.stdout
 

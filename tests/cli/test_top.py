@@ -23,8 +23,8 @@ from kubesim.cli.top.rows import rows
 from kubesim.cluster import SimCluster
 from kubesim.extras import install_advice
 from kubesim.history.picture import Picture, node_of, pod_of
-from kubesim.serve.service import ServiceError
-from kubesim.serve.service.control.control import PREFIX, Control
+from kubesim.serve.daemon.control_api import PREFIX, Control
+from kubesim.serve.errors import ServiceError
 from kubesim.sim import SimLoop
 
 ADMIN = User("kubernetes-admin", (MASTERS,))

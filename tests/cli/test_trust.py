@@ -11,7 +11,7 @@ import pytest
 from kubesim.cli import trust
 from kubesim.lessons.scenario import ScenarioError
 from tests.cli.conftest import Call, Files
-from tests.serve.service.test_host_webhooks import webhook
+from tests.serve.daemon.test_host_webhooks import webhook
 
 PLUGIN = """\
 from kubesim.scheduler.framework.interface import Plugin

@@ -22,9 +22,9 @@ import pytest
 from kubesim.cli.main import COMMANDS, main
 from kubesim.cli.main import kubesim as root_command
 from kubesim.cli.top.app import Top
-from kubesim.serve.service.control.client import ask
-from kubesim.serve.service.daemon import wait_until_gone
-from kubesim.serve.service.profile import Profile
+from kubesim.serve.control.client import ask
+from kubesim.serve.profiles.daemon import wait_until_gone
+from kubesim.serve.profiles.profile import Profile
 from kubesim.system.processes import Signal, send_signal
 from kubesim.testing import crd, eventually, kopf_operator
 

@@ -15,9 +15,9 @@ from kubesim.lessons.exercise import exercises, load_exercise
 from kubesim.lessons.exercise.course import courses, file_of, read_course
 from kubesim.lessons.exercise.schema import SHELL_BLOCK, Mistake
 from kubesim.lessons.scenario.questions import Question
-from kubesim.serve.service import ServiceError
-from kubesim.serve.service.control.client import ask
-from kubesim.serve.service.profile import Profile
+from kubesim.serve.control.client import ask
+from kubesim.serve.errors import ServiceError
+from kubesim.serve.profiles.profile import Profile
 from tests.cli.conftest import Call
 from tests.cli.conftest import call as call
 from tests.e2e.conftest import Served

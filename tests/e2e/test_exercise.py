@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from tests.e2e.conftest import Served
-from tests.serve.service.test_host_webhooks import webhook
+from tests.serve.daemon.test_host_webhooks import webhook
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(180)]
 

@@ -30,11 +30,11 @@ from kubesim.kubectl.shell import StudentShell
 from kubesim.kubectl.terminal import Terminal
 from kubesim.lessons.exercise import load_exercise
 from kubesim.lessons.exercise.course import files
+from kubesim.lessons.exercise.goal_shell import run_within, ssh
 from kubesim.lessons.exercise.trial import attempt_at
-from kubesim.lessons.exercise.workplace import run_within, ssh
 from kubesim.lessons.scenario import load_scenario
 from kubesim.lessons.scenario.nodes import cluster_of
-from kubesim.serve.service.temporary_endpoint import served
+from kubesim.serve.daemon.temporary_endpoint import served
 from kubesim.sim import run
 from kubesim_fidelity.kubectl.comparison import AGE
 from tests.kubectl.recorded import by_a_process, masked, text_in

@@ -20,7 +20,7 @@ import pytest
 
 from benchmarks.https import credentials
 from benchmarks.user import CONFIG_MAPS, DEPLOYMENTS, PODS, User, deployment, new_user
-from kubesim.serve.service import certificates
+from kubesim.serve.profiles import certificates
 
 DAYS = int(os.environ.get("CLASS_DAYS", "0"))
 ROUND_SECONDS = 1800 if DAYS else 300

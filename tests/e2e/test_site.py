@@ -16,11 +16,12 @@ from typing import Any
 
 import pytest
 
+from kubesim.cli.site import VISIT
 from kubesim.lessons.exercise import load_exercise
 from kubesim.lessons.exercise.course import file_of, files, read_course, title_in
 from kubesim.serve.browser.site.bundle import in_node, write
 from kubesim.serve.browser.site.files import SiteHandler, build_artifacts, build_site
-from kubesim.serve.service.pinned_packages import npm_package
+from kubesim.serve.pinned_packages import npm_package
 from tests.e2e.browser import Browser
 from tests.e2e.conftest import Served, without
 from tests.e2e.programs import recording_hashes
@@ -54,7 +55,7 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """In a folder below the server's root, as on GitHub Pages."""
     if shutil.which("npm") is None:
         without("npm is not installed; .ci/run shows how")
-    build_site((root := tmp_path_factory.mktemp("site")) / "class")
+    build_site((root := tmp_path_factory.mktemp("site")) / "class", VISIT)
     return root
 
 
@@ -99,12 +100,12 @@ class Requests:
 def test_pyodide_records_every_lesson_and_every_start_as_this_python_does(site: Path) -> None:
     """Teaches: the same seed is the same run, also with 32 bits, another Python and no orjson."""
     bundle, program = (
-        lzma.decompress(build_artifacts().packed["kubesim.xz"][0]),
+        lzma.decompress(build_artifacts(VISIT).packed["kubesim.xz"][0]),
         Path(recording_hashes.__file__).read_text(),
     )
     with ThreadPoolExecutor() as beside:
         theirs = beside.submit(in_node, bundle, program)
-        ours = {f"lesson/{name}": digest for name, digest in build_artifacts().recordings.items()}
+        ours = {f"lesson/{name}": digest for name, digest in build_artifacts(VISIT).recordings.items()}
         ours |= {step: recording_hashes.hash_of(path) for step, path in files().items() if step not in ours}
     assert {len(digest) for digest in ours.values()} == {64}
     assert json.loads(theirs.result()["hashes"]) == ours
@@ -306,7 +307,7 @@ def test_three_nodes_run_with_pyodide_from_elsewhere_and_requests_are_drawn(
 
     write(tmp_path / "public", npm_package("pyodide"))
     with serving(tmp_path / "public", Public) as (cdn, _), serving(tmp_path / "light") as (root, _):
-        build_site(tmp_path / "light", cdn=cdn)
+        build_site(tmp_path / "light", VISIT, cdn=cdn)
         assert list((tmp_path / "light").rglob("pyodide*")) == []
         student.open(root)
         student.type("kubesim speed 10; kubectl run web --image=nginx --port=80 --expose", "pod/web created")

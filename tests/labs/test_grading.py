@@ -8,9 +8,9 @@ from zipfile import ZipFile
 
 import pytest
 
+from kubesim.grading.labs import process
+from kubesim.grading.labs.submissions import LabSubmission, prepare, read_students
 from kubesim.labs import load_lab
-from kubesim.labs.grading import process
-from kubesim.labs.grading.submissions import LabSubmission, prepare, read_students
 from kubesim.labs.submission import Config, read_config
 from tests.cli.conftest import Call, call
 from tests.labs.conftest import API

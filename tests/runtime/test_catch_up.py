@@ -14,7 +14,7 @@ from kubesim.cluster import SimCluster
 from kubesim.containers.log import STEPS_PER_READ, ContainerLog
 from kubesim.sim import NANOSECONDS_PER_SECOND, SimLoop
 from tests.containers.conftest import Pods
-from tests.serve.service.control.test_ssh import ssh
+from tests.serve.control.test_ssh import ssh
 
 BUSYBOX = "busybox:1.36"
 COUNTER = "i=0; while true; do echo $i; echo $i > /tmp/index.html; i=$((i+1)); sleep 0.125; done"

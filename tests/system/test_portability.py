@@ -38,7 +38,7 @@ def sources() -> dict[str, str]:
 def test_only_the_system_package_uses_what_windows_lacks() -> None:
     """Teaches: kubesim.system has a portable function for each of these."""
     found = [(name, match[0].strip()) for name, text in sources().items() for match in POSIX_ONLY.finditer(text)]
-    assert found == [("labs/grading/worker.py", "import resource")]
+    assert found == [("grading/labs/worker.py", "import resource")]
 
 
 def test_text_files_are_written_with_an_encoding() -> None:

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from kubesim.serve.service.profile import Profile
+from kubesim.serve.profiles.profile import Profile
 from kubesim.system import processes
 from kubesim.system.files import try_lock
 from kubesim.system.sockets import pair_over_loopback

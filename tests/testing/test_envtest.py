@@ -15,7 +15,7 @@ from typing import Any
 
 import pytest
 
-from kubesim.serve.service import certificates
+from kubesim.serve.profiles import certificates
 from kubesim.sim.clock import wall_now
 from kubesim.testing.envtest import install
 

@@ -19,7 +19,7 @@ NOT_REACHED = "The recorded failure was not reached"
 
 @pytest.fixture
 def replay(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Any:
-    """Replays a file against an operator, as `kubesim replay-test` does."""
+    """Replays a file against an operator, as `kubesim test replay` does."""
     monkeypatch.chdir(tmp_path)
 
     def run(file: Path, operator: Any, runs: int) -> None:

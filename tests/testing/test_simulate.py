@@ -171,7 +171,7 @@ def test_a_mistake_is_found_without_a_line_of_ones_own(operator: Any) -> None:
     """Teaches: seven mistakes that real operators had, each found by itself."""
     said = found(operator)
     assert re.search(MISTAKES[operator], said), said
-    assert "\nto replay: kubesim replay-test .kubesim/" in said
+    assert "\nto replay: kubesim test replay .kubesim/" in said
 
 
 def test_a_right_operator_passes() -> None:

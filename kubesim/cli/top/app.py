@@ -15,7 +15,7 @@ from kubesim.cli.top.rows import PROCESSES, ObjectList, Text, rows
 from kubesim.cli.top.signs import DARK, LIGHT, joined, plain
 from kubesim.cli.top.story import Story
 from kubesim.history.picture import Headline, short
-from kubesim.serve.service import ServiceError
+from kubesim.serve.errors import ServiceError
 from kubesim.sim.clock import wall_seconds
 
 ASK_SECONDS = 0.5

@@ -32,8 +32,8 @@ def top(profile_name: str, home: Path) -> None:
     from functools import partial
 
     from kubesim.cli.top.app import Top
-    from kubesim.serve.service.control.client import ask
-    from kubesim.serve.service.profile import existing_profile
+    from kubesim.serve.control.client import ask
+    from kubesim.serve.profiles.profile import existing_profile
 
     service = partial(ask, existing_profile(home, profile_name), "POST")
     Top(service, service("dashboard/news")).run()

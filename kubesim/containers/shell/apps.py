@@ -159,12 +159,12 @@ APPS: dict[str, Tool] = {
 
 def conformance_program(place: str) -> Tool:
     """A program from the Kubernetes e2e test images, imported on first use."""
-    return lambda shell, words: resolve_name(f"kubesim_fidelity.images.{place}")(shell, words)
+    return lambda shell, words: resolve_name(place)(shell, words)
 
 
 APPS |= {
-    "agnhost": conformance_program("agnhost.subcommands:AGNHOST"),
-    "agnhost-2": conformance_program("agnhost.subcommands:AGNHOST_2"),
-    "nnp": conformance_program("agnhost.subcommands:nnp"),
-    "sample-apiserver": conformance_program("sample_apiserver:sample_apiserver"),
+    "agnhost": conformance_program("kubesim.containers.conformance.agnhost.subcommands:AGNHOST"),
+    "agnhost-2": conformance_program("kubesim.containers.conformance.agnhost.subcommands:AGNHOST_2"),
+    "nnp": conformance_program("kubesim.containers.conformance.agnhost.subcommands:nnp"),
+    "sample-apiserver": conformance_program("kubesim.containers.conformance.sample_apiserver:sample_apiserver"),
 }

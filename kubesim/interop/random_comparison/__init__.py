@@ -1,1 +1,1 @@
-"""Differential testing: runs random scenarios on kubesim and on a real cluster (`kubesim compare --random`)."""
+"""Differential testing: runs random scenarios on kubesim and on a real cluster (`kubesim compare random`)."""

@@ -149,7 +149,7 @@ class Progress:
 
     async def _run(self, command: Command) -> tuple[bool, str]:
         """Runs a command. Returns whether it gave the expected result, and its output."""
-        from kubesim.lessons.exercise.workplace import run_within, shell_on  # Most exercises run no command.
+        from kubesim.lessons.exercise.goal_shell import run_within, shell_on  # Most exercises run no command.
 
         ended = await run_within(shell_on(self._cluster), command.run, COMMAND_SECONDS)
         world = self._cluster.observer.latest

@@ -44,7 +44,7 @@ class Attempt:
     """A simulated student: a shell whose home has `files`, and the goal checks."""
 
     def __init__(self, cluster: SimCluster, exercise: Exercise, files: Mapping[str, str]) -> None:
-        from kubesim.lessons.exercise.workplace import shell_on  # Most exercises start without a shell.
+        from kubesim.lessons.exercise.goal_shell import shell_on  # Most exercises start without a shell.
 
         self.cluster = cluster
         self.shell = shell_on(cluster, files)
@@ -56,7 +56,7 @@ class Attempt:
 
     async def type(self, scripts: Sequence[str]) -> list[str]:
         """Runs scripts with pauses between them, and returns a message for each failure."""
-        from kubesim.lessons.exercise.workplace import run_within
+        from kubesim.lessons.exercise.goal_shell import run_within
 
         problems = []
         for number, script in enumerate(scripts):

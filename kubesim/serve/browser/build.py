@@ -13,7 +13,7 @@ STAMP = "kubesim/serve/browser/build-id"  # Exists only in a site, which has byt
 
 def own_files() -> dict[str, bytes]:
     """The files of kubesim by path, laid out as in a wheel."""
-    folders = {name: PACKAGE.parent / name for name in ("kubesim", "kubesim_fidelity/images")}
+    folders = {"kubesim": PACKAGE}
     folders |= {f"kubesim/_{name}": library_folder(name) for name in LIBRARIES}
     paths = {
         f"{name}/{path.relative_to(folder).as_posix()}": path

@@ -13,7 +13,7 @@ import msgspec
 
 from kubesim.api.stored import Object
 from kubesim.etcd.snapshot import StoreState
-from kubesim.serve.service.profile import Settings
+from kubesim.serve.profiles.profile import Settings
 from kubesim.sim.idle import Skip
 
 

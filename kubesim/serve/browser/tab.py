@@ -22,13 +22,13 @@ from kubesim.api.traffic import ANSWERED, CONNECTED, Connection, Reply
 from kubesim.history.recording import Change
 from kubesim.history.web.markdown import render
 from kubesim.serve.browser.build import build_id
-from kubesim.serve.browser.desk import Post, describe_error
 from kubesim.serve.browser.journal import Journal, Leg, OpeningError, Snapshot, Start, StoredState
 from kubesim.serve.browser.lesson_text import lesson_text
 from kubesim.serve.browser.problems import problems_in
 from kubesim.serve.browser.tab_cluster import TabCluster
-from kubesim.serve.service.control.workplace import encode_yaml
-from kubesim.serve.service.dashboard_feed import FeedPosition, FeedUpdates
+from kubesim.serve.browser.terminal import CommandLine, Post, describe_error
+from kubesim.serve.control.dashboard_actions import encode_yaml
+from kubesim.serve.dashboard.feed import FeedPosition, FeedUpdates
 from kubesim.sim.simulation import ALLOCATIONS_BETWEEN_COLLECTIONS
 
 REPLAYED_REVISIONS_MAX = 10_000  # Two hours of a small cluster, which replay in a few seconds.
@@ -62,12 +62,12 @@ course "Inside the control plane"."""
 class Tab:
     """Resumes from the result of `kept` in an earlier visit, or starts at `start`. `folder` is a scratch directory."""
 
-    def __init__(self, start: Start, folder: Path, kept: bytes = b"") -> None:
+    def __init__(self, command_line: CommandLine, start: Start, folder: Path, kept: bytes = b"") -> None:
         self._folder = folder
         self._messages: list[Object] = []
         self._journal = Journal(1, start, [Leg()])
         self.running = self._resume(kept) if kept else self._boot(None)
-        self.running.desk.is_live = True
+        self.running.desk.command_line = command_line
         self._news = FeedUpdates(self.running.cluster, "tab")
         self._place: FeedPosition | None = None  # How far the dashboard has read.
         self._pace: object = None
@@ -187,7 +187,7 @@ class Tab:
         return {**about, "text": lesson_text(loaded.folder)}
 
     async def _scenario(self) -> str:
-        from kubesim.serve.service.saved_scenario import zipped
+        from kubesim.serve.control.saved_scenario import zipped
 
         saved = await self.running.ask("POST", "scenario", {})
         return b64encode(zipped(saved["files"], saved["name"])).decode()
@@ -234,7 +234,7 @@ class Tab:
         return ""
 
 
-def open_tab(start: str, kept: Any) -> Tab | str:
+def open_tab(command_line: CommandLine, start: str, kept: Any) -> Tab | str:
     """Opens the tab for a link (a `Start` as JSON) and the stored bytes.
 
     Returns it to the worker, or an error message.
@@ -243,6 +243,6 @@ def open_tab(start: str, kept: Any) -> Tab | str:
     gc.set_threshold(ALLOCATIONS_BETWEEN_COLLECTIONS, 50, 100)
     gc.enable()
     try:
-        return Tab(msgspec.json.decode(start, type=Start), Path(mkdtemp()), kept.to_bytes())
+        return Tab(command_line, msgspec.json.decode(start, type=Start), Path(mkdtemp()), kept.to_bytes())
     except OpeningError as error:
         return str(error)

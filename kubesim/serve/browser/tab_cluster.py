@@ -29,21 +29,21 @@ from kubesim.lessons.exercise.course import file_of
 from kubesim.lessons.scenario import Loaded, ScenarioError
 from kubesim.lessons.scenario.load import load_scenario, node_names
 from kubesim.lessons.scenario.runner import ADDONS_SECONDS
-from kubesim.serve.browser.desk import Desk, Post, describe_error
 from kubesim.serve.browser.generated_values import GeneratedValues
 from kubesim.serve.browser.journal import Input, Leg, OpeningError, Snapshot, Start
 from kubesim.serve.browser.links import unpack
-from kubesim.serve.service.control.control import PREFIX, Control
-from kubesim.serve.service.description import TAKE_OVER_SECONDS, Description
-from kubesim.serve.service.errors import ServiceError
-from kubesim.serve.service.exercise import read_exercise
-from kubesim.serve.service.exercise_cluster import settings_of
-from kubesim.serve.service.hints import give_hint, hints_given
-from kubesim.serve.service.history_limit import enforce_history_limit
-from kubesim.serve.service.log import Log
-from kubesim.serve.service.profile import NEW_ADDONS, Profile, Settings
-from kubesim.serve.service.saved_nodes import save_nodes_on_change
-from kubesim.serve.service.supervisor import Supervisor
+from kubesim.serve.browser.terminal import Desk, Post, describe_error
+from kubesim.serve.control.saved_nodes import save_nodes_on_change
+from kubesim.serve.courses.exercise import read_exercise
+from kubesim.serve.courses.exercise_cluster import settings_of
+from kubesim.serve.courses.hints import give_hint, hints_given
+from kubesim.serve.daemon.control_api import PREFIX, Control
+from kubesim.serve.daemon.description import TAKE_OVER_SECONDS, Description
+from kubesim.serve.daemon.history_limit import enforce_history_limit
+from kubesim.serve.daemon.log import Log
+from kubesim.serve.daemon.supervisor import Supervisor
+from kubesim.serve.errors import ServiceError
+from kubesim.serve.profiles.profile import NEW_ADDONS, Profile, Settings
 from kubesim.sim import NANOSECONDS_PER_SECOND, Mode, Tasks
 from kubesim.sim.clock import UNIX_EPOCH, VIRTUAL_EPOCH
 from kubesim.sim.idle import Skip

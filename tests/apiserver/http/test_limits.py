@@ -17,7 +17,7 @@ import pytest
 
 from kubesim.apiserver.http.idle_connections import IDLE_SECONDS_MAX, IdleConnections
 from kubesim.apiserver.http.listener import STUCK_CHECKS_MAX, SlowReaders, unsent_bytes
-from kubesim.serve.service import certificates
+from kubesim.serve.profiles import certificates
 from kubesim.sim import run
 from kubesim.sim.wall_timers import WallTimers
 

@@ -17,7 +17,7 @@ from kubesim.client.client import Client
 from kubesim.client.http import HttpTransport
 from kubesim.client.kubeconfig import Access
 from kubesim.etcd import Member
-from kubesim.serve.service.certificates import ensure, server_context
+from kubesim.serve.profiles.certificates import ensure, server_context
 from kubesim.sim import Simulation
 from kubesim.sim.real_time import run_in_wall_time
 

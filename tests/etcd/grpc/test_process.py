@@ -13,7 +13,7 @@ from kubesim.etcd.errors import RequestTimedOutError
 from kubesim.etcd.grpc.client import GrpcClient
 from kubesim.etcd.grpc.process import ServeError, Tls, locked
 from kubesim.etcd.grpc.server import LOOPBACK
-from kubesim.serve.service.certificates import ensure
+from kubesim.serve.profiles.certificates import ensure
 
 
 async def test_tls_serves_grpc_and_json_to_clients_with_a_certificate(serve, sim, tmp_path: Path) -> None:

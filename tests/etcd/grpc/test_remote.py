@@ -19,10 +19,10 @@ from kubesim.etcd.grpc.process import Tls
 from kubesim.etcd.grpc.remote import RemoteMember
 from kubesim.etcd.grpc.server import LOOPBACK
 from kubesim.history.recording import condition
-from kubesim.serve.service.certificates import Files, ensure
-from kubesim.serve.service.errors import ServiceError
-from kubesim.serve.service.profile import Settings
-from kubesim.serve.service.remote_state import RemoteState
+from kubesim.serve.daemon.remote_state import RemoteState
+from kubesim.serve.errors import ServiceError
+from kubesim.serve.profiles.certificates import Files, ensure
+from kubesim.serve.profiles.profile import Settings
 from kubesim.sim import Simulation
 
 PODS, NAMESPACE = b"/registry/pods/", b"/registry/namespaces/default"

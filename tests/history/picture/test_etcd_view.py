@@ -10,7 +10,7 @@ from kubesim.history.picture.field_changes import field_changes
 from kubesim.history.recording import decode_lines
 from kubesim.history.web.run_data import data_of
 from kubesim.lessons.scenario import find_scenario, load_scenario, run_scenario
-from kubesim.serve.service.dashboard_feed import Feed
+from kubesim.serve.dashboard.feed import Feed
 from kubesim.sim import run
 from tests.history.picture.views import entries_of, steps_of
 

@@ -11,7 +11,7 @@ from kubesim.history.recording import read_recording
 from kubesim.history.web.run_data import data_of
 from kubesim.scheduler import attempt_recorder
 from kubesim.scheduler.explain import as_table, explain
-from kubesim.serve.service.dashboard_feed import Feed
+from kubesim.serve.dashboard.feed import Feed
 from tests.history.picture.views import entries_of, steps_of
 from tests.scheduler.conftest import World, make_node, make_pod
 from tests.scheduler.test_preemption import fill, pod

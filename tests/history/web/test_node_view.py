@@ -1,7 +1,7 @@
 """The entries of the node view, built from a running cluster."""
 
 from kubesim.history.picture import show
-from kubesim.serve.service.dashboard_feed import FeedUpdates
+from kubesim.serve.dashboard.feed import FeedUpdates
 from tests.proxy.test_stale_proxies import ask, serve
 
 PROBED = {

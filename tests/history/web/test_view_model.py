@@ -17,7 +17,7 @@ from kubesim.history.picture.view_model import apply_views
 from kubesim.history.recording import decode_lines
 from kubesim.history.web import data_of
 from kubesim.lessons.scenario import ScenarioError, load_scenario, run_scenario
-from kubesim.serve.service.dashboard_feed import Feed
+from kubesim.serve.dashboard.feed import Feed
 from kubesim.sim import run
 
 SCENARIO = """

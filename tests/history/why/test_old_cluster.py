@@ -9,8 +9,8 @@ from kubesim.cluster import SimCluster
 from kubesim.history import stored_past
 from kubesim.history.picture import Picture
 from kubesim.history.why import ClusterHistory, why
-from kubesim.serve.service.control.why import explain_object
-from kubesim.serve.service.dashboard_feed import FeedUpdates
+from kubesim.serve.control.why import explain_object
+from kubesim.serve.dashboard.feed import FeedUpdates
 
 
 async def annotate(cluster: SimCluster, times: int) -> None:

@@ -11,7 +11,7 @@ from kubesim.cluster import SimCluster
 from kubesim.cluster.sim_cluster import ADMIN
 from kubesim.history.recording import read_recording
 from kubesim.history.why import ClusterHistory, RecordingHistory
-from kubesim.serve.service.control.why import answer_as_data
+from kubesim.serve.control.why import answer_as_data
 from kubesim.sim import Effect, Rule, because
 from tests.explained import ask, rules_of, stated
 

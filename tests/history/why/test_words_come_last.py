@@ -18,7 +18,7 @@ from kubesim.history.web import data_of
 from kubesim.history.why import ClusterHistory, RecordingHistory, why
 from kubesim.lessons.scenario import find_scenario, load_scenario
 from kubesim.lessons.scenario.runner import ScenarioRun
-from kubesim.serve.service.dashboard_feed import FeedUpdates
+from kubesim.serve.dashboard.feed import FeedUpdates
 from kubesim.sim import run
 
 TABLES = (words.PREDICATES, words.DETAILS, words.REASONS, words.TIMERS, words.FAULTS, words.HEADLINES)

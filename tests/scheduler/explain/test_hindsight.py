@@ -10,7 +10,7 @@ from kubesim.api.errors import NotFoundError
 from kubesim.api.resources import PODS
 from kubesim.cluster import SimCluster
 from kubesim.history.recording import ATTEMPT
-from kubesim.serve.service.control.scheduling import explain_schedule, list_attempts
+from kubesim.serve.control.scheduling import explain_schedule, list_attempts
 from kubesim.sim import Record
 
 

@@ -7,13 +7,14 @@ from itertools import count
 from pathlib import Path
 from typing import Any
 
+from kubesim.cli.in_tab import attempt
 from kubesim.serve.browser.journal import Start
 from kubesim.serve.browser.tab import Tab
 
 
 class Page:
     def __init__(self, folder: Path, start: Start, kept: bytes = b"") -> None:
-        self.tab = Tab(start, folder, kept)
+        self.tab = Tab(attempt, start, folder, kept)
         self.heard: list[dict[str, Any]] = []
         self._numbers = count(1)
         self.turn()

@@ -12,9 +12,9 @@ import pytest
 from click.testing import CliRunner
 
 from kubesim.cli.main import kubesim
+from kubesim.grading.journal_replay import OTHER_BUILD, decode_journal, replay
 from kubesim.lessons.exercise.course import read_course
 from kubesim.serve.browser.links import pack_directory
-from kubesim.serve.browser.replay import OTHER_BUILD, decode_journal, replay
 from tests.serve.browser.page import Page
 
 pytestmark = pytest.mark.timeout(300)

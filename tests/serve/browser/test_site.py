@@ -25,15 +25,15 @@ from kubesim.serve.browser.journal import OpeningError
 from kubesim.serve.browser.links import unpack
 from kubesim.serve.browser.site import orjson_on_msgspec
 from kubesim.serve.browser.site.bundle import LEFT_OUT
-from kubesim.serve.service.pinned_packages import WHEELS, SiteError, fetched
+from kubesim.serve.pinned_packages import WHEELS, SiteError, fetched
 
 IMPORTS = """
 import importlib, pkgutil, sys
 sys.modules["yaml._yaml"] = None
 before = set(sys.modules)
-from kubesim.serve.browser.site.compiling import try_tabs
+from kubesim.cli.site_compiling import try_tabs
 from kubesim.cli import in_tab, main
-import kubesim.kubectl as verbs, kubesim.interop.compose, kubesim.serve.service.saved_scenario
+import kubesim.kubectl as verbs, kubesim.interop.compose, kubesim.serve.control.saved_scenario
 try_tabs()
 for command in set(in_tab.HERE) - main.ALIASES.keys():
     importlib.import_module(main.COMMANDS[command.split()[0]].partition(":")[0])

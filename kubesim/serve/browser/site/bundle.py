@@ -16,14 +16,14 @@ from tempfile import TemporaryDirectory
 from zipfile import ZipFile
 
 from kubesim.serve.browser.build import STAMP, build_id, own_files
-from kubesim.serve.service.pinned_packages import PYTHON, WHEELS, Files, Progress, call, npm_package, wheel
+from kubesim.serve.pinned_packages import PYTHON, WHEELS, Files, Progress, call, npm_package, wheel
 
 HERE = Path(__file__).parent
 STANDARD = f"lib/python{PYTHON}"
 # Modules that are only needed for sockets, processes, real clusters, tests and debugging.
 LEFT_OUT = re.compile(
-    r"(kubesim/(serve/(bridge|submissions)|serve/browser/(page|site)|cli/(coverage|top)|etcd/grpc"
-    r"|interop/(availability|importing|what_if)|history/web/page|labs|testing)"
+    r"(kubesim/(serve/bridge|grading|serve/browser/(page|site)|cli/(coverage|top)|etcd/grpc"
+    r"|interop/(comparison|importing)|availability|what_if|history/web/page|labs|testing)"
     r"|pydantic/(v1|mypy)|_?yaml/_yaml|_yaml|rich/(__main__|_win\w+|layout|markdown|progress|prompt|syntax|traceback)"
     r"|_pyrepl|_pydatetime|_pyio|bdb|doctest|ftplib|imaplib|mailbox|multiprocessing|optparse|pdb|pickletools|plistlib"
     r"|poplib|profile|pstats|pydoc|smtplib|sqlite3|trace|unittest|wave|xml|xmlrpc"
@@ -32,8 +32,8 @@ LEFT_OUT = re.compile(
 )
 
 
-def bundle(progress: Progress) -> bytes:
-    """Builds the uncompressed bundle."""
+def bundle(visit: Path, progress: Progress) -> bytes:
+    """Builds the uncompressed bundle. `visit` is the program that runs kubesim and writes the bytecode."""
     pyodide = npm_package("pyodide", progress)
     with ZipFile(BytesIO(pyodide["python_stdlib.zip"])) as archive:
         files = {each.filename: archive.read(each) for each in archive.infolist() if not each.is_dir()}
@@ -43,7 +43,7 @@ def bundle(progress: Progress) -> bytes:
     files[STAMP] = build_id().encode()
     files = {f"/{STANDARD}/{name}": content for name, content in files.items() if not LEFT_OUT.fullmatch(name)}
     progress("compiling kubesim for the browser")
-    for name, code in in_node(joined(files), (HERE / "compiling.py").read_text("utf-8")).items():
+    for name, code in in_node(joined(files), visit.read_text("utf-8")).items():
         del files[f"/{name.removesuffix('c')}"]
         files[f"/{name}"] = code
     for name in [name for name in files if name.endswith(".py") and "/kubesim" not in name]:

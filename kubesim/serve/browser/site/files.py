@@ -42,8 +42,8 @@ from kubesim.serve.browser.build import own_files
 from kubesim.serve.browser.lesson_text import lesson_text
 from kubesim.serve.browser.site.bundle import bundle, empty_zip, write
 from kubesim.serve.browser.site.notices import license_notices
-from kubesim.serve.service.editor_library import editor_files
-from kubesim.serve.service.pinned_packages import (
+from kubesim.serve.dashboard.editor_library import editor_files
+from kubesim.serve.pinned_packages import (
     NPM,
     PYODIDE,
     WHEELS,
@@ -80,17 +80,17 @@ class BuildArtifacts(msgspec.Struct, frozen=True):
     recordings: dict[str, str]  # The SHA-256 of each lesson's recording.
 
 
-def build_site(folder: Path, progress: Progress = lambda _: None, cdn: str = "") -> int:
+def build_site(folder: Path, visit: Path, progress: Progress = lambda _: None, cdn: str = "") -> int:
     """Writes a site, replacing an earlier one, and returns its size in bytes.
 
-    `cdn` is the URL of an external Pyodide.
+    `visit` is the program that selects the modules to compile; see `bundle`. `cdn` is the URL of an external Pyodide.
     """
     index = folder / "index.html"
     try:
         if index.exists() and not FOLDER.search(index.read_text("utf-8", "replace")):
             raise SiteError(f"{index} is not a kubesim site and was not overwritten; choose another directory")
         folder.mkdir(parents=True, exist_ok=True)
-        site = site_files(build_artifacts(progress), cdn)
+        site = site_files(build_artifacts(visit, progress), cdn)
         write(folder, site)
         for old in folder.iterdir():
             if FOLDER.fullmatch(old.name) and f"{old.name}/site.json" not in site:
@@ -100,7 +100,7 @@ def build_site(folder: Path, progress: Progress = lambda _: None, cdn: str = "")
     return sum(map(len, site.values()))
 
 
-def build_artifacts(progress: Progress = lambda _: None) -> BuildArtifacts:
+def build_artifacts(visit: Path, progress: Progress = lambda _: None) -> BuildArtifacts:
     """Builds the slow artifacts, or loads them from the cache if kubesim and its library are unchanged."""
     for name in NPM:
         npm_package(name, progress)
@@ -108,7 +108,8 @@ def build_artifacts(progress: Progress = lambda _: None) -> BuildArtifacts:
     kept = cache_folder() / f"made-{hash_of(sources)}"
     with suppress(OSError, msgspec.MsgspecError):
         return msgspec.msgpack.decode(kept.read_bytes(), type=BuildArtifacts)
-    large = {"kubesim.xz": bundle(progress), "others/pyodide.wasm.xz": npm_package("pyodide")["pyodide.asm.wasm"]}
+    wasm = npm_package("pyodide")["pyodide.asm.wasm"]
+    large = {"kubesim.xz": bundle(visit, progress), "others/pyodide.wasm.xz": wasm}
     found = BuildArtifacts({}, {}, {})
     lessons = library()
     with process_pool(min(os.cpu_count() or 1, WORKERS_MAX)) as pool:

@@ -8,7 +8,7 @@ from importlib import metadata
 from pathlib import Path
 
 from kubesim.lessons.scenario.library import PACKAGE
-from kubesim.serve.service.pinned_packages import NPM, PYODIDE, PYTHON, WHEELS, Files
+from kubesim.serve.pinned_packages import NPM, PYODIDE, PYTHON, WHEELS, Files
 
 LICENSES = Path(__file__).parent / "licenses"  # Pyodide's npm package has no license files.
 RUNTIME = {

@@ -1,0 +1,142 @@
+"""The application under test: its workloads, the Services whose outages are measured, and its quorums."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+
+import msgspec
+
+from kubesim.addons import ADDONS
+from kubesim.api.meta import field
+from kubesim.api.resources import CRON_JOBS, JOBS, SERVICES
+from kubesim.api.selectors import equality_selector
+from kubesim.api.stored import Object, Stored
+from kubesim.availability.monitor import Quorum, answering_pods
+from kubesim.availability.workloads import (
+    Workload,
+    current,
+    desired_replicas,
+    labels_of,
+    pod_template,
+    pods_by_workload,
+    workloads_of,
+)
+from kubesim.cluster import SimCluster
+
+SYSTEM_NAMESPACES = {"kube-system"} | {
+    obj["metadata"]["name"] for addon in ADDONS.values() for obj in addon.objects if obj["kind"] == "Namespace"
+}
+
+
+class ApplicationError(Exception):
+    """There is nothing to test, or a quorum does not fit the application."""
+
+
+class ServiceGroup(msgspec.Struct, frozen=True):
+    """Services that select the same workloads, such as a Service and its headless twin. They fail together."""
+
+    keys: tuple[str, ...]
+    workloads: tuple[Workload, ...]
+    pods: int
+
+
+class Application(msgspec.Struct, frozen=True):
+    """A running application."""
+
+    workloads: tuple[Workload, ...]
+    services: tuple[ServiceGroup, ...] = ()
+    quorums: tuple[Quorum, ...] = ()
+    broken_services: tuple[str, ...] = ()  # They have no endpoint although all Pods are Ready.
+    notes: tuple[str, ...] = ()
+
+
+def find_workloads(cluster: SimCluster, objects: Sequence[Object]) -> tuple[Workload, ...]:
+    """The workloads among the installed objects; without any objects, those of the cluster's users."""
+    found = tuple(each for each in workloads_of(cluster) if _is_tested(each.kind, each.key, objects))
+    if not found:
+        raise ApplicationError("there is nothing to test: no Deployment, StatefulSet, DaemonSet or Pod was found")
+    return found
+
+
+def inspect_application(
+    cluster: SimCluster, objects: Sequence[Object], quorums: Mapping[str, int | None], *, has_operators: bool
+) -> Application:
+    """Describes an application whose Pods are running. `has_operators`: custom resources may cause further Pods."""
+    workloads = find_workloads(cluster, objects)
+    pods = {each: found for each, found in pods_by_workload(cluster).items() if each in workloads}
+    if not pods:
+        raise ApplicationError("there is nothing to test: the workloads have no Pods; check their replicas and nodes")
+    groups: dict[tuple[Workload, ...], list[str]] = {}
+    broken = []
+    skipped: dict[str, list[str]] = {"individual Pods of a workload": [], "no Pod of these workloads": []}
+    for service in cluster.all(SERVICES):
+        if not service.object["spec"].get("selector") or service.object["spec"]["type"] == "ExternalName":
+            continue
+        selected = {each: count for each in pods if (count := len(selected_pods(service, pods[each])))}
+        if any(count < len(pods[each]) for each, count in selected.items()):
+            skipped["individual Pods of a workload"].append(service.key)
+        elif selected and answering_pods(cluster, service.key):
+            groups.setdefault(tuple(selected), []).append(service.key)
+        elif not _is_tested("Service", service.key, objects):
+            continue
+        elif not selected and (has_operators or _may_select_other_pods(cluster, service)):
+            skipped["no Pod of these workloads"].append(service.key)
+        else:
+            broken.append(service.key)
+    services = [ServiceGroup(tuple(keys), each, sum(len(pods[one]) for one in each)) for each, keys in groups.items()]
+    resolved = [each for name, members in quorums.items() for each in _quorums(cluster, workloads, name, members)]
+    measured = [*(each for group in groups for each in group), *(each.workload for each in resolved)]
+    notes = [
+        f"Services that select {what} are not measured: {', '.join(keys)}." for what, keys in skipped.items() if keys
+    ]
+    if unmeasured := ", ".join(each.subject for each in pods if each not in measured):
+        notes.append(f"Downtime is measured only behind a working Service or with --quorum, so not for {unmeasured}.")
+    return Application(workloads, tuple(services), tuple(resolved), tuple(broken), tuple(notes))
+
+
+def selected_pods(service: Stored, pods: Sequence[Stored]) -> list[Stored]:
+    """The Pods that a Service selects."""
+    selector = equality_selector(service.object["spec"]["selector"])
+    return [pod for pod in pods if pod.namespace == service.namespace and selector.matches(labels_of(pod.object))]
+
+
+def _is_tested(kind: str, key: str, objects: Sequence[Object]) -> bool:
+    namespace, _, name = key.partition("/")
+    if not objects:
+        return namespace not in SYSTEM_NAMESPACES
+    return any(
+        (obj["kind"], obj["metadata"].get("namespace"), obj["metadata"]["name"]) == (kind, namespace, name)
+        for obj in objects
+    )
+
+
+def _may_select_other_pods(cluster: SimCluster, service: Stored) -> bool:
+    """Whether the selector fits a Job, a workload without Pods, or Pods that could add a label such as a role."""
+    selector: dict[str, str] = service.object["spec"]["selector"]
+    owners = [cluster.get(each.resource, each.key) for each in workloads_of(cluster)]
+    for owner in (*owners, *cluster.all(JOBS), *cluster.all(CRON_JOBS)):
+        if owner is None or owner.namespace != service.namespace:
+            continue
+        template = pod_template(field(owner.object, "spec.jobTemplate") or owner.object)
+        labels = labels_of(template)
+        shared = [key for key in selector if key in labels]
+        can_label_itself = template["spec"].get("serviceAccountName", "default") != "default"
+        is_enough = len(shared) == len(selector) or (shared and can_label_itself)
+        if is_enough and all(labels[key] == selector[key] for key in shared):
+            return True
+    return service.namespace in SYSTEM_NAMESPACES  # It selects a component of a real cluster.
+
+
+def _quorums(cluster: SimCluster, workloads: Sequence[Workload], name: str, members: int | None) -> list[Quorum]:
+    """The quorums of the workloads called NAME or KIND/NAME; without `members`, a majority."""
+    named = [each for each in workloads if name.lower() in (each.name, f"{each.kind.lower()}/{each.name}")]
+    if not named:
+        names = ", ".join(each.name for each in workloads)
+        raise ApplicationError(f'--quorum: the application has no workload "{name}"; it has {names}')
+    quorums = []
+    for workload in named:
+        replicas = desired_replicas(current(cluster, workload))
+        quorums.append(Quorum(workload, members or replicas // 2 + 1))
+        if quorums[-1].members > replicas:
+            raise ApplicationError(f"--quorum: {workload.subject} needs {quorums[-1].members} Pods, but has {replicas}")
+    return quorums

@@ -1,0 +1,208 @@
+"""Finds the field to change after an outage or a lost quorum: the protection that was missing for that disruption.
+
+A rollout is limited by the strategy, a drain by a PodDisruptionBudget, and both rely on readiness probes. Only replicas
+on other nodes or in other zones protect against a crash.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Sequence
+from typing import NamedTuple
+
+import msgspec
+
+from kubesim.api.meta import field
+from kubesim.api.selectors import expression_selector, label_selector
+from kubesim.api.services import ZONE
+from kubesim.api.stored import Object, Stored
+from kubesim.api.views import NodeSelectorRequirement
+from kubesim.availability.findings import Disruption, DisruptionKind, Fix
+from kubesim.availability.fixes import (
+    REQUIRED,
+    budget_field,
+    budgets_of,
+    for_node_selection,
+    max_unavailable_field,
+    pod_field,
+)
+from kubesim.availability.placement import HOSTNAME, PlacedNode, Placement
+from kubesim.availability.workloads import Workload, desired_replicas, labels_of, pod_template
+from kubesim.history.decision_text import format_list
+from kubesim.sim import subject_name
+
+READINESS_PROBE = "containers[].readinessProbe"
+PREFERRED = "preferredDuringSchedulingIgnoredDuringExecution"
+CONSTRAINTS = "topologySpreadConstraints"
+
+
+class Exposure(NamedTuple):
+    """The state of the affected Pods before the last disruption of a sequence."""
+
+    workload: Workload  # The one to change.
+    object: Object
+    workloads: tuple[Workload, ...]  # All that the Service selects.
+    needed: int  # How many of their Pods have to work.
+    sequence: Sequence[Disruption]
+    placement: Placement
+    budgets: Sequence[Stored]
+
+    @property
+    def pods(self) -> int:
+        """The number of their Pods."""
+        return self.placement.count(self.workloads, self.placement.nodes_of(self.workloads))
+
+    @property
+    def spare(self) -> int:
+        """How many Pods may be down at once."""
+        return self.pods - self.needed
+
+    @property
+    def template(self) -> Object:
+        """The Pod template."""
+        return pod_template(self.object)
+
+    def fix(self, name: str, advice: str) -> Fix:
+        """A fix of a field in the Pod's spec."""
+        return Fix(self.workload.subject, pod_field(self.workload, name), advice)
+
+
+def for_downtime(exposure: Exposure) -> Fix:
+    """The fix for the downtime that the last disruption caused."""
+    if exposure.spare < 1:
+        return _more_replicas(exposure)
+    kind = exposure.sequence[-1].kind
+    if kind is DisruptionKind.ROLLOUT:
+        return _for_strategy(exposure) or _for_readiness(exposure) or _more_replicas(exposure)
+    spreading = _for_spreading(exposure, ZONE if kind is DisruptionKind.ZONE_LOSS else HOSTNAME)
+    if kind in (DisruptionKind.CRASH, DisruptionKind.ZONE_LOSS):
+        return spreading
+    return _for_pinning(exposure, HOSTNAME) or _for_budget(exposure) or _for_readiness(exposure) or spreading
+
+
+def describe_exposure(exposure: Exposure, fix: Fix) -> str:
+    """The fact that explains the downtime, which no component's decision states."""
+    disruption = exposure.sequence[-1]
+    owners = format_list([each.subject for each in exposure.workloads])
+    if exposure.pods == 1:
+        return f"{owners} has only one replica."
+    if fix.field.endswith(READINESS_PROBE):
+        return f"A new Pod of {owners} is Ready before its program listens, so the next Pod is terminated too early."
+    if disruption.kind is DisruptionKind.ROLLOUT:
+        return f"The rollout terminated too many Pods of {owners} before their replacements were Ready."
+    if disruption.kind is DisruptionKind.NODE_UPGRADE:
+        return f"Further Pods of {owners} were evicted before the replacements of the first ones were Ready."
+    count = exposure.placement.count(exposure.workloads, disruption.nodes)
+    place = f"in zone {disruption.zone}" if disruption.zone else f"on {disruption.nodes[0]}"
+    return f"{count} of the {exposure.pods} Pods of {owners} ran {place}."
+
+
+def _more_replicas(exposure: Exposure) -> Fix:
+    if exposure.workload.kind == "Pod":
+        return Fix(exposure.workload.subject, "kind", "Use a Deployment with at least 2 replicas.")
+    if exposure.workload.kind == "DaemonSet":
+        return exposure.fix("nodeSelector", "Run the DaemonSet on more nodes.")
+    count = max(3, exposure.needed + 1) if exposure.needed > 1 else 2
+    advice = f"Run at least {count} replicas. If a HorizontalPodAutoscaler scales it, raise its minReplicas."
+    return Fix(exposure.workload.subject, "spec.replicas", advice)
+
+
+def _for_strategy(exposure: Exposure) -> Fix | None:
+    workload = exposure.workload
+    if field(exposure.object, "spec.strategy.type") == "Recreate":
+        advice = "Use RollingUpdate. Recreate deletes all Pods before it creates new ones."
+        return Fix(workload.subject, "spec.strategy.type", advice)
+    limit = field(exposure.object, max_unavailable_field(workload)) or 0
+    if isinstance(limit, str):
+        rounded = math.floor if workload.kind == "Deployment" else math.ceil
+        limit = rounded(int(limit.removesuffix("%")) * desired_replicas(exposure.object) / 100)
+    if limit <= exposure.spare:
+        return None
+    return Fix(workload.subject, max_unavailable_field(workload), f"Lower it to at most {exposure.spare}.")
+
+
+def _for_readiness(exposure: Exposure) -> Fix | None:
+    if all("readinessProbe" in each or "startupProbe" in each for each in exposure.template["spec"]["containers"]):
+        return None
+    return exposure.fix(READINESS_PROBE, "Add a readiness probe that succeeds only when the program can serve.")
+
+
+def _for_budget(exposure: Exposure) -> Fix | None:
+    namespace = exposure.workload.namespace
+    for budget in budgets_of(exposure.template, namespace, exposure.budgets):
+        if (field(budget.object, "status.disruptionsAllowed") or 0) <= exposure.spare:
+            return None
+        advice = f"Allow fewer disruptions: at least {exposure.needed} of these Pods must stay available."
+        return Fix(subject_name(budget), budget_field(budget), advice)
+    for budget in exposure.budgets:
+        if budget.namespace == namespace and not field(budget.object, "status.expectedPods"):
+            return Fix(subject_name(budget), "spec.selector", "It selects no Pod. Use the labels of the Pod template.")
+    advice = "Create this PodDisruptionBudget with maxUnavailable: 1, so that a drain waits for each replacement."
+    return Fix(f"PodDisruptionBudget {exposure.workload.key}", "spec.maxUnavailable", advice)
+
+
+def _for_pinning(exposure: Exposure, key: str) -> Fix | None:
+    """The fix for Pods that may run only on one node or in one zone, whichever `key` stands for."""
+    spec = exposure.template["spec"]
+    if any(term["topologyKey"] in (key, HOSTNAME) for term in field(spec, f"affinity.podAffinity.{REQUIRED}") or ()):
+        return exposure.fix("affinity.podAffinity", "It keeps the replicas together. Remove it, or make it preferred.")
+    eligible = [node for node in exposure.placement.nodes if _is_eligible(spec, node)]
+    if len({node.zone if key == ZONE else node.name for node in eligible}) > 1:
+        return None
+    return for_node_selection(exposure.workload, exposure.object)
+
+
+def _is_eligible(spec: Object, node: PlacedNode) -> bool:
+    """Whether a Pod's node name, node selector and required node affinity allow a node."""
+    terms = field(spec, f"affinity.nodeAffinity.{REQUIRED}.nodeSelectorTerms") or [{}]
+    return (
+        spec.get("nodeName", node.name) == node.name
+        and spec.get("nodeSelector", {}).items() <= node.labels.items()
+        and any(expression_selector(_expressions(term)).matches(node.labels) for term in terms)
+    )
+
+
+def _expressions(term: Object) -> list[NodeSelectorRequirement]:
+    return msgspec.convert(term.get("matchExpressions", []), list[NodeSelectorRequirement])
+
+
+def _for_spreading(exposure: Exposure, key: str) -> Fix:
+    placement = exposure.placement
+    domains, noun = (len(placement.zones), "zones") if key == ZONE else (len(placement.nodes), "nodes")
+    if math.ceil(exposure.pods / domains) > exposure.spare:
+        advice = f"No placement in {domains} {noun} survives the loss of one. Use more {noun}, and spread over them."
+        return exposure.fix(CONSTRAINTS, advice)
+    if pinning := _for_pinning(exposure, key):
+        return pinning
+    spec = exposure.template["spec"]
+    for constraint in (each for each in spec.get(CONSTRAINTS, ()) if each["topologyKey"] == key):
+        name, advice = _weakness_of_constraint(exposure, constraint)
+        return exposure.fix(f"{CONSTRAINTS}[].{name}", advice)
+    anti_affinity = field(spec, "affinity.podAntiAffinity") or {}
+    if any(term["topologyKey"] == key for term in anti_affinity.get(REQUIRED, ())):
+        return exposure.fix("affinity.podAntiAffinity", "Make its labelSelector match the labels of the Pod template.")
+    if any(each["podAffinityTerm"]["topologyKey"] == key for each in anti_affinity.get(PREFERRED, ())):
+        advice = f"A preferred term is only a preference, and Pods never move back. Make the term for {key} required."
+        return exposure.fix("affinity.podAntiAffinity", advice)
+    advice = f"Spread the Pods with topologyKey: {key}, maxSkew: 1 and whenUnsatisfiable: DoNotSchedule."
+    return exposure.fix(CONSTRAINTS, f"{advice}{_revision_advice(exposure)}")
+
+
+def _weakness_of_constraint(exposure: Exposure, constraint: Object) -> tuple[str, str]:
+    """The field of a topology spread constraint that allowed the Pods to be placed together, and the advice."""
+    if not label_selector(constraint.get("labelSelector")).matches(labels_of(exposure.template)):
+        return "labelSelector", "It does not select these Pods. Use the labels of the Pod template."
+    if constraint["whenUnsatisfiable"] != "DoNotSchedule":
+        advice = "ScheduleAnyway is only a preference, and Pods never move back. Use DoNotSchedule."
+        return "whenUnsatisfiable", advice + _revision_advice(exposure)
+    if constraint["maxSkew"] > 1:
+        return "maxSkew", "Lower it to 1."
+    had_rollout = any(each.kind is DisruptionKind.ROLLOUT for each in exposure.sequence)
+    if had_rollout and exposure.workload.kind == "Deployment" and not constraint.get("matchLabelKeys"):
+        return "matchLabelKeys", "Set it to [pod-template-hash]. Otherwise old Pods count while new ones are placed."
+    return "minDomains", f"Set it to {exposure.needed + 1}, so that the Pods stay apart while a node is unavailable."
+
+
+def _revision_advice(exposure: Exposure) -> str:
+    is_deployment = exposure.workload.kind == "Deployment"
+    return " Also set matchLabelKeys: [pod-template-hash], so that this holds after a rollout." if is_deployment else ""

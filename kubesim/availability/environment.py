@@ -1,0 +1,188 @@
+"""The scenario that builds the cluster and installs the application.
+
+Every sequence of the search begins by running this scenario, and a finding is saved by adding steps to it. That is why
+`kubesim run` replays a finding exactly.
+"""
+
+from __future__ import annotations
+
+import shlex
+import shutil
+from collections.abc import AsyncIterator, Iterator, Sequence
+from contextlib import asynccontextmanager
+from itertools import pairwise
+from pathlib import Path
+
+import msgspec
+import orjson
+
+from kubesim.api.consent import is_inside
+from kubesim.api.manifest import without
+from kubesim.api.services import ZONE
+from kubesim.api.stored import Object
+from kubesim.availability.assumptions import BEHAVIOR, Installation, install
+from kubesim.availability.findings import Finding, Replay, describe_sequence
+from kubesim.availability.prerequisites import PLACEHOLDER
+from kubesim.history.scenario_writer import files_of, scenario_named, write_files
+from kubesim.interop.importing.world import pod_specs
+from kubesim.lessons.scenario import Loaded, ScenarioError, load_scenario
+from kubesim.lessons.scenario.runner import ScenarioRun
+from kubesim.sim import run
+
+APPLICATION_FILE = "application.yaml"
+ZONES_IF_USED = 3
+INSTALL_SECONDS = 0.5
+FILE_FLAGS = (
+    "-f",
+    "-k",
+    "--filename",
+    "--kustomize",
+    "--from-file",
+    "--from-env-file",
+    "--patch-file",
+    "--cert",
+    "--key",
+)
+
+
+class ClusterShape(msgspec.Struct, frozen=True):
+    """A new cluster of equal nodes. Without `zones`, it has several zones only if a Pod template refers to zones."""
+
+    nodes: int = 3
+    zones: int | None = None
+    cpu: str = "4"
+    memory: str = "16Gi"
+
+
+class Environment:
+    """A cluster with the application. `cluster` is a shape or a scenario; `directory` is for temporary files.
+
+    Raises ManifestError if an object is rejected, and ScenarioError or NotReachedError if the scenario fails.
+    """
+
+    def __init__(
+        self, objects: Sequence[Object], cluster: ClusterShape | Loaded, directory: Path, seed: int | None = None
+    ) -> None:
+        self._source = cluster if isinstance(cluster, Loaded) else None
+        self._directory = directory
+        self._install_seconds = 0.0 if self._source is None else self._source.scenario.spec.until
+        self._spec = _spec_of_scenario(cluster) if isinstance(cluster, Loaded) else _spec_of_shape(cluster, objects)
+        if seed is not None:
+            self._spec["seed"] = seed
+        self.installation = Installation((), ())
+        self._loaded = self._load()
+        self.installation = run(lambda: self._install(objects))
+        self.assumptions = [*_describe_cluster(cluster), *self.installation.assumptions]
+        self._loaded = self._load()
+
+    @asynccontextmanager
+    async def started(self) -> AsyncIterator[ScenarioRun]:
+        """A new cluster to which the application has just been applied."""
+        scenario_run = ScenarioRun(self._loaded, lambda _: None)
+        async with scenario_run.cluster:
+            await scenario_run.play()
+            yield scenario_run
+
+    def save(self, finding: Finding, directory: Path) -> None:
+        """Writes a finding as a scenario."""
+        fix = finding.fix
+        paragraphs = (
+            f"Found by `kubesim test app`. The sequence is: {describe_sequence(finding.sequence)}. The expectations "
+            "describe the finding, so they are met for as long as the mistake exists.",
+            f"Change {fix.field} of {fix.object}. {fix.advice}",
+        )
+        self._write(directory, {"title": finding.summary, "about": "\n\n".join(paragraphs)}, finding.replay)
+
+    async def _install(self, objects: Sequence[Object]) -> Installation:
+        async with self.started() as scenario_run:
+            return await install(scenario_run.cluster, objects)
+
+    def _load(self) -> Loaded:
+        replay = Replay((), self._install_seconds + INSTALL_SECONDS)
+        return load_scenario(self._write(self._directory / "installation", {"title": "Installation"}, replay))
+
+    def _write(self, directory: Path, heading: Object, replay: Replay) -> Path:
+        manifests = {APPLICATION_FILE: list(map(_without_secret_values, self.installation.objects))}
+        first: Object = {"say": "The application is installed.", "kubectl": f"apply -f {APPLICATION_FILE}"}
+        if not self.installation.objects:
+            manifests = {}
+            first = {"say": "The cluster is ready."}
+        timed = [{"at": format_time(at), **step} for at, step in ((self._install_seconds, first), *replay.steps)]
+        spec = {**heading, **self._spec, "until": format_time(replay.until)}
+        spec["steps"] = [*self._spec.get("steps", ()), *timed]
+        if addons := [*spec["cluster"].get("addons", ()), *self.installation.addons]:
+            spec["cluster"] = {**spec["cluster"], "addons": list(dict.fromkeys(addons))}
+        spec |= {name: list(items) for name, items in (("traffic", replay.traffic), ("expect", replay.expect)) if items}
+        if self._source is not None:
+            _copy_files(self._source, directory)
+        return write_files(files_of(scenario_named(directory.name, spec), manifests), directory)
+
+
+def format_time(seconds: float) -> str:
+    """A time in a scenario: `72.5s`."""
+    return f"{seconds:.3f}".rstrip("0").removesuffix(".") + "s"
+
+
+def _spec_of_shape(shape: ClusterShape, objects: Sequence[Object]) -> Object:
+    uses_zones = any(ZONE.encode() in orjson.dumps(spec, default=str) for obj in objects for spec in pod_specs(obj))
+    zones = shape.zones or (ZONES_IF_USED if uses_zones else 1)
+    nodes = [
+        {
+            "name": f"node-{index + 1}",
+            "cpu": shape.cpu,
+            "memory": shape.memory,
+            "labels": {ZONE: f"zone-{index % zones + 1}"},
+        }
+        for index in range(shape.nodes)
+    ]
+    return {"cluster": {"behavior": BEHAVIOR, "nodes": nodes}}
+
+
+def _spec_of_scenario(source: Loaded) -> Object:
+    spec = source.document.object["spec"]
+    cluster = {**(spec.get("cluster") or {}), "behavior": BEHAVIOR}
+    return {"seed": source.scenario.spec.seed, "cluster": cluster, "steps": spec["steps"]}
+
+
+def _describe_cluster(cluster: ClusterShape | Loaded) -> list[str]:
+    if isinstance(cluster, Loaded):
+        return []
+    return [f"Each node has {cluster.cpu} CPUs and {cluster.memory} of memory, and runs nothing else."]
+
+
+def _without_secret_values(obj: Object) -> Object:
+    """Findings are shared and uploaded, so they keep only the keys of a Secret. No program reads the values."""
+    if obj["kind"] != "Secret":
+        return obj
+    keys = [*(obj.get("data") or ()), *(obj.get("stringData") or ())]
+    values = {key: "{}" if key.startswith(".docker") else PLACEHOLDER for key in keys}
+    return {**without(obj, ("data",)), "stringData": values}
+
+
+def _copy_files(source: Loaded, directory: Path) -> None:
+    """Copies the files that a scenario names. Its directory may contain much else, such as earlier findings."""
+    for name in dict.fromkeys(_possible_paths(source)):
+        path = source.folder / name
+        if not name or Path(name).is_absolute() or not path.exists():
+            continue
+        if not is_inside(path, source.folder) or is_inside(directory, path):
+            raise ScenarioError(f"{source.path} uses {name}; move these files into a subdirectory of the scenario")
+        (directory / name).parent.mkdir(parents=True, exist_ok=True)
+        if path.is_dir():
+            shutil.copytree(path, directory / name, dirs_exist_ok=True)
+        else:
+            shutil.copyfile(path, directory / name)
+
+
+def _possible_paths(source: Loaded) -> Iterator[str]:
+    spec = source.scenario.spec
+    for line in (line for step in spec.steps for line in step.kubectl):
+        for before, word in pairwise(["", *shlex.split(line)]):
+            if before.startswith(FILE_FLAGS) or word.startswith(FILE_FLAGS):
+                yield from word.rpartition("=")[2].split(",")
+    nodes = spec.cluster.nodes if isinstance(spec.cluster.nodes, list) else []
+    for kubelet in (spec.cluster.kubelet, *(node.kubelet for node in nodes)):
+        yield from kubelet.static_pods if kubelet is not None else ()
+    if config := spec.cluster.scheduler_config:
+        yield config
+        yield from (str(Path(config).with_name(each.name)) for each in (source.folder / config).parent.glob("*.py"))

@@ -1,0 +1,178 @@
+"""Finds the field to change when a Pod or an eviction is blocked, from the decisions that `why` reports."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from kubesim.api.meta import field
+from kubesim.api.selectors import label_selector
+from kubesim.api.stored import Object, Stored
+from kubesim.availability.findings import Fix
+from kubesim.availability.workloads import Workload, labels_of, pod_template
+from kubesim.history.why.statement import Statement
+from kubesim.sim import DecisionRecord, subject_name
+
+REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
+REQUESTS = "containers[].resources.requests"
+LARGER_NODES = "If the real nodes are larger or more, pass --cpu, --memory, --nodes or --on."
+NO_NODE_LEFT = ("tolerations", "No available node accepts the Pod. Tolerate the taints of more nodes, or add a node.")
+# Rule → the field of the Pod's spec, and the advice.
+POD_FIELDS = {
+    "scheduler.cordoned": NO_NODE_LEFT,
+    "scheduler.taint": NO_NODE_LEFT,
+    "scheduler.insufficient-resources": (REQUESTS, f"Lower the requests, or run fewer replicas. {LARGER_NODES}"),
+    "scheduler.exceeds-allocatable": (REQUESTS, f"Lower the requests, so that a Pod fits on a node. {LARGER_NODES}"),
+    "scheduler.pod-anti-affinity": (
+        "affinity.podAntiAffinity",
+        "Run no more replicas than there are nodes or zones, or use topologySpreadConstraints instead.",
+    ),
+    "scheduler.pod-affinity": ("affinity.podAffinity", "Correct the term, or make it preferred."),
+    "scheduler.topology-spread": (
+        "topologySpreadConstraints",
+        "Use a topologyKey that the nodes have, or raise maxSkew.",
+    ),
+    "scheduler.host-port": (
+        "containers[].ports[].hostPort",
+        "Only one Pod on a node can use a host port. Remove it, and expose the Pods with a Service.",
+    ),
+    "scheduler.volume": ("volumes", "Use a volume that is available on more nodes, or one volume for each replica."),
+    "attach-detach.multi-attach": (
+        "volumes[].persistentVolumeClaim",
+        "Only one node can attach a ReadWriteOnce volume. Use a StatefulSet with volumeClaimTemplates, or set the "
+        "PVC's accessModes to ReadWriteMany.",
+    ),
+}
+# Rule → what an old Pod holds while the rollout waits for its replacement.
+HELD_BY_OLD_POD = {
+    "scheduler.insufficient-resources": "the resources that it requests",
+    "scheduler.too-many-pods": "its place on the node",
+    "scheduler.pod-anti-affinity": "its node or zone, which the required podAntiAffinity reserves",
+    "scheduler.topology-spread": "its place in the topologySpreadConstraints",
+    "scheduler.host-port": "its hostPort",
+    "admission.quota-exceeded": "its share of the ResourceQuota",
+}
+VOLUME_RULES = ("attach-detach.multi-attach", "scheduler.volume")
+# Rule → why a Pod waits for its node by design, instead of moving to another one.
+INTENDED_WAITS = {
+    "scheduler.pod-anti-affinity": "its anti-affinity allows no second replica on the others",
+    "scheduler.topology-spread": "its topologySpreadConstraints allow no more replicas on the others",
+    "scheduler.host-port": "its host port is in use on the others",
+    "scheduler.volume": "its volume is not available on the others",
+}
+# These rules only say that an owner waits for its Pods, or that preemption does not help.
+SYMPTOMS = ("deployment.progress", "deployment.unavailable", "preemption.", "replicaset.", "workqueue.")
+
+
+def for_blockers(workload: Workload, obj: Object, reasons: Sequence[Statement], *, is_rollout: bool = False) -> Fix:
+    """The fix for the root cause among the reasons for which a workload or its Pod waits."""
+    blocking = [each for each in reasons if each.is_blocking and not each.rule.startswith(SYMPTOMS)]
+    blocking.sort(key=lambda each: -each.depth)
+    rules = [each.rule for each in blocking]
+    if is_rollout and (fix := _for_rollout(workload, rules)):
+        return fix
+    if _is_restricted_by_labels(blocking) and (fix := for_node_selection(workload, obj)):
+        return fix
+    for rule in (each for each in rules if each in POD_FIELDS):
+        name, advice = POD_FIELDS[rule]
+        return Fix(workload.subject, pod_field(workload, name), advice)
+    for statement in blocking:
+        if statement.decision is not None and statement.decision.rule.controlled_by:
+            return _from_rule(workload, statement.decision, statement.remedy)
+    if workload.kind == "Pod":
+        return Fix(workload.subject, "kind", "No controller replaces this Pod when it is evicted. Use a Deployment.")
+    advice = next((each.remedy for each in reversed(reasons) if each.remedy), "Resolve the cause.")
+    return Fix(workload.subject, "spec.template", advice)
+
+
+def _for_rollout(workload: Workload, rules: Sequence[str]) -> Fix | None:
+    """A new Pod needs something that an old Pod holds, and the strategy keeps the old Pod until the new one runs."""
+    if workload.kind == "Deployment" and any(rule in VOLUME_RULES for rule in rules):
+        advice = (
+            "The old Pod holds a ReadWriteOnce volume. Set the type to Recreate, use a StatefulSet, or set the PVC's "
+            "accessModes to ReadWriteMany."
+        )
+        return Fix(workload.subject, "spec.strategy.type", advice)
+    for rule in (each for each in rules if each in HELD_BY_OLD_POD and workload.kind != "StatefulSet"):
+        advice = f"Set maxUnavailable: 1 and maxSurge: 0, so that an old Pod first releases {HELD_BY_OLD_POD[rule]}."
+        return Fix(workload.subject, max_unavailable_field(workload), advice)
+    return None
+
+
+def _from_rule(workload: Workload, decision: DecisionRecord, remedy: str) -> Fix:
+    """The field that the rule itself names. It belongs to the Pod template unless the rule is about another object."""
+    name = decision.rule.controlled_by.partition(", ")[0]
+    owner, _, path = name.rpartition(" ")
+    is_about_pod = decision.subject.startswith("Pod ") or decision.rule.topic == "admission"
+    if owner:
+        return Fix(owner, path, remedy)
+    if is_about_pod and path.startswith("spec."):
+        return Fix(workload.subject, pod_field(workload, path.removeprefix("spec.")), remedy)
+    return Fix(workload.subject if is_about_pod else decision.subject, path, remedy)
+
+
+def _is_restricted_by_labels(reasons: Sequence[Statement]) -> bool:
+    """Whether the Pod's node selector or node affinity is the only obstacle on every available node."""
+    for decision in (each.decision for each in reasons if each.decision is not None):
+        if decision.rule.id in ("scheduler.node-affinity", "scheduler.no-such-node"):
+            return True
+        if decision.rule.id in ("scheduler.cordoned", "scheduler.taint"):
+            return any("node affinity/selector" in each for each in decision.values["reasons"])
+    return False
+
+
+def for_node_selection(workload: Workload, obj: Object) -> Fix | None:
+    """The fix for Pods that may run on too few nodes; None if the workload does not restrict its nodes."""
+    spec = pod_template(obj)["spec"]
+    selector = {key for key in spec.get("nodeSelector", ()) if key not in ("kubernetes.io/os", "kubernetes.io/arch")}
+    restrictions = {
+        "nodeName": spec.get("nodeName") and workload.kind != "Pod",
+        "nodeSelector": selector,
+        "affinity.nodeAffinity": field(spec, f"affinity.nodeAffinity.{REQUIRED}"),
+    }
+    advice = "Select a label that several nodes have. To test with the labels of your real nodes, pass --on."
+    names = (name for name, is_set in restrictions.items() if is_set)
+    return next((Fix(workload.subject, pod_field(workload, name), advice) for name in names), None)
+
+
+def intended_wait(reasons: Sequence[Statement]) -> str:
+    """Why a Pod is Pending by design while a node is unavailable; "" if that is a mistake."""
+    return next((INTENDED_WAITS[each.rule] for each in reasons if each.rule in INTENDED_WAITS), "")
+
+
+def budgets_of(template: Object, namespace: str, budgets: Sequence[Stored]) -> list[Stored]:
+    """The PodDisruptionBudgets that select a Pod, or the Pods of a template."""
+    near = (each for each in budgets if each.namespace == namespace)
+    return [each for each in near if label_selector(each.object["spec"].get("selector")).matches(labels_of(template))]
+
+
+def for_budgets(budgets: Sequence[Stored]) -> Fix | None:
+    """The fix for the PDBs of a Pod, given their state while all Pods were Ready; None if they allow an eviction."""
+    if len(budgets) > 1:
+        advice = "A Pod cannot be evicted if several PodDisruptionBudgets select it. Keep only one."
+        return Fix(subject_name(budgets[-1]), "spec.selector", advice)
+    if not budgets or field(budgets[0].object, "status.disruptionsAllowed"):
+        return None
+    advice = "Allow at least one disruption: use maxUnavailable: 1, or run more replicas than minAvailable."
+    return Fix(subject_name(budgets[0]), budget_field(budgets[0]), advice)
+
+
+def for_service(subject: str, reasons: Sequence[Statement]) -> Fix:
+    """The fix for a Service without endpoints whose workloads are complete."""
+    if any(each.rule == "endpoints.named-port-missing" for each in reasons):
+        return Fix(subject, "spec.ports[].targetPort", "Use the name or the number of a port of the containers.")
+    return Fix(subject, "spec.selector", "Use labels that the Pod template has.")
+
+
+def budget_field(budget: Stored) -> str:
+    """The field with which a PodDisruptionBudget states its limit."""
+    return "spec.minAvailable" if "minAvailable" in budget.object["spec"] else "spec.maxUnavailable"
+
+
+def max_unavailable_field(workload: Workload) -> str:
+    """The field that limits how many Pods a rollout deletes at once."""
+    return f"spec.{'strategy' if workload.kind == 'Deployment' else 'updateStrategy'}.rollingUpdate.maxUnavailable"
+
+
+def pod_field(workload: Workload, name: str) -> str:
+    """The path of a field of the Pod's spec in a workload."""
+    return f"spec.{name}" if workload.kind == "Pod" else f"spec.template.spec.{name}"

@@ -1,0 +1,259 @@
+"""Turns what a trial observes into findings: a summary, the cause from `why`, the fix, and the steps that replay it."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterator, Sequence
+from typing import Protocol
+
+from kubesim.api.meta import field
+from kubesim.api.resources import POD_DISRUPTION_BUDGETS, PODS, SERVICES, Resource
+from kubesim.api.stored import Object, Stored
+from kubesim.availability import downtime_fixes, fixes
+from kubesim.availability.application import Application, ServiceGroup
+from kubesim.availability.disruptions import Drain
+from kubesim.availability.environment import format_time
+from kubesim.availability.findings import Disruption, DisruptionKind, Finding, FindingKind, Fix, Replay
+from kubesim.availability.monitor import Outage
+from kubesim.availability.placement import Placement
+from kubesim.availability.workloads import Workload, current, desired_replicas, pods_by_workload, workload_of
+from kubesim.cluster import SimCluster
+from kubesim.cluster.waiting import nanoseconds
+from kubesim.history.decision_text import format_seconds
+from kubesim.history.recording import condition
+from kubesim.history.why import ClusterHistory, why
+from kubesim.history.why.statement import Statement
+
+CAUSES_MAX = 3
+CRASH_NOTICED_SECONDS = 60  # By then, the control plane has marked a crashed node as unreachable.
+REQUESTS_PER_OUTAGE_MIN = 4
+COUNTS = ("replicas", "updatedReplicas", "availableReplicas", "updatedNumberScheduled", "numberAvailable")
+INCOMPLETE = {
+    FindingKind.NOT_STARTED: "{} does not start",
+    FindingKind.STUCK_ROLLOUT: "The rollout of {} is stuck",
+    FindingKind.NOT_RECOVERED: "{} does not recover after the node is back",
+}
+
+
+class TimedCluster(Protocol):
+    """A running scenario or test."""
+
+    cluster: SimCluster
+
+    @property
+    def now(self) -> float:
+        """The virtual seconds since it started."""
+        ...
+
+
+class Inspector:
+    """Examines the cluster of one trial. `notes` collects what is worth knowing, but is no mistake."""
+
+    def __init__(self, scenario_run: TimedCluster) -> None:
+        self.notes: list[str] = []
+        self._run = scenario_run
+        self._cluster = scenario_run.cluster
+        self._steps: list[tuple[float, Object]] = []
+        self._sequence: tuple[Disruption, ...] = ()
+        self._early_repair_ns = 0
+        # The state before the current disruption.
+        self._application = Application(())
+        self._placement = Placement(())
+        self._objects: dict[Workload, Object] = {}
+        self._budgets: list[Stored] = []
+
+    def begin(self, disruption: Disruption, placement: Placement, application: Application) -> None:
+        """Remembers the state before a disruption."""
+        self._sequence += (disruption,)
+        self._placement = placement
+        self._application = application
+        self._objects = {each: current(self._cluster, each) for each in application.workloads}
+        self._budgets = self._cluster.all(POD_DISRUPTION_BUDGETS)
+
+    def record(self, step: Object) -> None:
+        """Adds the action that is about to be taken to the replay."""
+        self._steps.append((self._run.now, step))
+
+    def note_early_repair(self) -> None:
+        """Notes that a node is about to come back although its Pods have not been replaced."""
+        self._early_repair_ns = self._cluster.sim.clock.now_ns()
+
+    def incomplete(self, kind: FindingKind, workload: Workload, obj: Object) -> Finding:
+        """A workload that has stopped making progress. `obj` is any earlier state of it."""
+        reasons = self._reasons(workload.resource, workload.key)
+        stored = self._cluster.get(workload.resource, workload.key)
+        check: Object = {"count": 0}
+        if stored is not None and workload.resource is PODS:
+            check = {"where": {"status.conditions[Ready].status": {"not": "True"}}}
+        elif stored is not None:
+            status = stored.object["status"]
+            names = COUNTS[3:] if workload.kind == "DaemonSet" else COUNTS[:3]
+            check = {"where": {f"status.{name}": status.get(name, {"exists": False}) for name in names}}
+        fix = fixes.for_blockers(workload, obj, reasons, is_rollout=kind is FindingKind.STUCK_ROLLOUT)
+        summary = INCOMPLETE[kind].format(workload.subject)
+        return self._finding(kind, workload.subject, summary, reasons, fix, _reference(workload) | check)
+
+    def without_endpoints(self, service: str) -> Finding:
+        """A Service that does not work although all workloads are complete."""
+        subject = f"Service {service}"
+        namespace, _, name = service.partition("/")
+        check = {"get": f"endpoints/{name}", "namespace": namespace, "where": {"subsets": {"exists": False}}}
+        reasons = self._reasons(SERVICES, service)
+        fix = fixes.for_service(subject, reasons)
+        return self._finding(FindingKind.NOT_STARTED, subject, f"{subject} has no endpoint", reasons, fix, check)
+
+    def blocked_drain(self, node: str, drain: Drain) -> list[Finding]:
+        """One finding for each workload of the application whose Pods could not be evicted."""
+        findings: dict[Workload, Finding] = {}
+        for blocked in (each for each in drain.blocked if each.seconds is None):
+            pod = self._cluster.get(PODS, blocked.pod)
+            if pod is None or (workload := workload_of(self._cluster, pod)) in findings:
+                continue
+            if workload not in self._objects:
+                self.notes.append(f"{workload.subject} blocks drains, but is not part of the application.")
+                continue
+            budgets = fixes.budgets_of(pod.object, pod.namespace, self._budgets)
+            reasons = [each for each in self._reasons(PODS, pod.key) if each.rule.startswith("eviction.")][-1:]
+            if (fix := fixes.for_budgets(budgets)) is None:  # The PDB only waits for a replacement.
+                reasons += self._reasons(workload.resource, workload.key)
+                fix = fixes.for_blockers(workload, self._objects[workload], reasons)
+            else:
+                reasons += self._reasons(POD_DISRUPTION_BUDGETS, budgets[0].key)[:1]
+            summary = f"{workload.subject} blocks the drain of {node}"
+            check = {"get": f"pod/{pod.name}", "namespace": pod.namespace, "where": {"spec.nodeName": node}}
+            kind = FindingKind.BLOCKED_DRAIN
+            findings[workload] = self._finding(kind, workload.subject, summary, reasons, fix, check)
+        return list(findings.values())
+
+    def unschedulable_pods(self) -> list[Finding]:
+        """One finding for each workload with a Pod that fits on none of the remaining nodes."""
+        findings = []
+        for workload, pods in pods_by_workload(self._cluster).items():
+            pending = [pod for pod in pods if condition(pod.object, "PodScheduled").get("status") == "False"]
+            if not pending or workload not in self._objects or workload.kind == "DaemonSet":
+                continue
+            pod = pending[0]
+            reasons = self._reasons(PODS, pod.key)
+            if intent := fixes.intended_wait(reasons):
+                self.notes.append(f"A Pod of {workload.subject} is Pending while a node is unavailable: {intent}.")
+                continue
+            fix = fixes.for_blockers(workload, self._objects[workload], reasons)
+            summary = f"A Pod of {workload.subject} cannot be scheduled on the remaining nodes"
+            where = {"status.conditions[PodScheduled].status": "False"}
+            check = {"get": f"pod/{pod.name}", "namespace": pod.namespace, "where": where}
+            findings.append(self._finding(FindingKind.UNSCHEDULABLE, workload.subject, summary, reasons, fix, check))
+        return findings
+
+    def downtime(self, outages: Sequence[Outage]) -> Iterator[Finding]:
+        """One finding for each group of Services and each quorum that was unavailable during the last disruption."""
+        for group in self._application.services:
+            by_service = [[each for each in outages if each.subject == f"Service {key}"] for key in group.keys]
+            if worst := max(by_service, key=_total_seconds):
+                yield self._outage(group, worst)
+        for quorum in self._application.quorums:
+            subject = quorum.workload.subject
+            if own := [each for each in outages if each.subject == subject]:
+                summary = f"{subject} has fewer than {quorum.members} working Pods for {self._duration(own)}"
+                yield self._downtime(FindingKind.LOST_QUORUM, summary, own, [quorum.workload], quorum.members)
+
+    def _outage(self, group: ServiceGroup, outages: list[Outage]) -> Finding:
+        summary = f"{outages[0].subject} has no endpoint that answers for {self._duration(outages)}"
+        if group.pods == len(group.workloads):  # Also for a Service across single replicas, such as a gossip ring.
+            return self._downtime(FindingKind.SINGLE_REPLICA, summary, outages, group.workloads[:1], 1)
+        return self._downtime(FindingKind.OUTAGE, summary, outages, group.workloads, 1)
+
+    def _downtime(
+        self, kind: FindingKind, summary: str, outages: list[Outage], workloads: Sequence[Workload], needed: int
+    ) -> Finding:
+        longest = max(outages, key=lambda outage: outage.seconds)
+        workload = max(workloads, key=lambda each: desired_replicas(self._objects[each]))
+        exposure = downtime_fixes.Exposure(
+            workload, self._objects[workload], tuple(workloads), needed, self._sequence, self._placement, self._budgets
+        )
+        fix = downtime_fixes.for_downtime(exposure)
+        cause = [downtime_fixes.describe_exposure(exposure, fix)]
+        if kind is not FindingKind.SINGLE_REPLICA:
+            moment_ns = longest.start_ns
+            if self._sequence[-1].kind in (DisruptionKind.CRASH, DisruptionKind.ZONE_LOSS):
+                moment_ns = min(moment_ns + nanoseconds(CRASH_NOTICED_SECONDS), longest.end_ns)
+            cause += _texts(self._reasons(workload.resource, workload.key, moment_ns))[: CAUSES_MAX - 1]
+        start = self._run.now - (self._cluster.sim.clock.now_ns() - longest.start_ns) / 1e9
+        steps = sorted([*self._steps, (round(start, 3), {"say": f"{summary}."})], key=lambda step: round(step[0], 3))
+        # The API shows a lost quorum unless Pods are Ready too early. Only requests show an outage.
+        is_visible = kind is FindingKind.LOST_QUORUM and not fix.field.endswith(downtime_fixes.READINESS_PROBE)
+        expect = (_too_few_ready(workload, needed, start),) if is_visible and workload.kind != "Pod" else ()
+        return Finding(
+            kind=kind,
+            subject=workload.subject if kind is FindingKind.SINGLE_REPLICA else longest.subject,
+            summary=summary,
+            sequence=self._sequence,
+            cause=tuple(cause),
+            fix=fix,
+            replay=Replay(tuple(steps), math.ceil(self._run.now), expect, self._traffic(longest, start)),
+            seconds=round(_total_seconds(outages), 3),
+        )
+
+    def _duration(self, outages: Sequence[Outage]) -> str:
+        duration = format_seconds(_total_seconds(outages))
+        if not outages[-1].is_over:
+            return f"at least {duration}"
+        if any(each.start_ns < self._early_repair_ns < each.end_ns for each in outages):
+            return f"{duration}, until the node is back"
+        return duration
+
+    def _traffic(self, outage: Outage, start: float) -> tuple[Object, ...]:
+        """Clients that send requests to a Service from shortly before its outage until shortly after it."""
+        kind, _, key = outage.subject.partition(" ")
+        service = self._cluster.get(SERVICES, key) if kind == "Service" else None
+        if service is None:
+            return ()
+        is_headless = service.object["spec"].get("clusterIP") == "None"
+        ports = [each for each in field(service.object, "spec.ports") or () if each["protocol"] == "TCP"]
+        if not ports:
+            return ()
+        port = ports[0]["targetPort"] if is_headless and isinstance(ports[0]["targetPort"], int) else ports[0]["port"]
+        margin = min(10, 10 * outage.seconds)
+        load = {
+            "name": "clients",
+            "to": f"{service.name}.{service.namespace}:{port}",
+            "at": format_time(start - margin),
+            "until": format_time(start + outage.seconds + margin),
+            "rate": math.ceil(REQUESTS_PER_OUTAGE_MIN / outage.seconds),
+            "failed": {"min": 1},
+        }
+        return (load,)
+
+    def _finding(
+        self, kind: FindingKind, subject: str, summary: str, reasons: list[Statement], fix: Fix, check: Object
+    ) -> Finding:
+        """A finding about the present state, which `check` confirms at the end of the replay."""
+        replay = Replay(tuple(self._steps), self._run.now + 0.001, expect=({"inTheEnd": check, "say": summary},))
+        cause = tuple(_texts(reasons)[:CAUSES_MAX])
+        return Finding(
+            kind=kind, subject=subject, summary=summary, sequence=self._sequence, cause=cause, fix=fix, replay=replay
+        )
+
+    def _reasons(self, resource: Resource, key: str, until_ns: int | None = None) -> list[Statement]:
+        answer = why(ClusterHistory(self._cluster, until_ns), resource, key)
+        return [] if answer is None else answer.reasons
+
+
+def _reference(workload: Workload) -> Object:
+    """The fields with which a scenario's check names a workload."""
+    return {"get": f"{workload.kind.lower()}/{workload.name}", "namespace": workload.namespace}
+
+
+def _too_few_ready(workload: Workload, needed: int, start: float) -> Object:
+    count = "status.numberReady" if workload.kind == "DaemonSet" else "status.readyReplicas"
+    where = {"anyOf": [{count: {"below": needed}}, {count: {"exists": False}}]}
+    say = f"Fewer than {needed} Pods of {workload.subject} are Ready"
+    return {"eventually": {**_reference(workload), "where": where}, "from": format_time(start), "say": say}
+
+
+def _texts(reasons: Sequence[Statement]) -> list[str]:
+    telling = [each for each in reasons if not each.rule.startswith(fixes.SYMPTOMS)]
+    return [each.text for each in telling or reasons if not each.text.startswith("The same applies")]
+
+
+def _total_seconds(outages: Sequence[Outage]) -> float:
+    return sum(each.seconds for each in outages)

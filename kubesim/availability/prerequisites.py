@@ -1,0 +1,173 @@
+"""Supplies what an application expects from its cluster: Namespaces, Secrets, storage and classes.
+
+Only Secrets and cluster-scoped objects are supplied, because they are usually managed separately. A missing ConfigMap,
+ServiceAccount or PersistentVolumeClaim, or a wrong key of a Secret that the manifests fill, is a mistake to be found.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
+
+from kubesim.addons.network_disk import DRIVER, is_foreign
+from kubesim.addons.provisioner import ZONAL
+from kubesim.api.meta import with_fields
+from kubesim.api.stored import Object
+from kubesim.api.volume_match import annotations_of
+from kubesim.availability.selection import listing
+from kubesim.interop.importing.world import Key, key_of, missing_namespaces, pod_specs, secrets_of
+
+DEFAULT_CLASS = "storageclass.kubernetes.io/is-default-class"
+LEGACY_CLASS = "volume.beta.kubernetes.io/storage-class"
+DEFAULT_CLASS_NAME = "zonal-disk"
+PLACEHOLDER = "placeholder"
+ASSUMED_PRIORITY = 1000
+DISKS = (
+    "A ReadWriteOnce volume is a cloud disk: it attaches to one node at a time, and stays in the zone of its first Pod"
+)
+
+
+class Supplied(NamedTuple):
+    """Objects that are added or replace those of the same name, and the assumption that they stand for."""
+
+    objects: list[Object]
+    assumption: str
+
+
+def supply_prerequisites(objects: Sequence[Object], existing: Sequence[Object]) -> list[Supplied]:
+    """What `objects` need and neither they nor the cluster's `existing` objects provide."""
+    known = {key_of(obj): obj for obj in (*existing, *objects)}
+    supplied = [
+        _namespaces(objects, known),
+        _missing_secrets(objects, known),
+        _empty_secrets(objects),
+        _storage_classes(objects, known),
+        _csi_drivers(objects, known),
+        _priority_classes(objects, known),
+        _runtime_classes(objects, known),
+    ]
+    return [each for each in supplied if each.objects]
+
+
+def foreign_storage_classes(objects: Sequence[Object], existing: Sequence[Object]) -> list[str]:
+    """The StorageClasses whose provisioners are not simulated, if `objects` request any volume."""
+    if not any(claim for obj in objects for claim in _claims(obj)):
+        return []
+    classes = (obj for obj in (*existing, *objects) if obj["kind"] == "StorageClass")
+    return [obj["metadata"]["name"] for obj in classes if is_foreign(obj.get("provisioner", DRIVER))]
+
+
+def _namespaces(objects: Sequence[Object], known: dict[Key, Object]) -> Supplied:
+    missing = _unknown(missing_namespaces(objects), known)
+    return Supplied(missing, f"These Namespaces exist: {_names(missing)}.")
+
+
+def _missing_secrets(objects: Sequence[Object], known: dict[Key, Object]) -> Supplied:
+    secrets = [
+        {
+            "apiVersion": "v1",
+            "kind": "Secret",
+            "metadata": {"name": name, "namespace": namespace},
+            "stringData": dict.fromkeys(sorted(keys), PLACEHOLDER),
+        }
+        for (namespace, name), keys in sorted(secrets_of(list(objects)).items())
+        if name
+    ]
+    missing = _unknown(secrets, known)
+    return Supplied(missing, f"These Secrets exist, with the keys that the Pods use: {_names(missing)}.")
+
+
+def _empty_secrets(objects: Sequence[Object]) -> Supplied:
+    used = secrets_of(list(objects))
+    filled = [
+        with_fields(obj, {"stringData": dict.fromkeys(sorted(keys), PLACEHOLDER)})
+        for obj in objects
+        if obj["kind"] == "Secret" and not (obj.get("data") or obj.get("stringData"))
+        if (keys := used.get(key_of(obj)[1:]))
+    ]
+    return Supplied(filled, f"A program fills these empty Secrets with the keys that the Pods use: {_names(filled)}.")
+
+
+def _storage_classes(objects: Sequence[Object], known: dict[Key, Object]) -> Supplied:
+    requested = [_class_of(claim) for obj in objects for claim in _claims(obj)]
+    # A class that only labels the application's own PersistentVolumes needs no StorageClass.
+    static = {obj["spec"].get("storageClassName") for obj in objects if obj["kind"] == "PersistentVolume"}
+    names = [name for name in dict.fromkeys(requested) if name and name not in static]
+    missing = _unknown([_storage_class(name) for name in names], known)
+    has_default = any(annotations_of(obj).get(DEFAULT_CLASS) == "true" for obj in known.values())
+    described = [f"the StorageClass {obj['metadata']['name']}" for obj in missing]
+    if None in requested and not has_default:
+        annotations = {"annotations": {DEFAULT_CLASS: "true"}}
+        missing.append(with_fields(_storage_class(DEFAULT_CLASS_NAME), annotations, "metadata"))
+        described.append("a default StorageClass")
+    return Supplied(missing, f"The cluster has {' and '.join(described)}. {DISKS}.")
+
+
+def _csi_drivers(objects: Sequence[Object], known: dict[Key, Object]) -> Supplied:
+    volumes = [obj["spec"] for obj in objects if obj["kind"] == "PersistentVolume"]
+    names = dict.fromkeys(volume["csi"]["driver"] for volume in volumes if volume.get("csi"))
+    drivers = [
+        _cluster_object("storage.k8s.io/v1", "CSIDriver", name, spec={"attachRequired": False})
+        for name in names
+        if name != DRIVER
+    ]
+    missing = _unknown(drivers, known)
+    return Supplied(missing, f"These CSI drivers can mount their volumes on any node: {_names(missing)}.")
+
+
+def _priority_classes(objects: Sequence[Object], known: dict[Key, Object]) -> Supplied:
+    classes = [
+        _cluster_object("scheduling.k8s.io/v1", "PriorityClass", name, value=ASSUMED_PRIORITY)
+        for name in _pod_field_values(objects, "priorityClassName")
+        if not name.startswith("system-")
+    ]
+    missing = _unknown(classes, known)
+    return Supplied(missing, f"These PriorityClasses exist, with the value {ASSUMED_PRIORITY}: {_names(missing)}.")
+
+
+def _runtime_classes(objects: Sequence[Object], known: dict[Key, Object]) -> Supplied:
+    classes = [
+        _cluster_object("node.k8s.io/v1", "RuntimeClass", name, handler="runc")
+        for name in _pod_field_values(objects, "runtimeClassName")
+    ]
+    missing = _unknown(classes, known)
+    return Supplied(missing, f"Every node supports these RuntimeClasses: {_names(missing)}.")
+
+
+def _claims(obj: Object) -> Iterator[Object]:
+    """The PersistentVolumeClaims and the templates for them in an object."""
+    if obj["kind"] == "PersistentVolumeClaim":
+        yield obj
+    yield from (obj.get("spec") or {}).get("volumeClaimTemplates") or ()
+    for spec in pod_specs(obj):
+        for volume in spec.get("volumes") or ():
+            if template := (volume.get("ephemeral") or {}).get("volumeClaimTemplate"):
+                yield template
+
+
+def _class_of(claim: Object) -> str | None:
+    """The StorageClass that a claim requests: None for the default, "" for none."""
+    annotations = (claim.get("metadata") or {}).get("annotations") or {}
+    name: str | None = annotations.get(LEGACY_CLASS, (claim.get("spec") or {}).get("storageClassName"))
+    return name
+
+
+def _storage_class(name: str) -> Object:
+    fields = {"provisioner": DRIVER, "parameters": {ZONAL: "true"}, "volumeBindingMode": "WaitForFirstConsumer"}
+    return _cluster_object("storage.k8s.io/v1", "StorageClass", name, **fields)
+
+
+def _cluster_object(api_version: str, kind: str, name: str, **fields: object) -> Object:
+    return {"apiVersion": api_version, "kind": kind, "metadata": {"name": name}, **fields}
+
+
+def _pod_field_values(objects: Sequence[Object], field: str) -> list[str]:
+    return list(dict.fromkeys(spec[field] for obj in objects for spec in pod_specs(obj) if spec.get(field)))
+
+
+def _unknown(objects: Sequence[Object], known: dict[Key, Object]) -> list[Object]:
+    return [obj for obj in objects if key_of(obj) not in known]
+
+
+def _names(objects: Sequence[Object]) -> str:
+    return listing(obj["metadata"]["name"] for obj in objects)

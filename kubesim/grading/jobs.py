@@ -1,0 +1,75 @@
+"""Grades a class or a set of agents in exercises: one job for each cell of the table of grades, run in parallel."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
+from pathlib import Path
+from queue import SimpleQueue
+from tempfile import TemporaryDirectory
+from typing import NamedTuple
+
+from kubesim.grading.attempts import Grade, GradingAttempt, grade, not_graded, stop
+from kubesim.grading.submissions.grading import Submission, grade_submission
+from kubesim.lessons.exercise import Exercise, Task
+from kubesim.serve.profiles.profile import Profile
+
+
+class Job(NamedTuple):
+    """One cell of the table of grades. `scripts` are the student's, which the teacher must allow."""
+
+    attempt: GradingAttempt
+    grade: Callable[[Profile], Grade]
+    scripts: Sequence[str] = ()
+
+
+def agent_jobs(exercises: Sequence[Exercise | Task], agents: Sequence[str], times: int, limit: float) -> list[Job]:
+    """One job per agent, exercise and attempt."""
+    attempts = [
+        GradingAttempt(command, exercise, None, command, number, limit)
+        for command in agents
+        for exercise in exercises
+        for number in range(1, times + 1)
+    ]
+    return [Job(each, partial(grade, each=each)) for each in attempts]
+
+
+def student_jobs(submissions: Iterable[Submission], limit: float | None) -> list[Job]:
+    """One job per student and exercise."""
+    return [
+        Job(GradingAttempt(each.student, each.exercise), partial(grade_submission, each, limit), each.script_origins)
+        for each in submissions
+    ]
+
+
+def run_jobs(jobs: Sequence[Job], parallel: int, on_graded: Callable[[Grade, int], None]) -> list[Grade]:
+    """Runs the jobs on temporary profiles. `on_graded` receives each grade in order, and the count so far."""
+    with TemporaryDirectory(prefix="kubesim-grade-") as home:
+        profiles = [Profile(Path(home), f"grade-{number}") for number in range(1, min(parallel, len(jobs)) + 1)]
+        free = SimpleQueue[Profile]()
+        for profile in profiles:
+            free.put(profile)
+
+        def on_a_free_profile(job: Job) -> Grade:
+            profile = free.get()
+            try:
+                return job.grade(profile)
+            except Exception as error:  # One failed attempt must not abort the grading of the class.
+                stop(profile)
+                return not_graded(job.attempt, f"internal error, grade it by hand: {type(error).__name__}: {error}")
+            finally:
+                free.put(profile)
+
+        grades = []
+        pool = ThreadPoolExecutor(len(profiles))
+        try:
+            for found in pool.map(on_a_free_profile, jobs):
+                grades.append(found)
+                on_graded(found, len(grades))
+        finally:
+            pool.shutdown(wait=False, cancel_futures=True)
+            for profile in profiles:
+                stop(profile)
+            pool.shutdown()
+    return grades

@@ -1,0 +1,170 @@
+"""Finds each student's solution to a lab, and copies it with a kubesim-lab.yaml that cannot affect the checks."""
+
+from __future__ import annotations
+
+import posixpath
+import shlex
+from collections.abc import Mapping, Sequence
+from pathlib import Path, PurePosixPath
+from typing import NamedTuple
+
+import msgspec
+import yaml
+
+from kubesim.grading.submissions.entries import DiskEntry, Ignored, StudentFiles, SubmittedFile, UnreadableError
+from kubesim.grading.submissions.grading import write_files
+from kubesim.grading.submissions.names import COPY_NUMBER, ExerciseNames
+from kubesim.grading.submissions.students import Part, Roster, Student
+from kubesim.labs.errors import LabError
+from kubesim.labs.library import LoadedLab, library
+from kubesim.labs.submission import CONFIG_FILE, Config
+
+SUFFIXES = (".py", ".yaml")
+CONFIG_BYTES_MAX = 10_000
+
+Files = Mapping[PurePosixPath, SubmittedFile]
+
+
+class LabSubmission(NamedTuple):
+    """One student's solution to one lab. `directory` is in a copy of the student's files, or None if there is none."""
+
+    student: str
+    lab: LoadedLab
+    directory: Path | None
+    code_origins: Sequence[str] = ()
+    notes: Sequence[str] = ()
+    ignored: Sequence[Ignored] = ()
+
+
+def read_students(path: Path, labs: Sequence[LoadedLab]) -> tuple[dict[str, Student], list[Ignored]]:
+    """The students in a directory or an archive, and the files that belong to none of them."""
+    names = [lab.name for lab in labs]
+    root = DiskEntry(path, set(), is_root=True)
+    try:
+        roster = Roster(root, ExerciseNames(names), ExerciseNames([*names, *library()]), SUFFIXES)
+    except UnreadableError as error:
+        raise LabError(f"{path}: {error}") from None
+    if not roster.students:
+        raise LabError(f"{path} has no directories, zip archives or Python files; expected one per student")
+    return dict(sorted(roster.students.items())), roster.ignored
+
+
+def read_student(path: Path) -> dict[str, Student]:
+    """The only student, whose submission is a directory, an archive or a file."""
+    entry = DiskEntry(path.resolve(), set())
+    part = Part(entry, PurePosixPath() if entry.is_container else PurePosixPath(entry.name), ())
+    return {entry.name: Student([part], [])}
+
+
+def prepare(name: str, student: Student, lab: LoadedLab, graded: Sequence[str], scratch: Path) -> LabSubmission:
+    """Copies all of a student's files into `scratch`, because one lab may run the programs of another."""
+    reader = StudentFiles()
+    for part in student.parts:
+        assignment = next(filter(None, map(ExerciseNames(graded).found_in, part.assignment)), "")
+        reader.add(part.entry, assignment / part.path)
+    files = {file.path: file for file in reader.files}
+    ignored = [*student.ignored, *reader.ignored]
+    directory = find_directory(files, lab, is_only_lab=len(graded) == 1)
+    if directory is None:
+        return LabSubmission(name, lab, None, ignored=ignored)
+    files = with_expected_names(files, directory, lab)
+    commands, notes = allowed_commands(files, directory, lab)
+    contents = {str(path): file.content for path, file in files.items()}
+    contents[str(directory / CONFIG_FILE)] = yaml.safe_dump({"commands": commands}).encode()
+    ignored += write_files(contents, scratch / "files")
+    origins = [file.origin for path, file in files.items() if path.suffix == ".py"]
+    return LabSubmission(name, lab, scratch / "files" / directory, origins, notes, ignored)
+
+
+def find_directory(files: Files, lab: LoadedLab, *, is_only_lab: bool) -> PurePosixPath | None:
+    """The outermost directory that names the lab in its configuration, or else has the starter's files or its name."""
+    names = ExerciseNames([lab.name, *library()])
+    configured = {path.parent: lab_named_in(file, names) for path, file in files.items() if path.name == CONFIG_FILE}
+    code = [path for path in files if path.suffix == ".py" and configured.get(path.parent) is None]
+    starter = starter_files(lab)
+    for candidates in (
+        [directory for directory, name in configured.items() if name == lab.name],
+        [path.parent for path in code if names.found_in(path.parent.name) == lab.name],
+        [path.parent for path in code if COPY_NUMBER.sub("", path.name) in starter],
+        [path.parent for path in code if is_only_lab],
+    ):
+        if candidates:
+            return min(candidates, key=lambda directory: (len(directory.parts), directory))
+    return None
+
+
+def lab_named_in(file: SubmittedFile, names: ExerciseNames) -> str | None:
+    """The known lab that a kubesim-lab.yaml is for."""
+    config = parse_config(file)
+    return None if config is None else names.found_in(PurePosixPath(config.lab).name)
+
+
+def starter_files(lab: LoadedLab) -> list[str]:
+    """The names of the Python files that a student starts with."""
+    return sorted(path.name for path in (lab.directory / "starter").glob("*.py"))
+
+
+def with_expected_names(files: Files, directory: PurePosixPath, lab: LoadedLab) -> dict[PurePosixPath, SubmittedFile]:
+    """Adds the starter's files under their original names, if a platform or the student has renamed them."""
+    code = [file for path, file in files.items() if path.parent == directory and path.suffix == ".py"]
+    expected = starter_files(lab)
+    renamed = {directory / COPY_NUMBER.sub("", file.path.name): file for file in code}
+    if len(code) == len(expected) == 1:
+        renamed = {directory / expected[0]: code[0]}
+    return {**renamed, **files}
+
+
+def parse_config(file: SubmittedFile) -> Config | None:
+    """None if the file is invalid."""
+    if len(file.content) > CONFIG_BYTES_MAX:
+        return None
+    try:
+        return msgspec.convert(yaml.load(file.content, yaml.BaseLoader) or {}, Config)
+    except (yaml.YAMLError, msgspec.ValidationError, RecursionError):
+        return None
+
+
+def allowed_commands(files: Files, directory: PurePosixPath, lab: LoadedLab) -> tuple[dict[str, str], list[str]]:
+    """The student's commands that start submitted code, and notes on the rest of kubesim-lab.yaml, which is ignored."""
+    file = files.get(directory / CONFIG_FILE)
+    config = Config() if file is None else parse_config(file)
+    if config is None:
+        return {}, [f"{CONFIG_FILE} is invalid, so the lab's defaults were used"]
+    programs = [program.name for program in lab.definition.programs]
+    commands = {
+        name: command
+        for name, command in config.commands.items()
+        if name in programs and runs_submitted_code(command, files, directory)
+    }
+    notes = [
+        f"ignored the command for {name} in {CONFIG_FILE}: it must run a submitted file as one of the lab's programs"
+        for name in config.commands
+        if name not in commands
+    ]
+    notes += [
+        f"ignored the setting {name} in {CONFIG_FILE}: grading uses the lab's defaults"
+        for name, value in config.settings.items()
+        if value != lab.definition.settings.get(name)
+    ]
+    return commands, notes
+
+
+def runs_submitted_code(command: str, files: Files, directory: PurePosixPath) -> bool:
+    """Whether a command is `python FILE.py …` or `python -m MODULE …`, and names only the student's Python files."""
+
+    def is_submitted(name: str) -> bool:
+        return PurePosixPath(posixpath.normpath(directory / name)) in files
+
+    try:
+        words = [word for word in shlex.split(command) if word != "-u"]
+    except ValueError:
+        return False
+    if not all(is_submitted(word) for word in words if word.endswith(".py")):
+        return False
+    match words:
+        case [python, "-m", module, *_] if python.startswith("python"):
+            path = module.replace(".", "/")
+            return is_submitted(f"{path}.py") or is_submitted(f"{path}/__main__.py")
+        case [python, script, *_] if python.startswith("python"):
+            return script.endswith(".py")
+    return False

@@ -1,0 +1,94 @@
+"""Recognises the files that the browser version saves, and replays them on the teacher's exercise.
+
+A replay runs in a separate process, so that a file that hangs or crashes it costs only its own grade:
+
+    python -m kubesim.grading.submissions.downloads DOWNLOAD EXERCISE_FILE
+"""
+
+from __future__ import annotations
+
+import re
+import subprocess
+import sys
+from pathlib import Path
+
+import msgspec
+import yaml
+
+from kubesim.api import go_yaml
+from kubesim.api.stored import Object
+from kubesim.grading.submissions.names import DOWNLOAD_SUFFIX
+from kubesim.lessons.exercise.files import decode_text
+from kubesim.serve.browser.journal import OpeningError, Start
+from kubesim.serve.browser.links import files_of
+from kubesim.serve.errors import ServiceError
+
+JOURNAL_FIELD = re.compile(r'\A\s*\{\s*"format"\s*:\s*\d+\s*,\s*"start"\s*:')
+HEAD_BYTES = 400
+# What a damaged file or link raises. The replay reports the damage.
+UNIDENTIFIABLE = (OpeningError, yaml.YAMLError, StopIteration, LookupError, TypeError, ValueError, RecursionError)
+
+
+class Header(msgspec.Struct):
+    """The part of a journal that says where it began."""
+
+    start: Start
+
+
+class Outcome(msgspec.Struct):
+    """What the replay's process reports."""
+
+    goals: list[Object] = []
+    seconds: float = 0
+    notes: list[str] = []
+    error: str = ""
+
+
+def is_download(name: str, content: bytes) -> bool:
+    """Recognises it by its content, whatever it was renamed to, and a damaged one by its name."""
+    return bool(DOWNLOAD_SUFFIX.search(name) or JOURNAL_FIELD.match(decode_text(content[:HEAD_BYTES])))
+
+
+def exercise_of_download(content: bytes) -> str | None:
+    """The name of the exercise or lesson that was open; None if the file does not say."""
+    try:
+        start = msgspec.json.decode(decode_text(content), type=Header).start
+        if not start.shared:
+            return start.step.rpartition("/")[2] or None
+        files = files_of(start.shared)
+        text = next(files[path] for path in sorted(files) if re.fullmatch(r"[^/]+/exercise\.yaml", path))
+        name = go_yaml.load(text)["metadata"]["name"]
+    except UNIDENTIFIABLE:
+        return None
+    return name if isinstance(name, str) else None
+
+
+def replay_download(download: Path, exercise_file: Path, seconds_max: float) -> Outcome:
+    """Replays a download in a subprocess. Raises ServiceError if that fails or exceeds `seconds_max` of real time."""
+    command = (sys.executable, "-P", "-m", "kubesim.grading.submissions.downloads", str(download), str(exercise_file))
+    try:
+        ended = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, timeout=seconds_max, check=False)
+    except subprocess.TimeoutExpired:
+        raise ServiceError(f"the replay did not end within {seconds_max:g} seconds; --limit allows more") from None
+    if ended.returncode:
+        last_line = ended.stderr.decode(errors="replace").strip().rpartition("\n")[2]
+        raise ServiceError(f"the replay failed with exit code {ended.returncode}: {last_line}")
+    outcome = msgspec.json.decode(ended.stdout, type=Outcome)
+    if outcome.error:
+        raise ServiceError(outcome.error)
+    return outcome
+
+
+def outcome_of(download: Path, exercise_file: Path) -> Outcome:
+    """Replays the download in this process."""
+    from kubesim.grading.journal_replay import decode_journal, replay  # Only the replay's process needs a cluster.
+
+    try:
+        replayed = replay(decode_journal(download.read_bytes(), "the file"), exercise_file)
+    except OpeningError as error:
+        return Outcome(error=str(error))
+    return Outcome(replayed.sheet["goals"], replayed.seconds, replayed.notes())
+
+
+if __name__ == "__main__":
+    sys.stdout.buffer.write(msgspec.json.encode(outcome_of(Path(sys.argv[1]), Path(sys.argv[2]))))

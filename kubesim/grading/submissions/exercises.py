@@ -1,0 +1,72 @@
+"""Assigns the files of one student to the exercises that are graded."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from pathlib import PurePosixPath
+from typing import NamedTuple
+
+from kubesim.grading.submissions.downloads import exercise_of_download, is_download
+from kubesim.grading.submissions.entries import Ignored, StudentFiles, SubmittedFile
+from kubesim.grading.submissions.names import ExerciseNames, stem_of
+from kubesim.grading.submissions.students import Student
+
+NOT_GRADED = "belongs to another exercise"
+
+
+class Assigned(NamedTuple):
+    """A student's files by the name of their exercise, and those that belong to none."""
+
+    files: dict[str, list[SubmittedFile]]
+    ignored: list[Ignored]
+
+
+def assign_files(student: Student, graded: Sequence[str], known: ExerciseNames) -> Assigned:
+    """Reads the student's files. If only one exercise is graded, no file has to name it."""
+    reader = StudentFiles()
+    names = ExerciseNames(graded)
+    assigned = Assigned({name: [] for name in graded}, list(student.ignored))
+    unnamed: list[tuple[SubmittedFile, str | None]] = []
+    for part in student.parts:
+        read_before = len(reader.files)
+        reader.add(part.entry, part.path)
+        default = graded[0] if len(graded) == 1 else next(filter(None, map(names.found_in, part.assignment)), None)
+        for file in reader.files[read_before:]:
+            exercise = exercise_of(file, names, known)
+            if exercise is None:
+                unnamed.append((file, default))
+            elif exercise in assigned.files:
+                assigned.files[exercise].append(file)
+            else:
+                assigned.ignored.append(Ignored(str(file.path), NOT_GRADED))
+    with_directory = {name for name, files in assigned.files.items() if has_own_directory(files, names)}
+    for file, default in unnamed:
+        if default is None:
+            assigned.ignored.append(Ignored(str(file.path), "its path does not name an exercise"))
+        elif default in with_directory:
+            assigned.ignored.append(Ignored(str(file.path), f"outside of the directory {default}"))
+        else:
+            assigned.files[default].append(file)
+    assigned.ignored.extend(reader.ignored)
+    return assigned
+
+
+def exercise_of(file: SubmittedFile, graded: ExerciseNames, known: ExerciseNames) -> str | None:
+    """The exercise that a file says it is for: a download by its content, any other file by its path."""
+    if is_download(file.path.name, file.content) and (name := exercise_of_download(file.content)):
+        return name
+    return exercise_of_directory(file.path, graded, known) or graded.found_in(stem_of(file.path.name))
+
+
+def exercise_of_directory(path: PurePosixPath, graded: ExerciseNames, known: ExerciseNames) -> str | None:
+    """The exercise that a directory of the path is named after, such as `wrong-port` or `02_Wrong_Port`."""
+    for recognise in (graded.equal_to, known.equal_to, graded.found_in):
+        for directory in path.parent.parts:
+            if name := recognise(directory):
+                return name
+    return None
+
+
+def has_own_directory(files: Sequence[SubmittedFile], graded: ExerciseNames) -> bool:
+    """Whether any of the files is in a directory that is named after a graded exercise."""
+    return any(graded.found_in(directory) for file in files for directory in file.path.parent.parts)

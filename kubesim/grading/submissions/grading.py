@@ -1,0 +1,144 @@
+"""Prepares a submission for each student and exercise, and grades it.
+
+A submission may offer several solutions, such as two browser downloads, or a script and manifests. Each is tried on a
+new cluster until one solves the exercise, and the best result counts.
+"""
+
+from __future__ import annotations
+
+import errno
+from collections.abc import Iterator, Mapping, Sequence
+from pathlib import Path
+from typing import NamedTuple
+
+from kubesim.grading.attempts import Grade, GradingAttempt, Solution, grade, grade_goals, not_graded
+from kubesim.grading.submissions.downloads import is_download, replay_download
+from kubesim.grading.submissions.entries import DiskEntry, Ignored, SubmittedFile, UnreadableError
+from kubesim.grading.submissions.exercises import assign_files
+from kubesim.grading.submissions.names import ExerciseNames
+from kubesim.grading.submissions.solutions import plan_solutions
+from kubesim.grading.submissions.students import Roster
+from kubesim.lessons.exercise import Exercise, Task
+from kubesim.lessons.exercise.library import exercises as library_exercises
+from kubesim.serve.errors import ServiceError
+from kubesim.serve.profiles.profile import Profile
+
+SCRIPT_SECONDS = 60
+REPLAY_SECONDS = 600
+DOWNLOADS_MAX = 10
+
+
+class Submission(NamedTuple):
+    """What one student has submitted for one exercise. `directory` has a copy of the files that are graded."""
+
+    student: str
+    exercise: Exercise | Task
+    directory: Path
+    downloads: dict[str, Path]  # By the path in the submission.
+    solutions: list[Solution]
+    script_origins: list[str]
+    ignored: list[Ignored]
+
+
+class Submissions(NamedTuple):
+    """A class. `ignored` has the files that belong to no student."""
+
+    submissions: list[Submission]
+    ignored: list[Ignored]
+
+
+def read_submissions(path: Path, exercises: Sequence[Exercise | Task], scratch: Path) -> Submissions:
+    """Reads a directory or a zip archive, and copies what is graded into `scratch`."""
+    names = [each.name for each in exercises]
+    known = ExerciseNames([*names, *library_exercises()])
+    root = DiskEntry(path, set(), is_root=True)
+    try:
+        roster = Roster(root, ExerciseNames(names), known)
+    except UnreadableError as error:
+        raise ServiceError(f"{path}: {error}") from None
+    submissions: list[Submission] = []
+    for name, student in sorted(roster.students.items()):
+        assigned = assign_files(student, names, known)
+        for exercise in exercises:
+            submission = prepare(name, exercise, assigned.files[exercise.name], scratch / str(len(submissions)))
+            submission.ignored.extend(assigned.ignored)
+            submissions.append(submission)
+    metadata = [Ignored(name, "metadata of an operating system or a tool") for name in sorted(root.metadata)]
+    return Submissions(submissions, [*roster.ignored, *metadata])
+
+
+def prepare(student: str, exercise: Exercise | Task, files: Sequence[SubmittedFile], scratch: Path) -> Submission:
+    """Decides what to run, and writes the files for it."""
+    downloads = [file for file in files if isinstance(exercise, Exercise) and is_download(file.path.name, file.content)]
+    plan = plan_solutions(exercise, [file for file in files if file not in downloads])
+    ignored = [*plan.ignored, *write_files(plan.files, scratch / "files")]
+    ignored += [Ignored(str(file.path), f"more than {DOWNLOADS_MAX} downloads") for file in downloads[DOWNLOADS_MAX:]]
+    copies = {}
+    for number, file in enumerate(downloads[:DOWNLOADS_MAX]):
+        copy = scratch / f"{number}.tab.json"
+        copy.write_bytes(file.content)
+        copies[str(file.path)] = copy
+    return Submission(student, exercise, scratch / "files", copies, plan.solutions, plan.script_origins, ignored)
+
+
+def write_files(files: Mapping[str, bytes], directory: Path) -> list[Ignored]:
+    """Returns the files that could not be written, such as one with the name of a directory."""
+    directory.mkdir(parents=True)
+    failed = []
+    for name, content in files.items():
+        path = directory / name
+        try:
+            if not path.resolve().is_relative_to(directory.resolve()):  # On Windows, `C:` and `NUL` lead elsewhere.
+                raise OSError(errno.EINVAL, "invalid file name")
+            path.parent.mkdir(parents=True, exist_ok=True)
+            path.write_bytes(content)
+            path.chmod(0o700)  # Archives do not keep the permission to run a script.
+        except OSError as error:
+            failed.append(Ignored(name, f"cannot be written: {error.strerror}"))
+    return failed
+
+
+def grade_submission(submission: Submission, seconds_max: float | None, profile: Profile) -> Grade:
+    """The best grade of its solutions, with the files that were ignored."""
+    grades: dict[str, Grade] = {}
+    for name, result in grade_solutions(submission, seconds_max, profile):
+        grades[name] = result
+        if result.solved:
+            break
+    ignored = submission.ignored
+    if not grades:
+        problem = "none of the submitted files can be graded" if ignored else "nothing was submitted"
+        best = not_graded(GradingAttempt(submission.student, submission.exercise), problem)
+    else:
+        chosen = max(grades, key=lambda name: (grades[name].solved, grades[name].points))
+        best = grades[chosen]
+        others = [name for name in solution_names(submission) if name and name != chosen]
+        ignored = [*ignored, *(Ignored(name, f"{chosen or 'the answer'} was graded instead") for name in others)]
+    return best._replace(ignored=[each._asdict() for each in ignored])
+
+
+def solution_names(submission: Submission) -> list[str]:
+    """The file names of each solution, for the teacher's report."""
+    return [*submission.downloads, *(each.name for each in submission.solutions)]
+
+
+def grade_solutions(submission: Submission, seconds_max: float | None, profile: Profile) -> Iterator[tuple[str, Grade]]:
+    """Grades the solutions one at a time, and yields each one's name and grade."""
+    attempt = GradingAttempt(submission.student, submission.exercise, submission.directory)
+    for name, download in submission.downloads.items():
+        yield name, grade_download(attempt, name, download, seconds_max or REPLAY_SECONDS)
+    for solution in submission.solutions:
+        limited = attempt._replace(solution=solution, seconds_max=seconds_max or SCRIPT_SECONDS)
+        yield solution.name, grade(profile, limited)
+
+
+def grade_download(attempt: GradingAttempt, name: str, download: Path, seconds_max: float) -> Grade:
+    """Replays the student's inputs on the teacher's exercise, with the exercise's seed as in the browser."""
+    exercise = attempt.exercise
+    assert isinstance(exercise, Exercise), "the browser version has no exercises in other formats"
+    try:
+        outcome = replay_download(download, exercise.start.path.absolute(), seconds_max)
+    except ServiceError as error:
+        return not_graded(attempt, f"{name}: {error}")
+    result = grade_goals(attempt, outcome.goals, [], outcome.seconds)
+    return result._replace(seed=exercise.spec.seed, notes=[f"{name}: {note}" for note in outcome.notes])

@@ -1,5 +1,0 @@
-"""Grades labs for a class.
-
-`submissions` finds and copies each student's files, `process` checks them in a separate process (`worker`) with
-limits, and `grades` turns the result into points.
-"""

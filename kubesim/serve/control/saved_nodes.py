@@ -1,0 +1,72 @@
+"""Stores the nodes of a profile's cluster and their power state in its settings, on every change.
+
+Most of a node's configuration follows from its name and number. Only the differences are stored, such as the size of a
+node that cluster-autoscaler added.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from typing import TYPE_CHECKING, Any
+
+import msgspec
+
+from kubesim.cluster import SimCluster
+from kubesim.kubelet import NodeConfig
+from kubesim.serve.control.nodes import new_node
+from kubesim.serve.profiles.profile import Settings
+
+if TYPE_CHECKING:  # Only some clusters run scenarios.
+    from kubesim.lessons.scenario import Loaded
+
+Described = Mapping[str, NodeConfig]  # The nodes of a scenario's file, by name.
+
+
+def described_nodes(loaded: Loaded | None) -> Described:
+    """The nodes that a scenario's file describes, by name."""
+    if loaded is None:
+        return {}
+    from kubesim.lessons.scenario.nodes import nodes_of
+
+    return {node.name: node for node in nodes_of(loaded.scenario, loaded.folder)}
+
+
+def machines_of(settings: Settings, described: Described) -> list[NodeConfig]:
+    """The nodes of a profile: as stored, as described by the scenario, or with the defaults."""
+    nodes: list[NodeConfig] = []
+    for name in settings.nodes:
+        if name in settings.machines:
+            nodes.append(msgspec.convert({"name": name, **settings.machines[name]}, NodeConfig))
+        else:
+            nodes.append(
+                described.get(name) or new_node(name, tuple(nodes), settings.container_runtime, settings.size())
+            )
+    return nodes
+
+
+def save_nodes_on_change(cluster: SimCluster, described: Described, keep: Callable[..., None]) -> None:
+    """Calls `keep` with the changed `Settings` fields whenever a node is added, removed, or powered on or off."""
+
+    def note() -> None:
+        hosts = cluster.faults.hosts
+        keep(
+            nodes=tuple(node.name for node in cluster.nodes),
+            off=tuple(node.name for node in cluster.nodes if not hosts[node.name].is_on),
+            machines={node.name: peculiar for node in cluster.nodes if (peculiar := node_overrides(node, described))},
+        )
+
+    cluster.on_machines.append(note)
+
+
+def node_overrides(node: NodeConfig, described: Described) -> dict[str, Any]:
+    """The fields of a node that differ from the defaults for its name or scenario."""
+    if node == described.get(node.name):
+        return {}
+    plain = fields(NodeConfig(name=node.name, runtime=node.runtime))
+    return {key: value for key, value in fields(node).items() if value != plain[key]}
+
+
+def fields(node: NodeConfig) -> dict[str, Any]:
+    """A node's fields as plain values."""
+    builtins: dict[str, Any] = msgspec.to_builtins(node, enc_hook=dict)  # Read-only mappings are not dicts.
+    return builtins

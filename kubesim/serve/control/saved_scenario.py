@@ -1,0 +1,180 @@
+"""Saves the user's actions on a running cluster as a scenario that repeats them.
+
+With the same seed, nodes and step times, the run has the same outcome. The scenario expects that outcome: the number of
+ready Pods of each workload, and the nodes that are not Ready. The trace records the writer of every revision, which
+identifies the user's changes.
+"""
+
+from __future__ import annotations
+
+import math
+from io import BytesIO
+from pathlib import Path
+from typing import Any
+from zipfile import ZIP_DEFLATED, ZipFile, ZipInfo
+
+from kubesim.addons import ADDONS
+from kubesim.api.manifest import without
+from kubesim.api.meta import controller_of
+from kubesim.api.stored import Object, Stored
+from kubesim.cluster import SimCluster
+from kubesim.history.recording.facts import condition
+from kubesim.history.recording.moments import FAULT, Write
+from kubesim.history.scenario_writer import (
+    MADE_ANEW,
+    READY,
+    Files,
+    ScenarioWriter,
+    UserAction,
+    files_of,
+    node_spec,
+    scenario_named,
+)
+from kubesim.history.stored_past import StoredHistory
+from kubesim.kubelet import NodeConfig, default_nodes
+from kubesim.lessons.scenario import Loaded
+from kubesim.lessons.scenario.schema import Fault
+from kubesim.serve.control.images import REGISTRY
+from kubesim.serve.profiles.profile import Settings
+from kubesim.sim import Record
+from kubesim.sim.blocking_work import off_loop
+
+LEFT_OUT = ("Event", "Lease", "Endpoints", "EndpointSlice")
+FIRST_NAMESPACES = ("default", "kube-system", "kube-public", "kube-node-lease")
+PROGRAMS = ("kubectl", "helm", "Helm")  # Field managers that identify users' objects from before the retained history.
+TOGETHER_SECONDS = 0.25  # Changes within this interval, such as those of one command, form one step.
+
+
+async def saved_scenario(cluster: SimCluster, name: str, made_of: Object, files: Files) -> Files:
+    """The files of the scenario by their names. `made_of` is its cluster section without the nodes."""
+    past = StoredHistory(cluster)
+    writer = ScenarioWriter()
+    expected = outcome(cluster, writer)
+    components = set(cluster.faults.targets())
+    gone = await off_loop(lambda: read_user_actions(past, writer, cluster, components))
+    steps = writer.steps(TOGETHER_SECONDS, "steps/before", lambda n, obj: f"steps/{n:02d}-{obj['metadata']['name']}")
+    changes = [
+        each.fields["change"] for each in past.records if each.event == REGISTRY and each.time_ns < cluster.booted_ns
+    ]
+    changes += [{"delete": image} for image in cluster.registries.refused]
+    until = writer.at(math.ceil((past.now_ns - cluster.booted_ns) / 1e8) / 10)
+    spec: Object = {
+        "title": f"Saved actions on the cluster {name}",
+        "seed": cluster.sim.chance.seed,
+        "cluster": {"nodes": nodes_of(cluster, gone), **made_of, **({"registries": changes} if changes else {})},
+        "until": until,
+        "steps": [step for _, step in steps] or [{"at": "0s", "say": "There are no actions yet."}],
+    }
+    if expected:
+        spec["expect"] = [each | {"from": until} for each in expected]
+    return await off_loop(lambda: files_of(scenario_named(name, spec), writer.manifests) | files)
+
+
+def read_user_actions(
+    past: StoredHistory, writer: ScenarioWriter, cluster: SimCluster, components: set[str]
+) -> list[Object]:
+    """Passes the users' actions to the writer, and returns the nodes that they removed."""
+    machines = {node.name for node in cluster.nodes}
+    gone = {}
+    own = {*MADE_ANEW, *((obj["kind"], obj["metadata"]["name"]) for addon in ADDONS.values() for obj in addon.objects)}
+    for moment in (each for each in past if isinstance(each, Write)):
+        change = moment.change
+        origin = moment.origin
+        seconds = (moment.time_ns - cluster.booted_ns) / 1e9
+        # An external client is not a cluster component, and its write is not caused by another change.
+        is_users = origin.by == "kubectl" or (origin.by and origin.by not in components and not origin.causes)
+        if change.kind in LEFT_OUT or (change.kind, change.new.name) in own:
+            continue
+        if is_made_by_a_user(change.new) if change.initial else is_users and seconds >= 0:
+            if change.kind == "Node" and change.verb == "DELETED" and change.new.name not in machines:
+                gone[change.new.name] = node_spec(change.object)
+                writer.deeds.append(UserAction(seconds, other={"fault": {"stop": change.new.name}}))
+            writer.change(seconds, change)
+    for record in past.records:  # Includes those from before the retained history: a node may still be off.
+        if record.event in (FAULT, REGISTRY) and record.time_ns >= cluster.booted_ns:
+            writer.deeds.append(UserAction((record.time_ns - cluster.booted_ns) / 1e9, other=step_of(record)))
+    return list(gone.values())
+
+
+def step_of(record: Record) -> Object:
+    """Converts a fault or a registry change to a scenario step."""
+    if record.event == REGISTRY:
+        return {"registry": record.fields["change"]}
+    fields = {key.removesuffix("_seconds"): value for key, value in record.fields.items()}
+    verb = fields.pop("verb")
+    name = fields.pop("name")
+    target = fields.pop("target", None)
+    fault = Fault.model_validate({"restart" if verb == "start" else verb: [name, target] if target else name, **fields})
+    return {"fault": fault.model_dump(mode="json", by_alias=True, exclude_defaults=True)}
+
+
+def is_made_by_a_user(stored: Stored) -> bool:
+    """Whether kubectl or Helm created the object, by its managedFields."""
+    entries = stored.object["metadata"].get("managedFields") or ()
+    is_first = stored.object["kind"] in ("Node",) or stored.name in FIRST_NAMESPACES
+    return not is_first and not controller_of(stored.object) and any(
+        str(entry.get("manager", "")).startswith(PROGRAMS) for entry in entries
+    )  # fmt: skip
+
+
+def section_of(settings: Settings, loaded: Loaded | None) -> tuple[Object, Files]:
+    """The cluster section of a saved scenario, except the nodes, and the files that it refers to."""
+    section: Object = {"addons": sorted(settings.addons)} if settings.addons else {}
+    if settings.rate_limits:
+        section["rateLimits"] = True
+    if loaded is not None:
+        spec = loaded.scenario.spec.cluster
+        kubelets = (
+            [spec.kubelet, *(node.kubelet for node in spec.nodes)] if isinstance(spec.nodes, list) else [spec.kubelet]
+        )
+        named = [spec.scheduler_config, *(path for kubelet in kubelets if kubelet for path in kubelet.static_pods)]
+        own = spec.model_dump(mode="json", by_alias=True, exclude_defaults=True)
+        own = without(own, ("addons", "registries", *(() if isinstance(spec.nodes, list) else ("nodes",))))
+        return own | section, {name: (loaded.folder / name).read_text("utf-8") for name in named if name}
+    chosen = {"behavior": settings.behavior, "etcdMembers": settings.etcd_members, "apiservers": settings.apiservers}
+    plain = {"behavior": "plausible", "etcdMembers": 1, "apiservers": 1}
+    section |= {key: value for key, value in chosen.items() if value != plain[key]}
+    section |= {"schedulerAnnotations": True} if settings.scheduler_annotations else {}
+    if not settings.scheduler_config:
+        return section, {}
+    text = Path(settings.scheduler_config).read_text("utf-8")
+    return section | {"schedulerConfig": "scheduler.yaml"}, {"scheduler.yaml": text}
+
+
+def zipped(files: Files, folder: str) -> bytes:
+    """The files as a zip archive with one directory."""
+    packed = BytesIO()
+    with ZipFile(packed, "w", ZIP_DEFLATED) as archive:
+        for name, text in files.items():
+            archive.writestr(ZipInfo(f"{folder}/{name}"), text, ZIP_DEFLATED)
+    return packed.getvalue()
+
+
+def nodes_of(cluster: SimCluster, gone: list[Object]) -> int | list[Object]:
+    """The `nodes` field of the scenario: a count or a list."""
+    runtime = cluster.nodes[0].runtime if cluster.nodes else "containerd"
+    if not gone and runtime == "containerd" and cluster.nodes == default_nodes(len(cluster.nodes)):
+        return len(cluster.nodes)
+    return [*(machine(node) for node in cluster.nodes), *gone]
+
+
+def machine(node: NodeConfig) -> Object:
+    """The fields of one node that differ from the defaults."""
+    plain = NodeConfig(name=node.name)
+    found: dict[str, Any] = {"name": node.name}
+    found |= {key: node.capacity[key] for key in ("cpu", "memory") if node.capacity[key] != plain.capacity[key]}
+    found |= {"labels": dict(node.labels)} if node.labels else {}
+    found |= {"taints": [dict(taint) for taint in node.taints]} if node.taints else {}
+    return found | ({"runtime": node.runtime} if node.runtime != plain.runtime else {})
+
+
+def outcome(cluster: SimCluster, writer: ScenarioWriter) -> list[Object]:
+    """The expectations: the present state, which the run must reach."""
+    workloads = (stored for kind in READY for stored in cluster.observer.latest.get(kind, {}).values())
+    found = [writer.expectation(stored) for stored in workloads if not stored.namespace.startswith("kube-")]
+    for stored in cluster.observer.latest.get("Node", {}).values():
+        status = condition(stored.object, "Ready").get("status")
+        if status != "True":
+            check = {"get": f"node/{stored.name}", "where": {"status.conditions[Ready].status": status}}
+            found.append({"eventually": check, "say": f"Node {stored.name} is not Ready"})
+    return found

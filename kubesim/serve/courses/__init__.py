@@ -1,0 +1,1 @@
+"""Exercises and courses on a served cluster: setup, goals, hints and the student's position."""

@@ -1,0 +1,92 @@
+"""A student's position in a course (HOME/course.txt), and the dashboard's commands to navigate it.
+
+POST course {}                                    all courses and topics, and which step this cluster is
+POST course/go {"course": "ckad", "step": "…"}    replaces this cluster with that of another step
+"""
+
+from __future__ import annotations
+
+import asyncio
+import os
+from pathlib import Path
+
+import msgspec
+
+from kubesim.api.errors import BadRequestError, ConflictError
+from kubesim.api.stored import Object
+from kubesim.history.web.markdown import render_overview
+from kubesim.lessons.exercise import load_exercise
+from kubesim.lessons.exercise.course import CourseProgress, file_of, overview, step_in
+from kubesim.lessons.exercise.files import write_given_files
+from kubesim.lessons.scenario import ScenarioError, load_scenario
+from kubesim.lessons.scenario.nodes import nodes_of
+from kubesim.serve.courses.exercise_cluster import settings_of
+from kubesim.serve.courses.hints import forget_hints
+from kubesim.serve.errors import ServiceError
+from kubesim.serve.profiles.home import mark_step_done, steps_done, words_in
+from kubesim.serve.profiles.profile import Profile, Settings, write_atomically
+from kubesim.system.processes import Signal, send_signal
+
+LESSON_SECONDS = 75  # The real time that a live lesson takes: the same as the playback of a report.
+
+
+def load_progress(home: Path) -> CourseProgress:
+    """Loads the student's completed steps and current position from the data directory."""
+    at, course, *_ = (*words_in(home / "course.txt"), "", "")
+    return CourseProgress(steps_done(home), course, at)
+
+
+def save_position(home: Path, learned: CourseProgress) -> None:
+    """Stores the student's position in the course."""
+    try:
+        home.mkdir(parents=True, exist_ok=True)
+        write_atomically(home / "course.txt", f"{learned.at}\n{learned.course}\n".encode())
+    except OSError as error:
+        raise ServiceError(f"{home} cannot be written ({error.strerror}); choose another with --data-dir") from None
+
+
+def loaded_step(profile: Profile) -> str:
+    """The step that a profile's cluster was created for, or ""."""
+    settings = profile.settings()
+    return step_in(Path(settings.exercise or settings.scenario))
+
+
+def course_overview(profile: Profile, _: Object) -> Object:
+    """The course overview for the dashboard. Only an exercise's cluster may be replaced."""
+    found = render_overview(overview(load_progress(profile.home)))
+    return {**found, "loaded": loaded_step(profile), "canGo": profile.exercise_file.exists()}
+
+
+def go_to_step(profile: Profile, body: Object) -> Object:
+    """Restarts the cluster with another step, after the response has been sent."""
+    if not profile.exercise_file.exists():
+        raise ConflictError(
+            "this cluster is not part of a course and is not replaced; `kubesim course start NAME` creates a "
+            "separate one"
+        )
+    try:
+        learned = load_progress(profile.home).going(str(body.get("course") or ""), str(body.get("step") or ""))
+        profile.save_exercise(settings_for(learned.at, profile.settings()))
+        save_position(profile.home, learned)
+    except (ScenarioError, ServiceError, OSError) as error:
+        raise BadRequestError(str(error)) from None
+    if (left := loaded_step(profile)).startswith("lesson/"):
+        mark_step_done(profile.home, left)
+    forget_hints(profile)
+    asyncio.get_running_loop().call_soon(send_signal, os.getpid(), Signal.SIGHUP)
+    return course_overview(profile, body)
+
+
+def settings_for(step: str, before: Settings) -> Settings:
+    """The settings for a step's cluster. The student's directory, kubeconfig and classroom are kept."""
+    path = file_of(step)
+    if step.startswith("lesson/"):
+        scenario = load_scenario(path).scenario
+        nodes = tuple(node.name for node in nodes_of(scenario))
+        speed = max(1, round(scenario.spec.until / LESSON_SECONDS))
+        made = Settings(nodes=nodes, scenario=str(path), seed=scenario.spec.seed, speed=speed)
+    else:
+        exercise = load_exercise(path)
+        write_given_files(exercise.spec.gives, Path(before.exercise_files))
+        made = settings_of(exercise, Path(before.exercise_files))
+    return msgspec.structs.replace(made, exercise_files=before.exercise_files, kubeconfig=before.kubeconfig)

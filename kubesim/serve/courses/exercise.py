@@ -1,0 +1,196 @@
+"""Runs an exercise in a served cluster: sets up the broken state and checks the goals.
+
+The scripts of a task in another tool's format run in the command line's process; this module only reports their
+results.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from contextlib import suppress
+from datetime import timedelta
+from pathlib import Path
+from typing import Any
+
+from kubesim.api.consent import TRUSTED, Consent
+from kubesim.cluster import NotReachedError, SimCluster
+from kubesim.history.web.markdown import render, render_inline, render_question
+from kubesim.kubectl.shell import StudentShell
+from kubesim.lessons.exercise import Exercise, Progress, Result, Task, load_exercise, read_task
+from kubesim.lessons.exercise.course import step_in
+from kubesim.lessons.exercise.durability import DurabilityCheck
+from kubesim.lessons.exercise.files import Workspace
+from kubesim.lessons.exercise.schema import SHELL_BLOCK, Goal
+from kubesim.lessons.exercise.trial import play_start
+from kubesim.lessons.scenario import Loaded, ScenarioError
+from kubesim.serve.courses.hints import give_hint, hints_given, with_profile_flag
+from kubesim.serve.courses.task_run import TaskProgress
+from kubesim.serve.errors import ServiceError
+from kubesim.serve.profiles.home import mark_step_done
+from kubesim.serve.profiles.profile import Profile
+
+
+def read_exercise(path: Path, consent: Consent = TRUSTED) -> Exercise | Task:
+    """Loads an exercise in any format. Raises ServiceError if it is invalid."""
+    try:
+        return read_task(path) or load_exercise(path, consent)
+    except ScenarioError as error:
+        raise ServiceError(str(error)) from None
+
+
+class ServedExercise:
+    """The exercise that a profile's cluster runs."""
+
+    def __init__(self, file: Path, profile: Profile) -> None:
+        self._exercise = read_exercise(file)
+        self._profile = profile
+        self._progress: Progress | None = None
+        self._durability: DurabilityCheck | None = None
+        self._began = ""
+        self._is_ticked = False
+        self._handed_in: dict[str, str] = {}  # Files submitted by shells in other processes.
+
+    @property
+    def start(self) -> Loaded | None:
+        """The scenario that describes the cluster; None for a plain one."""
+        return None if isinstance(self._exercise, Task) else self._exercise.start
+
+    @property
+    def age(self) -> timedelta:
+        """The cluster's age when the student gets it."""
+        return timedelta(seconds=0 if isinstance(self._exercise, Task) else self._exercise.seconds)
+
+    def given_files(self) -> dict[str, str]:
+        """The files that the exercise provides to the student."""
+        return {} if isinstance(self._exercise, Task) else self._exercise.spec.gives
+
+    def goals(self) -> Sequence[Goal]:
+        """The goals as the exercise's file defines them; a task in another format has none."""
+        return () if isinstance(self._exercise, Task) else self._exercise.spec.expect
+
+    def needs(self) -> Sequence[str]:
+        """The programs that it needs in addition to kubectl."""
+        return () if isinstance(self._exercise, Task) else self._exercise.spec.needs
+
+    async def play_start(self, cluster: SimCluster) -> None:
+        """Sets up the exercise's broken initial state."""
+        if isinstance(self._exercise, Task):
+            return
+        try:
+            await play_start(cluster, self._exercise)
+        except (ScenarioError, NotReachedError) as error:
+            raise ServiceError(f"the exercise cannot be started: {error}") from None
+
+    async def begin(self, cluster: SimCluster, files: Workspace | None = None) -> None:
+        """Starts evaluating the goals. `files` are the student's, by default those in the profile's settings."""
+        self._began = cluster.sim.clock.timestamp()
+        if isinstance(self._exercise, Exercise):
+            files = files or Path(self._profile.settings().exercise_files)
+            self._progress = Progress(cluster, self._exercise, files)
+            self._progress.other_files = self._handed_in.get
+            self._durability = DurabilityCheck(cluster, self._exercise)
+            await self._progress.begin()
+
+    async def sheet(self) -> dict[str, Any]:
+        """The student's view: the question, the hints so far, and the result of every goal."""
+        exercise = self._exercise
+        if isinstance(exercise, Task):
+            standing = TaskProgress.of(self._profile)
+            goals: Sequence[Result] = standing.goals(exercise)
+            title = exercise.title
+            question = exercise.question(standing.step)
+        else:
+            assert self._progress is not None, "it has begun"
+            assert self._durability is not None, "it has begun"
+            goals = await self._durability.confirm(await self._progress.results())
+            title = exercise.spec.title
+            question = self._text(exercise.spec.question)
+        hints = self._hints()
+        given = hints_given(self._profile)
+        return {
+            "began": self._began,
+            "title": title,
+            "question": question,
+            "goals": [goal._asdict() for goal in goals],
+            "hints": hints[:given],
+            "hintsLeft": len(hints[given:]),
+            **self._ending(is_solved=all(goal.holds for goal in goals)),
+        }
+
+    async def page_sheet(self) -> dict[str, Any]:
+        """`sheet` for a page, with the rendered Markdown of its texts as `prose`."""
+        sheet = await self.sheet()
+        if isinstance(self._exercise, Task):
+            texts = [sheet["question"], sheet["because"], *sheet["hints"]]
+        else:  # The sheet's own texts have lost their line breaks, and so their lists.
+            spec = self._exercise.spec
+            written = [spec.question, spec.because if sheet["solved"] else "", *spec.hints[: len(sheet["hints"])]]
+            texts = [with_profile_flag(text, self._profile.name) for text in written]
+        question, because, *hints = map(render, texts)
+        goals = [render_inline(goal["say"]) for goal in sheet["goals"]]
+        prose = {"question": question, "because": because, "hints": hints, "goals": goals}
+        return sheet | {"prose": prose, "ask": [render_question(each) for each in sheet["ask"]]}
+
+    def _ending(self, *, is_solved: bool) -> dict[str, Any]:
+        """The fields that are shown once all goals are reached. It then also marks the library's step as done."""
+        if isinstance(self._exercise, Task):
+            return {"solved": is_solved, "guided": False, "gives": [], "because": "", "ask": []}
+        if is_solved and not self._is_ticked:
+            self._is_ticked = True
+            mark_step_done(self._profile.home, step_in(self._exercise.start.path))
+        spec = self._exercise.spec
+        return {
+            "solved": is_solved,
+            "guided": spec.guided,
+            "gives": list(spec.gives),
+            "because": unwrap_paragraphs(spec.because) if is_solved else "",
+            "ask": [question.as_data() for question in spec.ask if is_solved],
+        }
+
+    def _text(self, text: str) -> str:
+        """Joins the lines of each paragraph, except in shell blocks, and adds this profile to all commands."""
+        parts = enumerate(SHELL_BLOCK.split(with_profile_flag(text, self._profile.name)))
+        return "\n\n".join(
+            f"```sh\n{part}```" if number % 2 else unwrap_paragraphs(part) for number, part in parts
+        ).strip()
+
+    def share_files(self, shell: StudentShell) -> None:
+        """Copies the exercise's files into the dashboard's shell, and accepts answers that are written there."""
+        if isinstance(self._exercise, Exercise) and self._progress is not None:
+            gives = self._exercise.spec.gives
+            for path, text in gives.items():
+                shell.write(path, text)
+
+            def written(path: str) -> str | None:
+                with suppress(OSError):
+                    if (text := shell.read(path)) != gives.get(path):
+                        return text
+                return self._handed_in.get(path)
+
+            self._progress.other_files = written
+
+    def take_files(self, body: dict[str, Any]) -> dict[str, str | None]:
+        """Stores {"files": {PATH: TEXT}} as answers. Returns the provided files, and None for each expected one."""
+        if isinstance(self._exercise, Task):
+            return {}
+        spec = self._exercise.spec
+        given = body.get("files")
+        asked = [goal.file.path for goal in spec.expect if goal.file]
+        self._handed_in |= {path: str(given[path]) for path in asked if isinstance(given, dict) and path in given}
+        return {**dict.fromkeys(asked), **spec.gives}
+
+    async def give_hint(self) -> dict[str, Any]:
+        """Reveals one more hint, and returns the updated status."""
+        give_hint(self._profile, len(self._hints()))
+        return await self.sheet()
+
+    def _hints(self) -> list[str]:
+        if isinstance(self._exercise, Task):
+            steps = self._exercise.open_steps(TaskProgress.of(self._profile).step)
+            return [hint for step in steps for hint in step.hints]
+        return [self._text(hint) for hint in self._exercise.spec.hints]
+
+
+def unwrap_paragraphs(text: str) -> str:
+    """Joins the lines of each paragraph."""
+    return "\n\n".join(" ".join(paragraph.split()) for paragraph in text.strip().split("\n\n"))

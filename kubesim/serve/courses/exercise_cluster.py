@@ -1,0 +1,75 @@
+"""Replaces a profile's cluster with that of an exercise, keeping the port and the certificates."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from contextlib import suppress
+from pathlib import Path
+
+from kubesim.lessons.exercise import Exercise, Task
+from kubesim.lessons.scenario.nodes import nodes_of
+from kubesim.serve.courses.task_run import TaskRun, task_run
+from kubesim.serve.errors import ServiceError
+from kubesim.serve.profiles import daemon
+from kubesim.serve.profiles.profile import NEW_ADDONS, Profile, Settings
+
+TASK_ADDONS = (*NEW_ADDONS, "dns", "metrics-server")  # Tasks in other formats expect the addons of their own clusters.
+
+
+def settings_of(exercise: Exercise | Task, files: Path, seed: int = 0) -> Settings:
+    """The settings for an exercise's cluster. `files` is the student's working directory."""
+    nodes: tuple[str, ...]
+    addons: tuple[str, ...]
+    if isinstance(exercise, Task):
+        nodes = exercise.nodes
+        addons = TASK_ADDONS
+        path = exercise.path
+    else:
+        nodes = tuple(node.name for node in nodes_of(exercise.start.scenario))
+        addons = tuple(exercise.spec.cluster.addons)
+        path = exercise.start.path
+    return Settings(
+        nodes=nodes,
+        addons=addons,
+        strict_images=True,
+        lifelike_images=True,
+        exercise=str(path.absolute()),
+        exercise_files=str(files),
+        exercise_scripts=isinstance(exercise, Task),
+        control_plane_pods=isinstance(exercise, Exercise) and exercise.spec.control_plane_pods,
+        seed=seed,
+    )
+
+
+def renew(
+    profile: Profile,
+    exercise: Exercise | Task | None,
+    settings: Settings,
+    progress: Callable[[str], None] = lambda _: None,
+) -> list[str]:
+    """Replaces the profile's cluster with the exercise's initial state, or with the lesson that the settings name.
+
+    Returns the errors of a task's setup scripts, one sentence each.
+    """
+    if profile.pid() and profile.settings().exercise_scripts:
+        with suppress(ServiceError):  # The directory of the previous task may no longer exist.
+            task_run(profile).clean_up()
+    profile.save_exercise(settings)
+    if not daemon.reset_exercise_cluster(profile):
+        launch(profile, progress)
+    if not isinstance(exercise, Task):
+        return []
+    progress("the exercise is being prepared")
+    return TaskRun(profile, exercise, Path(settings.exercise_files)).begin()
+
+
+def launch(profile: Profile, progress: Callable[[str], None]) -> None:
+    """Starts a background process for the exercise."""
+    from kubesim.serve.profiles import certificates  # The browser imports `settings_of`, but has no cryptography.
+
+    daemon.stop(profile)
+    lock = profile.lock()
+    if lock is None:
+        raise ServiceError(f'profile "{profile.name}" is being started by another command')
+    profile.begin_exercise()
+    daemon.launch(profile, lock, lambda: certificates.ensure(profile.folder), progress)

@@ -1,0 +1,45 @@
+"""Counts the hints that a student has used, on the command line and in the dashboard (HOME/PROFILE/hints).
+
+It also adds the profile to the commands that hints and questions mention.
+"""
+
+from __future__ import annotations
+
+import re
+
+from kubesim.serve.profiles.profile import DEFAULT_NAME, Profile
+
+PROFILE = "exercise"  # The default profile of `kubesim exercise` and `kubesim course`.
+COMMAND = re.compile(
+    r"\bkubesim\s+(?:(?P<own>exercise\s+(?:check|hint|solution|reset|question)|course\s+next)"
+    r"|(?:node|component)\s+(?:stop|start)|compose\s+up|etcd\s+get|addons\s+(?:list|enable|disable)"
+    r"|dashboard|why|ssh|pause|resume|step|speed|trace-packet)\b"
+)
+
+
+def with_profile_flag(text: str, profile: str) -> str:
+    """Adds `-p PROFILE` to every kubesim command in the text that would otherwise use another cluster."""
+    return COMMAND.sub(
+        lambda found: found[0] + ("" if profile == (PROFILE if found["own"] else DEFAULT_NAME) else f" -p {profile}"),
+        text,
+    )
+
+
+def hints_given(profile: Profile) -> int:
+    """The number of hints used; 0 if the file is unreadable."""
+    try:
+        return max(0, int((profile.folder / "hints").read_text(encoding="utf-8")))
+    except (OSError, ValueError):
+        return 0
+
+
+def give_hint(profile: Profile, known: int) -> int:
+    """Uses one more of the `known` hints, and returns the new count."""
+    given = min(hints_given(profile) + 1, known)
+    (profile.folder / "hints").write_text(f"{given}\n", encoding="utf-8")
+    return given
+
+
+def forget_hints(profile: Profile) -> None:
+    """Resets the count when the student starts another exercise or step."""
+    (profile.folder / "hints").unlink(missing_ok=True)

@@ -1,0 +1,110 @@
+"""Loads the files that a profile's settings refer to (scenario, exercise, scheduler), and builds the cluster."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+import msgspec
+
+from kubesim.api.stored import Object
+from kubesim.cluster import SimCluster
+from kubesim.scheduler import ConfigurationError, SchedulerConfiguration
+from kubesim.scheduler.config.file import read_configuration
+from kubesim.serve.control.images import change_registry
+from kubesim.serve.control.nodes import new_node
+from kubesim.serve.control.saved_nodes import described_nodes, machines_of
+from kubesim.serve.errors import ServiceError
+from kubesim.serve.profiles.profile import Profile, Settings
+
+if TYPE_CHECKING:  # Most clusters have no scenario and start without importing these.
+    from kubesim.cluster.control_plane_pods import ControlPlanePods
+    from kubesim.lessons.scenario import Loaded
+    from kubesim.serve.courses.exercise import ServedExercise
+
+TAKE_OVER_SECONDS = 30  # After a restart: the time until the old Leases expire and new leaders are elected.
+
+
+class Description:
+    """The loaded files of a profile. It builds the cluster for the background process or the browser version."""
+
+    def __init__(self, settings: Settings, profile: Profile) -> None:
+        self._settings = settings
+        self.exercise = served_exercise(settings.exercise, profile)
+        self.scenario = self.exercise.start if self.exercise else loaded_scenario(settings.scenario)
+        self.nodes = described_nodes(self.scenario)
+        self.control_plane = control_plane_pods(settings)
+        if self.control_plane is not None:
+            self.nodes = {self.control_plane.node.name: self.control_plane.node}
+
+    def cluster(self, seed: int, **chosen: Any) -> SimCluster:
+        """Creates the cluster without booting it. `chosen` is passed on to SimCluster."""
+        settings = self._settings
+        # `--without kubelet` only means that the cluster starts without nodes. One that is added later has a kubelet.
+        without = [name for name in settings.without if name != "kubelet"]
+        chosen |= {"nodes": machines_of(settings, self.nodes), "without": without}
+        if settings.rate_limits:  # Otherwise a scenario decides.
+            chosen["rate_limits"] = True
+        if self.scenario is not None:
+            from kubesim.lessons.scenario.nodes import cluster_of
+
+            cluster = cluster_of(self.scenario.scenario, seed, self.scenario.folder, **chosen)
+        else:
+            chosen |= {name: getattr(settings, name) for name in ("behavior", "etcd_members", "apiservers")}
+            cluster = SimCluster(seed=seed, scheduler=scheduler_configuration(settings), **chosen)
+        cluster.registries.is_strict = settings.strict_images
+        cluster.registries.is_lifelike = settings.lifelike_images
+        for change in settings.registry_changes:
+            change_registry(cluster, change)
+        if self.control_plane is not None:
+            self.control_plane.follow(cluster)
+        return cluster
+
+    def made_of(self, now: Settings) -> tuple[Object, dict[str, str]]:
+        """The cluster section of a saved scenario, except the nodes, and the files that it refers to."""
+        from kubesim.serve.control.saved_scenario import section_of
+
+        return section_of(now, self.scenario)
+
+
+def scheduler_configuration(settings: Settings) -> SchedulerConfiguration | None:
+    """How the scheduler of a cluster without a scenario is configured."""
+    found = None
+    if settings.scheduler_config:
+        try:
+            found = read_configuration(Path(settings.scheduler_config))
+        except ConfigurationError as error:
+            raise ServiceError(str(error)) from None
+    if settings.scheduler_annotations:
+        found = msgspec.structs.replace(found or SchedulerConfiguration(), annotates=True)
+    return found
+
+
+def control_plane_pods(settings: Settings) -> ControlPlanePods | None:
+    """The control plane's Pods in kube-system, if this cluster has them."""
+    if not settings.control_plane_pods or not settings.nodes:
+        return None
+    from kubesim.cluster.control_plane_pods import ControlPlanePods
+
+    return ControlPlanePods(new_node(settings.nodes[0], (), settings.container_runtime, settings.size()))
+
+
+def loaded_scenario(name: str) -> Loaded | None:
+    """The scenario that a cluster was created for."""
+    if not name:
+        return None
+    from kubesim.lessons.scenario import ScenarioError, find_scenario, load_scenario
+
+    try:
+        return load_scenario(find_scenario(name))
+    except ScenarioError as error:
+        raise ServiceError(str(error)) from None
+
+
+def served_exercise(file: str, profile: Profile) -> ServedExercise | None:
+    """The exercise that a cluster was created for."""
+    if not file:
+        return None
+    from kubesim.serve.courses.exercise import ServedExercise
+
+    return ServedExercise(Path(file), profile)

@@ -1,0 +1,241 @@
+"""The HTTPS port of a served cluster: the Kubernetes API and the control API.
+
+While no API server is running, connections are refused, as in a real cluster. A restarted or different API server is
+served on the same port. The control API also has a separate port that is always open.
+
+The cluster's clock can be ahead of or behind the user's. `kubectl get` prints ages that the server computes, but
+`kubectl describe` and `kubectl events` compute them from the local clock, and would print `<invalid>` for a cluster
+that runs faster than real time. Both only read, and identify themselves in a header. So the timestamps in their lists
+(Events, and the Pods of a node) are shifted to give the correct ages, and so is the deletionTimestamp of a single
+object ("Terminating (lasts 5s)"). Watches and all other clients get the stored timestamps, so that objects can be
+written back unchanged.
+
+Upstream: the headers of k8s.io/cli-runtime/pkg/genericclioptions/command_headers.go.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import re
+import ssl
+from collections.abc import Coroutine
+from contextvars import Context
+from datetime import datetime, timedelta
+from functools import partial
+
+import orjson
+from aiohttp import web
+
+from kubesim.api import protobuf
+from kubesim.api.errors import ApiError, ForbiddenError, UnauthorizedError
+from kubesim.api.wire import SANDBOX_HEADER, ClientCertificate
+from kubesim.apiserver import ApiServer, Authenticator
+from kubesim.apiserver.http import HttpServer
+from kubesim.apiserver.http.api import HttpResponse, SendRequest
+from kubesim.apiserver.http.audit import Sink
+from kubesim.apiserver.http.credentials import credential_of
+from kubesim.apiserver.http.encoding import encode
+from kubesim.apiserver.http.idle_connections import Handle
+from kubesim.apiserver.http.negotiation import JSON_TYPE, PROTOBUF_TYPE
+from kubesim.cluster import SimCluster
+from kubesim.serve.control.loopback_server import LoopbackServer
+from kubesim.serve.control.request_body import body_of, send_in_chunks
+from kubesim.serve.control.service_tunnel import TUNNEL, serve_tunnel
+from kubesim.serve.control.ssh import SHELL, serve_shell
+from kubesim.serve.daemon.component_metrics import ComponentMetrics
+from kubesim.serve.daemon.control_api import PREFIX, Control
+from kubesim.serve.daemon.host_webhooks import HostWebhooks
+from kubesim.serve.daemon.request_faults import RequestFaults
+from kubesim.sim import Clock
+from kubesim.sim.clock import UNIX_EPOCH, wall_now
+
+HOST = "127.0.0.1"
+BODY_BYTES_MAX = 64 << 10
+
+
+COMMANDS = ("kubectl describe", "kubectl events")
+LIST = re.compile(rb'\{"kind":"\w+List"')
+DATE = rb'\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?=(?:\.\d+)?Z")'
+ANY_DATE = re.compile(b'(?<=")' + DATE)
+DELETION = re.compile(b'(?<="deletionTimestamp":")' + DATE)
+
+
+class HttpsServer:
+    """Serves a cluster's API and its control API with one certificate.
+
+    `webhooks` approves the webhooks that operators write. `owner` is the digest of the only client certificate that may
+    use the control API; without it, every member of system:masters may.
+    """
+
+    def __init__(
+        self,
+        cluster: SimCluster,
+        control: Control,
+        context: ssl.SSLContext,
+        audit: Sink | None = None,
+        *,
+        webhooks: HostWebhooks | None = None,
+        owner: str = "",
+    ) -> None:
+        self._webhooks = webhooks
+        self._owner = owner
+        self._cluster = cluster
+        self._control = control
+        self._context = context
+        self._audit = audit
+        self._authenticator = Authenticator()
+        self._metrics = ComponentMetrics(cluster)
+        self._faults = RequestFaults(cluster)
+        self._front: HttpServer | None = None
+        self._always = LoopbackServer(cluster.sim.loop, self._guarded(self._answer))
+        self._port = 0
+        self.control_port = 0
+        self._moving: asyncio.Task[None] | None = None
+
+    async def start(self, port: int) -> int:
+        """Listens and returns the port (0 picks a free one). Raises OSError on failure."""
+        server = self._cluster.apiserver
+        assert server is not None, "the cluster has booted"
+        front = self._new_front(server)
+        self._port = await front.start(port, self._context)
+        self._front = front
+        self.control_port = await self._always.start(context=self._context)
+        self._cluster.on_apiserver.append(self._move)
+        self._cluster.on_no_apiserver.append(self._hang_up)
+        return self._port
+
+    async def stop(self) -> None:
+        """Stops listening and closes all connections."""
+        if self._move in self._cluster.on_apiserver:
+            self._cluster.on_apiserver.remove(self._move)
+            self._cluster.on_no_apiserver.remove(self._hang_up)
+        if self._moving is not None:
+            await self._moving
+        if self._front is not None:
+            await self._front.stop()
+        await self._always.stop()
+
+    def _new_front(self, server: ApiServer) -> HttpServer:
+        return HttpServer(
+            server,
+            host=HOST,
+            wrap=self._beside,
+            revise=self._revise,
+            intercept=partial(self._intercept, server),
+            audit=self._audit,
+            collectors=(self._metrics,),
+        )
+
+    def _move(self, server: ApiServer) -> None:
+        """Switches the port to another API server."""
+        self._begin(self._serve(server, self._moving))
+
+    def _hang_up(self) -> None:
+        """Closes the port while no API server is running."""
+        self._begin(self._serve(None, self._moving))
+
+    def _begin(self, work: Coroutine[None, None, None]) -> None:
+        """Starts the HTTP server outside of the apiserver's process, which it outlives."""
+        self._moving = self._cluster.sim.loop.create_task(work, name="https-server", context=Context())
+
+    async def _serve(self, server: ApiServer | None, before: asyncio.Task[None] | None) -> None:
+        if before is not None:
+            await before
+        if self._front is not None:
+            await self._front.stop()
+            self._front = None
+        if server is not None:
+            self._front = self._new_front(server)
+            await self._front.start(self._port, self._context)
+
+    def _revise(self, request: web.BaseRequest, answer: HttpResponse) -> HttpResponse:
+        return with_ages(request, answer, seconds_ahead(self._cluster.sim.clock))
+
+    def _beside(self, handle: Handle) -> Handle:
+        """Routes control API requests away from the API server."""
+
+        async def choose(request: web.BaseRequest) -> web.StreamResponse:
+            if request.path.startswith(PREFIX):
+                return await self._answer(request)
+            return await handle(request)
+
+        return self._guarded(self._faults.wrap(choose))
+
+    def _guarded(self, handle: Handle) -> Handle:
+        """Denies the control API to simulated shells and everyone but the owner, as it reveals goals and hints."""
+
+        async def guarded(request: web.BaseRequest) -> web.StreamResponse:
+            if request.path.startswith(PREFIX) and not self._may_control(request):
+                error = ForbiddenError(
+                    f'path "{request.path}" is only for the kubesim commands of the cluster\'s owner'
+                )
+                return as_json(error.code, error.status())
+            return await handle(request)
+
+        return guarded
+
+    def _may_control(self, request: web.BaseRequest) -> bool:
+        if SANDBOX_HEADER in request.headers:
+            return False
+        if not self._owner:
+            return True
+        credential = credential_of(request)
+        return isinstance(credential, ClientCertificate) and credential.digest == self._owner
+
+    def _intercept(self, server: ApiServer, request: web.BaseRequest, ask: SendRequest) -> SendRequest:
+        if self._webhooks is None or SANDBOX_HEADER in request.headers:
+            return ask
+        return partial(self._webhooks.ask_as_operator, server, ask)
+
+    async def _answer(self, request: web.BaseRequest) -> web.StreamResponse:
+        """Calls the control API. An error becomes a Status, as in the Kubernetes API."""
+        try:
+            credential = credential_of(request)
+            if credential is None:
+                raise UnauthorizedError("Unauthorized")
+            user = self._authenticator.authenticate(credential)
+            if shell := SHELL.fullmatch(request.path):
+                return await serve_shell(request, self._cluster, user, shell[1])
+            if tunnel := TUNNEL.fullmatch(request.path):
+                return await serve_tunnel(request, self._cluster, user, f"{tunnel[1]}/{tunnel[2]}", int(tunnel[3]))
+            body = await body_of(request, BODY_BYTES_MAX)
+            answer = await self._control.handle(user, request.method, request.path, body)
+        except ApiError as error:
+            return as_json(error.code, error.status())
+        if request.path == f"{PREFIX}dashboard/news":
+            return await send_in_chunks(request, answer, {})
+        return as_json(200, answer)
+
+
+def as_json(code: int, answer: object) -> web.Response:
+    """A JSON response."""
+    return web.Response(status=code, body=orjson.dumps(answer), content_type="application/json")
+
+
+def seconds_ahead(clock: Clock) -> float:
+    """How far a cluster's clock is ahead of the user's."""
+    return clock.unix_ns() / 1e9 - (wall_now() - UNIX_EPOCH).total_seconds()
+
+
+def with_ages(request: web.BaseRequest, answer: HttpResponse, ahead_seconds: float) -> HttpResponse:
+    """Shifts a response's timestamps to the user's clock. A shifted response is always JSON, which is easy to edit."""
+    if request.headers.get("Kubectl-Command") not in COMMANDS or abs(ahead_seconds) < 1:
+        return answer
+    body = b"".join((answer.body, *answer.more))
+    if answer.content_type == PROTOBUF_TYPE:
+        obj = protobuf.decode(body)
+        body = encode({"kind": obj["kind"], **obj})
+    elif answer.content_type != JSON_TYPE:
+        return answer._replace(body=body, more=())
+    body = shift_timestamps(ANY_DATE if LIST.match(body) else DELETION, body, round(ahead_seconds))
+    return answer._replace(body=body, more=(), content_type=JSON_TYPE)
+
+
+def shift_timestamps(dates: re.Pattern[bytes], body: bytes, seconds: int) -> bytes:
+    """The JSON with the selected timestamps moved back by an offset."""
+    earlier = timedelta(seconds=seconds)
+
+    def move(found: re.Match[bytes]) -> bytes:
+        return (datetime.fromisoformat(found[0].decode()) - earlier).isoformat().encode()
+
+    return dates.sub(move, body)

@@ -1,0 +1,79 @@
+"""Reports boot progress (the number of Ready nodes), and checks that the API server responds over TLS."""
+
+from __future__ import annotations
+
+import asyncio
+import ssl
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Any
+
+from kubesim.apiserver.http.listener import NO_TIMEOUT_SECONDS
+from kubesim.cluster import SimCluster
+from kubesim.history.recording.facts import condition
+from kubesim.history.recording.observer import Change
+from kubesim.serve.errors import ServiceError
+from kubesim.sim.wall_timers import WallTimers
+
+ANSWER_SECONDS_MAX = 30.0
+READY = b"HTTP/1.1 200 "
+
+
+PARTS = 10
+
+
+async def check_ready(host: str, port: int, authority: Path, seconds: float = ANSWER_SECONDS_MAX) -> None:
+    """Returns once /readyz responds with 200. Raises ServiceError on any other response, or after real `seconds`."""
+    timers = WallTimers(asyncio.get_running_loop())
+    question = asyncio.create_task(first_line(host, port, authority), name="readyz")
+    timers.call_later(seconds, question.cancel)
+    try:
+        answer = await question
+    except asyncio.CancelledError:
+        answer = b""
+    except OSError as error:
+        answer = str(error).encode()
+    finally:
+        timers.stop()
+    if not answer.startswith(READY):
+        said = answer.decode(errors="replace").strip() or f"no response for {seconds:g} s"
+        raise ServiceError(
+            f"the cluster has started, but https://{host}:{port}/readyz does not report ready ({said}); "
+            "`kubesim logs` may show the cause"
+        )
+
+
+async def first_line(host: str, port: int, authority: Path) -> bytes:
+    """The status line of the response from /readyz."""
+    context = ssl.create_default_context(cafile=str(authority))
+    reader, writer = await asyncio.open_connection(
+        host, port, ssl=context, ssl_handshake_timeout=NO_TIMEOUT_SECONDS, ssl_shutdown_timeout=NO_TIMEOUT_SECONDS
+    )
+    try:
+        writer.write(f"GET /readyz HTTP/1.1\r\nHost: {host}:{port}\r\nConnection: close\r\n\r\n".encode())
+        return await reader.readline()
+    finally:
+        writer.close()
+
+
+@contextmanager
+def follow_boot(cluster: SimCluster, tell: Callable[[dict[str, Any]], None]) -> Iterator[None]:
+    """While the block runs, `tell` is called as nodes become Ready."""
+    total = len(cluster.nodes)
+    ready = dict[str, None]()
+    part = max(1, total // PARTS)
+
+    def note(change: Change) -> None:
+        if change.kind != "Node" or condition(change.new.object, "Ready").get("status") != "True":
+            return
+        before = len(ready)
+        ready[change.new.key] = None
+        if len(ready) > before and len(ready) % part == 0:
+            tell({"progress": f"{len(ready)} of {total} nodes are Ready"})
+
+    unsubscribe = cluster.observer.listen(note, needs_heartbeats=False)
+    try:
+        yield
+    finally:
+        unsubscribe()

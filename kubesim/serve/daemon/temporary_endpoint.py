@@ -1,0 +1,51 @@
+"""Serves an in-process cluster at a temporary HTTPS endpoint.
+
+This is used to replay recordings with the real kubectl. The cluster runs on the caller's loop, which must be paced
+while a client is connected. The certificates are stored in the caller's directory and can be reused for later clusters.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+from pathlib import Path
+
+from kubesim.apiserver.http import HttpServer
+from kubesim.cluster import SimCluster
+from kubesim.serve.daemon.https_server import HOST
+from kubesim.serve.daemon.request_faults import RequestFaults
+from kubesim.serve.profiles import certificates
+from kubesim.serve.profiles.kubeconfig import Access, contents
+
+NAME = "kubesim"
+
+
+@asynccontextmanager
+async def served(cluster: SimCluster, folder: Path, kubeconfig: Path, namespace: str) -> AsyncIterator[None]:
+    """Serves a running cluster and writes a kubeconfig whose namespace is `namespace`."""
+    files = certificates.ensure(folder)
+    server = cluster.apiserver
+    assert server is not None, "the cluster has booted"
+    front = HttpServer(server, host=HOST, wrap=RequestFaults(cluster).wrap)
+    port = await front.start(0, certificates.server_context(folder))
+    try:
+        parts = [path.read_bytes() for path in (files.authority, files.admin, files.admin_key)]
+        write(kubeconfig, Access(NAME, str(folder), f"https://{HOST}:{port}", *parts), namespace)
+        yield
+    finally:
+        await front.stop()
+
+
+def write(path: Path, access: Access, namespace: str) -> None:
+    """A kubeconfig with nothing but this cluster."""
+    sections = contents(access)
+    sections["contexts"]["namespace"] = namespace
+    config = {
+        "apiVersion": "v1",
+        "kind": "Config",
+        "current-context": access.name,
+        **{section: [{"name": access.name, section[:-1]: content}] for section, content in sections.items()},
+    }
+    path.write_text(json.dumps(config), encoding="utf-8")
+    path.chmod(0o600)

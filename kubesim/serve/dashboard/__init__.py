@@ -1,0 +1,1 @@
+"""The web dashboard of a served cluster: its server, access control, data feed and terminal."""

@@ -1,0 +1,146 @@
+"""The dashboard's terminal: one simulated shell per cluster, whose output all pages poll.
+
+    POST terminal {"keys", "after", "shell"}    sends keys; returns the `text` since `after`, and a `file` to edit
+    POST terminal {"run", …}                    also queues commands, which are entered one at a time
+    POST terminal/edited {"text"}               closes the editor; null discards
+
+The shell is simulated and its files are in memory, so a page gets no more than the cluster. Of `kubesim` it has only
+commands that ask this cluster, with no option that names a file, a program or another profile.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import codecs
+import json
+from collections.abc import Sequence
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+from kubesim.api.errors import BadRequestError, ConflictError
+from kubesim.api.session import STDIN, Frame, session_pair
+from kubesim.api.stored import Object
+from kubesim.cluster import SimCluster
+from kubesim.interop.compose import ComposeError, Conversion, convert, load_project
+from kubesim.kubectl import Kubectl, ManifestError, compose
+from kubesim.kubectl.shell import Console, StudentShell, queued_commands
+from kubesim.lessons.exercise.goal_shell import ssh
+from kubesim.serve.courses.exercise import ServedExercise
+from kubesim.serve.host_shell import COMMANDS, run_kubesim, without_profile
+from kubesim.serve.profiles.profile import Profile
+from kubesim.sim import Tasks, next_turn
+from kubesim.sim.chance import new_secret
+
+LETTERS_MAX = 100_000  # Older output is discarded, even if a page has not fetched it.
+# The fields of a Compose file that cannot make the loader open another file.
+PLAIN_PROJECT = frozenset({"version", "name", "services", "volumes", "networks"})
+PLAIN_SERVICE = frozenset({
+    "image", "command", "entrypoint", "environment", "ports", "expose", "volumes", "networks", "depends_on",
+    "healthcheck", "deploy", "restart", "container_name", "labels", "user", "working_dir",
+})  # fmt: skip
+WELCOME = "A simulated shell with kubectl. Its files last as long as the cluster runs.\r\n"
+
+
+class PageTerminal:
+    """The shell, its output, and the file that is being edited."""
+
+    def __init__(self, cluster: SimCluster, profile: Profile, exercise: ServedExercise | None = None) -> None:
+        self.shell = StudentShell(
+            Kubectl(cluster.client), editor=self._edit, programs={"kubesim": self._kubesim},
+            clock=cluster.sim.clock.unix_ns,
+        )  # fmt: skip
+        if exercise is not None:
+            exercise.share_files(self.shell)
+        self._cluster = cluster
+        self._profile = profile
+        self._name = new_secret()  # Identifies this shell, so that a page resets its offset after a restart.
+        self._text = WELCOME
+        self._printed = len(WELCOME)
+        self._decoder = codecs.getincrementaldecoder("utf-8")("replace")
+        self._file: Object | None = None
+        self._edits = 0
+        self._edited: asyncio.Future[str | None] | None = None
+        self._tasks = Tasks("terminal")
+        self._log_in()
+
+    async def exchange(self, body: Object) -> Object:
+        """Sends keys, and returns the new output."""
+        keys = body.get("keys", "")
+        after = body.get("after") if body.get("shell") == self._name else 0
+        if not isinstance(keys, str) or not isinstance(after, int):
+            raise BadRequestError('"keys" must be a string, and "after" must be the "next" of the last response')
+        for channel, sent in ((STDIN, keys), (queued_commands.COMMANDS, str(body.get("run") or ""))):
+            if sent:
+                if self._keyboard.incoming.is_closed:  # After `exit`.
+                    self._log_in()
+                self._keyboard.send(channel, sent.encode(errors="replace"))
+                await next_turn()  # Waits for the echo.
+        text = self._text[max(0, len(self._text) - self._printed + after) :]
+        return {"shell": self._name, "text": text, "next": self._printed, "file": self._file}
+
+    def end_edit(self, body: Object) -> Object:
+        """Closes the editor, and passes its text to the waiting command."""
+        if self._edited is None or self._edited.done():
+            raise ConflictError("no command is waiting for this file any more")
+        self._edited.set_result(None if body.get("text") is None else str(body["text"]))
+        return {}
+
+    def _log_in(self) -> None:
+        self._keyboard, theirs = session_pair()
+        self._keyboard.incoming.listen(self._show)
+        self._tasks.spawn(self.shell.attach(theirs), "shell")
+
+    def _show(self, frame: Frame | None) -> None:
+        text = "The shell has ended. Enter starts another.\r\n" if frame is None else self._decoder.decode(frame.data)
+        self._text, self._printed = (self._text + text)[-LETTERS_MAX:], self._printed + len(text)
+
+    async def _edit(self, path: str, text: str) -> str | None:
+        if self._edited is not None:
+            raise OSError("the editor has another file open")
+        self._edits += 1
+        self._file = {"number": self._edits, "path": path, "text": text}
+        self._edited = self._cluster.sim.loop.create_future()
+        try:
+            return await self._edited
+        finally:
+            self._file = self._edited = None
+
+    async def _kubesim(self, given: Sequence[str], console: Console) -> int:
+        words = without_profile(given, self._profile)
+        if words[:1] == ["ssh"]:
+            return await ssh(self._cluster, words, console)
+        if words[:-1] in (["compose", "convert"], ["compose", "up"]):
+            return await self._compose(words[-1], console, applies=words[1] == "up")
+        return await run_kubesim(self._profile, COMMANDS, words, console, also="ssh, compose convert|up FILE, ")
+
+    async def _compose(self, path: str, console: Console, *, applies: bool) -> int:
+        try:
+            conversion = convert_compose_file(self.shell.read(console.absolute(path)), path)
+        except (OSError, ComposeError, ManifestError) as error:
+            console.err(f"Error: {error}\n")
+            return 2
+        for service, notes in conversion.notes.items():
+            console.err("".join(f"{service or path}: {note}\n" for note in notes))
+        if applies:
+            return await Kubectl(self._cluster.client).main(
+                ["apply", "-f", console.keep(".yaml", conversion.text())], console
+            )
+        console.out(conversion.text())
+        return 0
+
+
+def convert_compose_file(text: str, source: str) -> Conversion:
+    """Converts a self-contained Compose file, without access to local files or environment variables."""
+    project = next(iter(compose(text, source)[1]), None)
+    services = project.get("services") if isinstance(project, dict) else None
+    if not project or not isinstance(services, dict) or not all(isinstance(each, dict) for each in services.values()):
+        raise ComposeError(f"{source}: a Compose file must have services, and each must be a mapping")
+    others = [field for field in project if field not in PLAIN_PROJECT]
+    others += [field for service in services.values() for field in service if field not in PLAIN_SERVICE]
+    if others:
+        raise ComposeError(f'{source}: for "{others[0]}", run `kubesim compose` in a terminal on your machine')
+    with TemporaryDirectory() as folder:
+        file = Path(folder, "compose.yaml")
+        # The validated data, not the original text.
+        file.write_text(json.dumps(project, default=str), encoding="utf-8")
+        return convert(load_project([file], {}))

@@ -1,1 +1,0 @@
-"""The control API of a running cluster (clock, nodes, faults and more), and its client."""

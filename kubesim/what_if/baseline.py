@@ -1,0 +1,79 @@
+"""Checks the cluster before the change: a result says nothing about an application that was not running."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator
+
+from kubesim.api.resources import DAEMON_SETS, EVENTS, JOBS, PODS, REPLICA_SETS, REPLICATION_CONTROLLERS, STATEFUL_SETS
+from kubesim.api.stored import Object
+from kubesim.availability.application import SYSTEM_NAMESPACES
+from kubesim.cluster import SimCluster
+from kubesim.history.recording import condition
+from kubesim.what_if.answer import NotRunning
+from kubesim.what_if.tracker import PodSnapshot, owner_of, pods_of, state_of
+
+WORKLOADS = (REPLICA_SETS, REPLICATION_CONTROLLERS, STATEFUL_SETS, DAEMON_SETS, JOBS)
+
+
+def has_application(cluster: SimCluster) -> bool:
+    """Whether there is a Pod besides static Pods and those of the system and its addons."""
+    return any(pod.object["metadata"]["namespace"] not in SYSTEM_NAMESPACES for pod in active_pods(cluster))
+
+
+def has_starting_pods(cluster: SimCluster) -> bool:
+    """Whether a Pod has a node but is not Ready."""
+    return any(pod.node and not is_ready(pod) for pod in active_pods(cluster))
+
+
+def pods_not_running(cluster: SimCluster) -> tuple[NotRunning, ...]:
+    """The Pods that are not Ready, that failed and were not replaced, or that could not be created."""
+    cluster.observer.flush()
+    unready = [
+        NotRunning(pod.owner, pod.key, *state_of(pod.object)) for pod in active_pods(cluster) if not is_ready(pod)
+    ]
+    return (*unready, *failed_pods(cluster), *missing_pods(cluster))
+
+
+def failed_pods(cluster: SimCluster) -> Iterator[NotRunning]:
+    """The Pods of owners that have only failed Pods."""
+    pods = cluster.all(PODS)
+    recovered = {owner_of(pod.object) for pod in pods if pod.object["status"]["phase"] != "Failed"}
+    for pod in pods:
+        if owner_of(pod.object) not in recovered:
+            yield NotRunning(owner_of(pod.object), pod.key, *state_of(pod.object))
+
+
+def missing_pods(cluster: SimCluster) -> Iterator[NotRunning]:
+    """One entry for each workload that lacks Pods because the API server refused them."""
+    refusals = {
+        event.object["involvedObject"].get("uid"): event.object["message"]
+        for event in cluster.all(EVENTS)
+        if event.object.get("reason") == "FailedCreate"
+    }
+    counts = Counter(pod.owner for pod in pods_of(cluster))
+    for resource in WORKLOADS:
+        for workload in cluster.all(resource):
+            owner = f"{workload.namespace}/{resource.kind}/{workload.name}"
+            if workload.uid in refusals and counts[owner] < desired_pods(resource.kind, workload.object):
+                yield NotRunning(owner, "", "FailedCreate", refusals[workload.uid])
+
+
+def desired_pods(kind: str, workload: Object) -> int:
+    """The least number of Pods that a workload should have now."""
+    if kind == "DaemonSet":
+        return int(workload["status"].get("desiredNumberScheduled", 0))
+    if kind == "Job":
+        is_idle = workload["spec"].get("suspend") or condition(workload, "Complete").get("status") == "True"
+        return 0 if is_idle else 1
+    return int(workload["spec"]["replicas"])
+
+
+def active_pods(cluster: SimCluster) -> list[PodSnapshot]:
+    """The Pods that have not ended, without mirror Pods and those that are being deleted."""
+    return [pod for pod in pods_of(cluster) if not pod.is_mirror and not pod.is_leaving]
+
+
+def is_ready(pod: PodSnapshot) -> bool:
+    """Whether the Pod's Ready condition is true."""
+    return condition(pod.object, "Ready").get("status") == "True"

@@ -1,0 +1,139 @@
+"""What-if questions about existing workloads: a node is drained or fails, or a workload is scaled."""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable
+from contextlib import suppress
+from typing import TypeVar
+
+from kubesim.api.errors import ApiError
+from kubesim.api.meta import controller_of
+from kubesim.api.resources import DEPLOYMENTS, EVENTS, NODES, REPLICA_SETS, STATEFUL_SETS
+from kubesim.availability.disruptions import Blocked, crashed, drain_nodes
+from kubesim.cluster import NotReachedError, SimCluster
+from kubesim.kubectl import KubectlError
+from kubesim.lessons.scenario import Loaded
+from kubesim.lessons.scenario.nodes import cluster_of
+from kubesim.lessons.scenario.runner import ScenarioRun
+from kubesim.what_if.answer import Answer, Move
+from kubesim.what_if.baseline import has_application, has_starting_pods, pods_not_running
+from kubesim.what_if.tracker import PodSnapshot, Tracker, pods_of
+
+RETRY_SECONDS = 5.0  # The same as in kubectl drain.
+SCALABLE = {"deployment": DEPLOYMENTS, "statefulset": STATEFUL_SETS, "replicaset": REPLICA_SETS}
+SHORT = {"deploy": "deployment", "deployments": "deployment", "sts": "statefulset", "statefulsets": "statefulset",
+         "rs": "replicaset", "replicasets": "replicaset"}  # fmt: skip
+
+
+async def drain(cluster: SimCluster, nodes: tuple[str, ...], seconds: float) -> Answer:
+    """Like `kubectl drain --ignore-daemonsets --force`: cordons, evicts, and retries evictions that a PDB blocks."""
+    check_nodes(cluster, nodes)
+    not_running = pods_not_running(cluster)
+    is_empty = not has_application(cluster)
+    tracker = Tracker(cluster)
+    blocked = (await drain_nodes(cluster, nodes, seconds)).blocked
+    await wait_until_settled(cluster, max(seconds - tracker.seconds, RETRY_SECONDS))
+    staying = sum(pod.node in nodes and not needs_eviction(pod) for pod in pods_of(cluster))
+    notes = (f"{staying} DaemonSet or static Pods stay",) if staying else ()
+    return Answer(f"drain {' '.join(nodes)}", tracker.moves(), blocked, notes, not_running, is_empty)
+
+
+def needs_eviction(pod: PodSnapshot) -> bool:
+    """Whether a drain evicts a Pod. DaemonSet Pods would be recreated, and mirror Pods cannot be evicted."""
+    owner = controller_of(pod.object)
+    return not pod.is_mirror and (owner is None or owner["kind"] != "DaemonSet")
+
+
+async def crash(cluster: SimCluster, nodes: tuple[str, ...], seconds: float) -> Answer:
+    """Powers off nodes without notifying the control plane."""
+    check_nodes(cluster, nodes)
+    not_running = pods_not_running(cluster)
+    is_empty = not has_application(cluster)
+    tracker = Tracker(cluster)
+    with crashed(cluster, nodes):
+        await cluster.run_for(seconds)
+        await wait_until_settled(cluster, RETRY_SECONDS)
+        moves = tracker.moves()
+    moved = {move.pod for move in moves}
+    staying = [pod for pod in tracker.before.values() if pod.node in nodes and pod.key not in moved]
+    why = f"still bound to the failed node after {seconds:g} s and not replaced; see its tolerations, or increase --for"
+    stranded = tuple(
+        Move(pod.owner, pod.key, pod.node, state="Unknown", why=why)
+        for pod in staying
+        if needs_eviction(pod) and not pod.is_leaving
+    )
+    tolerating = sum(not needs_eviction(pod) for pod in staying)
+    notes = (f"{tolerating} DaemonSet or static Pods stay on the failed nodes",) if tolerating else ()
+    return Answer(f"crash {' '.join(nodes)}", moves + stranded, (), notes, not_running, is_empty)
+
+
+async def scale(cluster: SimCluster, target: str, replicas: int, namespace: str, seconds: float) -> Answer:
+    """Scales a workload."""
+    kind, _, name = target.partition("/")
+    row = SCALABLE.get(SHORT.get(kind.lower(), kind.lower()))
+    if row is None or not name:
+        raise WhatIfError(f'"{target}" cannot be scaled; write deployment/NAME, statefulset/NAME or replicaset/NAME')
+    if cluster.get(row, f"{namespace}/{name}") is None:
+        raise WhatIfError(f'{row.plural}.{row.group} "{name}" not found in the namespace "{namespace}"')
+    not_running = pods_not_running(cluster)
+    tracker = Tracker(cluster)
+    try:
+        await cluster.kubectl.run(f"scale {row.singular}/{name} --replicas={replicas} -n {namespace}")
+    except (ApiError, KubectlError) as error:
+        raise WhatIfError(str(error)) from None
+    await wait_until_settled(cluster, seconds)
+    refusals = dict.fromkeys(
+        event.object["message"]
+        for event in cluster.all(EVENTS)
+        if event.object.get("reason") == "FailedCreate" and event.object["metadata"].get("namespace") == namespace
+    )
+    blocked = tuple(Blocked(f"{namespace}/{name}", message, None) for message in list(refusals)[:1])
+    moves = tracker.moves()
+    is_empty = not moves and not blocked and not cluster.pods(name)
+    return Answer(f"scale {target} to {replicas}", moves, blocked, (), not_running, is_empty)
+
+
+def check_nodes(cluster: SimCluster, nodes: tuple[str, ...]) -> None:
+    """Raises WhatIfError if a node does not exist."""
+    for name in nodes:
+        if cluster.get(NODES, name) is None:
+            there = ", ".join(node.name for node in cluster.all(NODES))
+            raise WhatIfError(f'nodes "{name}" not found; available nodes: {there}')
+
+
+# The error for an invalid question.
+
+
+class WhatIfError(Exception):
+    """The node or workload does not exist, or the file contains nothing to schedule."""
+
+
+# -- cluster copy --------------------------------------------------------------------------------------
+# Builds a copy of a cluster by running its scenario to the end, and answers a question on that copy.
+#
+# The copy runs in virtual time in this process: ten minutes take about a second, and the original cluster is not
+# changed.
+
+T = TypeVar("T")
+Question = Callable[[SimCluster], Awaitable[T]]
+QUIET_SECONDS = 30.0
+CALM_SECONDS_MAX = 600.0
+
+
+async def ask(loaded: Loaded, question: Question[T], seed: int | None = None) -> T:
+    """Answers a question on a copy of the cluster, on the running SimLoop."""
+    seed = loaded.scenario.spec.seed if seed is None else seed
+    async with cluster_of(loaded.scenario, seed, loaded.folder) as cluster:
+        await ScenarioRun(loaded, lambda _: None, cluster=cluster).play()
+        await wait_until_settled(cluster)
+        if has_starting_pods(cluster):  # A cluster is also idle while a slow application waits for its first probe.
+            with suppress(NotReachedError):
+                await cluster.run_until(lambda: not has_starting_pods(cluster), timeout_seconds=CALM_SECONDS_MAX)
+            await wait_until_settled(cluster)
+        return await question(cluster)
+
+
+async def wait_until_settled(cluster: SimCluster, seconds: float = CALM_SECONDS_MAX) -> None:
+    """Waits until the cluster stops changing, with a limit because some clusters never settle."""
+    with suppress(NotReachedError):
+        await cluster.settle(min(QUIET_SECONDS, seconds), timeout_seconds=seconds)

@@ -1,0 +1,150 @@
+"""Compares the Pods before and after a change, and matches each replacement with the Pod that it replaces."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+import msgspec
+
+from kubesim.api.meta import controller_of
+from kubesim.api.resources import PODS
+from kubesim.api.services import MIRROR_POD, TERMINAL_PHASES
+from kubesim.api.stored import Object
+from kubesim.cluster import SimCluster
+from kubesim.history.recording import Change, condition
+from kubesim.what_if.answer import Move
+
+
+class PodSnapshot(msgspec.Struct, frozen=True):
+    """The state of a Pod at one moment."""
+
+    key: str
+    uid: str
+    owner: str
+    node: str
+    object: Object
+
+    @property
+    def is_leaving(self) -> bool:
+        """Whether it is being deleted."""
+        return bool(self.object["metadata"].get("deletionTimestamp"))
+
+    @property
+    def is_mirror(self) -> bool:
+        """Whether it is the mirror of a static Pod."""
+        return MIRROR_POD in (self.object["metadata"].get("annotations") or {})
+
+
+class Tracker:
+    """Records the Pods that exist when it is created, and afterwards when each Pod becomes Ready."""
+
+    def __init__(self, cluster: SimCluster) -> None:
+        cluster.observer.flush()
+        self._cluster = cluster
+        self._began = cluster.sim.clock.now()
+        self.before = {pod.uid: pod for pod in pods_of(cluster)}
+        self._ready: dict[str, float] = {}
+        self._stop = cluster.observer.listen(self._on_change, needs_heartbeats=False)
+
+    def moves(self) -> tuple[Move, ...]:
+        """The Pods that were added, removed or replaced. A Pod that stayed on its node is not included."""
+        self._cluster.observer.flush()
+        self._stop()
+        after = {pod.uid: pod for pod in pods_of(self._cluster)}
+        gone = [pod for uid, pod in self.before.items() if uid not in after or self._left(pod, after[uid])]
+        came = [pod for uid, pod in after.items() if uid not in self.before]
+        return tuple(self._matched(gone, came, after))
+
+    @property
+    def seconds(self) -> float:
+        """The seconds since the tracker was created."""
+        return self._cluster.sim.clock.now() - self._began
+
+    def _left(self, was: PodSnapshot, now: PodSnapshot) -> bool:
+        return (now.is_leaving and not was.is_leaving) or now.node != was.node
+
+    def _matched(
+        self, gone: list[PodSnapshot], came: list[PodSnapshot], after: dict[str, PodSnapshot]
+    ) -> Iterator[Move]:
+        """Pairs each removed Pod with a new Pod of the same owner: one with the same name, or else the first."""
+        free = list(came)
+        for pod in gone:
+            same = [each for each in free if each.owner == pod.owner]
+            successor = next((each for each in same if each.key == pod.key), same[0] if same else None)
+            if successor is not None:
+                free.remove(successor)
+            yield self._move(pod, successor, after)
+        for pod in free:
+            yield self._move(None, pod, after)
+
+    def _move(self, pod: PodSnapshot | None, successor: PodSnapshot | None, after: dict[str, PodSnapshot]) -> Move:
+        known = pod or successor
+        assert known is not None, "only known Pods can move"
+        begun = Move(known.owner, pod.key if pod else "", pod.node if pod else "")
+        if successor is None:
+            now = after.get(pod.uid) if pod else None
+            if now is None:
+                why = "" if "/Pod/" not in known.owner else "it has no owner, so it is not replaced"
+                return msgspec.structs.replace(begun, state="gone", why=why)
+            if now.is_leaving:
+                why = (
+                    "it stays Terminating, and is not replaced, until its kubelet confirms the deletion or it is "
+                    "force-deleted"
+                )
+                return msgspec.structs.replace(begun, state="Terminating", why=why)
+            successor = now  # It was pending and has been scheduled.
+        ready = self._ready.get(successor.uid)
+        state, why = state_of(successor.object)
+        return msgspec.structs.replace(
+            begun, successor=successor.key, to_node=successor.node, state=state, why=why,
+            seconds=None if ready is None else round(ready - self._began, 3),
+        )  # fmt: skip
+
+    def _on_change(self, change: Change) -> None:
+        if change.resource is PODS and condition(change.object, "Ready").get("status") == "True":
+            self._ready.setdefault(change.object["metadata"]["uid"], change.time_ns / 1e9)
+
+
+def pods_of(cluster: SimCluster) -> list[PodSnapshot]:
+    """All Pods that have not ended, by age and name."""
+    pods = cluster.all(PODS)
+    found = [pod for pod in pods if (pod.object.get("status") or {}).get("phase") not in TERMINAL_PHASES]
+    found.sort(key=lambda stored: (stored.object["metadata"]["creationTimestamp"], stored.key))
+    return [
+        PodSnapshot(
+            stored.key, stored.object["metadata"]["uid"], owner_of(stored.object),
+            (stored.object.get("spec") or {}).get("nodeName", ""), stored.object,
+        )
+        for stored in found
+    ]  # fmt: skip
+
+
+def owner_of(pod: Object) -> str:
+    """`namespace/Kind/name` of the controller that would replace the Pod, or of the Pod itself."""
+    owner = controller_of(pod)
+    kind, name = (owner["kind"], owner["name"]) if owner else ("Pod", pod["metadata"]["name"])
+    return f"{pod['metadata'].get('namespace', 'default')}/{kind}/{name}"
+
+
+def state_of(pod: Object) -> tuple[str, str]:
+    """`Ready`, or what it waits for and why."""
+    if condition(pod, "Ready").get("status") == "True":
+        return "Ready", ""
+    scheduled = condition(pod, "PodScheduled")
+    status = pod.get("status") or {}
+    if scheduled.get("status") == "False":
+        return "Pending", str(scheduled.get("message", ""))
+    containers = (*(status.get("initContainerStatuses") or ()), *(status.get("containerStatuses") or ()))
+    reasons = [status.get("message"), *map(problem_of, containers), condition(pod, "Ready").get("message")]
+    return str(status.get("phase", "")), str(next(filter(None, reasons), ""))
+
+
+def problem_of(container_status: Object) -> str:
+    """Why a container is waiting or has failed; empty if it runs, has succeeded or only waits for init containers."""
+    state = container_status.get("state") or {}
+    waiting = state.get("waiting") or {}
+    if waiting and waiting.get("reason") != "PodInitializing":
+        return str(waiting.get("message") or waiting.get("reason", ""))
+    if exit_code := (state.get("terminated") or {}).get("exitCode"):
+        return f"container {container_status['name']} exited with code {exit_code}"
+    return ""

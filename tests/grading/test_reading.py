@@ -1,0 +1,229 @@
+"""What `kubesim grade` finds in the submissions of a class. No cluster is needed for that."""
+
+from __future__ import annotations
+
+import codecs
+import os
+from collections.abc import Mapping
+from io import BytesIO
+from itertools import product
+from pathlib import Path
+from zipfile import ZIP_BZIP2, ZIP_DEFLATED, ZipFile
+
+import pytest
+from hypothesis import given, settings
+from hypothesis import strategies as st
+
+from kubesim.grading.attempts import Solution
+from kubesim.grading.submissions.grading import Submission, read_submissions
+from kubesim.lessons.exercise import Exercise, load_exercise
+from kubesim.lessons.exercise.schema import File, Goal
+
+Files = Mapping[str, bytes]
+STORED = Path(__file__).parents[1] / "serve" / "browser" / "stored"
+DOWNLOAD = (STORED / "wrong-port.tab.json").read_bytes()
+SCRIPT = b"kubectl expose deploy api --port=80\n"
+MANIFEST = b"apiVersion: v1\nkind: Service\n"
+WRONG_PORT = load_exercise(STORED / "wrong-port" / "exercise.yaml")
+QUOTA = WRONG_PORT._replace(name="quota")
+
+
+def zipped(files: Files, method: int = ZIP_DEFLATED) -> bytes:
+    content = BytesIO()
+    with ZipFile(content, "w", method) as archive:
+        for name, data in files.items():
+            archive.writestr(name, data)
+    return content.getvalue()
+
+
+def read(tmp_path: Path, files: Files | bytes, *exercises: Exercise) -> list[Submission]:
+    """Reads a directory with these files, or an archive with these bytes."""
+    path = tmp_path / "class"
+    if isinstance(files, bytes):
+        path = tmp_path / "export.zip"
+        path.write_bytes(files)
+    else:
+        for name, content in files.items():
+            (path / name).parent.mkdir(parents=True, exist_ok=True)
+            (path / name).write_bytes(content)
+    return read_submissions(path, exercises or [WRONG_PORT], tmp_path / "scratch").submissions
+
+
+def work_of(submission: Submission) -> list[bytes]:
+    """The content of everything that would be run."""
+    names = [name for each in submission.solutions for name in (*each.scripts, *each.manifests)]
+    return [path.read_bytes() for path in (*submission.downloads.values(), *map(submission.directory.joinpath, names))]
+
+
+LAYOUTS: dict[str, Files] = {
+    "documented": {"ana/wrong-port/solve.sh": SCRIPT, "bo/wrong-port/a.yaml": MANIFEST},
+    "letter case": {"ana/Wrong_Port/SOLVE.SH": SCRIPT, "bo/02 WrongPort/A.YML": MANIFEST},
+    "no exercise directory": {"ana/fix.sh": SCRIPT, "bo/homework/k8s/a.json": MANIFEST},
+    "a file each": {"ana.sh": SCRIPT, "wrong-port_bo.yaml": MANIFEST},
+    "a zip each": {"ana.zip": zipped({"ana/wrong-port/a.sh": SCRIPT}), "bo.ZIP": zipped({"a.yaml": MANIFEST})},
+    "wrappers": {"a/b/ana/wrong-port/a.sh": SCRIPT, "a/b/bo/x.zip": zipped({"y.zip": zipped({"a.yml": MANIFEST})})},
+    "macOS": {"c/ana/a.sh": SCRIPT, "c/bo/a.yml": MANIFEST, "__MACOSX/c/ana/._a.sh": b"\0", "c/.DS_Store": b"\0"},
+    "by exercise": {"wrong-port/ana/a.sh": SCRIPT, "wrong-port/bo/a.yaml": MANIFEST},
+    "Moodle": {"ana_12_assignsubmission_file_/a.sh": SCRIPT, "bo_13_assignsubmission_file/a.yaml": MANIFEST},
+    "Moodle, flat": {"ana_12_assignsubmission_file_a.sh": SCRIPT, "bo_13_assignsubmission_file_a.yaml": MANIFEST},
+    "Canvas": {"ana_12_3456_solve-1.sh": SCRIPT, "bo_LATE_13_3457_my work.zip": zipped({"w/a.yaml": MANIFEST})},
+    "Blackboard": {
+        "Lab 1_ana_attempt_2025-01-30-10-00-00_solve.sh": b"false",
+        "Lab 1_ana_attempt_2025-01-31-10-00-00_solve.sh": SCRIPT,
+        "Lab 1_ana_attempt_2025-01-31-10-00-00.txt": b"Name: Ana",
+        "Lab 1_bo_Versuch_2025-01-31-10-00-00_a.yaml": MANIFEST,
+    },
+    "ILIAS": {"Lab/Lab.xlsx": b"PK", "Lab/Abgaben/ana/a.sh": SCRIPT, "Lab/Abgaben/bo/a.yaml": MANIFEST},
+    "GitHub Classroom": {
+        "wrong-port-submissions/wrong-port-ana/a.sh": SCRIPT,
+        "wrong-port-submissions/wrong-port-ana/.git/hooks/pre-push.sample": b"#!/bin/sh",
+        "wrong-port-submissions/wrong-port-bo/k8s/a.yaml": MANIFEST,
+        "wrong-port-submissions/wrong-port-bo/docs/README.md": b"# Lab",
+    },
+}
+
+
+@pytest.mark.parametrize(
+    ("layout", "form"),
+    [
+        *product(LAYOUTS, ["directory", "zip"]),
+        # A lone archive with the two other layouts could just as well be one student's.
+        *product(sorted(LAYOUTS.keys() - {"a file each", "by exercise"}), ["zip in a directory"]),
+    ],
+)
+def test_every_layout_gives_the_same_students_and_solutions(layout: str, form: str, tmp_path: Path) -> None:
+    """Teaches: a teacher need not rearrange what a learning platform exports."""
+    files = LAYOUTS[layout]
+    forms: dict[str, Files | bytes] = {"directory": files, "zip": zipped(files)}
+    found = read(tmp_path, forms.get(form, {"export.zip": zipped(files)}))
+    assert [(each.student, work_of(each)) for each in found] == [("ana", [SCRIPT]), ("bo", [MANIFEST])]
+
+
+def test_a_single_student_is_not_taken_for_a_class(tmp_path: Path) -> None:
+    """Teaches: the directories of exercises are not students."""
+    found = read(tmp_path, {"ana/wrong-port/a.sh": SCRIPT, "ana/quota/a.yaml": MANIFEST}, WRONG_PORT, QUOTA)
+    assert [(each.student, work_of(each)) for each in found] == [("ana", [SCRIPT]), ("ana", [MANIFEST])]
+
+
+def test_the_exports_of_several_assignments_make_one_table(tmp_path: Path) -> None:
+    """Teaches: Moodle numbers the students anew for each assignment, whose name is in that of the export."""
+    files = {
+        "K8S-Wrong port-7.zip": zipped({f"{name}_assignsubmission_file_/a.sh": SCRIPT for name in ("ana_1", "bo_2")}),
+        **{f"K8S-Quota-8/{name}_assignsubmission_file_/a.yml": MANIFEST for name in ("ana_3", "bo_4")},
+    }
+    assert [(each.student, work_of(each)) for each in read(tmp_path, files, WRONG_PORT, QUOTA)] == list(
+        product(["ana", "bo"], [[SCRIPT], [MANIFEST]])
+    )
+
+
+def test_students_with_the_same_name_stay_apart_and_accents_survive(tmp_path: Path) -> None:
+    """Teaches: macOS writes decomposed UTF-8 without the flag that says so."""
+    names = ("Li_1_assignsubmission_file_", "Li_2_assignsubmission_file_", "ZoeXX_3_assignsubmission_file_")
+    archive = zipped({f"{name}/a.sh": SCRIPT for name in names}).replace(b"ZoeXX", "Zoe\u0308".encode())
+    assert [each.student for each in read(tmp_path, archive)] == ["Li (1)", "Li (2)", "Zoë"]
+
+
+@pytest.mark.parametrize(
+    "content",
+    [
+        "echo ä\r\n".encode(),
+        "echo ä\r".encode("utf-8-sig"),
+        "echo ä\r\n".encode("utf-16"),
+        codecs.BOM_UTF16_BE + "echo ä\n".encode("utf-16-be"),
+        "echo ä\n".encode("utf-16-le"),
+        "echo ä\r\n".encode("cp1252"),
+    ],
+)
+def test_text_is_read_however_it_was_saved(content: bytes, tmp_path: Path) -> None:
+    """Teaches: bash and kubectl get UTF-8 with line feeds."""
+    assert work_of(read(tmp_path, {"ana/solve.sh": content})[0]) == ["echo ä\n".encode()]
+
+
+@pytest.mark.parametrize("name", ["ANSWER.TXT", "answer.txt.txt", "answer-1.txt", "answer (2).txt", "out/answer.txt"])
+def test_a_file_that_a_goal_reads_is_found_under_another_spelling(name: str, tmp_path: Path) -> None:
+    """Teaches: Notepad, browsers and Canvas rename files."""
+    goal = Goal(say="Answer", file=File(path="answer.txt", contains=["4"]))
+    exercise = WRONG_PORT._replace(spec=WRONG_PORT.spec.model_copy(update={"expect": [goal]}))
+    (found,) = read(tmp_path, {f"ana/wrong-port/{name}": b"4"}, exercise)
+    assert ((found.directory / "answer.txt").read_text(), found.solutions, found.ignored) == ("4", [Solution()], [])
+
+
+@pytest.mark.parametrize(
+    ("files", "solutions", "ignored"),
+    [
+        ({"solve.sh": SCRIPT, "old.sh": b"x", "a.yaml": MANIFEST}, ["solve.sh"], ["a.yaml", "old.sh"]),
+        ({"a.sh": SCRIPT, "b.sh": b"true"}, [], ["a.sh", "b.sh"]),
+        ({"main.sh": b"./lib.sh", "lib.sh": b"kubectl apply -f a.yaml", "a.yaml": MANIFEST}, ["main.sh", "a.yaml"], []),
+        ({"run": b"#!/bin/sh", "notes.pdf": b"%PDF\0"}, ["run"], ["notes.pdf"]),
+        ({"commands.txt": SCRIPT}, ["commands.txt"], []),
+        ({"a.yml": MANIFEST, "ns.yml": b"kind: Namespace", "old/b.yml": MANIFEST}, ["ns.yml, a.yml"], ["old/b.yml"]),
+        ({"a.yml": MANIFEST, "start.yaml": WRONG_PORT.manifests()["start.yaml"].encode()}, ["start.yaml, a.yml"], []),
+        ({"exercise.yaml": b"kind: Exercise", "package.json": b"{}"}, [], ["exercise.yaml", "package.json"]),
+    ],
+)
+def test_each_file_is_used_or_named(files: Files, solutions: list[str], ignored: list[str], tmp_path: Path) -> None:
+    """Teaches: what runs, in which order, and that nothing is skipped silently."""
+    (found,) = read(tmp_path, {f"ana/wrong-port/{name}": content for name, content in files.items()})
+    assert [each.name for each in found.solutions] == solutions
+    assert sorted(each.path.removeprefix("wrong-port/") for each in found.ignored) == ignored
+
+
+def test_a_script_finds_its_files_in_any_letter_case(tmp_path: Path) -> None:
+    """Teaches: it worked on the student's Windows or macOS."""
+    (found,) = read(tmp_path, {"ana/solve.sh": b"kubectl apply -f k8s/svc.yaml", "ana/K8s/Svc.yaml": MANIFEST})
+    assert ((found.directory / "k8s" / "svc.yaml").read_bytes(), found.ignored) == (MANIFEST, [])
+
+
+def test_a_download_belongs_to_the_exercise_that_it_was_saved_from(tmp_path: Path) -> None:
+    """Teaches: its name does not matter, and numbered files are not merged into one student."""
+    files = {"ana/quota/work.txt": DOWNLOAD, "bo.txt": DOWNLOAD, "x.tab.json": DOWNLOAD, "x.tab (1).json": DOWNLOAD}
+    found = read(tmp_path, files, WRONG_PORT, QUOTA)
+    assert [(each.student, each.exercise.name) for each in found if each.downloads] == [
+        (name, "wrong-port") for name in ("ana", "bo", "x", "x.tab (1).json")
+    ]
+
+
+def test_what_cannot_be_read_is_reported_and_the_rest_is_graded(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Teaches: reading is bounded, and nothing outside of a submission is read or written."""
+    monkeypatch.setattr("kubesim.grading.submissions.entries.FILE_BYTES_MAX", 10_000)
+    nested = zipped({"a.sh": SCRIPT})
+    for _ in range(20):
+        nested = zipped({"z.zip": nested})
+    (tmp_path / "class" / "ana").mkdir(parents=True)
+    (tmp_path / "secret.yaml").write_bytes(MANIFEST)
+    (tmp_path / "class" / "ana" / "link.yaml").symlink_to(tmp_path / "secret.yaml")
+    os.mkfifo(tmp_path / "class" / "ana" / "pipe.yaml")
+    files = {
+        "ana/solve.sh": SCRIPT,
+        "ana/a.zip": zipped({"../../../up.sh": SCRIPT, "large.yaml": b" " * 10**6}),
+        "ana/b.zip": zipped({"a.yaml": MANIFEST}, ZIP_BZIP2),
+        "ana/c.zip": nested,
+        "bo.zip": zipped({"solve.sh": SCRIPT})[:-30],
+    }
+    ana, bo = read(tmp_path, files)
+    assert work_of(ana) == [SCRIPT]
+    assert [each.reason for each in (*ana.ignored, *bo.ignored)] == [
+        "a link that leads out of the submission",
+        "not a regular file",
+        "its path leads out of the archive",
+        "exceeds the size limit",
+        "unsupported compression method; extract the archive first",
+        "nested too deeply",
+        "not a valid zip archive",
+    ]
+
+
+PARTS = ["..", "", "a", "A", "wrong-port", "solve.sh", "a.yaml", "..zip", "x" * 300, "C:\\", "a_1_234_..", "\n"]
+
+
+@settings(max_examples=60, derandomize=True, deadline=None)
+@given(st.lists(st.lists(st.sampled_from(PARTS), min_size=1, max_size=4).map("/".join), unique=True, max_size=6))
+def test_no_names_in_an_archive_stop_the_class(tmp_path_factory: pytest.TempPathFactory, names: list[str]) -> None:
+    """Teaches: whatever one archive holds, the other student is graded and only the scratch directory is written."""
+    directory = tmp_path_factory.mktemp("names")
+    archive = zipped(dict.fromkeys(filter(None, names), SCRIPT + MANIFEST))
+    found = read(directory, {"ana/solve.sh": SCRIPT, "bo.zip": archive})
+    assert [work_of(each) for each in found if each.student == "ana"] == [[SCRIPT]]
+    assert sorted(path.name for path in directory.iterdir()) == ["class", "scratch"]

@@ -1,0 +1,131 @@
+"""Parts of a cluster are stopped and started one by one, and mean what they mean on a real one."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+from kubesim.api.errors import ApiError, ServerTimeoutError, TransportError
+from kubesim.api.resources import NODES, PODS
+from kubesim.api.wire import Options
+from kubesim.apiserver.admission.pod_security import evaluate_pods_in_namespace
+from kubesim.apiserver.auth.users import MASTERS, User
+from kubesim.apiserver.pod_security import policy_to_evaluate
+from kubesim.cluster import SimCluster
+from kubesim.cluster.control_plane_pods import ControlPlanePods
+from kubesim.history.recording.facts import condition
+from kubesim.kubelet import default_nodes
+from kubesim.serve.daemon.control_api import PREFIX, Control
+
+ADMIN = User("admin", groups=(MASTERS,))
+
+
+async def switch(cluster: SimCluster, name: str, verb: str, **body: str) -> dict[str, Any]:
+    return await Control(cluster).handle(ADMIN, "POST", f"{PREFIX}components/{name}/{verb}", body)
+
+
+async def test_without_a_scheduler_new_pods_stay_pending(cluster: SimCluster) -> None:
+    """Teaches: the scheduler only chooses nodes; Pods that have one run on."""
+    await cluster.kubectl.run("create deployment web --image=nginx --replicas=2")
+    await cluster.settle()
+    assert await switch(cluster, "scheduler", "stop") == {"component": "scheduler", "node": "", "state": "stopped"}
+    await cluster.kubectl.run("scale deployment web --replicas=3")
+    await cluster.run_for(60)
+    assert (cluster.count(PODS, phase="Running"), cluster.count(PODS, phase="Pending")) == (2, 1)
+    await switch(cluster, "scheduler", "start")
+    await cluster.run_for(30)
+    assert cluster.count(PODS, phase="Running") == 3
+
+
+async def test_without_a_controller_manager_no_pod_is_replaced(cluster: SimCluster) -> None:
+    """Teaches: "two replicas" is the wish of a Deployment, and only a controller acts upon it."""
+    await cluster.kubectl.run("create deployment web --image=nginx --replicas=2")
+    await cluster.settle()
+    await switch(cluster, "controller-manager", "stop")
+    await cluster.kubectl.run(f"delete pod {cluster.pods('web')[0].name}")
+    await cluster.run_for(60)
+    assert len(cluster.pods("web")) == 1
+    await switch(cluster, "controller-manager", "start")
+    await cluster.run_for(30)
+    assert len(cluster.pods("web")) == 2
+
+
+async def test_without_an_apiserver_containers_run_on(cluster: SimCluster) -> None:
+    """Teaches: the apiserver is the door of the control plane; containers need none."""
+    await cluster.kubectl.run("create deployment web --image=nginx --replicas=1")
+    await cluster.settle()
+    [pod] = cluster.pods("web")
+    await switch(cluster, "apiserver", "stop")
+    with pytest.raises(TransportError):
+        await cluster.client.list(PODS)
+    await cluster.run_for(20)
+    runtime = cluster.runtimes[pod.object["spec"]["nodeName"]]
+    assert [container.name for container in runtime.pod_status(pod.uid).running()] == ["nginx"]
+    await switch(cluster, "apiserver", "start")
+    await cluster.run_for(5)
+    assert (await cluster.client.list(PODS, options=Options())).items
+
+
+async def test_without_etcd_the_apiserver_answers_too_late(cluster: SimCluster) -> None:
+    """Teaches: the apiserver keeps nothing itself."""
+    await switch(cluster, "etcd", "stop")
+    with pytest.raises(ServerTimeoutError, match="etcdserver: request timed out"):
+        await cluster.client.list(PODS)
+    await switch(cluster, "etcd", "start")
+    assert (await cluster.client.list(NODES)).items
+
+
+async def test_a_node_without_its_kubelet_counts_as_lost(cluster: SimCluster) -> None:
+    """Teaches: a silent kubelet looks like a dead machine, though its containers run."""
+    await switch(cluster, "kubelet", "stop", node="node-2")
+    await cluster.run_for(60)
+    node = cluster.get(NODES, "node-2")
+    assert node is not None
+    assert condition(node.object, "Ready")["status"] == "Unknown"
+    await switch(cluster, "kubelet", "start", node="node-2")
+    await cluster.run_for(5)
+
+
+@pytest.mark.parametrize(
+    ("name", "body", "told"),
+    [
+        ("kubelet", {}, "every node has a kubelet; specify one of node-1, node-2, node-3"),
+        ("kubelet", {"node": "node-9"}, 'this cluster has no "kubelet/node-9"'),
+        ("scheduler", {"node": "node-1"}, "scheduler is not a node component; remove node-1"),
+        ("brain", {}, 'unknown component "brain"; available: apiserver, '),
+    ],
+)
+async def test_a_part_that_is_not_there_is_named(
+    cluster: SimCluster, name: str, body: dict[str, str], told: str
+) -> None:
+    """Teaches: a message says what there is."""
+    with pytest.raises(ApiError) as refused:
+        await switch(cluster, name, "stop", **body)
+    assert refused.value.message.startswith(told)
+
+
+async def test_kube_system_shows_the_parts_with_their_logs() -> None:
+    """Teaches: a control plane made by kubeadm runs as static Pods, and `kubectl logs` says what it does."""
+    first, second = default_nodes(2)
+    pods = ControlPlanePods(first)
+    async with SimCluster((pods.node, second), seed=1) as own:
+        pods.follow(own)
+        await own.run_for(5)
+        names = ["etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler"]
+        assert [pod.name for pod in own.all(PODS)] == [f"{name}-node-1" for name in names]
+        level = policy_to_evaluate({"pod-security.kubernetes.io/enforce": "baseline"})[0].enforce
+        told = evaluate_pods_in_namespace(own.all(PODS), "kube-system", level)
+        assert told[-1] == "etcd-node-1 (and 3 other pods): host namespaces, hostPath volumes"
+        await own.kubectl.run("create deployment web --image=nginx --replicas=1")
+        await own.settle()
+        told = await own.client.logs("kube-scheduler-node-1", "kube-system")
+        assert "Successfully assigned default/web-" in told.splitlines()[-1]
+        assert "Scaled up replica set web-" in await own.client.logs("kube-controller-manager-node-1", "kube-system")
+        control = Control(own, control_plane=pods)
+        await control.handle(ADMIN, "POST", f"{PREFIX}components/scheduler/stop", {})
+        await own.run_for(5)
+        assert own.get(PODS, "kube-system/kube-scheduler-node-1") is None
+        await control.handle(ADMIN, "POST", f"{PREFIX}components/scheduler/start", {})
+        await own.run_for(5)
+        assert own.get(PODS, "kube-system/kube-scheduler-node-1") is not None

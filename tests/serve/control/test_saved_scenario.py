@@ -1,0 +1,135 @@
+"""What was done to a cluster, saved as a scenario and done again."""
+
+from __future__ import annotations
+
+from io import BytesIO
+from pathlib import Path
+from typing import Any
+from zipfile import ZipFile
+
+import pytest
+import yaml
+
+from kubesim.apiserver.auth.users import MASTERS, User
+from kubesim.cluster import SimCluster
+from kubesim.lessons.scenario import load_scenario
+from kubesim.lessons.scenario.runner import ScenarioRun
+from kubesim.serve.control.saved_scenario import saved_scenario, section_of, zipped
+from kubesim.serve.daemon.control_api import PREFIX, Control
+from kubesim.serve.profiles.profile import Settings
+from kubesim.sim import run
+
+ADMIN = User("kubernetes-admin", (MASTERS,))
+
+
+def write(files: dict[str, str], folder: Path) -> Path:
+    for name, text in files.items():
+        (folder / name).parent.mkdir(parents=True, exist_ok=True)
+        (folder / name).write_text(text, "utf-8")
+    return folder / "scenario.yaml"
+
+
+def pods(cluster: SimCluster) -> dict[str, tuple[str, str]]:
+    """Where every Pod is, and in which phase."""
+    found = cluster.observer.latest["Pod"]
+    return {key: (pod.object["spec"]["nodeName"], pod.object["status"]["phase"]) for key, pod in found.items()}
+
+
+def test_a_node_failure_is_done_again_to_the_same_pods_on_the_same_nodes(tmp_path: Path) -> None:
+    """Teaches: with the seed and the times of the steps, chance decides the same."""
+
+    async def first() -> tuple[dict[str, str], dict[str, tuple[str, str]]]:
+        async with SimCluster(3, seed=7) as cluster:
+            await cluster.run_for(12.3)
+            await cluster.kubectl.run("create deployment web --image=nginx --replicas=4")
+            await cluster.run_for(20)
+            await cluster.kubectl.run("scale deployment/web --replicas=6")
+            await cluster.run_for(20)
+            await cluster.kubectl.run(f"delete {min(pods(cluster)).replace('default/', 'pod/')}")
+            await cluster.run_for(7)
+            cluster.faults.crash("node-2")
+            await cluster.run_for(400)
+            return await saved_scenario(cluster, "lesson", {}, {}), pods(cluster)
+
+    async def again() -> tuple[bool, dict[str, tuple[str, str]]]:
+        scenario = ScenarioRun(load_scenario(write(files, tmp_path)), lambda _: None)
+        async with scenario.cluster:
+            return (await scenario.play()).ok, pods(scenario.cluster)
+
+    files, outcome = run(first)
+    steps = yaml.safe_load(files["scenario.yaml"])["spec"]["steps"]
+    assert [step["at"] for step in steps] == ["12.3s", "32.3s", "52.3s", "59.3s"]
+    assert steps[0]["kubectl"] == "apply -f steps/01-web.yaml"
+    assert steps[1]["kubectl"] == "scale deployment/web --replicas=6"
+    assert steps[3]["fault"] == {"crash": "node-2"}
+    assert ("node-2", "Running") in outcome.values()
+    assert run(again) == (True, outcome)
+
+
+async def test_everything_that_kubectl_and_the_control_endpoint_can_do_becomes_a_step(cluster: SimCluster) -> None:
+    """Teaches: each change has its own command; the rest is applied as a manifest."""
+    control = Control(cluster, name="lesson")
+
+    async def asked(path: str, body: Any = None) -> dict[str, Any]:
+        return await control.handle(ADMIN, "POST", PREFIX + path, body)
+
+    for command in (
+        "create namespace shop", "create configmap colours --from-literal=sky=blue -n shop",
+        "label node/node-1 disk=fast", "taint nodes node-1 only=db:NoSchedule", "cordon node-3",
+        "label node/node-1 disk-", "delete configmap/colours -n shop",
+    ):  # fmt: skip
+        await cluster.kubectl.run(command)
+        await cluster.run_for(1)
+    await asked("registry", {"down": "docker.io"})
+    await asked("fault", {"slow": ["node-1", "control-plane"], "latency": 0.5})
+    await asked("fault", {"repair": ["node-1", "control-plane"]})
+    files = (await asked("scenario"))["files"]
+    steps = yaml.safe_load(files["scenario.yaml"])["spec"]["steps"]
+    assert [{key: value for key, value in step.items() if key != "at"} for step in steps] == [
+        {"kubectl": "apply -f steps/01-shop.yaml"},
+        {"kubectl": "apply -f steps/02-colours.yaml"},
+        {"kubectl": "label node/node-1 disk=fast --overwrite"},
+        {"kubectl": "taint nodes node-1 only=db:NoSchedule --overwrite"},
+        {"kubectl": "cordon node-3"},
+        {"kubectl": "label node/node-1 disk- --overwrite"},
+        {"kubectl": "delete configmap/colours -n shop"},
+        {"registry": {"down": "docker.io"}},
+        {"fault": {"slow": ["node-1", "control-plane"], "latency": 0.5}},
+        {"fault": {"repair": ["node-1", "control-plane"]}},
+    ]
+    assert yaml.safe_load(files["steps/02-colours.yaml"])["metadata"] == {"name": "colours", "namespace": "shop"}
+
+
+async def test_a_cluster_to_which_nothing_was_done_is_a_scenario_too(cluster: SimCluster, tmp_path: Path) -> None:
+    """Teaches: a scenario has at least one step."""
+    files = await saved_scenario(cluster, "lesson", {}, {})
+    assert load_scenario(write(files, tmp_path)).scenario.spec.steps[0].say == "There are no actions yet."
+    with ZipFile(BytesIO(zipped(files, "lesson"))) as archive:
+        assert archive.namelist() == ["lesson/scenario.yaml"]
+
+
+def test_what_the_cluster_is_made_of_goes_with_it(tmp_path: Path) -> None:
+    """Teaches: only what differs from the defaults is written."""
+    (tmp_path / "mine.yaml").write_text("kind: KubeSchedulerConfiguration\n")
+    assert section_of(Settings(), None) == ({}, {})
+    settings = Settings(
+        behavior="hollow", etcd_members=3, addons=("ingress",), scheduler_config=str(tmp_path / "mine.yaml")
+    )
+    section, files = section_of(settings, None)
+    assert section == {
+        "addons": ["ingress"],
+        "behavior": "hollow",
+        "etcdMembers": 3,
+        "schedulerConfig": "scheduler.yaml",
+    }
+    assert files == {"scheduler.yaml": "kind: KubeSchedulerConfiguration\n"}
+
+
+@pytest.mark.parametrize("name", ["memory-pressure", "node-failure"])
+def test_a_cluster_made_for_a_scenario_keeps_what_that_says_of_it(name: str) -> None:
+    """Teaches: images behave as the scenario has them."""
+    from kubesim.lessons.scenario import find_scenario
+
+    loaded = load_scenario(find_scenario(name))
+    section, _ = section_of(Settings(), loaded)
+    assert section.get("images", {}).keys() == loaded.scenario.spec.cluster.images.keys()

@@ -1,0 +1,125 @@
+"""`kubesim service`: every connection is routed by the current rules of kube-proxy."""
+
+from __future__ import annotations
+
+import asyncio
+import re
+from contextlib import closing
+from pathlib import Path
+
+import aiohttp
+import pytest
+
+from kubesim.api.session import STDIN, session_pair
+from kubesim.cli.service_tunnel import listen
+from kubesim.cluster import SimCluster
+from kubesim.serve.control.client import PREFIX, admin_context
+from kubesim.serve.control.service_tunnel import serve_connection
+from kubesim.serve.daemon.control_api import Control
+from kubesim.serve.daemon.https_server import HOST, HttpsServer
+from kubesim.serve.profiles import certificates
+from kubesim.serve.profiles.profile import Profile
+from kubesim.sim import Tasks
+
+IMAGE = "gcr.io/google-samples/kubernetes-bootcamp"
+REQUEST = b"GET / HTTP/1.1\r\nHost: localhost\r\n\r\n"
+
+
+async def deploy(cluster: SimCluster, options: str = "--type=NodePort") -> None:
+    await cluster.kubectl.run(f"create deployment hello --image={IMAGE}:v1 --replicas=3")
+    await change(cluster, f"expose deployment hello --port=80 --target-port=8080 {options}")
+
+
+async def change(cluster: SimCluster, command: str) -> None:
+    await cluster.kubectl.run(command)
+    await cluster.run_for(60)
+
+
+async def responders(cluster: SimCluster) -> set[str]:
+    """The Pods that respond to 30 connections, or the reasons of the failures."""
+    found = set()
+    for _ in range(30):
+        client, server = session_pair()
+        client.send(STDIN, REQUEST)
+        await serve_connection(cluster, "default/hello", 80, server)
+        frame = await client.receive()
+        assert frame is not None
+        pod = re.search(r"hello-[\w-]+", frame.data.decode())
+        found.add(pod[0] if pod else frame.data.decode())
+    return found
+
+
+def pods(cluster: SimCluster, node: str = "") -> set[str]:
+    return {pod.name for pod in cluster.pods("hello") if node in ("", pod.object["spec"]["nodeName"])}
+
+
+@pytest.mark.parametrize("options", ["--type=NodePort", "--type=ClusterIP", "--cluster-ip=None"])
+async def test_connections_follow_the_endpoints(cluster: SimCluster, options: str) -> None:
+    """Teaches: all Pods respond, also after a rollout, after scaling to zero and back, and after a node failure."""
+    await deploy(cluster, options)
+    first = pods(cluster)
+    assert await responders(cluster) == first
+    await change(cluster, "rollout restart deployment/hello")
+    assert await responders(cluster) == pods(cluster) != first
+    await change(cluster, "scale deployment/hello --replicas=0")
+    assert await responders(cluster) == {"default/hello has no endpoints"}
+    await change(cluster, "scale deployment/hello --replicas=3")
+    cluster.faults.crash("node-1")
+    await cluster.run_for(90)
+    assert await responders(cluster) == pods(cluster) - pods(cluster, "node-1")
+    cluster.faults.restart("node-1")
+    await change(cluster, "delete service hello")
+    assert await responders(cluster) == {"the Service default/hello does not exist"}
+
+
+async def test_session_affinity_keeps_one_pod(cluster: SimCluster) -> None:
+    """Teaches: with `sessionAffinity: ClientIP` all connections of a client reach the same Pod."""
+    await deploy(cluster, "--type=NodePort --session-affinity=ClientIP")
+    (responder,) = await responders(cluster)
+    assert responder in pods(cluster)
+
+
+@pytest.mark.parametrize(
+    ("kind", "policy"), [("NodePort", "externalTrafficPolicy"), ("ClusterIP", "internalTrafficPolicy")]
+)
+async def test_a_local_traffic_policy_stays_on_one_node(cluster: SimCluster, kind: str, policy: str) -> None:
+    """Teaches: connections enter at a node that has an endpoint, and only the Pods of that node respond."""
+    await cluster.kubectl.run("cordon node-1")
+    await deploy(cluster, f"--type={kind}")
+    await change(cluster, f"""patch service hello -p '{{"spec": {{"{policy}": "Local"}}}}'""")
+    assert await responders(cluster) == pods(cluster, "node-2") != pods(cluster)
+
+
+async def test_the_local_port_survives_a_failed_connection(
+    cluster: SimCluster, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    """Teaches: a failure closes only that connection, and the command prints the reason."""
+    await deploy(cluster)
+    profile = Profile(tmp_path, "lesson")
+    profile.folder.mkdir(parents=True)
+    certificates.ensure(profile.folder)
+    cluster.sim.loop.pace(1.0)
+    server = HttpsServer(cluster, Control(cluster), certificates.server_context(profile.folder))
+    await server.start(0)
+    tunnel = f"https://{HOST}:{server.control_port}{PREFIX}namespaces/default/services/hello/tunnel/80"
+
+    async def get(port: int) -> bytes:
+        reader, writer = await asyncio.open_connection(HOST, port)
+        with closing(writer):
+            writer.write(REQUEST)
+            return await reader.read()
+
+    try:
+        connector = aiohttp.TCPConnector(ssl=admin_context(profile))
+        async with aiohttp.ClientSession(connector=connector) as pool, Tasks("test") as tasks:
+            with closing(await listen(pool, tunnel, tasks)) as local:
+                port = local.sockets[0].getsockname()[1]
+                await cluster.kubectl.run("delete service hello")
+                assert await get(port) == b""
+                assert capsys.readouterr().err == "connection failed: the Service default/hello does not exist\n"
+                await cluster.kubectl.run("expose deployment hello --port=80 --target-port=8080")
+                await cluster.run_for(1.5)
+                assert b"Running on: hello-" in await get(port)
+    finally:
+        await server.stop()
+        cluster.sim.loop.virtual()

@@ -1,0 +1,153 @@
+"""A shell on the simulated machine of a node."""
+
+from __future__ import annotations
+
+import pytest
+
+from kubesim.api.errors import ConflictError, NotFoundError
+from kubesim.api.resources import PODS
+from kubesim.api.session import ERROR, session_pair
+from kubesim.cluster import SimCluster
+from kubesim.cluster.node_shell import run_shell
+from kubesim.serve.control.ssh import machine_named
+
+pytestmark = pytest.mark.cluster(nodes=2, behavior="plausible")
+
+
+async def ssh(cluster: SimCluster, script: str, node: str = "node-1") -> str:
+    """What a script prints on a machine, and its exit code if that is not 0."""
+    theirs, ours = session_pair()
+    await run_shell(cluster, machine_named(cluster, node), ["sh", "-c", script], ours, tty=False)
+    printed = b""
+    while (frame := await theirs.receive()) is not None:
+        printed += frame.data if frame.channel != ERROR else b""
+        if frame.channel == ERROR and b"NonZeroExitCode" in frame.data:
+            printed += frame.data.split(b'"ExitCode","message":"')[1].split(b'"')[0]
+    return printed.decode()
+
+
+async def run_pod(cluster: SimCluster, script: str) -> None:
+    """A Pod of node-1 that ends."""
+    container = {"name": "c", "image": "busybox:1.36", "command": ["sh", "-c", script]}
+    spec = {"nodeName": "node-1", "restartPolicy": "Never", "containers": [container]}
+    await cluster.apply({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "a"}, "spec": spec})
+    await cluster.run_for(125)
+
+
+async def test_crictl_shows_what_the_runtime_has(cluster: SimCluster) -> None:
+    """Teaches: below the API there are sandboxes and containers; those that have ended are listed with -a."""
+    await run_pod(cluster, "echo hello")
+    head = "CONTAINER IMAGE CREATED STATE NAME ATTEMPT POD ID POD NAMESPACE"
+    assert " ".join((await ssh(cluster, "crictl ps")).split()) == head
+    row = (await ssh(cluster, "sudo crictl ps -a | tail -1")).split()
+    assert row[2:8] == ["2", "minutes", "ago", "Exited", "c", "0"]
+    assert row[9:] == ["a", "default"]
+    assert (await ssh(cluster, "crictl pods | tail -1")).split()[4:] == ["NotReady", "a", "default", "0", "(default)"]
+    assert (await ssh(cluster, "crictl images | grep busybox")).split()[:2] == ["docker.io/library/busybox", "1.36"]
+    assert await ssh(cluster, "crictl logs $(crictl ps -aq)") == "hello\n"
+
+
+async def test_the_journal_says_what_the_kubelet_did(cluster: SimCluster) -> None:
+    """Teaches: a kubelet that was stopped says nothing to the apiserver, but its machine knows."""
+    assert "Active: active (running)" in await ssh(cluster, "systemctl status kubelet")
+    await run_pod(cluster, "true")
+    assert 'reason="Started" message="Container started"' in await ssh(cluster, "journalctl -u kubelet -n 1")
+    await cluster.faults.stop("kubelet/node-1")
+    await cluster.run_for(3700)
+    status = await ssh(cluster, "systemctl status kubelet")
+    assert "Active: inactive (dead)" in status
+    assert "; 1h 1min ago" in status
+    assert status.endswith("systemd[1]: Stopped kubelet.service - kubelet: The Kubernetes Node Agent.\n3")
+    assert await ssh(cluster, "systemctl is-active kubelet") == "inactive\n3"
+
+
+async def test_a_machine_has_files(cluster: SimCluster) -> None:
+    """Teaches: a container's log is a file of its node, with a time and a stream in every line."""
+    assert await ssh(cluster, "hostname; grep ^ID /etc/os-release; ls /usr/bin/kubelet /etc/kubernetes") == (
+        "node-1\nID=debian\n/usr/bin/kubelet\n\n/etc/kubernetes:\nmanifests\n"
+    )
+    await run_pod(cluster, "echo hello; echo no >&2")
+    lines = (await ssh(cluster, "cat /var/log/pods/default_a_*/c/0.log")).splitlines()
+    assert [line.partition(" ")[2] for line in lines] == ["stdout F hello", "stderr F no"]
+
+
+async def test_a_debugging_pod_sees_the_same_machine(cluster: SimCluster) -> None:
+    """Teaches: `kubectl debug node/NODE` mounts the root of the machine at /host; chroot makes it one's own."""
+    assert await ssh(cluster, "echo written > /tmp/note") == ""
+    script = "chroot /host cat /etc/hostname /tmp/note; chroot /host crictl pods | tail -1; chroot /nowhere"
+    container = {"name": "debugger", "image": "busybox", "command": ["sh", "-c", script],
+                 "volumeMounts": [{"name": "host-root", "mountPath": "/host"}]}  # fmt: skip
+    spec = {"nodeName": "node-1", "restartPolicy": "Never", "containers": [container],
+            "volumes": [{"name": "host-root", "hostPath": {"path": "/"}}]}  # fmt: skip
+    await cluster.apply({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "debugger"}, "spec": spec})
+    await cluster.run_for(20)
+    name, note, pod, problem = (await cluster.client.logs("debugger")).splitlines()
+    assert (name, note) == ("node-1", "written")
+    assert " Ready               debugger " in pod
+    assert problem == "chroot: can't change root directory to '/nowhere': No such file or directory"
+
+
+@pytest.mark.parametrize(
+    ("script", "printed"),
+    [
+        ("nothing", "sh: 1: nothing: not found\n127"),
+        ("crictl rm x", "crictl: kubesim supports only `crictl ps`, `pods`, `images` and `logs`\n1"),
+        ("crictl ps --wrong", "crictl: option --wrong not recognized\n1"),
+        ("journalctl -n x", "Failed to parse lines 'x'\n1"),
+        ("systemctl status nothing", "Unit nothing.service could not be found.\n4"),
+    ],
+)
+async def test_what_cannot_be_done_is_said(cluster: SimCluster, script: str, printed: str) -> None:
+    """Teaches: exit codes are those of the programs."""
+    assert await ssh(cluster, script) == printed
+
+
+async def test_nobody_logs_in_to_a_machine_that_is_off(cluster: SimCluster) -> None:
+    """Teaches: a shell ends with its machine."""
+    theirs, ours = session_pair()
+    shell = cluster.sim.loop.create_task(
+        run_shell(cluster, machine_named(cluster, "node-2"), ["sleep", "1000"], ours, tty=False)
+    )
+    await cluster.run_for(1)
+    cluster.faults.crash("node-2")
+    await shell
+    assert theirs.incoming.is_closed
+    with pytest.raises(ConflictError, match="node-2 is powered off; `kubesim node start node-2` powers it on"):
+        machine_named(cluster, "node-2")
+    with pytest.raises(NotFoundError, match='there is no node "node-3"; available: node-1, node-2'):
+        machine_named(cluster, "node-3")
+
+
+async def test_systemctl_switches_the_kubelet(cluster: SimCluster) -> None:
+    """Teaches: enabled is about the next boot, active about now."""
+    verbs = ("stop", "enable", "start", "restart")
+    script = "; ".join(f"sudo systemctl {verb} kubelet; systemctl is-active kubelet" for verb in verbs)
+    assert (await ssh(cluster, script)).split() == ["inactive", "inactive", "active", "active"]
+
+
+async def test_systemctl_takes_no_virtual_time(cluster: SimCluster) -> None:
+    """Teaches: the kubelet can be stopped and started while the clock is paused."""
+    before_ns = cluster.sim.clock.now_ns()
+    script = "systemctl restart kubelet; systemctl stop kubelet; systemctl is-active kubelet"
+    assert await ssh(cluster, script) == "inactive\n3"
+    assert cluster.sim.clock.now_ns() == before_ns
+    await ssh(cluster, "systemctl start kubelet")
+
+
+async def test_the_kubelet_runs_what_lies_in_its_folder(cluster: SimCluster) -> None:
+    """Teaches: a static Pod is changed in its file, and a file that is no Pod is only logged."""
+    file = "/etc/kubernetes/manifests/a.yaml"
+    pod = "{apiVersion: v1, kind: Pod, metadata: {name: a}, spec: {containers: [{name: c, image: 'nginx:1.27'}]}}"
+
+    async def running_after(*scripts: str) -> list[str]:
+        for script in scripts:
+            assert await ssh(cluster, script) == ""
+        await cluster.run_for(40)
+        pods = [each.object for each in cluster.all(PODS)]
+        return [each["spec"]["containers"][0]["image"] for each in pods if each["status"]["phase"] == "Running"]
+
+    assert await running_after(f'echo "{pod}" > {file}') == ["nginx:1.27"]
+    assert await running_after(f"sed -i s/1.27/1.28/ {file}") == ["nginx:1.28"]
+    assert await running_after(f"mv {file} /tmp", f"mv /tmp/a.yaml {file}") == ["nginx:1.28"]
+    assert await running_after(f"sed -i s/containers/container/ {file}") == []
+    assert "Could not process manifest file" in await ssh(cluster, "journalctl -u kubelet")

@@ -1,0 +1,183 @@
+"""Whoever runs a cluster owns its time."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Awaitable, Callable
+from typing import Any
+
+import pytest
+
+from kubesim.api.errors import BadRequestError, ConflictError
+from kubesim.api.resources import DEPLOYMENTS, PODS, REPLICA_SETS
+from kubesim.apiserver.auth.users import MASTERS, User
+from kubesim.cluster import SimCluster
+from kubesim.serve.daemon.control_api import PREFIX, Control
+from kubesim.sim import Mode, SimLoop
+
+Ask = Callable[..., Awaitable[dict[str, Any]]]
+
+
+def asking(cluster: SimCluster) -> Ask:
+    """Asks the control of a cluster to do something about its time."""
+    control = Control(cluster)
+
+    def ask(verb: str, **body: Any) -> Awaitable[dict[str, Any]]:
+        method = "GET" if verb == "clock" else "POST"
+        return control.handle(User("kubernetes-admin", (MASTERS,)), method, PREFIX + verb, body)
+
+    return ask
+
+
+async def counts(cluster: SimCluster) -> list[int]:
+    """How many Deployments, ReplicaSets and Pods there are once all is done that takes no time."""
+    done = asyncio.get_running_loop().create_future()
+    cluster.sim.loop.call_at_end_of_instant(done.set_result, None)
+    await done
+    return [len((await cluster.client.list(kind)).items) for kind in (DEPLOYMENTS, REPLICA_SETS, PODS)]
+
+
+async def test_paused_time_moves_by_steps_only(cluster: SimCluster) -> None:
+    """Teaches: a step runs as fast as it goes and ends exactly where it should."""
+    ask = asking(cluster)
+    assert (await ask("pause"))["mode"] == "paused"
+    assert (await ask("step", seconds=2.5))["seconds"] == 12.5
+    assert (await ask("step", seconds=30))["seconds"] == 42.5
+    assert (await ask("clock"))["mode"] == "paused"
+    cluster.sim.loop.virtual()
+
+
+async def test_a_pause_ends_the_wait_for_a_step(cluster: SimCluster) -> None:
+    """Teaches: whoever waits for a moment that will not come is told."""
+    ask = asking(cluster)
+    await ask("pause")
+    step = asyncio.get_running_loop().create_task(ask("step", seconds=1000))
+    await asyncio.sleep(0)
+    await ask("pause")
+    assert (await step)["seconds"] < 1010
+    cluster.sim.loop.virtual()
+
+
+async def test_a_skip_is_over_at_once_and_time_goes_on_as_before(cluster: SimCluster) -> None:
+    """Teaches: two who wait at the same time wait for the same moment, not one after the other."""
+    ask, loop = asking(cluster), cluster.sim.loop
+    assert isinstance(loop, SimLoop)
+    loop.pace(1000)
+    before = cluster.sim.clock.now()
+    skips = [loop.create_task(ask("skip", seconds=3600)) for _ in range(2)]
+    first, second = [await skip for skip in skips]
+    assert second["mode"] == "running"
+    assert 3600 <= first["seconds"] - before < 7200
+    assert second["seconds"] - before < 7200
+    assert loop.mode is Mode.PACED
+    await ask("pause")
+    assert (await ask("skip", seconds=5))["mode"] == "paused"
+    loop.virtual()
+
+
+async def test_a_running_clock_cannot_be_stepped(cluster: SimCluster) -> None:
+    """Teaches: an error says what to do first."""
+    ask = asking(cluster)
+    with pytest.raises(ConflictError, match="run `kubesim pause` before you step"):
+        await ask("step", seconds=1)
+
+
+async def test_a_speed_set_while_paused_counts_from_resume_on(cluster: SimCluster) -> None:
+    """Teaches: standing still and going fast are two things."""
+    ask = asking(cluster)
+    await ask("pause")
+    assert await ask("speed", speed=60) == {
+        "mode": "paused",
+        "speed": 60.0,
+        "date": "2024-01-13T09:00:10Z",
+        "seconds": 10.0,
+    }
+    assert (await ask("resume"))["mode"] == "running"
+    assert cluster.sim.loop.speed == 60.0
+    cluster.sim.loop.virtual()
+
+
+@pytest.mark.parametrize("speed", [0, -1, "fast", None, True, 1e9, float("nan")])
+async def test_a_speed_that_is_none_is_refused(cluster: SimCluster, speed: object) -> None:
+    """Teaches: input is checked where it comes in."""
+    ask = asking(cluster)
+    with pytest.raises(BadRequestError, match=r"speed must be a number from 0\.001 to 100000"):
+        await ask("speed", speed=speed)
+
+
+async def test_while_time_stands_still_only_the_api_works(cluster: SimCluster) -> None:
+    """Teaches: a Deployment is an entry in a store; controllers, scheduler and kubelets make something of it."""
+    ask = asking(cluster)
+    await ask("pause")
+    await cluster.kubectl.run("create deployment web --image=nginx --replicas=2")
+    assert await counts(cluster) == [1, 0, 0]
+    assert (await ask("step", seconds=5))["seconds"] == 15
+    assert [pod.object["status"]["phase"] for pod in cluster.all(PODS)] == ["Running", "Running"]
+    await cluster.kubectl.run("scale deployment/web --replicas=3")
+    assert (await ask("clock"))["seconds"] == 15
+    assert await counts(cluster) == [1, 1, 2]  # The step is over, so they wait again.
+    await ask("resume")
+    cluster.sim.loop.virtual()
+    await cluster.run_for(5)
+    assert len(cluster.all(PODS)) == 3
+
+
+async def test_a_class_walks_from_a_deployment_to_a_running_pod(cluster: SimCluster) -> None:
+    """Teaches: who writes what, in which order; and that time passes only where something takes time."""
+    ask = asking(cluster)
+    await ask("pause")
+    await cluster.kubectl.run("create deployment web --image=nginx")
+    told = [await ask("step", event=True) for _ in range(12)]
+    pod = cluster.all(PODS)[0]
+    name, node = pod.name, pod.object["spec"]["nodeName"]
+    replica_set = name.rpartition("-")[0]
+    story = [
+        f"deployment-controller: ReplicaSet {replica_set} is created with 1 replica",
+        f"replicaset-controller: Pod {name} is created",
+        f"scheduler: Pod {name} is bound to {node}",
+        f"kubelet/{node}: Pod {name} is waiting: ContainerCreating",
+        f"kubelet/{node}: Pod {name} is Running and ready",
+    ]
+    written = [answer["written"] for answer in told]
+    assert [line for line in written if line in story] == story
+    seconds = [answer["seconds"] for answer in told]
+    assert seconds[written.index(story[3])] == 10 < seconds[written.index(story[4])]
+    await ask("resume")
+    cluster.sim.loop.virtual()
+
+
+async def test_a_namespace_that_is_new_takes_a_pod_at_once(cluster: SimCluster) -> None:
+    """Teaches: no Pod is admitted without the ServiceAccount of its namespace, so its controller does not wait."""
+    ask = asking(cluster)
+    await ask("pause")
+    await cluster.kubectl.run("create namespace shop")
+    assert await cluster.kubectl.run("run web --image=nginx -n shop") == ["pod/web created"]
+    await ask("resume")
+    cluster.sim.loop.virtual()
+
+
+async def test_a_write_that_is_refused_is_no_step(cluster: SimCluster) -> None:
+    """Teaches: a kubelet that starts again wants to create its Node, which is there already."""
+    ask = asking(cluster)
+    await ask("pause")
+    cluster.faults.crash("kubelet/node-1")
+    cluster.faults.restart("kubelet/node-1")
+    assert await counts(cluster) == [0, 0, 0]
+    assert [request.verb for request in cluster.gate.waiting.values()] == ["create"]
+    answer = await ask("step", event=True)
+    assert answer["written"].startswith("kubelet/node-1: Node node-1 ")
+    assert "is created" not in answer["written"]
+    await ask("resume")
+    cluster.sim.loop.virtual()
+
+
+async def test_a_step_to_the_next_write_ends_if_there_is_none(cluster: SimCluster) -> None:
+    """Teaches: a cluster without anybody who writes is told apart from one that is slow."""
+    ask = asking(cluster)
+    for name in ("controller-manager", "scheduler", "node-1", "node-2", "node-3"):
+        cluster.faults.crash(name)
+    await ask("pause")
+    answer = await ask("step", event=True)
+    assert (answer["written"], answer["seconds"]) == ("nothing", 3610)
+    await ask("resume")
+    cluster.sim.loop.virtual()

@@ -1,0 +1,62 @@
+"""A running cluster is narrated as it goes."""
+
+from __future__ import annotations
+
+import re
+from typing import Any
+
+import pytest
+
+from kubesim.api.errors import BadRequestError
+from kubesim.apiserver.auth.users import MASTERS, User
+from kubesim.cluster import SimCluster
+from kubesim.serve.daemon.control_api import PREFIX, Control
+
+ADMIN = User("kubernetes-admin", (MASTERS,))
+
+
+async def ask(control: Control, **body: Any) -> dict[str, Any]:
+    return await control.handle(ADMIN, "POST", f"{PREFIX}watch", body)
+
+
+async def test_lines_come_once_and_say_what_is_due(cluster: SimCluster) -> None:
+    """Teaches: what a silent node will come to is known before it happens."""
+    control = Control(cluster)
+    begin = await ask(control)
+    assert begin == {"lines": [], "next": 0, "missed": 0}
+    await cluster.kubectl.run("create deployment web --image=nginx --replicas=3")
+    await cluster.run_for(20)
+    first = await ask(control, after=0)
+    assert [line["actor"] for line in first["lines"]][:4] == [
+        "kubectl", "deployment-controller", "replicaset-controller", "scheduler",
+    ]  # fmt: skip
+    assert first["next"] == len(first["lines"])
+    assert (await ask(control, after=first["next"]))["lines"] == []
+    cluster.faults.crash("node-2")
+    await cluster.run_for(80)
+    told = [line["text"] for line in (await ask(control, after=first["next"]))["lines"]]
+    assert told[0] == "crash node-2"
+    assert told[1].startswith("has stopped sending heartbeats; the last one was at 09:00:")
+    assert told[2] == "in 40 s node-2 is marked Ready=Unknown if no heartbeat arrives"
+    assert any(re.fullmatch("in 300 s Pod web-.* is evicted if the taint remains", text) for text in told)
+
+
+async def test_more_can_be_told(cluster: SimCluster) -> None:
+    """Teaches: components write much that a story leaves out."""
+    control = Control(cluster)
+    for how_much in ("story", "components", "everything"):
+        await ask(control, tell=how_much)
+    await cluster.kubectl.run("create deployment web --image=nginx --replicas=3")
+    await cluster.run_for(20)
+    counts = [len((await ask(control, tell=each, after=0))["lines"]) for each in ("story", "components", "everything")]
+    assert counts == sorted(set(counts))
+
+
+@pytest.mark.parametrize(
+    ("body", "words"),
+    [({"tell": "lies"}, 'unknown level of detail "lies"'), ({"after": -1}, "after must be a line number")],
+)
+async def test_what_cannot_be_told_is_refused(cluster: SimCluster, body: dict[str, Any], words: str) -> None:
+    """Teaches: bad input is one sentence."""
+    with pytest.raises(BadRequestError, match=words):
+        await ask(Control(cluster), **body)

@@ -1,0 +1,112 @@
+"""Asking a cluster why, as `kubesim why` does."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+from kubesim.api.errors import ApiError, BadRequestError, NotFoundError
+from kubesim.api.resources import NODES, PODS
+from kubesim.apiserver.auth.users import MASTERS, User
+from kubesim.cluster import SimCluster
+from kubesim.history.recording import condition
+from kubesim.serve.daemon.control_api import PREFIX, Control
+from tests.explained import rules_of, stated
+
+ADMIN = User("kubernetes-admin", (MASTERS,))
+
+
+async def ask(cluster: SimCluster, wanted: str, **body: Any) -> dict[str, Any]:
+    return await Control(cluster).handle(ADMIN, "POST", PREFIX + "why", {"object": wanted, **body})
+
+
+def pods_on(cluster: SimCluster, node: str) -> list[str]:
+    return [pod.name for pod in cluster.all(PODS) if pod.object["spec"].get("nodeName") == node]
+
+
+async def test_a_replacement_is_explained_back_to_the_machine_that_was_stopped(cluster: SimCluster) -> None:
+    """Teaches: why a Pod of a dead node is replaced only after 50 s and another 300 s."""
+    await cluster.kubectl.run("create deployment web --image=nginx --replicas=3")
+    await cluster.run_for(30)
+    before = {pod.name for pod in cluster.all(PODS)}
+    (lost,) = pods_on(cluster, "node-2")
+    await cluster.faults.stop("node-2")
+    await cluster.run_for(400)
+    (new,) = {pod.name for pod in cluster.all(PODS)} - before
+    answer = await ask(cluster, f"pod/{new}")
+    assert answer["now"].startswith(f"Pod {new} is Running and ready on node-")
+    assert rules_of(answer)[1:] == [
+        "replicaset.scale-up",
+        "taint-eviction.toleration-expired",
+        "node.no-execute.add",
+        "node.heartbeat.grace-period-expired",
+    ]
+    stated(answer, "replicaset.scale-up", desired=3, actual=2)
+    assert stated(answer, "taint-eviction.toleration-expired")["object"] == f"Pod default/{lost}"
+    assert answer["said"][-1] == "45 s before that, node-2 was stopped."
+    assert [line["actor"] for line in answer["lines"]][:3] == ["kubectl", "deployment-controller", "fault"]
+    old = await ask(cluster, lost)
+    assert rules_of(old)[:3] == ["pod-gc.kubelet-unreachable", "deletion.awaits-kubelet", "node.heartbeat.unreachable"]
+
+
+async def test_a_past_moment_can_be_asked_about(cluster: SimCluster) -> None:
+    """Teaches: an answer about the past knows nothing of what came later."""
+    await cluster.kubectl.run("create deployment web --image=nginx --replicas=3")
+    await cluster.run_for(30)
+    await cluster.faults.stop("node-2")
+    await cluster.run_for(400)
+    early = await ask(cluster, "node/node-2", at="385s")
+    assert early["now"].startswith("Node node-2 is Ready")
+    assert early["awaited"][0]["text"] == "node-2 is marked Ready=Unknown if no heartbeat arrives"
+    assert (await ask(cluster, "node/node-2", at="09:00:45"))["seconds"] == 45.0
+    assert (await ask(cluster, "node/node-2", at="2024-01-13T09:02:00Z"))["now"].startswith("Node node-2 is not Ready")
+
+
+async def test_where_the_known_past_begins_is_said(cluster: SimCluster) -> None:
+    """Teaches: a compacted history is not guessed at."""
+    await cluster.kubectl.run("create deployment web --image=nginx --replicas=1")
+    await cluster.run_for(30)
+    revision = cluster.etcd.store.revision
+    await cluster.etcd.compact(revision)
+    cluster.sim.trace.forget_origins_below(revision)
+    await cluster.run_for(30)
+    (pod,) = cluster.all(PODS)
+    answer = await ask(cluster, pod.name)
+    assert answer["knownSince"].startswith("2024-01-13T09:00:")
+    assert answer["said"][-1] == f"Pod {pod.name} already existed at the start of the recorded history."
+
+
+@pytest.mark.parametrize(
+    ("wanted", "more", "error", "words"),
+    [
+        ("pod/nobody", {}, NotFoundError, 'there is no Pod "nobody" in the namespace "default"'),
+        ("node/node-9", {}, NotFoundError, 'no Node "node-9", now or in the history; available: node-1, node-2'),
+        ("wizard/merlin", {}, BadRequestError, 'unknown kind "wizard"'),
+        ("pod/", {}, BadRequestError, "specify an object"),
+        ("node/node-1", {"at": "yesterday"}, BadRequestError, '"yesterday" is not a time'),
+        ("node/node-1", {"at": "5h"}, BadRequestError, "outside the lifetime of this cluster"),
+    ],
+)  # fmt: skip
+async def test_what_cannot_be_answered_is_one_sentence(
+    cluster: SimCluster, wanted: str, more: dict[str, Any], error: type[ApiError], words: str
+) -> None:
+    """Teaches: bad input names what there is."""
+    with pytest.raises(error, match=words):
+        await ask(cluster, wanted, **more)
+
+
+async def test_what_is_due_is_data(cluster: SimCluster) -> None:
+    """Teaches: the control plane waits by clocks that anybody can read."""
+    await cluster.kubectl.run("create deployment web --image=nginx --replicas=3")
+    await cluster.run_for(20)
+    cluster.faults.crash("node-2")
+    await cluster.run_for(20)
+    told = await Control(cluster).handle(ADMIN, "GET", f"{PREFIX}deadlines", {})
+    (lost,) = [each for each in told["awaited"] if each["object"].startswith("Node")]
+    assert (lost["object"], lost["text"]) == ("Node node-2", "node-2 is marked Ready=Unknown if no heartbeat arrives")
+    assert told["heartbeats"]["node-2"]["seconds"] < told["seconds"] - 12 < told["heartbeats"]["node-1"]["seconds"]
+    await cluster.run_for(lost["seconds"] - told["seconds"] - 0.01)
+    assert condition(cluster.get(NODES, "node-2").object, "Ready")["status"] == "True"  # type: ignore[union-attr]
+    await cluster.run_for(0.02)
+    assert condition(cluster.get(NODES, "node-2").object, "Ready")["status"] == "Unknown"  # type: ignore[union-attr]

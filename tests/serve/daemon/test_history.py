@@ -1,0 +1,154 @@
+"""A long-lived cluster forgets."""
+
+from __future__ import annotations
+
+import tracemalloc
+from pathlib import Path
+
+import pytest
+
+from kubesim.api.errors import ExpiredError
+from kubesim.api.resources import CONFIG_MAPS, LEASES, NODES, REPLICA_SETS
+from kubesim.cluster import SimCluster
+from kubesim.etcd import storage
+from kubesim.history.narration.narrator import narrate_moments
+from kubesim.history.stored_past import StoredHistory
+from kubesim.serve.daemon.history_limit import REVISION_BYTES, History, enforce_history_limit, parse_size
+from kubesim.sim import Tasks, subject_name
+from tests.decided import decided
+
+LIMIT = 2_000_000  # Five minutes with all heartbeats, and some hours without.
+
+
+@pytest.mark.slow
+async def test_the_past_beyond_the_limit_is_forgotten(cluster: SimCluster) -> None:
+    """Teaches: whoever asks for a revision that is gone is told so, and nobody else notices."""
+    cluster.sim.loop.skips_idle_time = False
+    began = cluster.etcd.store.revision
+    async with Tasks("test") as tasks:
+        tasks.spawn(enforce_history_limit(cluster, LIMIT), "history")
+        await cluster.run_for(600)
+        assert len(await names_at(cluster, began)) == 3  # Within the limit.
+        await cluster.run_for(5 * 3600)
+    store = cluster.etcd.store
+    history = History(cluster)
+    history.look()
+    assert history.size_bytes <= LIMIT
+    with pytest.raises(ExpiredError):
+        await names_at(cluster, began)
+    assert len(await names_at(cluster, store.revision)) == 3
+    assert min(cluster.sim.trace.origins) >= store.compacted_revision
+    assert min(cluster.observer.seen) >= store.compacted_revision
+
+
+async def test_of_old_heartbeats_only_their_times_are_kept(cluster: SimCluster) -> None:
+    """Teaches: the past reaches further back, and still knows when a node was heard last."""
+    cluster.sim.loop.skips_idle_time = False
+    async with Tasks("test") as tasks:
+        tasks.spawn(enforce_history_limit(cluster, 256_000_000), "history")
+        await cluster.run_for(100)
+        began = cluster.etcd.store.revision
+        await cluster.kubectl.run("create configmap note --from-literal=a=b")
+        await cluster.run_for(100)
+        cluster.faults.crash("node-2")
+        await cluster.run_for(100)
+        cluster.faults.restart("node-2")
+        await cluster.run_for(600)
+    leases = list(cluster.etcd.store.history(b"/registry/leases/", b"/registry/leases0", began))
+    assert len(leases) < 700  # Of six minutes; it were 1,300.
+    assert [len(runs) for _, runs in sorted(cluster.sim.trace.heartbeats.items())] == [1, 2, 1]
+    assert len((await cluster.at(began, LEASES, "kube-node-lease")).items) == 3  # The next that are known.
+    missed, resumed = (line for line in narrate_moments(StoredHistory(cluster)) if line.type.startswith("heartbeat"))
+    assert 200 < missed.seconds - 12 < 211
+    assert 95 < resumed.seconds - (missed.seconds - 12) < 115
+
+
+async def test_the_size_of_the_past_counts_values_and_what_is_around_them(cluster: SimCluster) -> None:
+    """Teaches: a revision costs memory even if its value is small."""
+    history = History(cluster)
+    history.look()
+    before = cluster.etcd.store.revision
+    await cluster.run_for(60)
+    history.look()
+    revisions = cluster.etcd.store.revision - before
+    await history.forget_down_to(0)  # The newest step stays.
+    assert cluster.etcd.store.compacted_revision == before
+    assert history.size_bytes > revisions * REVISION_BYTES > 0
+
+
+async def test_compaction_keeps_only_the_latest_decisions_about_existing_objects(cluster: SimCluster) -> None:
+    history = History(cluster)
+    for name in ("kept", "deleted"):
+        await cluster.kubectl.run(f"create deployment {name} --image=nginx")
+    await cluster.run_for(30)
+    deleted, kept = cluster.all(REPLICA_SETS)
+    await cluster.kubectl.run("delete deployment deleted")
+    decided(cluster.sim, kept, "replicaset.scale-up")
+    for _ in range(2):
+        await cluster.run_for(60)
+        history.look()
+    await history.forget_down_to(0)
+    remaining = cluster.sim.decisions.by_subject
+    assert subject_name(deleted) not in remaining
+    assert [each.rule.id for each in remaining[subject_name(kept)] if each.rule.topic == "replicaset"] == [
+        "replicaset.in-sync"
+    ]
+
+
+@pytest.mark.parametrize(
+    ("text", "size"), [("256MB", 256_000_000), ("1Gi", 2**30), ("1.5kB", 1500), ("1000000", 1_000_000)]
+)
+def test_a_size_is_written_as_people_write_it(text: str, size: int) -> None:
+    """Teaches: units may be decimal or binary."""
+    assert parse_size(text) == size
+
+
+@pytest.mark.parametrize("text", ["", "much", "-1MB", "10 apples"])
+def test_what_is_no_size_is_refused(text: str) -> None:
+    """Teaches: better no answer than a wrong one."""
+    with pytest.raises(ValueError, match="^" + text.strip()):
+        parse_size(text)
+
+
+async def names_at(cluster: SimCluster, revision: int) -> list[str]:
+    return [stored.key for stored in (await cluster.at(revision, NODES)).items]
+
+
+@pytest.mark.parametrize("members", [1, 3])
+async def test_the_limits_hold_while_time_stands_still(
+    members: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Teaches: a limit that is looked at by the clock is none for a paused cluster; writes have to wake it."""
+    limit = 10_000_000
+    monkeypatch.setattr(storage, "LOG_BYTES_MAX", 1_000_000)
+    cluster, disk = SimCluster(1, etcd_members=members), storage.Storage(tmp_path)
+    cluster.etcd.attach_storage(disk)
+    async with cluster, Tasks("test") as tasks:
+        tasks.spawn(enforce_history_limit(cluster, limit), "history")
+        tasks.spawn(disk.snapshot_when_log_is_large(cluster.etcd.save, pytest.fail), "log")
+        await cluster.client.create(CONFIG_MAPS, {"metadata": {"name": "big", "namespace": "default"}})
+        began = cluster.sim.clock.now_ns()
+        tracemalloc.start()
+        for number in range(400):  # 40 MB.
+            await cluster.client.merge_patch(CONFIG_MAPS, "big", {"data": {"a": f"{number:100000}"}}, "default")
+        _, peak = tracemalloc.get_traced_memory()
+        tracemalloc.stop()
+        assert cluster.sim.clock.now_ns() == began
+    await cluster.etcd.end()
+    assert peak < limit
+    assert sum(file.stat().st_size for file in tmp_path.iterdir()) < 3_000_000  # noqa: ASYNC240
+
+
+async def test_of_old_records_the_faults_stay_and_the_attempts_for_living_pods(cluster: SimCluster) -> None:
+    """Teaches: the trace is part of the past, and is forgotten with it."""
+    for command in ("run stays --image=nginx", "run goes --image=nginx", "delete pod goes"):
+        await cluster.kubectl.run(command)
+        await cluster.run_for(40)
+    cluster.faults.restart("scheduler")
+    history = History(cluster)
+    for _ in range(2):
+        await cluster.run_for(60)
+        history.look()
+    await history.forget_down_to(0)
+    left = [(record.event, record.fields.get("pod")) for record in cluster.sim.trace.records]
+    assert left == [("scheduling_attempt", "default/stays"), ("fault", None)]

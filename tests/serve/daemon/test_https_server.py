@@ -1,0 +1,63 @@
+"""Whatever becomes of its apiservers, a served cluster has one port."""
+
+from __future__ import annotations
+
+import asyncio
+from pathlib import Path
+
+import pytest
+
+from kubesim.cluster import SimCluster
+from kubesim.serve.daemon.control_api import Control
+from kubesim.serve.daemon.https_server import HOST, HttpsServer
+from kubesim.serve.daemon.readiness import check_ready
+from kubesim.serve.errors import ServiceError
+from kubesim.serve.profiles import certificates
+
+
+@pytest.mark.cluster(nodes=1, apiservers=2)
+async def test_the_port_is_that_of_any_apiserver_that_runs(cluster: SimCluster, tmp_path: Path) -> None:
+    """Teaches: to kubectl several apiservers are one, as behind a load balancer."""
+    authority = certificates.ensure(tmp_path).authority
+    cluster.sim.loop.pace(1.0)
+    server = HttpsServer(cluster, Control(cluster), certificates.server_context(tmp_path))
+    port = await server.start(0)
+    try:
+        cluster.faults.crash("apiserver-0")
+        await cluster.run_for(0.5)  # The port changes hands.
+        await check_ready(HOST, port, authority)
+        cluster.faults.crash("apiserver/apiserver-1")
+        with pytest.raises(ServiceError):
+            await check_ready(HOST, port, authority)
+        cluster.faults.restart("apiserver/apiserver-1")
+        await cluster.run_for(0.5)
+        await check_ready(HOST, port, authority)
+    finally:
+        await server.stop()
+        cluster.faults.restart("apiserver-0")
+        cluster.sim.loop.virtual()
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_without_an_apiserver_its_port_refuses_and_the_control_answers(
+    cluster: SimCluster, tmp_path: Path
+) -> None:
+    """Teaches: kubectl hears "connection refused", and `kubesim component start apiserver` still works."""
+    certificates.ensure(tmp_path)
+    cluster.sim.loop.pace(1.0)
+    server = HttpsServer(cluster, Control(cluster), certificates.server_context(tmp_path))
+    port = await server.start(0)
+    try:
+        await cluster.faults.stop("apiserver")
+        await cluster.run_for(0.2)
+        with pytest.raises(ConnectionRefusedError):
+            await asyncio.open_connection(HOST, port)
+        _, writer = await asyncio.open_connection(HOST, server.control_port)
+        writer.close()
+        cluster.faults.restart("apiserver")
+        await cluster.run_for(0.5)
+        _, writer = await asyncio.open_connection(HOST, port)
+        writer.close()
+    finally:
+        await server.stop()
+        cluster.sim.loop.virtual()

@@ -1,0 +1,80 @@
+"""Faults that a program asks for over HTTP, met by the real Python client."""
+
+from __future__ import annotations
+
+import json
+import ssl
+
+import kubernetes
+import pytest
+import urllib3
+
+from kubesim.serve.daemon.request_faults import PATH, VARIABLE, RequestFaults
+from kubesim.serve.errors import ServiceError
+
+NOTE = {"metadata": {"name": "note"}}
+
+
+@pytest.fixture
+def core(kubesim_server):
+    with kubernetes.config.new_client_from_config(str(kubesim_server.kubeconfig)) as client:
+        yield kubernetes.client.CoreV1Api(client)
+        client.rest_client.pool_manager.clear()
+
+
+def ask(core, method, *faults):
+    client = core.api_client
+    return client.rest_client.pool_manager.request(method, client.configuration.host + PATH, json=faults or None).json()
+
+
+def refusal(call, *arguments):
+    with pytest.raises(kubernetes.client.ApiException) as caught:
+        call(*arguments)
+    return json.loads(caught.value.body)["reason"]
+
+
+def test_the_next_matching_requests_are_refused_and_then_an_answer_is_lost(core):
+    """Teaches: a refused write has no effect, one without an answer has."""
+    meant = {"verb": "create", "resource": "configmaps"}
+    ask(core, "POST", {"do": "refuse", "code": 409, "times": 2, **meant}, {"do": "lose-answer", **meant})
+    core.create_namespaced_secret("default", NOTE)
+    assert [refusal(core.create_namespaced_config_map, "default", NOTE) for _ in range(2)] == ["Conflict"] * 2
+    with pytest.raises(urllib3.exceptions.ProtocolError):
+        core.create_namespaced_config_map("default", NOTE)
+    assert refusal(core.create_namespaced_config_map, "default", NOTE) == "AlreadyExists"
+    assert [each["struck"] for each in ask(core, "GET")["faults"]] == [2, 1]
+    assert ask(core, "DELETE") == {"faults": []}
+
+
+def test_a_watch_breaks_a_request_waits_and_a_node_crashes(core, kubesim_server):
+    """Teaches: a delay is in the cluster's seconds."""
+    watch, cluster = core.list_node(watch=True, _preload_content=False), kubesim_server.cluster
+    ask(core, "POST", {"do": "break-watches"}, {"do": "crash", "name": "node-2"}, {"do": "delay", "seconds": 3})
+    with pytest.raises(urllib3.exceptions.HTTPError):
+        watch.read()
+    before = cluster.sim.clock.now()
+    core.list_namespace()
+    assert cluster.sim.clock.now() >= before + 3
+    assert not cluster.faults.hosts["node-2"].is_on
+
+
+def test_a_wrong_fault_or_a_stranger_changes_nothing(core):
+    """Teaches: all faults of a request are taken, or none."""
+    said = ask(core, "POST", {"do": "refuse"}, {"do": "crash", "name": "node-9"})["message"]
+    assert said.startswith('the body is not a valid list of faults: unknown fault target "node-9"')
+    settings = core.api_client.configuration
+    with urllib3.PoolManager(ssl_context=ssl.create_default_context(cafile=settings.ssl_ca_cert)) as stranger:
+        assert stranger.request("POST", settings.host + PATH, json={"do": "refuse"}).status == 401
+    assert ask(core, "GET") == {"faults": []}
+
+
+async def test_faults_can_stand_in_the_environment(cluster, monkeypatch):
+    """Teaches: for a suite that is not to be changed."""
+    monkeypatch.setenv(VARIABLE, '{"do": "crash", "name": "node-3"}')
+    RequestFaults(cluster)
+    assert not cluster.faults.hosts["node-3"].is_on
+    monkeypatch.setenv(VARIABLE, '{"do": "explode"}')
+    with pytest.raises(
+        ServiceError, match="KUBESIM_FAULTS is not a valid list of faults: Invalid enum value 'explode'"
+    ):
+        RequestFaults(cluster)

@@ -1,0 +1,46 @@
+"""What happened before a cluster was stopped is told after it has started again."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import orjson
+
+from kubesim.cluster import SimCluster
+from kubesim.serve.daemon.story import LINES_MAX, earlier_story, save_story
+from kubesim.serve.profiles.profile import Profile
+from kubesim.sim import SimLoop
+
+
+async def test_the_story_of_a_run_is_kept_with_its_faults(cluster: SimCluster, tmp_path: Path) -> None:
+    """Teaches: lines have dates, since the next run counts its seconds anew."""
+    profile = Profile(tmp_path)
+    profile.make_folder()
+    assert earlier_story(profile) == []
+    await cluster.kubectl.run("create deployment web --image=nginx")
+    cluster.faults.crash("node-2")
+    await cluster.run_for(10)
+    loop = cluster.sim.loop
+    assert isinstance(loop, SimLoop)
+    loop.pace(1.0)  # As a served cluster; it tells the story in a thread.
+    try:
+        await save_story(profile, cluster)
+        told = earlier_story(profile)
+        profile.story_file.write_bytes(orjson.dumps(told[:1] * LINES_MAX))
+        await save_story(profile, cluster)
+    finally:
+        await loop.shutdown_default_executor()
+        loop.virtual()
+    assert (told[0]["text"], told[0]["actor"]) == ("Deployment web is created with 1 replica", "kubectl")
+    assert "crash node-2" in [line["text"] for line in told]
+    assert told[0]["date"] == f"{cluster.sim.clock.timestamp()[:17]}10.000Z"
+    assert earlier_story(profile) == told[:1] * (LINES_MAX - len(told)) + told
+
+
+def test_a_damaged_story_is_none(tmp_path: Path) -> None:
+    """Teaches: nothing depends on it."""
+    profile = Profile(tmp_path)
+    profile.make_folder()
+    for content in (b"{", b"7", b'[{"text": 1}]'):
+        profile.story_file.write_bytes(content)
+        assert earlier_story(profile) == []

@@ -1,0 +1,116 @@
+"""What the pages of the dashboard are told."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+from kubesim.cluster import SimCluster
+from kubesim.history.picture import Picture
+from kubesim.serve.dashboard import feed as dashboard_feed
+from kubesim.serve.dashboard.feed import Feed, FeedPosition, off_before
+from kubesim.sim import Record
+
+
+def objects_of(rows: list[dict[str, Any]]) -> dict[str, dict[str, Any]]:
+    """The Deployments and Pods that a page puts together from its rows, by name."""
+    found: dict[str, dict[str, Any]] = {}
+    for row in rows:
+        if row["kind"] in ("Deployment", "Pod") and not row.get("namespace", "").startswith("kube-"):
+            if row["verb"] == "DELETED":
+                del found[row["name"]]
+            else:
+                found[row["name"]] = merged(found.get(row["name"], {}), row["patch"])
+    return found
+
+
+def merged(old: Any, patch: dict[str, Any]) -> dict[str, Any]:
+    result = dict(old) if isinstance(old, dict) else {}
+    for name, value in patch.items():
+        if value is None:
+            result.pop(name, None)
+        else:
+            result[name] = merged(result.get(name), value) if isinstance(value, dict) else value
+    return result
+
+
+async def test_a_page_hears_each_change_and_each_line_once(cluster: SimCluster) -> None:
+    """Teaches: it says how far it has read, and goes on from there after a lost connection."""
+    woken: list[None] = []
+    feed = Feed(cluster, lambda: woken.append(None))
+    await feed.remember()
+    begin = feed.everything()
+    place = FeedPosition.of(begin["place"])
+    assert place is not None
+    await cluster.kubectl.run("create deployment web --image=nginx --replicas=2")
+    await cluster.run_for(20)
+    found = feed.after(place)
+    assert found is not None
+    next_, news = found
+    assert woken
+    assert [line["actor"] for line in news["lines"]][:3] == [
+        "kubectl",
+        "deployment-controller",
+        "replicaset-controller",
+    ]
+    shown = objects_of(begin["changes"] + news["changes"])
+    assert shown["web"]["status"]["readyReplicas"] == 2
+    assert len(shown) == 3
+    assert feed.after(next_) == (next_, {"lines": [], "changes": [], "details": []})
+    assert feed.after(place) == found
+    feed.stop()
+
+
+async def test_what_is_forgotten_is_in_what_was_there_before(
+    cluster: SimCluster, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Teaches: memory has an end; a page that has fallen behind begins anew and sees the same."""
+    monkeypatch.setattr(dashboard_feed, "CHANGES_MAX", 10)
+    feed = Feed(cluster, lambda: None)
+    await feed.remember()
+    place = FeedPosition.of(feed.everything()["place"])
+    assert place is not None
+    await cluster.kubectl.run("create deployment web --image=nginx --replicas=3")
+    await cluster.run_for(20)
+    await cluster.kubectl.run("scale deployment/web --replicas=1")
+    await cluster.run_for(60)
+    assert feed.after(place) is None
+    again = feed.everything()
+    assert len([row for row in again["changes"] if not row.get("initial")]) == 10
+    shown = objects_of(again["changes"])
+    assert sorted(obj["kind"] for obj in shown.values()) == ["Deployment", "Pod"]
+    assert shown["web"]["status"]["readyReplicas"] == 1
+    picture = Picture(again["shown"], again["changes"] + again["lines"])
+    assert (len(picture.nodes), len(picture.pods), picture.whole.ready) == (3, 1, 1)
+    feed.stop()
+
+
+async def test_nobody_listens_for_pages_that_are_gone(cluster: SimCluster, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Teaches: a closed browser costs the cluster nothing."""
+    feed = Feed(cluster, lambda: None)
+    await feed.remember()
+    feed.everything()
+    later = dashboard_feed.wall_seconds() + dashboard_feed.FORGOTTEN_SECONDS + 1
+    monkeypatch.setattr(dashboard_feed, "wall_seconds", lambda: later)
+    await cluster.kubectl.run("create deployment web --image=nginx")
+    await cluster.run_for(20)
+    assert feed.is_over
+    changes = len(feed._changes)
+    await cluster.kubectl.run("delete deployment web")
+    await cluster.run_for(60)
+    assert len(feed._changes) == changes
+    feed.stop()  # The cluster ends later.
+
+
+@pytest.mark.parametrize("text", ["", "1", "1-", "1-2-3-4", "-1-2", "x-y", "१-२", "1-" + "9" * 20])
+def test_a_place_that_is_none_is_refused(text: str) -> None:
+    """Teaches: the id of an event comes back from outside."""
+    assert FeedPosition.of(text) is None
+
+
+def test_the_machines_that_were_off_follow_from_those_that_are() -> None:
+    """Teaches: the picture of the past has the power of the past."""
+    faults = (("stop", "node-1"), ("restart", "node-2"), ("restart", "node-1"), ("slow", "node-3"))
+    records = [Record(0, "fault", {"verb": verb, "name": name}) for verb, name in faults]
+    assert off_before(records, ["node-3"]) == ["node-2", "node-3"]
