@@ -1,4 +1,4 @@
-"""What holds for all tests: a busy machine is no reason to fail, and what a real control plane sent is at hand."""
+"""Settings and fixtures for all tests: tolerance for a busy machine, and recordings of a real control plane."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Names that a package imports when they are asked for."""
+"""Names that a package imports lazily."""
 
 from __future__ import annotations
 
@@ -8,12 +8,11 @@ from kubesim.containers import shell
 from kubesim.containers.shell import programs
 
 
-def test_a_name_is_that_of_its_module() -> None:
-    """Teaches: users of the package notice nothing."""
+def test_a_lazy_name_resolves_to_the_object_in_its_module() -> None:
     assert [getattr(shell, name) for name in shell.__all__] == [getattr(programs, name) for name in shell.__all__]
 
 
-def test_an_unknown_name_fails_as_in_any_module() -> None:
-    """Teaches: `hasattr` and `from package import module` rely on the AttributeError."""
+def test_an_unknown_name_raises_attribute_error() -> None:
+    """`hasattr` and `from package import module` rely on the AttributeError."""
     with pytest.raises(AttributeError, match=r"module 'kubesim\.containers\.shell' has no attribute 'nothing'"):
         _ = shell.nothing

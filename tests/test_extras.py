@@ -15,7 +15,6 @@ FROM_UV = "home = /usr\nuv = 0.9.0\n"
 
 
 def test_the_advice_names_the_requirements_of_the_project() -> None:
-    """Teaches: the advice installs the same versions as the extra."""
     project = tomllib.loads((Path(__file__).parents[1] / "pyproject.toml").read_text())["project"]
     for extra, requirements in EXTRAS.items():
         assert list(requirements) == project["optional-dependencies"][extra]
@@ -37,7 +36,7 @@ def test_the_advice_names_the_requirements_of_the_project() -> None:
 def test_the_advice_uses_the_tool_that_installed_kubesim(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, directory: str, files: dict[str, str], instruction: str
 ) -> None:
-    """Teaches: the `pip` on the PATH does not reach the environments of pipx and uv."""
+    """The `pip` on the PATH does not install into the environments of pipx and uv."""
     (tmp_path / directory).mkdir(parents=True)
     for name, text in files.items():
         (tmp_path / directory / name).write_text(text)
@@ -47,7 +46,7 @@ def test_the_advice_uses_the_tool_that_installed_kubesim(
 
 
 def test_no_page_installs_the_name_kubesim_from_an_index() -> None:
-    """Teaches: anyone can publish a package with that name."""
+    """Anyone can publish a package with that name."""
     root = Path(__file__).parents[1]
     from_index = re.compile(r"""(install|uvx|uv add|pipx run) ['"]?kubesim(\[\S*\])?['"]?(`|$|==)""", re.MULTILINE)
     pages = [

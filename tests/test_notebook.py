@@ -27,8 +27,8 @@ def story_of_a_crash() -> str:
         return c.story()
 
 
-def test_the_same_calls_are_the_same_run_also_inside_of_another_loop() -> None:
-    """Teaches: time stands still between calls; a cell of Jupyter is a task of a loop that runs."""
+def test_the_same_calls_give_the_same_run_even_inside_another_event_loop() -> None:
+    """A Jupyter cell runs as a task of a running event loop."""
 
     async def cell() -> str:
         with pytest.raises(RuntimeError, match=r"use kubesim\.notebook\.Cluster"):
@@ -40,8 +40,7 @@ def test_the_same_calls_are_the_same_run_also_inside_of_another_loop() -> None:
     assert story == story_of_a_crash()
 
 
-def test_mistakes_leave_the_cluster_as_it_is() -> None:
-    """Teaches: an error belongs to its cell."""
+def test_errors_leave_the_cluster_usable() -> None:
     with Cluster(nodes=1) as c:
         with pytest.raises(UnknownTargetError):
             c.faults.crash("node-9")
@@ -55,8 +54,10 @@ def test_mistakes_leave_the_cluster_as_it_is() -> None:
 
 @pytest.mark.parametrize("raised", [KeyboardInterrupt, SystemExit])
 @pytest.mark.parametrize("wakes_the_caller", [True, False])
-def test_a_signal_ends_the_call_and_the_cluster_lives_on(raised: type[BaseException], wakes_the_caller: bool) -> None:
-    """Teaches: a signal wakes only the thread that it hits, and only if that sleeps already."""
+def test_a_signal_interrupts_the_call_and_the_cluster_keeps_running(
+    raised: type[BaseException], wakes_the_caller: bool
+) -> None:
+    """A signal wakes only the thread that receives it, and only if that thread is already sleeping."""
 
     def handler(*_: object) -> None:
         raise raised
@@ -76,8 +77,7 @@ def test_a_signal_ends_the_call_and_the_cluster_lives_on(raised: type[BaseExcept
         signal.signal(signal.SIGINT, before)
 
 
-def test_a_cluster_that_is_forgotten_takes_its_thread_along() -> None:
-    """Teaches: a cell may be run a hundred times."""
+def test_the_thread_of_an_unreferenced_cluster_ends() -> None:
     c = Cluster(nodes=1, addons=["metrics-server"])
     (thread,) = (each for each in threading.enumerate() if each.name == "kubesim-notebook")
     c.kubectl("get pods")

@@ -1,4 +1,4 @@
-"""What is shipped is whole: the wheel, installed where there is no checkout, runs a scenario."""
+"""The wheel is complete: installed without a checkout, it runs a scenario."""
 
 from __future__ import annotations
 
@@ -34,8 +34,7 @@ def wheel(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.mark.slow
 @pytest.mark.timeout(180)
-def test_the_wheel_runs_a_scenario_from_an_empty_folder(wheel: Path, tmp_path: Path) -> None:
-    """Teaches: an installed kubesim brings its scenarios along and needs no checkout."""
+def test_the_wheel_runs_a_scenario_from_an_empty_directory(wheel: Path, tmp_path: Path) -> None:
     environment, empty = tmp_path / "environment", tmp_path / "empty"
     empty.mkdir()
     venv.create(environment, symlinks=True)
@@ -53,8 +52,7 @@ def test_the_wheel_runs_a_scenario_from_an_empty_folder(wheel: Path, tmp_path: P
 
 
 @pytest.mark.timeout(180)
-def test_the_wheel_holds_what_it_needs_and_no_more(wheel: Path) -> None:
-    """Teaches: data files are in, tests and caches are not."""
+def test_the_wheel_contains_data_files_but_no_tests_or_caches(wheel: Path) -> None:
     names = zipfile.ZipFile(wheel).namelist()
     assert "kubesim/_scenarios/01-node-failure/manifests/web.yaml" in names
     assert "kubesim/_scenarios/01-node-failure/lesson.md" in names
@@ -84,8 +82,8 @@ def locked(name: str) -> dict[str, set[Version]]:
 
 
 @pytest.mark.parametrize(("name", "extras"), [("run.txt", ()), ("dev.txt", ("mqtt", "cel", "testing", "tui", "dev"))])
-def test_what_make_installs_is_what_users_may_install(name: str, extras: tuple[str, ...]) -> None:
-    """Teaches: pyproject.toml says which versions will do, requirements/ which were tested; `make lock` renews them."""
+def test_the_locked_versions_satisfy_the_project_requirements(name: str, extras: tuple[str, ...]) -> None:
+    """pyproject.toml has the allowed versions, requirements/ the tested ones. `make lock` updates the latter."""
     project = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
     wanted = [*project["dependencies"], *(each for extra in extras for each in project["optional-dependencies"][extra])]
     versions = locked(name)
@@ -97,6 +95,6 @@ def test_what_make_installs_is_what_users_may_install(name: str, extras: tuple[s
 
 
 def test_the_lock_names_no_registry() -> None:
-    """Teaches: where packages come from is a setting of each machine; the hashes prove what they are."""
+    """The package index is a setting of each machine. The hashes identify the packages."""
     for path in (ROOT / "requirements").glob("*.txt"):
         assert "://" not in path.read_text(), path

@@ -1,4 +1,4 @@
-"""Names that users import or call: wherever the code behind them moves, they stay where they were released."""
+"""Released public names stay available at their original paths, even if the code moves."""
 
 from __future__ import annotations
 
@@ -69,20 +69,18 @@ ATTRIBUTES = (
 
 
 @pytest.mark.parametrize("module", PUBLIC)
-def test_what_was_released_can_be_imported(module: str) -> None:
-    """Teaches: a refactoring may move code, and no name that others import."""
+def test_all_released_names_can_be_imported(module: str) -> None:
     found = importlib.import_module(module)
     assert [name for name in PUBLIC[module].split() if not hasattr(found, name)] == []
 
 
 async def test_a_cluster_has_the_parameters_and_attributes_that_were_released(cluster: SimCluster) -> None:
-    """Teaches: the same for the one class that everybody uses."""
     assert set(PARAMETERS.split()) <= inspect.signature(SimCluster).parameters.keys()
     assert [name for name in ATTRIBUTES.split() if not hasattr(cluster, name)] == []
 
 
 async def test_a_profile_that_emits_no_events_is_hollow(sim) -> None:
-    """Teaches: what `is_hollow=True` says today, `emits_events=False` said in the first release."""
+    """The first release used `emits_events=False` for what is now `is_hollow=True`."""
     for profile, is_hollow in ((Profile("mine"), False), (Profile("mine", emits_events=False), True)):
         cluster = SimCluster(1, behavior=profile)
         assert cluster.runtimes["node-1"].is_hollow is is_hollow
@@ -90,7 +88,6 @@ async def test_a_profile_that_emits_no_events_is_hollow(sim) -> None:
 
 @pytest.mark.parametrize("old", MOVED)
 def test_an_old_path_gives_the_module_at_the_new_path(old: str) -> None:
-    """Teaches: classes imported through either path are identical."""
     assert importlib.import_module(f"kubesim.{old}") is importlib.import_module(f"kubesim.{MOVED[old]}")
 
 
@@ -108,7 +105,6 @@ def test_a_module_that_left_a_package_can_be_imported_from_it() -> None:
 
 
 def test_a_submodule_moves_with_its_package() -> None:
-    """Teaches: a pickle that names an old path still loads."""
     found = pickle.loads(b"ckubesim.client.kubectl.errors\nKubectlError\n.")
     assert found is importlib.import_module("kubesim.kubectl").KubectlError
     with pytest.raises(ModuleNotFoundError, match=r"kubesim\.scenario\.missing"):
@@ -116,13 +112,13 @@ def test_a_submodule_moves_with_its_package() -> None:
 
 
 def test_python_runs_a_module_by_its_old_path() -> None:
-    """Teaches: `kubesim envtest` has written this command into users' scripts."""
+    """`kubesim envtest` has written this command into users' scripts."""
     command = [sys.executable, "-m", "kubesim.client.kubectl.process", "version", "--client"]
     assert "Client Version" in subprocess.run(command, capture_output=True, text=True, check=True).stdout
 
 
 def test_a_documented_old_path_has_a_stub_for_type_checkers() -> None:
-    """Teaches: mypy does not run import hooks."""
+    """mypy does not run import hooks."""
     root = Path(kubesim.__file__).parent
     for module, names in PUBLIC.items():
         if names and (old := module.removeprefix("kubesim.")) in MOVED:

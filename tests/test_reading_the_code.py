@@ -1,4 +1,4 @@
-"""The tours of docs/reading-the-code.md lead where they say."""
+"""The tours in docs/reading-the-code.md match the code."""
 
 import re
 import subprocess

@@ -79,7 +79,7 @@ def resolves(name: str) -> bool:
 
 
 def test_every_named_file_exists():
-    """Teaches: a path may be shortened from the left, as in `plugins/registry.py`."""
+    """A path may be shortened from the left, as in `plugins/registry.py`."""
     named = mentions(FILE) | mentions(OWN_PATH)
     endings = {"/".join(path.split("/")[start:]) for path in paths() for start in range(path.count("/") + 1)}
     known = endings | FOREIGN_FILES
@@ -87,13 +87,11 @@ def test_every_named_file_exists():
 
 
 def test_every_named_module_exists():
-    """Teaches: so does a class or function that is named with its module."""
     named = {(page, name) for page, name in mentions(MODULE) if not name.startswith(NOT_MODULES)}
     assert sorted((page, name) for page, name in named if not resolves(name)) == []
 
 
 def test_every_name_in_backticks_in_a_docstring_exists():
-    """Teaches: a rename or a split includes the docstrings that refer to the old name."""
     words = {word for _, code in sources().values() for word in re.findall(r"\w+", code)}
     known = words | {Path(path).stem for path in paths()} | FOREIGN_NAMES
     assert sorted((page, name) for page, name in mentions(SNAKE_CASE, in_pages=False) if name not in known) == []

@@ -51,13 +51,11 @@ def modules() -> Iterator[str]:
 
 
 def test_a_file_is_short_enough_to_read_at_once() -> None:
-    """Teaches: a file is about one thing."""
     lines = {str(path.relative_to(ROOT)): len(path.read_text().splitlines()) for path in FILES}
     assert {name: count for name, count in lines.items() if count > FILE_LINES_MAX} == {}
 
 
 def test_a_function_fits_on_a_screen() -> None:
-    """Teaches: a function does one thing."""
     long = {
         f"{path.relative_to(ROOT)}:{node.name}"
         for path in FILES
@@ -68,8 +66,8 @@ def test_a_function_fits_on_a_screen() -> None:
     assert long == LONG_FUNCTIONS
 
 
-def test_only_sim_knows_clocks_and_chance() -> None:
-    """Teaches: the same seed is the same run because nothing else decides anything."""
+def test_only_the_sim_package_uses_real_clocks_and_randomness() -> None:
+    """Otherwise the same seed would not give the same run."""
     found = []
     for path in FILES:
         if path.is_relative_to(ROOT / "sim"):
@@ -96,8 +94,8 @@ def scopes(scope: symtable.SymbolTable) -> Iterator[symtable.SymbolTable]:
         yield from scopes(child)
 
 
-def test_a_variable_of_one_comprehension_is_no_function_that_another_calls() -> None:
-    """Teaches: CPython 3.12.0 to 3.12.3 mix the two up (gh-118513); only 3.11's symbol table still keeps them apart."""
+def test_no_comprehension_variable_shadows_a_global_of_another_comprehension() -> None:
+    """CPython 3.12.0 to 3.12.3 confuse the two (gh-118513). Only the symbol table of 3.11 separates them."""
     mixed = {}
     for path in FILES:
         for scope in scopes(symtable.symtable(path.read_text(), str(path), "exec")):
@@ -108,15 +106,13 @@ def test_a_variable_of_one_comprehension_is_no_function_that_another_calls() -> 
     assert mixed == {}
 
 
-def test_nothing_is_left_undone() -> None:
-    """Teaches: what is not built is not there."""
+def test_there_are_no_todo_markers() -> None:
     words = ("TO" + "DO", "FIX" + "ME", "X" + "XX")
     found = [f"{path}: {word}" for path in FILES for word in words if word in path.read_text()]
     assert not found
 
 
-def test_what_a_module_promises_in_all_exists() -> None:
-    """Teaches: __all__ is a promise."""
+def test_every_name_in_dunder_all_exists() -> None:
     for name in modules():
         module = importlib.import_module(name)
         promised = getattr(module, "__all__", [])
@@ -124,14 +120,12 @@ def test_what_a_module_promises_in_all_exists() -> None:
         assert [attribute for attribute in promised if not hasattr(module, attribute)] == [], name
 
 
-def test_every_module_says_what_it_is() -> None:
-    """Teaches: the code is read as teaching material."""
+def test_every_module_has_a_docstring() -> None:
     silent = [str(path.relative_to(ROOT)) for path in FILES if not ast.get_docstring(tree_of(path))]
     assert silent == []
 
 
 def test_every_module_is_used() -> None:
-    """Teaches: dead code teaches nothing. Entry points are used from outside."""
     used = {
         "kubesim.cli.site_compiling",
         "kubesim.serve.browser.site.orjson_on_msgspec",
@@ -176,8 +170,7 @@ def imports() -> dict[str, set[str]]:
     return found
 
 
-def test_no_two_files_import_each_other() -> None:
-    """Teaches: what is tied in a circle cannot be understood one by one. Who is left has somebody below and above."""
+def test_there_are_no_import_cycles() -> None:
     left = imports()
     while grounded := {name for name, targets in left.items() if not targets & left.keys()}:
         left = {name: targets for name, targets in left.items() if name not in grounded}
@@ -185,7 +178,7 @@ def test_no_two_files_import_each_other() -> None:
 
 
 def test_a_virtual_run_imports_nothing_heavy() -> None:
-    """Teaches: start-up time is a feature; HTTP, metrics and certificates are for served clusters."""
+    """This keeps startup fast. Only served clusters need HTTP, metrics and certificates."""
     code = (
         "import sys; from kubesim.cli import run; from kubesim.cluster import SimCluster; "
         f"print(sorted(set(sys.modules) & set({NOT_IN_A_VIRTUAL_RUN!r})))"

@@ -1,4 +1,4 @@
-"""Addons: objects that anybody can see, and a component that works behind them."""
+"""Addons: their API objects and the components that run behind them."""
 
 from __future__ import annotations
 
@@ -41,8 +41,7 @@ def pod(name: str, behaviour: str = "{}", **labels: str) -> Object:
     return {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": {"containers": containers}}
 
 
-async def test_addons_are_off_until_somebody_wants_them(cluster: SimCluster) -> None:
-    """Teaches: a fresh cluster has no metrics API, and says so as a real one does."""
+async def test_addons_are_disabled_by_default(cluster: SimCluster) -> None:
     ask = asking(cluster)
     addon, *_ = (await ask("GET", "addons"))["addons"]
     assert (addon["name"], addon["enabled"]) == ("metrics-server", False)
@@ -57,8 +56,7 @@ async def test_addons_are_off_until_somebody_wants_them(cluster: SimCluster) -> 
             await ask(method, path)
 
 
-async def test_the_api_is_there_when_its_pod_is_ready(cluster: SimCluster) -> None:
-    """Teaches: an aggregated API is an APIService, which points to a Service, which points to ready Pods."""
+async def test_the_metrics_api_is_available_when_its_pod_is_ready(cluster: SimCluster) -> None:
     ask = asking(cluster)
     assert await ask("POST", "addons/metrics-server/enable") == {"name": "metrics-server", "enabled": True}
     await cluster.run_for(0.5)
@@ -77,8 +75,8 @@ async def test_the_api_is_there_when_its_pod_is_ready(cluster: SimCluster) -> No
     assert available(cluster)[1] == "Passed"
 
 
-async def test_what_pods_use_is_what_their_behaviour_says(cluster: SimCluster) -> None:
-    """Teaches: usage is data, in whole pages of memory; it is read every 15 s, and told per container."""
+async def test_pod_metrics_report_the_usage_from_the_pod_behavior(cluster: SimCluster) -> None:
+    """Usage is scraped every 15 s, and memory is counted in whole pages."""
     ask = asking(cluster)
     await ask("POST", "addons/metrics-server/enable")
     rising = '{"cpuMilli": 5, "memoryBytes": 1048576, "usage": [{"afterSeconds": 40, "cpuMilli": 700}]}'
@@ -104,7 +102,6 @@ async def test_what_pods_use_is_what_their_behaviour_says(cluster: SimCluster) -
 
 
 async def test_a_node_that_is_off_has_no_metrics(cluster: SimCluster) -> None:
-    """Teaches: metrics come from the kubelets."""
     ask = asking(cluster)
     await ask("POST", "addons/metrics-server/enable")
     await cluster.run_for(20)
@@ -115,8 +112,7 @@ async def test_a_node_that_is_off_has_no_metrics(cluster: SimCluster) -> None:
     assert other not in [item.name for item in (await cluster.client.list(NODE_METRICS)).items]
 
 
-async def test_the_autoscaler_reads_them(cluster: SimCluster) -> None:
-    """Teaches: kubectl autoscale needs the addon; usage is compared with what the containers request."""
+async def test_the_hpa_reads_pod_metrics(cluster: SimCluster) -> None:
     ask = asking(cluster)
     template = pod("web", '{"cpuMilli": 160}', app="web")
     for container in template["spec"]["containers"]:
@@ -148,8 +144,7 @@ def conditions(cluster: SimCluster) -> dict[str, Object]:
     return {condition["type"]: condition for condition in stored.object["status"]["conditions"]}
 
 
-async def test_what_is_disabled_leaves_nothing_behind(cluster: SimCluster) -> None:
-    """Teaches: an addon is its objects; a profile remembers by name which are on."""
+async def test_a_disabled_addon_leaves_nothing_behind(cluster: SimCluster) -> None:
     kept: list[tuple[str, ...]] = []
     addons = Addons(cluster, kept.append)
     await addons.restore(("metrics-server", "of-another-version"))
@@ -169,8 +164,8 @@ async def test_what_is_disabled_leaves_nothing_behind(cluster: SimCluster) -> No
     assert (await cluster.client.list(NODE_METRICS)).items
 
 
-async def test_an_extension_that_is_away_holds_up_the_end_of_every_namespace(cluster: SimCluster) -> None:
-    """Teaches: nobody knows what its server still keeps in the namespace; deleting the APIService lets it go."""
+async def test_an_unavailable_api_service_blocks_namespace_deletion(cluster: SimCluster) -> None:
+    """The namespace controller cannot discover the group's resources until the APIService is deleted."""
     service = {"name": "tickets", "namespace": "default"}
     spec = {"group": "tickets.example.com", "version": "v1beta1", "service": service,
             "groupPriorityMinimum": 100, "versionPriority": 100, "insecureSkipTLSVerify": True}  # fmt: skip
@@ -195,8 +190,8 @@ async def test_an_extension_that_is_away_holds_up_the_end_of_every_namespace(clu
     assert cluster.get(NAMESPACES, "gone") is None
 
 
-async def test_a_metrics_server_of_ones_own_answers_like_the_addon(cluster: SimCluster) -> None:
-    """Teaches: what its image runs is metrics-server, whatever the Service in front of it is called."""
+async def test_a_user_deployed_metrics_server_works_like_the_addon(cluster: SimCluster) -> None:
+    """It is recognized by its image, not by the name of its Service."""
     labels = {"app": "metrics"}
     image = "registry.k8s.io/metrics-server/metrics-server:v0.8.0"
     own = {"name": "metrics", "namespace": "kube-system"}

@@ -24,8 +24,7 @@ def ingress(cluster: SimCluster, name: str = "web") -> object:
     return stored and (stored.object["status"].get("loadBalancer") or {}).get("ingress")
 
 
-async def test_a_service_waits_for_its_address(cluster: SimCluster) -> None:
-    """Teaches: EXTERNAL-IP is <pending> until the cloud has made a balancer; two Services have two addresses."""
+async def test_a_service_is_pending_until_its_load_balancer_exists(cluster: SimCluster) -> None:
     await cluster.apply(service())
     await cluster.run_for(60)
     assert ingress(cluster) is None
@@ -43,8 +42,7 @@ async def test_a_service_waits_for_its_address(cluster: SimCluster) -> None:
     ]
 
 
-async def test_a_balancer_is_taken_down_before_its_service_goes(cluster: SimCluster) -> None:
-    """Teaches: a finalizer keeps the Service until the cloud has given everything back."""
+async def test_a_load_balancer_is_deleted_before_its_service(cluster: SimCluster) -> None:
     await Addons(cluster).enable("cloud-load-balancers")
     await cluster.apply(service())
     await cluster.run_for(10)
@@ -58,8 +56,7 @@ async def test_a_balancer_is_taken_down_before_its_service_goes(cluster: SimClus
     assert ("DeletedLoadBalancer", "Deleted load balancer") in said(cluster)
 
 
-async def test_a_service_that_wants_none_any_more_gives_it_back(cluster: SimCluster) -> None:
-    """Teaches: another type is enough; the Service stays."""
+async def test_changing_the_service_type_deletes_the_load_balancer(cluster: SimCluster) -> None:
     await Addons(cluster).enable("cloud-load-balancers")
     await cluster.apply(service())
     await cluster.run_for(10)
@@ -72,8 +69,8 @@ async def test_a_service_that_wants_none_any_more_gives_it_back(cluster: SimClus
     assert ("Type", "LoadBalancer -> ClusterIP") in said(cluster)
 
 
-async def test_a_balancer_hears_of_nodes_that_come_and_go_not_of_their_health(cluster: SimCluster) -> None:
-    """Teaches: a balancer checks the health of nodes itself; the label that excludes a node is told to it."""
+async def test_a_load_balancer_is_updated_for_an_excluded_node_but_not_a_failed_one(cluster: SimCluster) -> None:
+    """A cloud load balancer runs its own health checks on the nodes."""
     await Addons(cluster).enable("cloud-load-balancers")
     await cluster.apply(service())
     await cluster.run_for(10)

@@ -1,4 +1,4 @@
-"""Machines that come and go: when, how many, what is said about it, and what stands in the way."""
+"""Cluster Autoscaler: when it adds and removes nodes, how many, its events, and what blocks it."""
 
 from __future__ import annotations
 
@@ -50,8 +50,7 @@ async def enable(cluster: SimCluster, **group: str) -> None:
 
 
 @pytest.mark.cluster(nodes=1)
-async def test_pods_without_room_bring_machines(cluster: SimCluster) -> None:
-    """Teaches: as many as the Pods need; they are asked for at the next scan and take their time to boot."""
+async def test_unschedulable_pods_trigger_a_scale_up(cluster: SimCluster) -> None:
     await enable(cluster)
     began = cluster.sim.clock.now()
     await cluster.apply(deployment(6))
@@ -77,8 +76,7 @@ async def test_pods_without_room_bring_machines(cluster: SimCluster) -> None:
 
 
 @pytest.mark.cluster(nodes=1)
-async def test_what_no_machine_would_help_is_told(cluster: SimCluster) -> None:
-    """Teaches: a Pod larger than any machine of the group, one that wants other nodes, and a group that is full."""
+async def test_an_event_says_why_a_pod_did_not_trigger_a_scale_up(cluster: SimCluster) -> None:
     await enable(cluster, max="1")
     await cluster.apply(deployment(1, cpu="3"))
     await cluster.run_for(20)
@@ -96,8 +94,7 @@ async def test_what_no_machine_would_help_is_told(cluster: SimCluster) -> None:
 
 
 @pytest.mark.cluster(nodes=1)
-async def test_a_machine_that_nobody_needs_goes_after_ten_minutes(cluster: SimCluster) -> None:
-    """Teaches: first a taint that makes the scheduler hesitate, then one that keeps Pods away, then it is gone."""
+async def test_an_unneeded_node_is_removed_after_ten_minutes(cluster: SimCluster) -> None:
     await enable(cluster)
     await cluster.apply(deployment(3))
     await cluster.run_for(90)
@@ -126,8 +123,8 @@ async def test_a_machine_that_nobody_needs_goes_after_ten_minutes(cluster: SimCl
 
 
 @pytest.mark.cluster(nodes=1)
-async def test_a_machine_with_pods_that_fit_elsewhere_is_drained(cluster: SimCluster) -> None:
-    """Teaches: a node that is used by less than half is emptied by evictions."""
+async def test_a_node_whose_pods_fit_elsewhere_is_drained(cluster: SimCluster) -> None:
+    """A node is a scale-down candidate when its utilization is below 50%."""
     await enable(cluster, unneededTime="1m", delayAfterAdd="1m")
     await cluster.apply(deployment(10, cpu="300m"))  # Six on node-1, four on pool-1.
     await cluster.run_for(90)
@@ -174,8 +171,8 @@ def pod(name: str = "p", *, owner: str = "ReplicaSet", namespace: str = "default
     return Stored(1, {"metadata": metadata, "spec": {"containers": [], **fields}})
 
 
-def test_who_may_not_be_moved_keeps_a_machine() -> None:
-    """Teaches: nobody makes a bare Pod again, and nobody carries its local files; an annotation overrules both."""
+def test_bare_pods_local_storage_and_system_pods_block_scale_down() -> None:
+    """The safe-to-evict annotation overrides the default in both directions."""
     for one in (pod(owner=""), pod(volumes=[{"name": "v", "emptyDir": {}}]), pod(namespace="kube-system")):
         assert cluster_autoscaler.pods_to_move([one]) is None
     assert cluster_autoscaler.pods_to_move([pod(annotations={cluster_autoscaler.SAFE_TO_EVICT: "false"})]) is None
@@ -184,7 +181,6 @@ def test_who_may_not_be_moved_keeps_a_machine() -> None:
     assert cluster_autoscaler.pods_to_move([bare, plain, pod(owner="DaemonSet")]) == [bare, plain]
 
 
-def test_a_group_that_cannot_be_read_is_as_usual() -> None:
-    """Teaches: a word in the place of a number breaks nothing."""
+def test_invalid_node_group_settings_fall_back_to_the_defaults() -> None:
     assert node_group({"max": "many", "bootTime": "soon"}) == node_group({})
     assert node_group({"max": "7", "unneededTime": "90s"})[2:8] == (7, "2", "4Gi", "110", 45.0, 90.0)

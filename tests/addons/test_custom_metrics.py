@@ -1,4 +1,4 @@
-"""Autoscalers that go by metrics of Pods, of other objects and of the outside world; and what is said without them."""
+"""HPAs with Pods, Object and External metrics, and what they report when a metric is missing."""
 
 from __future__ import annotations
 
@@ -83,8 +83,8 @@ def replicas(cluster: SimCluster) -> int:
     return found
 
 
-async def test_the_average_of_a_metric_of_the_pods(cluster: SimCluster) -> None:
-    """Teaches: 20 requests a Pod where 10 are wanted: four Pods instead of two, at the first look after 15 s."""
+async def test_a_pods_metric_scales_by_its_average(cluster: SimCluster) -> None:
+    """An average of 20 with a target of 10 doubles the replicas at the first sync, after 15 s."""
     await begin(cluster, of_pods())
     await annotate(cluster, "20")
     await cluster.run_for(14.9)
@@ -97,8 +97,8 @@ async def test_the_average_of_a_metric_of_the_pods(cluster: SimCluster) -> None:
     ]
 
 
-async def test_a_metric_of_another_object(cluster: SimCluster) -> None:
-    """Teaches: 150 where 100 are wanted: half as many Pods again; the Pods themselves need not say anything."""
+async def test_an_object_metric_scales_by_its_value(cluster: SimCluster) -> None:
+    """A value of 150 with a target of 100 scales 2 replicas to 3."""
     await begin(cluster, of_service())
     await annotate(cluster, "150")
     await cluster.run_for(16)
@@ -108,8 +108,8 @@ async def test_a_metric_of_another_object(cluster: SimCluster) -> None:
     assert shown["object"]["current"] == {"value": "150"}
 
 
-async def test_a_metric_of_another_object_for_each_pod(cluster: SimCluster) -> None:
-    """Teaches: 100 requests at 25 a Pod are four Pods."""
+async def test_an_object_metric_scales_by_its_average_value(cluster: SimCluster) -> None:
+    """A value of 100 with a target of 25 per Pod gives 4 replicas."""
     await begin(cluster, of_service("AverageValue", "averageValue", "25"))
     await annotate(cluster, "100")
     await cluster.run_for(16)
@@ -126,8 +126,10 @@ async def test_a_metric_of_another_object_for_each_pod(cluster: SimCluster) -> N
         (of_queue("Value", "value", "115"), 2, {"value": "120"}),
     ],
 )
-async def test_a_metric_from_outside(cluster: SimCluster, metric: Object, wanted: int, current: Object) -> None:
-    """Teaches: the length of a queue, for each Pod or as a whole; within a tenth of the target nothing changes."""
+async def test_an_external_metric_scales_by_value_or_average_value(
+    cluster: SimCluster, metric: Object, wanted: int, current: Object
+) -> None:
+    """The HPA does not scale while the metric is within 10% of the target."""
     await begin(cluster, metric)
     queue = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "external-metrics", "namespace": "default"}}
     await cluster.client.create(CONFIG_MAPS, {**queue, "data": {"queue_length": "120"}})
@@ -165,10 +167,9 @@ NOT_SERVED = f"{FETCH} external metrics API: the server could not find the reque
         (of_queue(), True, "FailedGetExternalMetric", f"{OUTSIDE} no metrics returned from external metrics API"),
     ],
 )  # fmt: skip
-async def test_what_is_said_when_there_is_no_such_metric(
+async def test_a_missing_metric_is_reported_and_nothing_is_scaled(
     cluster: SimCluster, metric: Object, adapter: bool, reason: str, words: str
 ) -> None:
-    """Teaches: no adapter, or an adapter that does not know the metric; nothing is scaled then."""
     await begin(cluster, metric, adapter=adapter)
     await cluster.run_for(16)
     assert (reason, words) in said(cluster)

@@ -1,4 +1,4 @@
-"""The addon ingress: HTTP from outside finds its Service by host and path."""
+"""The ingress addon routes external HTTP requests to Services by host and path."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ def rule(host: str, *paths: tuple[str, str, str]) -> Object:
     ],
 )
 def test_the_most_specific_rule_wins(host: str, path: str, service: str) -> None:
-    """Teaches: very host before wildcard before none; exact before the longest prefix; prefixes are whole segments."""
+    """Exact host beats wildcard beats no host. An Exact path beats the longest Prefix."""
     routes = routes_of(
         [
             ingress("fallback", defaultBackend={"service": {"name": "fallback", "port": {"number": 80}}}),
@@ -67,8 +67,7 @@ def test_the_most_specific_rule_wins(host: str, path: str, service: str) -> None
     assert chosen.service == service
 
 
-def test_a_host_with_rules_is_a_server_of_its_own() -> None:
-    """Teaches: a classic surprise: the rule without a host does not take what the rules of a host leave over."""
+def test_a_host_with_rules_does_not_fall_back_to_rules_without_a_host() -> None:
     own = {"service": {"name": "own", "port": {"number": 80}}}
     routes = routes_of(
         [
@@ -104,8 +103,8 @@ async def get(cluster: SimCluster, host: str, path: str = "/") -> Reply:
 
 
 @pytest.mark.cluster(nodes=2)
-async def test_a_request_from_outside_reaches_the_pods_one_after_another(cluster: SimCluster) -> None:
-    """Teaches: the controller goes to endpoints, not to the Service's address."""
+async def test_external_requests_reach_the_pods_in_turn(cluster: SimCluster) -> None:
+    """The controller sends requests to the endpoints, not to the cluster IP."""
     await begin(cluster, ingress("web", rule("web.test", ("/", "Prefix", "web"))))
     replies = [await get(cluster, "web.test") for _ in range(4)]
     assert [reply.code for reply in replies] == [200] * 4
@@ -116,8 +115,8 @@ async def test_a_request_from_outside_reaches_the_pods_one_after_another(cluster
 
 
 @pytest.mark.cluster(nodes=3)
-async def test_an_endpoint_that_does_not_answer_is_followed_by_the_next(cluster: SimCluster) -> None:
-    """Teaches: while a dead node's Pod still counts as ready, requests take five seconds longer, and none fails."""
+async def test_an_unresponsive_endpoint_is_retried_on_the_next_one(cluster: SimCluster) -> None:
+    """While the Pod of a failed node still shows as Ready, requests take 5 s longer but do not fail."""
     await begin(cluster, ingress("web", rule("web.test", ("/", "Prefix", "web"))))
     places = {pod.name.partition("-")[0]: pod.object["spec"]["nodeName"] for pod in cluster.all(PODS)}
     assert places["web"] != places["ingress"]
@@ -131,8 +130,8 @@ async def test_an_endpoint_that_does_not_answer_is_followed_by_the_next(cluster:
 
 
 @pytest.mark.cluster(nodes=1)
-async def test_what_the_controller_answers_itself(cluster: SimCluster) -> None:
-    """Teaches: 404: nobody wants it; 503: nobody is ready; 308: come back with TLS."""
+async def test_the_controller_itself_returns_404_503_and_308(cluster: SimCluster) -> None:
+    """404 means no matching rule, 503 no ready endpoint, and 308 a redirect to HTTPS."""
     tls = ingress("tls", rule("tls.test", ("/", "Prefix", "web")), tls=[{"hosts": ["tls.test"], "secretName": "x"}])
     other = ingress("other", rule("other.test", ("/", "Prefix", "web")), ingressClassName="somebody-else")
     await begin(cluster, ingress("web", rule("web.test", ("/", "Prefix", "web"))), tls, other)

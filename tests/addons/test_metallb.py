@@ -27,15 +27,13 @@ def address(cluster: SimCluster, name: str) -> str:
     return ip
 
 
-async def test_without_it_a_load_balancer_is_pending(cluster: SimCluster) -> None:
-    """Teaches: the type alone gives no address; somebody has to."""
+async def test_without_metallb_a_load_balancer_is_pending(cluster: SimCluster) -> None:
     await cluster.apply(service("web"))
     await cluster.run_for(60)
     assert address(cluster, "web") == ""
 
 
 async def test_services_get_addresses_of_the_pool(cluster: SimCluster) -> None:
-    """Teaches: one address each, in order; a wish is granted if that one is free."""
     await Addons(cluster).enable("metallb")
     await cluster.apply(service("web"))
     await cluster.apply(service("wish", loadBalancerIP="192.168.49.110"))
@@ -46,8 +44,7 @@ async def test_services_get_addresses_of_the_pool(cluster: SimCluster) -> None:
     assert events[0]["message"] == 'Assigned IP "192.168.49.100"'
 
 
-async def test_an_address_is_free_again_when_its_service_is_gone(cluster: SimCluster) -> None:
-    """Teaches: who found no address gets the first that is given back."""
+async def test_an_address_is_reused_after_its_service_is_deleted(cluster: SimCluster) -> None:
     await Addons(cluster).enable("metallb")
     await cluster.apply(service("first", loadBalancerIP="192.168.49.105"))
     await cluster.run_for(5)
@@ -60,8 +57,7 @@ async def test_an_address_is_free_again_when_its_service_is_gone(cluster: SimClu
     assert address(cluster, "second") == "192.168.49.105"
 
 
-async def test_from_outside_the_address_leads_to_a_pod(cluster: SimCluster) -> None:
-    """Teaches: one node announces the address; its rules choose the endpoint."""
+async def test_external_traffic_to_the_address_reaches_a_pod(cluster: SimCluster) -> None:
     await Addons(cluster).enable("metallb")
     await cluster.kubectl.run("create deployment web --image=nginx --replicas=2")
     await cluster.apply(service("web", externalTrafficPolicy="Local"))
@@ -85,6 +81,5 @@ async def test_from_outside_the_address_leads_to_a_pod(cluster: SimCluster) -> N
         ("nothing", []),
     ],
 )
-def test_pools_are_ranges_or_networks(text: str, found: list[str]) -> None:
-    """Teaches: what is no range gives no addresses."""
+def test_pools_are_ip_ranges_or_cidrs(text: str, found: list[str]) -> None:
     assert list(pool(text)) == found

@@ -1,4 +1,4 @@
-"""Storage that is made when it is asked for: provisioners, attachments, growth, volumes that go with their Pod."""
+"""Dynamic storage: provisioning, attachment, expansion and ephemeral volumes."""
 
 from __future__ import annotations
 
@@ -71,8 +71,7 @@ def only(stored: list[Stored]) -> Object:
 
 
 @pytest.mark.cluster(nodes=1)
-async def test_a_claim_without_a_class_gets_a_volume_of_the_default_one(cluster: SimCluster) -> None:
-    """Teaches: the binder asks, the provisioner makes, the binder binds; with the claim the volume goes, too."""
+async def test_a_pvc_without_a_class_gets_a_volume_of_the_default_class(cluster: SimCluster) -> None:
     await enabled(cluster, "default-storageclass", "storage-provisioner")
     await cluster.apply(claim())
     await cluster.run_for(1)
@@ -111,8 +110,7 @@ async def test_a_claim_without_a_class_gets_a_volume_of_the_default_one(cluster:
 
 
 @pytest.mark.cluster(nodes=1)
-async def test_no_provisioner_no_volume(cluster: SimCluster) -> None:
-    """Teaches: a StorageClass is only a name; somebody has to be there who makes the volumes."""
+async def test_no_volume_is_created_without_a_provisioner(cluster: SimCluster) -> None:
     await enabled(cluster, "default-storageclass")
     await cluster.apply(claim())
     await cluster.run_for(20)
@@ -130,8 +128,7 @@ async def test_no_provisioner_no_volume(cluster: SimCluster) -> None:
 
 
 @pytest.mark.cluster(nodes=1)
-async def test_a_provisioner_that_cannot_select_says_so(cluster: SimCluster) -> None:
-    """Teaches: a claim that selects by labels wants a volume that is there already."""
+async def test_the_provisioner_rejects_a_pvc_with_a_selector(cluster: SimCluster) -> None:
     await enabled(cluster, "default-storageclass", "storage-provisioner")
     await cluster.apply(claim(selector={"matchLabels": {"disk": "fast"}}))
     await cluster.run_for(1)
@@ -146,7 +143,6 @@ async def test_a_provisioner_that_cannot_select_says_so(cluster: SimCluster) -> 
 
 @pytest.mark.cluster(nodes=2)
 async def test_a_disk_is_attached_to_the_node_of_its_pod(cluster: SimCluster) -> None:
-    """Teaches: VolumeAttachment, the node's volumesAttached, and the event, 1.5 s after the Pod was bound."""
     await enabled(cluster, "network-disk")
     assert [node.name for node in await listed(cluster, CSI_NODES)] == ["node-1", "node-2"]
     await cluster.apply(claim(storageClassName="network-disk"))
@@ -176,8 +172,7 @@ async def test_a_disk_is_attached_to_the_node_of_its_pod(cluster: SimCluster) ->
 
 
 @pytest.mark.cluster(nodes=2)
-async def test_a_disk_of_one_node_is_not_for_another(cluster: SimCluster) -> None:
-    """Teaches: the second Pod waits with a Multi-Attach error until the disk has left the first node."""
+async def test_a_volume_attached_to_another_node_causes_a_multi_attach_error(cluster: SimCluster) -> None:
     await enabled(cluster, "network-disk")
     await cluster.apply(claim(storageClassName="network-disk"))
     await cluster.run_for(3)
@@ -198,8 +193,7 @@ async def test_a_disk_of_one_node_is_not_for_another(cluster: SimCluster) -> Non
 
 
 @pytest.mark.cluster(nodes=1)
-async def test_a_claim_grows_where_its_class_allows_that(cluster: SimCluster) -> None:
-    """Teaches: ask for more in the claim; the resizer makes the disk grow, and then the claim says so."""
+async def test_a_pvc_is_expanded_if_its_class_allows_it(cluster: SimCluster) -> None:
     await enabled(cluster, "network-disk", "default-storageclass", "storage-provisioner")
     await cluster.apply(claim(storageClassName="network-disk"))
     await cluster.apply(claim("fixed"))
@@ -229,8 +223,7 @@ async def test_a_claim_grows_where_its_class_allows_that(cluster: SimCluster) ->
 
 
 @pytest.mark.cluster(nodes=1)
-async def test_an_ephemeral_volume_comes_and_goes_with_its_pod(cluster: SimCluster) -> None:
-    """Teaches: the claim is POD-VOLUME and belongs to the Pod."""
+async def test_an_ephemeral_volume_is_created_and_deleted_with_its_pod(cluster: SimCluster) -> None:
     await enabled(cluster, "default-storageclass", "storage-provisioner")
     template = {"metadata": {"labels": {"a": "b"}}, "spec": claim()["spec"]}
     await cluster.apply(pod("p", ephemeral={"volumeClaimTemplate": template}))
@@ -248,8 +241,7 @@ async def test_an_ephemeral_volume_comes_and_goes_with_its_pod(cluster: SimClust
 
 
 @pytest.mark.cluster(nodes=1)
-async def test_somebody_elses_claim_is_never_used_for_an_ephemeral_volume(cluster: SimCluster) -> None:
-    """Teaches: names meet, so the controller looks whose claim it is."""
+async def test_an_ephemeral_volume_never_uses_a_pvc_that_the_pod_does_not_own(cluster: SimCluster) -> None:
     await cluster.apply(claim("p-v"))
     await cluster.apply(pod("p", ephemeral={"volumeClaimTemplate": {"spec": claim()["spec"]}}))
     await cluster.run_for(1)
@@ -294,16 +286,15 @@ def node(ready: str, *, in_use: bool, **spec: Any) -> Stored:
     return Stored(1, {"metadata": {"name": "n"}, "spec": spec, "status": status})
 
 
-def test_a_disk_that_is_mounted_stays_on_a_node_that_lives() -> None:
-    """Teaches: taking a disk from under a program loses data; so the kubelet is asked first."""
+def test_a_mounted_volume_is_not_detached_from_a_ready_node() -> None:
     plan = plan_volume(disk(), {}, [attachment("n")], {"n": node("True", in_use=True)}, {"n": 10_000})
     assert (plan.detach, plan.requeue_seconds) == ([], float("inf"))
     plan = plan_volume(disk(), {}, [attachment("n")], {"n": node("True", in_use=False)}, {"n": 0})
     assert len(plan.detach) == 1
 
 
-def test_a_dead_node_loses_its_disk_after_six_minutes() -> None:
-    """Teaches: nobody can ask a dead kubelet; the taint out-of-service says that it is dead indeed."""
+def test_a_volume_is_force_detached_from_a_failed_node_after_six_minutes() -> None:
+    """The out-of-service taint skips the wait."""
     for seconds, left in ((0, 360), (359, 1)):
         plan = plan_volume(disk(), {}, [attachment("n")], {"n": node("Unknown", in_use=True)}, {"n": seconds})
         assert (plan.detach, plan.requeue_seconds) == ([], left)
@@ -314,8 +305,7 @@ def test_a_dead_node_loses_its_disk_after_six_minutes() -> None:
     assert len(plan_volume(disk(), {}, [attachment("n")], {"n": gone}, {"n": 0}).detach) == 1
 
 
-def test_a_volume_for_many_is_attached_to_many() -> None:
-    """Teaches: ReadWriteMany never waits for another node."""
+def test_a_read_write_many_volume_is_attached_to_several_nodes() -> None:
     shared = disk(accessModes=["ReadWriteMany"])
     wanted: dict[str, list[Stored]] = {"a": [], "b": []}
     assert plan_volume(shared, wanted, [], {}, {}).attach == ["a", "b"]
@@ -323,9 +313,7 @@ def test_a_volume_for_many_is_attached_to_many() -> None:
     assert (plan.attach, plan.blocked) == (["a"], ["b"])
 
 
-def test_who_has_the_disk_is_told_but_not_across_namespaces() -> None:
-    """Teaches: names of Pods elsewhere are nobody's business: they are only counted."""
-
+def test_a_multi_attach_error_names_only_pods_of_the_same_namespace() -> None:
     def named(name: str, namespace: str) -> Stored:
         return Stored(1, with_fields(pod(name), {"namespace": namespace}, "metadata"))
 
@@ -342,8 +330,7 @@ def test_who_has_the_disk_is_told_but_not_across_namespaces() -> None:
     assert multi_attach_message("pv", mine, [far]) == f"{head}used by 1 pod(s) in different namespaces"
 
 
-async def test_an_attachment_that_others_made_stays(cluster: SimCluster) -> None:
-    """Teaches: the controller detaches what it has attached; a VolumeAttachment made by hand is not its business."""
+async def test_a_manually_created_volume_attachment_is_not_deleted(cluster: SimCluster) -> None:
     spec = {"attacher": "example.com", "nodeName": "node-1", "source": {"persistentVolumeName": "elsewhere"}}
     made = {"apiVersion": "storage.k8s.io/v1", "kind": "VolumeAttachment", "metadata": {"name": "mine"}, "spec": spec}
     await cluster.apply(made)

@@ -19,7 +19,6 @@ def nodes_of_pods(cluster: SimCluster) -> set[str]:
 @pytest.mark.parametrize("addon", WITH_PODS)
 @pytest.mark.parametrize("seed", range(3))
 async def test_no_addon_blocks_draining_the_workers(addon: str, seed: int) -> None:
-    """Teaches: a Pod without a controller runs on the first node, whatever the seed."""
     async with SimCluster(nodes=3, seed=seed) as cluster:
         await Addons(cluster).enable(addon)
         await cluster.run_for(10)
@@ -28,7 +27,7 @@ async def test_no_addon_blocks_draining_the_workers(addon: str, seed: int) -> No
 
 
 async def test_a_stored_pod_stays_on_its_worker(cluster: SimCluster) -> None:
-    """Teaches: `nodeName` is immutable, so a cluster whose Pod was scheduled to a worker starts with it there."""
+    """`nodeName` is immutable, so a stored Pod that was scheduled to a worker stays there."""
     await cluster.kubectl.run("cordon node-1 node-2")
     await cluster.apply(*host_path.PROVISIONER_OBJECTS)
     await cluster.run_for(10)
@@ -38,7 +37,6 @@ async def test_a_stored_pod_stays_on_its_worker(cluster: SimCluster) -> None:
 
 
 async def test_a_cordoned_first_node_is_skipped(cluster: SimCluster) -> None:
-    """Teaches: enabling an addon does not put a Pod back on a drained node."""
     await cluster.kubectl.run("cordon node-1")
     await Addons(cluster).enable(host_path.NAME)
     await cluster.run_for(10)
@@ -46,7 +44,6 @@ async def test_a_cordoned_first_node_is_skipped(cluster: SimCluster) -> None:
 
 
 async def test_names_resolve_before_and_after_kube_dns_gets_endpoints(cluster: SimCluster) -> None:
-    """Teaches: the Service exists without CoreDNS, and the addon dns gives it endpoints."""
     lookup = "exec client -- nslookup kubernetes.default.svc.cluster.local"
     await cluster.apply(SERVICE_WITHOUT_COREDNS)
     await cluster.kubectl.run("run client --image=busybox -- sleep 3600")

@@ -1,4 +1,4 @@
-"""What OpenSSL and Go say of certificates."""
+"""How OpenSSL and Go verify certificates."""
 
 from __future__ import annotations
 
@@ -23,8 +23,7 @@ SHOP = make_certificate("7", "shop", ["shop.default.svc", "*.shop.test", "10.0.0
 OLD = make_certificate("7", "old", now=NOW)  # Without alternative names, as `openssl req -x509 -subj /CN=old` makes it.
 
 
-def test_a_certificate_is_trusted_by_who_has_its_authority() -> None:
-    """Teaches: four verdicts: the issuer is unknown, it signed itself, its authority did, it is too old."""
+def test_a_certificate_is_trusted_only_with_its_ca_and_before_it_expires() -> None:
     later = NOW + timedelta(days=366)
     verdicts = [
         openssl_problem(SHOP.certificate, "", NOW),
@@ -54,7 +53,7 @@ def test_a_certificate_is_trusted_by_who_has_its_authority() -> None:
         ),
     ],
 )  # fmt: skip
-def test_a_certificate_is_for_its_names(pem: str, host: str, curl: str, go: str) -> None:
-    """Teaches: curl still takes a common name, Go and so Kubernetes does not."""
+def test_a_certificate_is_valid_only_for_its_host_names(pem: str, host: str, curl: str, go: str) -> None:
+    """curl still accepts the common name. Go, and therefore Kubernetes, does not."""
     assert curl_name_problem(pem, host) == curl
     assert go_problem(pem, AUTHORITY.certificate + OLD.certificate, host, NOW) == go

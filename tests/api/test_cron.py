@@ -1,4 +1,4 @@
-"""Schedules: what they mean, when they fall due, and how a bad one is refused."""
+"""Cron schedules: when they are due, and how invalid ones are rejected."""
 
 from __future__ import annotations
 
@@ -33,13 +33,11 @@ def following(schedule: str, after: str, zone: str = "", count: int = 1) -> list
         ("59 23 31 2 *", "2024-01-13T09:00:00", ["never"]),
     ],
 )
-def test_a_schedule_names_moments(schedule: str, after: str, expected: list[str]) -> None:
-    """Teaches: fields, steps, names; a day may be given by month or by week; some schedules never fall due."""
+def test_a_schedule_gives_its_next_run_times(schedule: str, after: str, expected: list[str]) -> None:
     assert following(schedule, after, count=len(expected)) == expected
 
 
-def test_clocks_that_change_skip_an_hour_or_repeat_one() -> None:
-    """Teaches: in local time some moments do not exist, and some exist twice."""
+def test_daylight_saving_time_skips_or_repeats_an_hour() -> None:
     assert following("30 2 * * *", "2024-03-30T12:00:00", "Europe/Berlin") == ["2024-04-01T00:30"]
     twice = following("30 2 * * *", "2024-10-26T12:00:00", "Europe/Berlin", count=3)
     assert twice == ["2024-10-27T00:30", "2024-10-27T01:30", "2024-10-28T01:30"]
@@ -63,8 +61,7 @@ def test_clocks_that_change_skip_an_hour_or_repeat_one() -> None:
         ("TZ=Mars/Base * * * * *", "provided bad location Mars/Base: unknown time zone Mars/Base"),
     ],
 )
-def test_a_bad_schedule_is_refused_in_the_parsers_words(schedule: str, words: str) -> None:
-    """Teaches: what each mistake is called."""
+def test_an_invalid_schedule_is_rejected_with_the_upstream_message(schedule: str, words: str) -> None:
     with pytest.raises(CronError) as caught:
         parse_schedule(schedule)
     assert str(caught.value) == words

@@ -17,7 +17,6 @@ CACHES = (types.read_package, types.struct, message, codec_of)
 
 
 def test_a_definition_is_published_as_upstream_writes_it(schema: Schema) -> None:
-    """Teaches: references with siblings are wrapped, and how lists merge is said beside them."""
     pod = schema.definition(CORE + "Pod")
     assert pod["type"] == "object"
     assert pod["properties"]["spec"]["allOf"] == [{"$ref": f"#/components/schemas/{CORE}PodSpec"}]
@@ -31,15 +30,13 @@ def test_a_definition_is_published_as_upstream_writes_it(schema: Schema) -> None
     assert schema.definition(CORE + "Secret")["properties"]["data"]["additionalProperties"]["type"] == "string"
 
 
-def test_a_field_with_few_words_lists_them(schema: Schema) -> None:
-    """Teaches: `kubectl explain` names the words that a field takes."""
+def test_an_enum_field_lists_its_values(schema: Schema) -> None:
     protocol = schema.definition(CORE + "ContainerPort")["properties"]["protocol"]
     assert protocol["enum"] == ["SCTP", "TCP", "UDP"]
     assert protocol["description"].endswith('\n\nPossible enum values:\n - `"SCTP"`\n - `"TCP"`\n - `"UDP"`')
 
 
 def test_every_type_that_is_published_is_described() -> None:
-    """Teaches: the texts were built, and fit the table."""
     assert "collection of containers" in definition("core.v1.Pod")["description"]
     assert len(descriptions()) > 700
 
@@ -57,8 +54,7 @@ def table(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Path]:
         cached.cache_clear()
 
 
-def test_a_new_field_is_one_line_in_the_table(table: Path) -> None:
-    """Teaches: what an object is stands once; schema, protobuf and `kubectl explain` are made from it."""
+def test_one_line_in_the_type_table_adds_a_field_to_schema_protobuf_and_openapi(table: Path) -> None:
     file = table / "batch.v1.txt"
     text, count = re.subn(r"\nJobSpec\n", "\nJobSpec\nFlavour *string? 99\n", file.read_text())
     file.write_text(text)

@@ -17,8 +17,7 @@ from kubesim.api.errors import (
 from kubesim.api.resources import DEPLOYMENTS, PODS
 
 
-def test_messages_are_upstreams_word_for_word():
-    """Teaches: what kubectl prints behind `Error from server`."""
+def test_error_messages_match_upstream_exactly():
     assert not_found(PODS, "web").message == 'pods "web" not found'
     assert already_exists(DEPLOYMENTS, "web").message == 'deployments.apps "web" already exists'
     assert conflict(PODS, "web").message.startswith('Operation cannot be fulfilled on pods "web": the object has been')
@@ -27,7 +26,6 @@ def test_messages_are_upstreams_word_for_word():
 
 
 def test_an_error_becomes_a_status():
-    """Teaches: errors cross the wire as objects of kind Status."""
     assert not_found(DEPLOYMENTS, "web").status() == {
         "kind": "Status", "apiVersion": "v1", "metadata": {}, "status": "Failure", "reason": "NotFound", "code": 404,
         "message": 'deployments.apps "web" not found',
@@ -38,8 +36,7 @@ def test_an_error_becomes_a_status():
     }  # fmt: skip
 
 
-def test_an_invalid_object_lists_every_field_that_is_wrong():
-    """Teaches: one problem stands alone, several in brackets, doubles once."""
+def test_an_invalid_error_lists_every_invalid_field():
     image = FieldError("FieldValueRequired", "spec.containers[0].image", "Required value")
     name = FieldError("FieldValueInvalid", "metadata.name", 'Invalid value: "X"')
     assert invalid(PODS, "web", [image]).message == 'Pod "web" is invalid: spec.containers[0].image: Required value'
@@ -54,7 +51,7 @@ def test_an_invalid_object_lists_every_field_that_is_wrong():
 
 
 def test_errors_are_found_by_their_reason_and_say_whether_they_are_definite():
-    """Teaches: after a timeout nobody knows whether the write happened."""
+    """An error is not definite if the write may still have happened, as after a timeout."""
     assert ERRORS_BY_REASON["NotFound"].code == 404
     assert ERRORS_BY_REASON["Timeout"] is ServerTimeoutError
     assert not ServerTimeoutError("late").definite

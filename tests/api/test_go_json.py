@@ -1,4 +1,4 @@
-"""What Go says of text that is no JSON."""
+"""Go's error messages for invalid JSON."""
 
 from __future__ import annotations
 
@@ -31,5 +31,4 @@ from kubesim.api.go_json import syntax_error
     ],
 )
 def test_the_first_unexpected_character_is_named(text: str, words: str) -> None:
-    """Teaches: Go names the character and what it was looking for there."""
     assert syntax_error(text) == words

@@ -27,13 +27,11 @@ from kubesim.api.wire import MERGE_PATCH, Options, Request
     ],
 )
 def test_a_request_has_its_method_and_path(request_: Request, line: str) -> None:
-    """Teaches: the paths of the API; the core group's begin with /api, all others with /apis/GROUP."""
     http = http_request(request_)
     assert f"{http.method} {http.path}" == line
 
 
 def test_each_verb_sends_its_own_options() -> None:
-    """Teaches: ListOptions, PatchOptions and DeleteOptions are not the same."""
     options = Options(
         label_selector="a=b", field_selector="c=d", limit=5, continue_="x", resource_version="7",
         resource_version_match="Exact", timeout_seconds=9, allow_watch_bookmarks=True, send_initial_events=True,
@@ -55,8 +53,7 @@ def test_each_verb_sends_its_own_options() -> None:
     assert orjson.loads(deleted.body or b"") == {"gracePeriodSeconds": 0, "dryRun": ["All"]}
 
 
-def test_a_patch_says_which_kind_it_is() -> None:
-    """Teaches: the content type of a patch is its kind; causes and the sender are headers."""
+def test_a_patch_sends_its_type_as_the_content_type() -> None:
     request = Request("patch", PODS, "a", "p", body={}, patch_type=MERGE_PATCH, user_agent="me", causes=(7, "timer x"))
     assert http_request(request).headers == {
         "Accept": "application/json",
@@ -66,7 +63,6 @@ def test_a_patch_says_which_kind_it_is() -> None:
     }
 
 
-def test_options_of_a_session_repeat_lists() -> None:
-    """Teaches: every word of a command is a parameter of its own."""
+def test_a_list_option_of_a_session_becomes_repeated_query_parameters() -> None:
     options: dict[str, Any] = {"command": ["ls", "-l"], "stdout": True, "tailLines": 3}
     assert session_query(options) == [("command", "ls"), ("command", "-l"), ("stdout", "true"), ("tailLines", "3")]

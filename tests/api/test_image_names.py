@@ -19,30 +19,26 @@ from kubesim.api.image_names import default_pull_policy, is_valid_image, normali
         (f"nginx@sha256:{'a' * 64}", f"docker.io/library/nginx@sha256:{'a' * 64}"),
     ],
 )
-def test_a_short_name_stands_for_a_full_one(image: str, full: str) -> None:
-    """Teaches: registry, repository and tag all have defaults."""
+def test_a_short_image_name_expands_to_the_full_name(image: str, full: str) -> None:
     assert normalised(image) == full
 
 
 def test_a_name_has_registry_repository_and_tag() -> None:
-    """Teaches: the first part is a registry only if it looks like a host."""
+    """The first component is a registry only if it looks like a host name."""
     assert split_image("quay.io/team/app:v1") == ("quay.io", "team/app", ":v1")
     assert repository_of("team/app:v1") == "docker.io/team/app"
 
 
 @pytest.mark.parametrize("image", ["bad image", "Nginx", "nginx:", "", "a//b", "nginx:v1:v2"])
-def test_what_is_no_reference_is_refused(image: str) -> None:
-    """Teaches: InvalidImageName comes before anybody asks a registry."""
+def test_an_invalid_reference_is_rejected(image: str) -> None:
     assert not is_valid_image(image)
 
 
 def test_valid_references_are_accepted() -> None:
-    """Teaches: ports, nested paths and digests are fine."""
     for image in ("nginx", "localhost:5000/a/b:v1", "ghcr.io/a/b-c_d.e:1.2-rc1", f"a@sha256:{'0' * 64}"):
         assert is_valid_image(image)
 
 
 def test_latest_is_always_pulled() -> None:
-    """Teaches: why `:latest` pulls at every start and a fixed tag does not."""
     assert default_pull_policy("nginx") == "Always"
     assert default_pull_policy("nginx:1.27") == "IfNotPresent"

@@ -10,8 +10,7 @@ POD = {
 }
 
 
-def test_a_copy_shares_what_did_not_change():
-    """Teaches: copy on write; nobody ever changes an object that came out of a store."""
+def test_a_copy_shares_its_unchanged_parts():
     copy = with_fields(POD, {"phase": "Running"}, "status")
     assert copy["status"] == {"phase": "Running"}
     assert "status" not in POD
@@ -23,14 +22,12 @@ def test_a_copy_shares_what_did_not_change():
 
 
 def test_a_field_is_read_by_its_path():
-    """Teaches: a missing step is no error."""
     assert field(POD, "spec.nodeName") == "n1"
     assert field(POD, "status.phase") is None
     assert field(POD, "spec.nodeName.x") is None
 
 
 def test_an_object_has_one_controlling_owner():
-    """Teaches: owners may be many, the controller is one."""
     owner = {"apiVersion": "apps/v1", "kind": "ReplicaSet", "metadata": {"name": "rs", "uid": "9"}}
     reference = owner_reference(owner)
     owned = with_fields(POD, {"ownerReferences": [{"uid": "8"}, reference]}, "metadata")

@@ -34,8 +34,7 @@ from kubesim.api.quantity import (
         ("1E-2", 10, 1), ("0Mi", 0, 0),
     ],
 )  # fmt: skip
-def test_a_quantity_counts_in_thousandths_or_in_whole_units_rounded_away_from_zero(text, thousandths, whole):
-    """Teaches: whoever asks for a little gets a little, never nothing."""
+def test_a_quantity_is_rounded_away_from_zero_to_milli_or_whole_units(text, thousandths, whole):
     assert milli(text) == thousandths
     assert value(text) == whole
 
@@ -49,12 +48,10 @@ def test_a_quantity_counts_in_thousandths_or_in_whole_units_rounded_away_from_ze
     ],
 )  # fmt: skip
 def test_the_canonical_form_has_no_fraction_and_the_largest_unit(text, expected):
-    """Teaches: the server stores 0.5 as 500m, and a diff against the manifest shows it."""
     assert canonical(text) == expected
 
 
-def test_resources_know_nothing_finer_than_a_thousandth():
-    """Teaches: requests of 100u cpu are requests of 1m."""
+def test_resource_quantities_are_rounded_up_to_milli_units():
     assert canonical_resource("100u") == "1m"
     assert canonical("100u") == "100u"
     assert canonical_resource("1.0001") == "1001m"
@@ -68,21 +65,18 @@ def test_resources_know_nothing_finer_than_a_thousandth():
         ("1e1000", SUFFIX_WRONG), ("1.2.3", FORMAT_WRONG),
     ],
 )  # fmt: skip
-def test_what_is_no_quantity_is_refused_in_upstreams_words(text, message):
-    """Teaches: three things can be wrong: the form, the number, the suffix."""
+def test_an_invalid_quantity_is_rejected_with_the_upstream_message(text, message):
     with pytest.raises(ValueError) as caught:
         milli(text)
     assert str(caught.value) == message
 
 
-def test_binary_quantities_are_capped_where_int64_ends():
-    """Teaches: nothing has more than 2^63-1 bytes."""
+def test_binary_quantities_are_capped_at_the_int64_maximum():
     assert parse("100Ei").nano == MAXIMUM
     assert parse("1Ei").nano == 2**60 * NANO
 
 
-def test_formatting_goes_by_family():
-    """Teaches: the same amount is written as its writer's family of units writes it."""
+def test_a_quantity_is_formatted_as_binary_decimal_or_exponent():
     assert format_quantity(1_500) == "1500m"
     assert format_quantity(2**30 * 1000, BINARY_SI) == "1Gi"
     assert format_quantity(2**30 * 1000, DECIMAL_SI) == "1073741824"
@@ -102,19 +96,16 @@ quantities = st.builds(
 
 @given(quantities)
 def test_canonicalising_twice_changes_nothing(text):
-    """Teaches: canonical means: this and no other spelling."""
     assert canonical(canonical(text)) == canonical(text)
 
 
 @given(quantities)
 def test_the_canonical_form_is_the_same_amount(text):
-    """Teaches: nothing is lost on the way."""
     assert parse(canonical(text)).nano == parse(text).nano
 
 
 @given(quantities)
-def test_thousandths_and_units_are_the_amount_rounded_away_from_zero(text):
-    """Teaches: rounding never makes less of it."""
+def test_milli_value_and_value_round_away_from_zero(text):
     exact = Fraction(parse(text).nano, NANO)
     for counted, scale in ((milli(text), 1000), (value(text), 1)):
         assert abs(Fraction(counted, scale)) >= abs(exact)
@@ -123,5 +114,4 @@ def test_thousandths_and_units_are_the_amount_rounded_away_from_zero(text):
 
 @given(st.integers(-(10**21), 10**21), st.sampled_from((DECIMAL_SI, BINARY_SI, DECIMAL_EXPONENT)))
 def test_every_amount_reads_back_from_its_text(nano, format_):
-    """Teaches: formatting and parsing are inverse."""
     assert parse(format_amount(Amount(nano, format_))).nano == nano

@@ -1,4 +1,4 @@
-"""Patterns beside RE2 itself (the package `google-re2`), which reads what Go reads."""
+"""Regular expressions compared with RE2 (the package `google-re2`), which has the same syntax as Go."""
 
 import pytest
 import re2
@@ -33,8 +33,8 @@ PARTS = (
 
 @settings(max_examples=500, deadline=None)
 @given(st.lists(st.sampled_from(PARTS), max_size=7).map("".join), st.text("abAB1_ -.\né\u03b1k\u212a", max_size=8))
-def test_a_pattern_means_what_it_means_to_re2(pattern, text):
-    """Teaches: Go's patterns are not Python's: flags in the middle, ASCII classes, no lookahead, no way to hang."""
+def test_a_pattern_matches_as_in_re2(pattern, text):
+    """Unlike Python, Go allows flags in the middle, has ASCII classes and has no lookahead."""
     if r"\B" in pattern:  # RE2 finds such places within a letter of several bytes, which Go does not.
         text = text.encode("ascii", "ignore").decode()
     try:
@@ -74,16 +74,15 @@ def test_a_pattern_means_what_it_means_to_re2(pattern, text):
         ("(?:a{1000}b{1000}){1}" * 60, f"expression too large: `{'(?:a{1000}b{1000}){1}' * 60}`"),
     ],
 )
-def test_a_broken_pattern_is_told_in_the_words_of_go(pattern, message):
-    """Teaches: what the server says of a pattern that it cannot read."""
+def test_an_invalid_pattern_is_rejected_with_the_go_message(pattern, message):
     with pytest.raises(PatternError) as refusal:
         compile(pattern)
     assert str(refusal.value) == f"error parsing regexp: {message}"
 
 
 @pytest.mark.parametrize("pattern", ["(a*)*b", "(a|a)*b", "(a|aa)+$b", "a?" * 30 + "a" * 30 + "b", "(.*)(.*)(.*)(.*)x"])
-def test_no_pattern_takes_longer_than_its_text(pattern):
-    """Teaches: an engine that tries one way after another would need longer than the world is old."""
+def test_matching_has_no_catastrophic_backtracking(pattern):
+    """A backtracking engine would not finish on these patterns."""
     assert not compile(pattern).matches("a" * 5000 + "c")
     assert compile(pattern).find("a" * 200 + "c") is None
 
@@ -101,12 +100,10 @@ def test_no_pattern_takes_longer_than_its_text(pattern):
         ("'aaa'.findAll('a', 0)", []),
     ],
 )
-def test_expressions_use_the_same_patterns(expression, expected):
-    """Teaches: matches, find and findAll."""
+def test_cel_expressions_use_the_same_regexp_engine(expression, expected):
     assert compile_expression(expression, {}).evaluate({}) == expected
 
 
-def test_a_pattern_that_is_made_at_run_time_fails_there():
-    """Teaches: only a literal pattern can be checked beforehand."""
+def test_an_invalid_dynamic_pattern_fails_at_run_time():
     with pytest.raises(EvaluationError, match=r"error parsing regexp: missing closing \]: `\[a`"):
         compile_expression("'a'.matches('[' + 'a')", {}).evaluate({})

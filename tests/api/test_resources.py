@@ -17,8 +17,7 @@ from kubesim.api.resources import (
 )
 
 
-def test_the_core_group_is_that_of_a_real_server():
-    """Teaches: seventeen kinds, as `kubectl api-resources --api-group=""` prints them."""
+def test_the_core_group_matches_a_real_server():
     printed = [(row.plural, row.short_names, row.namespaced, row.kind) for row in resources_of_group("", "v1")]
     assert printed == [
         ("bindings", (), True, "Binding"),
@@ -41,8 +40,7 @@ def test_the_core_group_is_that_of_a_real_server():
     ]
 
 
-def test_the_category_all_is_that_of_a_real_server():
-    """Teaches: `kubectl get all` is far from all."""
+def test_the_category_all_matches_a_real_server():
     found = {row.qualified for row in RESOURCES if "all" in row.categories}
     assert found == {
         "pods", "replicationcontrollers", "services", "daemonsets.apps", "deployments.apps", "replicasets.apps",
@@ -50,15 +48,14 @@ def test_the_category_all_is_that_of_a_real_server():
     }  # fmt: skip
 
 
-def test_every_row_belongs_to_a_served_group_and_every_group_has_rows():
-    """Teaches: discovery's order of groups is the real server's."""
+def test_every_resource_has_a_served_group_and_every_group_has_resources():
     versions = {(group, version) for group, all_versions in API_GROUPS for version in all_versions}
     assert {(row.group, row.version) for row in SERVED} == versions
     assert len(BY_KIND) == len(BY_PLURAL) == len(SERVED)
 
 
-def test_what_is_listed_is_stored_once():
-    """Teaches: events have two groups and one storage; reviews are questions and are not stored at all."""
+def test_each_listable_resource_is_stored_once():
+    """Events are served in two groups but stored once. Reviews are not stored at all."""
     assert {row.qualified for row in SERVED} - {row.qualified for row in RESOURCES} == {
         "bindings", "componentstatuses", "events.events.k8s.io", "tokenreviews.authentication.k8s.io",
         "selfsubjectreviews.authentication.k8s.io", "localsubjectaccessreviews.authorization.k8s.io",
@@ -78,18 +75,15 @@ def test_what_is_listed_is_stored_once():
     ],
 )  # fmt: skip
 def test_a_kind_is_found_by_any_of_its_names(word, qualified):
-    """Teaches: what `kubectl get WORD` understands."""
     assert find_resource(word).qualified == qualified
 
 
-def test_an_unknown_word_finds_nothing():
-    """Teaches: neither a wrong word nor a wrong group."""
+def test_an_unknown_resource_name_is_not_found():
     assert find_resource("sofas") is None
     assert find_resource("pods.apps") is None
 
 
-def test_a_row_names_itself():
-    """Teaches: the names that paths, manifests and messages use."""
+def test_a_resource_has_its_api_version_qualified_and_singular_names():
     assert (DEPLOYMENTS.api_version, DEPLOYMENTS.qualified, DEPLOYMENTS.singular) == (
         "apps/v1", "deployments.apps", "deployment",
     )  # fmt: skip
@@ -99,7 +93,6 @@ def test_a_row_names_itself():
         resource_of({"kind": "Sofa"})
 
 
-def test_recorded_objects_have_a_generation_where_their_row_says_so(served):
-    """Teaches: not every kind counts its changes."""
+def test_recorded_objects_have_a_generation_where_the_resource_table_says_so(served):
     for obj in served:
         assert ("generation" in obj["metadata"]) == resource_of(obj).has_generation, obj["kind"]

@@ -24,16 +24,14 @@ def decode(schema: Schema, obj: dict[str, Any], mode: str = STRICT):
     return schema.decode(obj["apiVersion"], obj["kind"], obj, mode)
 
 
-def test_what_the_real_server_sent_is_in_canonical_form(schema, served):
-    """Teaches: decoding a stored object changes nothing, so the common path copies nothing."""
+def test_objects_from_a_real_server_are_in_canonical_form(schema, served):
     for obj in served:
         decoded = decode(schema, obj)
         assert decoded.object is obj
         assert decoded.warnings == ()
 
 
-def test_every_row_of_the_table_of_kinds_has_a_schema(schema):
-    """Teaches: the two sources of what a kind is fit together."""
+def test_every_resource_has_a_schema(schema):
     assert [row.kind for row in SERVED if schema.node(row) is None] == []
 
 
@@ -61,14 +59,13 @@ def test_every_row_of_the_table_of_kinds_has_a_schema(schema):
     ],
 )  # fmt: skip
 def test_a_wrong_type_is_reported_as_gos_decoder_does(schema, obj, message):
-    """Teaches: the struct is the one that holds the field; the path has neither indexes nor map keys."""
+    """Go names the struct that holds the field, and its path has neither indexes nor map keys."""
     with pytest.raises(DecodeError) as caught:
         decode(schema, obj)
     assert str(caught.value) == f"json: cannot unmarshal {message}"
 
 
 def test_the_first_wrong_type_in_a_schema_of_a_custom_resource_is_reported(schema):
-    """Teaches: a schema may contain itself, and so does its compiled form."""
     inner = {"type": "object", "properties": {"a": {"minimum": "x"}}}
     versions = [{"name": "v1", "schema": {"openAPIV3Schema": {"properties": {"spec": inner}}}}]
     obj = {"apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition", "spec": {"versions": versions}}
@@ -77,8 +74,8 @@ def test_the_first_wrong_type_in_a_schema_of_a_custom_resource_is_reported(schem
         decode(schema, obj)
 
 
-def test_where_a_schema_may_be_something_else_both_are_fine(schema):
-    """Teaches: `items` is a schema or a list of them, `additionalProperties` a schema or a boolean."""
+def test_union_fields_of_a_crd_schema_accept_both_forms(schema):
+    """`items` is a schema or a list of schemas. `additionalProperties` is a schema or a boolean."""
     properties = {
         "items": {"type": "string"},
         "additionalProperties": True,
@@ -95,7 +92,6 @@ def test_where_a_schema_may_be_something_else_both_are_fine(schema):
 
 
 def test_unknown_fields_are_refused_warned_about_or_ignored(schema):
-    """Teaches: the three modes of field validation; kubectl asks for Strict, the default is Warn."""
     obj = deployment(replicas=1, x=1, template={"spec": {"containers": [{"name": "c", "foo": 1}]}})
     paths = ('unknown field "spec.x"', 'unknown field "spec.template.spec.containers[0].foo"')
     with pytest.raises(DecodeError) as caught:
@@ -108,8 +104,7 @@ def test_unknown_fields_are_refused_warned_about_or_ignored(schema):
     assert obj["spec"]["x"] == 1, "the sender's object is left alone"
 
 
-def test_check_words_it_like_the_server(schema):
-    """Teaches: how the apiserver answers a body that it cannot decode."""
+def test_check_reports_decode_errors_like_the_api_server(schema):
     obj = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "c"}, "dta": {}}
     assert schema.check(CONFIG_MAPS, obj, WARN) == ['unknown field "dta"']
     with pytest.raises(BadRequestError) as caught:
@@ -121,7 +116,6 @@ def test_check_words_it_like_the_server(schema):
 
 
 def test_quantities_take_their_canonical_form(schema):
-    """Teaches: a manifest's 0.5 cpu is stored as 500m; nonsense is refused."""
     made = decode(schema, pod({"resources": {"requests": {"cpu": 0.5, "memory": "1024Mi"}, "limits": {"cpu": "100u"}}}))
     resources = made.object["spec"]["containers"][0]["resources"]
     assert resources == {"requests": {"cpu": "500m", "memory": "1Gi"}, "limits": {"cpu": "1m"}}
@@ -131,8 +125,8 @@ def test_quantities_take_their_canonical_form(schema):
         assert str(caught.value) == FORMAT_WRONG
 
 
-def test_nulls_and_empty_optional_fields_vanish_but_pointers_stay(schema):
-    """Teaches: what a round trip through Go's structs does, `omitempty` and all."""
+def test_nulls_and_empty_optional_fields_are_dropped_but_pointers_stay(schema):
+    """This matches a round trip through Go structs with `omitempty`."""
     obj = deployment(replicas=0, paused=False, minReadySeconds=0, template={"metadata": {"labels": {}}}, strategy=None)
     assert decode(schema, obj).object["spec"] == {"replicas": 0, "template": {"metadata": {}}}
     obj = pod({"stdin": False, "command": [], "env": [{"name": "a", "value": ""}], "ports": None}, hostNetwork=False)
@@ -140,7 +134,6 @@ def test_nulls_and_empty_optional_fields_vanish_but_pointers_stay(schema):
 
 
 def test_times_that_go_writes_as_null_stay_null(schema):
-    """Teaches: a Pod's conditions always carry `lastProbeTime: null`."""
     condition = {"type": "Ready", "status": "True", "lastProbeTime": None, "lastTransitionTime": "2024-01-13T09:00:00Z"}
     obj = pod() | {"status": {"conditions": [condition]}}
     obj["spec"]["containers"] = [{"name": "c"}]
@@ -152,14 +145,12 @@ def test_times_that_go_writes_as_null_stay_null(schema):
 
 
 def test_null_items_become_gos_zero_values(schema):
-    """Teaches: a null in a list of strings is an empty string, in a map of quantities a zero."""
     obj = pod({"command": ["a", None], "resources": {"limits": {"cpu": None}}})
     container = decode(schema, obj).object["spec"]["containers"][0]
     assert container == {"name": "c", "command": ["a", ""], "resources": {"limits": {"cpu": "0"}}}
 
 
-def test_an_earlier_value_vouches_for_the_parts_that_are_shared(schema):
-    """Teaches: a change of metadata is checked as that change, at the cost of one field."""
+def test_parts_shared_with_a_trusted_value_are_not_checked_again(schema):
     field = schema.node(PODS).fields["metadata"]
     labels = {"a": 5}
     old = {"name": "p", "labels": labels}
@@ -173,14 +164,12 @@ def test_an_earlier_value_vouches_for_the_parts_that_are_shared(schema):
 
 
 def test_a_kind_that_is_not_built_in_is_left_alone(schema):
-    """Teaches: custom resources bring their own schemas."""
     obj = {"apiVersion": "example.com/v1", "kind": "Sofa", "spec": {"any": None}}
     assert decode(schema, obj).object is obj
     assert schema.kind("example.com/v1", "Sofa") is None
 
 
-def test_pruning_is_decoding_that_does_not_complain(schema):
-    """Teaches: what the server drops silently."""
+def test_pruning_drops_unknown_fields_without_an_error(schema):
     obj = pod({"bogus": 1})
     assert schema.prune(PODS, obj)["spec"]["containers"] == [{"name": "c"}]
 
@@ -198,23 +187,21 @@ def test_pruning_is_decoding_that_does_not_complain(schema):
     ],
 )
 def test_the_schema_says_how_lists_merge(schema, path, merge_key, strategies, list_type, map_keys):
-    """Teaches: strategic merge patch and server-side apply are driven by one table."""
     node = schema.look_up("apps/v1", "Deployment", path)
     assert (node.merge_key, node.patch_strategies) == (merge_key, strategies)
     assert (node.list_type, node.list_map_keys) == (list_type, map_keys)
     assert node.merges_list == ("merge" in strategies)
 
 
-def test_looking_up_what_is_not_there_finds_nothing(schema):
-    """Teaches: map values are stepped into by any key, objects only by their fields."""
+def test_looking_up_an_unknown_field_finds_nothing(schema):
     assert schema.look_up("apps/v1", "Deployment", "spec.nope.deeper") is None
     assert schema.look_up("apps/v1", "Deployment", "metadata.labels.anything").kind == "string"
     assert schema.look_up("apps/v1", "Nope", "spec") is None
     assert repr(schema.look_up("apps/v1", "Deployment", "spec.replicas")) == "<Node int32 int32>"
 
 
-def test_the_converters_words_differ_from_the_decoders(schema):
-    """Teaches: what comes out of a strategic merge patch is converted, not decoded, and complains in other words."""
+def test_converter_errors_differ_from_decoder_errors(schema):
+    """The result of a strategic merge patch is converted, not decoded, so its error messages differ."""
     cases = {
         "cannot convert int64 to string": {"data": {"a": 1}},
         "cannot restore map from string": {"data": "x"},

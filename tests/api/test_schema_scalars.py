@@ -25,13 +25,12 @@ from kubesim.api.schema.scalars import (
     ],
 )
 def test_times_are_kept_in_utc_and_whole_seconds(text, canonical):
-    """Teaches: metav1.Time has no fractions; that is why leases use MicroTime."""
+    """metav1.Time has no fractional seconds, which is why Leases use MicroTime."""
     assert canonical_time(text) == canonical
     assert is_canonical_time(canonical)
 
 
 def test_micro_times_always_have_six_decimals():
-    """Teaches: even a whole second."""
     assert canonical_micro_time("2024-01-13T09:00:00Z") == "2024-01-13T09:00:00.000000Z"
     assert canonical_micro_time("2024-01-13T09:00:00.5-01:00") == "2024-01-13T10:00:00.500000Z"
     assert is_canonical_micro_time("2024-01-13T09:00:00.000000Z")
@@ -44,8 +43,7 @@ def test_micro_times_always_have_six_decimals():
      ("2024-01-13T09:00:00", "", "Z07:00"), ("2024-01-13 09:00:00Z", " 09:00:00Z", "T"),
      ("2024-01-13T09:00:٣٣Z", "٣٣Z", "05")],
 )  # fmt: skip
-def test_what_is_no_time_is_refused_in_gos_words(text, rest, element):
-    """Teaches: Go says how far it came and what it wanted next."""
+def test_an_invalid_time_is_rejected_with_the_go_message(text, rest, element):
     assert not is_canonical_time(text)
     with pytest.raises(ValueError) as caught:
         canonical_time(text)
@@ -55,7 +53,6 @@ def test_what_is_no_time_is_refused_in_gos_words(text, rest, element):
 
 @pytest.mark.parametrize("text", ["2024-13-01T00:00:00Z", "2024-02-30T00:00:00Z", "2024-01-13T09:00:00Zoo"])
 def test_impossible_dates_and_trailing_text_are_refused(text):
-    """Teaches: the right shape is not enough."""
     with pytest.raises(ValueError, match="parsing time"):
         canonical_time(text)
 
@@ -64,16 +61,14 @@ def test_impossible_dates_and_trailing_text_are_refused(text):
     ("text", "position"),
     [("not base64!!", 3), ("abc", 0), ("YWJj=", 4), ("YQ=a", 2), ("YQ==YQ==", 4), ("YQ=", 3), ("YWJjZ", 4)],
 )
-def test_what_is_no_base64_is_refused_with_the_position(text, position):
-    """Teaches: the byte that Go's decoder stumbles over."""
+def test_invalid_base64_is_rejected_with_the_position(text, position):
     with pytest.raises(ValueError, match=f"^illegal base64 data at input byte {position}$"):
         canonical_bytes(text)
     assert not is_canonical_bytes(text)
 
 
 @given(st.binary(max_size=40))
-def test_base64_is_accepted_as_it_is_and_without_its_line_breaks(data):
-    """Teaches: what `base64` prints with line breaks is stored without."""
+def test_base64_is_accepted_and_line_breaks_are_removed(data):
     text = base64.b64encode(data).decode()
     assert canonical_bytes(text) == text
     assert is_canonical_bytes(text)
@@ -81,5 +76,4 @@ def test_base64_is_accepted_as_it_is_and_without_its_line_breaks(data):
 
 
 def test_bytes_must_be_text():
-    """Teaches: a number is no base64."""
     assert not is_canonical_bytes(5)

@@ -31,7 +31,6 @@ WEB = {"app": "web", "tier": "front", "size": "5"}
     ],
 )  # fmt: skip
 def test_a_selector_text_selects_by_labels(text, selected):
-    """Teaches: the whole syntax of `kubectl -l`."""
     assert parse_label_selector(text).matches(WEB) is selected
 
 
@@ -44,15 +43,14 @@ def test_a_selector_text_selects_by_labels(text, selected):
     ],
 )  # fmt: skip
 def test_the_canonical_text_is_sorted_and_without_spaces(text, canonical):
-    """Teaches: equal selectors have equal texts, which caches use as keys."""
+    """Caches use the text as a key, so equal selectors must have equal texts."""
     assert str(parse_label_selector(text)) == canonical
 
 
 @pytest.mark.parametrize(
     "text", ["a=b=c", "a,,b", "a in b", "a in (b", "(a)", "a b", ",a", "!", "a>x", "=b", "a in (b c)"]
 )
-def test_what_does_not_parse_is_an_error(text):
-    """Teaches: a selector that is misread would delete the wrong things."""
+def test_a_malformed_selector_is_an_error(text):
     with pytest.raises(ValueError):
         parse_label_selector(text)
 
@@ -71,14 +69,12 @@ def test_what_does_not_parse_is_an_error(text):
     ],
 )
 def test_a_selector_that_does_not_parse_says_what_was_expected(text, words):
-    """Teaches: how to read what kubectl says of `-l`."""
     with pytest.raises(ValueError) as refusal:
         parse_label_selector(text)
     assert str(refusal.value) == words
 
 
 def test_no_selector_selects_nothing_and_an_empty_one_everything():
-    """Teaches: the most dangerous difference of the API."""
     assert not label_selector(None).matches(WEB)
     assert label_selector({}).matches(WEB)
     assert label_selector({}).empty
@@ -88,8 +84,7 @@ def test_no_selector_selects_nothing_and_an_empty_one_everything():
     assert EVERYTHING.matches(None)
 
 
-def test_a_dict_and_a_view_make_the_same_selector():
-    """Teaches: components read views, the server reads dicts."""
+def test_a_dict_and_a_view_give_the_same_selector():
     as_dict = {
         "matchLabels": {"app": "web"},
         "matchExpressions": [{"key": "tier", "operator": "In", "values": ["front", "back"]}],
@@ -113,13 +108,11 @@ def test_a_dict_and_a_view_make_the_same_selector():
     ],
 )
 def test_an_expression_with_a_wrong_operator_or_number_of_values_is_an_error(expression):
-    """Teaches: In wants values, Exists wants none, Gt exactly one."""
     with pytest.raises(ValueError):
         label_selector({"matchExpressions": [expression]})
 
 
 def test_node_affinity_compares_numbers():
-    """Teaches: Gt and Lt are for node affinity, on labels that are whole numbers."""
     more = expression_selector([NodeSelectorRequirement(key="size", operator="Gt", values=("4",))])
     assert more.matches({"size": "5"})
     assert not more.matches({"size": "4"})
@@ -127,8 +120,7 @@ def test_node_affinity_compares_numbers():
     assert not more.matches({})
 
 
-def test_a_selector_tells_the_only_value_that_a_label_can_have():
-    """Teaches: an index can answer `app=web` without looking at everything."""
+def test_exact_value_returns_the_single_value_that_a_label_must_have():
     assert parse_label_selector("app=web,tier in (a,b)").exact_value("app") == "web"
     assert parse_label_selector("app in (web)").exact_value("app") == "web"
     assert parse_label_selector("tier in (a,b)").exact_value("tier") is None
@@ -152,7 +144,6 @@ labels = st.dictionaries(names, names, max_size=4)
 
 @given(st.lists(requirements, max_size=4), labels)
 def test_a_selector_and_its_text_select_the_same(wanted, found):
-    """Teaches: printing and parsing lose nothing."""
     text = ",".join(map(str, wanted))
     selector = parse_label_selector(text)
     assert selector.matches(found) == all(requirement.matches(found) for requirement in wanted)
@@ -161,19 +152,16 @@ def test_a_selector_and_its_text_select_the_same(wanted, found):
 
 @given(labels, labels)
 def test_an_equality_selector_matches_exactly_the_supersets(wanted, found):
-    """Teaches: a Service selects Pods that have all its labels, whatever else they have."""
     assert equality_selector(wanted).matches(found) == (wanted.items() <= found.items())
 
 
 @given(requirements, labels)
 def test_an_operator_and_its_opposite_never_agree(requirement, found):
-    """Teaches: NotIn is the negation of In, absent labels included."""
     opposite = {"=": "!=", "!=": "=", "In": "NotIn", "NotIn": "In", "Exists": "DoesNotExist", "DoesNotExist": "Exists"}
     assert requirement.matches(found) != requirement._replace(operator=opposite[requirement.operator]).matches(found)
 
 
-def test_a_selector_in_a_message_is_shown_as_go_does():
-    """Teaches: the words of the real one, down to the braces."""
+def test_a_selector_in_a_message_is_formatted_as_in_go():
     assert text_in_go(None) == "nil"
     requirement = LabelSelectorRequirement(key="tier", operator="In", values=("a", "b"))
     assert text_in_go(LabelSelector(match_labels={"b": "2", "a": "1"}, match_expressions=(requirement,))) == (

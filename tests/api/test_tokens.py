@@ -1,4 +1,4 @@
-"""Tokens that anybody can verify."""
+"""Verifying tokens with a public key."""
 
 from __future__ import annotations
 
@@ -17,7 +17,6 @@ def signers(tmp_path_factory: pytest.TempPathFactory) -> tuple[RsaSigner, RsaSig
 
 
 def test_a_published_key_verifies_a_token(signers: tuple[RsaSigner, RsaSigner]) -> None:
-    """Teaches: who knows the public key can verify a token without asking the apiserver."""
     ours, theirs = signers
     token = parse_token(make_token(ours, {"sub": "me"}))
     assert token is not None

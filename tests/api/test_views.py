@@ -27,7 +27,6 @@ def view_of(obj):
 
 
 def test_every_recorded_object_of_a_viewed_kind_converts(recorded):
-    """Teaches: what the real server sends, nulls included, is readable through the views."""
     kinds = set()
     for obj in recorded:
         type_ = view_of(obj)
@@ -48,7 +47,6 @@ def test_every_recorded_object_of_a_viewed_kind_converts(recorded):
 
 
 def test_an_absent_field_reads_as_empty_and_a_pointer_as_none():
-    """Teaches: the rule that every view follows, so that readers need no checks."""
     pod = read({"metadata": {"name": "web"}}, Pod)
     assert pod.spec.node_name == ""
     assert pod.spec.containers == ()
@@ -62,7 +60,6 @@ def test_an_absent_field_reads_as_empty_and_a_pointer_as_none():
 
 
 def test_a_null_reads_like_an_absent_field():
-    """Teaches: Go writes zero times and nil lists as null; readers see no difference."""
     obj = {"metadata": {"name": "e", "creationTimestamp": None}, "eventTime": None, "firstTimestamp": None, "count": 2}
     event = read(obj, Event)
     assert (event.event_time, event.first_timestamp, event.metadata.creation_timestamp, event.count) == ("", "", "", 2)
@@ -73,7 +70,6 @@ def test_a_null_reads_like_an_absent_field():
 
 
 def test_zero_is_not_the_same_as_absent_where_go_has_a_pointer():
-    """Teaches: replicas 0 means none, no replicas means one."""
     assert read({"spec": {"replicas": 0}}, Deployment).spec.replicas == 0
     assert read({"spec": {}}, Deployment).spec.replicas is None
 
@@ -89,7 +85,6 @@ def test_zero_is_not_the_same_as_absent_where_go_has_a_pointer():
     ],
 )  # fmt: skip
 def test_attributes_are_the_wire_names_in_snake_case(attribute, name):
-    """Teaches: acronyms keep their capitals on the wire and lose them in Python."""
     assert wire_name(attribute) == name
 
 
@@ -100,8 +95,8 @@ def all_views(base=View):
 
 
 @pytest.mark.parametrize("view", all_views(), ids=lambda view: view.__name__)
-def test_a_view_agrees_with_the_struct_of_its_name(view):
-    """Teaches: a misspelt field of a view would read as absent for ever; the table of Go's types knows better."""
+def test_a_view_matches_the_go_struct_of_the_same_name(view):
+    """A misspelled field in a view would silently read as absent."""
     group = view.__module__.rpartition(".")[2].partition("_")[0]
     structs = [f"{group}.{version}.{view.__name__}" for version in VERSIONS.get(group, ("v1",))]
     struct = next(filter(is_struct, structs))
@@ -127,15 +122,14 @@ def fits(type_, go_type):
 
 
 def test_views_are_frozen_and_hold_tuples():
-    """Teaches: all readers of a cache share one view, so it must not change."""
+    """All readers of a cache share one view, so it must be immutable."""
     pod = read({"metadata": {"name": "web"}, "spec": {"containers": [{"name": "c"}]}}, Pod)
     with pytest.raises(AttributeError):
         pod.metadata.name = "other"
     assert isinstance(pod.spec.containers, tuple)
 
 
-def test_a_stored_object_makes_each_view_once():
-    """Teaches: views are memoised on the revision's handle, not in a global cache."""
+def test_a_stored_object_caches_its_views():
     stored = Stored(7, {"metadata": {"name": "n1"}, "spec": {"podCIDR": "10.0.0.0/24"}})
     node = stored.view(Node)
     assert stored.view(Node) is node
@@ -143,7 +137,6 @@ def test_a_stored_object_makes_each_view_once():
 
 
 def test_the_metadata_of_any_kind_is_read_in_one_way():
-    """Teaches: a controller finds the owner of an object without knowing its kind, custom resources included."""
     owners = [{"kind": "Site", "name": "a", "uid": "1"}, {"kind": "Job", "name": "b", "uid": "2", "controller": True}]
     stored = Stored(7, {"kind": "Vase", "metadata": {"name": "v", "ownerReferences": owners}, "spec": {"size": None}})
     assert stored.metadata is stored.metadata
@@ -153,13 +146,11 @@ def test_the_metadata_of_any_kind_is_read_in_one_way():
 
 
 def test_an_optional_field_has_the_default_of_the_api():
-    """Teaches: no replicas means one, and 0 stays 0."""
     assert deref(read({"spec": {}}, Deployment).spec.replicas, 1) == 1
     assert deref(read({"spec": {"replicas": 0}}, Deployment).spec.replicas, 1) == 0
 
 
-def test_numbers_and_strings_mix_where_the_api_lets_them():
-    """Teaches: a target port is a number or a name, a quantity a string or a number."""
+def test_int_or_string_fields_and_quantities_accept_numbers_and_strings():
     spec = {"clusterIP": "10.0.0.1", "ports": [{"port": 80, "targetPort": "http"}, {"port": 81, "targetPort": 8081}]}
     service = read({"spec": spec}, Service)
     assert [port.target_port for port in service.spec.ports] == ["http", 8081]
@@ -168,14 +159,12 @@ def test_numbers_and_strings_mix_where_the_api_lets_them():
 
 
 def test_dropping_nulls_keeps_list_items_and_leaves_the_original_alone():
-    """Teaches: a null field is nothing, a null item is an item."""
     obj = {"a": None, "b": [{"c": None, "d": 1}, None]}
     assert without_nulls(obj) == {"b": [{"d": 1}, None]}
     assert obj["a"] is None
     assert "a" in obj
 
 
-def test_an_object_of_a_wrong_shape_is_an_error_still():
-    """Teaches: only nulls are forgiven."""
+def test_a_field_of_the_wrong_type_is_still_an_error():
     with pytest.raises(msgspec.ValidationError):
         read({"spec": {"replicas": "three"}}, Deployment)

@@ -1,4 +1,4 @@
-"""An apiserver on a real etcd member, asked without a transport in between: the server and nothing else."""
+"""An API server on a real etcd member, called directly without a transport."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Who sent the request, and may they do this?"""
+"""Authentication and authorization."""
 
 from __future__ import annotations
 
@@ -21,31 +21,26 @@ SCHEDULER = User("system:kube-scheduler", (AUTHENTICATED,))
 
 
 def test_a_certificate_names_a_user_and_its_groups() -> None:
-    """Teaches: common name = user, organisations = groups, and everybody known is authenticated."""
     user = Authenticator().authenticate(ClientCertificate("ann", ("devs", "ops")))
     assert user == User("ann", ("devs", "ops", "system:authenticated"))
 
 
-def test_nobody_is_anonymous() -> None:
-    """Teaches: a request without papers is not refused at the door; it just may do next to nothing."""
+def test_a_request_without_credentials_is_anonymous() -> None:
     assert Authenticator().authenticate(None) == User("system:anonymous", ("system:unauthenticated",))
 
 
-def test_a_token_that_nobody_issued_is_refused() -> None:
-    """Teaches: wrong papers are worse than none: 401."""
+def test_an_unknown_token_is_rejected_with_401() -> None:
     with pytest.raises(UnauthorizedError, match=r"^Unauthorized$") as refusal:
         Authenticator().authenticate(BearerToken("guess"))
     assert refusal.value.code == 401
 
 
-def test_a_known_token_is_its_user() -> None:
-    """Teaches: the server looks tokens up; they carry no name themselves."""
+def test_a_known_token_authenticates_its_user() -> None:
     authenticator = Authenticator({"s3cret": User("joe", ("devs",))})
     assert authenticator.authenticate(BearerToken("s3cret")) == User("joe", ("devs", "system:authenticated"))
 
 
 def test_a_service_account_belongs_to_the_groups_of_its_namespace() -> None:
-    """Teaches: that is how a role can be given to all Pods of a namespace."""
     user = service_account_user("kube-system", "deployment-controller")
     assert user.name == "system:serviceaccount:kube-system:deployment-controller"
     assert user.groups == ("system:serviceaccounts", "system:serviceaccounts:kube-system", "system:authenticated")
@@ -53,8 +48,7 @@ def test_a_service_account_belongs_to_the_groups_of_its_namespace() -> None:
     assert by_certificate == user
 
 
-def test_a_node_is_known_by_name_and_group_together() -> None:
-    """Teaches: a name alone does not make a kubelet."""
+def test_a_node_is_identified_by_user_name_and_group_together() -> None:
     assert node_name(User("system:node:n1", ("system:nodes",))) == "n1"
     assert node_name(User("system:node:n1", ("devs",))) == ""
     assert node_name(User("ann", ("system:nodes",))) == ""
@@ -86,25 +80,21 @@ def refusal(user: User, verb: str, resource: Resource, namespace: str = "", name
          "at the cluster scope"),
     ],
 )  # fmt: skip
-def test_a_refusal_says_who_what_and_where(
+def test_a_forbidden_error_names_user_verb_resource_group_and_scope(
     verb: str, resource: Resource, namespace: str, name: str, message: str
 ) -> None:
-    """Teaches: the five parts of a permission: user, verb, resource, group, scope."""
     assert refusal(JOE, verb, resource, namespace, name) == message
 
 
-def test_masters_may_do_everything() -> None:
-    """Teaches: system:masters is above all rules."""
+def test_system_masters_may_do_everything() -> None:
     assert refusal(User("root", ("system:masters",)), "delete", SECRETS, "kube-system", "x") == ""
 
 
 def test_anonymous_may_do_nothing_with_objects() -> None:
-    """Teaches: reading the list of APIs is all that is left."""
     assert refusal(ANONYMOUS, "list", PODS, "default").startswith('pods is forbidden: User "system:anonymous" cannot')
 
 
 def test_the_scheduler_binds_pods_but_does_not_create_them() -> None:
-    """Teaches: least privilege: each component has the rights of its task."""
     assert refusal(SCHEDULER, "create", PODS, "default", "p", subresource="binding") == ""
     assert refusal(SCHEDULER, "watch", PODS) == ""
     assert refusal(SCHEDULER, "update", LEASES, "kube-system", "kube-scheduler") == ""
@@ -112,8 +102,7 @@ def test_the_scheduler_binds_pods_but_does_not_create_them() -> None:
     assert 'cannot update resource "leases"' in refusal(SCHEDULER, "update", LEASES, "default", "x")
 
 
-def test_a_subresource_is_a_right_of_its_own() -> None:
-    """Teaches: who may write a Pod's status need not be allowed to write the Pod."""
+def test_a_subresource_needs_a_separate_permission() -> None:
     assert refusal(NODE, "patch", PODS, "default", "p", subresource="status") == ""
     assert refusal(NODE, "patch", PODS, "default", "p").endswith(
         'User "system:node:n1" cannot patch resource "pods" in API group "" in the namespace "default"'
@@ -121,7 +110,6 @@ def test_a_subresource_is_a_right_of_its_own() -> None:
 
 
 def test_a_node_writes_only_its_own_lease_and_reads_only_itself() -> None:
-    """Teaches: the node authorizer: a stolen kubelet key opens one node, not the cluster."""
     assert refusal(NODE, "update", LEASES, "kube-node-lease", "n1") == ""
     assert refusal(NODE, "update", LEASES, "kube-node-lease", "n2") == (
         'leases.coordination.k8s.io "n2" is forbidden: User "system:node:n1" cannot update resource "leases" in API '
@@ -140,7 +128,6 @@ def test_a_node_writes_only_its_own_lease_and_reads_only_itself() -> None:
 
 
 def test_a_node_reads_only_what_its_pods_refer_to() -> None:
-    """Teaches: a Secret is open to a kubelet only while a Pod that needs it is bound to its node."""
     pod = {"metadata": {"name": "p", "namespace": "a"}, "spec": {"nodeName": "n1", "volumes": [
         {"name": "v", "secret": {"secretName": "s"}}]}}  # fmt: skip
     authorizer = Authorizer()
@@ -151,16 +138,14 @@ def test_a_node_reads_only_what_its_pods_refer_to() -> None:
             authorizer.authorize(NODE, Request("get", SECRETS, namespace, name))
 
 
-def test_every_controller_has_a_role_of_its_own() -> None:
-    """Teaches: a controller is a client like any other, with an account and no more rights than its task needs."""
+def test_every_controller_has_a_separate_role() -> None:
     replicas = service_account_user("kube-system", "replicaset-controller")
     assert refusal(replicas, "create", PODS, "default") == ""
     assert refusal(replicas, "create", CONFIG_MAPS, "default") != ""
     assert refusal(service_account_user("default", "replicaset-controller"), "create", PODS, "default") != ""
 
 
-def test_the_same_name_with_other_groups_is_judged_anew() -> None:
-    """Teaches: decisions are remembered for a user, and a user is its name with its groups."""
+def test_cached_decisions_depend_on_the_groups_of_the_user() -> None:
     authorizer = Authorizer()
     request = Request("list", PODS, "default")
     with pytest.raises(ForbiddenError):
@@ -170,7 +155,6 @@ def test_the_same_name_with_other_groups_is_judged_anew() -> None:
         authorizer.authorize(JOE, request)
 
 
-def test_without_authorization_everything_passes() -> None:
-    """Teaches: AlwaysAllow is a mode of the real server too."""
+def test_always_allow_authorizes_every_request() -> None:
     AllowAll().authorize(ANONYMOUS, Request("delete", NODES, "", "n1"))  # A refusal would be raised.
     assert AllowAll().decide(ANONYMOUS, Attributes("delete", resource="nodes", name="n1")).allowed

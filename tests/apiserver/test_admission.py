@@ -26,8 +26,7 @@ def pod_body(name: str = "p", **spec: Any) -> Object:
 # -- NamespaceLifecycle -------------------------------------------------------------------------------------
 
 
-async def test_nothing_new_comes_into_a_namespace_that_is_being_emptied(sim: Simulation, boot: Any) -> None:
-    """Teaches: else it could never be emptied; the cause says so in a form that programs can read."""
+async def test_nothing_can_be_created_in_a_terminating_namespace(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await api.create(NAMESPACES, {"metadata": {"name": "dev"}})
         await api.create(CONFIG_MAPS, {"metadata": {"name": "old"}}, namespace="dev")
@@ -48,8 +47,7 @@ async def test_nothing_new_comes_into_a_namespace_that_is_being_emptied(sim: Sim
 
 
 @pytest.mark.parametrize("name", ["default", "kube-system", "kube-public"])
-async def test_some_namespaces_are_immortal(sim: Simulation, boot: Any, name: str) -> None:
-    """Teaches: the cluster lives in them."""
+async def test_system_namespaces_cannot_be_deleted(sim: Simulation, boot: Any, name: str) -> None:
     async with boot(sim) as api:
         with pytest.raises(ForbiddenError) as refusal:
             await api.delete(NAMESPACES, name)
@@ -59,8 +57,7 @@ async def test_some_namespaces_are_immortal(sim: Simulation, boot: Any, name: st
 # -- ServiceAccount -----------------------------------------------------------------------------------------
 
 
-async def test_a_pod_cannot_come_before_its_service_account(sim: Simulation, boot: Any) -> None:
-    """Teaches: why the first Pods of a new namespace may be refused for a moment."""
+async def test_a_pod_is_rejected_until_its_service_account_exists(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         with pytest.raises(ForbiddenError) as refusal:
             await api.create(PODS, pod_body())
@@ -73,8 +70,7 @@ async def test_a_pod_cannot_come_before_its_service_account(sim: Simulation, boo
             await api.create(PODS, generated)
 
 
-async def test_a_pod_gets_its_account_and_a_token_to_prove_it(sim: Simulation, boot: Any) -> None:
-    """Teaches: the projected volume kube-api-access-xxxxx: token, CA, namespace, as a real Pod has it."""
+async def test_a_pod_gets_a_service_account_and_a_projected_token(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await api.account()
         init = [{"name": "i", "image": "i"}]
@@ -106,8 +102,8 @@ async def test_a_pod_gets_its_account_and_a_token_to_prove_it(sim: Simulation, b
         assert spec["initContainers"][0]["volumeMounts"] == [mount]
 
 
-async def test_the_token_stays_away_where_it_is_not_wanted(sim: Simulation, boot: Any) -> None:
-    """Teaches: the Pod's word counts before the account's."""
+async def test_the_token_is_not_mounted_when_automount_is_disabled(sim: Simulation, boot: Any) -> None:
+    """The setting of the Pod overrides that of the ServiceAccount."""
     async with boot(sim) as api:
         quiet = {"metadata": {"name": "quiet"}, "automountServiceAccountToken": False,
                  "imagePullSecrets": [{"name": "pull"}]}  # fmt: skip
@@ -120,7 +116,6 @@ async def test_the_token_stays_away_where_it_is_not_wanted(sim: Simulation, boot
 
 
 async def test_a_container_that_mounts_its_own_token_is_left_alone(sim: Simulation, boot: Any) -> None:
-    """Teaches: admission completes, it does not overrule."""
     async with boot(sim) as api:
         await api.account()
         mount = {"name": "mine", "mountPath": "/var/run/secrets/kubernetes.io/serviceaccount"}
@@ -133,8 +128,7 @@ async def test_a_container_that_mounts_its_own_token_is_left_alone(sim: Simulati
 # -- DefaultTolerationSeconds -------------------------------------------------------------------------------
 
 
-async def test_a_pod_is_patient_with_its_node_for_five_minutes(sim: Simulation, boot: Any) -> None:
-    """Teaches: where the 300 seconds before an eviction come from."""
+async def test_a_pod_gets_default_tolerations_of_300_seconds(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         tolerations = (await api.pod()).object["spec"]["tolerations"]
         assert tolerations == [
@@ -143,8 +137,7 @@ async def test_a_pod_is_patient_with_its_node_for_five_minutes(sim: Simulation, 
         ]
 
 
-async def test_a_pod_with_patience_of_its_own_keeps_it(sim: Simulation, boot: Any) -> None:
-    """Teaches: only what is missing is added; a toleration of everything misses nothing."""
+async def test_existing_tolerations_are_not_overridden_by_the_defaults(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         own = {"key": "node.kubernetes.io/unreachable", "operator": "Exists", "effect": "NoExecute",
                "tolerationSeconds": 5}  # fmt: skip
@@ -159,8 +152,7 @@ async def test_a_pod_with_patience_of_its_own_keeps_it(sim: Simulation, boot: An
 # -- Priority -----------------------------------------------------------------------------------------------
 
 
-async def test_a_priority_class_becomes_a_number(sim: Simulation, boot: Any) -> None:
-    """Teaches: scheduler and kubelet compare numbers; classes are for people."""
+async def test_a_priority_class_name_is_resolved_to_a_priority(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await api.create(PRIORITY_CLASSES, {"metadata": {"name": "high"}, "value": 1000, "preemptionPolicy": "Never"})
         plain = (await api.pod("a")).object["spec"]
@@ -180,8 +172,7 @@ async def test_a_priority_class_becomes_a_number(sim: Simulation, boot: Any) -> 
         )
 
 
-async def test_one_class_may_be_everybodys(sim: Simulation, boot: Any) -> None:
-    """Teaches: globalDefault; Pods that exist keep what they have."""
+async def test_a_pod_without_a_priority_class_gets_the_global_default(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await api.create(PRIORITY_CLASSES, {"metadata": {"name": "usual"}, "value": 10, "globalDefault": True})
         spec = (await api.pod()).object["spec"]
@@ -191,8 +182,7 @@ async def test_one_class_may_be_everybodys(sim: Simulation, boot: Any) -> None:
 # -- TaintNodesByCondition ----------------------------------------------------------------------------------
 
 
-async def test_a_new_node_takes_no_pods_yet(sim: Simulation, boot: Any) -> None:
-    """Teaches: not-ready NoSchedule until the node lifecycle controller finds it ready."""
+async def test_a_new_node_gets_the_not_ready_taint(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         assert (await api.node()).object["spec"] == {
             "taints": [{"key": "node.kubernetes.io/not-ready", "effect": "NoSchedule"}]
@@ -206,7 +196,6 @@ async def test_a_new_node_takes_no_pods_yet(sim: Simulation, boot: Any) -> None:
 
 
 async def test_a_kubelet_registers_and_writes_its_own_node(sim: Simulation, boot: Any) -> None:
-    """Teaches: its own name, and no taints of its own choice afterwards."""
     async with boot(sim) as api:
         made = await api.create(NODES, {"metadata": {"name": "n1"}}, credential=N1)
         with pytest.raises(ForbiddenError) as refusal:
@@ -223,8 +212,7 @@ async def test_a_kubelet_registers_and_writes_its_own_node(sim: Simulation, boot
             await api.delete(NODES, "n1", credential=N1)
 
 
-async def test_a_kubelet_touches_only_pods_that_are_bound_to_it(sim: Simulation, boot: Any) -> None:
-    """Teaches: status and deletion of its own Pods, and mirror Pods: nothing else."""
+async def test_a_kubelet_can_modify_only_pods_that_are_bound_to_it(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await api.pod("mine", node="n1")
         await api.pod("theirs", node="n2")
@@ -252,7 +240,6 @@ async def test_a_kubelet_touches_only_pods_that_are_bound_to_it(sim: Simulation,
 
 
 async def test_a_kubelet_renews_only_its_own_lease(sim: Simulation, boot: Any) -> None:
-    """Teaches: a heartbeat cannot be faked for another node."""
     async with boot(sim) as api:
         lease = {"metadata": {"name": "n1"}, "spec": {"holderIdentity": "n1", "leaseDurationSeconds": 40}}
         await api.create(LEASES, lease, namespace="kube-node-lease", credential=N1)
@@ -283,7 +270,6 @@ class NoSecrets(AdmissionPlugin):
 
 
 async def test_plugins_can_be_chosen_and_added(sim: Simulation, boot: Any) -> None:
-    """Teaches: a plugin is a small class in one visible list."""
     async with boot(sim, plugins=(NamespaceLifecycle, NoSecrets)) as api:
         pod = await api.create(PODS, pod_body())
         assert "tolerations" not in pod.object["spec"], "no such plugin, no such effect"

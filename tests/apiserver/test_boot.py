@@ -1,4 +1,4 @@
-"""What a server stores about itself, where somebody looks."""
+"""The objects that the API server stores about itself in a served cluster."""
 
 from __future__ import annotations
 
@@ -10,8 +10,7 @@ from kubesim.apiserver.http.table import printer_for
 from kubesim.sim import Simulation
 
 
-async def test_a_served_cluster_shows_what_its_server_is(sim: Simulation, boot: Any) -> None:
-    """Teaches: every group and version has an APIService, and requests have priorities."""
+async def test_a_served_cluster_has_api_services_and_flow_control_objects(sim: Simulation, boot: Any) -> None:
     async with boot(sim, writes_policy=True) as api:
         services = {stored.name: stored for stored in (await api.list(API_SERVICES)).items}
         assert services["v1."].object["spec"] == {"version": "v1", "groupPriorityMinimum": 18000, "versionPriority": 1}
@@ -25,14 +24,13 @@ async def test_a_served_cluster_shows_what_its_server_is(sim: Simulation, boot: 
         assert "extension-apiserver-authentication" in names
 
 
-async def test_a_virtual_run_does_without(sim: Simulation, boot: Any) -> None:
-    """Teaches: a trace does not begin with fifty objects that nobody asked for."""
+async def test_a_virtual_run_stores_no_api_services(sim: Simulation, boot: Any) -> None:
+    """They would add about fifty irrelevant objects to the start of every trace."""
     async with boot(sim) as api:
         assert not (await api.list(API_SERVICES)).items
 
 
-async def test_a_deleted_system_namespace_comes_back_within_a_minute(sim: Simulation, boot: Any) -> None:
-    """Teaches: `kubectl delete namespace --all` does not cost a cluster the heartbeats of its nodes."""
+async def test_a_deleted_system_namespace_is_recreated_within_a_minute(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await api.delete(NAMESPACES, "kube-node-lease")
         namespace = (await api.get(NAMESPACES, "kube-node-lease")).object

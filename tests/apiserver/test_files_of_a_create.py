@@ -1,4 +1,4 @@
-"""ARCHITECTURE.md names the files that a create passes: here they are counted while it does."""
+"""Checks the files that a create passes through against the list in ARCHITECTURE.md."""
 
 from __future__ import annotations
 
@@ -93,7 +93,7 @@ def files() -> dict[str, list[str]]:
 def test_a_create_passes_the_files_that_the_architecture_names(
     files: dict[str, list[str]], kind: str, rows: tuple[str, ...]
 ) -> None:
-    """Teaches: what happens to a new object can be read in this order. Where it changed, mend ARCHITECTURE.md."""
+    """If the files or their order change, update ARCHITECTURE.md."""
     page = (ROOT / "ARCHITECTURE.md").read_text(encoding="utf-8")
     named = [re.search(rf"^\| {row} \|(.*)$", page, re.MULTILINE) for row in rows]
     assert files[kind] == sorted(name for row in named if row for name in re.findall(r"`([\w/]+\.py)`", row[1]))

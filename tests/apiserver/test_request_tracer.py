@@ -91,7 +91,9 @@ STALE = {"metadata": {"resourceVersion": "1"}}
         (lambda api: api.delete(PODS, "other"), "storage", "404 NotFound"),
     ],
 )
-async def test_a_refusal_is_shown_at_its_stage(sim: Simulation, boot: Any, send: Any, stage: str, status: str) -> None:
+async def test_a_rejection_is_shown_at_its_stage(
+    sim: Simulation, boot: Any, send: Any, stage: str, status: str
+) -> None:
     async with boot(sim) as api:
         await api.pod()
         await quota(api, {"configmaps": "0"})

@@ -21,12 +21,11 @@ POD = {"metadata": {"name": "web", "namespace": "a"}, "spec": {"nodeName": "n1"}
     ],
 )  # fmt: skip
 def test_a_field_selector_selects_by_a_few_fields(text, selected):
-    """Teaches: how a kubelet watches only the Pods of its node."""
     assert parse_field_selector(text).matches(POD) is selected
 
 
 def test_booleans_and_numbers_are_compared_as_text():
-    """Teaches: an absent `unschedulable` is false, not empty."""
+    """An absent `unschedulable` compares as "false", not as an empty string."""
     cordoned = parse_field_selector("spec.unschedulable=true")
     assert cordoned.matches({"spec": {"unschedulable": True}})
     assert not cordoned.matches({"spec": {}})
@@ -35,16 +34,14 @@ def test_booleans_and_numbers_are_compared_as_text():
     assert parse_field_selector("status.replicas=3").matches({"status": {"replicas": 3}})
 
 
-def test_the_source_of_an_event_is_its_component_in_either_style():
-    """Teaches: old events name a source, new ones a reporting component."""
+def test_the_source_field_of_an_event_falls_back_to_its_reporting_component():
     selector = parse_field_selector("source=kubelet")
     assert selector.matches({"source": {"component": "kubelet"}})
     assert selector.matches({"reportingComponent": "kubelet", "source": {}})
     assert not selector.matches({})
 
 
-def test_each_kind_says_by_which_fields_it_can_be_selected():
-    """Teaches: a selector by any other field is refused, not slow."""
+def test_each_kind_declares_its_selectable_fields():
     selector = parse_field_selector("spec.nodeName=n1,metadata.name=x")
     assert selector.unsupported(PODS) is None
     assert selector.unsupported(NODES) == "field label not supported: spec.nodeName"
@@ -54,8 +51,7 @@ def test_each_kind_says_by_which_fields_it_can_be_selected():
     )
 
 
-def test_kinds_without_fields_of_their_own_know_only_name_and_namespace():
-    """Teaches: the words tell which kind of kind one asked."""
+def test_an_unsupported_field_is_reported_with_the_message_of_the_kind():
     selector = parse_field_selector("spec.replicas=1")
     assert selector.unsupported(DEPLOYMENTS) == (
         '"spec.replicas" is not a known field selector: only "metadata.name", "metadata.namespace"'
@@ -65,8 +61,7 @@ def test_kinds_without_fields_of_their_own_know_only_name_and_namespace():
     )
 
 
-def test_requirements_are_there_for_indexes():
-    """Teaches: a watch cache dispatches by the one value asked for."""
+def test_a_selector_exposes_its_requirements_and_exact_values_for_indexes():
     selector = parse_field_selector("spec.nodeName=n1,status.phase!=Failed")
     assert selector.requirements == (("spec.nodeName", "=", "n1"), ("status.phase", "!=", "Failed"))
     assert selector.exact_value("spec.nodeName") == "n1"
@@ -76,15 +71,13 @@ def test_requirements_are_there_for_indexes():
 
 
 @pytest.mark.parametrize("text", ["spec.nodeName", "a=b=c", "a=b\\c"])
-def test_what_does_not_parse_is_an_error(text):
-    """Teaches: special characters in a value must be escaped."""
+def test_a_malformed_field_selector_is_an_error(text):
     with pytest.raises(ValueError):
         parse_field_selector(text)
 
 
 @given(st.text(r"a,=\b", max_size=6))
-def test_escaped_values_come_back(value):
-    """Teaches: printing a selector escapes what parsing would take apart."""
+def test_escaped_values_survive_a_round_trip(value):
     escaped = value.replace("\\", "\\\\").replace(",", "\\,").replace("=", "\\=")
     selector = parse_field_selector(f"metadata.name={escaped}")
     assert selector.requirements == (("metadata.name", "=", value),)

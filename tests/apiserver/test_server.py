@@ -1,4 +1,4 @@
-"""The way of a request through the whole server, and what is there when it starts."""
+"""Requests through the whole API server, and the objects that exist when it starts."""
 
 from __future__ import annotations
 
@@ -15,8 +15,7 @@ from kubesim.etcd.messages import RangeRequest
 from kubesim.sim import Simulation
 
 
-async def test_a_new_cluster_has_its_namespaces_and_its_own_service(sim: Simulation, boot: Any) -> None:
-    """Teaches: what the apiserver itself creates before anybody asks."""
+async def test_a_new_cluster_has_the_system_namespaces_and_the_kubernetes_service(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         namespaces = await api.list(NAMESPACES)
         assert [item.name for item in namespaces.items] == ["default", "kube-node-lease", "kube-public", "kube-system"]
@@ -30,8 +29,7 @@ async def test_a_new_cluster_has_its_namespaces_and_its_own_service(sim: Simulat
         assert classes == {"system-cluster-critical": 2000000000, "system-node-critical": 2000001000}
 
 
-async def test_a_server_that_starts_again_finds_everything_as_it_was(sim: Simulation, boot: Any) -> None:
-    """Teaches: the apiserver keeps nothing; etcd does."""
+async def test_a_restarted_server_finds_all_objects_in_etcd(sim: Simulation, boot: Any) -> None:
     etcd = Member(sim)
     async with boot(sim, etcd) as api:
         await api.create(CONFIG_MAPS, {"metadata": {"name": "a"}, "data": {"k": "v"}})
@@ -44,7 +42,6 @@ async def test_a_server_that_starts_again_finds_everything_as_it_was(sim: Simula
 
 
 async def test_two_servers_on_one_etcd_see_each_others_writes(sim: Simulation, boot: Any, events_of: Any) -> None:
-    """Teaches: any number of apiservers can serve one cluster, since the truth is in etcd."""
     etcd = Member(sim)
     async with boot(sim, etcd) as one, boot(sim, etcd, name="apiserver-2") as two:
         stream = await two.watch(CONFIG_MAPS, resource_version="0")
@@ -60,7 +57,6 @@ async def test_two_servers_on_one_etcd_see_each_others_writes(sim: Simulation, b
 
 
 async def test_authentication_comes_before_authorization(sim: Simulation, boot: Any) -> None:
-    """Teaches: 401 means "who are you?", 403 means "you may not"."""
     async with boot(sim) as api:
         with pytest.raises(UnauthorizedError):
             await api.list(PODS, credential=BearerToken("x"))
@@ -68,8 +64,7 @@ async def test_authentication_comes_before_authorization(sim: Simulation, boot: 
             await api.list(PODS, credential=ClientCertificate("joe"))
 
 
-async def test_what_is_not_served_is_not_found(sim: Simulation, boot: Any) -> None:
-    """Teaches: a kind without status has no /status, and a subresource knows only some verbs."""
+async def test_an_unserved_subresource_or_verb_is_rejected(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await api.create(CONFIG_MAPS, {"metadata": {"name": "a"}})
         with pytest.raises(NotFoundError, match=r"^the server could not find the requested resource$"):
@@ -80,8 +75,7 @@ async def test_what_is_not_served_is_not_found(sim: Simulation, boot: Any) -> No
             await api.call("delete", PODS, "a", subresource="status")
 
 
-async def test_the_trace_knows_who_wrote_a_revision_and_because_of_what(sim: Simulation, boot: Any) -> None:
-    """Teaches: causes live beside the objects, never in them."""
+async def test_the_trace_records_the_writer_and_causes_of_a_revision(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         made = await api.create(CONFIG_MAPS, {"metadata": {"name": "a"}}, causes=(3, "step 1"))
         origin = sim.trace.origins[made.revision]
@@ -91,7 +85,7 @@ async def test_the_trace_knows_who_wrote_a_revision_and_because_of_what(sim: Sim
 
 
 async def test_etcd_keeps_json_without_a_resource_version_under_upstreams_keys(sim: Simulation, boot: Any) -> None:
-    """Teaches: the resourceVersion is the etcd revision of the last write, so it is not stored."""
+    """The resourceVersion is the etcd revision of the last write, so it is not stored."""
     async with boot(sim) as api:
         made = await api.create(CONFIG_MAPS, {"metadata": {"name": "a"}})
         kv = (await api.etcd.range(RangeRequest(b"/registry/configmaps/default/a"))).kvs[0]
@@ -105,10 +99,9 @@ async def test_etcd_keeps_json_without_a_resource_version_under_upstreams_keys(s
             assert (await api.etcd.range(RangeRequest(key))).kvs, key
 
 
-async def test_a_handle_travels_from_the_write_to_the_watcher_unchanged(
+async def test_a_watcher_receives_the_same_stored_object_that_was_written(
     sim: Simulation, boot: Any, drained: Any
 ) -> None:
-    """Teaches: one revision is one object in memory; nothing is decoded again."""
     async with boot(sim) as api:
         stream = await api.watch(LEASES, resource_version="0")
         made = await api.create(LEASES, {"metadata": {"name": "l"}, "spec": {"holderIdentity": "x"}})
@@ -118,7 +111,6 @@ async def test_a_handle_travels_from_the_write_to_the_watcher_unchanged(
 
 
 async def test_a_stopped_server_ends_its_watches(sim: Simulation, boot: Any) -> None:
-    """Teaches: a client whose watch ends begins another from the last revision it saw."""
     async with boot(sim) as api:
         stream = await api.watch(PODS)
     assert list(await stream.next()) == []

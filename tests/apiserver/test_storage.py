@@ -1,4 +1,4 @@
-"""Objects that live only for a while."""
+"""Objects with a TTL."""
 
 from __future__ import annotations
 
@@ -15,8 +15,8 @@ from kubesim.etcd import Member
 from kubesim.sim import Simulation
 
 
-async def test_an_event_is_forgotten_after_an_hour(sim: Simulation, boot: Any, drained: Any) -> None:
-    """Teaches: etcd's leases do it; the minute more is what a lease is shared for."""
+async def test_an_event_expires_after_an_hour(sim: Simulation, boot: Any, drained: Any) -> None:
+    """The etcd lease lasts one minute longer, because it is reused for that long."""
     async with boot(sim) as api:
         made = await api.create(EVENTS, {"metadata": {"name": "e"}, "involvedObject": {"kind": "Pod"}})
         stream = await api.watch(EVENTS, resource_version=str(made.revision))
@@ -31,8 +31,7 @@ async def test_an_event_is_forgotten_after_an_hour(sim: Simulation, boot: Any, d
         assert (await api.list(EVENTS)).items == []
 
 
-async def test_an_event_that_is_counted_on_lives_on(sim: Simulation, boot: Any) -> None:
-    """Teaches: every write gives the object a new hour."""
+async def test_updating_an_event_renews_its_ttl(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await api.create(EVENTS, {"metadata": {"name": "e"}, "involvedObject": {"kind": "Pod"}, "count": 1})
         await asyncio.sleep(3000)
@@ -41,8 +40,7 @@ async def test_an_event_that_is_counted_on_lives_on(sim: Simulation, boot: Any) 
         assert (await api.get(EVENTS, "e")).object["count"] == 2
 
 
-async def test_a_lease_is_shared_for_a_minute_and_a_thousand_objects(sim: Simulation) -> None:
-    """Teaches: a lease costs something, so many objects hang on one."""
+async def test_an_etcd_lease_is_reused_for_a_minute_and_a_thousand_objects(sim: Simulation) -> None:
     manager = LeaseManager(Member(sim), sim.clock, 3600)
     first = await manager.lease()
     assert {await manager.lease() for _ in range(OBJECTS_MAX - 1)} == {first}

@@ -90,8 +90,6 @@ async def play(api: Any, step: tuple[Any, ...], followers: list[Follower]) -> No
 @settings(max_examples=60, deadline=None)
 @given(steps=STEPS)
 def test_every_watcher_ends_up_with_the_list(boot: Any, drained: Any, steps: list[tuple[Any, ...]]) -> None:
-    """Teaches: why controllers can work from a cache: it converges to the store."""
-
     async def main() -> None:
         async with boot(Simulation(1)) as api:
             followers: list[Follower] = []

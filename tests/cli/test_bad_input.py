@@ -63,16 +63,14 @@ def refused(call: Any, *arguments: str) -> str:
         ("pod.yaml", "- name: main", "- ports: [{containerPort: x}]", "pod.yaml, line 7: "),
     ],
 )
-def test_a_mistake_in_a_file_has_a_place_and_a_sentence(
+def test_an_error_in_a_file_is_reported_with_its_location(
     call: Any, files: Any, file: str, old: str, new: str, words: str
 ) -> None:
-    """Teaches: most are found before the run, and those of the apiserver in its words."""
     files.change(file, old, new)
     assert words in refused(call, files.scenario)
 
 
 def test_the_manifest_of_a_refused_object_is_named_with_line_and_field(call: Any, files: Any) -> None:
-    """Teaches: the step that applied it, the file, the line, the field, and what the apiserver said."""
     files.change("pod.yaml", "image: busybox", "imagePullPolicy: Sometimes")
     message = refused(call, files.scenario)
     assert f"{files.scenario}, line 12: steps.0.kubectl: " in message
@@ -99,21 +97,18 @@ def test_the_manifest_of_a_refused_object_is_named_with_line_and_field(call: Any
         (["node-failure", "--sed", "1"], "--sed"),
     ],
 )
-def test_a_mistake_on_the_command_line_is_one_sentence(call: Any, arguments: list[str], words: str) -> None:
-    """Teaches: what would be right stands in the sentence."""
+def test_a_command_line_error_is_one_sentence(call: Any, arguments: list[str], words: str) -> None:
     assert words in refused(call, *arguments)
 
 
-def test_a_command_that_was_to_be_refused_and_was_not_is_a_mistake(call: Any, files: Any) -> None:
-    """Teaches: `refused` is an expectation of a step."""
+def test_a_step_with_refused_fails_if_its_command_is_accepted(call: Any, files: Any) -> None:
     files.change(
         "scenario.yaml", "      kubectl: apply -f pod.yaml", "      kubectl: apply -f pod.yaml\n      refused: x"
     )
     assert 'steps.0.refused: "kubectl apply -f pod.yaml" was accepted, not refused' in refused(call, files.scenario)
 
 
-def test_fidelity_refuses_a_file_that_is_no_transcript(call: Any, tmp_path: Path) -> None:
-    """Teaches: nothing is started before the input is known to be good."""
+def test_fidelity_rejects_a_transcript_without_cases(call: Any, tmp_path: Path) -> None:
     file = tmp_path / "empty.json"
     file.write_text('{"meta": {}, "cases": []}')
     done = call("fidelity", "kubectl", str(file))
@@ -131,8 +126,7 @@ def test_fidelity_refuses_a_file_that_is_no_transcript(call: Any, tmp_path: Path
         ),
     ],
 )
-def test_fidelity_refuses_a_file_that_holds_no_placements(call: Any, tmp_path: Path, text: str, words: str) -> None:
-    """Teaches: a file of something else is named, not traced back."""
+def test_fidelity_rejects_a_file_without_placements(call: Any, tmp_path: Path, text: str, words: str) -> None:
     file = tmp_path / "recordings.jsonl"
     file.write_text(text)
     done = call("fidelity", "scheduler", str(file))

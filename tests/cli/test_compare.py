@@ -32,23 +32,20 @@ def planted(tmp_path: Path) -> str:
     return written(tmp_path / "planted.jsonl", with_other_words(found, found.events[0][0], "reason"))
 
 
-def test_a_run_beside_itself_ends_with_zero(call: Call) -> None:
-    """Teaches: the summary comes first, and is all there is."""
+def test_comparing_a_run_with_itself_exits_with_0(call: Call) -> None:
     done = call("compare", FIRST_POD, FIRST_POD)
     assert done.code == 0
     assert done.out.splitlines()[0] == "first-pod"
     assert "✔ no differences: 23 same" in done.out
 
 
-def test_everything_can_be_shown(call: Call) -> None:
-    """Teaches: what agrees is as interesting as what does not."""
+def test_the_all_flag_also_shows_what_is_the_same(call: Call) -> None:
     done = call("compare", FIRST_POD, FIRST_POD, "--all")
     assert done.code == 0
     assert "Pod/hello  phase Pending → Running" in done.out
 
 
-def test_a_difference_stands_under_its_step_with_both_sides(call: Call, planted: str) -> None:
-    """Teaches: what A has, what B has."""
+def test_a_difference_is_shown_under_its_step_with_both_sides(call: Call, planted: str) -> None:
     done = call("compare", FIRST_POD, planted)
     assert done.code == 1
     assert "✘ the runs differ: 1 different, 22 same" in done.out
@@ -56,8 +53,7 @@ def test_a_difference_stands_under_its_step_with_both_sides(call: Call, planted:
     assert "\n                    B event PlantedScheduled " in done.out
 
 
-def test_programs_are_told_in_json(call: Call, planted: str) -> None:
-    """Teaches: a version, counts, and each difference with its verdict."""
+def test_the_json_output_has_counts_and_each_difference(call: Call, planted: str) -> None:
     told = json.loads(call("compare", FIRST_POD, planted, "-o", "json").out)
     assert (told["apiVersion"], told["differs"]) == ("kubesim.dev/comparison/v1", True)
     assert told["counts"]["different"] == 1
@@ -67,7 +63,6 @@ def test_programs_are_told_in_json(call: Call, planted: str) -> None:
 
 
 def test_known_differences_come_with_their_explanation(call: Call, tmp_path: Path) -> None:
-    """Teaches: a known difference is still one."""
     found = source("cronjob-history")
     number = next(number for number, moment in found.events if moment.entry.change["reason"] == "SawCompletedJob")
     other = written(tmp_path / "other.jsonl", without_event(found, number))
@@ -80,8 +75,7 @@ def test_known_differences_come_with_their_explanation(call: Call, tmp_path: Pat
     )
 
 
-def test_of_several_runs_only_what_all_pairs_show_differs(call: Call, tmp_path: Path, planted: str) -> None:
-    """Teaches: what happens in some runs only is chance, and said to be so."""
+def test_with_several_runs_only_a_difference_in_all_pairs_counts(call: Call, tmp_path: Path, planted: str) -> None:
     folder = tmp_path / "runs"
     folder.mkdir()
     (folder / "1.jsonl.gz").write_bytes(Path(FIRST_POD).read_bytes())
@@ -116,8 +110,7 @@ class Reader(HTMLParser):
         self.text += data
 
 
-def test_the_page_needs_nothing_and_lets_nothing_through(call: Call, tmp_path: Path) -> None:
-    """Teaches: a message may hold anything; in the page it is text."""
+def test_the_html_report_is_self_contained_and_escapes_messages(call: Call, tmp_path: Path) -> None:
     found, evil = source("first-pod"), "<script>alert('1')</script><img src=x onerror=alert(2)>&amp;\""
     lines = [
         {**line, "object": {**line["object"], "message": evil}} if line.get("kind") == "Event" else line
@@ -139,8 +132,7 @@ def test_the_page_needs_nothing_and_lets_nothing_through(call: Call, tmp_path: P
     assert evil in reader.text
 
 
-def test_the_page_can_be_read_without_seeing_it(call: Call, tmp_path: Path, planted: str) -> None:
-    """Teaches: a language, a title, captions, heads of columns and rows, words beside colours."""
+def test_the_html_report_is_accessible_to_screen_readers(call: Call, tmp_path: Path, planted: str) -> None:
     page = tmp_path / "report.html"
     call("compare", FIRST_POD, planted, "--report", str(page))
     reader = Reader()
@@ -178,8 +170,7 @@ POD = (
         (META + POD.replace(b'"metadata"', b'"status": {"conditions": [1]}, "metadata"'), "not a valid Kubernetes"),
     ],
 )  # fmt: skip
-def test_what_is_no_recording_is_refused(call: Call, tmp_path: Path, content: bytes, words: str) -> None:
-    """Teaches: one sentence, with the number of the line."""
+def test_a_file_that_is_not_a_recording_is_rejected(call: Call, tmp_path: Path, content: bytes, words: str) -> None:
     path = tmp_path / "bad.jsonl"
     path.write_bytes(content)
     done = call("compare", FIRST_POD, str(path))
@@ -188,8 +179,7 @@ def test_what_is_no_recording_is_refused(call: Call, tmp_path: Path, content: by
     assert str(path) in done.err
 
 
-def test_a_compressed_file_that_was_cut_off_is_refused(call: Call, tmp_path: Path) -> None:
-    """Teaches: half a recording would only look as if things were missing."""
+def test_a_truncated_compressed_file_is_rejected(call: Call, tmp_path: Path) -> None:
     path = tmp_path / "cut.jsonl.gz"
     path.write_bytes(Path(FIRST_POD).read_bytes()[:-100])
     done = call("compare", FIRST_POD, str(path))
@@ -227,18 +217,17 @@ def test_a_compressed_file_that_was_cut_off_is_refused(call: Call, tmp_path: Pat
         (["--scenario", "node-failure", "--keep", FIRST_POD + "/x"], "cannot be written"),
     ],
 )
-def test_bad_input_ends_with_two(
+def test_bad_input_exits_with_2(
     call: Call, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, arguments: list[str], words: str
 ) -> None:
-    """Teaches: what is wrong, and with which word."""
     monkeypatch.chdir(tmp_path)
     done = call("compare", *arguments)
     assert done.code == 2
     assert words in done.err
 
 
-def test_a_tolerance_is_seconds_or_a_share(call: Call, tmp_path: Path) -> None:
-    """Teaches: whichever is more."""
+def test_a_tolerance_is_a_duration_or_a_percentage(call: Call, tmp_path: Path) -> None:
+    """If both are given, the larger one applies."""
     found = source("job-backoff-limit")
     late = [{**line, "t": line["t"] + (8 if line["t"] > 60 else 0)} for line in found.lines]
     other = written(tmp_path / "late.jsonl", late)
@@ -251,8 +240,9 @@ def test_a_tolerance_is_seconds_or_a_share(call: Call, tmp_path: Path) -> None:
     assert call("compare", recorded, other, "--tolerance", "500ms").code == 1
 
 
-def test_a_selftest_says_what_could_not_be_played(call: Call, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Teaches: the file is written all the same: why a lesson cannot be played is a result, too."""
+def test_a_selftest_reports_lessons_that_could_not_run(
+    call: Call, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr("kubesim.interop.comparison.selftest.LESSONS", ("scale-up-and-down",))
     kubeconfig = {

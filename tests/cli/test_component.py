@@ -23,8 +23,7 @@ def file(tmp_path: Path) -> str:
     return str(path)
 
 
-def test_a_cluster_that_is_not_there_is_said_in_one_sentence(call: Call, file: str) -> None:
-    """Teaches: exit code 2 for what cannot be reached."""
+def test_an_unreachable_cluster_is_reported_in_one_sentence(call: Call, file: str) -> None:
     code, _, err = call("component", "scheduler", "--kubeconfig", file)
     assert code == 2
     assert err == (
@@ -49,20 +48,17 @@ def test_a_cluster_that_is_not_there_is_said_in_one_sentence(call: Call, file: s
     ],
 )
 def test_bad_options_are_refused(arguments: tuple[str, ...], words: str, call: Call, file: str) -> None:
-    """Teaches: what is wrong is said before anything starts."""
     code, _, err = call("component", *arguments, "--kubeconfig", file)
     assert code == 2
     assert words in err
     assert err.count("\n") == 1
 
 
-def test_a_kubeconfig_that_is_not_there_is_refused(call: Call) -> None:
-    """Teaches: the file is named."""
+def test_a_missing_kubeconfig_is_rejected(call: Call) -> None:
     code, _, err = call("component", "kubelet", "--kubeconfig", "/no/kubeconfig")
     assert (code, err) == (2, "Error: the kubeconfig /no/kubeconfig does not exist\n")
 
 
-def test_machines_without_kubelets_are_none(call: Call, tmp_path: Path) -> None:
-    """Teaches: a node is what its kubelet registers."""
+def test_the_nodes_flag_is_rejected_without_kubelets(call: Call, tmp_path: Path) -> None:
     code, _, err = call("start", "--data-dir", str(tmp_path), "--without", "kubelet", "--nodes", "2")
     assert (code, err) == (2, "Error: a cluster without kubelets has no nodes; remove --nodes\n")

@@ -1,4 +1,4 @@
-"""`kubesim course` and the grouped lists, as far as no cluster is served. tests/e2e/test_course.py plays them."""
+"""`kubesim course` and the grouped lists, without a served cluster. tests/e2e/test_course.py runs the courses."""
 
 from __future__ import annotations
 
@@ -21,8 +21,8 @@ def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return tmp_path
 
 
-def test_courses_and_topics_name_only_what_there_is() -> None:
-    """Teaches: a step has one topic and stands once in a course, and the first class fits into three hours."""
+def test_courses_and_topics_name_only_existing_steps() -> None:
+    """A step has one topic and appears once in a course, and the first class fits into three hours."""
     placed = [step for topic in topics() for step, level in topic.levels.items() if level in LEVELS]
     assert len(placed) == len(set(placed) & set(files()))
     for steps in (read_course(name).steps for name in courses()):
@@ -33,12 +33,11 @@ def test_courses_and_topics_name_only_what_there_is() -> None:
 
 
 def test_the_page_of_the_first_class_is_up_to_date() -> None:
-    """Teaches: `make reference` writes it."""
+    """`make reference` regenerates the page."""
     assert first_class.PAGE.read_text(encoding="utf-8") == first_class.page()
 
 
-def test_a_student_goes_on_where_something_is_left() -> None:
-    """Teaches: after a detour through the library, the course is still there."""
+def test_a_student_continues_at_the_next_unfinished_step() -> None:
     learned = CourseProgress().after("practice/image").going("first-class")
     assert (learned.at, learned.next_step()) == ("practice/pod", "practice/manifests")
     assert learned.going(step="2").at == learned.going(step="deployment").at == "practice/deployment"
@@ -63,8 +62,7 @@ def test_the_first_class_teaches_a_tool_before_it_is_needed() -> None:
     assert steps.index("practice/deployment") < steps.index("practice/service") < steps.index("practice/compose")
 
 
-def test_what_was_seen_is_ticked(call: Call) -> None:
-    """Teaches: a list answers "where do I begin"."""
+def test_completed_steps_have_a_check_mark(call: Call) -> None:
     call("run", "eager-liveness-probe", "--quiet")
     assert call("scenarios", "list", "--topic", "probes").out == (
         "Probes (probes)\n ✔ eager-liveness-probe  easy    A liveness probe kills a slow-starting container\n\n"
@@ -75,14 +73,12 @@ def test_what_was_seen_is_ticked(call: Call) -> None:
 
 
 def test_a_lesson_of_a_course_needs_no_cluster(call: Call) -> None:
-    """Teaches: the place is kept from one command to the next."""
     assert "8. Find the bug (step 1 of 1)" in call("course", "start", "first-class", "8").out
     assert "You are at lesson/find-the-bug in first-class" in call("course").out
     assert "That was the last step of first-class. Steps left: 17;" in call("course", "next").out
 
 
 def test_bad_input_is_one_sentence(call: Call, home: Path) -> None:
-    """Teaches: what to do instead."""
     assert 'did you mean "first-class"' in call("course", "first-clas").err
     assert 'cka has no step "99"; `kubesim course cka` lists them' in call("course", "start", "cka", "99").err
     assert "no course was started" in call("course", "next").err
@@ -91,8 +87,8 @@ def test_bad_input_is_one_sentence(call: Call, home: Path) -> None:
     assert (call("course").code, call("course", "next").code) == (0, 2)
 
 
-def test_printed_commands_reach_the_cluster_that_they_are_about() -> None:
-    """Teaches: exercises have another default profile than all other commands."""
+def test_printed_commands_include_the_profile_flag_where_needed() -> None:
+    """Exercises have a different default profile than all other commands."""
     text = "kubesim exercise check; kubesim ssh node-1 ls; kubesim run drain"
     assert (
         with_profile_flag(text, "exercise")

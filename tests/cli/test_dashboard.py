@@ -26,10 +26,9 @@ def _running(monkeypatch: pytest.MonkeyPatch) -> None:
         (False, f"No browser was found. Open this single-use URL:\n{ADDRESS}"),
     ],
 )
-def test_the_browser_is_opened_or_the_address_told(
+def test_the_browser_is_opened_or_the_url_is_printed(
     call: Any, monkeypatch: pytest.MonkeyPatch, *, found: bool, words: str
 ) -> None:
-    """Teaches: on a machine without a screen one opens it elsewhere, through a tunnel."""
     opened: list[str] = []
     monkeypatch.setattr(webbrowser, "open", lambda url: opened.append(url) or found)
     assert call("dashboard").out.strip() == words
@@ -37,5 +36,4 @@ def test_the_browser_is_opened_or_the_address_told(
 
 
 def test_only_the_address_is_printed(call: Any) -> None:
-    """Teaches: for scripts, as with minikube."""
     assert call("dashboard", "--url").out == f"{ADDRESS}\n"

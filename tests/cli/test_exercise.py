@@ -1,4 +1,4 @@
-"""`kubesim exercise`, as far as no cluster is needed."""
+"""`kubesim exercise`: the cases that need no cluster."""
 
 from __future__ import annotations
 
@@ -20,14 +20,13 @@ def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 
 def test_the_list_has_every_exercise_with_its_title(call: Call) -> None:
-    """Teaches: a title does not say what is wrong."""
     listed = json.loads(call("exercise", "list", "-o", "json").out)
     assert [row["name"] for row in listed] == list(exercises())
     assert "service-without-an-answer" in call("exercise", "list").out
 
 
-def test_a_cluster_of_the_user_is_never_taken(call: Call, home: Path) -> None:
-    """Teaches: an exercise replaces what it finds, so it only touches its own."""
+def test_an_exercise_never_uses_a_cluster_of_the_user(call: Call, home: Path) -> None:
+    """Starting an exercise replaces the cluster of its profile."""
     Profile(home, "lesson").save(Settings())
     for command in (("start", "pending-for-lack-of-memory"), ("reset",), ("check",)):
         outcome = call("exercise", *command, "-p", "lesson")
@@ -35,8 +34,7 @@ def test_a_cluster_of_the_user_is_never_taken(call: Call, home: Path) -> None:
         assert 'profile "lesson" is a regular cluster, not an exercise; choose another with -p' in outcome.err
 
 
-def test_a_hint_is_given_at_a_time_and_the_solution_at_once(call: Call, home: Path) -> None:
-    """Teaches: who asks again gets more."""
+def test_hints_are_given_one_at_a_time_and_the_solution_at_once(call: Call, home: Path) -> None:
     profile = Profile(home, "exercise")
     profile.save(Settings(exercise=str(exercises()["service-without-an-answer"])))
     counts = [call("exercise", "hint").out.count("\n") for _ in range(2)]
@@ -45,7 +43,6 @@ def test_a_hint_is_given_at_a_time_and_the_solution_at_once(call: Call, home: Pa
 
 
 def test_bad_input_is_one_sentence(call: Call) -> None:
-    """Teaches: what to do instead."""
     assert "no exercise was started; `kubesim exercise list`" in call("exercise", "check").err
     assert 'there is no exercise named "service-without-answer"; did you mean' in (
         call("exercise", "start", "service-without-answer").err

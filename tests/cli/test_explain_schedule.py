@@ -26,8 +26,7 @@ TABLE: dict[str, Any] = {
 ATTEMPT: dict[str, Any] = {"attempt": 1, "t": 1.5, "nodes": 4, "evaluated": 4, "feasible": 3, "chosen": "c"}
 
 
-def test_the_table_has_a_column_for_what_makes_a_difference() -> None:
-    """Teaches: weighted points, raw in brackets; who is out and why; how a tie was broken."""
+def test_the_table_has_columns_only_for_plugins_whose_scores_differ() -> None:
     assert attempt_in_lines(ATTEMPT | {"table": TABLE}) == [
         "",
         "NODE   NodeResourcesFit   TOTAL",
@@ -41,8 +40,7 @@ def test_the_table_has_a_column_for_what_makes_a_difference() -> None:
     ]
 
 
-def test_one_winner_is_compared_with_the_next() -> None:
-    """Teaches: by how much it won."""
+def test_the_chosen_node_is_compared_with_the_runner_up() -> None:
     first = TABLE["feasible"][0] | {"nodes": ["c"]}
     table = TABLE | {"feasible": [first, TABLE["feasible"][1]], "best": ["c"], "rejected": []}
     assert attempt_in_lines(ATTEMPT | {"table": table})[-1] == "c is chosen with 390 points; next is d with 370."
@@ -54,8 +52,7 @@ def test_one_winner_is_compared_with_the_next() -> None:
     assert other == "d is chosen because of an extender's scores; the plugins alone would choose a and c."
 
 
-def test_a_big_cluster_is_not_looked_at_as_a_whole() -> None:
-    """Teaches: percentageOfNodesToScore; and a table that stays readable."""
+def test_only_some_nodes_of_a_large_cluster_are_evaluated_and_listed() -> None:
     many = {"nodes": [f"n{number}" for number in range(50)], "count": 100, "raw": [1], "weighted": [1], "total": 1}
     table = {"plugins": {"P": 1}, "feasible": [many], "best": many["nodes"], "bestCount": 100}
     found = attempt_in_lines(
@@ -71,8 +68,7 @@ def test_a_big_cluster_is_not_looked_at_as_a_whole() -> None:
     assert promised[0] == "The Pod now fits on its nominated node c, so only 1 of 5 nodes is evaluated."
 
 
-def test_attempts_that_came_to_the_same_are_a_line() -> None:
-    """Teaches: a Pod that waits is tried again and again."""
+def test_an_attempt_with_the_same_result_is_shortened_to_one_line() -> None:
     nobody = {"nodes": 1, "evaluated": 1, "feasible": 0, "message": "0/1 nodes are available: 1 Too many pods."}
     table = {"rejected": [TABLE["rejected"][0]], "best": []}
     story = {"pod": "default/web", "attempts": [
@@ -93,8 +89,7 @@ def test_attempts_that_came_to_the_same_are_a_line() -> None:
     ]  # fmt: skip
 
 
-def test_a_forgotten_past_shows_the_summary() -> None:
-    """Teaches: what a record keeps when the store has forgotten."""
+def test_the_summary_is_shown_when_the_score_table_is_unavailable() -> None:
     lines = attempt_in_lines(ATTEMPT | {"forgotten": "it is gone", "scores": {"c": 9, "a": 8}, "rejected": {"full": 2}})
     assert lines == [
         "The score table is not available: it is gone.", "The best nodes and their scores: c 9, a 8.", "2 nodes: full",
@@ -102,8 +97,7 @@ def test_a_forgotten_past_shows_the_summary() -> None:
     ]  # fmt: skip
 
 
-def test_preemption_is_told_in_sentences() -> None:
-    """Teaches: who was considered, who was spared and why, and why that node."""
+def test_preemption_is_explained_in_sentences() -> None:
     preemption = {
         "considered": 3, "helpable": 3, "node": "a", "because": "fewest victims: a before b",
         "candidates": [
@@ -122,8 +116,7 @@ def test_preemption_is_told_in_sentences() -> None:
     ]
 
 
-def test_a_recording_and_a_scenario_are_asked_alike(call: Call, files: Files, tmp_path: Path) -> None:
-    """Teaches: the trace carries the table; without a Pod it lists those that were tried."""
+def test_a_recording_and_a_scenario_give_the_same_explanation(call: Call, files: Files, tmp_path: Path) -> None:
     trace = str(tmp_path / "run.jsonl.gz")
     assert call("run", files.scenario, "--trace", trace, "--quiet").code == 0
     for source in (("--trace", trace), ("--scenario", files.scenario)):
@@ -148,18 +141,16 @@ def test_a_recording_and_a_scenario_are_asked_alike(call: Call, files: Files, tm
         (("hello", "--seed", "2"), "--seed and --set require --scenario"),
     ],
 )
-def test_what_a_recording_does_not_show_is_refused(
+def test_a_pod_or_attempt_that_is_not_in_the_recording_is_an_error(
     call: Call, files: Files, tmp_path: Path, arguments: tuple[str, ...], sentence: str
 ) -> None:
-    """Teaches: an error names what there is."""
     trace = str(tmp_path / "run.jsonl")
     call("run", files.scenario, "--trace", trace, "--quiet")
     outcome = call("explain-schedule", *arguments, "--trace", trace)
     assert (outcome.code, outcome.err.strip().removeprefix("Error: ")) == (2, sentence.replace("RUN", trace))
 
 
-def test_files_that_are_no_recordings_are_refused(call: Call, tmp_path: Path) -> None:
-    """Teaches: a recording without attempts (of a real cluster) is said to be one."""
+def test_files_that_are_not_recordings_are_rejected(call: Call, tmp_path: Path) -> None:
     missing, noise, bare = tmp_path / "no", tmp_path / "noise", tmp_path / "bare"
     noise.write_text("{")
     line = {"t": 0, "verb": "ADDED", "kind": "Pod", "namespace": "default", "name": "web"}
@@ -186,7 +177,7 @@ def test_files_that_are_no_recordings_are_refused(call: Call, tmp_path: Path) ->
     ],
 )  # fmt: skip
 def test_a_pod_without_attempts_says_why(call: Call, files: Files, spec: str, sentence: str) -> None:
-    """Teaches: gates, another scheduler and a node that the manifest names are answers, so the exit code is 0."""
+    """Scheduling gates, another scheduler and a preset nodeName are valid answers, so the exit code is 0."""
     files.change("scenario.yaml", "kubectl: apply -f pod.yaml", "kubectl: [apply -f pod.yaml, apply -f other.yaml]")
     pod = (files.folder / "pod.yaml").read_text().replace("hello", "other").replace("spec:", f"spec:\n  {spec}")
     (files.folder / "other.yaml").write_text(pod)
@@ -196,8 +187,7 @@ def test_a_pod_without_attempts_says_why(call: Call, files: Files, spec: str, se
     assert (story["pod"], story["attempts"]) == ("default/other", [])
 
 
-def test_the_list_is_of_one_namespace_if_one_is_named(call: Call, tmp_path: Path) -> None:
-    """Teaches: without -n all Pods that were tried are listed."""
+def test_the_list_is_limited_to_a_namespace_if_one_is_given(call: Call, tmp_path: Path) -> None:
     trace = str(tmp_path / "run.jsonl")
     assert call("run", "pending-for-lack-of-cpu", "--quiet", "--trace", trace).code == 0
     assert "default/batch-" in call("explain-schedule", "--trace", trace, "-n", "default").out

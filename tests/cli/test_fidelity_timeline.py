@@ -12,15 +12,13 @@ GOLDEN = Path(__file__).parent.parent / "golden" / "timelines"
 FIRST_POD = str(GOLDEN / "first-pod.jsonl.gz")
 
 
-def test_a_recording_that_agrees_ends_with_zero(call: Any) -> None:
-    """Teaches: one line a recording, and the totals last."""
+def test_a_matching_recording_exits_with_0(call: Any) -> None:
     done = call("fidelity", "timeline", "--in-process", FIRST_POD)
     assert done.code == 0
     assert done.out == "✔ first-pod: 10/10 entries agree (seed 1)\ntimelines 1/1 entries 10/10\n"
 
 
-def test_programs_are_told_in_json(call: Any) -> None:
-    """Teaches: the same numbers, and every difference with its kind."""
+def test_the_json_output_has_counts_and_each_difference(call: Any) -> None:
     done = call("fidelity", "timeline", "--in-process", "--seeds", "2-3", FIRST_POD, "--output", "json")
     told = json.loads(done.out)
     assert (told["timelines"], told["timelinesAgreeing"], told["entries"], told["entriesAgreeing"]) == (1, 1, 10, 10)
@@ -28,8 +26,7 @@ def test_programs_are_told_in_json(call: Any) -> None:
     assert told["results"][0]["seed"] == 2
 
 
-def test_our_own_recordings_can_be_kept_and_compared(call: Any, tmp_path: Path) -> None:
-    """Teaches: what came out is there to be looked at, not only counted."""
+def test_the_simulated_recordings_can_be_kept_and_compared(call: Any, tmp_path: Path) -> None:
     assert call("fidelity", "timeline", "--in-process", FIRST_POD, "--keep", str(tmp_path / "ours")).code == 0
     done = call("compare", FIRST_POD, str(tmp_path / "ours" / "first-pod.jsonl.gz"))
     assert "containers of hollow nodes (kubemark) terminate without a reason" in done.out
@@ -48,8 +45,7 @@ def test_our_own_recordings_can_be_kept_and_compared(call: Any, tmp_path: Path) 
         ([], "FILE"),
     ],
 )
-def test_bad_input_ends_with_two(call: Any, arguments: list[str], words: str) -> None:
-    """Teaches: nothing is played before everything can be."""
+def test_bad_input_exits_with_2(call: Any, arguments: list[str], words: str) -> None:
     done = call("fidelity", "timeline", *arguments)
     assert done.code == 2
     assert words in done.err

@@ -1,4 +1,4 @@
-"""`kubesim grade`, as far as no cluster is needed."""
+"""`kubesim grade`: the cases that need no cluster."""
 
 from __future__ import annotations
 
@@ -17,29 +17,25 @@ def grade(student: str, exercise: str, points: int) -> Grade:
 
 
 def test_the_table_is_as_narrow_as_it_can_be(capsys: pytest.CaptureFixture[str]) -> None:
-    """Teaches: a class has many students, an agent has many tasks."""
     print_grades([grade("alice", "dns", 3), grade("bob", "dns", 1)])
     assert capsys.readouterr().out == "STUDENT   dns     POINTS\nalice     3/3 ✔   3/3\nbob       1/3     1/3\n"
     print_grades([grade("alice", "dns", 3), grade("alice", "quota", 1)])
     assert capsys.readouterr().out == "EXERCISE   alice\ndns        3/3 ✔\nquota      1/3\nPOINTS     4/6\n"
 
 
-def test_of_several_tries_the_solved_ones_are_counted(capsys: pytest.CaptureFixture[str]) -> None:
-    """Teaches: an agent is lucky at times."""
+def test_with_several_attempts_the_solved_ones_are_counted(capsys: pytest.CaptureFixture[str]) -> None:
     print_grades([grade("agent", "dns", 3), grade("agent", "dns", 0)])
     assert "agent     1 of 2 attempts   3/6\n" in capsys.readouterr().out
 
 
-def test_who_hands_in_nothing_has_no_points_and_needs_no_cluster(call: Call, tmp_path: Path) -> None:
-    """Teaches: a goal that holds from the beginning is no achievement."""
+def test_an_empty_submission_gets_no_points_and_needs_no_cluster(call: Call, tmp_path: Path) -> None:
     (tmp_path / "alice").mkdir()
     outcome = call("grade", "service-without-an-answer", "--students", str(tmp_path))
     assert (outcome.code, outcome.out.splitlines()[1]) == (1, "alice     0/3                         0/3")
     assert outcome.err == "alice, service-without-an-answer: nothing was submitted\n"
 
 
-def test_what_is_missing_is_one_sentence(call: Call, tmp_path: Path) -> None:
-    """Teaches: what to do instead."""
+def test_a_missing_argument_or_submission_is_reported_in_one_sentence(call: Call, tmp_path: Path) -> None:
     assert "either --students DIR or --agent COMMAND" in call("grade", "impatient-probe").err
     assert "expected one per student" in call("grade", "impatient-probe", "--students", str(tmp_path)).err
     (tmp_path / "alice" / "impatient-probe").mkdir(parents=True)
@@ -48,15 +44,15 @@ def test_what_is_missing_is_one_sentence(call: Call, tmp_path: Path) -> None:
     assert "alice/impatient-probe/solve.sh. Read them, then allow them with --allow-scripts" in refused.err
 
 
-def test_goals_that_held_at_the_start_count_only_beside_one_that_was_reached() -> None:
-    """Teaches: else an empty answer gets half of the points."""
+def test_goals_that_held_at_the_start_count_only_if_another_was_reached() -> None:
+    """Otherwise an empty submission would get points."""
     kept, missed = Result("kept", holds=True, points=2, given=True), Result("missed", holds=False)
     assert points_of([kept, missed]) == 0
     assert points_of([kept, missed, Result("reached", holds=True)]) == 3
 
 
-def test_table_and_mark_book_say_what_was_missed(capsys: pytest.CaptureFixture[str]) -> None:
-    """Teaches: a teacher reads what the student wrote, and a spreadsheet runs none of it."""
+def test_the_table_and_the_csv_list_the_missed_goals(capsys: pytest.CaptureFixture[str]) -> None:
+    """The CSV escapes a leading "=" so that a spreadsheet does not run it as a formula."""
     goals = [Result("Names it", holds=False, seen='a.txt says "node-9"'), Result("Stays up", holds=False, lost=True)]
     grades = [Grade("=eve", "dns", 1, 7, False, 1, 3, 60, [goal._asdict() for goal in goals])]
     print_grades(grades)
@@ -72,7 +68,6 @@ def test_table_and_mark_book_say_what_was_missed(capsys: pytest.CaptureFixture[s
 
 
 def test_no_student_gets_zero_without_the_reason(call: Call, tmp_path: Path) -> None:
-    """Teaches: the remarks name the files, and a file name is text in a terminal and in every spreadsheet."""
     (tmp_path / "=ana\x1b[2J").mkdir()
     (tmp_path / "=ana\x1b[2J" / "a;=1\n.pdf").write_text("")
     (tmp_path / "marks.xlsx").write_text("")
@@ -83,8 +78,7 @@ def test_no_student_gets_zero_without_the_reason(call: Call, tmp_path: Path) -> 
     assert outcome.err == f"ignored {tmp_path}/marks.xlsx (not a student's submission)\n"
 
 
-def test_an_internal_error_costs_only_one_grade(call: Call, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Teaches: the class gets its table."""
+def test_an_internal_error_affects_only_one_grade(call: Call, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("kubesim.grading.submissions.grading.grade", lambda *_: 1 / 0)
     (tmp_path / "ana").mkdir()
     (tmp_path / "ana" / "a.yaml").write_text("kind: Pod")

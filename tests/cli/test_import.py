@@ -28,7 +28,6 @@ def cluster(tmp_path: Path) -> Path:
 
 
 def test_files_become_a_scenario_that_runs(call: Call, cluster: Path, tmp_path: Path) -> None:
-    """Teaches: what was taken over, and where it is."""
     done = call("import", str(cluster), "-o", str(tmp_path / "mine"))
     assert done.code == 0
     assert (
@@ -53,10 +52,9 @@ def test_files_become_a_scenario_that_runs(call: Call, cluster: Path, tmp_path: 
         (["--context", "nowhere", "--kubeconfig", "none", "-o", "y"], "none"),
     ],
 )
-def test_bad_input_ends_with_two(
+def test_bad_input_exits_with_2(
     call: Call, cluster: Path, monkeypatch: pytest.MonkeyPatch, arguments: list[str], words: str
 ) -> None:
-    """Teaches: in one sentence, before anything is written."""
     monkeypatch.chdir(cluster.parent)
     done = call("import", *arguments)
     assert done.code == 2
@@ -64,16 +62,14 @@ def test_bad_input_ends_with_two(
     assert not (cluster.parent / "y").exists()
 
 
-def test_what_is_there_is_not_written_over(call: Call, cluster: Path, tmp_path: Path) -> None:
-    """Teaches: a folder that somebody may have changed stays as it is."""
+def test_an_existing_scenario_is_not_overwritten(call: Call, cluster: Path, tmp_path: Path) -> None:
     assert call("import", str(cluster), "-o", str(tmp_path / "mine")).code == 0
     done = call("import", str(cluster), "-o", str(tmp_path / "mine"))
     assert done.code == 2
     assert "already contains a scenario; choose another directory" in done.err
 
 
-def test_an_object_that_cannot_be_created_is_said_with_its_place(call: Call, cluster: Path, tmp_path: Path) -> None:
-    """Teaches: what was written is checked before anybody runs it."""
+def test_an_invalid_object_is_reported_by_name(call: Call, cluster: Path, tmp_path: Path) -> None:
     cluster.write_text(CLUSTER.replace("containers: [{name: c, image: busybox}]", "containers: 7"))
     done = call("import", str(cluster), "-o", str(tmp_path / "mine"))
     assert done.code == 2

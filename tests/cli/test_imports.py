@@ -50,7 +50,6 @@ def served(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
 
 
 def test_help_imports_no_command(tmp_path: Path) -> None:
-    """Teaches: the list of commands is a table."""
     modules = imported(tmp_path, "--help")
     ours = {name for name in modules if name.startswith("kubesim")}
     assert ours == {
@@ -65,8 +64,7 @@ def test_help_imports_no_command(tmp_path: Path) -> None:
     assert among(modules, ("asyncio", "msgspec", "rich", "ssl", "yaml")) == []
 
 
-def test_a_lesson_imports_what_it_plays(tmp_path: Path) -> None:
-    """Teaches: no server, no files of etcd, no addons and no shell, as long as the lesson has none."""
+def test_a_lesson_imports_only_what_it_needs(tmp_path: Path) -> None:
     others = (
         "kubesim.addons",
         "kubesim.apiserver.http",
@@ -78,8 +76,7 @@ def test_a_lesson_imports_what_it_plays(tmp_path: Path) -> None:
     assert among(imported(tmp_path, "run node-failure"), (*SERVING, *SELDOM, SHELL, *others)) == []
 
 
-def test_a_service_starts_without_what_few_clusters_need(served: Path) -> None:
-    """Teaches: the command makes the certificates meanwhile, and scenarios are read when there is one."""
+def test_the_service_starts_without_importing_rarely_used_modules(served: Path) -> None:
     modules = set(re.findall(r"^import time:.*\| +(\S+)$", (served / "log-of-start").read_text(), re.MULTILINE))
     assert "kubesim.serve.daemon.https_server" in modules
     assert among(modules, (*SELDOM, "click", "cryptography", "pydantic", "rich")) == []
@@ -92,12 +89,10 @@ def test_a_service_starts_without_what_few_clusters_need(served: Path) -> None:
         "component stop scheduler", "trace-packet node-1 kubernetes:443",
     ],
 )  # fmt: skip
-def test_a_question_imports_only_what_sends_it(served: Path, command: str) -> None:
-    """Teaches: the service has the cluster; a command has TLS, JSON and a table to print."""
+def test_a_client_command_imports_only_what_it_needs_to_send_a_request(served: Path, command: str) -> None:
     assert among(imported(served, command), (*NO_QUESTION_NEEDS, "asyncio", "rich", "yaml")) == []
 
 
 @pytest.mark.parametrize("command", ["why node/node-1", "kubectl --builtin get nodes"])
 def test_narration_and_kubectl_import_no_simulator(served: Path, command: str) -> None:
-    """Teaches: to lay out an answer takes more than to ask, but no cluster."""
     assert among(imported(served, command), NO_QUESTION_NEEDS) == []

@@ -1,4 +1,4 @@
-"""The program around its commands."""
+"""The top level of the CLI: help, version, completion and exit codes."""
 
 from __future__ import annotations
 
@@ -25,14 +25,12 @@ def listed_commands(text: str) -> list[str]:
 
 
 def test_an_unknown_command_suggests_the_nearest(call: Any) -> None:
-    """Teaches: everybody mistypes."""
     done = call("rnu")
     assert (done.code, done.err) == (2, 'Error: unknown command "rnu"; did you mean "run"?\n')
     assert "`kubesim --help --all` lists the commands" in call("xyzzy").err
 
 
 def test_without_a_command_there_is_help(call: Any) -> None:
-    """Teaches: the commands for learning come first."""
     done = call()
     assert done.code == 2
     assert listed_commands(done.err) == list(ESSENTIAL)
@@ -47,7 +45,6 @@ def test_help_with_all_lists_every_command(call: Any, options: str) -> None:
 
 
 def test_the_help_is_grouped_and_hides_aliases(call: Any) -> None:
-    """Teaches: an alias works, but is not listed."""
     out = call("--help", "--all").out
     assert "\nControl time:\n  clock " in out
     assert "unpause" not in out
@@ -55,7 +52,6 @@ def test_the_help_is_grouped_and_hides_aliases(call: Any) -> None:
 
 
 def test_the_list_of_commands_imports_no_simulator() -> None:
-    """Teaches: --help and the Tab key are quick; what they say of a command is what the command says of itself."""
     code = (
         "import sys; from kubesim.cli.main import kubesim; import click; "
         "kubesim.get_help(context := click.Context(kubesim)); kubesim.shell_complete(context, ''); "
@@ -69,8 +65,7 @@ def test_the_list_of_commands_imports_no_simulator() -> None:
         assert command.get_short_help_str(limit=100) == summary
 
 
-def test_a_terminal_without_arrows_gets_question_marks() -> None:
-    """Teaches: not every terminal speaks UTF-8, and none may end a run."""
+def test_a_terminal_without_utf_8_gets_question_marks() -> None:
     environment = {**os.environ, "PYTHONIOENCODING": "ascii"}
     done = subprocess.run(
         [*PROGRAM, "run", "node-failure"], env=environment, capture_output=True, text=True, check=False
@@ -81,14 +76,12 @@ def test_a_terminal_without_arrows_gets_question_marks() -> None:
 
 @pytest.mark.parametrize("command", ["run", "scenarios", "version", "completion"])
 def test_every_command_has_an_example(call: Any, command: str) -> None:
-    """Teaches: an example says more than a list of options."""
     done = call(command, "--help")
     assert done.code == 0
     assert f"  kubesim {command}" in done.out or f"kubesim {command}" in done.out.partition("Example:")[2]
 
 
-def test_the_library_as_a_list_and_as_json(call: Any) -> None:
-    """Teaches: json for programs."""
+def test_scenarios_are_listed_as_text_and_as_json(call: Any) -> None:
     done = call("scenarios", "list")
     assert done.out.startswith("Pods and images (pods)\n")
     assert " node-failure " in done.out
@@ -108,7 +101,6 @@ def test_the_library_as_a_list_and_as_json(call: Any) -> None:
 
 
 def test_a_scenario_is_shown_with_its_lesson(call: Any) -> None:
-    """Teaches: read before you run."""
     out = call("scenarios", "show", "node-failure").out
     assert out.startswith("# Node failure: Pods are evicted and replaced")
     assert "kind: Scenario" in out
@@ -116,22 +108,19 @@ def test_a_scenario_is_shown_with_its_lesson(call: Any) -> None:
     assert "did you mean" in call("scenarios", "shwo").err.lower()
 
 
-def test_the_version_says_which_kubernetes(call: Any) -> None:
-    """Teaches: kubesim emulates one version."""
+def test_the_version_names_the_emulated_kubernetes_version(call: Any) -> None:
     assert call("version").out == "kubesim 0.2.0 (Kubernetes v1.36.2)\n"
 
 
 @pytest.mark.parametrize("shell", ["bash", "zsh", "fish"])
-def test_three_shells_can_complete(call: Any, shell: str) -> None:
-    """Teaches: source <(kubesim completion bash)."""
+def test_completion_is_available_for_three_shells(call: Any, shell: str) -> None:
     done = call("completion", shell)
     assert done.code == 0
     assert "_KUBESIM_COMPLETE" in done.out
     assert call("completion", "tcsh").code == 2
 
 
-def test_completion_knows_our_commands() -> None:
-    """Teaches: the shell asks the program itself."""
+def test_completion_suggests_commands() -> None:
     env = {**os.environ, "_KUBESIM_COMPLETE": "bash_complete", "COMP_WORDS": "kubesim sc", "COMP_CWORD": "1"}
     code = "from kubesim.cli.main import main; main()"
     done = subprocess.run([sys.executable, "-c", code], env=env, capture_output=True, text=True, check=False)
@@ -139,8 +128,7 @@ def test_completion_knows_our_commands() -> None:
 
 
 @pytest.mark.parametrize("words", ["run node-f", "start --scenario node-f", "what-if drain --on node-f"])
-def test_completion_knows_the_scenarios(words: str) -> None:
-    """Teaches: names of the library, wherever a scenario may be named."""
+def test_completion_suggests_scenarios(words: str) -> None:
     env = {**os.environ, "_KUBESIM_COMPLETE": "bash_complete", "COMP_WORDS": f"kubesim {words}"}
     env["COMP_CWORD"] = str(len(words.split()))
     code = "from kubesim.cli.main import main; main()"
@@ -148,11 +136,9 @@ def test_completion_knows_the_scenarios(words: str) -> None:
     assert "plain,node-failure" in done.stdout
 
 
-def test_a_bug_of_ours_ends_with_3_and_asks_for_a_report(
+def test_an_internal_error_exits_with_3_and_asks_for_a_report(
     call: Any, files: Any, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """Teaches: the traceback is for whoever asks for it."""
-
     def broken(*_: object, **__: object) -> None:
         raise RuntimeError("the moon is blue")
 
@@ -186,8 +172,8 @@ def paced(files: Any) -> Iterator[subprocess.Popen[str]]:
     process.communicate()
 
 
-def test_ctrl_c_ends_with_130(paced: subprocess.Popen[str]) -> None:
-    """Teaches: 128 + SIGINT, as shells have it."""
+def test_ctrl_c_exits_with_130(paced: subprocess.Popen[str]) -> None:
+    """By shell convention, the exit code is 128 + SIGINT."""
     assert paced.stdout is not None
     while "Mine" not in paced.stdout.readline():
         pass
@@ -197,8 +183,8 @@ def test_ctrl_c_ends_with_130(paced: subprocess.Popen[str]) -> None:
     assert err.strip() == "interrupted"
 
 
-def test_a_reader_that_goes_away_is_no_failure() -> None:
-    """Teaches: `kubesim run node-failure | head -1`."""
+def test_a_broken_pipe_is_not_a_failure() -> None:
+    """An example is `kubesim run node-failure | head -1`."""
     process = subprocess.Popen(
         [*PROGRAM, "run", "node-failure"], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True
     )

@@ -1,4 +1,4 @@
-"""What users of minikube type: commands under its names, and options that it has."""
+"""minikube compatibility: its command names and options."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ def running(home: Path) -> Iterator[Profile]:
 def test_kubectl_is_pointed_at_the_profile(
     call: Call, running: Profile, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Teaches: a kubeconfig of its own, so that the user's current context neither matters nor changes."""
+    """It uses a separate kubeconfig, so the user's current context is neither used nor changed."""
     seen: list[Any] = []
     monkeypatch.setattr(os, "execvpe", lambda *arguments: seen.append(arguments))
     monkeypatch.setenv("PATH", str(tmp_path))
@@ -68,10 +68,9 @@ def test_kubectl_is_pointed_at_the_profile(
     assert "https://127.0.0.1:4321" in written
 
 
-def test_services_are_listed_of_all_namespaces_or_one(
+def test_services_are_listed_for_all_namespaces_or_one(
     call: Call, running: Profile, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Teaches: as `minikube service list`; without -n of all namespaces."""
     monkeypatch.setattr("kubesim.cli.service.ask", lambda *_: {"items": SERVICES})
     assert call("service", "list", "-p", "lesson").out == (
         "NAMESPACE   NAME   TYPE        PORTS\ndefault     web    NodePort    80\nshop        db     ClusterIP\n"
@@ -80,8 +79,9 @@ def test_services_are_listed_of_all_namespaces_or_one(
     assert listed == [{"namespace": "shop", "name": "db", "type": "ClusterIP", "ports": []}]
 
 
-def test_a_node_has_an_address(call: Call, running: Profile, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Teaches: the first node's is what `minikube ip` prints, and only the cluster's network leads there."""
+def test_the_ip_command_prints_the_address_of_a_node(
+    call: Call, running: Profile, monkeypatch: pytest.MonkeyPatch
+) -> None:
     nodes = [{"name": "node-1", "address": "192.168.49.2"}, {"name": "node-2", "address": "192.168.49.3"}]
     monkeypatch.setattr("kubesim.cli.profile.ask", lambda *_: {"nodes": nodes})
     assert call("ip", "-p", "lesson").out == "192.168.49.2\n"
@@ -91,8 +91,7 @@ def test_a_node_has_an_address(call: Call, running: Profile, monkeypatch: pytest
     )
 
 
-def test_old_words_have_new_names(call: Call, home: Path) -> None:
-    """Teaches: a profile is a cluster; both lists are one."""
+def test_minikube_command_names_are_aliases(call: Call, home: Path) -> None:
     Profile(home, "lesson").save(Settings())
     assert call("profile", "list", "-o", "json") == call("list", "-o", "json")
     assert call("--version") == call("version")
@@ -103,7 +102,7 @@ def test_old_words_have_new_names(call: Call, home: Path) -> None:
     ("text", "quantity"), [("4096", "4096Mi"), ("8g", "8192Mi"), ("2GB", "2048Mi"), ("1Gi", "1024Mi")]
 )
 def test_memory_is_written_as_for_minikube(text: str, quantity: str) -> None:
-    """Teaches: a bare number counts megabytes there."""
+    """As in minikube, a bare number means megabytes."""
     assert MemoryType().convert(text, None, None) == quantity
 
 
@@ -117,23 +116,20 @@ def test_memory_is_written_as_for_minikube(text: str, quantity: str) -> None:
         (("--kubernetes-version", "v1.30.1", "--speed", "0"), "v1.30.1 has no effect: kubesim emulates v1.36.2"),
     ],
 )
-def test_options_of_minikube_say_what_they_do_here(
+def test_minikube_start_options_are_validated_or_explained(
     call: Call, home: Path, arguments: tuple[str, ...], words: str
 ) -> None:
-    """Teaches: an option that changes nothing is no reason to refuse a start."""
     outcome = call("start", *arguments)
     assert (outcome.code, words in outcome.err) == (2, True)
     assert not home.exists()
 
 
 @pytest.mark.parametrize("version", ["stable", "latest", "v1.36.0", "1.36.2", "v1.36"])
-def test_the_version_that_is_emulated_is_no_news(call: Call, home: Path, version: str) -> None:
-    """Teaches: who asks for what there is hears nothing."""
+def test_requesting_the_emulated_version_prints_no_warning(call: Call, home: Path, version: str) -> None:
     assert "has no effect" not in call("start", "--kubernetes-version", version, "--speed", "0").err
 
 
-def test_a_shell_completes_what_a_cluster_has(running: Profile, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Teaches: Tab asks the cluster; where none runs, nothing is completed and nothing is said."""
+def test_completion_suggests_names_from_the_running_cluster(running: Profile, monkeypatch: pytest.MonkeyPatch) -> None:
     answers = {"nodes": {"nodes": [{"name": "node-1"}, {"name": "gpu"}]}, "/api/v1/services": {"items": SERVICES}}
     monkeypatch.setattr("kubesim.serve.control.client.ask", lambda profile, _, path: answers[path])
     for words, completed in {
@@ -146,10 +142,9 @@ def test_a_shell_completes_what_a_cluster_has(running: Profile, monkeypatch: pyt
         assert [item.value for item in completer.get_completions(list(words[:-1]), words[-1])] == completed
 
 
-def test_under_the_name_minikube_exit_codes_and_forms_are_minikubes(
+def test_invoked_as_minikube_it_has_minikube_exit_codes_and_output(
     call: Call, home: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Teaches: scripts for kubesim read what they always read; tools that start a minikube get what they expect."""
     Profile(home, "lesson").save(Settings(nodes=("node-1",)))
     asked = (("status",), ("status", "-p", "lesson"), ("ip", "-p", "lesson"), ("delete",))
     assert [call(*words).code for words in asked] == [2, 1, 2, 0]
@@ -168,8 +163,7 @@ def test_under_the_name_minikube_exit_codes_and_forms_are_minikubes(
 
 
 @pytest.mark.parametrize("words", ["version", "list", "status -p lesson", "scenarios list"])
-def test_yaml_has_the_data_of_json(call: Call, home: Path, words: str) -> None:
-    """Teaches: a command makes its data once."""
+def test_yaml_and_json_output_have_the_same_data(call: Call, home: Path, words: str) -> None:
     Profile(home, "lesson").save(Settings())
     text = call(*words.split(), "-o", "yaml").out
     assert text[0] not in "[{"
@@ -202,7 +196,7 @@ def test_the_profile_may_come_before_the_command(
         ("service", 2, "the name of a Service, `list` or --all"),
     ],
 )
-def test_a_line_of_a_lab_sheet_without_an_effect_names_the_alternative(
+def test_a_minikube_command_without_an_effect_names_the_alternative(
     line: str, code: int, advice: str, call: Call, home: Path
 ) -> None:
     done = call(*line.split())

@@ -8,7 +8,6 @@ from tests.cli.conftest import Call, Files
 
 
 def test_a_new_exercise_passes_its_test(call: Call, tmp_path: Path) -> None:
-    """Teaches: to begin with something that works is half of the work."""
     folder = tmp_path / "90-broken-shop"
     assert call("new", "exercise", str(folder)).code == 0
     outcome = call("exercise", "test", str(folder))
@@ -18,8 +17,8 @@ def test_a_new_exercise_passes_its_test(call: Call, tmp_path: Path) -> None:
     assert outcome.err.endswith("at all times\nAn empty answer gets 0 of 2 points.\n")
 
 
-def test_goals_that_judge_wrongly_are_found(call: Call, tmp_path: Path) -> None:
-    """Teaches: a goal that counts Pods takes Pods that nothing replaces."""
+def test_exercise_test_finds_goals_that_grade_incorrectly(call: Call, tmp_path: Path) -> None:
+    """A goal that only counts Pods also accepts bare Pods without a controller."""
     folder = tmp_path / "lax"
     call("new", "exercise", str(folder))
     lax = ("deployment/web\n        where: {status.availableReplicas: 4}", "pods\n        count: 4")
@@ -33,8 +32,7 @@ def test_goals_that_judge_wrongly_are_found(call: Call, tmp_path: Path) -> None:
     ]
 
 
-def test_a_new_scenario_holds(call: Call, tmp_path: Path) -> None:
-    """Teaches: the same for a lesson."""
+def test_a_new_scenario_runs_successfully(call: Call, tmp_path: Path) -> None:
     folder = tmp_path / "71-mine"
     assert call("new", "scenario", str(folder)).code == 0
     outcome = call("run", str(folder), "--tell", "story")
@@ -44,8 +42,7 @@ def test_a_new_scenario_holds(call: Call, tmp_path: Path) -> None:
     assert "1. Scale" in call("scenarios", "show", str(folder), "--answers").out
 
 
-def test_nothing_that_is_there_is_touched(call: Call, tmp_path: Path) -> None:
-    """Teaches: a slip costs nobody's work."""
+def test_existing_files_are_not_overwritten(call: Call, tmp_path: Path) -> None:
     (tmp_path / "mine").mkdir()
     (tmp_path / "mine" / "notes.txt").write_text("keep me")
     outcome = call("new", "exercise", str(tmp_path / "mine"))

@@ -1,4 +1,4 @@
-"""What a new cluster of `kubesim start` has from the beginning."""
+"""The defaults of a new cluster from `kubesim start`."""
 
 from __future__ import annotations
 
@@ -23,22 +23,21 @@ STORAGE = ("default-storageclass", "storage-provisioner")
         ({"scenario": "/lesson", "names": ("node-1",), "addons": ("dns",)}, ("dns",)),
     ],
 )
-def test_a_new_cluster_makes_volumes(tmp_path: Path, changes: dict[str, Any], addons: tuple[str, ...]) -> None:
-    """Teaches: as on minikube and kind a claim is served at once; a scenario says itself what there is."""
+def test_a_new_cluster_has_the_storage_addons(tmp_path: Path, changes: dict[str, Any], addons: tuple[str, ...]) -> None:
+    """As in minikube and kind, PVCs are provisioned by default. A scenario lists its addons itself."""
     profile = Profile(tmp_path, "new")
     assert chosen_settings(profile, {"nodes": None, "without": None, **changes}).addons == addons
 
 
-def test_a_cluster_that_exists_stays_as_it_is(tmp_path: Path) -> None:
-    """Teaches: no later version adds to a stored cluster what it did not have."""
+def test_an_existing_cluster_keeps_its_settings(tmp_path: Path) -> None:
+    """A later version must not add new defaults to a stored cluster."""
     profile = Profile(tmp_path, "old")
     profile.save(Settings())
     settings = chosen_settings(profile, {"nodes": None, "without": None})
     assert (settings.addons, settings.strict_images) == ((), False)
 
 
-def test_only_a_new_cluster_refuses_impossible_image_names(tmp_path: Path) -> None:
-    """Teaches: `nginx:invalid-tag` fails as in life, unless a scenario describes the cluster."""
+def test_strict_images_is_the_default_for_a_new_cluster_without_a_scenario(tmp_path: Path) -> None:
     new, lesson = (Profile(tmp_path, name) for name in ("new", "lesson"))
     assert chosen_settings(new, {"nodes": None, "without": None}).strict_images
     described = {"nodes": None, "without": None, "scenario": "/lesson", "names": ("node-1",)}

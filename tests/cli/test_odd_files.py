@@ -1,4 +1,4 @@
-"""Files that would take for ever, or all memory: every command refuses them in one sentence."""
+"""Files that would take unbounded time or memory: every command rejects them in one sentence."""
 
 from __future__ import annotations
 
@@ -42,8 +42,8 @@ def refusal(call: Any, files: Any, tmp_path: Path, monkeypatch: pytest.MonkeyPat
 
 @pytest.mark.parametrize("command", COMMANDS)
 @pytest.mark.parametrize("text", TEXTS)
-def test_yaml_that_explodes_is_refused(refusal: Any, tmp_path: Path, command: str, text: str) -> None:
-    """Teaches: nine levels of nine aliases are 400 million values in 500 bytes."""
+def test_a_yaml_alias_bomb_is_rejected(refusal: Any, tmp_path: Path, command: str, text: str) -> None:
+    """Nine levels of nine aliases expand 500 bytes to about 400 million values."""
     content, words = TEXTS[text]
     (tmp_path / "odd.yaml").write_text(content)
     assert words in refusal(command, tmp_path / "odd.yaml")
@@ -51,8 +51,9 @@ def test_yaml_that_explodes_is_refused(refusal: Any, tmp_path: Path, command: st
 
 @pytest.mark.parametrize("command", [*COMMANDS, "narrate"])
 @pytest.mark.parametrize("what", ["endless", "large", "folder"])
-def test_what_is_no_file_of_text_is_refused(refusal: Any, tmp_path: Path, command: str, what: str) -> None:
-    """Teaches: a name may lead anywhere."""
+def test_a_device_a_directory_or_an_oversized_file_is_rejected(
+    refusal: Any, tmp_path: Path, command: str, what: str
+) -> None:
     path = Path("/dev/zero") if what == "endless" else tmp_path / "odd.yaml"
     if what == "folder":
         path.mkdir()
@@ -62,27 +63,23 @@ def test_what_is_no_file_of_text_is_refused(refusal: Any, tmp_path: Path, comman
     assert path.name in refusal(command, path)
 
 
-def test_a_pipe_has_a_limit_too() -> None:
-    """Teaches: its size is known only at its end."""
+def test_input_from_a_pipe_has_a_size_limit() -> None:
     assert len(read_stream(io.BytesIO(bytes(2_500_000)), 3_000_000)) == 2_500_000
     with pytest.raises(OSError, match="larger than 2 MB"):
         read_stream(io.BytesIO(bytes(2_500_000)), 2_000_000)
 
 
-def test_aliases_and_brackets_as_people_use_them_are_read() -> None:
-    """Teaches: three hundred services may share a hundred variables."""
+def test_ordinary_use_of_aliases_and_brackets_is_accepted() -> None:
     shared = ", ".join(f"V{number}: x" for number in range(100))
     text = f"x: &x {{{shared}}}\nart: '{'[' * 20_000}'\n" + "".join(f"s{n}: {{<<: *x}}\n" for n in range(300))
     assert go_yaml.load(text)["s299"]["V99"] == "x"
 
 
-def test_a_published_port_that_cannot_be_is_refused(refusal: Any, tmp_path: Path) -> None:
-    """Teaches: a range is checked before it is counted out."""
+def test_an_invalid_published_port_is_rejected(refusal: Any, tmp_path: Path) -> None:
     (tmp_path / "compose.yaml").write_text('services: {a: {image: nginx, ports: ["99999:80"]}}')
     assert "99999 is not a valid port" in refusal("compose convert", tmp_path / "compose.yaml")
 
 
-def test_marks_of_direction_stay_out_of_the_terminal(call: Any, files: Any) -> None:
-    """Teaches: with one of them a line reads backwards."""
+def test_bidirectional_control_characters_are_removed_from_output(call: Any, files: Any) -> None:
     files.change("scenario.yaml", "title: ", "title: a\u202eb\u2067c ")
     assert "abc " in call("run", files.scenario).out

@@ -1,4 +1,4 @@
-"""The page of the command line is made from the commands' own help."""
+"""The CLI reference page is generated from the help of the commands."""
 
 from __future__ import annotations
 
@@ -14,13 +14,12 @@ PAGE = Path(__file__).parent.parent.parent / "docs" / "reference" / "cli.md"
 
 
 def test_the_page_is_up_to_date() -> None:
-    """Teaches: python -m kubesim.cli.reference > docs/reference/cli.md."""
+    """Regenerate it with `python -m kubesim.cli.reference > docs/reference/cli.md`."""
     assert PAGE.read_text(encoding="utf-8") == reference()
 
 
 @pytest.mark.parametrize("name", COMMANDS)
 def test_every_command_has_help_with_an_example(name: str) -> None:
-    """Teaches: what `--help` says is the reference, so it says what the command does and how it is typed."""
     command = kubesim.get_command(click.Context(kubesim), name)
     assert command is not None
     below = command.commands.values() if isinstance(command, click.Group) else ()

@@ -1,4 +1,4 @@
-"""Commands and options of the first release, in tests/golden/stored/commands.json: scripts go on working."""
+"""Commands and options of the first release (tests/golden/stored/commands.json), which scripts rely on."""
 
 from __future__ import annotations
 
@@ -25,7 +25,6 @@ def command_called(path: str) -> click.Command:
 
 
 @pytest.mark.parametrize("path", RELEASED)
-def test_a_released_command_has_the_options_that_it_had(path: str) -> None:
-    """Teaches: an option may be added, and none taken away."""
+def test_a_released_command_keeps_all_of_its_options(path: str) -> None:
     options = {name for option in command_called(path).params for name in (*option.opts, *option.secondary_opts)}
     assert set(RELEASED[path].split()) - options == set()

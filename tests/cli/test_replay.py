@@ -51,15 +51,13 @@ def file(tmp_path: Path) -> str:
 def test_bad_input_is_one_sentence_and_exit_code_2(
     arguments: tuple[str, ...], words: str, call: Call, file: str
 ) -> None:
-    """Teaches: what cannot be done is said at once, and nothing was done."""
     code, _, err = call(*arguments, "--kubeconfig", file)
     assert code == 2
     assert words in err
     assert err.count("\n") == 1
 
 
-def test_a_scenario_that_is_not_for_real_clusters_must_be_forced(call: Call, file: str, tmp_path: Path) -> None:
-    """Teaches: replayable is the author's word that it makes sense."""
+def test_a_scenario_that_is_not_marked_replayable_needs_force(call: Call, file: str, tmp_path: Path) -> None:
     scenario = tmp_path / "mine.yaml"
     spec = "{title: T, until: 1s, steps: [{say: hello}]}"
     scenario.write_text(f"{{apiVersion: kubesim.dev/v1alpha1, kind: Scenario, metadata: {{name: mine}}, spec: {spec}}}")
@@ -70,8 +68,8 @@ def test_a_scenario_that_is_not_for_real_clusters_must_be_forced(call: Call, fil
     assert (code, "cannot be reached" in err) == (2, True)
 
 
-def test_an_expired_certificate_is_named(call: Call, file: str) -> None:
-    """Teaches: the server would only hang up; the date says why."""
+def test_an_expired_certificate_is_reported(call: Call, file: str) -> None:
+    """The server would only close the connection, without giving a reason."""
     import base64
     from datetime import timedelta
 

@@ -1,4 +1,4 @@
-"""`kubesim run`: what it prints and with which code it ends."""
+"""`kubesim run`: its output and exit codes."""
 
 from __future__ import annotations
 
@@ -13,8 +13,7 @@ from kubesim.cli import run as run_module
 from kubesim.sim import Mode
 
 
-def test_a_scenario_whose_expectations_hold_ends_with_0(call: Any, files: Any) -> None:
-    """Teaches: the timeline, the verdicts, and how long it took."""
+def test_a_scenario_whose_expectations_are_met_exits_with_0(call: Any, files: Any) -> None:
     done = call("run", files.scenario)
     assert (done.code, done.err) == (0, "")
     assert "✔ the Pod runs" in done.out
@@ -25,39 +24,34 @@ def test_a_scenario_whose_expectations_hold_ends_with_0(call: Any, files: Any) -
 @pytest.mark.parametrize(
     ("nodes", "numpy", "is_advised"), [(200, None, True), (199, None, False), (200, "there", False)]
 )
-def test_a_large_cluster_says_what_makes_it_fast(
+def test_a_large_cluster_without_numpy_suggests_installing_it(
     call: Any, files: Any, monkeypatch: pytest.MonkeyPatch, nodes: int, numpy: str | None, is_advised: bool
 ) -> None:
-    """Teaches: a plain installation has no numpy, and nothing else would show that it is missed."""
     monkeypatch.setattr(many_nodes, "find_spec", lambda _: numpy)
     done = call("run", files.scenario, "--quiet", "--set", f"cluster.nodes={nodes}")
     assert done.code == 0
     assert ('"numpy>=' in done.err) == is_advised
 
 
-def test_a_folder_will_do(call: Any, files: Any) -> None:
-    """Teaches: the file is called scenario.yaml."""
+def test_a_directory_with_a_scenario_yaml_can_be_run(call: Any, files: Any) -> None:
     assert call("run", str(files.folder), "--quiet").code == 0
 
 
-def test_quiet_tells_only_the_verdicts(call: Any, files: Any) -> None:
-    """Teaches: for scripts."""
+def test_quiet_prints_only_the_verdicts(call: Any, files: Any) -> None:
     lines = call("run", files.scenario, "--quiet").out.strip().splitlines()
     assert [line.strip().split(" (")[0] for line in lines if line][-1] == "1 of 1 expectations met"
     assert "✔ the Pod runs" in lines[0]
     assert len(lines) == 3
 
 
-def test_all_tells_the_bookkeeping_too(call: Any, files: Any) -> None:
-    """Teaches: leases, quiet events, and every change at its own time."""
+def test_all_also_prints_routine_events(call: Any, files: Any) -> None:
     told, everything = call("run", files.scenario).out, call("run", files.scenario, "--all").out
     assert "Lease" not in told
     assert "Scheduled:" in everything
     assert len(everything.splitlines()) > len(told.splitlines())
 
 
-def test_an_expectation_that_fails_ends_with_1_and_says_why(call: Any, files: Any) -> None:
-    """Teaches: what was expected, what was seen, what happened last, and how to see it again."""
+def test_a_failed_expectation_exits_with_1_and_prints_the_reason(call: Any, files: Any) -> None:
     files.change("scenario.yaml", "status.phase: Running", "status.phase: Succeeded")
     done = call("run", files.scenario, "--seed", "4", "--set", "until=11s")
     assert done.code == 1
@@ -71,8 +65,7 @@ def test_an_expectation_that_fails_ends_with_1_and_says_why(call: Any, files: An
     assert f"To reproduce it: kubesim run {files.scenario} --seed 4 --set until=11s" in done.err
 
 
-def test_a_step_that_waits_in_vain_ends_with_1(call: Any, files: Any) -> None:
-    """Teaches: `when` must come true before the end."""
+def test_a_step_whose_when_condition_is_never_met_exits_with_1(call: Any, files: Any) -> None:
     files.change("scenario.yaml", "at: 9s", "when: {get: pod/nobody}")
     done = call("run", files.scenario)
     assert done.code == 1
@@ -80,13 +73,11 @@ def test_a_step_that_waits_in_vain_ends_with_1(call: Any, files: Any) -> None:
     assert "To reproduce it: kubesim run" in done.err
 
 
-def test_the_seed_of_the_command_line_wins(call: Any, files: Any) -> None:
-    """Teaches: another seed, other names."""
+def test_the_seed_option_overrides_the_seed_of_the_scenario(call: Any, files: Any) -> None:
     assert "Mine (seed 9)" in call("run", files.scenario, "--seed", "9").out
 
 
 def test_a_trace_is_json_lines_and_compressed_on_demand(call: Any, files: Any) -> None:
-    """Teaches: the format of the recordings of real clusters."""
     plain, packed = files.folder / "run.jsonl", files.folder / "run.jsonl.gz"
     assert call("run", files.scenario, "--trace", str(plain), "--quiet").code == 0
     assert call("run", files.scenario, "--trace", str(packed), "--quiet").code == 0
@@ -100,7 +91,6 @@ def test_a_trace_is_json_lines_and_compressed_on_demand(call: Any, files: Any) -
 def test_speed_paces_the_run_once_the_cluster_has_booted(
     call: Any, files: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Teaches: booting is not worth watching; the loop's mode is what tells, not a clock."""
     modes: list[tuple[Mode, float]] = []
     original = run_module.run_scenario
 

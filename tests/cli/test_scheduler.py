@@ -10,7 +10,6 @@ LESSON = ("scheduler", "compare", "bin-packing-or-spreading")
 
 
 def test_packing_leaves_a_node_for_the_big_pod_and_spreading_does_not(call: Call) -> None:
-    """Teaches: LeastAllocated against MostAllocated on the same workload."""
     spread, packed = json.loads(call(*LESSON, "default", "most-allocated.yaml", "-o", "json").out)
     assert (spread["pending"], spread["skew"]) == (["default/big"], 0)
     assert [node["cpu"] for node in spread["nodes"]] == [40, 40, 40]
@@ -22,8 +21,7 @@ def test_packing_leaves_a_node_for_the_big_pod_and_spreading_does_not(call: Call
     )
 
 
-def test_a_configuration_that_is_not_there_is_refused(call: Call) -> None:
-    """Teaches: a file, or the word default."""
+def test_a_missing_configuration_file_is_refused(call: Call) -> None:
     outcome = call(*LESSON, "default", "nowhere.yaml")
     assert outcome.code == 2
     assert outcome.err.startswith('Error: there is no file "nowhere.yaml" in the current directory or in ')

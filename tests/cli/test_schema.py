@@ -1,4 +1,4 @@
-"""What editors are told of our files."""
+"""The JSON schemas that editors use to validate kubesim's files."""
 
 from __future__ import annotations
 
@@ -20,15 +20,13 @@ def complaints(schema: str, text: str) -> list[str]:
 
 
 @pytest.mark.parametrize("kind", ["scenario", "exercise", "course"])
-def test_no_file_of_the_library_gets_a_red_line(call: Call, kind: str) -> None:
-    """Teaches: a schema describes what may be written, short forms too."""
+def test_every_file_of_the_library_matches_its_schema(call: Call, kind: str) -> None:
     schema, paths = call("schema", kind).out, sorted(ROOT.glob(f"{kind}s/*/{kind}.yaml"))
     assert paths
     assert {path.parent.name: found for path in paths if (found := complaints(schema, path.read_text()))} == {}
 
 
-def test_mistakes_get_one_and_short_forms_do_not(call: Call) -> None:
-    """Teaches: a duration is no text like any other."""
+def test_the_schema_rejects_mistakes_and_accepts_short_forms(call: Call) -> None:
     schema = call("schema", "scenario").out
     Draft7Validator.check_schema(json.loads(schema))
     for old, new in (("until: 10s", "until: soon"), ("crash:", "crush:"), ("nodes: 1", "nodes: one")):
@@ -43,7 +41,7 @@ def test_mistakes_get_one_and_short_forms_do_not(call: Call) -> None:
 
 @pytest.mark.parametrize("kind", ["scenario", "exercise"])
 def test_a_new_file_names_its_schema(call: Call, tmp_path: Path, kind: str) -> None:
-    """Teaches: the schema lies beside the file, so that no network is needed."""
+    """The schema is written next to the file, so that editors need no network."""
     assert call("new", kind, str(tmp_path / "mine")).code == 0
     text = (tmp_path / "mine" / f"{kind}.yaml").read_text()
     named = text.partition("\n")[0].removeprefix("# yaml-language-server: $schema=")

@@ -1,4 +1,4 @@
-"""The commands about a background service, as far as no service is needed."""
+"""The commands that manage the background service, in the cases that need no running service."""
 
 from __future__ import annotations
 
@@ -48,19 +48,17 @@ def run(capsys: pytest.CaptureFixture[str], *arguments: str) -> tuple[int, str, 
         ("node", "delete", "node-1"),
     ],
 )  # fmt: skip
-def test_an_unknown_profile_is_one_clear_sentence(
+def test_an_unknown_profile_gets_a_clear_error(
     home: Path, capsys: pytest.CaptureFixture[str], command: tuple[str, ...]
 ) -> None:
-    """Teaches: every command says the same of the same trouble, and ends with 2."""
     sentence = 'Error: there is no profile "lesson"; `kubesim start` creates one\n'
     assert run(capsys, *command, "-p", "lesson") == (2, "", sentence)
 
 
 @pytest.mark.parametrize("command", [("pause",), ("step",), ("clock",), ("node", "list"), ("node", "stop", "node-1")])
-def test_what_needs_a_running_cluster_says_how_to_start_it(
+def test_a_command_that_needs_a_running_cluster_says_how_to_start_it(
     home: Path, capsys: pytest.CaptureFixture[str], command: tuple[str, ...]
 ) -> None:
-    """Teaches: an error says what to do."""
     Profile(home, "kubesim").save(Settings())
     code, _, errors = run(capsys, *command)
     assert code == 2
@@ -68,7 +66,6 @@ def test_what_needs_a_running_cluster_says_how_to_start_it(
 
 
 def test_a_stopped_cluster_is_listed_and_its_status_is_1(home: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    """Teaches: a stopped cluster is no error, but a script can tell."""
     assert run(capsys, "list", "--output", "json")[1] == "[]\n"
     Profile(home, "lesson").save(Settings(nodes=("node-1",), port=1234))
     code, listed, _ = run(capsys, "list", "--output", "json")
@@ -81,10 +78,9 @@ def test_a_stopped_cluster_is_listed_and_its_status_is_1(home: Path, capsys: pyt
     assert run(capsys, "stop", "-p", "lesson") == (0, 'Profile "lesson" was not running.\n', "")
 
 
-def test_a_port_in_use_is_told_before_anything_is_made(
+def test_a_port_in_use_is_reported_before_anything_is_created(
     home: Path, capsys: pytest.CaptureFixture[str], taken_port: int
 ) -> None:
-    """Teaches: what can be known before is said before."""
     code, _, errors = run(capsys, "start", "--port", str(taken_port))
     assert code == 2
     assert errors == (
@@ -93,10 +89,9 @@ def test_a_port_in_use_is_told_before_anything_is_made(
     assert not home.exists()
 
 
-def test_a_kubeconfig_that_cannot_be_used_is_told_before_anything_is_made(
+def test_an_unusable_kubeconfig_is_reported_before_anything_is_created(
     home: Path, capsys: pytest.CaptureFixture[str], tmp_path: Path
 ) -> None:
-    """Teaches: the same, of the other thing that a start writes."""
     (tmp_path / "broken").write_text("kind: Config\nclusters: ]")
     code, _, errors = run(capsys, "start", "--kubeconfig", str(tmp_path / "broken"))
     assert code == 2
@@ -108,8 +103,9 @@ def test_a_kubeconfig_that_cannot_be_used_is_told_before_anything_is_made(
     assert not home.exists()
 
 
-def test_a_second_start_says_that_it_runs_already(home: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    """Teaches: to ask for what is there is no error."""
+def test_a_second_start_reports_that_the_cluster_is_already_running(
+    home: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
     profile = Profile(home, "kubesim")
     profile.save(Settings())
     lock = profile.lock()
@@ -124,10 +120,7 @@ def test_a_second_start_says_that_it_runs_already(home: Path, capsys: pytest.Cap
         os.close(lock)
 
 
-def test_stop_and_delete_take_all_clusters_or_the_one_that_is_named(
-    home: Path, capsys: pytest.CaptureFixture[str]
-) -> None:
-    """Teaches: as with minikube, --all ends the lesson; with -p beside it the command does nothing."""
+def test_stop_and_delete_accept_either_all_or_a_profile(home: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert run(capsys, "delete", "--all") == (0, "", "There are no clusters.\n")
     for name in ("a", "b"):
         Profile(home, name).save(Settings())
@@ -138,15 +131,15 @@ def test_stop_and_delete_take_all_clusters_or_the_one_that_is_named(
 
 
 @pytest.mark.parametrize("speed", ["1e-300", "0", "nan", "1e6"])
-def test_a_speed_has_bounds(home: Path, capsys: pytest.CaptureFixture[str], speed: str) -> None:
-    """Teaches: time that stands still is `kubesim pause`."""
+def test_a_speed_out_of_range_is_refused(home: Path, capsys: pytest.CaptureFixture[str], speed: str) -> None:
     code, _, said = run(capsys, "speed", speed)
     assert (code, said.count("\n")) == (2, 1)
     assert "0.001<=x<=100000.0" in said or '"nan" is not a number' in said
 
 
-def test_delete_takes_only_what_is_ours(home: Path, capsys: pytest.CaptureFixture[str], tmp_path: Path) -> None:
-    """Teaches: a context of our name that we did not write is somebody's."""
+def test_delete_keeps_a_context_of_the_same_name_that_kubesim_did_not_write(
+    home: Path, capsys: pytest.CaptureFixture[str], tmp_path: Path
+) -> None:
     config = tmp_path / "config"
     config.write_text("contexts:\n- {name: lesson, context: {cluster: a, user: b}}\ncurrent-context: lesson\n")
     before = config.read_text()
@@ -170,20 +163,18 @@ def test_delete_takes_only_what_is_ours(home: Path, capsys: pytest.CaptureFixtur
         (("--etcd-cafile", __file__), "require --etcd-servers"),
     ],
 )
-def test_bad_input_to_start_ends_with_2(
+def test_bad_input_to_start_exits_with_2(
     home: Path, capsys: pytest.CaptureFixture[str], arguments: tuple[str, ...], words: str
 ) -> None:
-    """Teaches: nothing is begun with half-understood orders."""
     code, _, errors = run(capsys, "start", *arguments)
     assert code == 2
     assert words in errors
     assert not home.exists()
 
 
-def test_an_etcd_that_runs_already_leaves_little_to_choose(
+def test_etcd_servers_conflicts_with_the_options_and_data_of_the_built_in_etcd(
     home: Path, capsys: pytest.CaptureFixture[str], taken_port: int
 ) -> None:
-    """Teaches: it has its members and its port; and a cluster with an etcd of its own keeps that."""
     etcd = ("--etcd-servers", f"http://127.0.0.1:{taken_port}")
     for more, words in (
         (("--etcd-members", "3"), "remove --etcd-members"),
@@ -199,7 +190,6 @@ def test_an_etcd_that_runs_already_leaves_little_to_choose(
 
 
 def test_logs_show_the_end_of_the_file(home: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    """Teaches: the newest lines are what one looks for."""
     profile = Profile(home, "kubesim")
     profile.save(Settings())
     assert run(capsys, "logs") == (0, "", "")
@@ -212,10 +202,9 @@ def test_logs_show_the_end_of_the_file(home: Path, capsys: pytest.CaptureFixture
     ("size", "sentence"),
     [("lots", '"lots" is not a size; use 256MB or 1Gi'), ("10k", "10k is too small; the minimum is 1MB")],
 )
-def test_a_history_of_no_size_is_refused(
+def test_an_invalid_history_size_is_refused(
     home: Path, capsys: pytest.CaptureFixture[str], size: str, sentence: str
 ) -> None:
-    """Teaches: nothing is started before the options are known to be good."""
     code, _, said = run(capsys, "start", "--history", size)
     assert (code, said.count("\n")) == (2, 1)
     assert "--history" in said

@@ -1,4 +1,4 @@
-"""Scenarios and Compose files as a teacher writes them at the first try: each gives the result that was meant."""
+"""Scenarios and Compose files as a teacher writes them on the first try: each gives the intended result."""
 
 from __future__ import annotations
 
@@ -30,59 +30,51 @@ def converted(name: str):
 
 
 @pytest.mark.parametrize("name", ["reboot", "traf", "probe-with-volume"])
-def test_what_is_expected_holds(name: str) -> None:
-    """Teaches: a restart reboots, and a Service's name is asked for inside of the cluster."""
+def test_a_teachers_scenario_meets_its_expectations(name: str) -> None:
     assert "✔" in told(name)
 
 
-def test_a_drain_and_a_reboot_cost_no_request() -> None:
-    """Teaches: that is what a budget is for."""
+def test_no_request_fails_during_a_drain_and_a_reboot_with_a_pdb() -> None:
     assert "3 of 3 expectations met" in told("pdb-zones", "--set=until=200s")
 
 
-def test_steps_know_the_verbs_of_a_class() -> None:
-    """Teaches: the file makes its Service twice, and enters a Pod before it runs. With a wait there, all work."""
+def test_steps_support_the_kubectl_commands_used_in_class() -> None:
+    """The file creates its Service twice and execs into a Pod too early. The override inserts a wait."""
     assert re.search('line 12: .*services "web" already exists', told("verbs", code=2))
     assert "deployment.apps/web env updated" in told(
         "verbs", "--set=steps.0.kubectl.2=rollout status deployment/web --timeout=20s"
     )
 
 
-def test_a_service_has_no_name_outside() -> None:
-    """Teaches: the fault is not in the Pods."""
+def test_a_service_name_does_not_resolve_outside_the_cluster() -> None:
     assert "name not found outside the cluster" in told("traf", "--set=traffic.0.from=outside", code=1)
 
 
-def test_all_mistakes_come_at_once() -> None:
-    """Teaches: wrong fields do not hide wrong files, nodes and kinds."""
+def test_all_mistakes_are_reported_at_once() -> None:
     assert re.findall(r"line (\d+)", told("many-mistakes", code=2)) == ["6", "9", "11", "13", "14"]
 
 
-def test_square_brackets_stay() -> None:
-    """Teaches: a teacher's text is no markup."""
+def test_square_brackets_are_not_treated_as_markup() -> None:
     text = told("markup", code=1)
     assert "[/etc/nginx]" in text
     assert "has status.containerStatuses[nginx].restartCount=0" in text
 
 
-def test_never_of_a_misspelt_name_gets_a_warning() -> None:
-    """Teaches: what is not there is never anything."""
+def test_never_warns_about_an_object_that_did_not_exist() -> None:
     assert "there was no deployment/wbe at any time during the run" in told("never")
 
 
 def test_stays_has_one_verdict() -> None:
-    """Teaches: without `by` it has until the end to come to hold."""
     assert re.findall("[✔✘]", told("stays")) == ["✔"]
 
 
-def test_a_refusal_may_be_known_by_what_the_command_printed() -> None:
-    """Teaches: drain ends with a time-out, and names the budget on the way, which is told once."""
+def test_refused_also_matches_the_output_of_the_command() -> None:
+    """The drain fails with a timeout; only its earlier output names the PodDisruptionBudget."""
     assert told("refused", "--set=traffic.0.rate=0.5").count("Cannot evict pod") == 1
     assert 'was refused, but not with "quota"' in told("refused", "--set=steps.1.refused=quota", code=2)
 
 
-def test_a_step_that_waits_in_vain_has_its_line_the_verdicts_and_a_report(tmp_path: Path) -> None:
-    """Teaches: this is the run that one needs to look at."""
+def test_a_step_that_times_out_gets_a_line_number_verdicts_and_a_report(tmp_path: Path) -> None:
     text = told("when", f"--report={tmp_path}/when.html", code=1)
     assert "line 10: steps.1.when: a step waited" in text
     assert "1 of 1 expectations met" in text
@@ -90,7 +82,6 @@ def test_a_step_that_waits_in_vain_has_its_line_the_verdicts_and_a_report(tmp_pa
 
 
 def test_the_share_of_a_canary_is_counted() -> None:
-    """Teaches: one Pod of ten gets about one request in ten."""
     answers = "[{selector: track=canary, atLeast: 7%, atMost: 13%}, {contains: version 1}, {code: 500, atMost: 8%}]"
     text = told("canary", f"--set=traffic.0.answers={answers}", "--set=until=140s", code=1)
     assert "✔ 7% to 13% of the requests of before are answered by Pods with track=canary" in text
@@ -99,28 +90,25 @@ def test_the_share_of_a_canary_is_counted() -> None:
 
 
 def test_a_sweep_counts_one_cause_once() -> None:
-    """Teaches: drawn names and their order are no causes."""
+    """Failures that differ only in generated names or their order have the same cause."""
     outcomes = [each for each in play(str(FILES / "leak"), [Planned(seed) for seed in (1, 2, 3, 4)]) if each.failure]
     assert len({outcome.failure for outcome in outcomes}) > 1
     assert len({outcome.cause for outcome in outcomes}) == 1
 
 
-def test_a_folder_that_two_services_mount_is_one_claim() -> None:
-    """Teaches: the worker sees what was uploaded."""
+def test_a_directory_that_two_compose_services_mount_becomes_one_pvc() -> None:
     conversion = converted("compose-shared")
     assert re.findall("claimName: (.*)", conversion.text()) == ["shared-uploads"] * 2
     assert conversion.text().count("enableServiceLinks: false") == 2
     assert "ReadWriteMany" in conversion.notes[""][0]
 
 
-def test_a_health_check_that_reads_an_answer_gets_a_note() -> None:
-    """Teaches: no real program runs here."""
+def test_a_health_check_that_parses_a_response_gets_a_note() -> None:
     notes = converted("compose-health").notes
     assert all(any("kubesim only simulates" in note for note in notes[name]) for name in "abc")
 
 
-async def test_the_shell_knows_what_real_compose_files_call(cluster: SimCluster) -> None:
-    """Teaches: getconf, and curl --noproxy."""
+async def test_the_shell_supports_commands_that_real_compose_files_use(cluster: SimCluster) -> None:
     for each in (*converted("compose-arith").objects, *converted("compose-health").objects):
         await cluster.apply(each)
     await cluster.run_for(30)

@@ -67,7 +67,6 @@ def script(text: str) -> str:
 
 
 def test_a_finding_is_reported_with_the_last_output_and_replayed_until_it_is_fixed() -> None:
-    """Teaches: the cycle of search, replay and fix needs no pytest."""
     found = search("--runs=4", "--", "python", "mine.py")
     assert found.exit_code == 1
     assert "ConfigMap default/page-…: there are 2 instead of 1\nwith crash after write 1" in found.stdout
@@ -86,7 +85,7 @@ def test_a_finding_is_reported_with_the_last_output_and_replayed_until_it_is_fix
 
 
 def test_a_replay_runs_no_command_that_the_user_does_not_trust(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Teaches: a failure file from a stranger can name any program."""
+    """A failure file from another person can name any program."""
     monkeypatch.setattr("kubesim.cli.trust.has_terminal", lambda: True)
     file = FailureFile(test=f"{COMMAND}-- touch started", faults=(), arguments={}, reason="").write()
     result = CliRunner().invoke(kubesim, ["replay-test", str(file)], input="n\n")
@@ -95,7 +94,7 @@ def test_a_replay_runs_no_command_that_the_user_does_not_trust(monkeypatch: pyte
 
 
 def test_objects_from_server_side_apply_are_compared() -> None:
-    """Teaches: an apply creates an object too, although its verb is patch."""
+    """An apply can create an object too, although its verb is patch."""
     changes = {
         '{"generateName": "page-"}': '{"name": "page"}',
         "Request(url, body, ": """Request(f"{url}/{metadata['name']}?fieldManager=mine", body, """,
@@ -111,7 +110,7 @@ def test_objects_from_server_side_apply_are_compared() -> None:
 
 @pytest.mark.parametrize("command", [["python", "mine.py"], ["sh"]])
 def test_a_worker_process_can_rebuild_the_test(command: list[str]) -> None:
-    """Teaches: `--workers` pickles the test, and compares the copy with the original."""
+    """`--workers` pickles the test and compares the copy with the original."""
     lists = dict.fromkeys(("crd", "rbac", "keep", "fail_on", "skip", "without"), ())
     subject = OperatorCommand(command=command, apply=[Path("secret.yaml")], nodes=1, speed=None, **lists).subject()
     copy = pickle.loads(pickled(subject).data)
@@ -120,7 +119,6 @@ def test_a_worker_process_can_rebuild_the_test(command: list[str]) -> None:
 
 
 def test_a_pass_reports_its_coverage_as_json() -> None:
-    """Teaches: a pass says what was tried."""
     result = search("--runs=3", "--skip=late-events", "-o", "json", "--", "python", "mine.py", "repaired")
     data = json.loads(result.stdout)
     assert (result.exit_code, data["passed"], data["time"], data["findings"]) == (0, True, "virtual", [])
@@ -128,8 +126,7 @@ def test_a_pass_reports_its_coverage_as_json() -> None:
     assert "late_events" not in data["coverage"]["families"]
 
 
-def test_leftovers_are_a_question_until_an_option_decides() -> None:
-    """Teaches: the advice names options, not the arguments of `simulate`."""
+def test_leftover_objects_are_reported_until_an_option_decides_about_them() -> None:
     Path("page.yaml").write_text("{apiVersion: v1, kind: Secret, metadata: {name: page}}")
     command = ["--apply=page.yaml", "--runs=1", "python", "mine.py", "repaired"]
     assert "If not, add --fail-on leftovers" in search(*command).stdout
@@ -138,7 +135,6 @@ def test_leftovers_are_a_question_until_an_option_decides() -> None:
 
 
 def test_a_request_outside_the_roles_is_a_finding() -> None:
-    """Teaches: Kubebuilder's directories can be named as they are."""
     Path("rbac").mkdir()
     Path("rbac/kustomization.yaml").write_text("resources: [role.yaml]")
     rules = "[{apiGroups: [''], resources: [configmaps], verbs: [get]}]"
@@ -170,20 +166,17 @@ def test_a_request_outside_the_roles_is_a_finding() -> None:
     ],
 )
 def test_bad_input_says_what_to_do(arguments: list[str], message: str) -> None:
-    """Teaches: a test that cannot run is no finding."""
     result = search(*arguments)
     assert "Error: " in result.stderr
     assert message in result.stderr
 
 
 def test_an_operator_without_writes_does_not_pass() -> None:
-    """Teaches: faults would have nothing to hit."""
     Path("mine.py").write_text(OPERATOR.replace(", body, ", ", None, "))
     assert "Error: the operator made no writes" in search("python", "mine.py").stderr
 
 
-def test_a_child_sees_only_the_simulated_cluster(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Teaches: every way in which client-go finds a cluster leads to loopback."""
+def test_a_child_process_sees_only_the_simulated_cluster(monkeypatch: pytest.MonkeyPatch) -> None:
     for name in ("KUBECONFIG", "KUBERNETES_SERVICE_HOST", "CLOUD_TOKEN"):
         monkeypatch.setenv(name, "of-the-user")
     search(
@@ -198,7 +191,6 @@ def test_a_child_sees_only_the_simulated_cluster(monkeypatch: pytest.MonkeyPatch
 
 @pytest.mark.slow
 def test_paced_time_finds_the_same_bug_and_says_that_it_is_paced(capsys: pytest.CaptureFixture[str]) -> None:
-    """Teaches: the faults are injected between the program and the API server, whatever its clock."""
     command = script(f'exec {sys.executable} -S mine.py "$@"')
     assert "runs in paced time, because " in executable(command).notice
     assert executable(command).speed == 20
@@ -213,8 +205,7 @@ def test_paced_time_finds_the_same_bug_and_says_that_it_is_paced(capsys: pytest.
         simulate(operator=executable(command, speed=1000), explore=crashes, runs=3)(test)()
 
 
-def test_the_budget_counts_the_cpu_time_of_children() -> None:
-    """Teaches: a binary does most of its work outside this process."""
+def test_the_time_budget_includes_the_cpu_time_of_child_processes() -> None:
     before = computing_seconds()
     subprocess.run([sys.executable, "-Sc", "import time\nwhile time.process_time() < 0.2: pass"], check=True)
     assert computing_seconds() - before > 0.15
@@ -231,8 +222,8 @@ def is_alive(pid: str) -> bool:
 @pytest.mark.slow
 @pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
 @pytest.mark.parametrize("name", ["SIGINT", "SIGTERM", "SIGKILL"])
-def test_no_child_outlives_the_command(name: str) -> None:
-    """Teaches: Ctrl-C also ends the child's own children. After SIGKILL, the kernel ends the child."""
+def test_no_child_process_outlives_the_command(name: str) -> None:
+    """Ctrl-C also stops the child's own children. After SIGKILL, the kernel stops the child."""
     body = "echo $$ > new; mv new pids; exec sleep 600"
     if name != "SIGKILL":
         body = "sleep 600 & echo $$ $! > new; mv new pids; wait"

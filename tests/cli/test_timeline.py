@@ -35,8 +35,7 @@ def _plain(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("TERM", "xterm-256color")
 
 
-def test_colours_are_for_terminals() -> None:
-    """Teaches: a file holds text."""
+def test_colors_are_used_only_on_a_terminal() -> None:
     line = Line(1.5, "scheduler", "Pod a is bound to node-1", "it is created")
     assert ESCAPE in rendered(Terminal(), line)[0]
     assert rendered(io.StringIO(), line) == [
@@ -44,21 +43,19 @@ def test_colours_are_for_terminals() -> None:
     ]
 
 
-def test_no_color_is_heeded(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Teaches: https://no-color.org."""
+def test_no_color_is_respected(monkeypatch: pytest.MonkeyPatch) -> None:
+    """See https://no-color.org."""
     monkeypatch.setenv("NO_COLOR", "1")
     assert f"{ESCAPE}[3" not in rendered(Terminal(), Line(0, "you", "x", style="fault"))[0]
 
 
-def test_the_time_stands_only_where_it_changes() -> None:
-    """Teaches: what happens in one instant stands together."""
+def test_the_time_is_printed_only_when_it_changes() -> None:
     lines = rendered(io.StringIO(), Line(1, "a", "x"), Line(1, "a", "y"), Line(2, "a", "z"))
     assert [line[:10].strip() for line in lines] == ["0:01.000", "", "0:02.000"]
 
 
 @pytest.mark.parametrize("width", [60, 80, 90, 110])
 def test_nothing_is_wider_than_the_terminal(monkeypatch: pytest.MonkeyPatch, width: int) -> None:
-    """Teaches: text and cause go on below themselves, and nothing of them is lost."""
     monkeypatch.setenv("COLUMNS", str(width))
     lines = rendered(Terminal(), LONG, Line(75.0, "", "Watch " + "how long " * 20, style="say"))
     plain = [re.sub(r"\x1b\[[0-9;]*m", "", line) for line in lines]
@@ -70,16 +67,16 @@ def test_nothing_is_wider_than_the_terminal(monkeypatch: pytest.MonkeyPatch, wid
 
 
 @pytest.mark.parametrize(("columns", "widest"), [(30, 60), (400, 120), (None, 100)])
-def test_lines_have_a_comfortable_width(monkeypatch: pytest.MonkeyPatch, columns: int | None, widest: int) -> None:
-    """Teaches: a file is the same whatever terminal it was written from."""
+def test_the_line_width_of_file_output_is_limited(
+    monkeypatch: pytest.MonkeyPatch, columns: int | None, widest: int
+) -> None:
     if columns is not None:
         monkeypatch.setenv("COLUMNS", str(columns))
     lengths = [len(line) for line in rendered(io.StringIO(), LONG)]
     assert widest - 12 <= max(lengths) <= widest
 
 
-def test_a_cause_that_fits_stays_on_its_line() -> None:
-    """Teaches: lines are broken only if they must be."""
+def test_a_cause_that_fits_is_not_wrapped() -> None:
     actor = f"{'a':<{ACTOR_WIDTH}} "
     assert lay_out_line(Line(0, "a", "text", "cause"), 120) == (actor, "text", "  ← cause")
     assert lay_out_line(Line(0, "a", "text"), 120) == (actor, "text", "")
@@ -87,15 +84,13 @@ def test_a_cause_that_fits_stays_on_its_line() -> None:
     assert lay_out_line(Line(0, "a", "text", "cause"), 80) == ("a: ", "text", "  ← cause")
 
 
-def test_what_took_a_while_says_how_long() -> None:
-    """Teaches: a line has the time of the first of what it tells."""
+def test_a_line_that_covers_a_period_shows_its_duration() -> None:
     assert (
         lay_out_line(Line(0, "a", "6 Pods are Running", lasted=0.31), 100)[1]
         == "6 Pods are Running, the last 0.3 s later"
     )
 
 
-def test_what_a_terminal_would_obey_is_shown() -> None:
-    """Teaches: a name or a message may come from anybody, and must not set the title of a teacher's terminal."""
+def test_terminal_control_sequences_are_escaped() -> None:
     assert visible("a\tb \x1b]0;title\x07 \x9b31m\r") == "a\tb ^[]0;title^G ^?31m^M"
     assert wrapped("says \x1b[31mred", 80) == ["says ^[[31mred"]

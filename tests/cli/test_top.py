@@ -1,4 +1,4 @@
-"""`kubesim top`, driven by Textual's own pilot. What it shows comes from a cluster's control endpoint."""
+"""`kubesim top`, driven by Textual's Pilot. Its data comes from the control endpoint of a cluster."""
 
 from __future__ import annotations
 
@@ -121,9 +121,7 @@ def seen(service: Service, look: Callable[[Screen], Awaitable[None]], size: tupl
     asyncio.run(opened())
 
 
-def test_a_dead_node_is_seen_before_the_control_plane_knows_of_it(service: Service) -> None:
-    """Teaches: silence is all that a dead machine says; signs and words tell states apart, not colours alone."""
-
+def test_a_stopped_node_is_shown_as_down_before_the_control_plane_detects_it(service: Service) -> None:
     async def look(screen: Screen) -> None:
         assert screen.text("news").startswith("All 3 Pods are ready.\nThe actual state matches")
         assert "node-2  ● Ready" in screen.text("list")
@@ -148,9 +146,7 @@ def test_a_dead_node_is_seen_before_the_control_plane_knows_of_it(service: Servi
     seen(service, look)
 
 
-def test_the_keys_are_those_of_the_dashboard(service: Service) -> None:
-    """Teaches: a paused cluster takes orders, and → lets one component act on them."""
-
+def test_keys_pause_step_and_change_the_speed_as_in_the_dashboard(service: Service) -> None:
     async def look(screen: Screen) -> None:
         await screen.press("right")
         assert "Press Space to pause it" in screen.text("remark")
@@ -167,8 +163,7 @@ def test_the_keys_are_those_of_the_dashboard(service: Service) -> None:
     seen(service, look)
 
 
-def test_an_object_says_why_it_is_so_and_shows_its_manifest(service: Service) -> None:
-    """Teaches: from the picture to the cause with one key; what others wrote stays text."""
+def test_an_object_shows_its_explanation_and_its_manifest(service: Service) -> None:
     service.run(lambda: service.cluster.kubectl.run(f"annotate deployment/web 'note={FOREIGN}'"))
 
     async def look(screen: Screen) -> None:
@@ -190,8 +185,7 @@ def test_an_object_says_why_it_is_so_and_shows_its_manifest(service: Service) ->
     seen(service, look)
 
 
-def test_one_can_go_back_in_time(service: Service) -> None:
-    """Teaches: the past is shown whole, with its Pods and their nodes, while the cluster goes on."""
+def test_an_earlier_state_can_be_viewed(service: Service) -> None:
     service.kubectl("scale deployment/web --replicas=1")
 
     async def look(screen: Screen) -> None:
@@ -212,9 +206,7 @@ def test_one_can_go_back_in_time(service: Service) -> None:
     seen(service, look)
 
 
-def test_a_service_that_is_gone_is_awaited(service: Service) -> None:
-    """Teaches: `kubesim stop` and `start` in another window end nothing here."""
-
+def test_top_reconnects_when_the_service_is_back(service: Service) -> None:
     async def look(screen: Screen) -> None:
         service.is_gone = True
         await screen.news()
@@ -228,8 +220,7 @@ def test_a_service_that_is_gone_is_awaited(service: Service) -> None:
     seen(service, look, size=(70, 30))
 
 
-def test_many_nodes_take_a_line_each() -> None:
-    """Teaches: with 200 nodes the Pods are signs, and only the chosen node lists their names."""
+def test_a_large_cluster_is_shown_with_one_line_per_node() -> None:
     node = node_of({"metadata": {}}, has_power=True, is_cut=False)
     objects: dict[str, Any] = {f"Node node-{number}": node for number in range(1, 201)}
     objects |= {
@@ -251,15 +242,13 @@ def test_many_nodes_take_a_line_each() -> None:
     ]
 
 
-def test_without_textual_or_a_terminal_one_sentence_says_what_to_do(call: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Teaches: an extra is asked for by the command that needs it."""
+def test_a_missing_textual_or_terminal_gets_a_clear_error(call: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     assert "`kubesim watch` prints the narration line by line" in call("top").err
     monkeypatch.setattr(top_command, "find_spec", lambda _: None)
     done = call("top")
     assert (done.code, done.err) == (2, f"Error: `kubesim top` needs {install_advice('tui')}\n")
 
 
-def test_help_does_not_wait_for_textual() -> None:
-    """Teaches: start-up time is a feature."""
+def test_importing_the_top_command_does_not_import_textual() -> None:
     code = "import sys, kubesim.cli.top; print('textual' in sys.modules)"
     assert subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True).stdout == "False\n"

@@ -1,4 +1,4 @@
-"""`kubesim trace-packet` and `kubesim proxy`, as far as no service is needed."""
+"""`kubesim trace-packet` and `kubesim proxy`, in the cases that need no running service."""
 
 from __future__ import annotations
 
@@ -18,8 +18,7 @@ def run(capsys: pytest.CaptureFixture[str], *arguments: str) -> tuple[int, str, 
     return ended.value.code, printed.out, printed.err
 
 
-def test_a_packet_is_traced_at_a_moment_of_a_scenario(capsys: pytest.CaptureFixture[str]) -> None:
-    """Teaches: what would have become of a request just then; exit code 1 if nobody answers."""
+def test_a_packet_is_traced_at_a_given_time_of_a_scenario(capsys: pytest.CaptureFixture[str]) -> None:
     code, out, _ = run(
         capsys, "trace-packet", "customer", "shop", "--scenario", "service-without-endpoints", "--at", "25"
     )
@@ -41,10 +40,9 @@ def test_a_packet_is_traced_at_a_moment_of_a_scenario(capsys: pytest.CaptureFixt
         (("nobody", "web", "--scenario", "stale-proxy", "--at", "1"), 'there is no Pod "default/nobody"'),
     ],
 )
-def test_what_cannot_be_traced_is_one_sentence(
+def test_bad_input_gets_a_clear_error(
     capsys: pytest.CaptureFixture[str], arguments: tuple[str, ...], words: str
 ) -> None:
-    """Teaches: bad input ends with 2."""
     code, out, err = run(capsys, "trace-packet", *arguments)
     assert (code, out) == (2, "")
     assert words in err
@@ -54,10 +52,9 @@ def test_what_cannot_be_traced_is_one_sentence(
 @pytest.mark.parametrize(
     "command", [("proxy", "rules", "node-1"), ("proxy", "services", "node-1"), ("trace-packet", "a", "b")]
 )
-def test_an_unknown_profile_is_named(
+def test_an_unknown_profile_is_reported(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], command: tuple[str, ...]
 ) -> None:
-    """Teaches: rules and packets belong to a cluster."""
     monkeypatch.setenv("KUBESIM_HOME", str(tmp_path))
     code, out, err = run(capsys, *command, "-p", "lesson")
     assert (code, out, err) == (2, "", 'Error: there is no profile "lesson"; `kubesim start` creates one\n')

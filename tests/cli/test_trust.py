@@ -1,4 +1,4 @@
-"""A scenario of somebody else: it may run Python and read files elsewhere, but the user hears of it first."""
+"""A third-party scenario can run Python and read files outside its directory, so the user is warned first."""
 
 from __future__ import annotations
 
@@ -52,15 +52,13 @@ def foreign(files: Files, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Fi
     return files
 
 
-def test_without_a_terminal_it_runs_with_a_warning(foreign: Files, call: Call) -> None:
-    """Teaches: scripts go on working, and their log says what happened."""
+def test_without_a_terminal_the_scenario_runs_with_a_warning(foreign: Files, call: Call) -> None:
     code, out, err = call("run", foreign.scenario)
     assert (code, "I run" in out) == (0, True)
     assert err == f"Warning: {foreign.scenario} runs Python on this machine (mine.py:Mine)\n"
 
 
-def test_it_can_be_refused_and_is_never_run_to_be_shown(foreign: Files, call: Call) -> None:
-    """Teaches: look at a stranger's scenario with `show`, run it with --untrusted."""
+def test_untrusted_refuses_python_and_show_never_runs_it(foreign: Files, call: Call) -> None:
     code, out, err = call("run", foreign.scenario, "--untrusted")
     assert (code, out) == (2, "")
     assert err.endswith("runs Python on this machine (mine.py:Mine); --untrusted forbids that\n")
@@ -68,8 +66,7 @@ def test_it_can_be_refused_and_is_never_run_to_be_shown(foreign: Files, call: Ca
     assert (code, "I run" in out, "schedulerConfig" in out) == (0, False, True)
 
 
-def test_on_a_terminal_a_folder_is_asked_about_once(foreign: Files, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Teaches: trust is given to a folder, and remembered."""
+def test_on_a_terminal_trust_is_requested_once_per_directory(foreign: Files, monkeypatch: pytest.MonkeyPatch) -> None:
     answers = [False, True]
     monkeypatch.setattr(trust, "has_terminal", lambda: True)
     monkeypatch.setattr(trust.click, "confirm", lambda *_, **__: answers.pop(0))
@@ -107,7 +104,6 @@ def scenario_with(directory: Path, cluster: str = "", command: str = "get nodes"
 def test_untrusted_python_is_refused_however_it_is_named(
     tmp_path: Path, call: Call, command: str, cluster: str
 ) -> None:
-    """Teaches: the code that imports the Python checks the consent."""
     code, out, err = call(command, scenario_with(tmp_path, cluster), "--untrusted")
     assert (code, out) == (2, "")
     assert "runs Python on this machine" in err
@@ -132,7 +128,6 @@ def test_untrusted_python_is_refused_however_it_is_named(
     ],
 )
 def test_an_untrusted_scenario_reads_no_outside_file(tmp_path: Path, call: Call, cluster: str, command: str) -> None:
-    """Teaches: the code that opens a file checks where the path leads."""
     code, out, err = call("run", scenario_with(tmp_path, cluster, command), "--untrusted")
     assert (code, "secret" in out + err) == (2, False)
     assert "reads files outside its directory" in err or "can only read files in its own directory" in err
@@ -148,10 +143,9 @@ def test_an_untrusted_scenario_reads_no_outside_file(tmp_path: Path, call: Call,
         "scheduler compare LESSON default scheduler.yaml",
     ],
 )
-def test_every_command_asks_before_it_imports(
+def test_every_command_asks_for_trust_before_it_imports_python(
     tmp_path: Path, call: Call, monkeypatch: pytest.MonkeyPatch, command: str
 ) -> None:
-    """Teaches: a sweep asks before it starts its workers, and `start` before it starts the service."""
     monkeypatch.setenv("KUBESIM_HOME", str(tmp_path / "home"))
     monkeypatch.setenv("KUBECONFIG", str(tmp_path / "config"))
     monkeypatch.setattr(trust, "has_terminal", lambda: True)
@@ -163,7 +157,7 @@ def test_every_command_asks_before_it_imports(
 
 
 def test_an_untrusted_scenario_calls_no_webhook_url(tmp_path: Path, call: Call) -> None:
-    """Teaches: with --speed the loop can use sockets, so the URL needs consent."""
+    """With --speed the event loop can use sockets, so the URL needs consent."""
     lesson = Path(scenario_with(tmp_path, command="[apply -f hook.json, create configmap a]"))
     with socket.create_server(("127.0.0.1", 0)) as server:
         (lesson / "hook.json").write_text(json.dumps(webhook(f"https://127.0.0.1:{server.getsockname()[1]}/")))
@@ -172,8 +166,7 @@ def test_an_untrusted_scenario_calls_no_webhook_url(tmp_path: Path, call: Call) 
     assert "kubesim blocks this call to the network of your machine" in err
 
 
-def test_text_of_a_scenario_cannot_steer_the_terminal(files: Files, call: Call) -> None:
-    """Teaches: an escape sequence is shown, not obeyed."""
+def test_control_sequences_in_a_scenario_are_escaped(files: Files, call: Call) -> None:
     files.change("scenario.yaml", "title: Mine", 'title: "Mine \\e[2J"')
     files.change("scenario.yaml", "say: the Pod runs", 'say: "the \\e]0;x\\a Pod runs"')
     (files.folder / "lesson.md").write_text("# \x1b[31mred\n")

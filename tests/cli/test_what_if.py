@@ -10,23 +10,20 @@ import pytest
 from tests.cli.conftest import Call
 
 
-def test_a_drain_is_told_as_a_table(call: Call, tmp_path: Path) -> None:
-    """Teaches: who goes where, and how long it takes."""
+def test_the_result_of_a_drain_is_printed_as_a_table(call: Call, tmp_path: Path) -> None:
     done = call("what-if", "drain", "node-2", "--on", "rolling-update")
     assert done.code == 0
     assert done.out.splitlines()[0].split() == ["POD", "FROM", "SUCCESSOR", "TO", "STATE", "AFTER"]
     assert "drain node-2: 3 of 3 Pods recover, the last after" in done.out
 
 
-def test_programs_are_told_in_json(call: Call, tmp_path: Path) -> None:
-    """Teaches: the same with names."""
+def test_the_result_can_be_printed_as_json(call: Call, tmp_path: Path) -> None:
     told = json.loads(call("what-if", "scale", "deployment/web", "9", "--on", "rolling-update", "-o", "json").out)
     assert told["ok"] is True
     assert [move["state"] for move in told["moves"]] == ["Ready"]
 
 
-def test_what_does_not_fit_ends_with_one(call: Call, tmp_path: Path) -> None:
-    """Teaches: how many do, and what stops the next one."""
+def test_fit_exits_with_1_if_not_all_instances_fit(call: Call, tmp_path: Path) -> None:
     file = tmp_path / "pod.yaml"
     file.write_text(
         "{apiVersion: v1, kind: Pod, metadata: {name: p}, spec: {containers: [{name: c, image: i, "
@@ -59,10 +56,9 @@ def test_what_does_not_fit_ends_with_one(call: Call, tmp_path: Path) -> None:
         (["fit", "x.yaml", "--max", "--replicas", "2", "--on", "rolling-update"], "specify either --replicas or --max"),
     ],
 )
-def test_bad_input_ends_with_two(
+def test_bad_input_exits_with_2(
     call: Call, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, arguments: list[str], words: str
 ) -> None:
-    """Teaches: one sentence."""
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("KUBESIM_HOME", str(tmp_path))
     done = call("what-if", *arguments)

@@ -55,7 +55,6 @@ def what_if(call: Call, application: dict[str, Any], question: str) -> Any:
 
 @pytest.mark.parametrize("question", ["drain node-1", "crash node-1 --for 1s", "scale deploy/web 0", "fit pod.yaml"])
 def test_every_question_names_the_pods_that_were_pending(call: Call, question: str) -> None:
-    """Teaches: the result is inconclusive, in text and in JSON, and gives the scheduler's reason."""
     application = deployment(nodeSelector={"disk": "ssd"})
     text = what_if(call, application, question)
     assert text.code == 1
@@ -78,33 +77,29 @@ def test_every_question_names_the_pods_that_were_pending(call: Call, question: s
         (deployment(0), "inconclusive, because the application has no Pods"),
     ],
 )
-def test_the_reason_is_reported(call: Call, application: dict[str, Any], reason: str) -> None:
-    """Teaches: Pods that crash, never become Ready, are refused or do not exist all make a drain inconclusive."""
+def test_the_reason_for_an_inconclusive_drain_is_reported(call: Call, application: dict[str, Any], reason: str) -> None:
     done = what_if(call, application, "drain node-1")
     assert done.code == 1
     assert reason in done.out
 
 
 def test_a_slow_application_on_another_node_is_not_affected(call: Call) -> None:
-    """Teaches: Pods get time to start, and draining a node that has none of them succeeds."""
     done = what_if(call, deployment(containers=[{**CONTAINER, "readinessProbe": SLOW_PROBE}]), "drain node-1")
     assert (done.code, done.out.splitlines()[-1]) == (0, "drain node-1: no Pod has to move")
 
 
 def test_scaling_from_zero_is_evaluated(call: Call) -> None:
-    """Teaches: the new Pods decide the result; without any there is nothing to evaluate."""
     assert what_if(call, deployment(0), "scale deploy/web 1").code == 0
     assert what_if(call, deployment(0), "scale deploy/web 0").code == 1
 
 
 def test_a_pod_that_is_still_on_the_crashed_node_is_a_failure(call: Call) -> None:
-    """Teaches: before the eviction no Pod moves, but the application is down."""
+    """No Pod is replaced before the eviction, but the application is down."""
     done = what_if(call, deployment(), "crash node-2 --for 1m")
     assert done.code == 1
     assert "still bound to the failed node after 60 s" in done.out
 
 
-def test_no_instance_fitting_is_a_failure(call: Call) -> None:
-    """Teaches: `--max` needs at least one instance."""
+def test_max_fails_if_no_instance_fits(call: Call) -> None:
     Path("pod.yaml").write_text(json.dumps(pod(nodeSelector={"disk": "ssd"})))
     assert what_if(call, deployment(), "fit pod.yaml --max").code == 1

@@ -1,4 +1,4 @@
-"""`kubesim why` and `kubesim narrate`, as far as no service is needed."""
+"""`kubesim why` and `kubesim narrate`, in the cases that need no running service."""
 
 from __future__ import annotations
 
@@ -9,16 +9,14 @@ from typing import Any
 import pytest
 
 
-def test_a_service_without_endpoints_says_what_it_selects(call: Any) -> None:
-    """Teaches: labels that match nothing are the usual reason."""
+def test_a_service_without_endpoints_is_explained_by_its_selector(call: Any) -> None:
     outcome = call("why", "svc/shop", "--scenario", "service-without-endpoints", "--at", "25s")
     assert outcome.code == 0
     assert outcome.out.startswith("Service shop has 0 ready endpoints.\nService shop has no endpoints, because no Pod")
     assert "\nWhat would change it\n- " in outcome.out
 
 
-def test_a_recording_is_asked_and_told(call: Any, tmp_path: Path) -> None:
-    """Teaches: a file is as good as a running cluster."""
+def test_why_and_narrate_accept_a_recording(call: Any, tmp_path: Path) -> None:
     file = str(tmp_path / "run.jsonl.gz")
     assert call("run", "node-failure", "--quiet", "--trace", file).code == 0
     answer = json.loads(call("why", "node/node-2", "--trace", file, "--at", "80s", "--output", "json").out)
@@ -38,8 +36,7 @@ def test_a_recording_is_asked_and_told(call: Any, tmp_path: Path) -> None:
         (("watch", "-p", "nothing"), 'no profile "nothing"'),
     ],
 )
-def test_what_cannot_be_asked_is_one_sentence(call: Any, arguments: tuple[str, ...], words: str) -> None:
-    """Teaches: bad input ends with 2."""
+def test_bad_input_gets_a_clear_error(call: Any, arguments: tuple[str, ...], words: str) -> None:
     outcome = call(*arguments)
     assert outcome.code == 2
     assert words in outcome.err
@@ -50,10 +47,9 @@ def test_what_cannot_be_asked_is_one_sentence(call: Any, arguments: tuple[str, .
     ("content", "words"),
     [("[1]", "line 1 is not a JSON object"), ('{"a": 1}', "its first line has no `meta`"), ("", "it is empty")],
 )
-def test_a_file_that_is_no_recording_is_told_in_a_sentence(
+def test_an_invalid_recording_gets_a_clear_error(
     call: Any, tmp_path: Path, command: tuple[str, ...], content: str, words: str
 ) -> None:
-    """Teaches: JSON alone makes no recording."""
     file = tmp_path / "other.jsonl"
     file.write_text(content)
     done = call(*command, str(file))

@@ -1,4 +1,4 @@
-"""`kubesim why` on an imported cluster: the real state is explained, and the simulation is never taken for its past."""
+"""`kubesim why` on an imported cluster: it explains the real state, and never shows simulated history."""
 
 from __future__ import annotations
 

@@ -42,8 +42,7 @@ def event(sim: Simulation, message: str) -> dict[str, Any]:
     }
 
 
-async def test_a_rollout_of_eight_is_told_as_a_real_controller_tells_it(sim: Simulation) -> None:
-    """Teaches: which of a rollout's messages one can still read afterwards."""
+async def test_the_events_of_a_rollout_are_combined_as_by_a_real_controller(sim: Simulation) -> None:
     correlator = EventCorrelator(sim.clock, lambda name: f"{name}.combined")
     for number, (seconds, message) in enumerate(SAID):
         await asyncio.sleep(seconds - sim.clock.now())

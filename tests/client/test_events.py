@@ -1,4 +1,4 @@
-"""Events: what is written, and what is kept from being written."""
+"""The event recorder: which Events are written, aggregated or dropped."""
 
 from __future__ import annotations
 
@@ -48,7 +48,6 @@ def stage(server: Any) -> Callable[..., Stage]:
 
 
 async def test_an_event_has_the_fields_of_a_real_one(sim: Simulation, stage: Any) -> None:
-    """Teaches: what kube-controller-manager writes, as in the recordings."""
     made = stage(sim)
     async with Tasks("test") as tasks:
         tasks.spawn(made.recorder.run(), "events")
@@ -84,7 +83,6 @@ async def test_an_event_has_the_fields_of_a_real_one(sim: Simulation, stage: Any
 
 
 async def test_a_kubelets_event_names_its_host(sim: Simulation, stage: Any, server: Any, pod: Pod) -> None:
-    """Teaches: source.host, and which container is meant (fieldPath)."""
     made = stage(sim, "kubelet", "node-1")
     stored = server.put(PODS, pod("a"))
     async with Tasks("test") as tasks:
@@ -98,8 +96,7 @@ async def test_a_kubelets_event_names_its_host(sim: Simulation, stage: Any, serv
     assert event["involvedObject"]["resourceVersion"] == "2"
 
 
-async def test_events_about_cluster_scoped_objects_lie_in_default(sim: Simulation, stage: Any) -> None:
-    """Teaches: where to look for what happened to a Node. The about may be a mere reference."""
+async def test_events_about_cluster_scoped_objects_are_in_the_default_namespace(sim: Simulation, stage: Any) -> None:
     made = stage(sim, "node-controller")
     reference = {"kind": "Node", "name": "node-2", "uid": "u-2", "apiVersion": "v1"}
     async with Tasks("test") as tasks:
@@ -111,8 +108,7 @@ async def test_events_about_cluster_scoped_objects_lie_in_default(sim: Simulatio
     assert event["involvedObject"] == reference
 
 
-async def test_what_was_said_before_is_counted(sim: Simulation, stage: Any, server: Any) -> None:
-    """Teaches: the same words again are a PATCH of count and lastTimestamp."""
+async def test_a_repeated_event_patches_count_and_last_timestamp(sim: Simulation, stage: Any, server: Any) -> None:
     made = stage(sim)
     async with Tasks("test") as tasks:
         tasks.spawn(made.recorder.run(), "events")
@@ -126,8 +122,7 @@ async def test_what_was_said_before_is_counted(sim: Simulation, stage: Any, serv
     assert server.requests[-1].body == {"count": 3, "lastTimestamp": "2024-01-13T09:00:20Z", "message": "same"}
 
 
-async def test_from_the_tenth_different_message_they_are_combined(sim: Simulation, stage: Any) -> None:
-    """Teaches: a rollout of ten Pods says nine things and then one thing many times."""
+async def test_similar_events_are_combined_from_the_tenth_distinct_message(sim: Simulation, stage: Any) -> None:
     made = stage(sim)
     async with Tasks("test") as tasks:
         tasks.spawn(made.recorder.run(), "events")
@@ -146,8 +141,7 @@ async def test_from_the_tenth_different_message_they_are_combined(sim: Simulatio
         assert made.events[-1]["count"] == 5
 
 
-async def test_ten_quiet_minutes_end_the_combining(sim: Simulation, stage: Any) -> None:
-    """Teaches: only what is similar and near in time is combined."""
+async def test_combining_ends_after_ten_minutes_without_a_similar_event(sim: Simulation, stage: Any) -> None:
     made = stage(sim)
     async with Tasks("test") as tasks:
         tasks.spawn(made.recorder.run(), "events")
@@ -160,7 +154,7 @@ async def test_ten_quiet_minutes_end_the_combining(sim: Simulation, stage: Any) 
 
 
 async def test_another_reason_or_object_is_not_similar(sim: Simulation, stage: Any) -> None:
-    """Teaches: similar means same source, object, type and reason."""
+    """Similar events have the same source, object, type and reason."""
     made = stage(sim)
     other = {**DEPLOYMENT, "metadata": {**DEPLOYMENT["metadata"], "name": "db", "uid": "u-9"}}  # type: ignore[dict-item]
     async with Tasks("test") as tasks:
@@ -174,8 +168,8 @@ async def test_another_reason_or_object_is_not_similar(sim: Simulation, stage: A
     assert len(made.events) == 15
 
 
-async def test_who_says_too_much_about_one_object_is_muted(sim: Simulation, stage: Any, server: Any) -> None:
-    """Teaches: 25 events about an object at once, then one every five minutes, whatever they say."""
+async def test_events_about_one_object_are_rate_limited(sim: Simulation, stage: Any, server: Any) -> None:
+    """The spam filter allows a burst of 25 events per object, and then one every five minutes."""
     made = stage(sim)
     async with Tasks("test") as tasks:
         tasks.spawn(made.recorder.run(), "events")
@@ -193,8 +187,7 @@ async def test_who_says_too_much_about_one_object_is_muted(sim: Simulation, stag
         assert len(server.requests) == 26
 
 
-async def test_recording_does_not_wait_and_keeps_the_cause(sim: Simulation, stage: Any, server: Any) -> None:
-    """Teaches: whoever records goes on at once; the Event is still known to come from what it reacted to."""
+async def test_recording_does_not_block_and_keeps_the_cause(sim: Simulation, stage: Any, server: Any) -> None:
     made = stage(sim)
     with because(17):
         made.say("first")
@@ -210,8 +203,8 @@ async def test_recording_does_not_wait_and_keeps_the_cause(sim: Simulation, stag
     ]
 
 
-async def test_a_counted_event_that_expired_is_said_anew(sim: Simulation, stage: Any, server: Any) -> None:
-    """Teaches: Events live for an hour; the count survives in the recorder."""
+async def test_an_expired_event_is_recreated_with_its_count(sim: Simulation, stage: Any, server: Any) -> None:
+    """Events expire after an hour, but the recorder keeps the count."""
     made = stage(sim)
     async with Tasks("test") as tasks:
         tasks.spawn(made.recorder.run(), "events")
@@ -224,8 +217,8 @@ async def test_a_counted_event_that_expired_is_said_anew(sim: Simulation, stage:
     assert event["count"] == 2
 
 
-async def test_an_unreachable_apiserver_is_tried_again_for_two_minutes(sim: Simulation, stage: Any) -> None:
-    """Teaches: events are best effort: twelve tries, then they are given up."""
+async def test_an_event_is_retried_for_two_minutes_if_the_apiserver_is_unreachable(sim: Simulation, stage: Any) -> None:
+    """Events are best effort: one is dropped after twelve attempts."""
     made = stage(sim)
     rule = Rule(effect=Effect.LOSE_REQUEST)
     made.transport.add(rule)
@@ -242,8 +235,7 @@ async def test_an_unreachable_apiserver_is_tried_again_for_two_minutes(sim: Simu
     assert sim.trace.records[-1].event == "event_dropped"
 
 
-async def test_an_event_that_is_refused_is_not_repeated(sim: Simulation, stage: Any, server: Any) -> None:
-    """Teaches: in a terminating namespace events are forbidden, and nobody insists."""
+async def test_a_rejected_event_is_not_retried(sim: Simulation, stage: Any, server: Any) -> None:
     made = stage(sim)
     made.transport.add(Rule(effect=Effect.ERROR, reason=ForbiddenError.reason, message="being terminated"))
     async with Tasks("test") as tasks:
@@ -255,15 +247,14 @@ async def test_an_event_that_is_refused_is_not_repeated(sim: Simulation, stage: 
 
 
 async def test_the_queue_of_events_is_bounded(sim: Simulation, stage: Any) -> None:
-    """Teaches: a component that floods loses events rather than memory."""
     made = stage(sim)
     for number in range(1005):
         made.say(f"message {number}")
     assert [record.event for record in sim.trace.records] == ["event_dropped"] * 5
 
 
-async def test_the_scheduler_writes_series(sim: Simulation, stage: Any, server: Any, pod: Pod) -> None:
-    """Teaches: events.k8s.io: eventTime, action and instance, and no count."""
+async def test_the_scheduler_writes_event_series(sim: Simulation, stage: Any, server: Any, pod: Pod) -> None:
+    """Events of events.k8s.io have eventTime, action and reportingInstance, and no count."""
     made = stage(sim, "default-scheduler", "vm", "events")
     stored = server.put(PODS, pod("a"))
     server.requests.clear()
@@ -311,7 +302,7 @@ async def test_the_scheduler_writes_series(sim: Simulation, stage: Any, server: 
 
 
 async def test_a_long_series_is_refreshed_every_half_hour(sim: Simulation, stage: Any, server: Any, pod: Pod) -> None:
-    """Teaches: without that the Event would expire while its series goes on."""
+    """Otherwise the Event would expire while its series continues."""
     made = stage(sim, "default-scheduler", "vm", "events")
     stored = server.put(PODS, pod("a"))
     server.requests.clear()
@@ -325,7 +316,7 @@ async def test_a_long_series_is_refreshed_every_half_hour(sim: Simulation, stage
 
 
 async def test_events_of_one_instant_have_different_names(sim: Simulation, stage: Any) -> None:
-    """Teaches: virtual clocks show many things the same nanosecond; names must differ all the same."""
+    """In virtual time, many events have the same nanosecond."""
     scheduler, controller = stage(sim, "default-scheduler", "", "events"), stage(sim)
     async with Tasks("test") as tasks:
         tasks.spawn(scheduler.recorder.run(), "scheduler")
@@ -338,8 +329,7 @@ async def test_events_of_one_instant_have_different_names(sim: Simulation, stage
     assert len(scheduler.events) == 10
 
 
-def test_an_lru_cache_forgets_what_was_not_used_for_longest() -> None:
-    """Teaches: the correlator's memory is bounded."""
+def test_the_lru_cache_evicts_the_least_recently_used_entry() -> None:
     cache: LruCache[str, int] = LruCache(2)
     cache.put("a", 1)
     cache.put("b", 2)
@@ -348,8 +338,7 @@ def test_an_lru_cache_forgets_what_was_not_used_for_longest() -> None:
     assert (cache.get("b"), cache.get("a"), cache.get("c"), len(cache)) == (None, 1, 3, 2)
 
 
-async def test_what_was_reported_hours_ago_is_forgotten_and_what_goes_on_is_counted(sim: Simulation) -> None:
-    """Teaches: a kubelet sees thousands of Pods come and go, and need not remember them."""
+async def test_the_correlator_drops_old_entries_and_keeps_counting_recurring_events(sim: Simulation) -> None:
     correlator = EventCorrelator(sim.clock, str)
 
     def count_of(name: str) -> int:

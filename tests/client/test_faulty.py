@@ -1,4 +1,4 @@
-"""A transport that misbehaves by rule."""
+"""A transport that injects faults according to rules."""
 
 from __future__ import annotations
 
@@ -24,7 +24,6 @@ def connect(sim: Simulation, server: Any, *rules: Rule) -> tuple[FaultyTransport
 
 
 async def test_an_error_is_raised_instead_of_the_request(sim: Simulation, server: Any, pod: Pod) -> None:
-    """Teaches: make a controller meet a conflict on purpose."""
     rule = Rule(effect=Effect.ERROR, verbs=("create",), resources=("pods",), reason="Conflict", message="too late")
     transport, client = connect(sim, server, rule)
     with pytest.raises(ConflictError, match="too late"):
@@ -37,8 +36,9 @@ async def test_an_error_is_raised_instead_of_the_request(sim: Simulation, server
     await client.create(PODS, pod("a"))
 
 
-async def test_a_rule_may_skip_some_and_end_after_some(sim: Simulation, server: Any, pod: Pod) -> None:
-    """Teaches: "the second create fails, once" is data."""
+async def test_a_rule_can_skip_requests_and_apply_a_limited_number_of_times(
+    sim: Simulation, server: Any, pod: Pod
+) -> None:
     _, client = connect(sim, server, Rule(effect=Effect.ERROR, verbs=("create",), skip=1, times=1))
     await client.create(PODS, pod("a"))
     with pytest.raises(InternalError):
@@ -47,7 +47,6 @@ async def test_a_rule_may_skip_some_and_end_after_some(sim: Simulation, server: 
 
 
 async def test_a_rule_may_name_one_object_or_subresource(sim: Simulation, server: Any, pod: Pod) -> None:
-    """Teaches: trouble for one Pod only."""
     server.put(PODS, pod("a"))
     server.put(PODS, pod("b"))
     _, client = connect(
@@ -63,8 +62,7 @@ async def test_a_rule_may_name_one_object_or_subresource(sim: Simulation, server
         await client.update_status(PODS, stored.object)
 
 
-async def test_latency_and_chance(sim: Simulation, server: Any) -> None:
-    """Teaches: half of the requests take a second longer, and which ones depends on the seed alone."""
+async def test_a_rule_delays_a_share_of_requests_that_depends_on_the_seed(sim: Simulation, server: Any) -> None:
     _, client = connect(sim, server, Rule(effect=Effect.LATENCY, seconds=1, probability=0.5))
     for _ in range(100):
         await client.list(PODS)
@@ -72,7 +70,6 @@ async def test_latency_and_chance(sim: Simulation, server: Any) -> None:
 
 
 async def test_a_lost_request_and_a_lost_response_look_the_same(sim: Simulation, server: Any, pod: Pod) -> None:
-    """Teaches: an error that is not definite; only looking tells whether the write happened."""
     _, client = connect(
         sim,
         server,
@@ -86,8 +83,7 @@ async def test_a_lost_request_and_a_lost_response_look_the_same(sim: Simulation,
         assert len(server.of(PODS)) == expected
 
 
-async def test_events_can_be_lost_late_or_held(sim: Simulation, server: Any, pod: Pod) -> None:
-    """Teaches: a cache that is behind, and how far."""
+async def test_watch_events_can_be_lost_delayed_or_held(sim: Simulation, server: Any, pod: Pod) -> None:
     held = Rule(effect=Effect.HOLD_EVENTS, name="held")
     transport, client = connect(
         sim,
@@ -114,7 +110,6 @@ async def test_events_can_be_lost_late_or_held(sim: Simulation, server: Any, pod
     ("effect", "error"), [(Effect.BREAK_WATCH, TransportError), (Effect.EXPIRE_WATCH, ExpiredError)]
 )
 async def test_a_watch_can_break_or_expire(sim: Simulation, server: Any, effect: Effect, error: type) -> None:
-    """Teaches: the two ways in which a reflector is made to start over."""
     transport, client = connect(sim, server)
     stream = await client.watch(PODS, options=WATCH)
     sim.loop.call_later(3, transport.add, Rule(effect=effect, times=1))
@@ -127,7 +122,6 @@ async def test_a_watch_can_break_or_expire(sim: Simulation, server: Any, effect:
 
 
 async def test_a_watch_can_be_ended_as_a_server_would(sim: Simulation, server: Any, pod: Pod) -> None:
-    """Teaches: an empty answer, now and for watches to come."""
     transport, client = connect(sim, server)
     stream = await client.watch(PODS, options=WATCH)
     waiting = asyncio.create_task(stream.next())
@@ -139,8 +133,7 @@ async def test_a_watch_can_be_ended_as_a_server_would(sim: Simulation, server: A
     assert len(await (await client.watch(NODES, options=WATCH)).next()) == 1
 
 
-async def test_an_end_by_the_server_passes_through(sim: Simulation, server: Any) -> None:
-    """Teaches: without a matching rule nothing changes."""
+async def test_a_watch_closed_by_the_server_ends_if_no_rule_matches(sim: Simulation, server: Any) -> None:
     _, client = connect(sim, server, Rule(effect=Effect.LOSE_EVENTS, resources=("nodes",)))
     stream = await client.watch(PODS, options=WATCH)
     server.close_watches()

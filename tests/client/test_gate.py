@@ -1,4 +1,4 @@
-"""What components write can be held, while everything else goes on."""
+"""The gate holds the writes of components while everything else continues."""
 
 from __future__ import annotations
 
@@ -33,8 +33,7 @@ class World:
         return [request.body["metadata"]["name"] for request in self.gate.waiting.values()]
 
 
-async def test_a_closed_gate_holds_what_components_write(sim: Simulation, server: Any, pod: Pod) -> None:
-    """Teaches: a user reads and writes as always; a component reads, and then waits with its answer."""
+async def test_a_closed_gate_holds_only_the_writes_of_components(sim: Simulation, server: Any, pod: Pod) -> None:
     world = World(sim, server)
     gate = world.gate
     seen: list[str] = []
@@ -54,7 +53,6 @@ async def test_a_closed_gate_holds_what_components_write(sim: Simulation, server
 
 
 async def test_writes_are_let_through_one_at_a_time_in_any_order(sim: Simulation, server: Any, pod: Pod) -> None:
-    """Teaches: whoever holds the gate chooses which component is quicker."""
     world = World(sim, server)
     gate = world.gate
     gate.close()
@@ -68,8 +66,7 @@ async def test_writes_are_let_through_one_at_a_time_in_any_order(sim: Simulation
     assert (list(server.of(PODS)), world.held()) == (["default/b", "default/a"], ["c"])
 
 
-async def test_a_component_that_dies_at_the_gate_has_written_nothing(sim: Simulation, server: Any, pod: Pod) -> None:
-    """Teaches: a crash just before a write is a crash that can be tried out."""
+async def test_a_component_that_crashes_at_the_gate_has_written_nothing(sim: Simulation, server: Any, pod: Pod) -> None:
     world = World(sim, server)
     gate = world.gate
     gate.close()
@@ -82,7 +79,6 @@ async def test_a_component_that_dies_at_the_gate_has_written_nothing(sim: Simula
 
 
 async def test_heartbeats_pass_a_closed_gate(sim: Simulation, server: Any, pod: Pod) -> None:
-    """Teaches: a lease that is renewed is no news."""
     world = World(sim, server)
     gate = world.gate
     lease = {"apiVersion": "coordination.k8s.io/v1", "kind": "Lease", "metadata": {"name": "a", "namespace": "default"}}

@@ -1,4 +1,4 @@
-"""The way to the apiserver, and what a troubled network does to it."""
+"""The in-process transport to the API server, and how network faults affect it."""
 
 from __future__ import annotations
 
@@ -36,8 +36,9 @@ def connect(server: Any) -> Callable[[Simulation], Client]:
     return make
 
 
-async def test_a_free_network_takes_no_time(sim: Simulation, connect: Any, server: Any, pod: Pod) -> None:
-    """Teaches: in process, a request costs one turn of the loop and nothing is copied."""
+async def test_a_request_without_network_faults_takes_no_time(
+    sim: Simulation, connect: Any, server: Any, pod: Pod
+) -> None:
     client = connect(sim)
     made = await client.create(PODS, pod("a"))
     assert made is await client.get(PODS, "a", "default") is server.objects["pods", "default/a"]
@@ -47,7 +48,6 @@ async def test_a_free_network_takes_no_time(sim: Simulation, connect: Any, serve
 
 
 async def test_requests_of_several_components_interleave(sim: Simulation, connect: Any, server: Any, pod: Pod) -> None:
-    """Teaches: nobody does two things at once while others wait: races can be seen."""
     client = connect(sim)
     order: list[str] = []
 
@@ -60,8 +60,7 @@ async def test_requests_of_several_components_interleave(sim: Simulation, connec
     assert order == ["a0", "b0", "a1", "b1", "a2", "b2"]
 
 
-async def test_latency_is_paid_both_ways(sim: Simulation, connect: Any, pod: Pod) -> None:
-    """Teaches: a request is two messages."""
+async def test_latency_applies_to_both_request_and_response(sim: Simulation, connect: Any, pod: Pod) -> None:
     client = connect(sim)
     sim.faults.slow("node-1", "control-plane", 0.1)
     await client.create(PODS, pod("a"))
@@ -69,7 +68,6 @@ async def test_latency_is_paid_both_ways(sim: Simulation, connect: Any, pod: Pod
 
 
 async def test_a_request_that_is_lost_fails_at_the_deadline(sim: Simulation, connect: Any, server: Any) -> None:
-    """Teaches: from silence nobody can tell whether the write happened."""
     client = connect(sim)
     sim.faults.partition("node-1", "control-plane")
     with pytest.raises(TransportError, match="no answer from apiserver to kubelet within 30 s") as caught:
@@ -77,10 +75,7 @@ async def test_a_request_that_is_lost_fails_at_the_deadline(sim: Simulation, con
     assert (sim.clock.now(), caught.value.definite, server.requests) == (30, False, [])
 
 
-async def test_an_answer_that_is_lost_leaves_the_write_in_place(
-    sim: Simulation, connect: Any, server: Any, pod: Pod
-) -> None:
-    """Teaches: "I was told it failed" does not mean that it failed."""
+async def test_a_lost_response_leaves_the_write_in_place(sim: Simulation, connect: Any, server: Any, pod: Pod) -> None:
     client = connect(sim)
     sim.faults.partition("control-plane", "node-1", one_way=True)
     with pytest.raises(TransportError) as caught:
@@ -89,8 +84,8 @@ async def test_an_answer_that_is_lost_leaves_the_write_in_place(
     assert "default/a" in server.of(PODS)
 
 
-async def test_a_dead_apiserver_on_a_living_host_refuses_at_once(sim: Simulation, connect: Any) -> None:
-    """Teaches: "connection refused" comes from the machine, and promises that nothing was written."""
+async def test_a_crashed_apiserver_on_a_running_host_refuses_connections(sim: Simulation, connect: Any) -> None:
+    """A refused connection guarantees that nothing was written."""
     client = connect(sim)
     sim.faults.crash("apiserver")
     with pytest.raises(TransportError, match="connection refused") as caught:
@@ -98,8 +93,7 @@ async def test_a_dead_apiserver_on_a_living_host_refuses_at_once(sim: Simulation
     assert (sim.clock.now(), caught.value.definite) == (0, True)
 
 
-async def test_a_dead_host_is_silent(sim: Simulation, connect: Any) -> None:
-    """Teaches: a machine without power does not refuse; only the deadline ends the wait."""
+async def test_a_request_to_a_powered_off_host_times_out(sim: Simulation, connect: Any) -> None:
     client = connect(sim)
     sim.faults.crash("control-plane")
     with pytest.raises(TransportError, match="no answer"):
@@ -107,10 +101,9 @@ async def test_a_dead_host_is_silent(sim: Simulation, connect: Any) -> None:
     assert sim.clock.now() == 30
 
 
-async def test_an_apiserver_that_dies_at_work_resets_the_connection(
+async def test_an_apiserver_crash_during_a_request_resets_the_connection(
     sim: Simulation, connect: Any, server: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Teaches: a refusal after the request arrived promises nothing."""
     client = connect(sim)
     handle = server.handle
 
@@ -125,8 +118,7 @@ async def test_an_apiserver_that_dies_at_work_resets_the_connection(
     assert (sim.clock.now(), caught.value.definite) == (1, False)
 
 
-async def test_a_dead_caller_reaches_nobody(sim: Simulation, connect: Any, server: Any, pod: Pod) -> None:
-    """Teaches: what a crashed process still tries to write never leaves it."""
+async def test_a_crashed_client_sends_no_requests(sim: Simulation, connect: Any, server: Any, pod: Pod) -> None:
     client = connect(sim)
     sim.faults.crash("kubelet")
     with pytest.raises(TransportError):
@@ -134,8 +126,7 @@ async def test_a_dead_caller_reaches_nobody(sim: Simulation, connect: Any, serve
     assert server.requests == []
 
 
-async def test_a_crash_elsewhere_does_not_concern_anybody(sim: Simulation, connect: Any, pod: Pod) -> None:
-    """Teaches: one dead node costs the others nothing."""
+async def test_a_crash_of_an_unrelated_node_does_not_affect_requests(sim: Simulation, connect: Any, pod: Pod) -> None:
     client = connect(sim)
     sim.add_host("node-2", "10.0.0.2")
     sim.faults.crash("node-2")
@@ -150,7 +141,7 @@ async def first(stream: WatchStream) -> list[str]:
 
 
 async def test_a_short_partition_only_delays_a_watch(sim: Simulation, connect: Any, server: Any, pod: Pod) -> None:
-    """Teaches: TCP sends again: after 0.2, 0.4, 0.8 … seconds."""
+    """TCP retransmits after 0.2, 0.4, 0.8 seconds, and so on."""
     client = connect(sim)
     stream = await client.watch(PODS, options=WATCH)
     sim.faults.partition("node-1", "control-plane")
@@ -166,7 +157,7 @@ async def test_a_short_partition_only_delays_a_watch(sim: Simulation, connect: A
 async def test_a_long_partition_breaks_all_watches_after_45_seconds(
     sim: Simulation, connect: Any, server: Any, pod: Pod
 ) -> None:
-    """Teaches: client-go pings a connection that was silent for 30 s and gives it up after 15 s without an answer."""
+    """client-go pings a connection after 30 s of inactivity and closes it after 15 s without a reply."""
     client = connect(sim)
     quiet = await client.watch(PODS, options=WATCH)
     busy = await client.watch(PODS, options=WATCH)
@@ -187,7 +178,7 @@ async def test_a_long_partition_breaks_all_watches_after_45_seconds(
 
 
 async def test_a_one_way_partition_breaks_a_watch_too(sim: Simulation, connect: Any) -> None:
-    """Teaches: a ping needs both directions, although events need only one."""
+    """A ping needs both directions, although events need only one."""
     client = connect(sim)
     stream = await client.watch(PODS, options=WATCH)
     sim.faults.partition("node-1", "control-plane", one_way=True)
@@ -199,7 +190,6 @@ async def test_a_one_way_partition_breaks_a_watch_too(sim: Simulation, connect: 
 async def test_events_still_arrive_over_the_direction_that_works(
     sim: Simulation, connect: Any, server: Any, pod: Pod
 ) -> None:
-    """Teaches: one-way means one way."""
     client = connect(sim)
     stream = await client.watch(PODS, options=WATCH)
     sim.faults.partition("node-1", "control-plane", one_way=True)
@@ -208,8 +198,9 @@ async def test_events_still_arrive_over_the_direction_that_works(
     assert sim.clock.now() == 0
 
 
-async def test_a_watch_over_a_slow_link_lags(sim: Simulation, connect: Any, server: Any, pod: Pod) -> None:
-    """Teaches: a watcher may be behind, never out of order."""
+async def test_a_watch_over_a_slow_link_lags_but_stays_in_order(
+    sim: Simulation, connect: Any, server: Any, pod: Pod
+) -> None:
     client = connect(sim)
     stream = await client.watch(PODS, options=WATCH)
     sim.faults.slow("control-plane", "node-1", 2, one_way=True)
@@ -220,7 +211,6 @@ async def test_a_watch_over_a_slow_link_lags(sim: Simulation, connect: Any, serv
 
 
 async def test_held_events_arrive_on_release(sim: Simulation, connect: Any, server: Any, pod: Pod) -> None:
-    """Teaches: hold a link and the watcher works from a stale cache, until you let go or 45 s are over."""
     client = connect(sim)
     stream = await client.watch(PODS, options=WATCH)
     sim.faults.hold("control-plane", "node-1")
@@ -235,8 +225,8 @@ async def test_held_events_arrive_on_release(sim: Simulation, connect: Any, serv
     assert sim.clock.now() == 65
 
 
-async def test_a_dead_apiserver_resets_its_watches_at_once(sim: Simulation, connect: Any) -> None:
-    """Teaches: the kernel of a living machine closes what its dead process left open."""
+async def test_an_apiserver_crash_resets_its_watches_at_once(sim: Simulation, connect: Any) -> None:
+    """The kernel of a running host closes the sockets of a crashed process."""
     client = connect(sim)
     stream = await client.watch(PODS, options=WATCH)
     sim.loop.call_later(3, sim.faults.crash, "apiserver")
@@ -245,8 +235,8 @@ async def test_a_dead_apiserver_resets_its_watches_at_once(sim: Simulation, conn
     assert sim.clock.now() == 3
 
 
-async def test_a_rebooted_host_knows_nothing_of_old_connections(sim: Simulation, connect: Any) -> None:
-    """Teaches: a machine that comes back within the 45 s answers the next packet with a reset."""
+async def test_a_rebooted_host_resets_old_connections(sim: Simulation, connect: Any) -> None:
+    """A host that is back within 45 s answers the next packet with a reset."""
     client = connect(sim)
     stream = await client.watch(PODS, options=WATCH)
     sim.loop.call_later(3, sim.faults.crash, "control-plane")
@@ -256,8 +246,7 @@ async def test_a_rebooted_host_knows_nothing_of_old_connections(sim: Simulation,
     assert sim.clock.now() == 20
 
 
-async def test_a_watch_ends_with_its_process(sim: Simulation, connect: Any, server: Any) -> None:
-    """Teaches: the server does not feed the dead."""
+async def test_a_watch_ends_with_its_client_process(sim: Simulation, connect: Any, server: Any) -> None:
     client = connect(sim)
     await client.watch(PODS, options=WATCH)
     assert len(server.streams) == 1
@@ -265,8 +254,9 @@ async def test_a_watch_ends_with_its_process(sim: Simulation, connect: Any, serv
     assert server.streams == {}
 
 
-async def test_a_closed_or_ended_watch_gives_nothing_more(sim: Simulation, connect: Any, server: Any, pod: Pod) -> None:
-    """Teaches: an empty answer is the end of a watch."""
+async def test_a_closed_or_ended_watch_returns_no_more_events(
+    sim: Simulation, connect: Any, server: Any, pod: Pod
+) -> None:
     client = connect(sim)
     mine, theirs = await client.watch(PODS, options=WATCH), await client.watch(PODS, options=WATCH)
     mine.close()

@@ -1,4 +1,4 @@
-"""A process' own copy of the cluster's objects."""
+"""Informers: the local cache of the cluster's objects in each process."""
 
 from __future__ import annotations
 
@@ -36,8 +36,7 @@ def informers(sim: Simulation, server: Any) -> Informers:
     return Informers(sim, Client(InProcessTransport(sim, server, source="manager"), "manager"))
 
 
-async def test_an_informer_lists_and_then_follows(sim: Simulation, server: Any, pod: Pod, story: list[str]) -> None:
-    """Teaches: list once, watch from there; nothing is lost or repeated between the two."""
+async def test_an_informer_lists_and_then_watches(sim: Simulation, server: Any, pod: Pod, story: list[str]) -> None:
     factory = informers(sim, server)
     pods = factory.of(PODS)
     tell(pods, story)
@@ -61,8 +60,9 @@ async def test_an_informer_lists_and_then_follows(sim: Simulation, server: Any, 
         assert (len(pods), pods.revision) == (1, 5)  # A bookmark is no object; a Node concerns nobody here.
 
 
-async def test_what_a_handler_does_has_the_revision_as_its_cause(sim: Simulation, server: Any, pod: Pod) -> None:
-    """Teaches: "why did this happen" begins with the watch event that somebody reacted to."""
+async def test_a_handler_runs_with_the_revision_of_its_event_as_the_cause(
+    sim: Simulation, server: Any, pod: Pod
+) -> None:
     factory = informers(sim, server)
     causes: list[object] = []
     factory.of(PODS).add_handler(
@@ -78,8 +78,7 @@ async def test_what_a_handler_does_has_the_revision_as_its_cause(sim: Simulation
     assert server.requests[-1].causes == ()
 
 
-async def test_everybody_in_a_process_shares_one_informer(sim: Simulation, server: Any) -> None:
-    """Teaches: ten controllers that watch Pods are one watch."""
+async def test_the_controllers_of_a_process_share_one_informer(sim: Simulation, server: Any) -> None:
     factory = informers(sim, server)
     assert factory.of(PODS) is factory.of(PODS)
     assert factory.of(PODS) is not factory.of(PODS, field_selector="spec.nodeName=node-1")
@@ -100,8 +99,7 @@ async def test_everybody_in_a_process_shares_one_informer(sim: Simulation, serve
     ]
 
 
-async def test_indices_find_objects_without_looking_at_the_others(sim: Simulation, server: Any, pod: Pod) -> None:
-    """Teaches: a ReplicaSet finds its Pods by their owner's uid."""
+async def test_an_index_finds_objects_without_a_scan(sim: Simulation, server: Any, pod: Pod) -> None:
     factory = informers(sim, server)
     pods = factory.of(PODS)
     pods.add_index("node", lambda stored: [stored.object["spec"].get("nodeName", "")])
@@ -129,10 +127,9 @@ async def test_indices_find_objects_without_looking_at_the_others(sim: Simulatio
             pods.add_index("name", lambda stored: [stored.name])
 
 
-async def test_a_handler_that_comes_late_is_told_what_is_there(
+async def test_a_handler_that_is_added_late_receives_the_existing_objects(
     sim: Simulation, server: Any, pod: Pod, story: list[str]
 ) -> None:
-    """Teaches: a controller that starts last knows as much as the first."""
     factory = informers(sim, server)
     pods = factory.of(PODS)
     server.put(PODS, pod("a"))
@@ -146,10 +143,9 @@ async def test_a_handler_that_comes_late_is_told_what_is_there(
         assert story == ["add a@2", "update a@2→3"]
 
 
-async def test_changes_missed_during_an_outage_are_made_up_for(
+async def test_a_relist_delivers_the_changes_missed_during_an_outage(
     sim: Simulation, server: Any, pod: Pod, story: list[str]
 ) -> None:
-    """Teaches: after "410 Gone" an informer lists, and tells how that differs from what it knew."""
     factory = informers(sim, server)
     pods = factory.of(PODS)
     tell(pods, story)
@@ -178,8 +174,9 @@ async def test_changes_missed_during_an_outage_are_made_up_for(
     assert [request.options.resource_version for request in server.requests] == ["0", "5", "5", "", "10"]
 
 
-async def test_a_batch_is_taken_in_without_letting_anybody_in_between(sim: Simulation, server: Any, pod: Pod) -> None:
-    """Teaches: a thousand events are one turn of the loop, not a thousand."""
+async def test_a_batch_of_events_is_applied_in_one_turn_of_the_event_loop(
+    sim: Simulation, server: Any, pod: Pod
+) -> None:
     factory = informers(sim, server)
     pods = factory.of(PODS)
     async with Tasks("test") as tasks:
@@ -197,7 +194,6 @@ async def test_a_batch_is_taken_in_without_letting_anybody_in_between(sim: Simul
 
 
 async def test_an_error_in_a_handler_ends_the_run(sim: Simulation, server: Any, pod: Pod) -> None:
-    """Teaches: a bug of ours is heard at once, not swallowed by a background task."""
     heard: list[dict[str, Any]] = []
     sim.loop.set_exception_handler(lambda _, context: heard.append(context))
     factory = informers(sim, server)

@@ -1,4 +1,4 @@
-"""Finding Pods by their labels, and Services by their selectors, without looking at all of them."""
+"""Indexes that find Pods by their labels and Services by their selectors without a scan."""
 
 from hypothesis import given
 from hypothesis import strategies as st
@@ -24,7 +24,6 @@ def names(objects):
 
 
 def test_a_service_selects_pods_that_have_all_its_labels() -> None:
-    """Teaches: a selector is a conjunction, within one namespace; without one, users write the endpoints."""
     services = Informer(SERVICES)
     put(services, "web", {"app": "web"})
     put(services, "canary", {"app": "web", "track": "canary"})
@@ -35,7 +34,6 @@ def test_a_service_selects_pods_that_have_all_its_labels() -> None:
 
 
 def test_a_pod_that_loses_a_label_is_no_longer_found_by_it() -> None:
-    """Teaches: this is how a Pod is taken out of a Service to look at it."""
     pods = Informer(PODS)
     put(pods, "a", {"app": "web"})
     put(pods, "b", {"app": "web"})
@@ -45,8 +43,7 @@ def test_a_pod_that_loses_a_label_is_no_longer_found_by_it() -> None:
 
 
 @given(st.lists(st.tuples(st.sampled_from("pqr"), LABELS, NAMESPACES, st.sampled_from([MODIFIED, DELETED]))), LABELS)
-def test_an_index_finds_exactly_what_asking_everybody_would(changes, labels) -> None:
-    """Teaches: an index may only be faster, never different."""
+def test_an_index_finds_the_same_objects_as_a_scan(changes, labels) -> None:
     informer = Informer(SERVICES)
     for change in changes:
         put(informer, *change)

@@ -1,4 +1,4 @@
-"""An informer against the store it copies, under random writes and random trouble on its watch."""
+"""An informer compared with its store, under random writes and random watch faults."""
 
 from __future__ import annotations
 
@@ -187,8 +187,6 @@ def revisions(items: dict[str, Stored]) -> dict[str, tuple[int, str]]:
 @pytest.mark.slow
 @pytest.mark.parametrize(("kind", "examples"), [("fake", 80), ("real", 15)])
 def test_an_informer_always_converges_to_the_store(make_server: Any, kind: str, examples: int) -> None:
-    """Teaches: whatever happens to a watch, in the end everybody works from the truth."""
-
     class Machine(InformerMachine):
         backend = staticmethod(RealServer if kind == "real" else lambda: FakeServer(make_server()))
 

@@ -1,4 +1,4 @@
-"""Who works, of several equals."""
+"""Leader election with a Lease."""
 
 from __future__ import annotations
 
@@ -40,8 +40,7 @@ def spec(server: Any) -> dict[str, Any]:
     return dict(server.of(LEASES)["kube-system/manager"].object["spec"])
 
 
-async def test_the_first_to_write_its_name_leads_and_renews(sim: Simulation, server: Any) -> None:
-    """Teaches: the fields of a real Lease, and a renewal every two seconds."""
+async def test_the_first_candidate_acquires_the_lease_and_renews_it(sim: Simulation, server: Any) -> None:
     first = Candidate(sim, server, "host-a_1")
     async with Tasks("test") as tasks:
         tasks.spawn(first.run(), "a")
@@ -62,8 +61,7 @@ async def test_the_first_to_write_its_name_leads_and_renews(sim: Simulation, ser
     assert first.leads == [(0, 7)]
 
 
-async def test_a_second_candidate_waits_until_the_lease_was_not_renewed(sim: Simulation, server: Any) -> None:
-    """Teaches: a leader that dies is followed within lease duration and one jittered retry."""
+async def test_a_second_candidate_waits_until_the_lease_expires(sim: Simulation, server: Any) -> None:
     first, second = Candidate(sim, server, "a"), Candidate(sim, server, "b")
     async with Tasks("test") as tasks:
         leader = tasks.spawn(first.run(), "a")
@@ -81,7 +79,7 @@ async def test_a_second_candidate_waits_until_the_lease_was_not_renewed(sim: Sim
 
 
 async def test_a_leader_that_cannot_renew_stops_before_another_begins(sim: Simulation, server: Any) -> None:
-    """Teaches: ten seconds without a renewal and it stops; the others wait fifteen. Never do two lead at once."""
+    """The leader stops after 10 s without a renewal, and the other candidates wait for 15 s."""
     first, second = Candidate(sim, server, "a"), Candidate(sim, server, "b")
     async with Tasks("test") as tasks:
         tasks.spawn(first.run(), "a")
@@ -101,8 +99,8 @@ async def test_a_leader_that_cannot_renew_stops_before_another_begins(sim: Simul
     assert sorted(said) == ["a became leader", "a stopped leading", "b became leader"]
 
 
-async def test_an_answer_that_was_lost_does_not_cost_the_lead(sim: Simulation, server: Any) -> None:
-    """Teaches: a renewal that happened but was not confirmed makes the next one conflict; reading helps."""
+async def test_a_leader_keeps_the_lease_after_a_lost_response(sim: Simulation, server: Any) -> None:
+    """The unconfirmed renewal makes the next one conflict, so the leader reads the Lease again."""
     first = Candidate(sim, server, "a")
     async with Tasks("test") as tasks:
         tasks.spawn(first.run(), "a")
@@ -114,8 +112,7 @@ async def test_an_answer_that_was_lost_does_not_cost_the_lead(sim: Simulation, s
     assert spec(server)["leaseTransitions"] == 0
 
 
-async def test_of_two_that_write_at_once_one_wins(sim: Simulation, server: Any) -> None:
-    """Teaches: the apiserver's precondition decides, not the order of asking."""
+async def test_only_one_of_two_concurrent_candidates_acquires_the_lease(sim: Simulation, server: Any) -> None:
     candidates = [Candidate(sim, server, name) for name in "abc"]
     async with Tasks("test") as tasks:
         for candidate in candidates:
@@ -124,8 +121,7 @@ async def test_of_two_that_write_at_once_one_wins(sim: Simulation, server: Any) 
         assert sum(candidate.elector.is_leader for candidate in candidates) == 1
 
 
-async def test_a_leader_that_is_told_to_end_gives_the_lease_back(sim: Simulation, server: Any) -> None:
-    """Teaches: the next one need not wait until the lease expires; a second later it leads."""
+async def test_a_leader_releases_the_lease_on_shutdown(sim: Simulation, server: Any) -> None:
     first, second = Candidate(sim, server, "host-a_1", releases=True), Candidate(sim, server, "host-b_2")
     async with Tasks("test") as tasks:
         leading = tasks.spawn(first.run(), "a")
@@ -144,8 +140,7 @@ async def test_a_leader_that_is_told_to_end_gives_the_lease_back(sim: Simulation
     assert first.leads == [(0, 7)]
 
 
-async def test_who_waits_gives_nothing_back(sim: Simulation, server: Any) -> None:
-    """Teaches: only a leader has something to give."""
+async def test_a_waiting_candidate_does_not_release_the_lease(sim: Simulation, server: Any) -> None:
     first, second = (Candidate(sim, server, name, releases=True) for name in ("host-a_1", "host-b_2"))
     async with Tasks("test") as tasks:
         tasks.spawn(first.run(), "a")
@@ -157,8 +152,8 @@ async def test_who_waits_gives_nothing_back(sim: Simulation, server: Any) -> Non
         assert spec(server)["holderIdentity"] == "host-a_1"
 
 
-async def test_a_lease_is_over_when_its_holder_said(sim: Simulation, server: Any) -> None:
-    """Teaches: the duration is in the Lease, since others may be configured otherwise. 137 s is OpenShift's."""
+async def test_a_lease_expires_after_the_duration_set_by_its_holder(sim: Simulation, server: Any) -> None:
+    """Candidates can be configured differently. 137 s is OpenShift's lease duration."""
     other = {"holderIdentity": "other", "leaseDurationSeconds": 137, "renewTime": "2024-01-13T09:00:00.000000Z"}
     server.put(LEASES, {"metadata": {"name": "manager", "namespace": "kube-system"}, "spec": other})
     candidate = Candidate(sim, server, "a")

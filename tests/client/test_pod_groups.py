@@ -1,4 +1,4 @@
-"""Pods by their labels: the same answer as looking at all of them, with less work."""
+"""The index of Pods by label returns the same result as a scan, with less work."""
 
 from __future__ import annotations
 
@@ -44,8 +44,7 @@ class Pods:
 
 
 @given(STEPS)
-def test_a_selector_finds_what_a_look_at_all_pods_finds(steps: list[tuple[int, str, dict[str, str] | None]]) -> None:
-    """Teaches: an index is right if after every change it says what a search would say."""
+def test_a_selector_finds_the_same_pods_as_a_scan(steps: list[tuple[int, str, dict[str, str] | None]]) -> None:
     pods = Pods()
     groups = PodGroups(cast("Any", pods))
     for revision, (number, namespace, labels) in enumerate(steps):

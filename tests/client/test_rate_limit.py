@@ -1,4 +1,4 @@
-"""How long retries wait."""
+"""The rate limiters that delay retries."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from kubesim.sim import Simulation
 
 
 def test_each_failure_of_a_key_doubles_its_delay_up_to_a_maximum() -> None:
-    """Teaches: 5 ms · 2ⁿ; after 18 failures a controller tries only every 1000 s."""
+    """The delay starts at 5 ms and reaches the maximum of 1000 s after 18 failures."""
     limiter = ItemExponentialFailureRateLimiter()
     delays = [limiter.when("a") for _ in range(2000)]
     assert delays[:5] == [0.005, 0.01, 0.02, 0.04, 0.08]
@@ -20,8 +20,7 @@ def test_each_failure_of_a_key_doubles_its_delay_up_to_a_maximum() -> None:
     assert limiter.when("b") == 0.005  # Another key knows nothing of it.
 
 
-def test_forgetting_a_key_starts_it_over() -> None:
-    """Teaches: one success and the next failure is cheap again."""
+def test_forgetting_a_key_resets_its_delay() -> None:
     limiter = ItemExponentialFailureRateLimiter()
     for _ in range(3):
         limiter.when("a")
@@ -32,7 +31,6 @@ def test_forgetting_a_key_starts_it_over() -> None:
 
 
 async def test_a_bucket_gives_a_burst_and_then_a_steady_rate(sim: Simulation) -> None:
-    """Teaches: a token bucket lends tokens from the future, one every tenth of a second."""
     limiter = BucketRateLimiter(sim.clock, qps=10, burst=3)
     assert [limiter.when("any") for _ in range(5)] == [0, 0, 0, 0.1, 0.2]
     limiter.forget("any")
@@ -42,8 +40,7 @@ async def test_a_bucket_gives_a_burst_and_then_a_steady_rate(sim: Simulation) ->
     assert limiter.when("any") == 0.1
 
 
-async def test_a_full_bucket_does_not_overflow(sim: Simulation) -> None:
-    """Teaches: a quiet hour buys no more than the burst."""
+async def test_an_idle_bucket_holds_no_more_than_the_burst(sim: Simulation) -> None:
     bucket = TokenBucket(sim.clock, qps=1, burst=2)
     await asyncio.sleep(3600)
     assert [bucket.try_take() for _ in range(3)] == [True, True, False]
@@ -53,8 +50,7 @@ async def test_a_full_bucket_does_not_overflow(sim: Simulation) -> None:
     assert bucket.try_take()
 
 
-async def test_the_default_is_the_greater_of_both(sim: Simulation) -> None:
-    """Teaches: many keys failing once are slowed by the bucket, one key failing often by its exponent."""
+async def test_the_default_limiter_uses_the_longer_of_bucket_and_exponential_delay(sim: Simulation) -> None:
     limiter = default_controller_rate_limiter(sim.clock)
     assert [limiter.when("one") for _ in range(3)] == [0.005, 0.01, 0.02]
     delays = [limiter.when(f"key-{number}") for number in range(100)]
@@ -65,8 +61,8 @@ async def test_the_default_is_the_greater_of_both(sim: Simulation) -> None:
     assert limiter.requeues("key-1") == 1
 
 
-def test_the_longest_of_several_delays_counts() -> None:
-    """Teaches: every limiter counts the failure, even one whose answer is not used."""
+def test_a_combined_limiter_returns_the_longest_delay() -> None:
+    """Every limiter counts the failure, even if its delay is not used."""
     fast, slow = ItemExponentialFailureRateLimiter(1), ItemExponentialFailureRateLimiter(5)
     limiter = MaxOfRateLimiter(fast, slow)
     assert [limiter.when("a"), limiter.when("a")] == [5, 10]

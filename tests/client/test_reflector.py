@@ -1,4 +1,4 @@
-"""List, watch, and what to do when that breaks."""
+"""The reflector: list, watch, and recovery from failures."""
 
 from __future__ import annotations
 
@@ -19,8 +19,7 @@ def faulty(sim: Simulation, server: Any) -> tuple[FaultyTransport, Informers]:
     return transport, Informers(sim, Client(transport, "manager"))
 
 
-async def test_pauses_double_from_0_8_to_30_seconds_with_jitter(sim: Simulation) -> None:
-    """Teaches: clients that fail together do not come back together."""
+async def test_the_backoff_doubles_from_0_8_to_30_seconds_with_jitter(sim: Simulation) -> None:
     back_off = BackOff(sim, sim.chance.stream("test"))
     pauses = [back_off.next() for _ in range(9)]
     for pause, base in zip(pauses, [0.8, 1.6, 3.2, 6.4, 12.8, 25.6, 30, 30, 30], strict=True):
@@ -29,8 +28,7 @@ async def test_pauses_double_from_0_8_to_30_seconds_with_jitter(sim: Simulation)
     assert 0.8 <= back_off.next() < 1.6
 
 
-async def test_a_watch_that_ends_after_a_while_is_begun_again_at_once(sim: Simulation, server: Any, pod: Pod) -> None:
-    """Teaches: servers end watches on purpose; a client goes on at the last revision, without a new list."""
+async def test_a_watch_that_ends_normally_is_resumed_at_once(sim: Simulation, server: Any, pod: Pod) -> None:
     _, factory = faulty(sim, server)
     pods = factory.of(PODS)
     async with Tasks("test") as tasks:
@@ -48,8 +46,7 @@ async def test_a_watch_that_ends_after_a_while_is_begun_again_at_once(sim: Simul
     assert seen == [("list", "0"), ("watch", "1"), ("watch", "2")]
 
 
-async def test_every_watch_asks_to_be_ended_within_five_to_ten_minutes(sim: Simulation, server: Any) -> None:
-    """Teaches: why load spreads again after a server restart, and that bookmarks are always wanted."""
+async def test_every_watch_requests_a_timeout_of_five_to_ten_minutes(sim: Simulation, server: Any) -> None:
     _, factory = faulty(sim, server)
     factory.of(PODS)
     async with Tasks("test") as tasks:
@@ -65,8 +62,8 @@ async def test_every_watch_asks_to_be_ended_within_five_to_ten_minutes(sim: Simu
     assert all(option.allow_watch_bookmarks for option in options)
 
 
-async def test_a_watch_that_ends_at_once_is_not_begun_again_in_a_hot_loop(sim: Simulation, server: Any) -> None:
-    """Teaches: without a pause a broken server would be hammered, and virtual time would stand still."""
+async def test_a_watch_that_ends_immediately_is_not_restarted_in_a_hot_loop(sim: Simulation, server: Any) -> None:
+    """Without a backoff, virtual time would never advance."""
     transport, factory = faulty(sim, server)
     rule = Rule(effect=Effect.CLOSE_WATCH)
     transport.add(rule)
@@ -81,8 +78,7 @@ async def test_a_watch_that_ends_at_once_is_not_begun_again_in_a_hot_loop(sim: S
         assert len(server.streams) == 1
 
 
-async def test_a_broken_connection_goes_on_at_the_last_revision(sim: Simulation, server: Any, pod: Pod) -> None:
-    """Teaches: what was missed meanwhile comes with the new watch."""
+async def test_a_broken_watch_resumes_at_the_last_revision(sim: Simulation, server: Any, pod: Pod) -> None:
     transport, factory = faulty(sim, server)
     pods = factory.of(PODS)
     async with Tasks("test") as tasks:
@@ -99,8 +95,7 @@ async def test_a_broken_connection_goes_on_at_the_last_revision(sim: Simulation,
     assert [request.verb for request in server.requests] == ["list", "watch", "watch"]
 
 
-async def test_a_list_that_fails_is_tried_again(sim: Simulation, server: Any, pod: Pod) -> None:
-    """Teaches: an informer is never synced by an error."""
+async def test_a_failed_list_is_retried(sim: Simulation, server: Any, pod: Pod) -> None:
     transport, factory = faulty(sim, server)
     server.put(PODS, pod("a"))
     transport.add(Rule(effect=Effect.ERROR, verbs=("list",), times=2, reason="ServiceUnavailable"))
@@ -117,7 +112,6 @@ async def test_a_list_that_fails_is_tried_again(sim: Simulation, server: Any, po
 async def test_an_expired_revision_leads_to_a_list_of_the_most_recent_state(
     sim: Simulation, server: Any, pod: Pod
 ) -> None:
-    """Teaches: 410 means that the history you ask for is gone; only a list can help."""
     transport, factory = faulty(sim, server)
     pods = factory.of(PODS)
     async with Tasks("test") as tasks:
@@ -131,8 +125,10 @@ async def test_an_expired_revision_leads_to_a_list_of_the_most_recent_state(
     assert lists == ["0", ""]
 
 
-async def test_a_server_that_is_behind_is_listed_as_it_is(sim: Simulation, server: Any, pod: Pod) -> None:
-    """Teaches: a server restored from a backup knows older revisions only, so nothing newer is asked of it."""
+async def test_a_server_with_an_older_revision_is_relisted_without_a_resource_version(
+    sim: Simulation, server: Any, pod: Pod
+) -> None:
+    """A server that was restored from a backup has only older revisions."""
     transport, factory = faulty(sim, server)
     pods = factory.of(PODS)
     server.put(PODS, pod("a"))
@@ -153,7 +149,6 @@ async def test_a_server_that_is_behind_is_listed_as_it_is(sim: Simulation, serve
 
 
 async def test_a_cancelled_reflector_closes_its_watch(sim: Simulation, server: Any) -> None:
-    """Teaches: a process that ends leaves no watcher behind."""
     _, factory = faulty(sim, server)
     factory.of(PODS)
     async with Tasks("test") as tasks:

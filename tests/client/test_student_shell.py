@@ -41,8 +41,7 @@ async def terminal(shell: StudentShell) -> AsyncIterator[Callable[[str], Awaitab
     assert await served == 129
 
 
-async def test_kubectl_is_a_program_like_any_other(cluster: SimCluster) -> None:
-    """Teaches: pipes, redirections, substitution and exit codes work on it, and take no time."""
+async def test_kubectl_works_with_pipes_redirections_and_substitution(cluster: SimCluster) -> None:
     shell, began = await with_web(cluster), cluster.sim.clock.now()
     script = "for p in $(k get pods -o name); do kubectl get $p -o yaml > p.yaml; done; cat p.yaml | k get -f - -o name"
     assert await shell.run(script) == ("pod/web\n", "", 0, "")
@@ -51,8 +50,7 @@ async def test_kubectl_is_a_program_like_any_other(cluster: SimCluster) -> None:
     assert cluster.sim.clock.now() == began
 
 
-async def test_a_watch_ends_when_its_reader_has_had_enough(cluster: SimCluster) -> None:
-    """Teaches: the commands of a pipeline run side by side."""
+async def test_a_watch_in_a_pipeline_ends_when_its_reader_exits(cluster: SimCluster) -> None:
     shell, began = await with_web(cluster), cluster.sim.clock.now()
     assert (await shell.run("kubectl get pods -w -o name | head -1")).stdout == "pod/web\n"
     assert (await shell.run("timeout 5 kubectl get pods -w -o name; sleep 2")).stdout == "pod/web\n"
@@ -60,7 +58,6 @@ async def test_a_watch_ends_when_its_reader_has_had_enough(cluster: SimCluster) 
 
 
 async def test_a_terminal_has_history_completion_and_interrupts(cluster: SimCluster) -> None:
-    """Teaches: Tab asks the cluster for names; ^C ends kubectl and not the shell; ^D ends only `cat`."""
     async with terminal(await with_web(cluster)) as press:
         assert await press("kubec\tge\tpods w\t--output=na\t\r") == "kubectl get pods web --output=name \npod/web\n~ $ "
         assert await press("\x1b[A-w\r") == "kubectl get pods web --output=name -w\npod/web\n"
@@ -70,8 +67,7 @@ async def test_a_terminal_has_history_completion_and_interrupts(cluster: SimClus
         assert await press("cat note\r") == "cat note\nhello\n~ $ "
 
 
-async def test_in_a_container_every_key_is_the_containers(cluster: SimCluster) -> None:
-    """Teaches: with -it the echo and ^C are those of the terminal in the Pod."""
+async def test_with_exec_it_all_keys_go_to_the_container(cluster: SimCluster) -> None:
     async with terminal(await with_web(cluster)) as press:
         assert (await press("kubectl exec -it web -- bash\r")).endswith("root@web:/# ")
         await press("sleep 100\r")
@@ -79,8 +75,7 @@ async def test_in_a_container_every_key_is_the_containers(cluster: SimCluster) -
         assert await press("exit 4\r") == "exit 4\nexit\ncommand terminated with exit code 4\n~ $ "
 
 
-async def test_a_forwarded_port_is_one_of_the_shells_own_localhost(cluster: SimCluster) -> None:
-    """Teaches: port-forward is a process; when it ends, the port is closed."""
+async def test_port_forward_listens_on_the_localhost_of_the_shell(cluster: SimCluster) -> None:
     async with terminal(await with_web(cluster)) as press:
         assert "Forwarding from 127.0.0.1:8080 -> 80" in await press("kubectl port-forward web 8080:80 &\r")
         await press("\x03")
@@ -90,9 +85,7 @@ async def test_a_forwarded_port_is_one_of_the_shells_own_localhost(cluster: SimC
         assert "\n7\n" in await press("curl -s localhost:8080; echo $?\r")
 
 
-async def test_the_home_folder_is_saved_with_its_kubeconfig(cluster: SimCluster) -> None:
-    """Teaches: the current namespace is a line in a file."""
-
+async def test_the_home_directory_is_saved_with_its_kubeconfig(cluster: SimCluster) -> None:
     async def editor(path: str, text: str) -> str:
         return f"{text}echo {path}\n"
 
@@ -118,7 +111,6 @@ async def test_the_home_folder_is_saved_with_its_kubeconfig(cluster: SimCluster)
 
 
 async def test_a_new_terminal_reads_bashrc(cluster: SimCluster) -> None:
-    """Teaches: aliases last if they are written down."""
     shell = StudentShell(cluster.kubectl)
     await shell.run(
         "echo 'alias one=\"kubectl get node node-1 -o name\"; export KUBECONFIG=~/.kube/config' >> ~/.bashrc"
@@ -128,8 +120,7 @@ async def test_a_new_terminal_reads_bashrc(cluster: SimCluster) -> None:
         assert await press("one\r") == "one\nnode/node-1\n~ $ "
 
 
-async def test_the_machine_is_out_of_reach(cluster: SimCluster, tmp_path: Path) -> None:
-    """Teaches: paths are the shell's own, also those in its kubeconfig."""
+async def test_the_shell_cannot_access_files_of_the_host(cluster: SimCluster, tmp_path: Path) -> None:
     (tmp_path / "mine").write_text("mine")
     shell = await with_web(cluster)
     assert (await shell.run(f"cat {tmp_path}/mine")).code == 1

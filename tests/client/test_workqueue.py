@@ -16,7 +16,6 @@ async def get_now(queue: WorkQueue[str]) -> str | None:
 
 
 async def test_a_key_is_in_the_queue_at_most_once(sim: Simulation) -> None:
-    """Teaches: ten changes of one object are one reconciliation."""
     queue: WorkQueue[str] = WorkQueue(sim, "test")
     for key in ("a", "b", "a", "a"):
         queue.add(key)
@@ -24,8 +23,7 @@ async def test_a_key_is_in_the_queue_at_most_once(sim: Simulation) -> None:
     assert len(queue) == 0
 
 
-async def test_a_key_added_while_it_is_worked_on_comes_back_when_that_is_done(sim: Simulation) -> None:
-    """Teaches: no two workers ever reconcile the same object, and no change is forgotten."""
+async def test_a_key_added_during_processing_is_requeued_when_it_is_done(sim: Simulation) -> None:
     queue: WorkQueue[str] = WorkQueue(sim, "test")
     queue.add("a")
     assert await queue.get() == "a"
@@ -39,7 +37,6 @@ async def test_a_key_added_while_it_is_worked_on_comes_back_when_that_is_done(si
 
 
 async def test_a_worker_waits_for_a_key(sim: Simulation) -> None:
-    """Teaches: an empty queue costs nothing; the worker sleeps until a key comes."""
     queue: WorkQueue[str] = WorkQueue(sim, "test")
     sim.loop.call_later(5, queue.add, "a")
     assert await queue.get() == "a"
@@ -47,7 +44,6 @@ async def test_a_worker_waits_for_a_key(sim: Simulation) -> None:
 
 
 async def test_of_several_delays_the_earliest_wins(sim: Simulation) -> None:
-    """Teaches: a pending retry never puts off a nearer one."""
     queue: WorkQueue[str] = WorkQueue(sim, "test")
     queue.add_after("a", 10)
     queue.add_after("a", 3)
@@ -59,8 +55,7 @@ async def test_of_several_delays_the_earliest_wins(sim: Simulation) -> None:
     assert len(queue) == 0  # The later ones are gone, not merely late.
 
 
-async def test_a_delay_of_nothing_adds_at_once(sim: Simulation) -> None:
-    """Teaches: add_after(key, 0) is add(key)."""
+async def test_a_delay_of_zero_adds_at_once(sim: Simulation) -> None:
     queue: WorkQueue[str] = WorkQueue(sim, "test")
     queue.add_after("a", 0)
     queue.add_after("b", -1)
@@ -68,7 +63,7 @@ async def test_a_delay_of_nothing_adds_at_once(sim: Simulation) -> None:
 
 
 async def test_a_requeue_without_delay_lets_time_pass(sim: Simulation) -> None:
-    """Teaches: a worker that always asks for its key again at once gets it ten times a second in the long run."""
+    """A key that is always requeued at once is eventually limited to ten times a second."""
     queue: WorkQueue[str] = WorkQueue(sim, "test")
     queue.add("a")
     times = []
@@ -81,8 +76,7 @@ async def test_a_requeue_without_delay_lets_time_pass(sim: Simulation) -> None:
     assert times[-2:] == [9.9, 10]
 
 
-async def test_failures_come_back_at_5_10_20_milliseconds(sim: Simulation) -> None:
-    """Teaches: the exponential back-off, on exact virtual time."""
+async def test_a_failed_key_is_retried_after_5_10_and_20_milliseconds(sim: Simulation) -> None:
     queue: WorkQueue[str] = WorkQueue(sim, "test")
     queue.add("a")
     moments = []
@@ -98,7 +92,6 @@ async def test_failures_come_back_at_5_10_20_milliseconds(sim: Simulation) -> No
 
 
 async def test_a_key_carries_the_causes_since_it_was_last_handed_out(sim: Simulation) -> None:
-    """Teaches: what a worker writes was caused by every change that put its key into the queue."""
     queue: WorkQueue[str] = WorkQueue(sim, "test")
     for cause in (3, 5, 3):
         with because(cause):
@@ -113,8 +106,7 @@ async def test_a_key_carries_the_causes_since_it_was_last_handed_out(sim: Simula
     assert (await queue.get(), CAUSES.get()) == ("a", (9,))
 
 
-async def test_a_delayed_key_remembers_why(sim: Simulation) -> None:
-    """Teaches: a retry has the causes of what is retried, also when a nearer delay replaced it."""
+async def test_a_delayed_key_keeps_its_causes(sim: Simulation) -> None:
     queue: WorkQueue[str] = WorkQueue(sim, "test")
     for cause, delay in ((1, 10.0), (2, 5.0), (3, 8.0)):
         with because(cause):
@@ -124,7 +116,6 @@ async def test_a_delayed_key_remembers_why(sim: Simulation) -> None:
 
 
 async def test_at_most_sixteen_causes_are_kept(sim: Simulation) -> None:
-    """Teaches: a busy key does not drag its whole history along."""
     queue: WorkQueue[str] = WorkQueue(sim, "test")
     for revision in range(40):
         with because(revision):
@@ -134,8 +125,7 @@ async def test_at_most_sixteen_causes_are_kept(sim: Simulation) -> None:
     assert causes == tuple(range(24, 40))
 
 
-async def test_a_key_without_causes_clears_those_of_the_one_before(sim: Simulation) -> None:
-    """Teaches: causes do not leak from one key to the next."""
+async def test_causes_do_not_leak_from_one_key_to_the_next(sim: Simulation) -> None:
     queue: WorkQueue[str] = WorkQueue(sim, "test")
     with because(1):
         queue.add("a")
@@ -145,8 +135,7 @@ async def test_a_key_without_causes_clears_those_of_the_one_before(sim: Simulati
     assert CAUSES.get() == ()
 
 
-async def test_several_workers_share_the_keys_in_the_order_in_which_they_asked(sim: Simulation) -> None:
-    """Teaches: waiting workers are served first come, first served."""
+async def test_waiting_workers_receive_keys_in_fifo_order(sim: Simulation) -> None:
     queue: WorkQueue[str] = WorkQueue(sim, "test")
     got: list[tuple[int, str]] = []
 
@@ -163,7 +152,6 @@ async def test_several_workers_share_the_keys_in_the_order_in_which_they_asked(s
 
 
 async def test_a_cancelled_worker_leaves_its_key_to_another(sim: Simulation) -> None:
-    """Teaches: a key that woke a worker which dies at that instant is not lost."""
     queue: WorkQueue[str] = WorkQueue(sim, "test")
     first = asyncio.create_task(queue.get())
     second = asyncio.create_task(queue.get())
@@ -174,8 +162,7 @@ async def test_a_cancelled_worker_leaves_its_key_to_another(sim: Simulation) -> 
     assert first.cancelled()
 
 
-async def test_a_worker_cancelled_while_waiting_is_forgotten(sim: Simulation) -> None:
-    """Teaches: a key goes to somebody who still lives."""
+async def test_a_worker_cancelled_while_waiting_receives_no_key(sim: Simulation) -> None:
     queue: WorkQueue[str] = WorkQueue(sim, "test")
     first = asyncio.create_task(queue.get())
     second = asyncio.create_task(queue.get())
@@ -187,7 +174,6 @@ async def test_a_worker_cancelled_while_waiting_is_forgotten(sim: Simulation) ->
 
 
 async def test_shutting_down_empties_the_queue_and_then_ends_the_workers(sim: Simulation) -> None:
-    """Teaches: an orderly end finishes what was accepted and accepts nothing more."""
     queue: WorkQueue[str] = WorkQueue(sim, "test")
     queue.add("a")
     queue.add_after("b", 5)
@@ -201,8 +187,7 @@ async def test_shutting_down_empties_the_queue_and_then_ends_the_workers(sim: Si
     assert await get_now(queue) is None
 
 
-async def test_shutting_down_wakes_everybody_who_waits(sim: Simulation) -> None:
-    """Teaches: nobody waits for a key that can never come."""
+async def test_shutting_down_wakes_all_waiting_workers(sim: Simulation) -> None:
     queue: WorkQueue[str] = WorkQueue(sim, "test")
     workers = [asyncio.create_task(queue.get()) for _ in range(3)]
     await asyncio.sleep(1)
@@ -212,8 +197,7 @@ async def test_shutting_down_wakes_everybody_who_waits(sim: Simulation) -> None:
             await worker
 
 
-async def test_the_queue_counts_what_dashboards_show(sim: Simulation) -> None:
-    """Teaches: adds, retries, how long keys wait, and how long they are worked on."""
+async def test_the_queue_records_metrics_for_adds_retries_and_durations(sim: Simulation) -> None:
     queue = WorkQueue[str](sim, "test")
     queue.add("a")
     queue.add("a")

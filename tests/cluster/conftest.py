@@ -1,4 +1,4 @@
-"""What the tests of a whole cluster ask again and again."""
+"""Shared fixtures and helpers for the tests of a whole cluster."""
 
 from __future__ import annotations
 

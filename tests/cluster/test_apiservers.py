@@ -1,4 +1,4 @@
-"""Two apiservers: who is connected with the one that dies goes on with the other; nothing is lost or doubled."""
+"""Two API servers: the clients of one that crashes fail over to the other, and nothing is lost or duplicated."""
 
 from __future__ import annotations
 
@@ -36,8 +36,9 @@ def ready(cluster: SimCluster) -> int:
 
 
 @TWO
-async def test_a_dead_process_costs_a_moment_and_a_dead_machine_half_a_minute(cluster: SimCluster) -> None:
-    """Teaches: a kernel answers for a dead process, and nobody for a dead machine."""
+async def test_failover_is_fast_after_a_process_crash_and_needs_a_timeout_after_a_host_crash(
+    cluster: SimCluster,
+) -> None:
     await cluster.kubectl.run("create deployment web --image=nginx --replicas=3")
     await cluster.settle()
     crashed = cluster.sim.clock.now()
@@ -61,7 +62,6 @@ async def test_a_dead_process_costs_a_moment_and_a_dead_machine_half_a_minute(cl
 
 @TWO
 async def test_without_any_apiserver_connections_are_refused(cluster: SimCluster) -> None:
-    """Teaches: a load balancer has nothing to offer of its own."""
     for name in (FIRST, SECOND):
         cluster.faults.crash(name)
     await cluster.run_for(1)
@@ -75,8 +75,7 @@ async def test_without_any_apiserver_connections_are_refused(cluster: SimCluster
 
 
 @TWO
-async def test_apiservers_never_give_one_address_to_two_services(cluster: SimCluster) -> None:
-    """Teaches: what a server hands out is known to the other as soon as it is stored."""
+async def test_two_apiservers_never_allocate_the_same_cluster_ip(cluster: SimCluster) -> None:
     one, other = cluster.client_for("a", ADMIN), cluster.client_for("b", ADMIN)
     made = await one.create(SERVICES, service("web"))
     address = made.object["spec"]["clusterIP"]
@@ -87,8 +86,8 @@ async def test_apiservers_never_give_one_address_to_two_services(cluster: SimClu
 
 
 @TWO
-async def test_a_write_without_an_answer_is_not_sent_again(cluster: SimCluster) -> None:
-    """Teaches: it may have happened, so the caller decides; his next request goes to the other server."""
+async def test_a_write_without_a_response_is_not_retried(cluster: SimCluster) -> None:
+    """The write may have succeeded, so the caller decides. Its next request goes to the other server."""
     client = cluster.client_for("b", ADMIN)
     before = cluster.sim.clock.now()
     cluster.faults.pause("apiserver-0")

@@ -1,4 +1,4 @@
-"""Quotas and disruption budgets at work in a whole cluster."""
+"""ResourceQuotas, PodDisruptionBudgets and PVC protection in a whole cluster."""
 
 from __future__ import annotations
 
@@ -56,8 +56,7 @@ def status(cluster: SimCluster, name: str = "web") -> Object:
     return found
 
 
-async def test_an_eviction_asks_the_budget(cluster: SimCluster) -> None:
-    """Teaches: what may be disrupted is counted; an eviction beyond it is told to come back, with the reason."""
+async def test_an_eviction_that_would_violate_a_pdb_is_refused(cluster: SimCluster) -> None:
     await web(cluster)
     await budget(cluster, minAvailable=2)
     assert status(cluster)["disruptionsAllowed"] == 1
@@ -76,8 +75,8 @@ async def test_an_eviction_asks_the_budget(cluster: SimCluster) -> None:
     assert evicted == []
 
 
-async def test_a_share_is_of_what_the_owner_wants(cluster: SimCluster) -> None:
-    """Teaches: maxUnavailable and percentages count the replicas that are wanted, rounded up."""
+async def test_a_pdb_percentage_is_based_on_the_desired_replicas(cluster: SimCluster) -> None:
+    """The percentage is rounded up."""
     await web(cluster)
     await budget(cluster, maxUnavailable="50%")
     found = status(cluster)
@@ -85,8 +84,7 @@ async def test_a_share_is_of_what_the_owner_wants(cluster: SimCluster) -> None:
     assert [(each["status"], each["reason"]) for each in found["conditions"]] == [("True", "SufficientPods")]
 
 
-async def test_two_budgets_for_one_pod_are_an_error(cluster: SimCluster) -> None:
-    """Teaches: nobody can say which one counts."""
+async def test_evicting_a_pod_with_two_pdbs_is_an_error(cluster: SimCluster) -> None:
     await web(cluster, 1)
     await budget(cluster, maxUnavailable=1)
     await budget(cluster, "other", maxUnavailable=1)
@@ -95,8 +93,7 @@ async def test_two_budgets_for_one_pod_are_an_error(cluster: SimCluster) -> None
     assert refused.value.code == 500
 
 
-async def test_what_cannot_be_counted_may_not_be_disrupted(cluster: SimCluster) -> None:
-    """Teaches: a Pod that belongs to nobody who can be scaled leaves a maximum without meaning."""
+async def test_max_unavailable_fails_to_sync_for_an_owner_without_a_scale_subresource(cluster: SimCluster) -> None:
     await budget(cluster, maxUnavailable=1)
     body = {"restartPolicy": "Never", "containers": [{"name": "c", "image": "nginx"}]}
     template = {"metadata": {"labels": LABELS}, "spec": body}
@@ -113,8 +110,8 @@ async def test_what_cannot_be_counted_may_not_be_disrupted(cluster: SimCluster) 
     assert {"NoPods", "CalculateExpectedPodCountFailed"} <= events
 
 
-async def test_a_quota_is_given_back_when_things_go(cluster: SimCluster) -> None:
-    """Teaches: admission only adds; the controller takes away when something is deleted."""
+async def test_quota_usage_is_released_when_objects_are_deleted(cluster: SimCluster) -> None:
+    """Admission only adds usage; the quota controller subtracts it."""
     spec = {"hard": {"pods": "2", "count/deployments.apps": "1"}}
     await cluster.apply({"apiVersion": "v1", "kind": "ResourceQuota", "metadata": {"name": "q"}, "spec": spec})
     await cluster.run_for(1)
@@ -129,8 +126,8 @@ async def test_a_quota_is_given_back_when_things_go(cluster: SimCluster) -> None
     assert stored.object["status"]["used"] == {"count/deployments.apps": "0", "pods": "0"}
 
 
-async def test_a_claim_in_use_outlives_its_deletion(cluster: SimCluster) -> None:
-    """Teaches: a finalizer keeps data under a Pod, also when it has ended; when the Pod is gone the claim goes too."""
+async def test_a_deleted_pvc_stays_while_a_pod_uses_it(cluster: SimCluster) -> None:
+    """The finalizer also protects the PVC of a terminated Pod, until that Pod is deleted."""
     resources = {"requests": {"storage": "1Gi"}}
     spec: Object = {"accessModes": ["ReadWriteOnce"], "resources": resources}
     await cluster.apply({"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "c"}, "spec": spec})
@@ -148,8 +145,8 @@ async def test_a_claim_in_use_outlives_its_deletion(cluster: SimCluster) -> None
     assert cluster.get(PERSISTENT_VOLUME_CLAIMS, "default/c") is None
 
 
-async def test_a_claim_is_not_in_use_by_a_pod_without_a_node(cluster: SimCluster) -> None:
-    """Teaches: no kubelet would start a Pod with a claim that is going, so a waiting Pod does not keep one."""
+async def test_an_unscheduled_pod_does_not_block_the_deletion_of_its_pvc(cluster: SimCluster) -> None:
+    """No kubelet would start a Pod whose PVC is being deleted."""
     spec: Object = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
     await cluster.apply({"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "c"}, "spec": spec})
     volumes = [{"name": "v", "persistentVolumeClaim": {"claimName": "c"}}]
@@ -160,8 +157,7 @@ async def test_a_claim_is_not_in_use_by_a_pod_without_a_node(cluster: SimCluster
     assert cluster.get(PERSISTENT_VOLUME_CLAIMS, "default/c") is None
 
 
-async def test_a_drain_waits_for_the_budget(cluster: SimCluster) -> None:
-    """Teaches: drain cordons, asks, is refused, and asks again every five seconds until the budget has room."""
+async def test_a_drain_retries_until_the_pdb_allows_the_eviction(cluster: SimCluster) -> None:
     await web(cluster, 3)
     await budget(cluster, minAvailable=3)
     pod = next(each for each in cluster.all(PODS) if each.name == pods(cluster)[0])
@@ -177,8 +173,7 @@ async def test_a_drain_waits_for_the_budget(cluster: SimCluster) -> None:
     assert pod.name not in pods(cluster)
 
 
-async def test_a_drain_spares_nobody_by_accident(cluster: SimCluster) -> None:
-    """Teaches: a Pod that nobody would replace needs --force."""
+async def test_draining_a_pod_without_a_controller_needs_force(cluster: SimCluster) -> None:
     body = {"containers": [{"name": "c", "image": "nginx"}], "nodeName": "node-1"}
     await cluster.apply({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "lonely"}, "spec": body})
     await cluster.run_for(5)

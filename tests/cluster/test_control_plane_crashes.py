@@ -1,4 +1,4 @@
-"""What goes on and what stands still when a part of the control plane dies, and how it picks up afterwards."""
+"""What keeps working when a control plane component crashes, and how it recovers."""
 
 from __future__ import annotations
 
@@ -31,10 +31,10 @@ def ready(cluster: SimCluster) -> int:
 
 
 @HOLLOW
-async def test_without_its_scheduler_pods_pile_up_until_its_lease_has_expired(
+async def test_after_a_scheduler_crash_pods_stay_pending_until_its_lease_expires(
     cluster: SimCluster, story: Started
 ) -> None:
-    """Teaches: a new scheduler waits until the dead one's Lease, as seen by its own clock, is 15 s old."""
+    """A new scheduler waits until it has seen the old Lease unchanged for 15 s."""
     cluster.faults.crash("scheduler")
     await web(cluster)
     assert nodes_of_pods(cluster) == ["", "", ""]
@@ -48,10 +48,10 @@ async def test_without_its_scheduler_pods_pile_up_until_its_lease_has_expired(
 
 
 @HOLLOW
-async def test_a_scheduler_that_is_back_at_once_still_waits_for_its_own_lease(
+async def test_a_restarted_scheduler_waits_for_its_previous_lease_to_expire(
     cluster: SimCluster, story: Started
 ) -> None:
-    """Teaches: the identity holds a random part, so that a restarted process is a stranger to its own Lease."""
+    """The holder identity has a random part, so a restarted process does not recognize its old Lease."""
     told = story(cluster)
     cluster.faults.crash("scheduler")
     cluster.faults.restart("scheduler")
@@ -62,8 +62,7 @@ async def test_a_scheduler_that_is_back_at_once_still_waits_for_its_own_lease(
 
 
 @HOLLOW
-async def test_the_control_plane_is_not_needed_for_what_runs(cluster: SimCluster, story: Started) -> None:
-    """Teaches: a cluster without control plane keeps running; it only cannot change."""
+async def test_running_pods_do_not_need_the_control_plane(cluster: SimCluster, story: Started) -> None:
     await web(cluster)
     told = story(cluster)
     cluster.faults.crash("control-plane")
@@ -78,8 +77,9 @@ async def test_the_control_plane_is_not_needed_for_what_runs(cluster: SimCluster
 
 @HOLLOW
 @pytest.mark.parametrize("after_seconds", [0.0, 0.1, 0.35, 0.7])
-async def test_controllers_that_crash_in_a_rollout_make_no_pod_twice(cluster: SimCluster, after_seconds: float) -> None:
-    """Teaches: a controller counts what there is; what it had in mind when it died does not matter."""
+async def test_a_controller_manager_crash_during_a_rollout_creates_no_duplicate_pods(
+    cluster: SimCluster, after_seconds: float
+) -> None:
     await web(cluster, replicas=4)
     await cluster.kubectl.run("set image deployment/web nginx=nginx:2")
     await cluster.run_for(after_seconds)
@@ -96,8 +96,7 @@ async def test_controllers_that_crash_in_a_rollout_make_no_pod_twice(cluster: Si
 
 
 @HOLLOW
-async def test_two_controller_managers_never_work_at_once(cluster: SimCluster) -> None:
-    """Teaches: the Lease has one holder; who took over waited for the other's time to be up."""
+async def test_two_controller_managers_are_never_active_at_once(cluster: SimCluster) -> None:
     holders: list[str] = []
 
     def see(change: Any) -> None:
@@ -115,7 +114,6 @@ async def test_two_controller_managers_never_work_at_once(cluster: SimCluster) -
 
 
 async def test_while_the_apiserver_is_down_a_command_is_refused(cluster: SimCluster) -> None:
-    """Teaches: the host lives, so it says at once that nobody listens; the request surely did nothing."""
     cluster.faults.crash("apiserver")
     with pytest.raises(TransportError, match="dial apiserver: connect: connection refused") as caught:
         await cluster.kubectl.run("create deployment web --image=nginx")
@@ -127,7 +125,6 @@ async def test_while_the_apiserver_is_down_a_command_is_refused(cluster: SimClus
 
 
 async def test_while_the_whole_host_is_down_a_command_times_out(cluster: SimCluster) -> None:
-    """Teaches: a dead machine says nothing at all; whether the request arrived nobody knows."""
     cluster.faults.crash("control-plane")
     with pytest.raises(TransportError, match="within 30 s") as caught:
         await cluster.kubectl.run("create deployment web --image=nginx")
@@ -138,11 +135,8 @@ async def test_while_the_whole_host_is_down_a_command_times_out(cluster: SimClus
 
 
 @HOLLOW
-async def test_everybody_finds_the_apiserver_again(cluster: SimCluster, story: Started) -> None:
-    """Teaches: kubelets go on without it, informers list again, and a missed hour of leases harms nobody.
-
-    That the caches are right again is checked when this test ends, as in every test with a cluster.
-    """
+async def test_components_reconnect_after_an_apiserver_restart(cluster: SimCluster, story: Started) -> None:
+    """The informer caches are checked when the test ends, as in every test with a cluster."""
     await web(cluster)
     told = story(cluster)
     cluster.faults.crash("apiserver")
@@ -155,8 +149,7 @@ async def test_everybody_finds_the_apiserver_again(cluster: SimCluster, story: S
 
 
 @HOLLOW
-async def test_nobody_is_blamed_for_an_apiserver_that_was_away(cluster: SimCluster, story: Started) -> None:
-    """Teaches: the node controller measures silence from what it sees itself, so an outage tells nothing of nodes."""
+async def test_an_apiserver_outage_leaves_nodes_ready_and_untainted(cluster: SimCluster, story: Started) -> None:
     await cluster.run_for(100)
     told = story(cluster)
     cluster.faults.crash("apiserver")
@@ -167,8 +160,7 @@ async def test_nobody_is_blamed_for_an_apiserver_that_was_away(cluster: SimClust
     assert not any(told.taints(node.name) for node in cluster.all(NODES))
 
 
-async def test_a_process_does_not_start_on_a_machine_that_is_off(cluster: SimCluster) -> None:
-    """Teaches: first the machine, then what runs on it."""
+async def test_a_process_does_not_start_on_a_powered_off_host(cluster: SimCluster) -> None:
     cluster.faults.crash("control-plane")
     cluster.faults.restart("apiserver")
     assert not cluster.faults.hosts["control-plane"].processes["apiserver"].is_running

@@ -22,8 +22,7 @@ async def start(cluster: SimCluster, name: str, command: str = "", *, image: str
 
 
 @pytest.mark.cluster(nodes=1)
-async def test_a_log_is_what_was_printed_until_now(cluster: SimCluster) -> None:
-    """Teaches: what a container prints is told when somebody asks, with the virtual dates of when it was printed."""
+async def test_a_log_contains_the_output_so_far_with_virtual_timestamps(cluster: SimCluster) -> None:
     await start(cluster, "web", COUNTING, image="busybox")
     assert await cluster.client.logs("web") == "line 0\nline 1\nline 2\nline 3\n"
     await cluster.run_for(5)
@@ -37,7 +36,6 @@ async def test_a_log_is_what_was_printed_until_now(cluster: SimCluster) -> None:
 
 @pytest.mark.cluster(nodes=1)
 async def test_a_followed_log_ends_with_its_container(cluster: SimCluster) -> None:
-    """Teaches: `logs -f` waits for more, and returns when there can be no more."""
     await start(cluster, "web", COUNTING, image="busybox")
     following = asyncio.ensure_future(cluster.client.logs("web", follow=True, tailLines=1))
     await cluster.run_for(6)
@@ -46,15 +44,13 @@ async def test_a_followed_log_ends_with_its_container(cluster: SimCluster) -> No
 
 
 @pytest.mark.cluster(nodes=1)
-async def test_the_log_of_the_start_before(cluster: SimCluster) -> None:
-    """Teaches: one dead container is kept for `logs --previous`."""
+async def test_logs_previous_returns_the_log_of_the_previous_container(cluster: SimCluster) -> None:
     await start(cluster, "web", "echo dying; exit 3", image="busybox")
     assert await cluster.client.logs("web", previous=True) == "dying\n"
 
 
 @pytest.mark.cluster(nodes=1)
-async def test_logs_that_cannot_be_shown(cluster: SimCluster) -> None:
-    """Teaches: each refusal says why, in the words of apiserver and kubelet."""
+async def test_a_failed_log_request_reports_the_reason(cluster: SimCluster) -> None:
     waiting = {"metadata": {"name": "new"}, "spec": {"containers": [{"name": "c", "image": "nginx"}]}}
     await cluster.client.create(PODS, waiting, "default")
     assert await cluster.client.logs("new") == ""  # No node has it yet.
@@ -73,8 +69,7 @@ async def test_logs_that_cannot_be_shown(cluster: SimCluster) -> None:
 
 
 @pytest.mark.cluster(nodes=1)
-async def test_a_program_sees_what_the_pod_gives_it(cluster: SimCluster) -> None:
-    """Teaches: variables and mounted files come from the Pod, its ConfigMaps and its service account."""
+async def test_an_exec_command_sees_the_env_and_volumes_of_the_pod(cluster: SimCluster) -> None:
     await cluster.client.create(CONFIG_MAPS, {"metadata": {"name": "cm"}, "data": {"k": "v1"}}, "default")
     reference = {"configMapKeyRef": {"name": "cm", "key": "k"}}
     await start(cluster, "web", env=[{"name": "A", "valueFrom": reference}, {"name": "B", "value": "x$(A)"}])
@@ -88,8 +83,7 @@ async def test_a_program_sees_what_the_pod_gives_it(cluster: SimCluster) -> None
 
 
 @pytest.mark.cluster(nodes=1)
-async def test_a_program_that_is_not_there(cluster: SimCluster) -> None:
-    """Teaches: the runtime's words come back through kubelet and apiserver."""
+async def test_exec_of_a_missing_program_returns_the_runtime_error(cluster: SimCluster) -> None:
     await start(cluster, "web")
     message = (await cluster.client.execute("web", ["foo"])).message
     assert message.startswith("Internal error occurred: error executing command in container: failed to exec in")
@@ -102,8 +96,7 @@ async def test_a_program_that_is_not_there(cluster: SimCluster) -> None:
 
 
 @pytest.mark.cluster(nodes=1)
-async def test_somebody_types_into_process_one(cluster: SimCluster) -> None:
-    """Teaches: `kubectl run -it` attaches to a shell; when that ends, so does the container."""
+async def test_attach_sends_input_to_process_1(cluster: SimCluster) -> None:
     await start(cluster, "box", image="busybox", stdin=True)
     session = await cluster.client.connect("box", "attach", stdin=True, stdout=True, stderr=True)
     session.send(STDIN, b"echo hello\nexit 3\n")
@@ -118,8 +111,7 @@ async def test_somebody_types_into_process_one(cluster: SimCluster) -> None:
 
 
 @pytest.mark.cluster(nodes=1)
-async def test_a_port_answers_or_refuses(cluster: SimCluster) -> None:
-    """Teaches: a web server's requests are in its log; where nobody listens the connection is refused."""
+async def test_port_forward_reaches_an_open_port_and_is_refused_at_a_closed_one(cluster: SimCluster) -> None:
     await start(cluster, "web")
     session = await cluster.client.connect("web", "portforward", port=80)
     session.send(STDIN, b"GET / HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n")
@@ -134,8 +126,8 @@ async def test_a_port_answers_or_refuses(cluster: SimCluster) -> None:
 
 
 @pytest.mark.cluster(nodes=1)
-async def test_a_kubelet_that_is_not_reached(cluster: SimCluster) -> None:
-    """Teaches: a dead process refuses at once, a dead machine is silent for thirty seconds."""
+async def test_a_request_to_an_unreachable_kubelet_fails(cluster: SimCluster) -> None:
+    """A crashed kubelet refuses the connection at once; a powered-off node times out after 30 s."""
     await start(cluster, "web")
     where = "https://192.168.49.2:10250/containerLogs/default/web/c"
     cluster.faults.hosts["node-1"].processes["kubelet/node-1"].crash()
@@ -151,8 +143,7 @@ async def test_a_kubelet_that_is_not_reached(cluster: SimCluster) -> None:
 
 
 @pytest.mark.cluster(nodes=1)
-async def test_a_container_to_look_around_with_runs_beside_the_others(cluster: SimCluster) -> None:
-    """Teaches: `kubectl debug` adds a container to a Pod that runs; the others do not notice."""
+async def test_an_ephemeral_container_runs_without_affecting_the_others(cluster: SimCluster) -> None:
     await start(cluster, "web")
     added = {"spec": {"ephemeralContainers": [{"name": "dbg", "image": "busybox", "stdin": True}]}}
     await cluster.client.patch(PODS, "web", added, "default", subresource="ephemeralcontainers")
@@ -171,7 +162,6 @@ async def test_a_container_to_look_around_with_runs_beside_the_others(cluster: S
 
 @pytest.mark.cluster(nodes=1)
 async def test_a_resized_pod_has_its_new_resources_without_a_restart(cluster: SimCluster) -> None:
-    """Teaches: the kubelet tells what it has given to each container."""
     await start(cluster, "web", resources={"requests": {"cpu": "100m"}})
     more = {"spec": {"containers": [{"name": "c", "resources": {"requests": {"cpu": "200m"}}}]}}
     await cluster.client.patch(PODS, "web", more, "default", subresource="resize")

@@ -1,4 +1,4 @@
-"""Nodes and kubelets that die, fall silent, come back or are deleted: what the control plane makes of it, and when."""
+"""Nodes and kubelets that crash, are partitioned, recover or are deleted: how and when the control plane reacts."""
 
 from __future__ import annotations
 
@@ -33,8 +33,10 @@ def away(told: Any, node: str, ready_as: Any) -> tuple[float, float]:
 
 
 @HOLLOW
-async def test_a_dead_node_is_given_up_step_by_step(cluster: SimCluster, story: Started, ready_as: Any) -> None:
-    """Teaches: 50 s of silence, a taint, 300 s of toleration, then replacements; and each delay has a cause."""
+async def test_a_crashed_node_is_tainted_and_its_pods_are_evicted_and_replaced(
+    cluster: SimCluster, story: Started, ready_as: Any
+) -> None:
+    """The node is tainted after 50 s without heartbeats, and its Pods tolerate that for 300 s."""
     told = story(cluster)
     await web(cluster)
     cluster.faults.crash("node-2")
@@ -56,10 +58,7 @@ async def test_a_dead_node_is_given_up_step_by_step(cluster: SimCluster, story: 
 
 
 @HOLLOW
-async def test_a_node_that_is_back_before_anybody_noticed_is_not_talked_about(
-    cluster: SimCluster, story: Started
-) -> None:
-    """Teaches: below the grace period a reboot is the node's own affair; its containers start again."""
+async def test_a_node_that_reboots_within_the_grace_period_stays_ready(cluster: SimCluster, story: Started) -> None:
     await web(cluster)
     told = story(cluster)
     cluster.faults.crash("node-2")
@@ -83,7 +82,6 @@ async def test_a_node_that_is_back_before_anybody_noticed_is_not_talked_about(
 async def test_a_node_that_is_back_within_the_toleration_keeps_its_pods(
     cluster: SimCluster, story: Started, ready_as: Any
 ) -> None:
-    """Teaches: an eviction that was planned is called off when the taint goes."""
     await web(cluster)
     told = story(cluster)
     cluster.faults.crash("node-2")
@@ -100,7 +98,6 @@ async def test_a_node_that_is_back_within_the_toleration_keeps_its_pods(
 
 @HOLLOW
 async def test_a_kubelet_that_crashes_alone_leaves_its_containers_running(cluster: SimCluster, story: Started) -> None:
-    """Teaches: containers belong to the runtime; a kubelet that comes back finds them and starts nothing anew."""
     await web(cluster)
     told = story(cluster)
     cluster.faults.crash("kubelet/node-2")
@@ -113,10 +110,9 @@ async def test_a_kubelet_that_crashes_alone_leaves_its_containers_running(cluste
 
 
 @HOLLOW
-async def test_without_kubelet_a_node_is_unknown_though_its_containers_run(
+async def test_a_node_without_a_kubelet_becomes_unknown_although_its_containers_run(
     cluster: SimCluster, story: Started, ready_as: Any
 ) -> None:
-    """Teaches: the control plane cannot tell a dead machine from a dead kubelet, nor from a cut cable."""
     await web(cluster)
     told = story(cluster)
     cluster.faults.crash("kubelet/node-2")
@@ -135,13 +131,10 @@ async def test_without_kubelet_a_node_is_unknown_though_its_containers_run(
 
 @HOLLOW
 @pytest.mark.parametrize("cut", ["both ways", "there", "back"])
-async def test_a_node_that_is_cut_off_and_back_says_that_it_is_well(
+async def test_a_partitioned_node_becomes_ready_again_after_the_repair(
     cluster: SimCluster, story: Started, ready_as: Any, cut: str
 ) -> None:
-    """Teaches: heartbeats need both ways: whoever does not hear the answer renews with an old resourceVersion.
-
-    Once the cable is mended the kubelet finds itself called Unknown and contradicts.
-    """
+    """Heartbeats need both directions: without the response, the kubelet uses a stale resourceVersion."""
     await web(cluster)
     told = story(cluster)
     ends = ("control-plane", "node-2") if cut == "back" else ("node-2", "control-plane")
@@ -161,8 +154,7 @@ async def test_a_node_that_is_cut_off_and_back_says_that_it_is_well(
 
 
 @HOLLOW
-async def test_pods_of_a_cut_off_node_end_when_it_hears_of_their_eviction(cluster: SimCluster, story: Started) -> None:
-    """Teaches: an evicted Pod may run on for as long as its node is away; that is why identity matters."""
+async def test_evicted_pods_of_a_partitioned_node_run_until_it_reconnects(cluster: SimCluster, story: Started) -> None:
     await web(cluster)
     told = story(cluster)
     cluster.faults.partition("node-2", "control-plane")
@@ -176,8 +168,8 @@ async def test_pods_of_a_cut_off_node_end_when_it_hears_of_their_eviction(cluste
 
 
 @HOLLOW
-async def test_pods_of_a_deleted_node_are_collected(cluster: SimCluster, story: Started) -> None:
-    """Teaches: a Node that is gone is not tolerated: 40 s of quarantine, then the next 20 s round of PodGC."""
+async def test_pods_of_a_deleted_node_are_garbage_collected(cluster: SimCluster, story: Started) -> None:
+    """PodGC waits for a quarantine of 40 s and runs every 20 s."""
     await web(cluster)
     told = story(cluster)
     cluster.faults.crash("node-2")
@@ -192,8 +184,8 @@ async def test_pods_of_a_deleted_node_are_collected(cluster: SimCluster, story: 
 
 
 @HOLLOW
-async def test_a_living_kubelet_does_not_register_again(cluster: SimCluster) -> None:
-    """Teaches: a kubelet registers when it starts; after `kubectl delete node` it takes a restart to come back."""
+async def test_a_running_kubelet_does_not_register_a_deleted_node_again(cluster: SimCluster) -> None:
+    """A kubelet registers its node only when it starts."""
     await cluster.kubectl.run("delete node node-2")
     await cluster.run_for(600)
     assert cluster.get(NODES, "node-2") is None
@@ -204,8 +196,8 @@ async def test_a_living_kubelet_does_not_register_again(cluster: SimCluster) -> 
 
 
 @pytest.mark.parametrize("seed", range(4))
-async def test_a_lost_node_is_tainted_though_the_controllers_see_it_late(seed: int) -> None:
-    """Teaches: a controller whose cache still shows the node as ready must not take it as recovered."""
+async def test_an_unreachable_node_is_tainted_although_the_controller_cache_lags(seed: int) -> None:
+    """A stale cache that still shows the node as Ready must not count as a recovery."""
     async with checked_cluster(seed=seed) as cluster:
         cluster.faults.lag("controller-manager", 2)
         cluster.faults.crash("node-2")

@@ -1,4 +1,4 @@
-"""SimCluster as its users see it: commands, time, looking at the present and at the past."""
+"""The public API of SimCluster: commands, time, and reading the current state and the history."""
 
 from __future__ import annotations
 
@@ -24,21 +24,18 @@ def running(cluster: SimCluster) -> int:
     return sum(pod.object["status"]["phase"] == "Running" for pod in cluster.all(PODS))
 
 
-async def test_a_cluster_is_ready_at_a_full_ten_seconds(cluster: SimCluster) -> None:
-    """Teaches: a test begins at a round time, with every node Ready."""
+async def test_a_new_cluster_is_ready_at_exactly_ten_seconds(cluster: SimCluster) -> None:
     assert cluster.sim.clock.now() == 10.0
     assert [node.name for node in cluster.all(NODES)] == ["node-1", "node-2", "node-3"]
     assert {node.object["status"]["conditions"][-1]["status"] for node in cluster.all(NODES)} == {"True"}
 
 
 async def test_run_for_is_exact(cluster: SimCluster) -> None:
-    """Teaches: virtual time is a number that one can state."""
     await cluster.run_for(123.456)
     assert cluster.sim.clock.now() == 133.456
 
 
-async def test_apply_creates_configures_and_leaves_alone(cluster: SimCluster) -> None:
-    """Teaches: apply says what it did, as kubectl does."""
+async def test_apply_reports_created_configured_and_unchanged(cluster: SimCluster) -> None:
     assert await cluster.apply(POD) == "pod/hello created"
     assert await cluster.apply(POD) == "pod/hello unchanged"
     labelled = {**POD, "metadata": {"name": "hello", "labels": {"tier": "web"}}}
@@ -49,23 +46,20 @@ async def test_apply_creates_configures_and_leaves_alone(cluster: SimCluster) ->
     assert stored.object["metadata"]["labels"] == {"tier": "web"}
 
 
-async def test_run_until_ends_in_the_instant_in_which_it_holds(cluster: SimCluster) -> None:
-    """Teaches: nobody polls: the condition is asked when something changed."""
+async def test_run_until_returns_as_soon_as_the_condition_holds(cluster: SimCluster) -> None:
     await cluster.kubectl.run(WEB)
     await cluster.run_until(lambda: running(cluster) == 3)
     last = max(cluster.all(PODS), key=lambda pod: pod.revision)
     assert cluster.sim.trace.origins[last.revision].time_ns == cluster.sim.clock.now_ns()
 
 
-async def test_run_until_says_what_it_waited_for_in_vain(cluster: SimCluster) -> None:
-    """Teaches: the sentence of an error is for its reader."""
+async def test_a_run_until_timeout_names_the_condition(cluster: SimCluster) -> None:
     with pytest.raises(NotReachedError, match=r"^timed out after 20 virtual seconds waiting for a fourth node$"):
         await cluster.run_until(lambda: len(cluster.all(NODES)) == 4, timeout_seconds=20, what="a fourth node")
     assert cluster.sim.clock.now() == 30.0
 
 
-async def test_waiting_for_what_nobody_works_on_is_an_error_of_its_own(cluster: SimCluster) -> None:
-    """Teaches: heartbeats are no progress; half an hour of nothing else means that it will never come."""
+async def test_run_until_raises_stalled_error_after_30_minutes_of_only_heartbeats(cluster: SimCluster) -> None:
     with pytest.raises(StalledError) as caught:
         await cluster.run_until(lambda: False, timeout_seconds=7200, what="a miracle")
     assert str(caught.value) == (
@@ -75,7 +69,7 @@ async def test_waiting_for_what_nobody_works_on_is_an_error_of_its_own(cluster: 
 
 
 async def test_settle_counts_from_the_last_change(cluster: SimCluster) -> None:
-    """Teaches: quiet means that nothing but heartbeats was written; they do not count."""
+    """Heartbeats do not count as changes."""
     await cluster.run_for(100)
     await cluster.kubectl.run(WEB)
     await cluster.settle(40)
@@ -85,16 +79,14 @@ async def test_settle_counts_from_the_last_change(cluster: SimCluster) -> None:
     assert 40_000_000_000 <= ended < 41_000_000_000
 
 
-async def test_a_cluster_that_never_rests_is_an_error(cluster: SimCluster) -> None:
-    """Teaches: waiting has a limit, to the second."""
+async def test_a_cluster_that_never_settles_is_an_error(cluster: SimCluster) -> None:
     await cluster.kubectl.run("create deployment broken --image=nginx -- sh -c 'exit 1'")
     with pytest.raises(NotReachedError, match="the cluster was never quiet for 600 seconds"):
         await cluster.settle(600, timeout_seconds=100)
     assert cluster.sim.clock.now() == 110.0
 
 
-async def test_the_past_can_be_read(cluster: SimCluster) -> None:
-    """Teaches: etcd keeps old revisions until they are compacted; resourceVersionMatch=Exact reads them."""
+async def test_an_old_revision_can_be_read(cluster: SimCluster) -> None:
     await cluster.kubectl.run(WEB)
     await cluster.settle()
     before = max(pod.revision for pod in cluster.all(PODS))
@@ -107,8 +99,7 @@ async def test_the_past_can_be_read(cluster: SimCluster) -> None:
     assert [pod.object["status"]["phase"] for pod in past.items] == ["Running"] * 3
 
 
-async def test_the_compacted_past_is_gone(cluster: SimCluster) -> None:
-    """Teaches: 410 Gone says that one has to list anew."""
+async def test_reading_a_compacted_revision_fails_with_410_gone(cluster: SimCluster) -> None:
     await cluster.kubectl.run(WEB)
     await cluster.settle()
     revision = cluster.all(PODS)[0].revision
@@ -117,15 +108,13 @@ async def test_the_compacted_past_is_gone(cluster: SimCluster) -> None:
         await cluster.at(revision, PODS)
 
 
-async def test_a_fault_on_nobody_lists_who_there_is(cluster: SimCluster) -> None:
-    """Teaches: a name that is wrong is found at once."""
+async def test_an_unknown_fault_target_lists_the_valid_targets(cluster: SimCluster) -> None:
     with pytest.raises(UnknownTargetError, match='unknown fault target "node-9"; valid targets: apiserver, '):
         cluster.faults.crash("node-9")
 
 
 @pytest.mark.cluster(without=("scheduler",))
 async def test_without_a_scheduler_pods_stay_pending(cluster: SimCluster) -> None:
-    """Teaches: the scheduler is a client like any other; without it nobody writes spec.nodeName."""
     await cluster.kubectl.run(WEB)
     await cluster.run_for(600)
     assert [pod.object["spec"].get("nodeName", "") for pod in cluster.all(PODS)] == ["", "", ""]
@@ -133,8 +122,7 @@ async def test_without_a_scheduler_pods_stay_pending(cluster: SimCluster) -> Non
 
 
 @pytest.mark.cluster(without=("controller-manager",))
-async def test_without_controllers_a_deployment_is_only_a_wish(cluster: SimCluster) -> None:
-    """Teaches: the apiserver stores what one wants; somebody else has to want it too."""
+async def test_without_controllers_a_deployment_creates_no_pods(cluster: SimCluster) -> None:
     await cluster.kubectl.run(WEB)
     await cluster.run_for(60)
     assert cluster.all(PODS) == []
@@ -143,8 +131,7 @@ async def test_without_controllers_a_deployment_is_only_a_wish(cluster: SimClust
     assert "observedGeneration" not in deployment.object.get("status", {})
 
 
-async def test_nodes_may_be_described_one_by_one(sim: Simulation) -> None:
-    """Teaches: a node is what its configuration says."""
+async def test_nodes_can_be_configured_individually(sim: Simulation) -> None:
     big = NodeConfig("big", capacity={"cpu": "8", "memory": "16Gi", "pods": "10"}, zone="a")
     async with SimCluster([big, NodeConfig("small", labels={"disk": "ssd"})]) as cluster:
         stored = {node.name: node.object for node in cluster.all(NODES)}
@@ -153,8 +140,7 @@ async def test_nodes_may_be_described_one_by_one(sim: Simulation) -> None:
         assert stored["small"]["metadata"]["labels"]["disk"] == "ssd"
 
 
-async def test_two_clusters_one_after_the_other_do_not_mix(sim: Simulation) -> None:
-    """Teaches: nothing is global, so a second cluster knows nothing of the first."""
+async def test_consecutive_clusters_share_no_state(sim: Simulation) -> None:
     for name in ("first", "second"):
         async with SimCluster(2, seed=5, behavior="hollow") as cluster:
             await cluster.kubectl.run(f"create deployment {name} --image=nginx")
@@ -163,9 +149,7 @@ async def test_two_clusters_one_after_the_other_do_not_mix(sim: Simulation) -> N
             assert [pod.name.partition("-")[0] for pod in cluster.all(PODS)] == [name]
 
 
-def test_a_second_run_in_one_process_is_the_same_run() -> None:
-    """Teaches: the same seed gives the same revisions, names and times, whatever ran before; another seed does not."""
-
+def test_a_second_run_with_the_same_seed_in_one_process_is_identical() -> None:
     async def story(seed: int) -> list[tuple[int, int, str]]:
         async with SimCluster(2, seed=seed) as cluster:
             seen: list[tuple[int, int, str]] = []
@@ -181,8 +165,7 @@ def test_a_second_run_in_one_process_is_the_same_run() -> None:
     assert run(lambda: story(4)) != first
 
 
-async def test_a_stopped_cluster_leaves_nobody_behind(sim: Simulation) -> None:
-    """Teaches: after the end of a cluster no task of it runs and no time passes in it."""
+async def test_a_stopped_cluster_leaves_no_running_tasks(sim: Simulation) -> None:
     cluster = SimCluster(2)
     await cluster.start()
     await cluster.stop()

@@ -1,4 +1,4 @@
-"""Pods on a cluster, as a learner makes them and looks at them."""
+"""Helpers that create and inspect Pods on a cluster, as a student would."""
 
 from __future__ import annotations
 

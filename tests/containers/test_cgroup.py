@@ -12,14 +12,12 @@ READ = "cat /sys/fs/cgroup/cpu.max /sys/fs/cgroup/cpu.weight /sys/fs/cgroup/memo
 
 
 @pytest.mark.parametrize(("thousandths", "weight"), [(0, 1), (100, 17), (1000, 100), (10**6, 10_000)])
-def test_a_request_is_a_weight(thousandths: int, weight: int) -> None:
-    """Teaches: a request of the processor is a share among those who want it, not an amount."""
+def test_a_cpu_request_is_converted_to_a_cgroup_weight(thousandths: int, weight: int) -> None:
     assert weight_of(thousandths) == weight
 
 
 @pytest.mark.cluster(nodes=1, behavior="plausible")
 async def test_a_container_reads_its_limits_and_sees_them_change(cluster: SimCluster) -> None:
-    """Teaches: programs that size their heap or their threads by the container read these files."""
     amounts = {"cpu": "500m", "memory": "64Mi"}
     container = {"name": "c", "image": "busybox:1.36", "command": ["sleep", "600"], "resources": {"limits": amounts}}
     await cluster.apply({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "a"},

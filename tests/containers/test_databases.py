@@ -19,7 +19,6 @@ VERBS = "set get mset mget incrby expire ttl rpush lpop lrange hset hget hgetall
 
 
 async def test_redis_reads_its_configuration_and_keeps_data_for_all_clients(pods: Pods) -> None:
-    """Teaches: the data is the server's, and a replica shows that of its master."""
     await pods.make("ConfigMap", "redis", data={"redis.conf": "maxmemory 2mb\nrequirepass s3\n"})
     await pods.run("db", "redis:8", "/c/redis.conf", **mounted("/c", source={"configMap": {"name": "redis"}}))
     await pods.expose("db", 6379)
@@ -38,8 +37,7 @@ async def test_redis_reads_its_configuration_and_keeps_data_for_all_clients(pods
         st.tuples(st.sampled_from(VERBS.split()), st.lists(st.sampled_from(["a", "1", "-1", "ex", "get"]), max_size=4))
     )
 )
-def test_redis_answers_every_line_once(commands: list[tuple[str, list[str]]]) -> None:
-    """Teaches: a wrong command is an error of Redis, not of the simulator."""
+def test_redis_replies_once_to_every_line(commands: list[tuple[str, list[str]]]) -> None:
     server = Redis(Files(), ContainerEnvironment(), (), lambda: 0)
     for verb, words in commands:
         said = run_immediately(server.answer(" ".join((verb, *words)).encode(), ""))
@@ -48,7 +46,6 @@ def test_redis_answers_every_line_once(commands: list[tuple[str, list[str]]]) ->
 
 
 async def test_tables_outlive_their_pod_in_a_volume(pods: Pods) -> None:
-    """Teaches: why a database needs a volume."""
     volume, env = mounted("/var/lib/mysql", source={"hostPath": {"path": "/db"}}), {"MYSQL_ROOT_PASSWORD": "pw"}
     volume["pod"]["nodeName"] = "node-1"
     await pods.run("first", "mysql:8.0", env=env, **volume)
@@ -64,8 +61,8 @@ async def test_tables_outlive_their_pod_in_a_volume(pods: Pods) -> None:
     assert await pods.sh("without", "mysql -ppw shop") == "ERROR 1049 (42000): Unknown database 'shop'\n"
 
 
-async def test_psql_asks_a_server_that_stays_in_its_container(pods: Pods, tmp_path: Path) -> None:
-    """Teaches: statements reach neither files nor chance, and they end."""
+async def test_psql_queries_a_sandboxed_server(pods: Pods, tmp_path: Path) -> None:
+    """Statements cannot access host files, use randomness or run forever."""
     probe = {"exec": {"command": ["psql", "-U", "app", "-c", "select 1"]}}
     await pods.run("pg", "postgres:16", env={"POSTGRES_PASSWORD": "pw", "POSTGRES_USER": "app"}, readinessProbe=probe)
     await pods.expose("pg", 5432)

@@ -36,14 +36,13 @@ def mounted(*paths: str, source: Object | None = None, **mount: str) -> Object:
     ],
 )
 async def test_arguments_replace_the_command(pods: Pods, image: str, args: list[str], printed: str, code: int) -> None:
-    """Teaches: an entrypoint script runs whatever is not its own server."""
+    """An entrypoint script runs any arguments that are not for its own server."""
     await pods.run("x", image, *args)
     assert printed in await pods.log("x")
     assert pods.state("x")["exitCode"] == code
 
 
-async def test_a_server_listens_where_its_image_says(pods: Pods) -> None:
-    """Teaches: no `containerPort` is needed; an option or a variable moves the port, other numbers do not."""
+async def test_a_server_listens_on_the_port_of_its_image_or_its_configuration(pods: Pods) -> None:
     await pods.run("web", "gcr.io/google-samples/hello-app:2.0", env={"PORT": "9000"})
     await pods.run("cache", "redis:7", "--maxclients", "200")
     await pods.run("old", "nginx:1.16")
@@ -55,8 +54,8 @@ async def test_a_server_listens_where_its_image_says(pods: Pods) -> None:
     assert "Server: nginx/1.16.1" in await pods.sh("x", f"wget -SqO /dev/null {old}")
 
 
-async def test_an_unknown_program_listens_where_its_service_says(pods: Pods) -> None:
-    """Teaches: unless its Pod names a port: then a wrong `targetPort` is a fault, as in life."""
+async def test_an_unknown_program_listens_on_the_target_port_of_its_service(pods: Pods) -> None:
+    """If the Pod declares a port, a different `targetPort` is refused, as on a real cluster."""
     await pods.run("silent", UNKNOWN)
     await pods.run("declares", UNKNOWN, ports=[{"containerPort": 8080}])
     await pods.expose("silent", 80, 3000)
@@ -74,7 +73,6 @@ async def test_an_unknown_program_listens_where_its_service_says(pods: Pods) -> 
     ],
 )
 async def test_busybox_serves_a_page(pods: Pods, script: str) -> None:
-    """Teaches: the smallest web servers of exercises."""
     await pods.run("x", BUSYBOX, "sh", "-c", script)
     assert await pods.sh("x", "wget -qO- localhost:8080") == "hi\n"
 
@@ -83,19 +81,17 @@ async def test_busybox_serves_a_page(pods: Pods, script: str) -> None:
     "script", ["while true; do :; done", "yes > /dev/null", "dd if=/dev/zero of=/dev/null", "md5sum /dev/zero"]
 )
 async def test_a_busy_loop_uses_a_core(pods: Pods, script: str) -> None:
-    """Teaches: how lessons make load."""
     await pods.run("x", BUSYBOX, "sh", "-c", script)
     assert (pods.cpu_milli("x"), await pods.log("x")) == (1000, "")
 
 
-async def test_so_does_one_in_python(pods: Pods) -> None:
-    """Teaches: the same, without a shell."""
+async def test_a_busy_loop_in_python_uses_a_core(pods: Pods) -> None:
     await pods.run("x", "python:3.12", "python", "-c", "while True: pass", seconds=45)
     assert 950 < pods.cpu_milli("x") < 1100
 
 
-async def test_requests_cost_what_the_row_says(pods: Pods) -> None:
-    """Teaches: one client keeps 0.6 cores of hpa-example busy, which are seven replicas at 50 % of 200m."""
+async def test_requests_use_the_cpu_given_in_the_image_table(pods: Pods) -> None:
+    """One client keeps 0.6 cores of hpa-example busy, which gives seven replicas at 50 % of 200m."""
     await pods.run("php", "registry.k8s.io/hpa-example")
     await pods.expose("php", 80)
     await pods.run("load", BUSYBOX, "sh", "-c", "while true; do wget -qO- php; done", seconds=35)
@@ -117,20 +113,20 @@ async def test_requests_cost_what_the_row_says(pods: Pods) -> None:
         "dd if=/dev/zero of=/dev/shm/x bs=1M count=40",
     ],
 )
-async def test_what_fills_memory_is_killed(pods: Pods, script: str) -> None:
-    """Teaches: with cgroup v2 the whole container ends, whichever process took too much."""
+async def test_a_container_that_exceeds_its_memory_limit_is_oom_killed(pods: Pods, script: str) -> None:
+    """With cgroup v2 the whole container is killed, whichever process used the memory."""
     await pods.run("x", BUSYBOX, "sh", "-c", f"{script}; sleep 1d", resources={"limits": {"memory": "20Mi"}})
     assert pods.state("x")["reason"] == "OOMKilled"
 
 
-async def test_without_a_limit_the_node_runs_out(pods: Pods) -> None:
-    """Teaches: then the kubelet evicts, or the kernel is faster."""
+async def test_without_a_limit_the_node_runs_out_of_memory(pods: Pods) -> None:
+    """Then the kubelet evicts the Pod, unless the kernel's OOM killer is faster."""
     await pods.run("x", BUSYBOX, "tail", "/dev/zero", seconds=150)
     assert (pods.status("x")["phase"], pods.state("x")["exitCode"]) == ("Failed", 137)
 
 
-async def test_who_writes_too_much_is_evicted(pods: Pods) -> None:
-    """Teaches: limits of storage are enforced afterwards, by the kubelet; only a tmpfs is really full."""
+async def test_a_pod_that_exceeds_its_storage_limit_is_evicted(pods: Pods) -> None:
+    """The kubelet enforces storage limits after the fact; only a tmpfs really fills up."""
     fill = "dd if=/dev/zero of=/cache/x bs=1M count=60; sleep 1d"
     await pods.run("disk", BUSYBOX, "sh", "-c", fill, **mounted("/cache", source={"emptyDir": {"sizeLimit": "50Mi"}}))
     assert pods.status("disk")["message"] == 'Usage of EmptyDir volume "data" exceeds the limit "50Mi". '
@@ -152,8 +148,8 @@ async def test_who_writes_too_much_is_evicted(pods: Pods) -> None:
         ({"capabilities": {"drop": ["ALL"]}}, 'chown("/var/cache/nginx/client_temp", 101) failed (1: Operation not'),
     ],
 )
-async def test_hardened_nginx_fails_until_it_is_repaired(pods: Pods, context: Object, words: str) -> None:
-    """Teaches: it needs two folders to write to, or its unprivileged image."""
+async def test_hardened_nginx_fails_until_it_is_fixed(pods: Pods, context: Object, words: str) -> None:
+    """It needs two writable directories, or the unprivileged image."""
     await pods.run("plain", NGINX, securityContext=context)
     assert (await pods.log("plain")).startswith(f"nginx: [emerg] {words}")
     await pods.run("a", NGINX, securityContext={**context, "runAsUser": 101}, **mounted("/var/cache/nginx", "/var/run"))
@@ -178,16 +174,15 @@ SCRIPT = {"configMap": {"name": "script"}}
         ({"workingDir": "/etc/passwd/x"}, "mkdir /etc/passwd: not a directory"),
     ],
 )
-async def test_what_never_started_has_no_log(pods: Pods, container: Object, words: str) -> None:
-    """Teaches: runc's reason is in the status."""
+async def test_a_container_with_a_start_error_has_no_log(pods: Pods, container: Object, words: str) -> None:
     await pods.make("ConfigMap", "script", data={"run.sh": "echo hello"})
     await pods.run("x", BUSYBOX, **container)
     assert (pods.state("x")["reason"], await pods.log("x")) == ("StartError", "")
     assert pods.state("x")["message"].endswith(words)
 
 
-async def test_too_little_memory_for_runc(pods: Pods) -> None:
-    """Teaches: `100m` is a tenth of a byte. If that is the limit of the whole Pod, not even its sandbox starts."""
+async def test_a_tiny_memory_limit_fails_the_sandbox_or_the_container_start(pods: Pods) -> None:
+    """`100m` is a tenth of a byte. As the limit of the whole Pod, it keeps even the sandbox from starting."""
     killed, tiny = "container init was OOM-killed (memory limit too low?)", {"limits": {"memory": "100m"}}
     await pods.run("one", NGINX, resources=tiny)
     assert pods.state("one")["reason"] == "ContainerCreating"
@@ -197,14 +192,12 @@ async def test_too_little_memory_for_runc(pods: Pods) -> None:
     assert (pods.state("two")["reason"], pods.state("two")["message"].endswith(killed)) == ("StartError", True)
 
 
-async def test_a_limit_of_zero_is_none(pods: Pods) -> None:
-    """Teaches: the kernel is given no limit then."""
+async def test_a_limit_of_zero_means_no_limit(pods: Pods) -> None:
     await pods.run("x", NGINX, resources={"limits": {"memory": "0", "cpu": "0"}})
     assert (await pods.sh("x", "cat /sys/fs/cgroup/memory.max"), pods.cpu_milli("x")) == ("max\n", 10)
 
 
-async def test_what_an_image_lacks_can_be_installed(pods: Pods) -> None:
-    """Teaches: slim images have no curl, and distroless ones no shell."""
+async def test_a_tool_missing_from_an_image_can_be_installed(pods: Pods) -> None:
     await pods.run("x", "python:3.12-slim", "sleep", "1d")
     assert await pods.sh("x", "curl --version") == "sh: 1: curl: not found\n"
     assert (await pods.sh("x", "apt-get install -y curl > /dev/null; curl --version")).startswith("curl 8")
@@ -212,8 +205,7 @@ async def test_what_an_image_lacks_can_be_installed(pods: Pods) -> None:
     assert pods.state("bare")["message"].endswith('exec: "sh": executable file not found in $PATH')
 
 
-async def test_an_init_container_ends_whoever_runs_it(pods: Pods) -> None:
-    """Teaches: also the sidecar of a chart that is told to list once."""
+async def test_init_containers_with_unknown_or_sidecar_images_complete(pods: Pods) -> None:
     first = [{"name": "a", "image": UNKNOWN}, {"name": "b", "image": "kiwigrid/k8s-sidecar:1.30"}]
     await pods.run("x", UNKNOWN, pod={"securityContext": {"runAsUser": 1000}, "initContainers": first})
     assert pods.status("x")["phase"] == "Running"
@@ -228,8 +220,8 @@ async def test_an_init_container_ends_whoever_runs_it(pods: Pods) -> None:
         "fetch-plugins; cp /tmp/plugins/* /tmp",
     ],
 )
-async def test_a_script_may_use_files_of_its_image(pods: Pods, script: str) -> None:
-    """Teaches: the init containers of charts do; only of official images all files are known."""
+async def test_a_script_may_use_unknown_files_unless_its_image_is_official(pods: Pods, script: str) -> None:
+    """Init containers of Helm charts do this. All files are known only for official images."""
     for name, image, phase in (("chart", "bitnami/nginx", "Running"), ("official", BUSYBOX, "Failed")):
         await pods.run(
             name, NGINX, pod={"initContainers": [{"name": "a", "image": image, "command": ["sh", "-ec", script]}]}
@@ -237,8 +229,7 @@ async def test_a_script_may_use_files_of_its_image(pods: Pods, script: str) -> N
         assert pods.status(name)["phase"] == phase
 
 
-async def test_containers_may_share_their_processes(pods: Pods) -> None:
-    """Teaches: then `pause` is process 1, signals reach the others, and /proc shows their files."""
+async def test_containers_can_share_a_process_namespace(pods: Pods) -> None:
     shared = {"shareProcessNamespace": True, "containers": [{"name": "web", "image": NGINX}]}
     await pods.run("x", BUSYBOX, "sleep", "1d", pod=shared)
     before = await pods.sh("x", "ps ax")
@@ -248,44 +239,40 @@ async def test_containers_may_share_their_processes(pods: Pods) -> None:
     assert await pods.sh("x", "head -1 /proc/60/root/etc/nginx/nginx.conf") == "user  nginx;\n"
 
 
-async def test_the_files_of_a_config_map_are_links(pods: Pods) -> None:
-    """Teaches: one rename of `..data` replaces them all."""
+async def test_the_files_of_a_config_map_are_symlinks(pods: Pods) -> None:
+    """One rename of `..data` replaces all of them."""
     await pods.make("ConfigMap", "script", data={"a": "1\n"})
     await pods.run("x", BUSYBOX, "sleep", "1d", **mounted("/s", source=SCRIPT))
     assert await pods.sh("x", "ls /s; readlink /s/a; cp /s/* /tmp; cat /s/..data/a /tmp/a") == "a\n..data/a\n1\n1\n"
 
 
-async def test_names_work_without_the_dns_addon(pods: Pods) -> None:
-    """Teaches: a headless Service, its Pods, and the site with which lessons try the internet."""
+async def test_names_resolve_without_the_dns_addon(pods: Pods) -> None:
     await pods.make("Service", "peers", spec={"clusterIP": "None", "selector": {"run": "x"}, "ports": [{"port": 80}]})
     await pods.run("x", NGINX, pod={"hostname": "a", "subdomain": "peers"})
     names = "peers a.peers a.peers.default.svc.cluster.local https://example.com b.peers"
     assert await pods.sh("x", f"for name in {names}; do curl -so /dev/null $name; printf $?; done") == "00006"
 
 
-async def test_nginx_logs_into_a_mounted_folder(pods: Pods) -> None:
-    """Teaches: why the sidecar of the logging lessons finds a file there."""
+async def test_nginx_logs_into_a_mounted_directory(pods: Pods) -> None:
     await pods.run("x", NGINX, **mounted("/var/log/nginx"))
     assert await pods.sh("x", "curl -so /dev/null localhost; grep -c GET /var/log/nginx/access.log") == "1\n"
     assert "GET" not in await pods.log("x")
 
 
-async def test_bash_as_the_probes_of_charts_use_it(pods: Pods) -> None:
-    """Teaches: local arrays, `$(< FILE)`, and assignments that are not split."""
+async def test_bash_supports_the_features_that_helm_chart_probes_use(pods: Pods) -> None:
     await pods.run("x", "zookeeper:3.9", seconds=30)
     ask = 'ask() { local n=1 to=(localhost "2181"); echo ruok | nc "${to[@]}"; }'
     script = f"{ask}; n=2; ask; echo a b > /f; export W=$(< /f); echo $n $W"
     assert await pods.sh("x", f"bash -c '{script}'") == "imok2 a b\n"
 
 
-async def test_a_new_shell_knows_no_earlier_failure(pods: Pods) -> None:
-    """Teaches: k9s looks for bash first, and `exit` in the shell that it finds is no error."""
+async def test_a_new_shell_does_not_inherit_the_last_exit_code(pods: Pods) -> None:
+    """k9s looks for bash first, and `exit` in the fallback shell must not be an error."""
     await pods.run("x", BUSYBOX, "sh", "-c", "command -v bash || exec sh -c exit")
     assert pods.state("x")["exitCode"] == 0
 
 
-async def test_a_trap_prints_and_takes_its_time(pods: Pods) -> None:
-    """Teaches: a graceful shutdown."""
+async def test_a_sigterm_trap_prints_and_delays_the_exit(pods: Pods) -> None:
     script = "trap 'echo bye >&2; sleep 3; echo done; exit 7' TERM; while true; do sleep 1; done"
     await pods.run("x", BUSYBOX, "sh", "-c", script, pod={"activeDeadlineSeconds": 10}, seconds=12)
     assert (await pods.log("x"), pods.state("x")["reason"]) == ("bye\n", "Running")
@@ -294,8 +281,8 @@ async def test_a_trap_prints_and_takes_its_time(pods: Pods) -> None:
 
 
 @pytest.mark.parametrize("verbs", [["list", "update"], ["get", "patch"]])
-async def test_an_operator_writes_its_certificate(pods: Pods, verbs: list[str]) -> None:
-    """Teaches: until then its webhook refuses everything, and Pods that mount the Secret wait."""
+async def test_an_operator_creates_the_certificate_secret_of_its_webhook(pods: Pods, verbs: list[str]) -> None:
+    """Until then the webhook rejects everything, and Pods that mount the Secret wait."""
     rbac, service = "rbac.authorization.k8s.io", {"name": "webhook", "namespace": "default"}
     await pods.make("ServiceAccount", "webhook")
     await pods.make(
@@ -320,8 +307,7 @@ async def test_an_operator_writes_its_certificate(pods: Pods, verbs: list[str]) 
     assert await pods.cluster.kubectl.run("create namespace hello") == ["namespace/hello created"]
 
 
-async def test_a_user_adds_a_row(pods: Pods) -> None:
-    """Teaches: `image` in a behaviour makes an image like the well-known ones."""
+async def test_a_behavior_can_define_a_custom_image(pods: Pods) -> None:
     row = {"base": "alpine", "cmd": ["shop"], "ports": [3000], "user": "app", "workingDir": "/app", "needs": ["DB"]}
     said = ContainerBehavior.model_validate({"image": row, "http": [{"body": "{hostname} uses {DB}\n"}]})
     pods.cluster.registries.publish(UNKNOWN, behaviour(said))

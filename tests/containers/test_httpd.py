@@ -1,4 +1,4 @@
-"""Apache's httpd serves the files that are there."""
+"""Apache httpd serves the files in its container."""
 
 from __future__ import annotations
 
@@ -12,9 +12,7 @@ FOLDER = "/usr/local/apache2/htdocs"
 
 
 @pytest.mark.cluster(nodes=1, behavior="plausible")
-async def test_a_pod_is_not_ready_while_its_page_is_away(cluster: SimCluster) -> None:
-    """Teaches: how to take a Pod out of its Service by hand: a readiness probe looks at a page that can be moved."""
-
+async def test_a_pod_is_not_ready_while_its_probed_page_is_missing(cluster: SimCluster) -> None:
     async def is_ready_after(command: str) -> bool:
         assert (await cluster.client.execute("web", ["sh", "-c", command])).code == 0
         await cluster.run_for(5)
@@ -32,7 +30,7 @@ async def test_a_pod_is_not_ready_while_its_page_is_away(cluster: SimCluster) ->
 
 
 async def test_apache_uses_cpu_only_under_load(pods: Pods) -> None:
-    """Teaches: an autoscaler must not scale up an idle web server."""
+    """An HPA must not scale up an idle web server."""
     await pods.run("web", "httpd:2.4")
     assert pods.cpu_milli("web") == 1
     load = f"while true; do wget -qO /dev/null {pods.status('web')['podIP']}; done"

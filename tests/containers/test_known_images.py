@@ -1,4 +1,4 @@
-"""The table of images: every row can be read and says what is possible."""
+"""The table of known images: every row can be parsed and is valid."""
 
 from __future__ import annotations
 
@@ -18,8 +18,7 @@ PLAYED = {*SERVERS, "agnhost", *READERS}
 
 
 @pytest.mark.parametrize("path", FILES, ids=lambda path: path.stem)
-def test_a_file_has_one_image_a_line_in_order(path: object) -> None:
-    """Teaches: so a change to one image is a change to one line."""
+def test_each_file_has_one_image_per_line_in_sorted_order(path: object) -> None:
     text = (FOLDER / str(path)).read_text()
     keys = re.findall(r'^  "([^"]+)": \{.*\},?$', text, re.MULTILINE)
     assert len(text.splitlines()) == len(keys) + 2, "each row has a line of its own"
@@ -27,14 +26,12 @@ def test_a_file_has_one_image_a_line_in_order(path: object) -> None:
 
 
 def test_no_image_has_two_rows() -> None:
-    """Teaches: which file a row is in does not matter."""
     keys = [key for path in FILES for key in json.loads(path.read_text())]
     assert len(keys) == len(set(keys)) == len(table())
 
 
 @pytest.mark.parametrize("key", table())
-def test_a_row_is_possible(key: str) -> None:
-    """Teaches: what a row may say."""
+def test_every_row_is_valid(key: str) -> None:
     found = row(key)
     assert found == msgspec.convert(fields_of(key), KnownImage), "its fields have the right types"
     assert re.fullmatch(r"[a-z0-9][a-z0-9._/-]*(:\w+)?", key), "the end of a repository's path, and perhaps a tag"
@@ -50,8 +47,7 @@ def test_a_row_is_possible(key: str) -> None:
     versions_of(found.versions)
 
 
-def test_the_longest_key_wins() -> None:
-    """Teaches: a repository is known by the end of its path, wherever it is copied to."""
+def test_an_image_is_matched_by_the_longest_suffix_of_its_repository() -> None:
     nginx = known_image("nginx:1.27.1")
     assert nginx is not None
     assert nginx.version == "1.27.1"

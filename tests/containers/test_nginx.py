@@ -27,8 +27,7 @@ def get(server: Nginx, path: str, port: int = 80, **headers: str) -> HttpAnswer:
     return server.answer(HttpRequest("GET", path, headers), "web-1", port)
 
 
-def test_the_image_has_its_welcome_page() -> None:
-    """Teaches: without a configuration of one's own nginx serves /usr/share/nginx/html at port 80."""
+def test_nginx_serves_its_welcome_page_by_default() -> None:
     server = nginx()
     assert server.ports == (80,)
     assert b"Welcome to nginx!" in get(server, "/").body
@@ -48,8 +47,9 @@ def test_the_image_has_its_welcome_page() -> None:
         ("return 301 https://$host$request_uri;", "/x?y=1", 301, None),
     ],
 )
-def test_a_site_answers_as_it_is_told(inside: str, path: str, code: int, body: bytes | None) -> None:
-    """Teaches: `location` chooses by an exact path, a pattern, or the longest beginning."""
+def test_nginx_selects_a_location_by_exact_path_pattern_or_longest_prefix(
+    inside: str, path: str, code: int, body: bytes | None
+) -> None:
     server = nginx(f"server {{ listen 8080; {inside} }}", index_html="home", a_txt="text")
     answer = get(server, path, 8080, host="example.com")
     assert answer.code == code
@@ -57,8 +57,8 @@ def test_a_site_answers_as_it_is_told(inside: str, path: str, code: int, body: b
     assert answer.headers.get("Location", "https://example.com/x?y=1") == "https://example.com/x?y=1"
 
 
-def test_a_proxy_asks_another_server() -> None:
-    """Teaches: with a path behind its host `proxy_pass` replaces the location's own."""
+def test_proxy_pass_forwards_to_another_server() -> None:
+    """If the `proxy_pass` URL has a path, it replaces the prefix of the location."""
     server = nginx("server { location /api/ { proxy_pass http://api:90/v1/; } location / { proxy_pass http://web; } }")
     assert get(server, "/api/x?y=1").upstream == "http://api:90/v1/x?y=1"
     assert get(server, "/home").upstream == "http://web/home"
@@ -74,7 +74,6 @@ def test_a_proxy_asks_another_server() -> None:
     ],
 )
 def test_a_configuration_with_a_mistake_is_refused(site: str, words: str) -> None:
-    """Teaches: nginx names the file and the line, and ends."""
     with pytest.raises(ConfigurationError) as refused:
         nginx(site)
     assert str(refused.value) == f"{words} in {SITE}:1"

@@ -1,4 +1,4 @@
-"""The broken releases that courses roll out on purpose."""
+"""The broken image versions that courses roll out on purpose."""
 
 from kubesim.runtime.well_known_tags import realistic_absence
 
@@ -34,5 +34,5 @@ async def test_memoryhog_is_oom_killed(pods):
     assert pods.state("hog")["reason"] == "OOMKilled"
 
 
-def test_a_release_that_was_never_pushed_does_not_exist():
+def test_a_tag_that_was_never_pushed_does_not_exist():
     assert [realistic_absence(f"dockercoins/worker:v0.{minor}") for minor in (1, 2, 3)] == [None, None, "no-tag"]

@@ -1,4 +1,4 @@
-"""How process 1 of a container ends, found before it starts."""
+"""Predicting how process 1 of a container exits, before it starts."""
 
 from __future__ import annotations
 
@@ -34,8 +34,7 @@ from kubesim.containers.program import ENDS, SERVES
         (("./server", "--port", "80"), None, 0),
     ],
 )
-def test_commands_end_as_they_would_in_a_shell(command: tuple[str, ...], seconds: float | None, code: int) -> None:
-    """Teaches: a container is its process; when the command ends, the container has ended."""
+def test_commands_exit_as_they_would_in_a_shell(command: tuple[str, ...], seconds: float | None, code: int) -> None:
     assert predict_exit(command) == Prediction(seconds, code)
 
 
@@ -51,22 +50,21 @@ def test_commands_end_as_they_would_in_a_shell(command: tuple[str, ...], seconds
         ("trap 'echo bye' EXIT; exit 5", 5),
     ],
 )
-def test_a_script_ends_with_its_exit_code(script: str, code: int) -> None:
-    """Teaches: 127 is a command that is not there, 2 a script that is none."""
+def test_the_exit_code_of_a_script_is_predicted(script: str, code: int) -> None:
+    """127 means command not found, and 2 a syntax error."""
     around = StartContext({"MODE": "test"})
     assert predict_exit(("sh", "-c", script), known_image("busybox:1.36"), around) == Prediction(0.0, code)
 
 
-def test_a_program_that_nobody_knows_ends_where_ends_are_expected() -> None:
-    """Teaches: `manage.py migrate` in a Job is over after a moment, `manage.py runserver` in a Deployment is not."""
+def test_an_unknown_program_exits_only_where_an_exit_is_expected() -> None:
+    """`manage.py migrate` in a Job exits soon; `manage.py runserver` in a Deployment keeps running."""
     for words in (("./manage.py", "migrate"), ("sh", "-c", "./prepare && ./manage.py migrate")):
         assert predict_exit(words, None, StartContext(how=ENDS)).seconds in (1.0, 2.0)
         assert predict_exit(words, None, StartContext(how=SERVES)) == Prediction(None)
     assert predict_exit(("sh", "-c", "./prepare; echo done"), None) == Prediction(1.0)
 
 
-def test_a_script_asks_as_whom_it_runs() -> None:
-    """Teaches: runAsUser decides what `id` says."""
+def test_the_prediction_uses_run_as_user() -> None:
     script = ("sh", "-c", "test $(id -u) -eq 1001")
     assert [predict_exit(script, known_image("busybox:1.36"), StartContext(user=user)).code for user in (0, 1001)] == [
         1,
@@ -75,6 +73,5 @@ def test_a_script_asks_as_whom_it_runs() -> None:
 
 
 @pytest.mark.parametrize("script", ["cat /data/x", "until [ -f /tmp/go ]; do sleep 1; done", "wget -qO- http://web"])
-def test_what_depends_on_others_is_run_as_time_passes(script: str) -> None:
-    """Teaches: nobody can tell ahead what a volume, another program or the network will say."""
+def test_a_script_with_external_dependencies_is_run_instead_of_predicted(script: str) -> None:
     assert predict_exit(("sh", "-c", script), known_image("busybox"), StartContext(mounts=("/data",))) == LIVE

@@ -14,15 +14,13 @@ from kubesim.containers.prediction import StartContext
 from kubesim.containers.profile import HOLLOW, PLAUSIBLE, BehaviourError, annotated_behaviours, behaviour_of
 
 
-def test_well_known_images_behave_without_being_told() -> None:
-    """Teaches: a database takes its time, busybox without a command ends at once, others run."""
+def test_well_known_images_have_a_default_behavior() -> None:
     assert PLAUSIBLE.behaviour("postgres:16", (), ()).ready_after_seconds > 1
     assert PLAUSIBLE.behaviour("busybox", (), ()).run_seconds == 0.0
     assert PLAUSIBLE.behaviour("example.com/team/unheard-of:1", (), ()) == Behaviour()
 
 
-def test_the_scenario_knows_better_than_the_library() -> None:
-    """Teaches: a behaviour may be given for an image by its full name, its repository or its last part."""
+def test_a_behavior_from_the_scenario_overrides_the_built_in_one() -> None:
     slow = Behaviour(start_seconds=9.0)
     for name in ("nginx:1.27", "docker.io/library/nginx", "nginx"):
         profile = msgspec.structs.replace(PLAUSIBLE, behaviours={name: slow})
@@ -30,35 +28,30 @@ def test_the_scenario_knows_better_than_the_library() -> None:
         assert profile.behaviour("httpd", (), ()) is not slow
 
 
-def test_hollow_containers_run_whatever_they_are_told() -> None:
-    """Teaches: a hollow node only pretends; that is enough to study a control plane."""
+def test_hollow_containers_keep_running_regardless_of_their_command() -> None:
     behaviour = HOLLOW.behaviour("busybox", ("false",), ())
     assert behaviour.run_seconds is None
     assert (behaviour.stop_seconds or 0) < 1
 
 
-def test_an_annotation_says_it_for_all_containers_or_for_each() -> None:
-    """Teaches: `kubesim.dev/behavior` is JSON."""
+def test_the_behavior_annotation_applies_to_all_containers_or_to_each() -> None:
     assert annotated_behaviours('{"runSeconds": 5, "exitCode": 2}') == {"": Behaviour(run_seconds=5, exit_code=2)}
     each = annotated_behaviours('{"web": {"readyAfterSeconds": 3}, "": {"exitCode": 1}}')
     assert each == {"web": Behaviour(ready_after_seconds=3), "": Behaviour(exit_code=1)}
 
 
 @pytest.mark.parametrize("text", ["nonsense", "[]", '{"runSecond": 5}', '{"exitCode": "x"}', '{"web": {"a": 1}}'])
-def test_an_unreadable_annotation_says_what_is_wrong(text: str) -> None:
-    """Teaches: a typing error is told, not ignored."""
+def test_an_invalid_behavior_annotation_is_reported(text: str) -> None:
     with pytest.raises(BehaviourError, match=r"annotation kubesim\.dev/behavior: "):
         annotated_behaviours(text)
 
 
-def test_a_container_may_fail_only_at_first() -> None:
-    """Teaches: `failures: 2` is a container that comes up at the third try."""
+def test_failures_makes_only_the_first_starts_fail() -> None:
     flaky = Behaviour(run_seconds=1, exit_code=1, failures=2)
     assert [flaky.exits_by_itself(attempt) for attempt in range(4)] == [True, True, False, False]
 
 
-def test_a_misspelt_field_is_named_with_what_was_meant() -> None:
-    """Teaches: one clear sentence, in the Pod's events."""
+def test_a_misspelled_field_is_reported_with_a_suggestion() -> None:
     with pytest.raises(BehaviourError, match=r'unknown field "runSecond"; did you mean "runSeconds"\?'):
         annotated_behaviours('{"runSecond": 5}')
     with pytest.raises(BehaviourError, match="an exit code must be between 0 and 255"):
@@ -78,8 +71,9 @@ def test_a_misspelt_field_is_named_with_what_was_meant() -> None:
         ("jenkins/jenkins:lts", {"JAVA_OPTS": "-Xmx256m"}, "512Mi", True),
     ],
 )
-def test_a_java_heap_is_as_large_as_it_is_told(image: str, variables: dict[str, str], limit: str, fits: bool) -> None:
-    """Teaches: without a word of it the heap follows the container's limit."""
+def test_a_java_heap_follows_its_options_or_the_memory_limit(
+    image: str, variables: dict[str, str], limit: str, fits: bool
+) -> None:
     resources = {"limits": {"memory": limit}}
     spec = msgspec.convert({"name": "c", "image": image, "resources": resources}, Container)
     behaviour = behaviour_of(spec, MainProcess(known_image(image)), PLAUSIBLE, StartContext(variables))

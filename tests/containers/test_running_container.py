@@ -1,4 +1,4 @@
-"""What containers answer, what that costs them, and what they do while they cannot reach others."""
+"""The responses of containers, their resource usage, and their behavior when a dependency is unreachable."""
 
 from __future__ import annotations
 
@@ -53,8 +53,7 @@ def ask(made: Containerd, container: Started, path: str = "/", port: int = 80) -
     return answer
 
 
-async def test_answers_are_chosen_by_path_port_and_time(sim: Simulation) -> None:
-    """Teaches: a web server is a list of answers; the longest path counts."""
+async def test_responses_are_chosen_by_path_port_and_time(sim: Simulation) -> None:
     answers = (
         Answer("/", 200, "v1 from {hostname}"),
         Answer("/slow", 500, after_seconds=10),
@@ -74,15 +73,13 @@ async def test_answers_are_chosen_by_path_port_and_time(sim: Simulation) -> None
     assert ask(made, container, port=81) is None
 
 
-async def test_an_error_now_and_then(sim: Simulation) -> None:
-    """Teaches: `every: 3` spoils each third request."""
+async def test_every_makes_each_nth_request_fail(sim: Simulation) -> None:
     made = runtime(sim, Behaviour(http=(Answer("/"), Answer("/", 503, every=3))))
     container = await started(made, ports=[{"containerPort": 80}])
     assert [answer.code for _ in range(6) if (answer := ask(made, container))] == [200, 200, 503, 200, 200, 503]
 
 
-async def test_a_program_can_end_at_a_request(sim: Simulation) -> None:
-    """Teaches: exitAfterRequests: the last answer is still sent."""
+async def test_exit_after_requests_still_sends_the_last_response(sim: Simulation) -> None:
     made = runtime(sim, Behaviour(exit_after_requests=2, exit_code=9))
     container = await started(made, ports=[{"containerPort": 80}])
     assert ask(made, container) is not None
@@ -94,8 +91,7 @@ async def test_a_program_can_end_at_a_request(sim: Simulation) -> None:
     assert (container.state, container.exit_code) == (ContainerState.EXITED, 9)
 
 
-async def test_requests_cost_cpu_and_may_leak(sim: Simulation) -> None:
-    """Teaches: load is what an autoscaler sees; a leak per request ends in OOMKilled."""
+async def test_requests_use_cpu_and_can_leak_memory(sim: Simulation) -> None:
     made = runtime(sim, Behaviour(request_cpu_milliseconds=20, request_leak_bytes=1 << 20, memory_bytes=10 << 20))
     limits = {"resources": {"limits": {"cpu": "300m", "memory": "64Mi"}}}
     container = await started(made, ports=[{"containerPort": 80}], **limits)
@@ -110,8 +106,7 @@ async def test_requests_cost_cpu_and_may_leak(sim: Simulation) -> None:
     assert (container.state, container.reason, container.exit_code) == (ContainerState.EXITED, "OOMKilled", 137)
 
 
-async def test_nobody_listens_before_the_program_is_up(sim: Simulation) -> None:
-    """Teaches: a container that runs is not a server that answers."""
+async def test_the_port_is_closed_until_the_program_has_started(sim: Simulation) -> None:
     made = runtime(sim, Behaviour(ready_after_seconds=5))
     container = await started(made, ports=[{"containerPort": 80}])
     assert not made.running_container(container).listens(80)
@@ -120,8 +115,7 @@ async def test_nobody_listens_before_the_program_is_up(sim: Simulation) -> None:
 
 
 @pytest.mark.parametrize(("image", "port", "code"), [("nginx:1.27", 80, 200), (IMAGE, 8080, 200)])
-async def test_images_answer_with_no_annotation(sim: Simulation, image: str, port: int, code: int) -> None:
-    """Teaches: a known server has its page, an unknown one answers at the port that it declares."""
+async def test_images_respond_without_an_annotation(sim: Simulation, image: str, port: int, code: int) -> None:
     made = runtime(sim)
     container = await started(made, image, ports=[{"containerPort": port}])
     answer = ask(made, container, port=port)
@@ -142,8 +136,7 @@ class Warming(Workload):
         return HttpAnswer(200, {}, f"{request.path} {seconds:g} {self.attempt}".encode())
 
 
-async def test_a_class_says_what_data_cannot(sim: Simulation) -> None:
-    """Teaches: a Python class decides for itself when it is ready, what it uses and what it answers."""
+async def test_a_python_class_can_define_readiness_usage_and_responses(sim: Simulation) -> None:
     made = runtime(sim, Warming)
     container = await started(made, ports=[{"containerPort": 80}])
     assert sim.clock.now() == pytest.approx(1.6)
@@ -177,7 +170,6 @@ class Network:
 
 
 async def test_a_program_is_not_ready_without_its_database(sim: Simulation) -> None:
-    """Teaches: dependsOn: it tries every two seconds, says 503 meanwhile, and recovers by itself."""
     network = Network(sim)
     made = runtime(sim, Behaviour(depends_on=(Dependency("db:5432"),)))
     container = await started(made, ports=[{"containerPort": 80}])
@@ -196,8 +188,7 @@ async def test_a_program_is_not_ready_without_its_database(sim: Simulation) -> N
     made.power_off()
 
 
-async def test_or_it_gives_up(sim: Simulation) -> None:
-    """Teaches: a program that ends when its database is away crashes in a loop until that is there."""
+async def test_a_program_can_exit_if_its_dependency_is_unreachable(sim: Simulation) -> None:
     Network(sim)
     made = runtime(sim, Behaviour(depends_on=(Dependency("nosuch", "exit", patience_seconds=3, exit_code=7),)))
     container = await started(made)
@@ -213,10 +204,9 @@ async def test_or_it_gives_up(sim: Simulation) -> None:
         ("hashicorp/http-echo", {"args": ["--text", "pear", "--listen", "0.0.0.0:80"]}, 80, b"pear\n"),
     ],
 )
-async def test_arguments_say_what_is_served_and_where(
+async def test_arguments_set_the_response_and_the_port(
     sim: Simulation, image: str, spec: dict[str, Any], port: int, body: bytes
 ) -> None:
-    """Teaches: the images of lessons are told by their arguments what to say."""
     made = Containerd(sim, "node-1", EXACT, pod_cidr="10.244.1.0/24", present_images=[image])
     container = await started(made, image, **spec)
     answer = ask(made, container, port=port)
@@ -225,8 +215,7 @@ async def test_arguments_say_what_is_served_and_where(
     assert ask(made, container, port=5678) is None
 
 
-async def test_a_python_web_server_listens_where_it_was_told(sim: Simulation) -> None:
-    """Teaches: `python -m http.server 8000` needs no image of its own."""
+async def test_python_http_server_listens_on_the_given_port(sim: Simulation) -> None:
     image = "python:3.14"
     made = Containerd(sim, "node-1", EXACT, pod_cidr="10.244.1.0/24", present_images=[image])
     container = await started(made, image, command=["python", "-m", "http.server", "8000"])

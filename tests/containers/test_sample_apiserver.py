@@ -1,4 +1,4 @@
-"""An extension of the API that runs in a Pod: the apiserver passes requests on to it."""
+"""An extension API server that runs in a Pod: the API server proxies requests to it."""
 
 from __future__ import annotations
 
@@ -41,8 +41,7 @@ async def extended(cluster: SimCluster) -> SimCluster:
     return cluster
 
 
-async def test_another_server_stores_objects(extended: SimCluster) -> None:
-    """Teaches: an APIService adds kinds that another server stores; clients see no difference."""
+async def test_an_extension_apiserver_stores_objects(extended: SimCluster) -> None:
     client = extended.client
     made = await client.create(FLUNDERS, flunder("a"))
     assert made.object["kind"] == "Flunder"
@@ -51,7 +50,7 @@ async def test_another_server_stores_objects(extended: SimCluster) -> None:
     assert not (await client.list(FLUNDERS, "default")).items
 
 
-async def test_the_other_server_refuses_what_it_wants(extended: SimCluster) -> None:
+async def test_the_extension_apiserver_rejects_invalid_requests(extended: SimCluster) -> None:
     client = extended.client
     made = await client.create(FLUNDERS, flunder("a", sea="north"))
     await client.create(FLUNDERS, flunder("b"))
@@ -69,7 +68,6 @@ async def test_the_other_server_refuses_what_it_wants(extended: SimCluster) -> N
 
 
 async def test_without_its_pod_the_group_is_unavailable(extended: SimCluster) -> None:
-    """Teaches: an APIService whose server is gone; the rest of the API works."""
     await extended.client.delete(PODS, "sample", "default")
     await extended.run_for(40)
     stored = extended.get(API_SERVICES, "v1alpha1.wardle.example.com")

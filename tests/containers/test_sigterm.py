@@ -1,4 +1,4 @@
-"""How long deleting a Pod takes, by what its process 1 is."""
+"""How long deleting a Pod takes, depending on its process 1."""
 
 from __future__ import annotations
 
@@ -28,10 +28,10 @@ LOOP = "while true; do sleep 2; done"
         ("example.com/app", ("/server", "--port", "80"), (0.1, 0)),
     ],
 )
-def test_process_one_ends_on_sigterm_only_with_a_handler(
+def test_process_1_exits_on_sigterm_only_with_a_handler(
     image: str, command: tuple[str, ...], ends: tuple[float | None, int]
 ) -> None:
-    """Teaches: the kernel ignores a signal to process 1 for which it has no handler; the grace period passes."""
+    """The kernel ignores a signal to process 1 if it has no handler, so the grace period expires."""
     behaviour = PLAUSIBLE.behaviour(image, command, ())
     assert (behaviour.stop_seconds, behaviour.stop_exit_code if behaviour.stop_seconds else 0) == ends
 
@@ -56,8 +56,8 @@ def test_process_one_ends_on_sigterm_only_with_a_handler(
         ("", DEAF),
     ],
 )
-def test_a_shell_ends_on_sigterm_only_with_a_trap_that_does(script: str, ends: tuple[float | None, int]) -> None:
-    """Teaches: a trap runs when the command before it has ended, `wait` is interrupted, and `exec` makes room."""
+def test_a_shell_exits_on_sigterm_only_with_a_trap_that_exits(script: str, ends: tuple[float | None, int]) -> None:
+    """A trap runs after the current command, but interrupts `wait`. `exec` replaces the shell."""
     behaviour = PLAUSIBLE.behaviour("nginx", ("sh", "-c", script), ())
     assert (behaviour.stop_seconds, behaviour.stop_exit_code if behaviour.stop_seconds else 0) == ends
     assert behaviour.stop_jitter_seconds == (2 if ends != DEAF and LOOP in script else 0)

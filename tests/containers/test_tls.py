@@ -1,4 +1,4 @@
-"""TLS between containers: who shows which certificate, and what clients say of it."""
+"""TLS between containers: which certificate a server presents, and how clients verify it."""
 
 from __future__ import annotations
 
@@ -61,8 +61,7 @@ async def run(cluster: SimCluster, line: str, pod: str = "client") -> Ended:
     return await cluster.client.execute(pod, shlex.split(line))
 
 
-async def test_every_client_has_its_own_view_of_a_certificate(cluster: SimCluster) -> None:
-    """Teaches: a self-signed certificate is good for who was given it; others need -k, or do not look at all."""
+async def test_each_client_handles_a_self_signed_certificate_like_the_real_tool(cluster: SimCluster) -> None:
     pair = make_certificate("shop", "shop", now=NOW)
     await begin(cluster, secret("cert", pair), *shop())
     assert (await run(cluster, "curl -sk https://shop")).stdout == "https shop\n"
@@ -95,7 +94,6 @@ async def test_every_client_has_its_own_view_of_a_certificate(cluster: SimCluste
 async def test_nginx_does_not_start_without_its_certificate(
     cluster: SimCluster, change: tuple[str, str], words: str
 ) -> None:
-    """Teaches: a wrong path in the configuration is a crash loop, and the log says which."""
     await begin(cluster, secret("cert", make_certificate("shop", "shop", now=NOW)), *shop(SITE.replace(*change)))
     assert f"nginx: [emerg] {words}" in await cluster.client.logs("shop")
 
@@ -105,8 +103,8 @@ async def test_nginx_does_not_start_without_its_certificate(
     [("HTTPS", 443, ""), ("HTTP", 443, "HTTP probe failed with statuscode: 400"),
      ("HTTPS", 80, "http: server gave HTTP response to HTTPS client")],
 )  # fmt: skip
-async def test_a_probe_speaks_as_its_scheme_says(cluster: SimCluster, scheme: str, port: int, words: str) -> None:
-    """Teaches: HTTPS at a port without TLS fails, and so does HTTP at one with it; certificates are not looked at."""
+async def test_an_http_probe_uses_its_scheme(cluster: SimCluster, scheme: str, port: int, words: str) -> None:
+    """Probes do not verify certificates."""
     site = SITE if port == 443 else "server { listen 80; }"
     config, pod, service = shop(site)
     pod["spec"]["containers"][0]["readinessProbe"] = {"httpGet": {"port": port, "scheme": scheme}, "periodSeconds": 5}
@@ -115,8 +113,8 @@ async def test_a_probe_speaks_as_its_scheme_says(cluster: SimCluster, scheme: st
     assert [words in event["message"] for event in events[:1]] == ([True] if words else [])
 
 
-async def test_a_forwarded_port_speaks_real_tls(cluster: SimCluster) -> None:
-    """Teaches: a browser at `kubectl port-forward` is real, and is shown a copy of the server's certificate."""
+async def test_a_forwarded_port_uses_real_tls(cluster: SimCluster) -> None:
+    """A real browser connects to `kubectl port-forward`, so it gets a copy of the server's certificate."""
     await begin(cluster, secret("cert", make_certificate("shop", "shop", ["shop.test"], now=NOW)), *shop())
     pod = cluster.get(PODS, "default/shop")
     assert pod is not None
@@ -148,8 +146,8 @@ async def test_a_forwarded_port_speaks_real_tls(cluster: SimCluster) -> None:
     await serving
 
 
-async def test_an_ingress_ends_tls_with_the_certificate_of_its_secret(cluster: SimCluster) -> None:
-    """Teaches: 308 to https, the certificate for the host, and the controller's own where the Secret is for others."""
+async def test_an_ingress_terminates_tls_with_the_certificate_of_its_secret(cluster: SimCluster) -> None:
+    """A host that the Secret does not cover gets the default certificate of the controller."""
     await Addons(cluster).enable("ingress")
     await Addons(cluster).enable("dns")
     backend = {"service": {"name": "web", "port": {"number": 80}}}

@@ -52,7 +52,6 @@ async def phases_of(pods: Pods, job: str) -> list[str]:
 
 
 async def test_only_a_program_that_is_not_known_to_keep_running_completes(pods: Pods) -> None:
-    """Teaches: a server does not exit because it runs in a Job or an init container."""
     containers = LONG_RUNNING + FINISHING
     for index, container in enumerate(containers):
         await create_job(pods, f"job-{index}", container)
@@ -65,7 +64,7 @@ async def test_only_a_program_that_is_not_known_to_keep_running_completes(pods: 
 
 
 async def test_a_job_is_deleted_with_its_running_pods(pods: Pods) -> None:
-    """Teaches: the steps of the conformance test "Job should delete a job"."""
+    """Follows the conformance test "Job should delete a job"."""
     await create_job(pods, "foo", {"image": PAUSE}, parallelism=2, completions=4)
     await pods.cluster.run_for(60)
     assert await phases_of(pods, "foo") == ["Running", "Running"]
@@ -76,7 +75,7 @@ async def test_a_job_is_deleted_with_its_running_pods(pods: Pods) -> None:
 
 
 async def test_a_job_adopts_and_releases_a_running_pod(pods: Pods) -> None:
-    """Teaches: the steps of the conformance test "Job should adopt matching orphans and release non-matching pods"."""
+    """Follows the conformance test "Job should adopt matching orphans and release non-matching pods"."""
     await create_job(pods, "adopt-release", {"image": PAUSE}, parallelism=2, completions=4)
     await pods.cluster.run_for(60)
     assert await phases_of(pods, "adopt-release") == ["Running", "Running"]
@@ -93,7 +92,7 @@ async def test_a_job_adopts_and_releases_a_running_pod(pods: Pods) -> None:
 
 
 async def test_kuard_exits_with_the_code_that_it_is_given(pods: Pods) -> None:
-    """Teaches: the failing Job of "Kubernetes: Up and Running"."""
+    """This is the failing Job in the book "Kubernetes: Up and Running"."""
     words = ["/kuard", "--keygen-enable", "--keygen-exit-on-complete", "--keygen-exit-code=1", "--keygen-num-to-gen=3"]
     for field in ("command", "args"):
         await create_job(pods, field, {"image": "gcr.io/kuar-demo/kuard-amd64:blue", field: words}, backoffLimit=0)
@@ -113,15 +112,13 @@ async def test_kuard_exits_with_the_code_that_it_is_given(pods: Pods) -> None:
 async def test_the_log_says_that_a_program_is_not_simulated(
     pods: Pods, image: str, command: list[str], subject: str
 ) -> None:
-    """Teaches: an empty log would look like a fault of the application."""
     await pods.run("x", image, command=command, seconds=60)
     (line,) = (await pods.log("x")).splitlines()
     assert line.startswith(f"kubesim: {subject} is not simulated.")
     assert "kubesim.dev/behavior" in line
 
 
-async def test_a_silent_or_described_program_has_no_such_line(pods: Pods) -> None:
-    """Teaches: the example in that line works, and programs that really print nothing keep their empty log."""
+async def test_a_silent_or_described_program_logs_no_not_simulated_notice(pods: Pods) -> None:
     for name, behaviour in {"quiet": {"cpuMilli": 1}, "loud": {"log": [{"text": "started"}]}}.items():
         metadata = {"name": name, "annotations": {"kubesim.dev/behavior": json.dumps(behaviour)}}
         spec = {"containers": [{"name": "main", "image": UNKNOWN}]}
@@ -133,8 +130,8 @@ async def test_a_silent_or_described_program_has_no_such_line(pods: Pods) -> Non
     assert await pods.log("loud") == "started\n"
 
 
-async def test_the_pod_of_an_addon_has_no_such_line(pods: Pods) -> None:
-    """Teaches: the ingress controller is simulated, although its image is not in the table."""
+async def test_the_pod_of_an_addon_logs_no_not_simulated_notice(pods: Pods) -> None:
+    """The ingress controller is simulated, although its image is not in the table."""
     await Addons(pods.cluster).enable("ingress")
     await pods.cluster.run_for(60)
     (controller,) = (await pods.cluster.client.list(PODS, "ingress-nginx")).items
@@ -142,7 +139,7 @@ async def test_the_pod_of_an_addon_has_no_such_line(pods: Pods) -> None:
 
 
 async def test_an_unknown_program_answers_at_a_forwarded_port(pods: Pods) -> None:
-    """Teaches: `containerPort` is only documentation, so a first lab may leave it out."""
+    """`containerPort` is only informational, so a first lab may omit it."""
     await pods.run("x", UNKNOWN)
     session = await pods.cluster.client.connect("x", "portforward", "default", port=3000)
     session.send(STDIN, b"GET / HTTP/1.0\r\n\r\n")
@@ -152,6 +149,6 @@ async def test_an_unknown_program_answers_at_a_forwarded_port(pods: Pods) -> Non
 
 
 def test_a_well_known_name_with_a_number_appended_does_not_exist() -> None:
-    """Teaches: labs plan an ErrImagePull this way."""
+    """Labs use such names to cause an ErrImagePull."""
     assert realistic_absence("redis123") == realistic_absence("busybox888") == "no-repository"
     assert realistic_absence("redis-cache") is None

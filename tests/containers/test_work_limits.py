@@ -29,7 +29,7 @@ ENDLESS_ROWS = "with recursive n(i) as (select 1 union all select i + 1 from n)"
 
 
 def test_an_exponential_pattern_is_matched_in_linear_time() -> None:
-    """Teaches: nginx, the ingress controller and CoreDNS all take regular expressions from the user."""
+    """nginx, the ingress controller and CoreDNS all accept regular expressions from the user."""
     server = nginx(f'server {{ location ~ "^/{EXPONENTIAL}" {{ return 200 yes; }} }}')
     assert (get(server, "/aaa").code, get(server, f"/{NEAR_MISS}").code) == (200, 404)
 
@@ -43,7 +43,7 @@ def test_an_exponential_pattern_is_matched_in_linear_time() -> None:
 
 
 def test_nginx_answers_500_at_its_match_limit() -> None:
-    """Teaches: back-references have no linear bound, so PCRE has a limit, too."""
+    """Back-references cannot be matched in linear time, so PCRE has a match limit too."""
     server = nginx(r"server { location ~ ^/(a*)(a*)(a*)(a*)(a*)\1\2\3\4\5$ { return 200 yes; } }")
     assert get(server, f"/{NEAR_MISS}").code == 500
 
@@ -52,13 +52,11 @@ def test_nginx_answers_500_at_its_match_limit() -> None:
     st.lists(st.sampled_from(["a", "b", ".", "*", "?", "[ab]", "[!a]", "[a-c]", "+"])), st.text("ab.+\n", max_size=6)
 )
 def test_a_glob_matches_as_fnmatch_does(parts: list[str], text: str) -> None:
-    """Teaches: a glob is translated into a regular expression."""
     pattern = "".join(parts)
     assert LimitedMatcher().matches_glob(pattern, text) == fnmatchcase(text, pattern)
 
 
 def test_redis_yields_between_commands_and_limits_its_memory(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Teaches: a pipeline of commands is not one turn, and neither the data nor a reply grows without bound."""
     redis = Redis(Files(), ContainerEnvironment(), (), lambda: 0)
 
     def ask(line: str) -> object:
@@ -89,13 +87,11 @@ def query(server: SqlServer, statement: str) -> Table:
     ],
 )
 def test_an_sql_statement_without_bound_is_stopped(statement: str) -> None:
-    """Teaches: a statement that handles long values gets fewer steps."""
     server = SqlServer("postgres", Files(), ContainerEnvironment(), lambda: 0)
     assert query(server, statement).notice == TOO_EXPENSIVE
 
 
-def test_sql_keeps_long_values_and_like() -> None:
-    """Teaches: the limits do not change the result of an ordinary statement."""
+def test_sql_limits_do_not_affect_long_values_and_like() -> None:
     server = SqlServer("postgres", Files(), ContainerEnvironment(), lambda: 0)
     query(server, "create table t (a text)")
     assert query(server, f"insert into t values ('Ab.c'), ('50%'), (null), ('{'x' * 20_000}')").changed == 4
@@ -104,7 +100,6 @@ def test_sql_keeps_long_values_and_like() -> None:
 
 
 def test_a_long_init_script_runs_in_slices_and_survives_a_restart() -> None:
-    """Teaches: /docker-entrypoint-initdb.d is complete before the first query is answered."""
     script = "create table t (a int);" + "insert into t values (1);" * 50
     environment = ContainerEnvironment(files={"/docker-entrypoint-initdb.d/a.sql": File(script.encode())})
     files = Files()
@@ -127,20 +122,18 @@ def test_a_long_init_script_runs_in_slices_and_survives_a_restart() -> None:
     ],
 )
 def test_a_python_program_is_preempted(code: str) -> None:
-    """Teaches: every loop and every call counts steps."""
     program = Interpreter(ContainerEnvironment(image="python:3.14"), Files(), lambda: 0).command(["python", "-c", code])
     assert [next(program) for _ in range(3)] == [PREEMPT] * 3
     program.close()
 
 
 async def test_python_can_call_back_from_a_built_in_function_many_times(pods: Pods) -> None:
-    """Teaches: the interpreter cannot be preempted there, and goes on."""
+    """The interpreter cannot be preempted inside a built-in function, so it keeps running."""
     await pods.run("x", "python:3.14", "python", "-c", "print(sorted(range(30000), key=lambda x: -x)[0])")
     assert await pods.log("x") == "29999\n"
 
 
 def test_counting_steps_does_not_change_a_python_program() -> None:
-    """Teaches: the inserted calls keep every value and every line number."""
     code = (
         "def f(n):\n    'doc'\n    for i in (1, 2): yield_ = i\n    return {k: [x for x in range(k) if x] for k in n}\n"
         "g = lambda a: a or 0\nfor a in [1]:\n    for b in 1, 2:\n        while not a: pass\n"

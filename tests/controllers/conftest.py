@@ -1,4 +1,4 @@
-"""The two worlds of these tests, and objects to put into them."""
+"""The two test environments for controllers, and factories for their objects."""
 
 from __future__ import annotations
 

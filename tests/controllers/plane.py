@@ -1,4 +1,4 @@
-"""A real apiserver and etcd with some controllers, and kubelets that only beat: for the controllers that keep house."""
+"""A real API server and etcd with selected controllers, and kubelets that only send heartbeats."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The status of admission policies: do the expressions fit what they are about?"""
+"""The status of admission policies: type checking of their expressions."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ def policy(name: str, *expressions: str, **rule: Any) -> Object:
 
 
 async def test_expressions_are_checked_against_the_schema(cluster: SimCluster) -> None:
-    """Teaches: a typing error is only a warning, since the policy may be right about other versions."""
+    """A type error is only a warning, because the policy may be valid for other versions."""
     client = cluster.client_for("test", ADMIN)
     good = "object.spec.template.spec.containers.all(c, c.image.startsWith('x/'))"
     await client.create(VALIDATING_POLICIES, policy("p", good, "object.spec.replica > 1"))

@@ -1,4 +1,4 @@
-"""A sync of many objects takes time, so that many changes make one sync and not one each."""
+"""A sync of many objects takes time, so many changes are batched into one sync."""
 
 from collections import Counter
 from itertools import pairwise
@@ -31,8 +31,8 @@ def status(cluster, resource):
 
 
 @pytest.mark.slow
-async def test_a_daemon_set_does_not_count_all_nodes_for_each_pod() -> None:
-    """Teaches: else its work would be nodes times nodes."""
+async def test_a_daemon_set_batches_status_updates_for_many_pods() -> None:
+    """One sync per Pod would make the work quadratic in the number of nodes."""
     async with SimCluster(PODS, behavior="hollow") as cluster:
         await cluster.run_for(1)
         writes = await start(cluster, DAEMON_SETS)
@@ -40,8 +40,7 @@ async def test_a_daemon_set_does_not_count_all_nodes_for_each_pod() -> None:
         assert writes[DAEMON_SETS] < PODS // 5
 
 
-async def test_a_stateful_set_does_not_count_all_pods_for_each() -> None:
-    """Teaches: with Parallel they start at once, as those of a ReplicaSet do."""
+async def test_a_parallel_stateful_set_batches_status_updates_for_many_pods() -> None:
     async with SimCluster(4, behavior="hollow") as cluster:
         writes = await start(cluster, STATEFUL_SETS, replicas=PODS, podManagementPolicy="Parallel")
         assert status(cluster, STATEFUL_SETS)["readyReplicas"] == PODS
@@ -49,8 +48,8 @@ async def test_a_stateful_set_does_not_count_all_pods_for_each() -> None:
 
 
 @pytest.mark.slow
-async def test_a_new_volume_does_not_try_all_pods_that_wait_for_one() -> None:
-    """Teaches: it wakes them all, but while a crowd backs off an early attempt takes a millisecond."""
+async def test_a_new_volume_does_not_cause_a_scheduling_attempt_for_every_waiting_pod() -> None:
+    """A new volume requeues all of them, but while many Pods back off, an early attempt takes a millisecond."""
     claim = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Mi"}}}
     templates = [{"metadata": {"name": "data"}, "spec": claim}]
     async with SimCluster(4, behavior="hollow") as cluster:
@@ -65,8 +64,8 @@ async def test_a_new_volume_does_not_try_all_pods_that_wait_for_one() -> None:
         assert sum(record.event == "scheduling_attempt" for record in records) < 15 * PODS  # Else 28 for each.
 
 
-async def test_a_budget_does_not_count_all_pods_for_each() -> None:
-    """Teaches: the last count is right all the same, since a change during the pause makes one more sync."""
+async def test_a_pdb_batches_status_updates_for_many_pods() -> None:
+    """The final count is still correct, because a change during the pause triggers one more sync."""
     async with SimCluster(4, behavior="hollow") as cluster:
         await cluster.kubectl.run("create pdb web --selector=app=web --min-available=1")
         writes = await start(cluster, DEPLOYMENTS, replicas=PODS)
@@ -75,8 +74,7 @@ async def test_a_budget_does_not_count_all_pods_for_each() -> None:
 
 
 @pytest.mark.slow
-async def test_large_endpoints_are_written_once_in_the_time_of_a_sync() -> None:
-    """Teaches: they hold every address, which is why EndpointSlices have replaced them."""
+async def test_large_endpoints_are_written_at_most_once_per_sync_duration() -> None:
     async with SimCluster(4) as cluster:
         await cluster.kubectl.run("create service clusterip web --tcp=80")
         times = []
@@ -89,6 +87,5 @@ async def test_large_endpoints_are_written_once_in_the_time_of_a_sync() -> None:
 @pytest.mark.parametrize(
     ("objects", "saves_cpu", "seconds"), [(1000, False, 0.002), (1000, True, 0.1), (50_000, True, 0.25)]
 )
-def test_in_real_time_the_pause_is_longer(objects: int, saves_cpu: bool, seconds: float) -> None:
-    """Teaches: a new size is still seen within a quarter of a second."""
+def test_the_pause_after_a_sync_is_longer_in_real_time(objects: int, saves_cpu: bool, seconds: float) -> None:
     assert pause_seconds(objects, 2e-6, saves_cpu=saves_cpu) == pytest.approx(seconds)

@@ -1,4 +1,4 @@
-"""Controllers that must know every kind learn of those that users define."""
+"""Controllers that handle every kind also discover custom resources."""
 
 from __future__ import annotations
 
@@ -43,8 +43,7 @@ def vase(name: str, namespace: str, *owners: Object) -> Object:
     return {"apiVersion": "example.com/v1", "kind": "Vase", "metadata": metadata}
 
 
-async def test_custom_objects_own_and_are_owned(sim: Simulation, plane: Any) -> None:
-    """Teaches: the garbage collector watches the definitions, and then what they define."""
+async def test_custom_resources_can_be_owners_and_dependents(sim: Simulation, plane: Any) -> None:
     async with plane(sim, (GarbageCollector,), []) as cluster:
         row = await define(cluster)
         grandmother = await cluster.client.create(row, vase("grandmother", "default"))
@@ -60,7 +59,7 @@ async def test_custom_objects_own_and_are_owned(sim: Simulation, plane: Any) -> 
 
 
 async def test_orphans_of_a_custom_kind_lose_only_the_reference(sim: Simulation, plane: Any) -> None:
-    """Teaches: a custom object has no strategic merge patch, so its references are replaced as a whole."""
+    """Custom resources do not support strategic merge patch, so the owner references are replaced as a whole."""
     async with plane(sim, (GarbageCollector,), []) as cluster:
         row = await define(cluster)
         owner = await cluster.client.create(row, vase("owner", "default"))
@@ -73,8 +72,7 @@ async def test_orphans_of_a_custom_kind_lose_only_the_reference(sim: Simulation,
         assert "ownerReferences" not in left.object["metadata"]
 
 
-async def test_a_namespace_goes_with_the_custom_objects_in_it(sim: Simulation, plane: Any) -> None:
-    """Teaches: a namespace is empty only when nothing of any kind is left in it."""
+async def test_deleting_a_namespace_deletes_its_custom_resources(sim: Simulation, plane: Any) -> None:
     async with plane(sim, (NamespaceController,), []) as cluster:
         row = await define(cluster)
         namespace: Object = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "museum"}}
@@ -87,7 +85,6 @@ async def test_a_namespace_goes_with_the_custom_objects_in_it(sim: Simulation, p
 
 
 async def test_a_quota_counts_custom_objects(sim: Simulation, plane: Any) -> None:
-    """Teaches: count/RESOURCE.GROUP works for every kind, for those that come later too."""
     async with plane(sim, (ResourceQuotaController,), []) as cluster:
         quota: Object = {"apiVersion": "v1", "kind": "ResourceQuota", "metadata": {"name": "q", "namespace": "default"},
                          "spec": {"hard": {"count/vases.example.com": "1"}}}  # fmt: skip

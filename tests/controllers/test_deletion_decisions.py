@@ -45,7 +45,7 @@ async def test_a_foreground_deletion_names_the_blocking_dependent(sim, plane):
         deciding(sim, "ConfigMap default/owner", "gc.finalizer.dependents-gone")
 
 
-async def test_a_terminating_namespace_names_what_keeps_it(sim, plane):
+async def test_a_terminating_namespace_names_what_blocks_its_deletion(sim, plane):
     from_shop = {"namespace": "shop"}
     async with plane(sim, [NamespaceController, ServiceAccountController]) as cluster:
         await create(cluster, NAMESPACES, "shop", {"finalizers": [FINALIZER]})
@@ -68,7 +68,7 @@ async def test_a_terminating_namespace_names_what_keeps_it(sim, plane):
         deciding(sim, "Namespace shop", "namespace.other-finalizers", finalizers=[FINALIZER])
 
 
-async def test_an_unavailable_api_service_keeps_a_namespace(sim, plane):
+async def test_an_unavailable_api_service_blocks_namespace_deletion(sim, plane):
     async with plane(sim, [NamespaceController]) as cluster:
         await create(cluster, NAMESPACES, "shop")
         spec = {"group": "example.com", "version": "v1", "groupPriorityMinimum": 100, "versionPriority": 100}

@@ -1,4 +1,4 @@
-"""A controller's memory of what it asked for."""
+"""Expectations: the creations and deletions that a controller has requested but not yet observed."""
 
 from __future__ import annotations
 
@@ -14,13 +14,12 @@ class Watch:
         return self.now
 
 
-def test_nobody_waits_for_what_was_never_expected() -> None:
-    """Teaches: a controller that has just started may act at once."""
+def test_an_owner_without_expectations_does_not_wait() -> None:
     assert Expectations(Watch()).satisfied_expectations("a/b")
 
 
 def test_creations_are_waited_for_until_the_cache_shows_them_all() -> None:
-    """Teaches: without this, a stale cache would make a ReplicaSet create its Pods twice."""
+    """Without this, a stale cache would make a ReplicaSet create its Pods twice."""
     expectations = Expectations(Watch())
     expectations.expect_creations("a/b", 3)
     expectations.creation_observed("a/b")
@@ -31,7 +30,7 @@ def test_creations_are_waited_for_until_the_cache_shows_them_all() -> None:
 
 
 def test_a_deletion_counts_once_though_it_is_seen_twice() -> None:
-    """Teaches: a Pod is seen terminating and then gone; crossing off by name keeps the count right."""
+    """A Pod is observed as terminating and then as deleted, so deletions are tracked by name."""
     expectations = Expectations(Watch())
     expectations.expect_deletions("a/b", ["a/p1", "a/p2"])
     expectations.deletion_observed("a/b", "a/p1")
@@ -42,8 +41,8 @@ def test_a_deletion_counts_once_though_it_is_seen_twice() -> None:
     assert expectations.satisfied_expectations("a/b")
 
 
-def test_an_expectation_lapses_after_five_minutes() -> None:
-    """Teaches: a Pod that came and went between two looks would otherwise block its set for ever."""
+def test_an_expectation_expires_after_five_minutes() -> None:
+    """Otherwise a missed watch event would block the owner forever."""
     clock = Watch()
     expectations = Expectations(clock)
     expectations.expect_creations("a/b", 1)
@@ -53,8 +52,7 @@ def test_an_expectation_lapses_after_five_minutes() -> None:
     assert expectations.satisfied_expectations("a/b")
 
 
-def test_an_owner_that_is_gone_leaves_nothing_behind() -> None:
-    """Teaches: a new owner of the same name starts clean."""
+def test_the_expectations_of_a_deleted_owner_are_removed() -> None:
     expectations = Expectations(Watch())
     expectations.expect_creations("a/b", 1)
     expectations.delete_expectations("a/b")

@@ -33,7 +33,7 @@ async def test_a_quota_names_the_resources_that_are_used_up(sim, plane):
         deciding(sim, "ResourceQuota default/few", "resourcequota.used-up", resources=["pods (1 of 1)"])
 
 
-async def test_the_objects_of_every_namespace(sim, plane):
+async def test_decisions_about_default_service_accounts_ca_bundles_and_token_secrets(sim, plane):
     async with plane(sim, [ServiceAccountController, RootCACertificatePublisher, TokensController]) as cluster:
         await create(cluster, NAMESPACES, "shop")
         deciding(sim, "ServiceAccount shop/default", "serviceaccount.create-default")
@@ -56,7 +56,7 @@ async def test_an_aggregated_role_is_overwritten(sim, plane):
         deciding(sim, "ClusterRole mine", "clusterrole.aggregate", rules=0)
 
 
-async def test_the_settings_of_a_new_node(sim, plane, monkeypatch):
+async def test_decisions_about_the_ttl_and_pod_cidr_of_a_new_node(sim, plane, monkeypatch):
     monkeypatch.setattr(node_ipam, "NETWORKS", 2)
     async with plane(sim, [TTLController, node_ipam.NodeIpamController]) as cluster:
         for name in "ab":
@@ -78,7 +78,7 @@ async def test_the_settings_of_a_new_node(sim, plane, monkeypatch):
         ("example.com/mine", {"certificate": "eA=="}, "csr.issued"),
     ],
 )
-async def test_why_a_request_is_not_signed(sim, plane, monkeypatch, signer, status, rule):
+async def test_the_decision_says_why_a_csr_is_not_signed(sim, plane, monkeypatch, signer, status, rule):
     request = {"kind": "CertificateSigningRequest", "metadata": {"name": "jane"}, "spec": {"signerName": signer}}
     async with plane(sim, [CertificateSigningController]) as cluster:
         await cluster.at(1)
@@ -88,7 +88,7 @@ async def test_why_a_request_is_not_signed(sim, plane, monkeypatch, signer, stat
         deciding(sim, "CertificateSigningRequest jane", rule)
 
 
-async def test_an_old_request_is_deleted(sim, plane, monkeypatch):
+async def test_an_old_csr_is_deleted(sim, plane, monkeypatch):
     metadata = {"name": "jane", "creationTimestamp": "2000-01-01T00:00:00Z"}
     old = Stored(1, {"kind": "CertificateSigningRequest", "metadata": metadata})
     async with plane(sim, [CertificateSigningController]) as cluster:

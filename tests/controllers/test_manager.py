@@ -1,4 +1,4 @@
-"""The controller manager: who leads, what runs, in whose name."""
+"""The controller manager: leader election, its controllers and their identities."""
 
 from __future__ import annotations
 
@@ -16,15 +16,14 @@ from kubesim.sim import Simulation
 Make = Callable[..., Object]
 
 
-def test_every_controller_is_listed_once_under_a_name_of_its_own() -> None:
-    """Teaches: names as in `kube-controller-manager --controllers`."""
+def test_every_controller_is_listed_once_under_a_unique_name() -> None:
+    """The names are those of `kube-controller-manager --controllers`."""
     names = [kind.name for kind in ALL_CONTROLLERS]
     assert len(set(names)) == len(names)
     assert {"deployment-controller", "replicaset-controller", "node-lifecycle-controller"} <= set(names)
 
 
 async def test_each_controller_writes_as_its_own_service_account(sim: Simulation, make_world: Any) -> None:
-    """Teaches: one process, many identities; the caches are the manager's own."""
     async with make_world(sim) as world:
         asked: list[str] = []
 
@@ -43,7 +42,6 @@ async def test_each_controller_writes_as_its_own_service_account(sim: Simulation
 async def test_a_second_manager_waits_until_the_lease_of_the_first_expires(
     sim: Simulation, make_world: Any, make_deployment: Make
 ) -> None:
-    """Teaches: two at once would undo each other's work; after a crash it takes 15 s and a retry to go on."""
     async with make_world(sim, ()) as world:
         managers = [ControllerManager(sim, world.client_for, host=host) for host in ("one", "two")]
         tasks = [asyncio.create_task(manager.run()) for manager in managers]
@@ -63,10 +61,10 @@ async def test_a_second_manager_waits_until_the_lease_of_the_first_expires(
         await asyncio.gather(tasks[1], return_exceptions=True)
 
 
-async def test_a_key_that_keeps_failing_is_given_up_until_something_changes(
+async def test_a_key_that_keeps_failing_is_dropped_after_the_last_retry(
     sim: Simulation, make_world: Any, make_deployment: Make
 ) -> None:
-    """Teaches: the Deployment controller tries 15 times more, within 164 s; a ReplicaSet's never gives up."""
+    """The Deployment controller retries 15 times, within 164 s. The ReplicaSet controller has no limit."""
     async with make_world(sim) as world:
         world.refuse(ForbiddenError("no"), "create", REPLICA_SETS)
         await world.client.create(DEPLOYMENTS, make_deployment(1, progressDeadlineSeconds=2**31 - 1))

@@ -1,4 +1,4 @@
-"""What controllers write into Nodes: the network of their Pods, and for how long kubelets may trust what they read."""
+"""What controllers write to Nodes: the Pod CIDR, and the TTL for objects that the kubelet caches."""
 
 from __future__ import annotations
 
@@ -19,8 +19,7 @@ def networks(cluster: SimCluster) -> dict[str, str]:
 
 
 @pytest.mark.cluster(nodes=OTHERS)
-async def test_every_node_gets_a_network_and_its_pods_addresses_from_it(cluster: SimCluster) -> None:
-    """Teaches: spec.podCIDR is allocated by the control plane; the kubelet hands it to its runtime."""
+async def test_every_node_gets_a_pod_cidr_and_its_pods_get_addresses_from_it(cluster: SimCluster) -> None:
     assert networks(cluster) == {"a": "10.244.1.0/24", "b": "10.244.2.0/24", "c": "10.244.3.0/24"}
     await cluster.kubectl.run("create deployment web --image=nginx --replicas=6")
     await cluster.run_for(30)
@@ -31,8 +30,7 @@ async def test_every_node_gets_a_network_and_its_pods_addresses_from_it(cluster:
 
 
 @pytest.mark.cluster(nodes=OTHERS)
-async def test_the_network_of_a_deleted_node_is_free_again(cluster: SimCluster) -> None:
-    """Teaches: the lowest free network is given; a controller that starts anew knows what is taken."""
+async def test_the_pod_cidr_of_a_deleted_node_is_reused(cluster: SimCluster) -> None:
     await cluster.remove_node("b")
     await cluster.client.delete(NODES, "b")
     cluster.faults.crash("controller-manager")
@@ -47,15 +45,14 @@ async def test_the_network_of_a_deleted_node_is_free_again(cluster: SimCluster) 
 
 
 @pytest.mark.cluster(nodes=1, behavior="hollow")
-async def test_a_control_plane_started_by_hand_allocates_nothing(cluster: SimCluster) -> None:
-    """Teaches: --allocate-node-cidrs is off by default, as in the recordings."""
+async def test_a_manually_started_control_plane_allocates_no_pod_cidrs(cluster: SimCluster) -> None:
+    """--allocate-node-cidrs is off by default, as in the recordings."""
     assert networks(cluster) == {"node-1": ""}
 
 
-async def test_when_all_networks_are_taken_the_node_is_told(
+async def test_a_node_gets_a_cidr_not_available_event_when_all_pod_cidrs_are_taken(
     cluster: SimCluster, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Teaches: a /16 has room for so many nodes; the next one that leaves makes room."""
     assert cidr_to_index(index_to_cidr(NETWORKS - 1)) == NETWORKS - 1
     assert [cidr_to_index(text) for text in ("10.0.0.0/24", "10.244.7.0/25", "fd00::/64", "10.244.0.0/24")] == [
         None, None, None, RESERVED - 1,
@@ -77,14 +74,13 @@ async def test_when_all_networks_are_taken_the_node_is_told(
     assert networks(cluster)["node-4"] == "10.244.2.0/24"
 
 
-async def test_kubelets_of_a_small_cluster_ask_every_time(cluster: SimCluster) -> None:
-    """Teaches: the annotation that `kubectl describe node` shows; from 101 nodes on it says 15 s, down to 90."""
+async def test_the_node_ttl_is_zero_in_a_small_cluster(cluster: SimCluster) -> None:
     annotations = {node.object["metadata"]["annotations"][ANNOTATION] for node in cluster.all(NODES)}
     assert annotations == {"0"}
 
 
-async def test_in_a_larger_cluster_they_may_keep_what_they_read(cluster: SimCluster) -> None:
-    """Teaches: the step is taken at more than 100 nodes and taken back below 90."""
+async def test_the_node_ttl_is_15_seconds_in_a_larger_cluster(cluster: SimCluster) -> None:
+    """The TTL rises above 100 nodes, and returns to 0 only below 90."""
 
     async def many(first: int, last: int) -> None:
         for number in range(first, last):

@@ -1,4 +1,4 @@
-"""Who belongs to whom."""
+"""Owner references: adopting and releasing objects."""
 
 from __future__ import annotations
 
@@ -23,28 +23,25 @@ def thing(name: str, app: str = "web", **metadata: Any) -> Stored:
     )
 
 
-def test_matching_orphans_are_adopted_and_strangers_released() -> None:
-    """Teaches: to take a Pod out of service for a look, change its label; the set makes another."""
+def test_matching_orphans_are_adopted_and_pods_that_do_not_match_are_released() -> None:
     mine, strayed, orphan, foreign = thing("a"), thing("b", "debug"), thing("c"), thing("d", "db")
     claims = plan_claims(thing("owner"), WEB, [mine, strayed], [orphan, foreign])
     assert (claims.keep, claims.adopt, claims.release) == ([mine], [orphan], [strayed])
 
 
-def test_nobody_adopts_what_is_being_deleted() -> None:
-    """Teaches: an orphan that is being deleted is no replica."""
+def test_an_orphan_that_is_being_deleted_is_not_adopted() -> None:
     leaving = thing("c", deletionTimestamp="2024-01-13T09:00:00Z")
     assert plan_claims(thing("owner"), WEB, (), [leaving]).adopt == []
 
 
 def test_an_owner_that_is_being_deleted_neither_adopts_nor_releases() -> None:
-    """Teaches: `kubectl delete --cascade=orphan` would be undone otherwise."""
+    """Otherwise it would undo `kubectl delete --cascade=orphan`."""
     owner = thing("owner", deletionTimestamp="2024-01-13T09:00:00Z")
     claims = plan_claims(owner, WEB, [thing("a"), thing("b", "debug")], [thing("c")])
     assert ([one.name for one in claims.keep], claims.adopt, claims.release) == (["a"], (), ())
 
 
-async def test_a_reference_is_followed_only_to_the_very_same_object() -> None:
-    """Teaches: a new ReplicaSet of an old name is another object, with another uid."""
+async def test_an_owner_reference_resolves_only_to_an_object_with_the_same_uid() -> None:
     informer = Informer(REPLICA_SETS)
     informer.replace([thing("web")], 1)
     reference = OwnerReference(kind="ReplicaSet", name="web", uid="web")
@@ -54,8 +51,8 @@ async def test_a_reference_is_followed_only_to_the_very_same_object() -> None:
     assert resolve_controller_ref(informer, "default", None) is None
 
 
-def test_a_terminating_namespace_is_told_from_other_refusals() -> None:
-    """Teaches: creating in a namespace that is being deleted can never succeed, so there is no event about it."""
+def test_a_terminating_namespace_is_distinguished_from_other_errors() -> None:
+    """A creation in a terminating namespace can never succeed, so no event is recorded for it."""
     refused = ForbiddenError("no", {"causes": [{"reason": "NamespaceTerminating"}]})
     assert is_namespace_terminating(refused)
     assert not is_namespace_terminating(ForbiddenError("exceeded quota"))

@@ -15,8 +15,7 @@ def pod(*conditions: dict[str, Any]) -> dict[str, Any]:
     return {"metadata": {"name": "p", "uid": "u", "generation": 3}, "spec": {}, "status": status}
 
 
-def test_a_condition_changes_in_place_and_tells_when() -> None:
-    """Teaches: the order of conditions stays, and lastTransitionTime follows the status."""
+def test_a_condition_is_updated_in_place_and_its_transition_time_follows_the_status() -> None:
     changed = with_pod_condition(pod({"type": "Initialized"}, READY), READY | {"status": "False"}, NOW)
     assert changed["status"]["conditions"] == [
         {"type": "Initialized"},
@@ -24,16 +23,15 @@ def test_a_condition_changes_in_place_and_tells_when() -> None:
     ]
 
 
-def test_a_condition_that_says_nothing_new_changes_nothing() -> None:
-    """Teaches: no change, the same object, and so no write."""
+def test_setting_an_unchanged_condition_returns_the_same_object() -> None:
     before = pod(READY)
     assert with_pod_condition(before, dict(READY), NOW) is before
     words = with_pod_condition(before, READY | {"reason": "Because"}, NOW)
     assert words["status"]["conditions"][0]["lastTransitionTime"] == BEFORE
 
 
-def test_why_a_pod_is_disrupted_names_the_generation_that_was_seen() -> None:
-    """Teaches: the fields of a DisruptionTarget condition, as v1.36 writes them."""
+def test_the_disruption_target_condition_has_the_observed_generation() -> None:
+    """These are the fields that Kubernetes v1.36 writes."""
     assert disruption_target(Stored(1, pod()), "DeletionByPodGC", "PodGC: node no longer exists") == {
         "type": "DisruptionTarget",
         "observedGeneration": 3,
@@ -44,7 +42,7 @@ def test_why_a_pod_is_disrupted_names_the_generation_that_was_seen() -> None:
 
 
 def test_a_patch_holds_what_changed_and_the_order_of_conditions() -> None:
-    """Teaches: conditions are merged by type, so only the new one travels; the uid guards against a namesake."""
+    """Conditions are merged by type. The UID protects a newer Pod with the same name."""
     before = pod(READY)
     after = with_pod_condition(before, disruption_target(Stored(1, before), "R", "M"), NOW)
     after = after | {"status": after["status"] | {"phase": "Failed"}}

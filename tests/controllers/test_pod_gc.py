@@ -15,8 +15,10 @@ def fate(pod: dict[str, Any]) -> str:
     return "deleting" if "deletionTimestamp" in pod["metadata"] else pod["status"]["phase"]
 
 
-async def test_pods_of_a_node_that_is_gone_go_after_forty_seconds_of_quarantine(sim: Simulation, plane: Any) -> None:
-    """Teaches: the sweep at 20 s misses the node, the one at 60 s is the first after the quarantine."""
+async def test_pods_of_a_deleted_node_are_collected_after_forty_seconds_of_quarantine(
+    sim: Simulation, plane: Any
+) -> None:
+    """The run at 20 s finds the node missing. The run at 60 s is the first one after the quarantine."""
     async with plane(sim, CONTROLLERS) as cluster:
         await cluster.node("node-1")
         await cluster.pod("web-1", "node-1", ready="True")
@@ -32,7 +34,7 @@ async def test_pods_of_a_node_that_is_gone_go_after_forty_seconds_of_quarantine(
 
 
 async def test_a_node_that_comes_back_in_time_keeps_its_pods(sim: Simulation, plane: Any) -> None:
-    """Teaches: the quarantine is for caches that lag and kubelets that register again."""
+    """The quarantine allows for stale caches and for kubelets that register again."""
     async with plane(sim, CONTROLLERS) as cluster:
         await cluster.node("node-1", beating=False)
         await cluster.pod("web-1", "node-1", ready="True")
@@ -45,7 +47,7 @@ async def test_a_node_that_comes_back_in_time_keeps_its_pods(sim: Simulation, pl
 
 
 async def test_a_terminating_pod_that_never_had_a_node_is_marked_failed(sim: Simulation, plane: Any) -> None:
-    """Teaches: no kubelet will ever say how it ended; one that has a node is that kubelet's business."""
+    """No kubelet will report its final phase. A scheduled Pod is left to its kubelet."""
     async with plane(sim, CONTROLLERS) as cluster:
         await cluster.node("node-1")
         for name, node in (("unbound", ""), ("bound", "node-1")):
@@ -57,8 +59,7 @@ async def test_a_terminating_pod_that_never_had_a_node_is_marked_failed(sim: Sim
         assert (await cluster.get(PODS, "bound"))["status"]["phase"] == "Running"
 
 
-async def test_pods_stuck_on_a_node_out_of_service_are_freed(sim: Simulation, plane: Any) -> None:
-    """Teaches: the taint out-of-service confirms that the machine is off."""
+async def test_terminating_pods_on_an_out_of_service_node_are_force_deleted(sim: Simulation, plane: Any) -> None:
     async with plane(sim, CONTROLLERS) as cluster:
         await cluster.node("node-1", ready="Unknown")
         await cluster.pod("db-0", "node-1", ready="True")

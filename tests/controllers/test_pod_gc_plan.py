@@ -26,8 +26,7 @@ def names(pods: list[Stored]) -> list[str]:
     return [stored.name for stored in pods]
 
 
-def test_terminated_pods_beyond_the_limit_go_evicted_ones_first_then_the_oldest() -> None:
-    """Teaches: finished Pods are kept to be read, but not without limit."""
+def test_terminated_pods_beyond_the_limit_are_deleted_evicted_ones_first_then_the_oldest() -> None:
     pods = [
         pod("young", "Succeeded", 5),
         pod("old", "Failed", 1),
@@ -38,8 +37,7 @@ def test_terminated_pods_beyond_the_limit_go_evicted_ones_first_then_the_oldest(
     assert plan_terminated(pods, 3) == []
 
 
-def test_terminating_pods_go_oldest_first() -> None:
-    """Teaches: those that no kubelet will ever finish."""
+def test_terminating_pods_are_deleted_oldest_first() -> None:
     pods = [
         pod("b", "Pending", 2, deletionTimestamp=NOW),
         pod("a", "Pending", 1, deletionTimestamp=NOW),
@@ -48,15 +46,14 @@ def test_terminating_pods_go_oldest_first() -> None:
     assert names(plan_terminating(pods)) == ["a", "b"]
 
 
-def test_a_node_is_out_of_service_when_somebody_says_so_and_it_is_not_ready() -> None:
-    """Teaches: the taint alone is not enough: a node that still works must not lose its Pods twice."""
+def test_a_node_is_out_of_service_only_if_it_has_the_taint_and_is_not_ready() -> None:
     assert is_out_of_service(node("Unknown", "node.kubernetes.io/out-of-service"))
     assert not is_out_of_service(node("True", "node.kubernetes.io/out-of-service"))
     assert not is_out_of_service(node("Unknown", "node.kubernetes.io/unreachable"))
 
 
-def test_a_pod_is_marked_failed_before_it_goes_unless_it_has_ended() -> None:
-    """Teaches: an owner that counts its Pods, such as a Job, must see how each one ended."""
+def test_a_pod_is_marked_failed_before_its_deletion_unless_it_has_terminated() -> None:
+    """An owner that counts its Pods, such as a Job, must see the final phase of each one."""
     failed = with_failure(pod("p", "Running"), "PodGC: node no longer exists", NOW)
     assert failed["status"]["phase"] == "Failed"
     (condition,) = failed["status"]["conditions"]

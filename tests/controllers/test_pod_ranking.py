@@ -93,20 +93,18 @@ def order(*pods: Stored) -> list[str]:
     ],
 )
 def test_each_criterion_decides_when_all_before_it_are_equal(first: Stored, second: Stored) -> None:
-    """Teaches: the Pod whose loss hurts least goes first."""
     assert order(first, second) == [first.uid]
     assert order(second, first) == [first.uid]
 
 
-def test_a_pod_that_shares_its_node_with_siblings_goes_before_a_younger_one_that_does_not() -> None:
-    """Teaches: scaling down spreads what is left over the nodes."""
+def test_a_pod_that_shares_its_node_with_siblings_is_deleted_before_a_younger_one() -> None:
     alone = pod("alone", node="n1", ready="2024-01-13T09:59:59Z")
     crowded = [pod(f"crowd-{number}", node="n2") for number in range(2)]
     assert order(alone, *crowded) == ["crowd-0", "crowd-1"]
 
 
-def test_siblings_of_other_replica_sets_count_and_ended_ones_do_not() -> None:
-    """Teaches: the old and the new set of a Deployment spread together."""
+def test_siblings_of_other_replica_sets_count_and_terminated_ones_do_not() -> None:
+    """The old and the new ReplicaSet of a Deployment are spread over the nodes together."""
     one, two = pod("a", node="n1"), pod("b", node="n2")
     sibling = pod("c", node="n2")
     leaving = pod("d", node="n1", deleted="2024-01-13T09:59:00Z")
@@ -114,8 +112,7 @@ def test_siblings_of_other_replica_sets_count_and_ended_ones_do_not() -> None:
     assert pods_to_delete([one, two], 1, [one, two, sibling, leaving, ended], NOW) == [two]
 
 
-def test_when_all_must_go_nobody_is_ranked() -> None:
-    """Teaches: ranking costs time, and here it would change nothing."""
+def test_pods_are_not_ranked_when_all_of_them_are_deleted() -> None:
     pods = [pod("b"), pod("a")]
     assert pods_to_delete(pods, 5, pods, NOW) == pods
 
@@ -136,12 +133,10 @@ def test_when_all_must_go_nobody_is_ranked() -> None:
     ],
 )
 def test_a_deletion_cost_must_be_a_plain_number_of_32_bits(text: str, cost: int) -> None:
-    """Teaches: a malformed annotation counts as none."""
     assert deletion_cost(pod("a", cost=text).view(Pod)) == cost
 
 
 def test_ages_fall_into_buckets_of_powers_of_two_nanoseconds() -> None:
-    """Teaches: a rough age, so that a rollout a minute ago is not one exact order."""
     assert age_bucket(NOW, NOW) == -1
     assert age_bucket(NOW - 3000, NOW) == age_bucket(NOW - 3600, NOW) == 41
     assert age_bucket(NOW - 60, NOW) == 35
@@ -158,8 +153,8 @@ candidates = st.builds(
 
 
 @given(candidates, candidates)
-def test_of_two_pods_exactly_one_goes_first(first: Candidate, second: Candidate) -> None:
-    """Teaches: the ranking never leaves two different Pods undecided, so a run is repeatable."""
+def test_any_two_different_pods_have_a_strict_order(first: Candidate, second: Candidate) -> None:
+    """The ranking has no ties, so a run is repeatable."""
     if first.uid == second.uid:
         return
     forth, back = compare(first, second, NOW), compare(second, first, NOW)
@@ -168,16 +163,14 @@ def test_of_two_pods_exactly_one_goes_first(first: Candidate, second: Candidate)
 
 
 @given(st.lists(candidates, min_size=3, max_size=3, unique_by=lambda candidate: candidate.uid))
-def test_the_ranking_is_an_order_when_ready_times_are_equal(three: list[Candidate]) -> None:
-    """Teaches: who goes before one that goes before a third goes before the third."""
+def test_the_ranking_is_transitive_when_ready_times_are_equal(three: list[Candidate]) -> None:
     first, second, third = (candidate._replace(ready_since=NOW - 60) for candidate in three)
     if compare(first, second, NOW) < 0 and compare(second, third, NOW) < 0:
         assert compare(first, third, NOW) < 0
 
 
 @given(st.permutations(range(6)), st.lists(candidates, min_size=6, max_size=6, unique_by=lambda one: one.uid))
-def test_the_order_of_the_cache_does_not_decide(shuffled: list[int], six: list[Candidate]) -> None:
-    """Teaches: two controllers with the same Pods choose the same ones."""
+def test_the_ranking_does_not_depend_on_the_order_of_the_cache(shuffled: list[int], six: list[Candidate]) -> None:
     pods = [pod(one.uid, cost=str(one.rank[3]), restarts=one.restarts[0]) for one in six]
     again = [pods[index] for index in shuffled]
     assert pods_to_delete(pods, 3, pods, NOW) == pods_to_delete(again, 3, again, NOW)

@@ -1,4 +1,4 @@
-"""What is worked out once per revision of a Pod."""
+"""Values that are computed once per revision of a Pod."""
 
 from __future__ import annotations
 
@@ -28,11 +28,10 @@ READY = st.sampled_from(
     asked=st.lists(LABELS, min_size=1, max_size=4),
     minimum=st.sampled_from([0, 10]),
 )
-def test_it_says_what_looking_at_the_pod_would(
+def test_cached_replica_values_equal_those_computed_from_the_pod(
     labels: dict[str, str], phase: str, leaves: bool, ready: tuple[str, str] | None, asked: list[dict[str, str]],
     minimum: int,
 ) -> None:  # fmt: skip
-    """Teaches: what is remembered of a Pod is remembered of one revision, which never changes."""
     metadata: dict[str, Any] = {"name": "p", "namespace": "a", "labels": labels}
     if leaves:
         metadata["deletionTimestamp"] = "2024-01-13T09:00:00Z"

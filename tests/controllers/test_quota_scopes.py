@@ -36,7 +36,7 @@ async def test_a_deadline_moves_a_pod_to_the_terminating_scope(cluster):
         await client.patch(PODS, "b", deadline, namespace="default", patch_type=MERGE_PATCH)
 
 
-async def test_a_claim_counts_for_both_attributes_classes_until_its_volume_is_modified(cluster):
+async def test_a_pvc_counts_for_both_attributes_classes_until_its_volume_is_modified(cluster):
     client = cluster.client
     for name in ("fast", "slow"):
         scope = {"scopeName": "VolumeAttributesClass", "operator": "In", "values": [name]}

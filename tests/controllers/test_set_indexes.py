@@ -176,7 +176,7 @@ def test_the_index_of_a_stateful_set_answers_as_a_list_of_its_pods_does(states, 
     assert index.outdated("new") == (len(outdated), outdated[:5])
 
 
-def test_the_name_of_a_claim_leads_to_its_stateful_set_although_names_contain_dashes():
+def test_the_name_of_a_pvc_leads_to_its_stateful_set_although_names_contain_dashes():
     assert possible_set_names("my-data-my-db-12") == ["data-my-db", "my-db", "db"]
 
 
@@ -187,7 +187,7 @@ async def test_a_failed_creation_ends_a_parallel_sync_after_its_batch_which_incl
     assert test.names("create Pod") == ["web-4", "web-6"]  # The third batch has the ordinals 3 to 6.
 
 
-async def test_a_claim_that_loses_its_owner_is_repaired_although_its_pod_is_settled(sim):
+async def test_a_pvc_that_loses_its_owner_is_repaired_although_its_pod_is_settled(sim):
     owner = stateful_set(1, 0, "OrderedReady", stateful.partition(0), 0, "Delete")
     test = stateful.harness(sim, owner, "", stateful_pod(0), claim(0, is_owned=True))
     await test.sync()

@@ -40,8 +40,8 @@ def events(cluster: SimCluster, kind: str) -> list[str]:
 
 
 @pytest.mark.cluster(nodes=2, behavior="hollow")
-async def test_a_revision_bears_the_name_that_a_real_cluster_gives_it(cluster: SimCluster) -> None:
-    """Teaches: the hash is of the patch that brings the template back; this one was recorded."""
+async def test_a_revision_has_the_same_name_as_on_a_real_cluster(cluster: SimCluster) -> None:
+    """The hash is computed from the patch that restores the template. The expected name was recorded."""
     await cluster.apply(workload("StatefulSet", serviceName="db", replicas=2))
     await cluster.settle()
     assert [one.name for one in cluster.all(CONTROLLER_REVISIONS)] == ["db-5fbb9b4c78"]
@@ -57,14 +57,12 @@ async def test_a_revision_bears_the_name_that_a_real_cluster_gives_it(cluster: S
 
 
 def test_a_collision_gives_another_hash() -> None:
-    """Teaches: the collision count is hashed too."""
     patch = get_patch(workload("StatefulSet", image="<&>"))
     assert revision_hash(patch, 0) != revision_hash(patch, 1)
 
 
 @pytest.mark.cluster(nodes=2, behavior="hollow")
-async def test_every_pod_has_claims_of_its_own_which_stay(cluster: SimCluster) -> None:
-    """Teaches: scaling down keeps the data; the Pod of the number finds it again."""
+async def test_every_pod_has_separate_pvcs_that_survive_a_scale_down(cluster: SimCluster) -> None:
     spec = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
     claims = [{"metadata": {"name": "data"}, "spec": spec}]
     manifest = workload(
@@ -84,8 +82,7 @@ async def test_every_pod_has_claims_of_its_own_which_stay(cluster: SimCluster) -
 
 
 @pytest.mark.cluster(nodes=2, behavior="hollow")
-async def test_a_pod_waits_for_the_one_before_it(cluster: SimCluster) -> None:
-    """Teaches: with OrderedReady a Pod that never becomes ready stops all that come after it."""
+async def test_with_ordered_ready_a_pod_waits_until_its_predecessor_is_ready(cluster: SimCluster) -> None:
     manifest = workload("StatefulSet", serviceName="db", replicas=3, ordinals={"start": 5})
     manifest["spec"]["template"]["spec"]["nodeSelector"] = {"no": "where"}
     await cluster.apply(manifest)
@@ -95,7 +92,6 @@ async def test_a_pod_waits_for_the_one_before_it(cluster: SimCluster) -> None:
 
 @pytest.mark.cluster(nodes=2, behavior="hollow")
 async def test_a_rollback_gives_an_old_revision_a_new_number(cluster: SimCluster) -> None:
-    """Teaches: history is renumbered, not copied."""
     for image in ("postgres:16", "postgres:17", "postgres:16"):
         await cluster.apply(workload("StatefulSet", image=image, serviceName="db", replicas=1))
         await cluster.settle()
@@ -106,8 +102,7 @@ async def test_a_rollback_gives_an_old_revision_a_new_number(cluster: SimCluster
 
 
 @pytest.mark.cluster(nodes=3, behavior="hollow")
-async def test_a_daemon_stays_on_a_cordoned_node_and_leaves_one_that_drives_it_away(cluster: SimCluster) -> None:
-    """Teaches: daemons tolerate a cordon, not every taint."""
+async def test_a_daemon_pod_tolerates_a_cordon_but_not_every_taint(cluster: SimCluster) -> None:
     await cluster.apply(workload("DaemonSet"))
     await cluster.settle()
     await cluster.kubectl.run("cordon node-1")
@@ -129,7 +124,6 @@ async def test_a_daemon_stays_on_a_cordoned_node_and_leaves_one_that_drives_it_a
 
 @pytest.mark.cluster(nodes=2, behavior="hollow")
 async def test_with_a_surge_the_old_pod_stays_until_the_new_one_is_available(cluster: SimCluster) -> None:
-    """Teaches: maxSurge trades room for availability."""
     rolling = {"type": "RollingUpdate", "rollingUpdate": {"maxSurge": 1, "maxUnavailable": 0}}
     await cluster.apply(workload("DaemonSet", updateStrategy=rolling))
     await cluster.settle()
@@ -142,8 +136,7 @@ async def test_with_a_surge_the_old_pod_stays_until_the_new_one_is_available(clu
 
 
 @pytest.mark.cluster(nodes=2, behavior="hollow")
-async def test_a_set_that_goes_takes_no_revision_back(cluster: SimCluster) -> None:
-    """Teaches: after `delete --cascade=orphan` Pods and revisions are free, and the dying set makes no new one."""
+async def test_a_set_deleted_with_cascade_orphan_neither_adopts_nor_creates_a_revision(cluster: SimCluster) -> None:
     await cluster.apply(workload("StatefulSet", serviceName="db", replicas=2))
     await cluster.settle()
     made = [change for change in [cluster.get(CONTROLLER_REVISIONS, "default/db-5fbb9b4c78")] if change]

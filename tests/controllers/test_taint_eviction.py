@@ -20,7 +20,7 @@ def is_leaving(pod: dict[str, Any]) -> bool:
 
 
 async def test_a_pod_is_evicted_exactly_three_hundred_seconds_after_the_taint(sim: Simulation, plane: Any) -> None:
-    """Teaches: the five minutes of every eviction are the toleration that admission gives to every Pod."""
+    """The 300 s come from the default toleration that admission adds to every Pod."""
     async with plane(sim, CONTROLLERS) as cluster:
         await cluster.node("node-1")
         await cluster.pod("web-1", "node-1", ready="True")
@@ -33,8 +33,7 @@ async def test_a_pod_is_evicted_exactly_three_hundred_seconds_after_the_taint(si
         ]
 
 
-async def test_the_pod_says_why_before_it_is_deleted(sim: Simulation, plane: Any) -> None:
-    """Teaches: the DisruptionTarget condition, last of all, in a write of its own."""
+async def test_a_pod_gets_the_disruption_target_condition_before_it_is_deleted(sim: Simulation, plane: Any) -> None:
     async with plane(sim, CONTROLLERS) as cluster:
         await cluster.node("node-1")
         await cluster.pod("web-1", "node-1", ready="True")
@@ -55,7 +54,6 @@ async def test_the_pod_says_why_before_it_is_deleted(sim: Simulation, plane: Any
 
 
 async def test_the_cause_of_an_eviction_is_the_taint(sim: Simulation, plane: Any) -> None:
-    """Teaches: `kubesim why` can lead from a deleted Pod back to its node, over five minutes of silence."""
     async with plane(sim, CONTROLLERS) as cluster:
         await cluster.node("node-1")
         await cluster.pod("web-1", "node-1", ready="True")
@@ -66,8 +64,7 @@ async def test_the_cause_of_an_eviction_is_the_taint(sim: Simulation, plane: Any
         assert sim.trace.origins[deleted].causes == (tainted,)
 
 
-async def test_a_taint_that_goes_in_time_cancels_the_eviction(sim: Simulation, plane: Any) -> None:
-    """Teaches: a node that was only away for a while keeps its Pods."""
+async def test_removing_the_taint_in_time_cancels_the_eviction(sim: Simulation, plane: Any) -> None:
     async with plane(sim, CONTROLLERS) as cluster:
         await cluster.node("node-1")
         await cluster.pod("web-1", "node-1", ready="True")
@@ -81,8 +78,9 @@ async def test_a_taint_that_goes_in_time_cancels_the_eviction(sim: Simulation, p
         ]
 
 
-async def test_who_tolerates_forever_stays_and_who_does_not_at_all_goes_at_once(sim: Simulation, plane: Any) -> None:
-    """Teaches: a DaemonSet's Pods stay on a dead node; a Pod without a toleration is evicted at once."""
+async def test_a_pod_that_tolerates_forever_stays_and_one_without_toleration_is_evicted_at_once(
+    sim: Simulation, plane: Any
+) -> None:
     async with plane(sim, CONTROLLERS) as cluster:
         await cluster.node("node-1")
         await cluster.pod("agent", "node-1", ready="True", tolerations=[FOREVER])
@@ -101,8 +99,7 @@ async def test_who_tolerates_forever_stays_and_who_does_not_at_all_goes_at_once(
         assert messages == [("agent", "Marking"), ("web-1", "Cancelling"), ("web-1", "Marking")]
 
 
-async def test_a_pod_that_arrives_on_a_tainted_node_has_its_full_time_from_then(sim: Simulation, plane: Any) -> None:
-    """Teaches: the countdown is each Pod's own; deleting the Pod cancels it."""
+async def test_the_toleration_time_starts_when_the_pod_arrives_on_a_tainted_node(sim: Simulation, plane: Any) -> None:
     async with plane(sim, CONTROLLERS) as cluster:
         await cluster.node("node-1")
         await taint(cluster, "node-1", UNREACHABLE)
@@ -119,8 +116,7 @@ async def test_a_pod_that_arrives_on_a_tainted_node_has_its_full_time_from_then(
         ]
 
 
-async def test_pods_of_other_nodes_are_none_of_its_business(sim: Simulation, plane: Any) -> None:
-    """Teaches: work is proportional to what stands on the tainted node."""
+async def test_only_pods_on_the_tainted_node_are_evicted(sim: Simulation, plane: Any) -> None:
     async with plane(sim, CONTROLLERS) as cluster:
         await cluster.node("node-1")
         await cluster.node("node-2")

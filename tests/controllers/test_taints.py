@@ -34,35 +34,30 @@ def node(ready: str, *taints: tuple[str, str], cordoned: bool = False, **pressur
     return msgspec.convert({"metadata": {"name": "n"}, "spec": spec, "status": {"conditions": conditions}}, Node)
 
 
-def test_each_condition_that_is_not_well_keeps_new_pods_away() -> None:
-    """Teaches: the scheduler never reads conditions, only the taints that this controller makes of them."""
+def test_each_unhealthy_node_condition_becomes_a_no_schedule_taint() -> None:
     sick = node("True", MemoryPressure="True", DiskPressure="True", PIDPressure="True", NetworkUnavailable="True")
     keys = [taint.key.removeprefix("node.kubernetes.io/") for taint in plan_no_schedule_taints(sick).add]
     assert keys == ["memory-pressure", "disk-pressure", "pid-pressure", "network-unavailable"]
 
 
-def test_a_silent_node_is_unreachable_and_a_complaining_one_not_ready() -> None:
-    """Teaches: Ready=Unknown and Ready=False are two things, with two taints that exclude each other."""
+def test_ready_unknown_gives_the_unreachable_taint_and_ready_false_the_not_ready_taint() -> None:
     assert plan_no_schedule_taints(node("Unknown")).add == (TaintKey(UNREACHABLE, NO_SCHEDULE),)
     assert plan_no_schedule_taints(node("False")).add == (TaintKey(NOT_READY, NO_SCHEDULE),)
     swap = plan_no_schedule_taints(node("Unknown", (NOT_READY, NO_SCHEDULE)))
     assert swap == TaintPlan((TaintKey(UNREACHABLE, NO_SCHEDULE),), (TaintKey(NOT_READY, NO_SCHEDULE),))
 
 
-def test_a_cordon_is_a_taint_too_and_goes_with_it() -> None:
-    """Teaches: `kubectl cordon` sets spec.unschedulable; the taint follows."""
+def test_the_unschedulable_taint_follows_cordon_and_uncordon() -> None:
     assert plan_no_schedule_taints(node("True", cordoned=True)).add == (TaintKey(UNSCHEDULABLE, NO_SCHEDULE),)
     uncordoned = plan_no_schedule_taints(node("True", (UNSCHEDULABLE, NO_SCHEDULE)))
     assert uncordoned.remove == (TaintKey(UNSCHEDULABLE, NO_SCHEDULE),)
 
 
-def test_taints_of_others_and_of_other_effects_stay() -> None:
-    """Teaches: a controller takes off only what it puts on."""
+def test_unmanaged_taints_and_taints_with_other_effects_are_kept() -> None:
     assert plan_no_schedule_taints(node("True", ("gpu", NO_SCHEDULE), (UNREACHABLE, NO_EXECUTE))) == TaintPlan()
 
 
-def test_a_taint_is_appended_or_replaces_its_like() -> None:
-    """Teaches: key and effect identify a taint; its date is that of the last time it was put on."""
+def test_a_taint_is_appended_or_replaces_one_with_the_same_key_and_effect() -> None:
     other = {"key": "gpu", "effect": NO_SCHEDULE}
     tainted = with_taint([other], UNREACHABLE_NO_EXECUTE, NOW)
     assert tainted == [other, {"key": UNREACHABLE, "effect": NO_EXECUTE, "timeAdded": NOW}]
@@ -85,12 +80,10 @@ def test_a_taint_is_appended_or_replaces_its_like() -> None:
     ],
 )
 def test_an_empty_key_or_effect_tolerates_all_of_them(toleration: Toleration, expected: bool) -> None:
-    """Teaches: how broad a toleration is depends on what it leaves out."""
     assert tolerates(toleration, TAINT) is expected
 
 
 def test_the_shortest_toleration_decides_how_long_a_pod_stays() -> None:
-    """Teaches: tolerationSeconds; none means forever, and one taint without a toleration means at once."""
     other = Taint(key="gpu", effect=NO_EXECUTE)
     for_300 = Toleration(key=UNREACHABLE, operator="Exists", toleration_seconds=300)
     for_20 = Toleration(key="gpu", operator="Exists", toleration_seconds=20)
@@ -103,7 +96,6 @@ def test_the_shortest_toleration_decides_how_long_a_pod_stays() -> None:
 
 
 def test_the_first_matching_toleration_counts_not_the_longest() -> None:
-    """Teaches: the order of tolerations matters."""
     short = Toleration(key=UNREACHABLE, operator="Exists", toleration_seconds=1)
     assert get_min_toleration_seconds([TAINT], [Toleration(operator="Exists"), short]) is None
     assert get_min_toleration_seconds([TAINT], [short, Toleration(operator="Exists")]) == 1

@@ -1,4 +1,4 @@
-"""A small world for workload controllers: a real apiserver and etcd, the controllers, and a stand-in for nodes."""
+"""A test cluster for workload controllers: a real API server and etcd, the controllers, and fake nodes."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Debian's mosquitto, and clients of it as processes of their own."""
+"""Runs Debian's mosquitto, and MQTT clients as separate processes."""
 
 from __future__ import annotations
 

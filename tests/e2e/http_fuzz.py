@@ -1,7 +1,8 @@
-"""A hostile client, as a program of its own: random requests to a served cluster whose clock is paused.
+"""An HTTP fuzzer that sends random requests to a served cluster whose clock is paused.
 
-`python http_fuzz.py KUBECONFIG SEED REQUESTS` prints one line of JSON: how many requests got which code, and every
-answer that should not be: a 5xx, a refusal that is no Status, a refused write that stored something, a late answer.
+`python http_fuzz.py KUBECONFIG SEED REQUESTS` prints one line of JSON: the number of requests per status code, and
+every invalid response: a 5xx, an error that is not a Status, a rejected write that stored something, or a late
+response.
 """
 
 from __future__ import annotations

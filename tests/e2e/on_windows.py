@@ -221,5 +221,5 @@ async def test_an_unmodified_operator_runs_in_virtual_time(cluster) -> None:
     await eventually(lambda c: c.count(site, characters=5) == 1, within=30)
 
 
-def test_a_feature_that_cannot_exist_says_so() -> None:
+def test_an_unsupported_feature_is_reported() -> None:
     assert "cannot run on Windows" in kubesim("envtest", code=2)

@@ -1,7 +1,7 @@
-"""Schemathesis as a program of its own: requests made from what the server says about itself in /openapi/v3.
+"""Runs Schemathesis as a separate program, with requests generated from the server's /openapi/v3.
 
-`python openapi_fuzz.py KUBECONFIG SECONDS DOCUMENT…` asks every operation of the documents a few times, with what the
-schema allows and with what it does not, until the seconds are over, and prints one line of JSON as http_fuzz.py does.
+`python openapi_fuzz.py KUBECONFIG SECONDS DOCUMENT…` calls every operation of the documents a few times, with valid and
+invalid input, until the time is up. It prints one line of JSON, as http_fuzz.py does.
 """
 
 from __future__ import annotations

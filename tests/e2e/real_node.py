@@ -162,8 +162,7 @@ def laptop(unstarted: Served) -> Iterator[Laptop]:
         laptop.kill()
 
 
-def test_a_real_node_joins_serves_is_lost_returns_and_is_drained(laptop: Laptop) -> None:
-    """Teaches: real containers on a control plane that can be paused, stepped and asked why."""
+def test_a_real_node_joins_runs_pods_fails_recovers_and_is_drained(laptop: Laptop) -> None:
     served = laptop.served
     printed = served.kubesim("start", "--without", "kubelet,proxy")
     laptop.start_as_printed("kubelet", printed)

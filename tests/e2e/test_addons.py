@@ -22,8 +22,7 @@ spec:
 """
 
 
-def test_metrics_server(served: Any) -> None:
-    """Teaches: off, `kubectl top` answers as on a fresh cluster; on, as on one with metrics-server."""
+def test_kubectl_top_works_only_with_the_metrics_server_addon(served: Any) -> None:
     kubectl, kubesim = served.kubectl, served.kubesim
     assert kubesim("addons", "list").split()[:2] == ["metrics-server", "disabled"]
     assert served.try_("kubectl", "top", "nodes") == (1, "error: Metrics API not available\n")
@@ -52,8 +51,7 @@ def test_metrics_server(served: Any) -> None:
     kubesim("resume")
 
 
-def test_an_addon_stays_on(served: Any) -> None:
-    """Teaches: a profile remembers its addons."""
+def test_an_addon_stays_enabled_after_a_restart(served: Any) -> None:
     served.kubesim("addons", "enable", "metrics-server")
     served.kubesim("stop")
     served.kubesim("start")

@@ -42,8 +42,7 @@ def machine(tmp_path: Path) -> Iterator[Served]:
     found.kubesim("delete", "--all")
 
 
-def test_pytest_kubernetes_takes_it_for_its_minikube(machine: Served) -> None:
-    """Teaches: a suite that starts a minikube needs no change."""
+def test_pytest_kubernetes_works_with_kubesim_as_minikube(machine: Served) -> None:
     test = machine.home / "test_theirs.py"
     test.write_text(THEIR_TEST)
     done = machine.try_(sys.executable, "-m", "pytest", str(test), "--k8s-provider=minikube", seconds=240)
@@ -92,7 +91,7 @@ def status_of(url: str) -> int:
 
 
 def test_a_script_for_minikube_runs(machine: Served) -> None:
-    """Teaches: what means nothing here is taken with a sentence; the exit code of `status` says what is the matter."""
+    """Flags that do not apply are accepted with a notice. The exit code of `status` encodes what is stopped."""
     said = machine.run("minikube", "start", "-n", "2", "--force", "--wait=all", "--install-addons=false")
     assert said.count("has no effect") == 3
     assert machine.run("minikube", "status", "-f", "{{.APIServer}} ") == "Running Irrelevant "

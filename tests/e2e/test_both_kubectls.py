@@ -1,6 +1,7 @@
-"""The built-in kubectl beside the real one, on the same server: same output, same errors, same exit code.
+"""The built-in and the real kubectl give the same output, errors and exit code on the same server.
 
-The cluster lives twenty years ago, so that an age is the same whenever a command runs. KUBESIM_SEEDS=20 tries more.
+The cluster's clock is twenty years in the past, so ages do not depend on when a command runs. KUBESIM_SEEDS=20 tries
+more seeds.
 """
 
 from __future__ import annotations
@@ -98,7 +99,6 @@ def serving(folder: Path, real: Path, **options: Any) -> Iterator[Both]:
 def test_random_objects_of_every_kind_look_the_same(
     tmp_path: Path, programs_of: Callable[[str], Path], seed: int
 ) -> None:
-    """Teaches: `get` prints what the server says; `describe` is the client's own work."""
     with serving(tmp_path, programs_of("1.36"), nodes=0, without=("scheduler", "controller-manager")) as both:
         client, random = both.server.cluster.client, Random(seed)
         both.server.run(client.create(SERVICE_ACCOUNTS, {"metadata": {"name": "default"}}, "default"))
@@ -114,10 +114,9 @@ def test_random_objects_of_every_kind_look_the_same(
     assert not found, found
 
 
-def test_the_verbs_that_look_connect_and_configure_say_the_same(
+def test_inspection_connection_and_config_commands_give_the_same_output(
     tmp_path: Path, programs_of: Callable[[str], Path]
 ) -> None:
-    """Teaches: mistakes are answered with the words that a search engine knows."""
     manifests, _, lines = LINES.partition("\n# -- commands")
     (tmp_path / "all.yaml").write_text(manifests)
     with serving(tmp_path, programs_of("1.36"), nodes=1) as both:

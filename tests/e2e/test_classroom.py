@@ -1,4 +1,4 @@
-"""The page of `kubesim classroom --page` in a real browser. test_mqtt.py has the way from a cluster to the roster."""
+"""The page of `kubesim classroom --page` in a real browser. test_mqtt.py covers how clusters report to it."""
 
 from __future__ import annotations
 
@@ -59,7 +59,6 @@ def classroom() -> Iterator[Classroom]:
 
 
 def test_a_teacher_sees_who_needs_help(classroom: Classroom, browser: Any) -> None:
-    """Teaches: one sentence for the room, and a card for each cluster; who needs help stands first."""
     browser.resize(1280, 720)
     browser.open(classroom.address)
     browser.until("document.querySelector('#headline').textContent === 'All 30 clusters are healthy.'")
@@ -84,8 +83,7 @@ def test_a_teacher_sees_who_needs_help(classroom: Classroom, browser: Any) -> No
     assert browser.complaints == []
 
 
-def test_a_name_from_the_bus_stays_text(classroom: Classroom, browser: Any) -> None:
-    """Teaches: a bus is open to everybody."""
+def test_a_name_received_over_mqtt_is_not_rendered_as_html(classroom: Classroom, browser: Any) -> None:
     name = "<img src=x onerror=alert(1)>"
     classroom.tell(name, "bridge", state="online")
     browser.open(classroom.address)

@@ -1,4 +1,4 @@
-"""Comparing, importing and asking, with a cluster that is served as the one of somebody else."""
+"""`compare`, `import` and `what-if`, with a served cluster in the role of an external cluster."""
 
 from __future__ import annotations
 
@@ -27,8 +27,7 @@ def cluster(tmp_path: Path) -> Iterator[Served]:
 
 
 @pytest.mark.parametrize("behavior", ["plausible", "hollow"])
-def test_one_command_plays_on_both_sides_and_compares(behavior: str, cluster: Served) -> None:
-    """Teaches: runs, recordings, comparison and page in one go; hollow nodes are compared with hollow ones."""
+def test_compare_runs_a_scenario_on_both_clusters_and_finds_no_differences(behavior: str, cluster: Served) -> None:
     cluster.kubesim("start", "-p", "demo", "--behavior", behavior)
     cluster.kubesim("speed", "5", "-p", "demo")
     page, runs = cluster.home / "report.html", cluster.home / "runs"
@@ -54,8 +53,7 @@ def test_a_random_scenario_is_compared_and_a_missing_controller_is_found(cluster
     assert "kubesim-random" not in cluster.kubectl("get", "namespaces")
 
 
-def test_a_live_cluster_is_imported_and_asked(cluster: Served) -> None:
-    """Teaches: it is only read; its Pods stand in the copy where they stand here, and its secrets nowhere."""
+def test_import_and_what_if_do_not_change_a_live_cluster_or_copy_its_secrets(cluster: Served) -> None:
     cluster.kubesim("start", "-p", "demo")
     cluster.kubectl("create", "deployment", "web", "--image=nginx", "--replicas=3")
     cluster.kubectl("create", "secret", "generic", "login", "--from-literal=password=hunter2")

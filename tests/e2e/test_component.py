@@ -1,4 +1,4 @@
-"""Components as processes of their own: `kubesim start --without …` leaves room, `kubesim component …` fills it."""
+"""Components as separate processes: `kubesim start --without …` omits one, and `kubesim component …` runs it."""
 
 from __future__ import annotations
 
@@ -71,10 +71,9 @@ def parts(cluster: Served) -> Iterator[Parts]:
 @pytest.mark.parametrize(
     "left_out", [("scheduler",), ("controller-manager",), ("kubelet",), tuple(PARTS)], ids="+".join
 )
-def test_what_is_left_out_is_done_by_a_process_beside_the_cluster(
+def test_an_omitted_component_can_run_as_a_separate_process(
     left_out: tuple[str, ...], cluster: Served, parts: Parts
 ) -> None:
-    """Teaches: each component is a client; where it runs makes no difference."""
     cluster.kubesim("start", "--without", ",".join(left_out))
     for name in left_out:
         parts.start(name, *PARTS[name])
@@ -93,8 +92,7 @@ def test_what_is_left_out_is_done_by_a_process_beside_the_cluster(
         assert "Traceback" not in parts.log(name)
 
 
-def test_a_lost_apiserver_is_waited_for(cluster: Served, parts: Parts) -> None:
-    """Teaches: a component outlives its apiserver, and goes on when it is back."""
+def test_a_component_reconnects_after_an_apiserver_outage(cluster: Served, parts: Parts) -> None:
     cluster.kubesim("start", "--without", "scheduler")
     parts.start("scheduler")
     cluster.kubectl("run", "one", "--image=nginx")
@@ -111,8 +109,7 @@ def test_a_lost_apiserver_is_waited_for(cluster: Served, parts: Parts) -> None:
     assert lease["spec"]["holderIdentity"] == "", "who ends in good order gives its lease back"
 
 
-def test_a_component_without_a_cluster_says_so(cluster: Served) -> None:
-    """Teaches: exit code 2, one sentence."""
+def test_a_component_without_a_cluster_exits_with_a_one_line_error(cluster: Served) -> None:
     cluster.kubesim("start")
     cluster.kubesim("stop")
     done = cluster.try_(sys.executable, "-m", "kubesim.cli.main", "component", "scheduler")
@@ -123,7 +120,6 @@ def test_a_component_without_a_cluster_says_so(cluster: Served) -> None:
 
 
 def test_kubectl_is_refused_while_the_apiserver_is_stopped(served: Served) -> None:
-    """Teaches: the control plane's door is shut; the cluster behind it goes on, and is there at once afterwards."""
     served.kubesim("component", "stop", "apiserver")
     done = served.try_("kubectl", "get", "nodes")
     assert done.code == 1

@@ -15,7 +15,6 @@ FILE = Path(__file__).parents[2] / "examples" / "compose" / "docker-compose.yml"
 
 
 def test_a_compose_file_starts_a_cluster_and_comes_up_on_it(unstarted: Served) -> None:
-    """Teaches: what `up` applies is what `convert` prints: kubectl finds nothing to change."""
     printed = unstarted.kubesim("compose", "up", str(FILE))
     assert "frontend is ready\n" in printed
     assert "to reach frontend: kubectl port-forward service/frontend 3000\n" in printed

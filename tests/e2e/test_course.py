@@ -44,10 +44,9 @@ def student(unstarted: Served, programs_of, monkeypatch: pytest.MonkeyPatch) -> 
 
 
 @pytest.mark.parametrize("name", courses() if EVERYTHING else ["first-class"])
-def test_a_course_leads_from_its_first_step_to_its_last(
+def test_every_course_step_fails_at_first_and_passes_with_its_solution(
     name: str, student: Served, call: Call, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Teaches: no step lets a student pass who did nothing, and every solution works when it is pasted."""
     answered = []
 
     def answer(_: Quiz, question: Question) -> None:
@@ -75,7 +74,6 @@ def test_a_course_leads_from_its_first_step_to_its_last(
 
 
 def test_the_first_class_can_be_pasted_from_its_page(student: Served) -> None:
-    """Teaches: on one cluster, in an empty folder, and without a pause between the lines."""
     first, *others = SHELL_BLOCK.findall(PAGE.read_text(encoding="utf-8"))
     done = student.try_("bash", "-ec", "".join([first, "kubesim speed 5\n", *others]), seconds=600)
     assert done.code == 0, done.output
@@ -93,7 +91,6 @@ def test_a_course_starts_in_the_dashboard_even_at_a_lesson(
 
 
 def test_the_page_leads_through_a_lesson_to_an_exercise(student: Served, call: Call) -> None:
-    """Teaches: the service replaces its own cluster, and the command line goes on from there."""
     assert "`kubesim course next -p mine` checks" in call("course", "start", "first-class", "2", "-p", "mine").out
     profile = Profile(student.home / "profiles", "mine")
     for step in ("lesson/rolling-update", "exercise/rollout-that-hangs"):
@@ -114,8 +111,8 @@ def loaded(profile: Profile) -> str:
 
 
 @pytest.mark.parametrize("name", WITH_REAL_PROGRAMS)
-def test_repairs_that_are_handed_in_are_graded_rightly(name: str, student: Served, call: Call) -> None:
-    """Teaches: each repair is a student, and one more hands in a script that does nothing."""
+def test_submitted_solutions_are_graded_correctly(name: str, student: Served, call: Call) -> None:
+    """Each fix is submitted as one student. One more student submits a script that does nothing."""
     exercise = load_exercise(exercises()[name])
     repairs = [*exercise.spec.other_solutions, *exercise.spec.mistakes]
     for number, scripts in enumerate([*(repair.run for repair in repairs), ["true"]]):

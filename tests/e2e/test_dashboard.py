@@ -14,8 +14,7 @@ from kubesim.lessons.scenario import find_scenario, load_scenario
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(180)]
 
 
-def test_a_class_breaks_a_node_and_sees_what_follows(served: Any, browser: Any) -> None:
-    """Teaches: a page shows what kubectl does elsewhere; its buttons own the time and the machines."""
+def test_the_dashboard_can_fail_a_node_and_shows_the_effects(served: Any, browser: Any) -> None:
     browser.open(served.kubesim("dashboard", "--url").strip())
     browser.until("document.querySelector('#headline').textContent.startsWith('The cluster has no workloads')")
     served.kubectl("create", "deployment", "web", "--image=nginx", "--replicas=3")
@@ -35,8 +34,7 @@ def test_a_class_breaks_a_node_and_sees_what_follows(served: Any, browser: Any) 
     assert browser.complaints == []
 
 
-def test_an_object_tells_its_events_its_writers_its_node_and_whom_it_reaches(served: Any, browser: Any) -> None:
-    """Teaches: everything that one command each tells of a Pod stands beside it."""
+def test_a_pod_shows_its_events_scheduling_connectivity_and_history(served: Any, browser: Any) -> None:
     served.kubesim("resume")
     served.kubectl("run", "client", "--image=nginx")
     served.kubectl("expose", "pod", "client", "--port=80")
@@ -61,10 +59,9 @@ def test_an_object_tells_its_events_its_writers_its_node_and_whom_it_reaches(ser
     assert browser.complaints == []
 
 
-def test_a_failure_is_watched_gone_back_to_saved_and_done_again_without_a_mouse(
+def test_a_failure_can_be_watched_rewound_saved_and_repeated_with_the_keyboard(
     unstarted: Any, browser: Any, tmp_path: Path
 ) -> None:
-    """Teaches: everything on the page has a name and can be reached by keys; what was done can be done again."""
     unstarted.kubesim("start")
     browser.save_to(tmp_path)
     browser.open(unstarted.kubesim("dashboard", "--url").strip())
@@ -105,7 +102,6 @@ def test_a_failure_is_watched_gone_back_to_saved_and_done_again_without_a_mouse(
 
 @pytest.mark.parametrize("theme", ["light", "dark"])
 def test_all_controls_have_names_and_all_texts_enough_contrast(served: Any, browser: Any, theme: str) -> None:
-    """Teaches: a page is for those who hear it, too, and for a weak projector; also on a telephone."""
     browser.open(served.kubesim("dashboard", "--url").strip())
     browser.until("document.querySelectorAll('.node').length === 3")
     browser.run(f"document.documentElement.dataset.theme = '{theme}'")
@@ -124,8 +120,7 @@ def test_all_controls_have_names_and_all_texts_enough_contrast(served: Any, brow
     assert browser.complaints == []
 
 
-def test_an_exercise_is_ticked_while_a_student_works(unstarted: Any, browser: Any, tmp_path: Path) -> None:
-    """Teaches: the page says what is reached as soon as it is; text of its author stays text."""
+def test_exercise_goals_are_checked_off_while_a_student_works(unstarted: Any, browser: Any, tmp_path: Path) -> None:
     folder = tmp_path / "half"
     unstarted.kubesim("new", "exercise", str(folder))
     file = folder / "exercise.yaml"
@@ -147,7 +142,6 @@ def test_an_exercise_is_ticked_while_a_student_works(unstarted: Any, browser: An
 
 
 def test_logs_scaling_a_shell_and_an_editor_are_on_the_page(unstarted: Any, browser: Any) -> None:
-    """Teaches: a student needs no second window."""
     unstarted.kubesim("start")
     browser.open(unstarted.kubesim("dashboard", "--url").strip())
     browser.push("Terminal")
@@ -178,7 +172,6 @@ def test_logs_scaling_a_shell_and_an_editor_are_on_the_page(unstarted: Any, brow
 
 
 def test_a_course_leads_from_a_text_with_commands_to_a_lesson_that_waits(unstarted: Any, browser: Any) -> None:
-    """Teaches: each step is checked, ticked, and names the next."""
     unstarted.kubesim("exercise", "start", "image-that-is-not-there")
     browser.open(unstarted.kubesim("dashboard", "--url", "-p", "exercise").strip())
     browser.push("Course")
@@ -208,7 +201,6 @@ def test_a_course_leads_from_a_text_with_commands_to_a_lesson_that_waits(unstart
 
 
 def test_a_running_cluster_shows_its_reconciles_and_their_source(unstarted: Any, browser: Any) -> None:
-    """Teaches: the dashboard has the same picture as a report, and can step back to a single reconcile."""
     unstarted.kubesim("start")
     browser.open(unstarted.kubesim("dashboard", "--url").strip())
     browser.push("kube-controller-manager")

@@ -1,4 +1,4 @@
-"""A page that stays open. `make nightly` watches it for half an hour."""
+"""The memory use of a dashboard that stays open. `make nightly` watches it for half an hour."""
 
 from __future__ import annotations
 
@@ -20,8 +20,7 @@ CHANGES_PER_LOOK = 500  # Each third of the looks must include a reset of the pa
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(MINUTES * 60 + 600)]
 
 
-def test_a_page_that_stays_open_does_not_grow(browser: Any) -> None:
-    """Teaches: it forgets what the cluster has forgotten."""
+def test_the_memory_of_an_open_dashboard_does_not_grow(browser: Any) -> None:
     changes = threading.Semaphore(0)
 
     def look(url: str) -> list[float]:

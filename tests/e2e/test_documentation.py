@@ -1,9 +1,9 @@
-"""What the documentation shows works: every command and every Python snippet of the pages, lessons and docstrings.
+"""Every command and Python snippet in the docs, lessons and docstrings works.
 
-A command is a line that begins with `kubesim` in a block, or such a span in the text. All are held against the real
-command line, so a flag that does not exist fails. Those in blocks are run, too: in this process if they simulate a
-cluster of their own, on one served cluster if they need one. Words in capitals stand for something of the reader's. A
-command with such a word, and one for a real cluster or a broker, is only read.
+A command is a line in a code block, or an inline code span, that begins with `kubesim`. All commands are checked
+against the real CLI, so an unknown flag fails. Commands in blocks are also run: in this process if they simulate their
+own cluster, and on one served cluster if they need one. Uppercase words are placeholders. Commands with a placeholder,
+and those that need a real cluster or a broker, are only parsed.
 """
 
 from __future__ import annotations
@@ -133,8 +133,7 @@ def misread(command: Shown) -> str:
     return f"too many words: {rest}" if rest else ""
 
 
-def test_every_command_is_one_that_the_program_understands() -> None:
-    """Teaches: a flag that was renamed is renamed where people read of it."""
+def test_every_documented_command_is_accepted_by_the_cli() -> None:
     assert len(commands()) > 100
     assert [f"{each.page}: {each.text}: {why}" for each in commands() if (why := misread(each))] == []
 
@@ -158,7 +157,6 @@ def simulated() -> list[str]:
 @pytest.mark.slow
 @pytest.mark.parametrize("text", simulated())
 def test_a_command_that_needs_no_cluster_runs(text: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Teaches: what a reader types works in an empty folder."""
     monkeypatch.chdir(tmp_path)
     done = CliRunner().invoke(kubesim, shlex.split(text)[1:], standalone_mode=False)
     assert done.exception is None
@@ -182,7 +180,6 @@ def snippets() -> Iterator[tuple[str, str]]:
 @pytest.mark.timeout(300)
 @pytest.mark.parametrize(("name", "code"), [pytest.param(*found, id=found[0]) for found in snippets()])
 def test_a_snippet_runs(name: str, code: str, tmp_path: Path) -> None:
-    """Teaches: a snippet brings its imports; in a docstring the names of its module are known."""
     names: dict[str, Any] = {} if name.endswith(".md") else dict(vars(importlib.import_module(name)))
     compiled = compile(code, name, "exec", ast.PyCF_ALLOW_TOP_LEVEL_AWAIT)
     if name in NEEDS_A_REAL_CLUSTER:
@@ -223,7 +220,6 @@ def served_commands() -> dict[str, list[Shown]]:
 @pytest.mark.e2e
 @pytest.mark.timeout(1200)
 def test_the_commands_for_a_served_cluster_work_in_order(served: Any, tmp_path: Path) -> None:
-    """Teaches: a page says all that must be typed before."""
     for folder in ("scenarios", "examples"):
         (tmp_path / folder).symlink_to(ROOT / folder)
     place = f"cd {tmp_path} && export PATH={Path(sys.executable).parent}:$PATH"
@@ -253,7 +249,6 @@ def test_the_commands_for_a_served_cluster_work_in_order(served: Any, tmp_path: 
 @pytest.mark.e2e
 @pytest.mark.timeout(300)
 def test_the_page_about_etcd_works_from_top_to_bottom(served: Any, tmp_path: Path, unused_ports: int) -> None:
-    """Teaches: every line of its blocks is a command, for a real etcdctl, too. Here the ports are others."""
     page = (ROOT / WITH_CLUSTERS_OF_ITS_OWN).read_text(encoding="utf-8")
     for number in range(3):
         page = page.replace(str(2379 + number), str(unused_ports + number))

@@ -1,4 +1,4 @@
-"""A real etcd and ours are asked the same, at random: they answer the same, and their watches see the same."""
+"""A real etcd and ours get the same random requests, and must return the same responses and watch events."""
 
 from __future__ import annotations
 
@@ -81,9 +81,7 @@ OPERATIONS = st.lists(
 
 @settings(max_examples=100, derandomize=True, suppress_health_check=list(HealthCheck))
 @given(operations=OPERATIONS)
-def test_a_real_etcd_and_ours_answer_alike(real_etcd: Any, operations: list[Any]) -> None:
-    """Teaches: what the store's own model says is what etcd does."""
-
+def test_a_real_etcd_and_ours_return_the_same_responses(real_etcd: Any, operations: list[Any]) -> None:
     async def both(sim: Simulation) -> tuple[Any, Any]:
         member = Member(sim)
         server = EtcdServer(ServedMember(MemberGroup(lambda _: member)))

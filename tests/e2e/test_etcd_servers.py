@@ -13,8 +13,7 @@ THEIRS = """{
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(240)]
 
 
-def test_a_cluster_lives_in_a_real_etcd(unstarted: Any, real_etcd: Any) -> None:
-    """Teaches: a Pod is a key there, and outlives the cluster's process and the etcd's."""
+def test_a_cluster_stores_its_objects_in_a_real_etcd_across_restarts(unstarted: Any, real_etcd: Any) -> None:
     unstarted.kubesim("start", "--nodes=1", f"--etcd-servers=http://{real_etcd.address}")
     unstarted.kubectl("run", "web", "--image=nginx")
     unstarted.kubectl("wait", "--for=condition=Ready", "pod/web", "--timeout=60s")

@@ -192,8 +192,8 @@ def wait_until_healthy(etcd: Etcd) -> None:
 
 
 @pytest.mark.parametrize("chapter", CHAPTERS)
-def test_etcdctl_is_answered_as_by_a_real_etcd(machines: Machines, chapter: str) -> None:
-    """Teaches: word for word, but for ids, times and sizes."""
+def test_etcdctl_gets_the_same_output_as_from_a_real_etcd(machines: Machines, chapter: str) -> None:
+    """The output is identical except for IDs, times and sizes."""
     real, ours = machines.real("real"), machines.ours("ours")
     differing = {}
     for command in CHAPTERS[chapter]:
@@ -203,8 +203,7 @@ def test_etcdctl_is_answered_as_by_a_real_etcd(machines: Machines, chapter: str)
     assert not differing, "\n".join(f"$ etcdctl {text}{both}" for text, both in differing.items())
 
 
-def test_a_snapshot_of_ours_makes_a_real_etcd_and_the_reverse(machines: Machines) -> None:
-    """Teaches: the state of a simulated cluster can be taken to a real one."""
+def test_our_snapshot_restores_a_real_etcd_and_the_reverse(machines: Machines) -> None:
     ours = machines.ours("ours")
     for command in ("put a 1", "put a 2", "put b 3", "del b", "put c 4"):
         ours.type(Typed(command))

@@ -48,8 +48,7 @@ def student(tmp_path: Path) -> Iterator[Student]:
         student.try_(sys.executable, "-m", "kubesim.cli.main", "delete", "--all")
 
 
-def test_a_student_repairs_a_service_and_begins_again(student: Student) -> None:
-    """Teaches: the trouble is there at once, and what counts is that the customer gets an answer."""
+def test_a_student_fixes_a_service_and_restarts_the_exercise(student: Student) -> None:
     code, told = student.exercise("start", "service-without-an-answer")
     assert code == 0, told
     assert "All Pods of the shop are Running and Ready" in told
@@ -67,10 +66,9 @@ def test_a_student_repairs_a_service_and_begins_again(student: Student) -> None:
     assert '"service-without-an-answer" is in progress, and your work in it would be lost' in told
 
 
-def test_exercises_in_the_formats_of_others_start_fail_are_solved_and_pass(
+def test_exercises_in_third_party_formats_start_fail_are_solved_and_pass(
     student: Student, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
-    """Teaches: their scripts run unchanged, with the real kubectl, and wait in the time of the cluster."""
     shutil.copytree(FOREIGN, tmp_path, dirs_exist_ok=True)
     monkeypatch.chdir(tmp_path)
     code, told = student.exercise("start", "bakery")
@@ -98,8 +96,7 @@ def test_exercises_in_the_formats_of_others_start_fail_are_solved_and_pass(
     assert student.check() == [True, True, True]
 
 
-def test_a_class_and_an_agent_are_graded_on_clusters_of_their_own(student: Student, tmp_path: Path) -> None:
-    """Teaches: what was handed in runs on a new cluster, with other names for each student."""
+def test_a_class_and_an_agent_are_graded_on_separate_clusters(student: Student, tmp_path: Path) -> None:
     for name, replicas in (("alice", 3), ("bob", 2)):
         folder = tmp_path / "class" / name / "small-exam"
         folder.mkdir(parents=True)
@@ -119,7 +116,6 @@ def test_a_class_and_an_agent_are_graded_on_clusters_of_their_own(student: Stude
 
 
 def test_a_graded_agent_reaches_neither_the_hints_nor_the_host(student: Student, tmp_path: Path) -> None:
-    """Teaches: an agent administers the cluster, and nothing else."""
     hook, script, seen = (tmp_path / name for name in ("hook.json", "agent.sh", "seen"))
     script.write_text(
         f"exec > {seen} 2>&1\n"

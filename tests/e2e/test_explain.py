@@ -27,8 +27,7 @@ def annotated(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Served]:
         served.kubesim("delete")
 
 
-def test_a_served_cluster_tells_why_a_pod_is_where_it_is(annotated: Served) -> None:
-    """Teaches: the table for people and for programs agrees with the binding, and with the annotations."""
+def test_explain_schedule_agrees_with_the_binding_and_the_annotations(annotated: Served) -> None:
     annotated.kubectl("run", "web", "--image=nginx")
     annotated.kubectl("wait", "--for=condition=PodScheduled", "pod/web", "--timeout=30s")
     pod = json.loads(annotated.kubectl("get", "pod", "web", "-o", "json"))
@@ -47,8 +46,7 @@ def test_a_served_cluster_tells_why_a_pod_is_where_it_is(annotated: Served) -> N
     assert {verdict for plugins in filtered.values() for verdict in plugins.values()} == {"passed"}
 
 
-def test_a_pod_that_waits_is_explained_in_numbers(annotated: Served) -> None:
-    """Teaches: the numbers are of this moment; kube-scheduler's own text is that of the condition."""
+def test_a_pending_pod_is_explained_with_its_requests_and_the_scheduler_message(annotated: Served) -> None:
     annotated.kubectl("run", "big", "--image=nginx", f"--overrides={json.dumps(BIG)}")
     annotated.kubectl("wait", "--for=condition=PodScheduled=False", "pod/big", "--timeout=30s")
     told = annotated.kubesim("explain-schedule", "big")
@@ -61,8 +59,7 @@ def test_a_pod_that_waits_is_explained_in_numbers(annotated: Served) -> None:
     assert json.loads(notes[f"{SIMULATOR}/filter-result"])["node-1"]["NodeResourcesFit"] == "Insufficient cpu"
 
 
-def test_what_cannot_be_explained_is_one_sentence(annotated: Served) -> None:
-    """Teaches: a gate is an answer; a Pod that is not there or an attempt that was not made is a mistake."""
+def test_a_gated_pod_is_explained_and_an_unknown_pod_or_attempt_is_a_one_line_error(annotated: Served) -> None:
     annotated.kubectl("run", "gated", "--image=nginx", f"--overrides={json.dumps(GATED)}")
     assert "is blocked by its scheduling gates (example.com/wait)" in annotated.kubesim("explain-schedule", "gated")
     for arguments, words in {

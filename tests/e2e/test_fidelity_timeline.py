@@ -1,4 +1,4 @@
-"""Timelines that were recorded on a real control plane, played with the real kubectl."""
+"""Timelines that were recorded on a real control plane, replayed with the real kubectl."""
 
 from __future__ import annotations
 
@@ -27,11 +27,8 @@ def play(*files: Path) -> dict[str, Any]:
     return result
 
 
-def test_every_recording_is_played_and_all_but_the_known_ones_agree() -> None:
-    """Teaches: shell lines run as they are, and the story is the real one.
-
-    On a busy machine a command may take too long: what differs is played again, alone.
-    """
+def test_all_replayed_recordings_match_except_the_known_differences() -> None:
+    """A command can time out on a busy machine, so a recording that differs is replayed again, alone."""
     files = sorted(GOLDEN.glob("*.jsonl.gz"))
     played = play(*files)
     assert (played["timelines"], played["entries"]) == (len(files), ENTRIES)

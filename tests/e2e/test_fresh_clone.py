@@ -1,4 +1,4 @@
-"""The README's promise: a fresh clone, git, make and Python are enough."""
+"""As the README states, a fresh clone, git, make and Python are enough."""
 
 from __future__ import annotations
 
@@ -22,8 +22,7 @@ def clone(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.mark.e2e
 @pytest.mark.timeout(600)
-def test_make_demo_in_a_fresh_clone_tells_the_story_of_a_dead_node(clone: Path) -> None:
-    """Teaches: one command from the README, and a newcomer watches a node die."""
+def test_make_demo_in_a_fresh_clone_shows_a_node_failure(clone: Path) -> None:
     environment = {key: value for key, value in os.environ.items() if key not in ("VIRTUAL_ENV", "PYTHONPATH")}
     done = subprocess.run(
         ["make", "demo", f"PYTHON={sys.executable}"], cwd=clone, env=environment, capture_output=True, text=True

@@ -1,4 +1,4 @@
-"""A served cluster under stress and abuse, by clients that are programs of their own."""
+"""A served cluster under stress and abuse from clients in separate processes."""
 
 from __future__ import annotations
 
@@ -78,8 +78,7 @@ def cluster(tmp_path: Path) -> Iterator[Cluster]:
         cluster.kubesim("delete")
 
 
-def test_random_requests_never_find_a_way_to_break_the_server(cluster: Cluster) -> None:
-    """Teaches: whatever is sent, the answer is a sentence; and who is refused has stored nothing."""
+def test_random_requests_cause_no_server_error_and_rejected_writes_store_nothing(cluster: Cluster) -> None:
     cluster.run("kubectl", "apply", "-f", str(HERE / "fuzz_objects.yaml"))
     cluster.run("kubectl", "wait", "--for=condition=Established", "crd/widgets.example.com")
     cluster.run("kubectl", "apply", "-f", str(HERE / "fuzz_widget.yaml"))
@@ -91,7 +90,6 @@ def test_random_requests_never_find_a_way_to_break_the_server(cluster: Cluster) 
 
 
 def test_requests_made_from_our_own_openapi_are_answered(cluster: Cluster) -> None:
-    """Teaches: what the server says about itself is enough to talk to it, and no schema leads into a failure."""
     cluster.run("kubectl", "apply", "-f", str(HERE / "fuzz_objects.yaml"))
     cluster.run("kubectl", "wait", "--for=condition=Established", "crd/widgets.example.com")
     cluster.kubesim("pause")
@@ -101,8 +99,7 @@ def test_requests_made_from_our_own_openapi_are_answered(cluster: Cluster) -> No
     assert cluster.failures() == []
 
 
-def test_abuse_costs_the_abuser(cluster: Cluster) -> None:
-    """Teaches: silence, garbage, greed and sudden death are bounded, and everybody else is served meanwhile."""
+def test_abusive_clients_are_limited_and_other_clients_are_still_served(cluster: Cluster) -> None:
     before = cluster.megabytes()
     port = Client(cluster.kubeconfig).port
     silent = [socket.create_connection(("127.0.0.1", port)) for _ in range(50)]

@@ -1,4 +1,4 @@
-"""Go binaries in virtual time: the examples' bugs are found, and their repaired twins pass."""
+"""Go binaries in virtual time: the examples' bugs are found, and their fixed versions pass."""
 
 from __future__ import annotations
 
@@ -65,16 +65,14 @@ async def create_and_change(cluster: SimCluster) -> None:
 
 
 def test_the_go_sources_are_formatted_and_vetted() -> None:
-    """Teaches: the examples are there to be read."""
     assert go(EXAMPLES, "gofmt", "-l", ".", str(UNUSUAL)) == ""
     go(EXAMPLES, "go", "vet", ".")
 
 
 @pytest.mark.parametrize(("name", "family", "finding"), BUGS, ids=[bug[0] for bug in BUGS])
-def test_a_bug_is_found_and_its_repaired_twin_passes_the_same_faults(
+def test_a_bug_is_found_and_the_fixed_operator_passes_the_same_faults(
     binaries: Path, name: str, family: faults.Exploration, finding: str
 ) -> None:
-    """Teaches: each of these operators works until one fault hits one write."""
     operator = binaries / "operators"
     options = {"explore": family, "kinds": EXAMPLES / "crd.yaml", "findings": 1}
     with pytest.raises(AssertionError, match="reproduced in 2 of 2 replays") as failure:
@@ -86,10 +84,9 @@ def test_a_bug_is_found_and_its_repaired_twin_passes_the_same_faults(
 
 @pytest.mark.skipif("EVERY_FAULT" not in os.environ, reason="takes minutes; part of `make nightly`")
 @pytest.mark.parametrize(("name", "finding"), [(name, finding) for name, _, finding in BUGS])
-def test_the_command_finds_each_bug_and_no_single_fault_breaks_its_twin(
+def test_the_command_finds_each_bug_and_no_single_fault_breaks_the_fixed_operator(
     binaries: Path, name: str, finding: str
 ) -> None:
-    """Teaches: the search needs no hint, and raises no false alarm."""
     command = ["test", "operator", *OPTIONS, "--runs=220", "--", binaries / "operators"]
     assert finding in invoke(*command, name).stdout
     repaired = invoke(*command, "--repaired", name)
@@ -98,7 +95,6 @@ def test_the_command_finds_each_bug_and_no_single_fault_breaks_its_twin(
 
 
 def test_a_finding_of_the_command_can_be_replayed(binaries: Path) -> None:
-    """Teaches: the failure file has the command line and the faults."""
     found = invoke("test", "operator", *OPTIONS, "--runs=4", "-o", "json", "--", binaries / "operators", "duplicate")
     result = json.loads(found.stdout)
     assert (found.exit_code, result["passed"], result["time"]) == (1, False, "virtual")
@@ -110,7 +106,6 @@ def test_a_finding_of_the_command_can_be_replayed(binaries: Path) -> None:
 
 
 async def test_a_go_program_sleeps_in_virtual_time(binaries: Path, cluster: SimCluster) -> None:
-    """Teaches: the program's clock is the cluster's."""
     began = cluster.sim.clock.timestamp()
     cluster.add("mine", executable([binaries / "program", "clock"]))
     await cluster.run_for(121)
@@ -119,7 +114,6 @@ async def test_a_go_program_sleeps_in_virtual_time(binaries: Path, cluster: SimC
 
 
 def test_a_crash_loop_shows_the_message_of_the_panic(binaries: Path) -> None:
-    """Teaches: the stack trace comes after the message, and must not displace it."""
     result = invoke("test", "operator", *OPTIONS, "--", binaries / "program", "panic")
     assert result.exit_code == 1
     assert result.stdout.startswith("crash loop: program exits with 2 right after each start\nits last output:\n")
@@ -127,14 +121,13 @@ def test_a_crash_loop_shows_the_message_of_the_panic(binaries: Path) -> None:
 
 
 def test_a_failure_that_does_not_repeat_is_reported_as_such(binaries: Path, tmp_path: Path) -> None:
-    """Teaches: it still happened, so the test fails."""
     result = invoke("test", "operator", *OPTIONS, "--", binaries / "program", "flaky", tmp_path / "starts")
     assert result.exit_code == 1
     assert "not reproducible: 0 of 2 replays failed this way" in result.stdout
 
 
 def test_a_busy_loop_is_a_finding(binaries: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Teaches: virtual time waits for the program, so it would never pass."""
+    """Virtual time waits for the program, so it would never advance."""
     monkeypatch.setattr(lockstep, "BUSY_SECONDS_MAX", 0.3)
     result = invoke("test", "operator", *OPTIONS, "--", binaries / "program", "busy")
     assert (result.exit_code, "program is in a busy loop" in result.stdout) == (1, True)
@@ -143,7 +136,6 @@ def test_a_busy_loop_is_a_finding(binaries: Path, monkeypatch: pytest.MonkeyPatc
 def test_a_go_binary_runs_in_paced_time_where_ptrace_is_refused(
     binaries: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """Teaches: the fallback needs nothing but a child process and a socket."""
     monkeypatch.setattr(child_clock, "PTRACE_TRACEME", -1)  # The kernel refuses this request.
     monkeypatch.setattr("kubesim.testing.executables.PACED_SPEED", 500.0)
 

@@ -15,8 +15,8 @@ WAIT = ("--wait", "--timeout", "60s")
 
 
 @pytest.mark.parametrize("version", ["1.32", "1.37"], ids=["helm-3", "helm-4"])
-def test_the_life_of_a_release(version: str, programs_of: Callable[[str], Path], served: Any) -> None:
-    """Teaches: a release is a Secret per revision; helm 3 merges patches, helm 4 applies on the server's side."""
+def test_the_lifecycle_of_a_helm_release(version: str, programs_of: Callable[[str], Path], served: Any) -> None:
+    """helm 3 sends patches, and helm 4 uses server-side apply."""
     folder = programs_of(version)
     helm, kubectl = str(folder / "helm"), str(folder / "kubectl")
     namespace = f"with-{version.replace('.', '-')}"

@@ -58,9 +58,7 @@ def with_kubectl(folder: Path, test: Any) -> None:
     run(main)
 
 
-def test_the_first_hour_of_a_class(tmp_path: Path) -> None:
-    """Teaches: what a class types first works as on any cluster."""
-
+def test_basic_kubectl_commands_work(tmp_path: Path) -> None:
     async def test(kubectl: Kubectl) -> None:
         assert [line.split()[:2] for line in (await kubectl("get nodes --no-headers")).splitlines()] == [
             [f"node-{n}", "Ready"] for n in (1, 2, 3)
@@ -76,8 +74,6 @@ def test_the_first_hour_of_a_class(tmp_path: Path) -> None:
 
 
 def test_apply_diff_and_edit_in_place(tmp_path: Path) -> None:
-    """Teaches: apply computes a patch from three sides."""
-
     async def test(kubectl: Kubectl) -> None:
         text = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: cfg}\ndata: {a: '1'}\n"
         assert await kubectl("apply -f -", text) == "configmap/cfg created\n"

@@ -1,4 +1,4 @@
-"""Four releases of kubectl, as they are, against one `kubesim start`: what people type every day."""
+"""Everyday commands with four unmodified kubectl releases, against one `kubesim start`."""
 
 from __future__ import annotations
 
@@ -100,15 +100,14 @@ def words_of(line: str) -> list[str]:
     return [word.replace("\0", " ") for word in line.replace("\\ ", "\0").split()]
 
 
-def test_every_day(kubectl: Any, served: Any) -> None:
-    """Teaches: no release of kubectl needs anything special."""
+def test_everyday_commands_work_with_each_kubectl_release(kubectl: Any, served: Any) -> None:
     for line, code, said, typed in EVERY_DAY:
         done = served.try_(*kubectl, *words_of(line), stdin=typed)
         assert (done.code, said in done.output) == (code, True), f"kubectl {line}: {done.code}\n{done.output}"
 
 
 def test_a_port_is_forwarded(kubectl: Any, served: Any) -> None:
-    """Teaches: a port of a Pod becomes one of this machine, over WebSockets since kubectl 1.31."""
+    """kubectl forwards ports over WebSockets since v1.31."""
     served.run(*kubectl, "run", "web", "--image=nginx", "--port=80")
     served.run(*kubectl, "wait", "--for=condition=Ready", "pod/web", "--timeout=30s")
     command = (*kubectl, "port-forward", "pod/web", ":80")

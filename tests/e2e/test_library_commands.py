@@ -1,7 +1,8 @@
-"""Every kubectl command of the courses, the lessons and the exercises' solutions, with ours and with the real one.
+"""Every kubectl command of the courses, lessons and exercise solutions, with the built-in and the real kubectl.
 
-Both answer on one cluster while its time stands still. A write is compared as a dry run of the server, in words and as
-the object that it would store, and is then carried out. What has no dry run, the real one does on a twin cluster.
+Both run against one paused cluster. A write is compared as a server-side dry run, by its output and by the object that
+it would store, and is then executed. For a command without a dry run, the real kubectl uses a second, identical
+cluster.
 """
 
 from __future__ import annotations
@@ -184,8 +185,7 @@ def _real_is_of_our_release(programs_of: Callable[[str], Path], monkeypatch: pyt
 
 
 @pytest.mark.parametrize("step", files())
-def test_both_kubectls_answer_alike(step: str, tmp_path: Path, certificates: Path) -> None:
-    """Teaches: what a student learns in a browser holds at a real terminal."""
+def test_both_kubectls_give_the_same_output(step: str, tmp_path: Path, certificates: Path) -> None:
     first = run(partial(play, step, tmp_path / "first", certificates, on_twin=False))
     assert "\n".join(first.ours) == "\n".join(first.real)
     if first.done_once:
@@ -193,8 +193,7 @@ def test_both_kubectls_answer_alike(step: str, tmp_path: Path, certificates: Pat
         assert "\n".join(first.done_once) == "\n".join(twin.done_once)
 
 
-def test_ours_as_a_process_reads_as_the_real_one(tmp_path: Path) -> None:
-    """Teaches: over HTTPS, with the pipes, files and editor of this machine, it is the same kubectl."""
+def test_the_built_in_kubectl_as_a_process_gives_the_same_output_as_the_real_one(tmp_path: Path) -> None:
     program = tmp_path / "kubectl"
     program.write_text(f'#!/bin/sh\nexec {shlex.quote(sys.executable)} -m kubesim.kubectl.process "$@"\n')
     program.chmod(0o755)

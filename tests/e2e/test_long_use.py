@@ -1,4 +1,4 @@
-"""A served cluster that is used for long, or oddly. `make nightly` lets the class last ten days."""
+"""A served cluster in long or unusual use. `make nightly` simulates a class of ten days."""
 
 from __future__ import annotations
 
@@ -73,8 +73,7 @@ def add_workloads(user: User) -> None:
 
 
 @pytest.mark.timeout(600 + 600 * DAYS)
-def test_a_class_that_lasts_needs_no_more_on_its_last_day_than_on_its_second(user: User, browser: Any) -> None:
-    """Teaches: whatever a cluster keeps has a limit."""
+def test_resource_use_does_not_grow_after_the_second_day_of_a_class(user: User, browser: Any) -> None:
     user.run("start", "--nodes", 4, "--speed", 600)
     add_workloads(user)
     browser.open(user.ask("POST", "dashboard")["url"])  # It finds its cluster again after each start.
@@ -101,8 +100,7 @@ def test_a_class_that_lasts_needs_no_more_on_its_last_day_than_on_its_second(use
 
 @pytest.mark.timeout(300)
 @pytest.mark.parametrize("clock", ["pause", "speed 0.001", "speed 600"])
-def test_the_process_takes_no_more_for_the_past_than_its_limit(user: User, clock: str) -> None:
-    """Teaches: `--history` is a promise about the process, however time passes."""
+def test_the_memory_used_for_history_stays_within_the_history_limit(user: User, clock: str) -> None:
     user.run("start", "--nodes", 1, "--history", "64MB")
     user.run(*clock.split())
     user.ask("POST", CONFIG_MAPS, {"metadata": {"name": "big"}})
@@ -113,9 +111,7 @@ def test_the_process_takes_no_more_for_the_past_than_its_limit(user: User, clock
     assert user.disk_megabytes() < 75
 
 
-def test_each_of_two_starts_returns_with_a_context(user: User) -> None:
-    """Teaches: the second command changes nothing, and promises the same as the first."""
-
+def test_two_concurrent_starts_both_return_with_a_working_context(user: User) -> None:
     def start(_: int) -> str:
         said = user.run("start", "--nodes", 1)
         assert "current-context: kubesim" in (user.home / "config").read_text()
@@ -127,8 +123,8 @@ def test_each_of_two_starts_returns_with_a_context(user: User) -> None:
     assert (said.count("is up"), said.count("is already running"), said.count("Ignored")) == (1, 1, 0)
 
 
-def test_stop_says_that_its_snapshot_failed(user: User) -> None:
-    """Teaches: the log has all that the snapshot would have had."""
+def test_stop_reports_a_failed_snapshot_and_loses_no_data(user: User) -> None:
+    """The write-ahead log has everything that the snapshot would have had."""
     user.run("start", "--nodes", 0)
     user.ask("POST", CONFIG_MAPS, {"metadata": {"name": "kept"}})
     resource.prlimit(user.pid, resource.RLIMIT_FSIZE, (10_000, 10_000))  # For this process the disk is full.
@@ -138,7 +134,6 @@ def test_stop_says_that_its_snapshot_failed(user: User) -> None:
 
 
 def test_the_certificate_of_another_cluster_is_refused_with_the_reason(user: User, tmp_path: Path) -> None:
-    """Teaches: a kubeconfig that is left from a deleted cluster gets an answer, not a dead line."""
     user.run("start", "--nodes", 0)
     (url, context), other = credentials(user.home), certificates.ensure(tmp_path)
     context.load_cert_chain(other.admin, other.admin_key)

@@ -1,4 +1,4 @@
-"""The bus over a real broker: Debian's mosquitto, with clients as processes of their own."""
+"""The MQTT bus with a real broker, Debian's mosquitto, and clients in separate processes."""
 
 from __future__ import annotations
 
@@ -36,10 +36,9 @@ def cluster(tmp_path: Path) -> Iterator[Served]:
     served.kubesim("delete")
 
 
-def test_a_run_watched_from_outside_tells_what_its_trace_tells(
+def test_mqtt_messages_match_the_trace_in_order_per_topic(
     broker: Broker, watch: Callable[..., Watcher], tmp_path: Path
 ) -> None:
-    """Teaches: bus and trace have one source; same records, same order per topic."""
     watcher, trace = watch(broker), tmp_path / "trace.jsonl.gz"
     command = [sys.executable, "-m", "kubesim.cli.main", "run", "node-failure", "--quiet"]
     command += ["--trace", str(trace), "--mqtt", broker.url()]
@@ -65,10 +64,10 @@ def test_a_run_watched_from_outside_tells_what_its_trace_tells(
     assert node.fields["ready"] == "Unknown"
 
 
-def test_a_broker_that_is_away_or_asleep_holds_up_nothing_and_loses_nothing(
+def test_a_stopped_or_frozen_broker_does_not_block_the_cluster_or_lose_messages(
     broker: Broker, watch: Callable[..., Watcher], cluster: Served
 ) -> None:
-    """Teaches: the cluster never waits for the bus; lines wait for the broker, in order, up to a bound."""
+    """Messages are queued for the broker in order, up to a limit."""
     first = watch(broker)
     cluster.kubesim("start", "--nodes", "1", "--speed", "50", "--mqtt", broker.url())
     until(lambda: bool(first.heard("/nodes/node-1/status")), "the node")
@@ -96,10 +95,9 @@ def test_a_broker_that_is_away_or_asleep_holds_up_nothing_and_loses_nothing(
     assert any("asleep" in message.topic for message in second.heard("/pods/")), "states are said again"
 
 
-def test_a_fault_sent_over_the_bus_happens_and_is_answered(
+def test_a_fault_sent_over_mqtt_is_injected_and_acknowledged(
     broker: Broker, watch: Callable[..., Watcher], cluster: Served
 ) -> None:
-    """Teaches: with commands allowed, a button on a desk may kill a node."""
     watcher = watch(broker)
     cluster.environment["KUBESIM_MQTT_TOKEN"] = "sesame"
     cluster.kubesim("start", "--nodes", "1", "--mqtt", broker.url(), "--mqtt-commands")
@@ -123,7 +121,6 @@ def test_a_fault_sent_over_the_bus_happens_and_is_answered(
 def test_commands_are_refused_unless_they_were_allowed(
     broker: Broker, watch: Callable[..., Watcher], cluster: Served
 ) -> None:
-    """Teaches: who may watch may not therefore break."""
     watcher = watch(broker)
     cluster.kubesim("start", "--nodes", "1", "--mqtt", broker.url())
     until(lambda: bool(watcher.heard("/bridge")), "the bridge")
@@ -132,10 +129,9 @@ def test_commands_are_refused_unless_they_were_allowed(
     assert "running" in watcher.heard("/components/kubelet.node-1/")[-1].payload
 
 
-def test_a_broker_asks_for_a_password_and_speaks_tls(
+def test_a_broker_with_password_and_tls_is_supported(
     watch: Callable[..., Watcher], cluster: Served, tmp_path: Path
 ) -> None:
-    """Teaches: wrong credentials are told in the log, and nothing of theirs reaches a cluster."""
     passwords, key, certificate = tmp_path / "passwords", tmp_path / "server.key", tmp_path / "server.crt"
     cluster.run("mosquitto_passwd", "-b", "-c", str(passwords), "teacher", "chalk")
     cluster.run(
@@ -165,8 +161,7 @@ def test_a_broker_asks_for_a_password_and_speaks_tls(
 
 
 @pytest.mark.parametrize("has_broker", [True, False])
-def test_a_teacher_sees_goals_hints_and_trouble(broker: Broker, tmp_path: Path, *, has_broker: bool) -> None:
-    """Teaches: with a broker or without, and from one exercise to the next."""
+def test_a_teacher_sees_goals_hints_and_pod_errors(broker: Broker, tmp_path: Path, *, has_broker: bool) -> None:
     cluster = Served(tmp_path)
     with socket.create_server(("127.0.0.1", 0)) as free:
         url = broker.url() if has_broker else f"http://127.0.0.1:{free.getsockname()[1]}/monday"

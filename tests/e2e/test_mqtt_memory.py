@@ -1,4 +1,4 @@
-"""What a real broker (Debian's mosquitto) refuses, forgets, or remembers for too long."""
+"""Size limits and retained messages of a real broker, Debian's mosquitto."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ def retain(broker: Broker, messages: dict[str, str]) -> None:
 def test_a_message_above_the_broker_s_limit_does_not_hold_up_the_others(
     broker: Broker, watch: Callable[..., Watcher], unstarted: Served, tmp_path: Path
 ) -> None:
-    """Teaches: the broker hangs up on it every time, so it is left out, counted and named in the log."""
+    """The broker disconnects on every attempt to send it, so it is dropped, counted and logged."""
     watcher = watch(broker)
     unstarted.kubesim("start", "--nodes", "1", "--mqtt", broker.url())
     until(lambda: bool(watcher.heard("/nodes/node-1/status")), "the node")
@@ -54,10 +54,10 @@ def test_a_message_above_the_broker_s_limit_does_not_hold_up_the_others(
     assert len(set(range(1, max(numbers) + 1)) - numbers) == 1, "only that line is missing"
 
 
-def test_a_command_that_the_broker_kept_is_carried_out_once(
+def test_a_retained_command_is_executed_only_once(
     broker: Broker, watch: Callable[..., Watcher], unstarted: Served
 ) -> None:
-    """Teaches: a retained message comes again at every connection; a node must not crash again for it."""
+    """The broker delivers a retained message again on every connection."""
     watcher = watch(broker)
     unstarted.kubesim("start", "--nodes", "1", "--mqtt", broker.url(), "--mqtt-commands")
     until(lambda: bool(watcher.heard("/bridge")), "the bridge")
@@ -73,10 +73,10 @@ def test_a_command_that_the_broker_kept_is_carried_out_once(
     assert "running" in late.heard("/components/kubelet.node-1/")[-1].payload
 
 
-def test_what_is_left_of_a_dead_cluster_keeps_nobody_off_the_bus(
+def test_retained_messages_of_a_dead_cluster_do_not_block_a_new_one(
     broker: Broker, watch: Callable[..., Watcher], unstarted: Served
 ) -> None:
-    """Teaches: a broker that lost its power sent no last will, and hands out a thousand old messages at a time."""
+    """A broker that lost power sent no last will, and delivers old messages a thousand at a time."""
     online = {"schema": 1, "state": "online", "cluster": "kubesim", "instance": "before"}
     pods = {f"pods/default/old-{number}/status": '{"schema": 1}' for number in range(2500)}
     retain(broker, {"bridge": json.dumps(online), **pods})

@@ -1,4 +1,4 @@
-"""Where kubesim stands in for etcd or Compose, the real program is asked the same."""
+"""Compares kubesim's etcd and Compose support with the real programs."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ spec:
 def test_the_real_compose_agrees_with_our_cases(
     tmp_path: Path, files: dict[str, str], environment: dict[str, str], hostname: str
 ) -> None:
-    """Teaches: `config` reads a project, and needs no Docker."""
+    """`compose config` only reads the project, so it does not need Docker."""
     own = {"PATH": os.environ["PATH"], "HOME": str(tmp_path), "DOCKER_HOST": f"unix://{tmp_path}/none"}
     command = ["docker-compose", "config", "--format=json"]
     printed = subprocess.check_output(command, cwd=written(tmp_path, files), env=own | environment)
@@ -73,14 +73,13 @@ def check_loss_of_quorum(port: int, lose: Callable[[], object]) -> None:
     assert "etcdserver: no leader" in said(*ctl, "endpoint", "status")
 
 
-def test_a_real_etcd_says_that_it_has_no_leader(tmp_path: Path, real_etcd: Any) -> None:
-    """Teaches: a second member that is added and never started takes the quorum away."""
+def test_a_real_etcd_without_quorum_reports_that_it_has_no_leader(tmp_path: Path, real_etcd: Any) -> None:
+    """Adding a second member that never starts removes the quorum."""
     peer = f"--peer-urls=unix://{tmp_path.name}:1"
     check_loss_of_quorum(real_etcd.port, lambda: real_etcd.ctl("member", "add", "absent", peer))
 
 
-def test_ours_says_so_too(unstarted: Any, unused_ports: int) -> None:
-    """Teaches: who looks for the reason of timeouts finds it where operators look."""
+def test_our_etcd_without_quorum_reports_that_it_has_no_leader(unstarted: Any, unused_ports: int) -> None:
     (unstarted.home / "scenario.yaml").write_text(TWO_CRASH)
     unstarted.kubesim("start", f"--scenario={unstarted.home}/scenario.yaml", f"--etcd-port={unused_ports}")
     assert sorted(leadership(unused_ports + number) for number in range(3)) == [["1", "0"], ["1", "0"], ["1", "1"]]

@@ -22,7 +22,6 @@ SHOWN = {
 
 @pytest.mark.parametrize("name", sorted(path.stem for path in FOLDER.glob("*.ipynb")))
 def test_a_notebook_shows_what_its_text_says(name: str, tmp_path: Path) -> None:
-    """Teaches: the cluster lives between cells, and its picture is saved with them."""
     copy = tmp_path / f"{name}.ipynb"
     copy.write_bytes((FOLDER / copy.name).read_bytes())
     done = Served(tmp_path).try_(

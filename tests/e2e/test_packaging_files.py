@@ -61,7 +61,6 @@ def test_the_action_tests_an_application(unstarted: Served) -> None:
 
 
 def test_the_example_of_the_action_passes(unstarted: Served) -> None:
-    """Teaches: an action tells later steps where the cluster is through three files."""
     uses, later = yaml.safe_load((ROOT / "packaging/github/example.yml").read_text())["jobs"]["test"]["steps"]
     done = run_action(unstarted, uses["with"])
     assert done.code == 0, done.output
@@ -76,7 +75,6 @@ def test_the_example_of_the_action_passes(unstarted: Served) -> None:
 
 @pytest.mark.parametrize("kind", ["scenario", "exercise"])
 def test_a_hook_fails_when_a_lesson_does(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, kind: str) -> None:
-    """Teaches: a lesson is a test of itself."""
     hooks = {hook["id"]: hook for hook in yaml.safe_load((ROOT / ".pre-commit-hooks.yaml").read_text())}
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("PATH", str(Path(sys.executable).parent), prepend=os.pathsep)

@@ -33,7 +33,6 @@ def shared_browser(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Browser
 def test_actors_counters_and_arrows_are_right_and_the_page_is_small(
     shared_browser: Browser, name: str, tmp_path: Path
 ) -> None:
-    """Teaches: each actor is drawn in its own component, and the counters match the Pods that are drawn."""
     data = data_of(record_lesson(name))
     downloads = (live_page(name, module="film.js", data=data), bundle_modules("main.js"), bundle_styles())
     assert sum(len(gzip.compress(each.encode())) for each in downloads) < FIRST_PICTURE_BYTES_MAX

@@ -87,7 +87,6 @@ def prometheus(served: Served, tmp_path: Path, unused_ports: int) -> Iterator[As
 
 
 def test_dashboards_show_data(served: Served, prometheus: Ask) -> None:
-    """Teaches: metrics are an interface like any other, names, labels and buckets included."""
     deadline = time.monotonic() + SECONDS_MAX
     missing = {query: component for component, queries in QUERIES.items() for query in queries}
     number = 0

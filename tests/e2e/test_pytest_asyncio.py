@@ -44,7 +44,7 @@ TESTS = """
 
 @pytest.mark.parametrize("mode", ["strict", "auto"])
 def test_clusters_work_beside_pytest_asyncio(pytester: pytest.Pytester, mode: str) -> None:
-    """Teaches: whoever asks for a cluster has virtual time; all other coroutine tests stay with pytest-asyncio."""
+    """Only tests that use a cluster run in virtual time. pytest-asyncio runs all other coroutine tests."""
     if importlib.util.find_spec("pytest_asyncio") is None:
         without("pytest-asyncio is not installed; `make e2e` installs it")
     pytester.makepyfile(TESTS)

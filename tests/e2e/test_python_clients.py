@@ -1,4 +1,4 @@
-"""Python clients as programs of their own: the official one, kr8s, and an operator made with kopf."""
+"""Python clients as separate programs: the official client, kr8s, and a kopf operator."""
 
 from __future__ import annotations
 
@@ -42,14 +42,12 @@ BAD = "apiVersion: example.com/v1\nkind: Website\nmetadata: {name: bad}\nspec: {
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(180)]
 
 
-def test_the_official_client(served: Any, needs: Needs) -> None:
-    """Teaches: lists, watches, patches, logs and exec from Python."""
+def test_the_official_python_client_works(served: Any, needs: Needs) -> None:
     needs("kubernetes")
     served.run(sys.executable, str(PROGRAMS / "official_client.py"))
 
 
-def test_kr8s(served: Any, needs: Needs) -> None:
-    """Teaches: the same with a client that feels like kubectl."""
+def test_the_kr8s_client_works(served: Any, needs: Needs) -> None:
     needs("kr8s")
     served.run(sys.executable, str(PROGRAMS / "kr8s_client.py"))
 
@@ -71,8 +69,7 @@ def operator(served: Any, needs: Needs) -> Iterator[Any]:
             print(log.read_text())
 
 
-def test_an_operator(operator: Any, served: Any) -> None:
-    """Teaches: a kind of one's own, a controller of one's own, and a finalizer that is waited for."""
+def test_a_kopf_operator_works(operator: Any, served: Any) -> None:
     kubectl = served.kubectl
     refused = served.try_("kubectl", "apply", "-f", "-", stdin=BAD)
     assert "spec.replicas: Invalid value: 0: spec.replicas in body should be greater than or equal to 1" in (

@@ -54,8 +54,7 @@ def cluster(unstarted: Served) -> Iterator[Served]:
             process.wait(SECONDS_MAX)
 
 
-def test_a_deployment_is_rolled_out_and_cleaned_up_by_the_real_ones(cluster: Served) -> None:
-    """Teaches: a control plane is programs that share an API; any of them can be another that speaks it."""
+def test_the_real_components_roll_out_and_clean_up_a_deployment(cluster: Served) -> None:
     cluster.kubectl("create", "deployment", "web", "--image=nginx", "--replicas=3")
     cluster.kubectl("wait", "--for=condition=Available", "deployment/web", f"--timeout={SECONDS_MAX}s")
     cluster.kubectl("set", "image", "deployment/web", "nginx=nginx:1.27")
@@ -67,7 +66,7 @@ def test_a_deployment_is_rolled_out_and_cleaned_up_by_the_real_ones(cluster: Ser
 
 
 def test_a_namespace_with_custom_resources_is_emptied(cluster: Served) -> None:
-    """Teaches: the namespace controller asks for metadata only, which is protobuf even where the objects have none."""
+    """The namespace controller requests only metadata, which is protobuf even for custom resources."""
     cluster.kubectl("create", "-f", "-", stdin=VASES)
     cluster.kubectl("wait", "--for=condition=Established", "crd/vases.example.com", f"--timeout={SECONDS_MAX}s")
     cluster.kubectl("create", "namespace", "museum")

@@ -1,6 +1,6 @@
 """A kubelet outside of the simulation joins a served cluster.
 
-Two processes stand in for it: `kubesim component kubelet` with the node's credentials, and a server for its port.
+Two processes act as that kubelet: `kubesim component kubelet` with the node's credentials, and a server for its port.
 """
 
 from __future__ import annotations
@@ -33,8 +33,7 @@ def running(served: Served, *command: str, tells: bool = True) -> Iterator[str]:
             process.kill()
 
 
-def test_a_node_joins_serves_is_lost_and_returns(unstarted: Served, unused_ports: int) -> None:
-    """Teaches: the life of a real node on a simulated control plane."""
+def test_an_external_node_joins_runs_pods_fails_and_recovers(unstarted: Served, unused_ports: int) -> None:
     served, nodes = unstarted, unstarted.home / "profiles" / "kubesim" / "nodes"
     assert "sudo kubelet --kubeconfig kubelet.conf" in served.kubesim("start", "--without", "kubelet,proxy")
     key = (nodes / "laptop" / "serving.key").read_bytes()

@@ -42,7 +42,6 @@ def search(directory: Path, runs: int, *flags: str, workers: int = 1) -> Any:
 
 
 def test_the_real_controller_manager_passes_the_first_faults(tmp_path: Path) -> None:
-    """Teaches: a controller that reconciles from the current state survives crashes, conflicts and server errors."""
     coverage = search(tmp_path, 6, "--leader-elect=false")
     assert coverage["writes"] > 20
     assert coverage["families"]["crash_after_each_write"]["tried"] > 0
@@ -50,14 +49,13 @@ def test_the_real_controller_manager_passes_the_first_faults(tmp_path: Path) -> 
 
 @pytest.mark.skipif("EVERY_FAULT" not in os.environ, reason="takes a quarter of an hour; part of `make nightly`")
 class TestNightly:
-    def test_it_passes_every_family_with_leader_election(self, tmp_path: Path) -> None:
-        """Teaches: after a crash it waits for its old Lease, and a partitioned leader stops writing."""
+    def test_the_real_controller_manager_passes_every_fault_family_with_leader_election(self, tmp_path: Path) -> None:
+        """After a crash it waits for its old Lease to expire, and a partitioned leader stops writing."""
         families = search(tmp_path, 40)["families"]
         assert families["second_replica"]["tried"] > 0
         assert all(family["tried"] or not family["left"] for family in families.values())
 
-    def test_it_passes_every_single_fault(self, tmp_path: Path) -> None:
-        """Teaches: no fault at any of its writes changes the final state."""
+    def test_the_real_controller_manager_passes_every_single_fault(self, tmp_path: Path) -> None:
         coverage = search(tmp_path, 460, "--leader-elect=false", f"--controllers={ROLLOUT_CONTROLLERS}", workers=3)
         assert coverage["writesHit"] == coverage["writes"]
         assert sum(family["left"] for family in coverage["families"].values()) == 0

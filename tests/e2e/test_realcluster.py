@@ -1,6 +1,6 @@
-"""The adapter against a cluster of its own process: every part of the wire is real, only the machines are not.
+"""The real-cluster adapter against a cluster in a separate process: the protocol is real, the nodes are simulated.
 
-A scenario is simulated, and recorded on a served cluster that is driven from outside; the two must be the same story.
+A scenario is simulated, and also recorded on a served cluster that is driven from outside. The two runs must match.
 """
 
 from __future__ import annotations
@@ -57,14 +57,10 @@ def cluster(tmp_path: Path) -> Iterator[Served]:
         ("node-failure", (4, 3), 10),
     ],
 )
-def test_a_recorded_run_is_the_simulated_run(
+def test_a_recorded_run_matches_the_simulated_run(
     scenario: str, speeds: tuple[int, ...], slack: int, cluster: Served
 ) -> None:
-    """Teaches: the same scenario, in one process on virtual time and over HTTPS on a cluster of its own.
-
-    A machine that is busy with something else makes the wire slow, and at ten times the pace ten times as slow: what
-    differs is recorded again at a slower pace, on a new cluster, and must not differ at the slowest.
-    """
+    """A higher speed magnifies the delays of a busy machine, so a run that differs is repeated more slowly."""
     simulated = cluster.home / "simulated.jsonl.gz"
     cluster.kubesim("run", scenario, "--quiet", "--trace", str(simulated))
     driver = cluster.home / "driver.yaml"
@@ -103,7 +99,7 @@ def replayed(cluster: Served, scenario: str, speed: int, slack: int, driver: Pat
 def test_minikube_and_kind_are_driven_by_their_own_commands(
     driver: str, commands: list[str], cluster: Served, tmp_path: Path
 ) -> None:
-    """Teaches: stand-ins take exactly what the programs document, and switch simulated machines off and on."""
+    """Fake minikube and kind programs accept only the documented arguments and stop and start simulated nodes."""
     log = install_stand_ins(tmp_path / "bin")
     cluster.environment |= {"PATH": f"{tmp_path / 'bin'}:{os.environ['PATH']}", "STAND_IN_LOG": str(log)}
     cluster.environment["STAND_IN_PROFILE"] = "demo"
@@ -136,8 +132,7 @@ def wait_for_namespace(cluster: Served) -> str:
     raise AssertionError("no run began")
 
 
-def test_ctrl_c_cleans_up_and_what_a_killed_run_leaves_is_found(cluster: Served) -> None:
-    """Teaches: 130 and an empty cluster; after a kill the next run, or --clean-up, removes the rest."""
+def test_ctrl_c_cleans_up_and_leftovers_of_a_killed_run_are_removed_later(cluster: Served) -> None:
     cluster.kubesim("start", "-p", "demo")
     command = (*KUBESIM, "replay", "scale-up-and-down")
     for number, code in ((signal.SIGINT, 130), (signal.SIGKILL, -signal.SIGKILL)):
@@ -157,7 +152,6 @@ def test_ctrl_c_cleans_up_and_what_a_killed_run_leaves_is_found(cluster: Served)
 
 
 def test_a_namespace_is_recorded_until_ctrl_c_and_its_draft_runs(cluster: Served) -> None:
-    """Teaches: what was typed at a terminal becomes a scenario."""
     cluster.kubesim("start", "-p", "demo")
     cluster.kubectl("create", "namespace", "shop")
     command = (*KUBESIM, "record", "--attach", "-n", "shop", "--draft", str(cluster.home / "shop"))

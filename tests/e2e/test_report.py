@@ -16,8 +16,7 @@ def kubesim(*arguments: str) -> None:
     subprocess.run([sys.executable, "-m", "kubesim.cli.main", *arguments], capture_output=True, timeout=60, check=True)
 
 
-def test_the_page_shows_how_a_node_died(browser: Any, tmp_path: Path) -> None:
-    """Teaches: the file needs no network and no server; what the terminal told stands in it."""
+def test_the_page_shows_a_node_failure(browser: Any, tmp_path: Path) -> None:
     page = tmp_path / "run.html"
     kubesim("run", "node-failure", "--report", str(page))
     browser.open(page.as_uri())
@@ -35,7 +34,6 @@ def test_the_page_shows_how_a_node_died(browser: Any, tmp_path: Path) -> None:
 
 
 def test_two_runs_are_drawn_on_one_scale(browser: Any, tmp_path: Path) -> None:
-    """Teaches: what happens at the same time stands below each other."""
     runs = [str(tmp_path / f"{seed}.jsonl.gz") for seed in (1, 2)]
     for seed, run in enumerate(runs, 1):
         kubesim("run", "node-failure", "--seed", str(seed), "--trace", run)
@@ -56,8 +54,7 @@ def film(tmp_path_factory: pytest.TempPathFactory) -> str:
     return page.as_uri()
 
 
-def test_the_film_stands_still_at_a_question(browser: Any, film: str) -> None:
-    """Teaches: first the guess, then the crash."""
+def test_playback_pauses_at_a_question(browser: Any, film: str) -> None:
     browser.open(f"{film}#t=55&play")
     browser.reads("#question", "When will its two Pods be replaced on other nodes?")
     assert browser.run("document.querySelectorAll('.has-no-power').length") == 0
@@ -72,8 +69,8 @@ def test_the_film_stands_still_at_a_question(browser: Any, film: str) -> None:
     assert browser.complaints == []
 
 
-def test_the_largest_text_is_for_people_and_silence_has_its_length(browser: Any, film: str) -> None:
-    """Teaches: five minutes of eight in which nothing happens are the lesson."""
+def test_headlines_are_plain_language_and_waits_are_drawn_to_scale(browser: Any, film: str) -> None:
+    """The node is Ready=Unknown for five of the run's eight minutes."""
     browser.open(f"{film}#at=0&ask=0")
     browser.reads("#headline", "A Deployment runs six replicas")
     said = "[...document.querySelectorAll('.line button')].map((each) => (each.click(), headline.textContent))"
@@ -86,7 +83,6 @@ def test_the_largest_text_is_for_people_and_silence_has_its_length(browser: Any,
 
 @pytest.mark.parametrize("wish", ["t=95", "t=95&embed"])
 def test_in_a_frame_nothing_covers_the_controls(browser: Any, film: str, wish: str) -> None:
-    """Teaches: blogs and slides have these sizes."""
     browser.open(f"{film}#{wish}")
     for size in ((720, 480), (720, 600), (640, 360), (375, 500)):
         browser.resize(*size)
@@ -98,7 +94,6 @@ def test_in_a_frame_nothing_covers_the_controls(browser: Any, film: str, wish: s
 
 
 def test_a_long_word_does_not_widen_the_page(browser: Any, tmp_path: Path) -> None:
-    """Teaches: wherever an author can write one."""
     word, name, page = "w" * 2000, "n" * 63, tmp_path / "run.html"
     commands = f"[run {name} --image={name}, expose pod {name} --port=80, annotate pod {name} a={word}]"
     steps = f"steps=[{{say: {word}, ask: {word}, kubectl: {commands}}}]"

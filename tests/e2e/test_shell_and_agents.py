@@ -39,7 +39,6 @@ def terminal(served: Served, line: str, **variables: str) -> Iterator[Any]:
 
 
 def test_a_student_works_at_a_terminal_and_finds_the_files_again(web: Served) -> None:
-    """Teaches: the editor is the user's own; all else is simulated. What two windows have written is kept."""
     with terminal(web, "shell", KUBE_EDITOR="sed -i 's/run: web/run: shop/'") as shell:
         for typed, shown in (
             ("", ""),
@@ -61,8 +60,7 @@ def test_a_student_works_at_a_terminal_and_finds_the_files_again(web: Served) ->
     assert web.kubesim("shell", "-c", "cat a b; k get pods -l run=shop -o name") == "one\ntwo\npod/web\n"
 
 
-def test_as_a_process_kubectl_has_raw_keys_and_real_ports(web: Served) -> None:
-    """Teaches: with -it, ^C is for the container."""
+def test_the_built_in_kubectl_as_a_process_uses_a_raw_terminal_and_real_ports(web: Served) -> None:
     with terminal(web, "kubectl --builtin exec -it web -- bash") as kubectl:
         for typed in ("\x03", "exit 5\r"):
             kubectl.expect("root@web:/# ")
@@ -80,7 +78,6 @@ def test_as_a_process_kubectl_has_raw_keys_and_real_ports(web: Served) -> None:
 
 
 def test_an_agent_breaks_a_node_moves_the_clock_and_asks_why(web: Served) -> None:
-    """Teaches: a mistake is an answer that the agent can read."""
     from mcp import Client, StdioServerParameters
 
     async def work() -> None:
@@ -110,7 +107,6 @@ def test_an_agent_breaks_a_node_moves_the_clock_and_asks_why(web: Served) -> Non
 
 
 def test_an_agent_is_graded_through_mcp_with_the_file_that_it_wrote(unstarted: Served) -> None:
-    """Teaches: an answer that is written in the simulated shell counts."""
     folder = unstarted.home / "mine"
     unstarted.kubesim("new", "exercise", str(folder))
     file, goal = folder / "exercise.yaml", "    - {say: It is noted, file: {path: note.txt, contains: four}}\n"

@@ -97,8 +97,8 @@ class Requests:
         return [self.counts[name] for name in LARGE_FILES]
 
 
-def test_pyodide_records_every_lesson_and_every_start_as_this_python_does(site: Path) -> None:
-    """Teaches: the same seed is the same run, also with 32 bits, another Python and no orjson."""
+def test_pyodide_records_every_lesson_and_exercise_setup_as_native_python_does(site: Path) -> None:
+    """A seed gives the same run with 32 bits, another Python version and no orjson."""
     bundle, program = (
         lzma.decompress(build_artifacts(VISIT).packed["kubesim.xz"][0]),
         Path(recording_hashes.__file__).read_text(),
@@ -112,8 +112,7 @@ def test_pyodide_records_every_lesson_and_every_start_as_this_python_does(site: 
 
 
 @pytest.mark.parametrize("kind", [Browser, Firefox], ids=["chromium", "firefox"])
-def test_an_exercise_is_solved_and_all_there_without_a_server(site: Path, tmp_path: Path, kind: type) -> None:
-    """Teaches: a link is all that a student needs, once."""
+def test_an_exercise_is_solved_and_its_state_is_restored_offline(site: Path, tmp_path: Path, kind: type) -> None:
     with closing(kind(tmp_path / "browser")) as browser:
         student = Student(browser)
         with serving(site) as (root, _):
@@ -134,8 +133,7 @@ def test_an_exercise_is_solved_and_all_there_without_a_server(site: Path, tmp_pa
         assert browser.complaints == []
 
 
-def test_an_embedded_film_is_light_and_its_cluster_goes_on_from_the_moment_shown(site: Path, student: Student) -> None:
-    """Teaches: a reader waits for nothing; pause, step and back work in the film and in the cluster."""
+def test_an_embedded_recording_is_small_and_can_be_taken_over_at_the_moment_shown(site: Path, student: Student) -> None:
     with serving(site, SiteHandler) as (root, sent):
         student.browser.open(f"{root}class/?lesson=node-failure&embed&t=50")
         student.until(f"{MOMENT} >= 60")
@@ -238,7 +236,6 @@ def test_nothing_is_preloaded_in_an_embed_or_with_save_data(
 def test_a_shared_exercise_is_repaired_in_the_editor_and_graded_by_its_teacher(
     address: str, student: Student, browser: Browser, unstarted: Served, tmp_path: Path
 ) -> None:
-    """Teaches: from `kubesim share` to `kubesim run`, to the byte; and an author's text stays text."""
     folder = shutil.copytree(file_of(f"exercise/{EXERCISE}").parent, tmp_path / EXERCISE)
     main = folder / "exercise.yaml"
     main.write_text(main.read_text().replace("One of three Pods", MARKUP).replace("We moved", MARKUP))
@@ -262,8 +259,7 @@ def test_a_shared_exercise_is_repaired_in_the_editor_and_graded_by_its_teacher(
     )
 
 
-def test_the_first_class_is_played_from_its_first_step_to_its_last(address: str, student: Student) -> None:
-    """Teaches: commands are clicked, repairs typed, films watched, and every step leads to the next."""
+def test_the_first_class_runs_from_its_first_step_to_its_last(address: str, student: Student) -> None:
     steps = read_course("first-class").steps
     student.browser.resize(1366, 768)
     student.browser.open(f"{address}?course")
@@ -295,11 +291,7 @@ def solve(student: Student, step: str) -> None:
     assert student.browser.out_of_view(".goals li, .next") == []
 
 
-def test_three_nodes_run_with_pyodide_from_elsewhere_and_requests_are_drawn(
-    site: Path, student: Student, tmp_path: Path
-) -> None:
-    """Teaches: --cdn. A second server of this test stands for the public one."""
-
+def test_the_site_runs_with_pyodide_from_a_cdn_and_draws_requests(site: Path, student: Student, tmp_path: Path) -> None:
     class Public(SimpleHTTPRequestHandler):
         def end_headers(self) -> None:
             self.send_header("Access-Control-Allow-Origin", "*")

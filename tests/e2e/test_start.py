@@ -1,6 +1,6 @@
-"""`kubesim start` and the unmodified kubectl, as a user has them: programs of their own.
+"""`kubesim start` and the unmodified kubectl, run as separate processes.
 
-Every test has its own home, kubeconfig and profiles, any free port, and ends what it started.
+Every test has its own home directory, kubeconfig and profiles, uses any free port, and stops what it started.
 """
 
 from __future__ import annotations
@@ -69,8 +69,7 @@ def shell(tmp_path: Path) -> Iterator[Shell]:
             shell.kubesim("delete", "-p", profile["name"])
 
 
-def test_a_class_begins(shell: Shell) -> None:
-    """Teaches: the first ten commands of every Kubernetes course."""
+def test_the_first_commands_of_a_kubernetes_course_work(shell: Shell) -> None:
     started = shell.kubesim("start", "--nodes", "3")
     assert '"kubesim" is up: Kubernetes v1.36.2, 3 nodes, https://127.0.0.1:' in started
     assert "Kubernetes control plane is running at https://127.0.0.1:" in shell.kubectl("cluster-info")
@@ -95,8 +94,7 @@ def test_a_class_begins(shell: Shell) -> None:
     assert "there is no profile" in shell.kubesim("status", expect=2)
 
 
-def test_a_stopped_cluster_goes_on_where_it_was(shell: Shell) -> None:
-    """Teaches: the store is the cluster; everything else is made anew from it."""
+def test_a_stopped_cluster_resumes_with_its_state(shell: Shell) -> None:
     shell.kubesim("start")
     shell.kubectl("create", "deployment", "web", "--image=nginx", "--replicas=2")
     shell.kubectl("rollout", "status", "deployment/web")
@@ -113,8 +111,8 @@ def test_a_stopped_cluster_goes_on_where_it_was(shell: Shell) -> None:
     shell.kubectl("wait", "--for=condition=Ready", "node/gpu", "--timeout=30s")
 
 
-def test_the_folder_that_one_stands_in_is_not_imported(shell: Shell, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Teaches: `python -m` puts that folder before Python's own modules, and exercises have a random.py."""
+def test_modules_in_the_working_directory_are_not_imported(shell: Shell, monkeypatch: pytest.MonkeyPatch) -> None:
+    """`python -m` puts the working directory before the standard library, and it may contain a random.py."""
     folder = shell.kubeconfig.parent / "exercises"
     folder.mkdir()
     for name in ("types", "random", "yaml"):
@@ -125,8 +123,7 @@ def test_the_folder_that_one_stands_in_is_not_imported(shell: Shell, monkeypatch
     shell.run(program, "delete")
 
 
-def test_two_clusters_live_side_by_side(shell: Shell) -> None:
-    """Teaches: a profile is a cluster, and a context is how kubectl tells them apart."""
+def test_two_profiles_run_side_by_side(shell: Shell) -> None:
     shell.kubesim("start", "-p", "one", "--nodes", "1")
     shell.kubesim("start", "-p", "two", "--nodes", "2")
     assert len(shell.kubectl("--context", "one", "get", "nodes", "--no-headers").splitlines()) == 1
@@ -137,8 +134,7 @@ def test_two_clusters_live_side_by_side(shell: Shell) -> None:
     assert len(shell.kubectl("--context", "one", "get", "nodes", "--no-headers").splitlines()) == 1
 
 
-def test_a_paused_cluster_answers(shell: Shell) -> None:
-    """Teaches: reading and writing need no time, but nothing comes of it until time goes on."""
+def test_a_paused_cluster_serves_requests_but_does_not_reconcile(shell: Shell) -> None:
     shell.kubesim("start")
     shell.kubesim("pause")
     before = json.loads(shell.kubesim("clock", "-o", "json"))
@@ -157,8 +153,7 @@ def test_a_paused_cluster_answers(shell: Shell) -> None:
     shell.kubesim("stop")  # A cluster whose time stands still can be ended, too.
 
 
-def test_a_class_walks_from_a_deployment_to_a_bound_pod(shell: Shell) -> None:
-    """Teaches: while time stands still kubectl stores what is wanted, and components answer one write at a time."""
+def test_a_paused_cluster_is_stepped_write_by_write_from_a_deployment_to_a_bound_pod(shell: Shell) -> None:
     shell.kubesim("start")
     shell.kubesim("pause")
     shell.kubectl("create", "deployment", "web", "--image=nginx")
@@ -179,8 +174,8 @@ def test_a_class_walks_from_a_deployment_to_a_bound_pod(shell: Shell) -> None:
     assert shell.kubectl("logs", "-n", "shop", "till")
 
 
-def test_ages_are_right_whatever_the_clock_says(shell: Shell) -> None:
-    """Teaches: kubectl works out the ages of Events by itself; the cluster's clock is an hour ahead of it here."""
+def test_ages_are_correct_when_the_cluster_clock_is_ahead(shell: Shell) -> None:
+    """kubectl computes the ages of Events with its own clock, which is an hour behind the cluster's here."""
     shell.kubesim("start", "--nodes", "1")
     shell.kubesim("pause")
     shell.kubesim("step", "3600")
@@ -194,7 +189,6 @@ def test_ages_are_right_whatever_the_clock_says(shell: Shell) -> None:
 
 
 def test_a_service_is_opened_through_the_simulated_network(shell: Shell) -> None:
-    """Teaches: the URL is a port of this machine, routed to the Service for as long as the command runs."""
     shell.kubesim("start", "--nodes", "1")
     shell.kubesim("kubectl", "--", "create", "deployment", "web", "--image=nginx")
     shell.kubesim("kubectl", "--", "expose", "deployment", "web", "--port=80")
@@ -211,8 +205,7 @@ def test_a_service_is_opened_through_the_simulated_network(shell: Shell) -> None
     assert "not found" in shell.kubesim("service", "nope", expect=2)
 
 
-def test_a_node_has_a_shell(shell: Shell) -> None:
-    """Teaches: a command's exit code and input are those of ssh, and it takes no virtual time."""
+def test_ssh_runs_a_shell_on_a_node_and_passes_on_input_and_exit_code(shell: Shell) -> None:
     shell.kubesim("start", "--nodes", "1")
     shell.kubesim("pause")
     assert shell.kubesim("ssh", "node-1", "systemctl", "is-active", "kubelet") == "active\n"
@@ -230,8 +223,7 @@ def test_a_node_has_a_shell(shell: Shell) -> None:
     assert typed.returncode == 5
 
 
-def test_a_machine_that_is_off_is_noticed(shell: Shell) -> None:
-    """Teaches: heartbeats; and that an hour of waiting can be a step."""
+def test_a_stopped_node_becomes_not_ready_and_recovers_when_started(shell: Shell) -> None:
     shell.kubesim("start", "--nodes", "2")
     shell.kubesim("node", "stop", "node-2")
     shell.kubesim("pause")
@@ -245,8 +237,7 @@ def test_a_machine_that_is_off_is_noticed(shell: Shell) -> None:
     assert "there is no node" in shell.kubesim("node", "stop", "node-2", expect=2)
 
 
-def test_what_others_keep_in_the_kubeconfig_stays(shell: Shell) -> None:
-    """Teaches: we are guests in that file."""
+def test_unrelated_kubeconfig_entries_are_preserved(shell: Shell) -> None:
     shell.kubeconfig.write_text(THEIRS)
     shell.kubeconfig.chmod(0o640)
     before = yaml.load(THEIRS, Loader=yaml.BaseLoader)
@@ -260,8 +251,7 @@ def test_what_others_keep_in_the_kubeconfig_stays(shell: Shell) -> None:
     assert after == before | {"current-context": ""}
 
 
-def test_a_service_that_was_killed_leaves_nothing_in_the_way(shell: Shell) -> None:
-    """Teaches: a stale process id is no reason to complain."""
+def test_start_succeeds_after_the_previous_process_was_killed(shell: Shell) -> None:
     shell.kubesim("start", "--nodes", "1")
     pid = shell.state()["pid"]
     assert isinstance(pid, int)
@@ -272,7 +262,6 @@ def test_a_service_that_was_killed_leaves_nothing_in_the_way(shell: Shell) -> No
 
 
 def test_ctrl_c_ends_the_foreground_with_130(shell: Shell) -> None:
-    """Teaches: what a container or a CI job runs ends when it is asked to."""
     command = [sys.executable, "-m", "kubesim.cli.main", "start", "--nodes", "1", "--foreground"]
     with subprocess.Popen(
         command, env=shell.environment, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True
@@ -288,8 +277,7 @@ def test_ctrl_c_ends_the_foreground_with_130(shell: Shell) -> None:
             process.kill()
 
 
-def test_a_stranger_gets_nothing(shell: Shell) -> None:
-    """Teaches: the control is for the administrator, who proves it by certificate."""
+def test_a_client_without_a_certificate_is_rejected(shell: Shell) -> None:
     import http.client
     import ssl
 
@@ -309,8 +297,7 @@ def test_a_stranger_gets_nothing(shell: Shell) -> None:
 
 
 @pytest.mark.parametrize("speed", ["0.1", "100", "10000"])
-def test_at_any_speed_kubectl_is_answered(shell: Shell, speed: str) -> None:
-    """Teaches: sockets live in real seconds; how fast a cluster lives is no affair of a client's."""
+def test_kubectl_works_at_any_simulation_speed(shell: Shell, speed: str) -> None:
     shell.kubesim("start", "--nodes", "1")
     shell.kubesim("speed", speed)
     shell.kubectl("create", "configmap", "x", "--from-literal=a=b")

@@ -1,4 +1,4 @@
-"""The unmodified kubectl looks into Pods: logs, exec, attach, port-forward, debug."""
+"""logs, exec, attach, port-forward and debug with the unmodified kubectl."""
 
 from __future__ import annotations
 
@@ -40,9 +40,7 @@ class Shell:
         return printed.decode(), process.returncode
 
 
-def test_kubectl_looks_into_pods(tmp_path: Path) -> None:
-    """Teaches: what people do first when something does not work."""
-
+def test_kubectl_streaming_commands_work(tmp_path: Path) -> None:
     async def main() -> None:
         from kubesim.apiserver.http import HttpServer
 

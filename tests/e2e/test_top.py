@@ -15,7 +15,6 @@ pytestmark = [pytest.mark.e2e, pytest.mark.timeout(120)]
 
 
 def test_the_cluster_is_shown_in_a_terminal(served: Served) -> None:
-    """Teaches: it works wherever a terminal does, so also over ssh; q ends it and leaves the terminal as it was."""
     ours, theirs = pty.openpty()
     command = [sys.executable, "-m", "kubesim.cli.main", "top"]
     environment = served.environment | {"TERM": "xterm-256color", "COLUMNS": "120", "LINES": "40"}

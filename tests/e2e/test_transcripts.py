@@ -1,4 +1,4 @@
-"""665 kubectl commands that were recorded on a real control plane, played on a served cluster with the real kubectl."""
+"""665 kubectl commands recorded on a real control plane, replayed on a served cluster with the real kubectl."""
 
 from __future__ import annotations
 
@@ -51,11 +51,8 @@ def unexpected(played: dict[str, Any]) -> dict[str, dict[str, str]]:
     return found
 
 
-def test_every_recorded_command_is_answered_word_for_word_but_those_that_are_known() -> None:
-    """Teaches: fidelity is measured, and what is missing has a name.
-
-    A case has 20 s, and on a busy machine that may not be enough: what differs is played again, alone.
-    """
+def test_every_recorded_command_has_identical_output_except_the_known_differences() -> None:
+    """The 20 s per case may be too short on a busy machine, so a case that differs is replayed again, alone."""
     played = play("", jobs=4)
     assert played["commands"] == 665
     different = unexpected(played)

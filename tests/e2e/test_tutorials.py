@@ -58,8 +58,7 @@ def classroom(tmp_path_factory: pytest.TempPathFactory, programs_of) -> Iterator
 
 
 @pytest.mark.parametrize("page", PAGES)
-def test_a_page_keeps_its_promises(classroom: Served, page: str, tmp_path: Path) -> None:
-    """Teaches: what a reader of this page types, and sees."""
+def test_the_commands_of_a_tutorial_give_the_documented_output(classroom: Served, page: str, tmp_path: Path) -> None:
     namespace = f"page-{list(PAGES).index(page)}"
     classroom.kubectl("create", "namespace", namespace)
     classroom.kubectl("config", "set-context", "--current", "--namespace", namespace)

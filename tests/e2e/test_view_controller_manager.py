@@ -50,7 +50,6 @@ def expanded(browser: Browser) -> list[str]:
 
 
 def test_a_reconcile_shows_its_trigger_cache_values_and_rule(browser: Browser, rollout: Path) -> None:
-    """Teaches: the Deployment controller only changes counts, and the ReplicaSet controller acts on the difference."""
     open_picture(browser, rollout, "t=61")
     assert "available 7 of at least 6: scale old to 5" in step_to(browser, "deployment.scale-down-old")
     card = step_to(browser, "replicaset.scale-up")
@@ -71,7 +70,6 @@ def test_a_reconcile_shows_its_trigger_cache_values_and_rule(browser: Browser, r
 
 
 def test_stepping_reaches_a_decision_that_writes_nothing_and_the_url_names_it(browser: Browser, rollout: Path) -> None:
-    """Teaches: waiting is a decision too."""
     open_picture(browser, rollout, "t=61")
     card = step_to(browser, "deployment.rolling-update-waits")
     assert "total 10 of at most 10, available 6 of at least 6: wait" in card
@@ -87,7 +85,6 @@ def test_stepping_reaches_a_decision_that_writes_nothing_and_the_url_names_it(br
 
 
 def test_one_component_is_open_at_a_time(browser: Browser, rollout: Path) -> None:
-    """Teaches: the lesson opens one, the keyboard opens another, and the URL can open and hide components."""
     open_picture(browser, rollout, "t=61")
     assert expanded(browser) == ["controller-manager"]
     browser.tab_to("kube-scheduler")
@@ -103,7 +100,6 @@ def test_one_component_is_open_at_a_time(browser: Browser, rollout: Path) -> Non
 
 @pytest.mark.parametrize("size", [(1366, 768), (943, 768), (943, 490)], ids=["laptop", "task", "task-and-terminal"])
 def test_the_picture_fits_and_does_not_move(browser: Browser, rollout: Path, size: tuple[int, int]) -> None:
-    """Teaches: these are the sizes of the picture on a laptop, beside the task, and also above the terminal."""
     browser.resize(*size)
     open_picture(browser, rollout)
     for component in COMPONENTS:
@@ -115,7 +111,6 @@ def test_the_picture_fits_and_does_not_move(browser: Browser, rollout: Path, siz
 
 @pytest.mark.parametrize("theme", ["light", "dark"])
 def test_axe_finds_no_serious_violation(browser: Browser, rollout: Path, theme: str) -> None:
-    """Teaches: every component can be read with a screen reader and on a weak projector."""
     browser.resize(1366, 768)
     open_picture(browser, rollout, f"t=61&theme={theme}")
     for component in COMPONENTS:
@@ -125,7 +120,6 @@ def test_axe_finds_no_serious_violation(browser: Browser, rollout: Path, theme: 
 
 
 def test_the_timers_of_a_node_failure_count_down(browser: Browser, tmp_path: Path) -> None:
-    """Teaches: two timers run one after the other, the node's grace period and the Pods' toleration."""
     page = tmp_path / "run.html"
     page.write_text(report_of(record_lesson("node-failure")), encoding="utf-8")
     open_picture(browser, page, "t=95&open=controller-manager")
@@ -137,8 +131,7 @@ def test_the_timers_of_a_node_failure_count_down(browser: Browser, tmp_path: Pat
 @pytest.mark.parametrize(
     "file", ["stored/run.jsonl.gz", "stored/untyped-lines.jsonl.gz", "timelines/node-crash.jsonl.gz"]
 )
-def test_older_and_real_recordings_show_what_they_have(browser: Browser, tmp_path: Path, file: str) -> None:
-    """Teaches: the ownership tree needs only the objects."""
+def test_older_and_real_recordings_show_the_data_that_they_contain(browser: Browser, tmp_path: Path, file: str) -> None:
     page = tmp_path / "run.html"
     page.write_text(report_of(read_recording(GOLDEN / file)), encoding="utf-8")
     open_picture(browser, page)

@@ -14,8 +14,7 @@ from tests.e2e.conftest import SECONDS_MAX, Served
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(120)]
 
 
-def test_a_student_watches_what_kubectl_sets_off(served: Served) -> None:
-    """Teaches: one window to work in, and one that says what comes of it; Ctrl-C ends it."""
+def test_watch_shows_the_effects_of_kubectl_commands(served: Served) -> None:
     command = [sys.executable, "-m", "kubesim.cli.main", "watch", "--output", "json"]
     pipes = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE}
     told: list[str] = []

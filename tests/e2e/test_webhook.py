@@ -1,4 +1,4 @@
-"""A real HTTPS webhook, a process of its own, decides about what the unmodified kubectl asks for."""
+"""A real HTTPS admission webhook in a separate process reviews requests from the unmodified kubectl."""
 
 from __future__ import annotations
 
@@ -107,8 +107,8 @@ def configuration(url: str, authority: bytes) -> str:
     return json.dumps({**head, "metadata": {"name": "guard"}, "webhooks": [hook]})
 
 
-def test_a_webhook_decides(tmp_path: Path) -> None:
-    """Teaches: sockets live in wall time: the cluster's clock stands still and the webhook is asked all the same."""
+def test_an_external_webhook_admits_and_denies_requests(tmp_path: Path) -> None:
+    """Sockets use wall-clock time, so the webhook is called even while the cluster's clock is paused."""
     from kubesim.apiserver.http import HttpServer
 
     async def kubectl(line: str, stdin: str = "") -> str:

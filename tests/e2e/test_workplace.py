@@ -60,7 +60,7 @@ def test_an_object_is_edited_with_vi_keys_and_shown_as_kubectl_prints_it(unstart
     assert browser.complaints == []
 
 
-def test_a_recording_hides_its_future_until_its_question_is_answered(
+def test_a_recording_hides_later_events_until_its_question_is_answered(
     unstarted: Served, browser: Browser, tmp_path: Path
 ) -> None:
     unstarted.kubesim("run", "node-failure", "--no-ask", "--report", str(report := tmp_path / "report.html"))

@@ -1,4 +1,4 @@
-"""A site on a server of the test's own, and a student in front of it, in Chromium or in Firefox."""
+"""A site on a test server, and a simulated student who uses it in Chromium or Firefox."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Which keys a user may read and write, and that this is part of what a member keeps."""
+"""Which keys a user may read and write, and the persistence of users and roles."""
 
 from __future__ import annotations
 
@@ -29,19 +29,16 @@ STATE = AuthState(enabled=True, users={"u": User(roles=("low", "high")), ROOT: U
     ],
 )
 def test_a_range_is_permitted_if_roles_cover_all_of_it(kind: int, key: bytes, range_end: bytes, expected: bool) -> None:
-    """Teaches: permissions of several roles add up, and one key that is missing refuses the whole range."""
     assert STATE.permits("u", kind, key, range_end) is expected
 
 
-def test_root_may_do_everything_and_a_stranger_nothing() -> None:
-    """Teaches: so it is while authentication is enabled."""
+def test_root_may_do_everything_and_an_unknown_user_nothing() -> None:
     assert STATE.permits(ROOT, WRITE, b"a", b"\0")
     assert not STATE.permits("stranger", READ, b"a")
     assert AuthState().permits("stranger", WRITE, b"a", b"\0")
 
 
-async def test_users_outlive_the_process_with_a_log_and_with_a_snapshot(sim, tmp_path) -> None:
-    """Teaches: a change of users is a write like any other."""
+async def test_users_survive_a_restart_from_the_log_and_from_a_snapshot(sim, tmp_path) -> None:
     first = Member(sim)
     first.attach_storage(Storage(tmp_path))
     await first.change_auth(AuthState(serial=1, users={"u": User()}))

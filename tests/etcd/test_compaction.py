@@ -1,4 +1,4 @@
-"""Compaction: what can still be read, and what is told to those who come too late."""
+"""Compaction: what can still be read, and the errors for compacted revisions."""
 
 from __future__ import annotations
 
@@ -37,8 +37,7 @@ def revisions(store: MvccStore, key: bytes) -> list[int]:
     return [kv.mod_revision for kv in store.history(key, b"", 0)]
 
 
-def test_below_the_compacted_revision_nothing_can_be_read_and_from_it_on_everything(store: MvccStore) -> None:
-    """Teaches: the compacted revision itself is the oldest state that is still there."""
+def test_reads_fail_below_the_compacted_revision_and_succeed_from_it_on(store: MvccStore) -> None:
     store.compact(6)
     with pytest.raises(CompactedError, match="etcdserver: mvcc: required revision has been compacted"):
         store.range(RangeRequest(b"b", revision=5))
@@ -47,8 +46,7 @@ def test_below_the_compacted_revision_nothing_can_be_read_and_from_it_on_everyth
     assert state(store, 8) == {b"a": b"3", b"b": b"1"}
 
 
-def test_what_is_still_the_latest_survives_however_old_it_is(store: MvccStore) -> None:
-    """Teaches: compaction forgets versions, never keys that live."""
+def test_the_latest_version_of_a_key_survives_compaction(store: MvccStore) -> None:
     store.compact(8)
     assert store.range(RangeRequest(b"b")).kvs == (KeyValue(b"b", b"1", 5, 5, 1),)
     store.put(PutRequest(b"b", b"2"))
@@ -56,7 +54,7 @@ def test_what_is_still_the_latest_survives_however_old_it_is(store: MvccStore) -
 
 
 def test_overwritten_versions_and_old_tombstones_are_gone_from_memory(store: MvccStore) -> None:
-    """Teaches: what compaction is for; the tombstone of exactly that revision stays one round longer."""
+    """A tombstone at exactly the compacted revision stays until the next compaction."""
     store.compact(4)
     assert revisions(store, b"a") == [4, 7]
     store.compact(7)
@@ -69,8 +67,7 @@ def test_overwritten_versions_and_old_tombstones_are_gone_from_memory(store: Mvc
     assert state(store, 9) == {b"a": b"3", b"b": b"1", b"d": b"1"}
 
 
-def test_a_forgotten_key_can_come_back(store: MvccStore) -> None:
-    """Teaches: to etcd a compacted tombstone is the same as never having been."""
+def test_a_key_can_be_recreated_after_its_tombstone_is_compacted(store: MvccStore) -> None:
     store.put(PutRequest(b"d", b""))
     store.compact(9)
     store.put(PutRequest(b"c", b"again"))
@@ -78,7 +75,6 @@ def test_a_forgotten_key_can_come_back(store: MvccStore) -> None:
 
 
 def test_compaction_goes_only_forward_and_not_into_the_future(store: MvccStore) -> None:
-    """Teaches: two apiservers may both try; the second hears that it is done."""
     store.compact(5)
     for revision in (5, 4, 0):
         with pytest.raises(CompactedError):
@@ -88,14 +84,13 @@ def test_compaction_goes_only_forward_and_not_into_the_future(store: MvccStore) 
     store.compact(8)
 
 
-def test_compaction_makes_no_revision(store: MvccStore) -> None:
-    """Teaches: forgetting is no event; watchers do not hear of it."""
+def test_compaction_creates_no_revision(store: MvccStore) -> None:
     store.compact(8)
     assert store.revision == 8
 
 
-def test_a_key_that_is_written_all_the_time_can_lose_its_past_alone(store: MvccStore) -> None:
-    """Teaches: what it was at a forgotten revision is answered with the next that is known."""
+def test_the_history_of_a_frequently_written_key_can_be_thinned_separately(store: MvccStore) -> None:
+    """A read at a removed revision returns the next version that was kept."""
     for value in (b"1", b"2", b"3"):
         store.put(PutRequest(b"beat", value))  # 9, 10, 11.
     forgotten = store.thin(b"b", 1, 10)

@@ -1,6 +1,6 @@
-"""An acknowledged write is there after `kill -9` at any moment, and after a disk was full.
+"""An acknowledged write survives `kill -9` at any moment, and a full disk.
 
-`KILLS=200 pytest tests/etcd/test_durability.py` kills as often as it says.
+`KILLS=200 pytest tests/etcd/test_durability.py` sets the number of kills.
 """
 
 from __future__ import annotations
@@ -27,7 +27,6 @@ PROGRAM = Path(__file__).parent / "write_until_killed.py"
 @pytest.mark.timeout(60 + 10 * KILLS)
 @pytest.mark.parametrize("fills_up", [False, True])
 async def test_no_acknowledged_write_is_lost(sim: Simulation, tmp_path: Path, fills_up: bool) -> None:
-    """Teaches: what a program has written to a file outlives it, so the log is written before the answer."""
     random, acknowledged, was_full = Random(7), dict[str, tuple[int, int]](), 0
     for number in range(KILLS):
         limit = [str(random.randrange(100_000, 400_000))] if fills_up else []

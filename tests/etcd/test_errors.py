@@ -1,4 +1,4 @@
-"""The errors of etcd: a tree, and words that users see."""
+"""etcd errors: their class hierarchy and their messages."""
 
 from __future__ import annotations
 
@@ -8,8 +8,7 @@ from kubesim.etcd import errors as module
 KINDS = [kind for kind in EtcdError.__subclasses__() if kind.__module__ == module.__name__]
 
 
-def test_every_error_speaks_etcds_words_and_has_a_grpc_status() -> None:
-    """Teaches: `code` and `reason` go over a wire, the message is what people search for."""
+def test_every_error_has_etcds_message_and_a_grpc_status() -> None:
     assert len({kind.message for kind in KINDS}) == len(KINDS)
     for kind in KINDS:
         assert str(kind()).startswith("etcdserver: ")
@@ -17,12 +16,10 @@ def test_every_error_speaks_etcds_words_and_has_a_grpc_status() -> None:
         assert kind.reason
 
 
-def test_only_a_timeout_leaves_open_what_happened() -> None:
-    """Teaches: every refusal is definite."""
+def test_only_a_timeout_is_an_indefinite_error() -> None:
     assert [kind for kind in KINDS if not kind.definite] == [RequestTimedOutError]
 
 
-def test_the_tree_at_the_head_of_the_module_is_complete() -> None:
-    """Teaches: `except` clauses can be chosen by eye."""
+def test_the_error_hierarchy_in_the_module_docstring_is_complete() -> None:
     drawn = [line.split()[1] for line in (module.__doc__ or "").splitlines() if line[:1] in ("├", "└")]
     assert drawn == [kind.__name__ for kind in KINDS]

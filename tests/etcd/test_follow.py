@@ -19,8 +19,7 @@ REQUESTS = st.lists(st.builds(TxnRequest, st.just(()), st.lists(CHANGES, max_siz
 
 
 @given(requests=REQUESTS)
-def test_a_store_that_follows_another_has_the_same_past(requests: list[Any]) -> None:
-    """Teaches: events say all that happened."""
+def test_a_store_that_follows_another_has_the_same_history(requests: list[Any]) -> None:
     leader, follower = MvccStore(), MvccStore()
     told: list[list[Event]] = []
     leader.observe(lambda _, events: told.append(events))

@@ -25,7 +25,7 @@ def keys(member: Member) -> list[bytes]:
 
 
 async def test_the_keys_of_a_lease_vanish_when_it_expires(sim: Simulation) -> None:
-    """Teaches: one revision for all keys of a lease, in the order of their names, exactly on time."""
+    """All keys of a lease are deleted in one revision, in key order."""
     member = Member(sim)
     lease = await member.lease_grant(10)
     for key in (b"b", b"a", b"c"):
@@ -42,8 +42,7 @@ async def test_the_keys_of_a_lease_vanish_when_it_expires(sim: Simulation) -> No
     assert keys(member) == [b"stays"]
 
 
-async def test_a_keep_alive_starts_the_time_anew(sim: Simulation) -> None:
-    """Teaches: whoever stops renewing loses its keys one TTL later."""
+async def test_a_keep_alive_resets_the_ttl(sim: Simulation) -> None:
     member = Member(sim)
     lease = await member.lease_grant(10)
     await member.put(PutRequest(b"a", b"", lease=lease))
@@ -58,8 +57,7 @@ async def test_a_keep_alive_starts_the_time_anew(sim: Simulation) -> None:
         await member.lease_keep_alive(lease)
 
 
-async def test_a_revoked_lease_takes_its_keys_along(sim: Simulation) -> None:
-    """Teaches: revoke is expiry now; without keys it makes no revision."""
+async def test_revoking_a_lease_deletes_its_keys(sim: Simulation) -> None:
     member = Member(sim)
     lease, empty = await member.lease_grant(10), await member.lease_grant(10)
     await member.put(PutRequest(b"a", b"", lease=lease))
@@ -74,7 +72,6 @@ async def test_a_revoked_lease_takes_its_keys_along(sim: Simulation) -> None:
 
 
 async def test_a_key_belongs_to_the_lease_of_its_last_write(sim: Simulation) -> None:
-    """Teaches: writing without a lease, with another one, or deleting detaches a key."""
     member = Member(sim)
     first, second = await member.lease_grant(5), await member.lease_grant(10)
     for key in (b"kept", b"moved", b"deleted", b"ages"):
@@ -89,8 +86,8 @@ async def test_a_key_belongs_to_the_lease_of_its_last_write(sim: Simulation) -> 
     assert keys(member) == [b"deleted", b"kept"]
 
 
-async def test_time_to_live_tells_what_is_left(sim: Simulation) -> None:
-    """Teaches: whole seconds, rounded down; -1 for a lease that is gone."""
+async def test_time_to_live_returns_the_remaining_seconds(sim: Simulation) -> None:
+    """The value is rounded down, and is -1 for a lease that does not exist."""
     member = Member(sim)
     lease = await member.lease_grant(10, lease_id=77)
     assert lease == 77
@@ -103,15 +100,14 @@ async def test_time_to_live_tells_what_is_left(sim: Simulation) -> None:
     assert await member.lease_time_to_live(77) == LeaseTimeToLiveResponse(77, -1)
 
 
-async def test_a_lease_lives_at_least_two_seconds(sim: Simulation) -> None:
-    """Teaches: etcd raises a TTL that is shorter than an election takes."""
+async def test_the_minimum_lease_ttl_is_two_seconds(sim: Simulation) -> None:
+    """etcd raises a TTL that is shorter than an election."""
     member = Member(sim)
     lease = await member.lease_grant(1)
     assert await member.lease_time_to_live(lease) == LeaseTimeToLiveResponse(lease, 2, 2)
 
 
 async def test_a_lease_id_is_unique_and_a_ttl_bounded(sim: Simulation) -> None:
-    """Teaches: etcd's words when it refuses a grant."""
     member = Member(sim)
     await member.lease_grant(10, lease_id=5)
     with pytest.raises(LeaseExistsError, match="etcdserver: lease already exists"):
@@ -120,8 +116,7 @@ async def test_a_lease_id_is_unique_and_a_ttl_bounded(sim: Simulation) -> None:
         await member.lease_grant(9_000_000_001)
 
 
-async def test_leases_of_one_instant_end_in_the_order_of_their_grant(sim: Simulation) -> None:
-    """Teaches: one revision each, and always the same order."""
+async def test_leases_that_expire_together_are_revoked_in_the_order_of_their_grant(sim: Simulation) -> None:
     member = Member(sim)
     for lease_id, key in ((9, b"a"), (3, b"b"), (6, b"c")):
         await member.lease_grant(10, lease_id)
@@ -131,8 +126,7 @@ async def test_leases_of_one_instant_end_in_the_order_of_their_grant(sim: Simula
     assert ended == [(b"a", 5), (b"b", 6), (b"c", 7)]
 
 
-async def test_a_closed_member_lets_no_lease_expire(sim: Simulation) -> None:
-    """Teaches: time counts only while there is somebody who counts it."""
+async def test_leases_do_not_expire_on_a_closed_member(sim: Simulation) -> None:
     member = Member(sim)
     lease = await member.lease_grant(10)
     await member.put(PutRequest(b"a", b"", lease=lease))

@@ -1,4 +1,4 @@
-"""A member on the network: calls that cost nothing, until something is wrong."""
+"""An etcd member on the simulated network, with and without latency and faults."""
 
 from __future__ import annotations
 
@@ -39,8 +39,7 @@ def run_without_suspending(work: Coroutine[Any, Any, Any]) -> Any:
     return stopped.value.value
 
 
-async def test_on_a_free_network_no_call_suspends(sim: Simulation) -> None:
-    """Teaches: in process a call to etcd is a call; the client's transport is what yields."""
+async def test_no_call_suspends_on_a_network_without_latency_or_faults(sim: Simulation) -> None:
     member = Member(sim)
     condition = Compare(b"a", CompareTarget.MOD, CompareResult.EQUAL, 2)
     assert run_without_suspending(member.put(PutRequest(b"a", b"1"))).revision == 2
@@ -56,8 +55,7 @@ async def test_on_a_free_network_no_call_suspends(sim: Simulation) -> None:
     assert run_without_suspending(watch.next()) == WatchResponse(4)
 
 
-async def test_a_waiting_watch_wakes_in_the_instant_of_the_write_and_gets_all_of_it(sim: Simulation) -> None:
-    """Teaches: what is written before the reader runs comes as one batch, at the same virtual time."""
+async def test_a_waiting_watch_wakes_at_the_time_of_the_write_and_gets_one_batch(sim: Simulation) -> None:
     member = Member(sim)
     watch = member.watch(WatchRequest(b"a"))
     reader = sim.loop.create_task(watch.next())
@@ -69,7 +67,6 @@ async def test_a_waiting_watch_wakes_in_the_instant_of_the_write_and_gets_all_of
 
 
 async def test_cancelling_a_watch_wakes_its_reader(sim: Simulation) -> None:
-    """Teaches: `canceled` ends a watch, now and at every later call."""
     member = Member(sim)
     watch = member.watch(WatchRequest(b"a"))
     reader = sim.loop.create_task(watch.next())
@@ -80,7 +77,6 @@ async def test_cancelling_a_watch_wakes_its_reader(sim: Simulation) -> None:
 
 
 async def test_an_interrupted_read_loses_nothing(sim: Simulation) -> None:
-    """Teaches: a timeout around `next` is safe, also while the response is on the way."""
     member = Member(sim)
     watch = member.watch(WatchRequest(b"a"))
     with pytest.raises(TimeoutError):
@@ -95,7 +91,6 @@ async def test_an_interrupted_read_loses_nothing(sim: Simulation) -> None:
 
 
 async def test_compaction_does_not_end_a_watch_that_is_up_to_date(sim: Simulation) -> None:
-    """Teaches: 410 is for those who are late."""
     member = Member(sim)
     watch = member.watch(WatchRequest(b"a", start_revision=1))
     await member.put(PutRequest(b"a", b"1"))
@@ -107,7 +102,6 @@ async def test_compaction_does_not_end_a_watch_that_is_up_to_date(sim: Simulatio
 
 
 async def test_a_quiet_watch_reports_progress_every_ten_minutes_if_asked(sim: Simulation) -> None:
-    """Teaches: how a client of a rarely written prefix stays able to resume."""
     member = Member(sim)
     watch = member.watch(WatchRequest(b"quiet", progress_notify=True))
     await member.put(PutRequest(b"other", b""))
@@ -124,7 +118,6 @@ async def test_a_quiet_watch_reports_progress_every_ten_minutes_if_asked(sim: Si
 
 
 async def test_a_closed_member_ends_its_watches(sim: Simulation) -> None:
-    """Teaches: an orderly shutdown is heard of."""
     member = Member(sim)
     watches = [member.watch(WatchRequest(b"a")) for _ in range(3)]
     member.close()
@@ -132,7 +125,6 @@ async def test_a_closed_member_ends_its_watches(sim: Simulation) -> None:
 
 
 async def test_a_slow_network_delays_request_and_answer(sim: Simulation) -> None:
-    """Teaches: latency counts once each way, for errors too."""
     member = Member(sim)
     sim.network.link("apiserver", "etcd-0").latency_seconds = LATE_SECONDS
     sim.network.link("etcd-0", "apiserver").latency_seconds = LATE_SECONDS
@@ -147,8 +139,7 @@ async def test_a_slow_network_delays_request_and_answer(sim: Simulation) -> None
     assert sim.clock.now() == 2.0
 
 
-async def test_a_lost_request_and_a_lost_answer_look_the_same(sim: Simulation) -> None:
-    """Teaches: after a timeout nobody knows whether the write happened: the error is not definite."""
+async def test_a_lost_request_and_a_lost_response_look_the_same(sim: Simulation) -> None:
     member = Member(sim)
     for source, target, revision in (("apiserver", "etcd-0", 1), ("etcd-0", "apiserver", 2)):
         sim.network.link(source, target).partitioned = True
@@ -161,7 +152,7 @@ async def test_a_lost_request_and_a_lost_answer_look_the_same(sim: Simulation) -
 
 
 async def test_a_partition_holds_up_a_watch_but_loses_nothing(sim: Simulation) -> None:
-    """Teaches: a watch is a TCP connection: what was lost is sent again once the way is free."""
+    """A watch is a TCP connection, so lost data is retransmitted when the partition heals."""
     member = Member(sim, "etcd-1", source="apiserver-1")
     watch = member.watch(WatchRequest(b"a"))
     sim.network.link("etcd-1", "apiserver-1").partitioned = True

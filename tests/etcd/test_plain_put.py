@@ -1,4 +1,4 @@
-"""The short cut for the transaction that an apiserver makes at every write."""
+"""The fast path for the transaction that the API server sends for every write."""
 
 from __future__ import annotations
 
@@ -27,8 +27,7 @@ def write(revision: int, put: PutRequest) -> TxnRequest:
     return TxnRequest((condition,), (put,), (RangeRequest(KEY),))
 
 
-def test_only_a_compare_and_put_of_one_key_is_plain() -> None:
-    """Teaches: everything else, and everything faulty, goes the long way."""
+def test_only_a_compare_and_put_of_one_key_takes_the_fast_path() -> None:
     put = PutRequest(KEY, b"1")
     plain = write(0, put)
     assert compare_and_swap_put(plain) is put
@@ -48,8 +47,8 @@ def test_only_a_compare_and_put_of_one_key_is_plain() -> None:
     assert compare_and_swap_put(write(0, PutRequest(KEY, b"x" * (REQUEST_BYTES_MAX + 1)))) is None
 
 
-def test_both_ways_lead_to_the_same() -> None:
-    """Teaches: a second, useless condition forces the long way; the answers and the stores do not differ."""
+def test_the_fast_path_and_the_general_path_give_the_same_result() -> None:
+    """A second, redundant condition forces the general path."""
     short, long = MvccStore(), MvccStore()
     for revision, value in ((0, b"1"), (0, b"late"), (2, b"2"), (3, b"3"), (2, b"late")):
         request = write(revision, PutRequest(KEY, value))
@@ -59,8 +58,7 @@ def test_both_ways_lead_to_the_same() -> None:
         assert short.range(RangeRequest(KEY)) == long.range(RangeRequest(KEY))
 
 
-def test_a_lease_must_exist() -> None:
-    """Teaches: refused as on the long way, and nothing is written."""
+def test_the_fast_path_rejects_an_unknown_lease() -> None:
     store = MvccStore()
     with pytest.raises(LeaseNotFoundError):
         store.txn(write(0, PutRequest(KEY, b"1", lease=7)))

@@ -36,21 +36,19 @@ def names(store: MvccStore, options: RangeOptions, **more: int) -> str:
     ],
 )
 def test_a_range_is_sorted_by_any_property(store: MvccStore, target: SortTarget, expected: str) -> None:
-    """Teaches: what `etcdctl get --sort-by` sorts by; keys that are alike stay in the order of their names."""
     assert names(store, RangeOptions(ASCEND, target)) == expected
     if target is not SortTarget.VERSION:  # There a and d are alike.
         assert names(store, RangeOptions(DESCEND, target)) == expected[::-1]
 
 
-def test_a_limit_cuts_what_is_sorted_unless_no_order_is_asked_for(store: MvccStore) -> None:
-    """Teaches: etcd sorts everything before it cuts, but without an order it sorts only what the limit let through."""
+def test_the_limit_applies_after_sorting_unless_no_order_is_requested(store: MvccStore) -> None:
+    """Without a sort order, etcd applies the limit first and sorts only the remaining keys."""
     assert names(store, RangeOptions(DESCEND, SortTarget.MOD), limit=2) == "cb"
     assert names(store, RangeOptions(sort_target=SortTarget.MOD), limit=2) == "ab"
     assert names(store, RangeOptions(sort_target=SortTarget.CREATE), limit=2) == "ba"
 
 
-def test_revisions_bound_a_range_and_leave_its_count(store: MvccStore) -> None:
-    """Teaches: `count` is how many keys the range has, whatever was left out."""
+def test_revision_filters_narrow_a_range_but_not_its_count(store: MvccStore) -> None:
     response = store.range(RangeRequest(b"a", b"\0", limit=1, keys_only=True, options=RangeOptions(max_mod_revision=4)))
     assert (response.kvs, response.more, response.count) == ((KeyValue(b"a", b"", 3, 3, 1),), True, 4)
     assert names(store, RangeOptions(min_mod_revision=5)) == "bc"

@@ -1,4 +1,4 @@
-"""A store comes back as it was, from today's files and from those of the first release."""
+"""Restoring a store from the current file format and from that of the first release."""
 
 from __future__ import annotations
 
@@ -34,7 +34,6 @@ def started(sim: Simulation, folder: Path) -> Member:
 
 
 async def test_keys_keep_their_revisions_and_versions(sim: Simulation, tmp_path: Path) -> None:
-    """Teaches: a resourceVersion that a client remembers means the same after a restart."""
     old = started(sim, tmp_path)
     for key, value in ((b"b", b"1"), (b"a", b"1"), (b"b", b"2"), (b"gone", b"1")):
         await old.put(PutRequest(key, value))
@@ -48,7 +47,6 @@ async def test_keys_keep_their_revisions_and_versions(sim: Simulation, tmp_path:
 
 
 async def test_history_ends_at_the_snapshot(sim: Simulation, tmp_path: Path) -> None:
-    """Teaches: a watch from before is told that it missed something, and lists again."""
     old = started(sim, tmp_path)
     for value in (b"1", b"2", b"3"):
         await old.put(PutRequest(b"a", value))
@@ -65,8 +63,8 @@ async def test_history_ends_at_the_snapshot(sim: Simulation, tmp_path: Path) -> 
     assert (await new.range(ALL)).count == 0
 
 
-async def test_what_lives_for_a_while_lives_for_the_rest_of_it(sim: Simulation, tmp_path: Path) -> None:
-    """Teaches: Events are gone an hour after they were written, however often one restarts."""
+async def test_a_lease_keeps_its_remaining_ttl_across_a_restart(sim: Simulation, tmp_path: Path) -> None:
+    """Events must expire an hour after they were written, however often the cluster restarts."""
     old = started(sim, tmp_path)
     lease = await old.lease_grant(60)
     await old.put(PutRequest(b"event", b"1", lease=lease))
@@ -79,8 +77,8 @@ async def test_what_lives_for_a_while_lives_for_the_rest_of_it(sim: Simulation, 
     assert (await new.range(ALL)).count == 0
 
 
-async def test_the_state_of_the_first_release_opens(sim: Simulation) -> None:
-    """Teaches: what a user stored with format 1, one file for the whole state, is there with every revision."""
+async def test_the_file_format_of_the_first_release_can_be_loaded(sim: Simulation) -> None:
+    """Format 1 stored the whole state in one file."""
     snapshot = load(gzip.decompress((STORED / "format-1/state.gz").read_bytes()))
     member = Member(sim)
     restore(member.machine, snapshot)
@@ -92,7 +90,6 @@ async def test_the_state_of_the_first_release_opens(sim: Simulation) -> None:
 
 
 @pytest.mark.parametrize("content", [b"", b"nonsense", b"\x80"])
-def test_what_is_no_snapshot_is_refused(content: bytes) -> None:
-    """Teaches: a damaged file is told, not guessed at."""
+def test_an_invalid_snapshot_is_rejected(content: bytes) -> None:
     with pytest.raises(SnapshotError):
         load(content)

@@ -1,4 +1,4 @@
-"""What a member keeps on disk: after any end, the next start has every acknowledged write."""
+"""What a member stores on disk: every acknowledged write survives a shutdown or a crash."""
 
 from __future__ import annotations
 
@@ -51,7 +51,6 @@ async def write_a_little(member: Member) -> None:
 async def test_a_member_that_was_killed_comes_back_with_every_acknowledged_write(
     sim: Simulation, tmp_path: Path, survives_power_loss: bool
 ) -> None:
-    """Teaches: the log is written before the answer, so there is nothing to save at the end."""
     member = started(sim, tmp_path, survives_power_loss=survives_power_loss)
     await write_a_little(member)
     again = started(sim, tmp_path)  # The first one never heard that it was over.
@@ -61,7 +60,6 @@ async def test_a_member_that_was_killed_comes_back_with_every_acknowledged_write
 
 
 async def test_after_a_snapshot_only_what_came_later_is_applied_again(sim: Simulation, tmp_path: Path) -> None:
-    """Teaches: a log would grow for ever; a snapshot stands for all of it up to its moment."""
     member = started(sim, tmp_path)
     await write_a_little(member)
     await member.save()
@@ -74,8 +72,8 @@ async def test_after_a_snapshot_only_what_came_later_is_applied_again(sim: Simul
     assert await again.range(ALL) == await member.range(ALL)
 
 
-async def test_a_good_end_leaves_a_snapshot_and_no_log(sim: Simulation, tmp_path: Path) -> None:
-    """Teaches: how the next start can tell a stop from a crash."""
+async def test_a_clean_shutdown_leaves_a_snapshot_and_no_log(sim: Simulation, tmp_path: Path) -> None:
+    """This is how the next start distinguishes a shutdown from a crash."""
     member = started(sim, tmp_path)
     await write_a_little(member)
     await member.save()
@@ -84,8 +82,7 @@ async def test_a_good_end_leaves_a_snapshot_and_no_log(sim: Simulation, tmp_path
     assert Storage(tmp_path).logged == 0
 
 
-async def test_what_is_written_while_a_snapshot_is_made_is_not_lost(sim: Simulation, tmp_path: Path) -> None:
-    """Teaches: a member goes on answering meanwhile; the new log begins where the snapshot stands."""
+async def test_writes_during_a_snapshot_are_not_lost(sim: Simulation, tmp_path: Path) -> None:
     member = started(sim, tmp_path)
     for number in range(2000):
         await member.put(PutRequest(b"%d" % number, b"x"))
@@ -102,7 +99,6 @@ async def test_what_is_written_while_a_snapshot_is_made_is_not_lost(sim: Simulat
 async def test_a_full_disk_refuses_writes_and_recovers(
     sim: Simulation, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Teaches: reads go on, and the first write after there is room again succeeds."""
     member = started(sim, tmp_path)
     await member.put(PutRequest(b"a", b"1"))
     lease = await member.lease_grant(10)
@@ -127,7 +123,7 @@ async def test_a_full_disk_refuses_writes_and_recovers(
 
 
 async def test_a_watch_sees_nothing_that_a_power_cut_could_undo(sim: Simulation, tmp_path: Path) -> None:
-    """Teaches: or a revision could come back with another content, and a cache would hold what never was."""
+    """Otherwise a revision could be reused for different content, and caches would keep the lost write."""
     member = started(sim, tmp_path, survives_power_loss=True)
     synced: list[int] = []
     storage = member._committer._storage  # type: ignore[union-attr]
@@ -146,7 +142,6 @@ async def test_a_watch_sees_nothing_that_a_power_cut_could_undo(sim: Simulation,
 
 
 async def test_a_missing_file_is_noticed(sim: Simulation, tmp_path: Path) -> None:
-    """Teaches: a gap in a log is as bad as a flipped bit."""
     member = started(sim, tmp_path)
     await write_a_little(member)
     log = tmp_path / f"{0:016x}.wal"
@@ -160,8 +155,9 @@ async def test_a_missing_file_is_noticed(sim: Simulation, tmp_path: Path) -> Non
     assert Storage(tmp_path).logged == 7
 
 
-async def test_a_snapshot_without_its_end_is_used_as_far_as_it_goes(sim: Simulation, tmp_path: Path) -> None:
-    """Teaches: what is damaged is named first, and given up only if the user says so."""
+async def test_a_truncated_snapshot_is_rejected_until_the_damaged_part_is_discarded(
+    sim: Simulation, tmp_path: Path
+) -> None:
     member = started(sim, tmp_path)
     for number in range(2 * KEYS_PER_RECORD):
         await member.put(PutRequest(b"%04d" % number, b""))
@@ -176,8 +172,9 @@ async def test_a_snapshot_without_its_end_is_used_as_far_as_it_goes(sim: Simulat
 
 
 @pytest.mark.parametrize("size", [0, 5, 20])
-async def test_a_snapshot_without_its_beginning_means_nothing(sim: Simulation, tmp_path: Path, size: int) -> None:
-    """Teaches: also an empty file is damaged, and it stays as it is."""
+async def test_a_snapshot_with_a_damaged_beginning_is_rejected_and_left_unchanged(
+    sim: Simulation, tmp_path: Path, size: int
+) -> None:
     member = started(sim, tmp_path)
     await write_a_little(member)
     await member.save()
@@ -190,8 +187,7 @@ async def test_a_snapshot_without_its_beginning_means_nothing(sim: Simulation, t
     assert snapshot.stat().st_size == size
 
 
-async def test_a_log_that_ends_too_early_takes_the_later_ones_with_it(sim: Simulation, tmp_path: Path) -> None:
-    """Teaches: a request counts only after all those before it."""
+async def test_a_truncated_log_invalidates_the_later_logs(sim: Simulation, tmp_path: Path) -> None:
     member = started(sim, tmp_path)
     await write_a_little(member)
     log = tmp_path / f"{0:016x}.wal"
@@ -206,16 +202,15 @@ async def test_a_log_that_ends_too_early_takes_the_later_ones_with_it(sim: Simul
     assert Storage(tmp_path).logged == 5
 
 
-def test_refusals_are_errors_of_etcd() -> None:
-    """Teaches: a client of etcd hears of a full disk in etcd's words."""
+def test_storage_failures_are_returned_as_etcd_errors() -> None:
     assert issubclass(NoSpaceError, EtcdError)
     assert str(NoSpaceError()) == "etcdserver: mvcc: database space exceeded"
 
 
-async def test_names_are_on_the_disk_before_anything_depends_on_them(
+async def test_directory_entries_are_synced_before_anything_depends_on_them(
     sim: Simulation, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Teaches: after a power cut, a file whose folder was not synced may not be there."""
+    """After a power failure, a file may be missing if its directory was not synced."""
     synced: list[list[str]] = []
     monkeypatch.setattr(wal, "sync_directory", lambda folder: synced.append(files(folder)))
     member = started(sim, tmp_path, survives_power_loss=True)

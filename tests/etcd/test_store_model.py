@@ -1,4 +1,4 @@
-"""The whole member against a model so simple that it cannot be wrong: a list of dicts, one per revision."""
+"""Compares a member with a simple reference model: a list of dicts, one per revision."""
 
 from __future__ import annotations
 

@@ -51,8 +51,8 @@ def values(store: MvccStore) -> dict[bytes, bytes]:
     return {kv.key: kv.value for kv in store.range(RangeRequest(b"\0", b"\0")).kvs}
 
 
-def test_a_write_that_knows_the_latest_revision_wins_and_a_stale_one_reads_it(store: MvccStore) -> None:
-    """Teaches: how the apiserver makes optimistic locking from MOD compare, put and get."""
+def test_a_write_with_the_latest_revision_succeeds_and_a_stale_one_gets_the_current_value(store: MvccStore) -> None:
+    """This is how the API server implements optimistic concurrency."""
 
     def update(expected: int, value: bytes) -> TxnResponse:
         condition = Compare(b"a", MOD, EQUAL, expected)
@@ -71,7 +71,6 @@ def test_a_write_that_knows_the_latest_revision_wins_and_a_stale_one_reads_it(st
 def test_every_property_can_be_compared_in_every_way(
     store: MvccStore, target: CompareTarget, actual: int | bytes
 ) -> None:
-    """Teaches: the five targets and the four relations; the key's side stands on the left."""
     below, above = (b"nev", b"nex") if isinstance(actual, bytes) else (actual - 1, actual + 1)
     for operand, true in ((below, {GREATER, NOT_EQUAL}), (actual, {EQUAL}), (above, {LESS, NOT_EQUAL})):
         for result in CompareResult:
@@ -79,7 +78,6 @@ def test_every_property_can_be_compared_in_every_way(
 
 
 def test_a_missing_key_compares_as_zeros_but_has_no_value(store: MvccStore) -> None:
-    """Teaches: `create if absent` is MOD == 0 or VERSION == 0; VALUE never holds."""
     for target in (VERSION, CREATE, MOD, LEASE):
         assert holds(store, Compare(b"x", target, EQUAL, 0))
     assert not holds(store, Compare(b"x", VALUE, EQUAL, b""))
@@ -87,15 +85,14 @@ def test_a_missing_key_compares_as_zeros_but_has_no_value(store: MvccStore) -> N
 
 
 def test_a_condition_on_a_range_must_hold_for_all_its_keys(store: MvccStore) -> None:
-    """Teaches: range_end in a compare; an empty range counts as one missing key."""
+    """An empty range is compared like one missing key."""
     assert holds(store, Compare(b"a", MOD, GREATER, 2, range_end=b"\0"))
     assert not holds(store, Compare(b"a", MOD, GREATER, 3, range_end=b"\0"))
     assert holds(store, Compare(b"x", VERSION, EQUAL, 0, range_end=b"y"))
     assert not holds(store, Compare(b"x", VALUE, EQUAL, b"", range_end=b"y"))
 
 
-def test_all_conditions_must_hold_and_none_always_do(store: MvccStore) -> None:
-    """Teaches: conditions are joined by `and`."""
+def test_all_conditions_must_hold_and_an_empty_list_succeeds(store: MvccStore) -> None:
     true, false = Compare(b"a", MOD, EQUAL, 4), Compare(b"b", MOD, EQUAL, 4)
     assert holds(store)
     assert holds(store, true, true)
@@ -103,7 +100,6 @@ def test_all_conditions_must_hold_and_none_always_do(store: MvccStore) -> None:
 
 
 def test_all_operations_share_one_revision_and_see_each_other(store: MvccStore) -> None:
-    """Teaches: a read in a transaction sees the writes before it, one at a past revision does not."""
     operations: tuple[Operation, ...] = (
         RangeRequest(b"c"),
         PutRequest(b"c", b"1"),
@@ -122,14 +118,12 @@ def test_all_operations_share_one_revision_and_see_each_other(store: MvccStore) 
     assert values(store) == {b"b": b"bee", b"c": b"1"}
 
 
-def test_a_transaction_that_only_reads_makes_no_revision(store: MvccStore) -> None:
-    """Teaches: only change counts."""
+def test_a_transaction_that_only_reads_creates_no_revision(store: MvccStore) -> None:
     response = store.txn(TxnRequest(success=(RangeRequest(b"a"), DeleteRangeRequest(b"x"))))
     assert (response.revision, store.revision) == (4, 4)
 
 
 def test_nested_conditions_are_all_read_before_the_first_write(store: MvccStore) -> None:
-    """Teaches: the outer put does not change what the inner condition sees."""
     inner = TxnRequest((Compare(b"c", VERSION, EQUAL, 0),), (PutRequest(b"d", b"1"),), (PutRequest(b"e", b"1"),))
     response = store.txn(TxnRequest(success=(PutRequest(b"c", b"1"), inner)))
     assert response == TxnResponse(5, True, (PutResponse(5), TxnResponse(0, True, (PutResponse(5),))))
@@ -137,7 +131,6 @@ def test_nested_conditions_are_all_read_before_the_first_write(store: MvccStore)
 
 
 def test_a_nested_transaction_may_take_its_failure_branch(store: MvccStore) -> None:
-    """Teaches: inner and outer results are independent."""
     inner = TxnRequest((Compare(b"a", MOD, EQUAL, 1),), (PutRequest(b"d", b""),), (DeleteRangeRequest(b"b"),))
     response = store.txn(TxnRequest(success=(inner,)))
     assert response.succeeded
@@ -166,7 +159,7 @@ def both(then: tuple[Operation, ...], otherwise: tuple[Operation, ...]) -> TxnRe
     ],
 )
 def test_a_key_may_not_change_twice_in_one_transaction(store: MvccStore, operations: tuple[Operation, ...]) -> None:
-    """Teaches: etcd refuses the whole transaction, in either branch, whether or not that branch would run."""
+    """etcd rejects the whole transaction, even if the offending branch would not run."""
     for request in (TxnRequest(success=operations), TxnRequest(failure=operations)):
         with pytest.raises(DuplicateKeyError, match="etcdserver: duplicate key given in txn request"):
             store.txn(request)
@@ -183,12 +176,11 @@ def test_a_key_may_not_change_twice_in_one_transaction(store: MvccStore, operati
     ],
 )
 def test_overlaps_that_cannot_clash_are_allowed(store: MvccStore, operations: tuple[Operation, ...]) -> None:
-    """Teaches: two deletes may overlap, and then and else never run together."""
     assert store.txn(TxnRequest(success=operations)).revision == 5
 
 
-def test_a_put_and_a_later_nested_delete_are_one_key_changing_twice(store: MvccStore) -> None:
-    """Teaches: the one way upstream leaves open; sub revisions give the order, the past sees the last."""
+def test_a_put_and_a_later_nested_delete_may_change_one_key_twice(store: MvccStore) -> None:
+    """Upstream's duplicate key check allows this one case. Sub-revisions order the two changes."""
     store.txn(TxnRequest(success=(both((PutRequest(b"n", b"1"),), ()), both((DeleteRangeRequest(b"n"),), ()))))
     store.put(PutRequest(b"other", b""))
     assert store.range(RangeRequest(b"n")).count == 0
@@ -210,10 +202,9 @@ def test_a_put_and_a_later_nested_delete_are_one_key_changing_twice(store: MvccS
         (both((PutRequest(b"x", b"", lease=1),), ()), LeaseNotFoundError),
     ],
 )
-def test_a_refused_operation_undoes_nothing_since_nothing_was_done(
+def test_a_transaction_with_a_rejected_operation_writes_nothing(
     store: MvccStore, operation: Operation, error: type[Exception]
 ) -> None:
-    """Teaches: all checks come before the first write, so a transaction never happens by half."""
     store.compact(3)
     with pytest.raises(error):
         store.txn(TxnRequest(success=(PutRequest(b"first", b""), operation)))
@@ -222,13 +213,11 @@ def test_a_refused_operation_undoes_nothing_since_nothing_was_done(
 
 
 def test_only_the_branch_that_runs_is_checked_against_the_state(store: MvccStore) -> None:
-    """Teaches: a missing lease in the other branch is nobody's business."""
     store.txn(TxnRequest((), (PutRequest(b"x", b""),), (PutRequest(b"x", b"", lease=1),)))
     assert values(store)[b"x"] == b""
 
 
 def test_a_transaction_has_at_most_128_operations(store: MvccStore) -> None:
-    """Teaches: the limit, which nesting does not get around."""
     puts = tuple(PutRequest(b"k%d" % number, b"") for number in range(129))
     assert store.txn(TxnRequest(success=puts[:128])).revision == 5
     with pytest.raises(TooManyOperationsError, match="etcdserver: too many operations in txn request"):

@@ -1,4 +1,4 @@
-"""The write-ahead log: what was written is read back, what was not finished is cut off, what is damaged is named."""
+"""The write-ahead log: complete records are read back, incomplete ones are dropped, and damage is reported."""
 
 from __future__ import annotations
 
@@ -25,10 +25,9 @@ def written(path: Path, records: list[bytes]) -> bytes:
 
 
 @given(records=st.lists(st.binary(max_size=600), max_size=8), data=st.data())
-def test_a_log_that_was_cut_short_anywhere_has_all_that_was_finished(
+def test_a_log_truncated_at_any_point_keeps_all_complete_records(
     tmp_path_factory: pytest.TempPathFactory, records: list[bytes], data: st.DataObject
 ) -> None:
-    """Teaches: a process may die in the middle of a write; what it had acknowledged before is whole."""
     path = tmp_path_factory.mktemp("wal") / "log"
     content = written(path, records)
     cut = data.draw(st.integers(0, len(content)))
@@ -40,10 +39,9 @@ def test_a_log_that_was_cut_short_anywhere_has_all_that_was_finished(
 
 
 @given(records=st.lists(st.binary(min_size=1, max_size=100), min_size=1, max_size=5), data=st.data())
-def test_one_flipped_bit_is_named_and_never_served(
+def test_one_flipped_bit_is_reported_and_never_served(
     tmp_path_factory: pytest.TempPathFactory, records: list[bytes], data: st.DataObject
 ) -> None:
-    """Teaches: a disk may forget a bit years later. A checksum finds it; the place says what to restore."""
     path = tmp_path_factory.mktemp("wal") / "log"
     content = bytearray(written(path, records))
     position = data.draw(st.integers(0, len(content) - 1))
@@ -55,7 +53,7 @@ def test_one_flipped_bit_is_named_and_never_served(
 
 
 def test_a_sector_that_never_reached_the_disk_ends_the_log(tmp_path: Path) -> None:
-    """Teaches: after a power cut a file may be as long as it should be, with zeros where data was on its way."""
+    """After a power failure, a file can have its full length but contain zeros instead of unwritten data."""
     path = tmp_path / "log"
     content = written(path, RECORDS[:2])
     whole = len(written(path, RECORDS[:1]))
@@ -64,8 +62,8 @@ def test_a_sector_that_never_reached_the_disk_ends_the_log(tmp_path: Path) -> No
         assert read(path) == (RECORDS[:1], whole, len(content) - whole)
 
 
-def test_a_write_that_finds_no_room_leaves_the_log_as_it_was(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Teaches: a full disk takes half a record. It is taken back, so the next one is not written behind a ruin."""
+def test_a_write_to_a_full_disk_leaves_the_log_unchanged(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The partial record is removed, so the next record is not appended after corrupt data."""
     log = Log(tmp_path / "log")
     log.append(b"before")
     write = os.write
@@ -77,8 +75,8 @@ def test_a_write_that_finds_no_room_leaves_the_log_as_it_was(tmp_path: Path, mon
     assert read(log.path).records == [b"before", b"after"]
 
 
-def test_a_log_that_could_not_be_synced_takes_no_more(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Teaches: after a failed fsync the kernel may have dropped the data and say yes to the next one."""
+def test_a_log_rejects_writes_after_a_failed_fsync(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """After a failed fsync, the kernel may drop the data and report success for the next fsync."""
     log = Log(tmp_path / "log")
 
     def broken(file: int) -> None:

@@ -49,8 +49,9 @@ def put_many(store: MvccStore, count: int) -> None:
         store.put(PutRequest(b"k", b""))
 
 
-def test_without_a_start_revision_a_watch_begins_after_the_present(store: MvccStore, watchable: WatchableStore) -> None:
-    """Teaches: start_revision 0."""
+def test_without_a_start_revision_a_watch_begins_after_the_current_revision(
+    store: MvccStore, watchable: WatchableStore
+) -> None:
     watcher = watchable.watch(WatchRequest(b"\0", b"\0"))
     assert watchable.take(watcher) is None
     store.put(PutRequest(b"a", b"3"))
@@ -58,15 +59,15 @@ def test_without_a_start_revision_a_watch_begins_after_the_present(store: MvccSt
     assert watchable.take(watcher) is None
 
 
-def test_a_watch_from_the_past_gets_history_and_then_the_present(store: MvccStore, watchable: WatchableStore) -> None:
-    """Teaches: list at revision N, watch from N + 1, and nothing is lost in between."""
+def test_a_watch_from_an_earlier_revision_gets_the_history_and_then_new_events(
+    store: MvccStore, watchable: WatchableStore
+) -> None:
     watcher = watchable.watch(WatchRequest(b"\0", b"\0", start_revision=3))
     store.put(PutRequest(b"c", b""))
     assert read(watchable, watcher) == [("PUT", b"a", 3), ("DELETE", b"a", 4), ("PUT", b"b", 5), ("PUT", b"c", 6)]
 
 
-def test_a_watch_from_the_future_waits_for_that_revision(store: MvccStore, watchable: WatchableStore) -> None:
-    """Teaches: what happens before is not reported, nor is progress."""
+def test_a_watch_from_a_future_revision_waits_for_that_revision(store: MvccStore, watchable: WatchableStore) -> None:
     watcher = watchable.watch(WatchRequest(b"k", start_revision=7))
     watchable.request_progress(watcher)
     assert watchable.take(watcher) is None
@@ -74,8 +75,7 @@ def test_a_watch_from_the_future_waits_for_that_revision(store: MvccStore, watch
     assert read(watchable, watcher) == [("PUT", b"k", 7), ("PUT", b"k", 8)]
 
 
-def test_a_watch_of_one_key_or_range_hears_of_nothing_else(store: MvccStore, watchable: WatchableStore) -> None:
-    """Teaches: selection, in history and in the present."""
+def test_a_watch_of_one_key_or_range_receives_no_other_events(store: MvccStore, watchable: WatchableStore) -> None:
     one = watchable.watch(WatchRequest(b"a", start_revision=1))
     some = watchable.watch(WatchRequest(b"b", b"d", start_revision=1))
     for key in (b"a", b"b", b"c", b"d"):
@@ -84,10 +84,9 @@ def test_a_watch_of_one_key_or_range_hears_of_nothing_else(store: MvccStore, wat
     assert read(watchable, some) == [("PUT", b"b", 5), ("PUT", b"b", 7), ("PUT", b"c", 8)]
 
 
-def test_a_delete_event_carries_key_and_revision_and_on_request_what_was_there(
+def test_a_delete_event_carries_key_and_revision_and_on_request_the_previous_value(
     watchable: WatchableStore, store: MvccStore
 ) -> None:
-    """Teaches: why the apiserver asks for prev_kv: to tell its watchers the last state."""
     watcher = watchable.watch(WatchRequest(b"b", prev_kv=True))
     store.delete_range(DeleteRangeRequest(b"b"))
     response = watchable.take(watcher)
@@ -97,7 +96,6 @@ def test_a_delete_event_carries_key_and_revision_and_on_request_what_was_there(
 
 @pytest.mark.parametrize("start", [0, 2], ids=["as it happens", "from history"])
 def test_previous_values_are_the_same_live_and_from_history(start: int) -> None:
-    """Teaches: prev_kv is absent where a key is created, also when it is created again."""
     store = MvccStore()
     watchable = WatchableStore(store)
     watcher = watchable.watch(WatchRequest(b"a", b"b", prev_kv=True)) if start == 0 else None
@@ -115,7 +113,6 @@ def test_previous_values_are_the_same_live_and_from_history(start: int) -> None:
 
 
 def test_unwanted_types_are_filtered(store: MvccStore, watchable: WatchableStore) -> None:
-    """Teaches: filters name what is NOT wanted."""
     no_puts = watchable.watch(WatchRequest(b"\0", b"\0", start_revision=1, filters=(PUT,)))
     no_deletes = watchable.watch(WatchRequest(b"\0", b"\0", start_revision=1, filters=(DELETE,)))
     nothing = watchable.watch(WatchRequest(b"\0", b"\0", start_revision=1, filters=(PUT, DELETE)))
@@ -125,14 +122,12 @@ def test_unwanted_types_are_filtered(store: MvccStore, watchable: WatchableStore
 
 
 def test_a_watch_may_begin_at_the_compacted_revision_but_not_below(store: MvccStore, watchable: WatchableStore) -> None:
-    """Teaches: the answer of a watch that comes too late says where there is something to read."""
     store.compact(4)
     assert watchable.take(watchable.watch(WatchRequest(b"a", start_revision=3))) == WatchResponse(5, (), 4, True)
     assert read(watchable, watchable.watch(WatchRequest(b"a", start_revision=4))) == [("DELETE", b"a", 4)]
 
 
 def test_the_previous_value_of_the_oldest_event_may_be_compacted(store: MvccStore, watchable: WatchableStore) -> None:
-    """Teaches: prev_kv is best effort; an event at the compacted revision has none."""
     store.compact(4)
     response = watchable.take(watchable.watch(WatchRequest(b"a", start_revision=4, prev_kv=True)))
     assert response is not None
@@ -140,7 +135,6 @@ def test_the_previous_value_of_the_oldest_event_may_be_compacted(store: MvccStor
 
 
 def test_progress_comes_after_the_events_it_covers(store: MvccStore, watchable: WatchableStore) -> None:
-    """Teaches: a response without events promises that everything up to its revision was reported."""
     watcher = watchable.watch(WatchRequest(b"a"))
     store.put(PutRequest(b"a", b""))
     watchable.request_progress(watcher)
@@ -151,10 +145,9 @@ def test_progress_comes_after_the_events_it_covers(store: MvccStore, watchable: 
     assert watchable.take(watcher) is None
 
 
-def test_a_tick_reports_progress_only_to_a_watch_that_heard_nothing(
+def test_a_tick_reports_progress_only_to_a_watch_that_received_no_events(
     store: MvccStore, watchable: WatchableStore
 ) -> None:
-    """Teaches: events are progress enough."""
     watcher = watchable.watch(WatchRequest(b"a"))
     store.put(PutRequest(b"a", b""))
     read(watchable, watcher)
@@ -164,8 +157,7 @@ def test_a_tick_reports_progress_only_to_a_watch_that_heard_nothing(
     assert watchable.take(watcher) == WatchResponse(6)
 
 
-def test_a_cancelled_watch_says_so_and_hears_nothing_more(store: MvccStore, watchable: WatchableStore) -> None:
-    """Teaches: what was not read is dropped."""
+def test_a_cancelled_watch_reports_it_and_receives_no_more_events(store: MvccStore, watchable: WatchableStore) -> None:
     watcher = watchable.watch(WatchRequest(b"k"))
     put_many(store, 1)
     watchable.cancel(watcher)
@@ -176,7 +168,6 @@ def test_a_cancelled_watch_says_so_and_hears_nothing_more(store: MvccStore, watc
 
 
 def test_a_range_that_cannot_hold_a_key_is_refused(watchable: WatchableStore) -> None:
-    """Teaches: etcd cancels such a watch at once; no key at all means the first possible one."""
     refused = watchable.take(watchable.watch(WatchRequest(b"b", b"a")))
     assert refused is not None
     assert refused.canceled
@@ -184,7 +175,6 @@ def test_a_range_that_cannot_hold_a_key_is_refused(watchable: WatchableStore) ->
 
 
 def test_a_long_history_comes_in_batches(store: MvccStore, watchable: WatchableStore) -> None:
-    """Teaches: one response is bounded; its revision says how far it reaches."""
     put_many(store, EVENTS_MAX + 10)
     watcher = watchable.watch(WatchRequest(b"k", start_revision=1))
     first = watchable.take(watcher)
@@ -196,7 +186,6 @@ def test_a_long_history_comes_in_batches(store: MvccStore, watchable: WatchableS
 
 
 def test_the_events_of_one_revision_are_never_split(store: MvccStore, watchable: WatchableStore) -> None:
-    """Teaches: a batch may be too large, but a transaction arrives whole, live and from history."""
     live = watchable.watch(WatchRequest(b"k", b"l"))
     put_many(store, EVENTS_MAX - 1)
     store.txn(TxnRequest(success=(PutRequest(b"k1", b""), PutRequest(b"k2", b""), PutRequest(b"k3", b""))))
@@ -208,7 +197,6 @@ def test_the_events_of_one_revision_are_never_split(store: MvccStore, watchable:
 
 
 def test_a_slow_reader_falls_behind_and_catches_up_from_history(store: MvccStore, watchable: WatchableStore) -> None:
-    """Teaches: its buffer is bounded, yet it misses nothing."""
     watcher = watchable.watch(WatchRequest(b"k"))
     put_many(store, 3 * EVENTS_MAX)
     assert len(watcher.buffer) == EVENTS_MAX
@@ -218,7 +206,6 @@ def test_a_slow_reader_falls_behind_and_catches_up_from_history(store: MvccStore
 
 
 def test_a_reader_so_slow_that_history_is_gone_is_cancelled(store: MvccStore, watchable: WatchableStore) -> None:
-    """Teaches: where a watch's 410 Gone comes from; what was buffered still arrives."""
     watcher = watchable.watch(WatchRequest(b"k"))
     put_many(store, EVENTS_MAX + 10)
     store.compact(store.revision)

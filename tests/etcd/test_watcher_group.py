@@ -1,4 +1,4 @@
-"""The index from a key to those who watch it."""
+"""The index from a key to its watchers."""
 
 from __future__ import annotations
 
@@ -9,7 +9,6 @@ from kubesim.etcd.watcher_group import WatcherGroup
 
 
 def test_a_key_finds_its_watchers_and_those_of_ranges_around_it() -> None:
-    """Teaches: exact watchers first, then ranges, each in the order in which they came."""
     group: WatcherGroup[str] = WatcherGroup()
     group.add("pods", b"/pods/", b"/pods0")
     group.add("all", b"/", b"\0")
@@ -21,8 +20,7 @@ def test_a_key_finds_its_watchers_and_those_of_ranges_around_it() -> None:
     assert list(group.watchers_of(b"!")) == []
 
 
-def test_a_watcher_that_leaves_leaves_nothing_behind() -> None:
-    """Teaches: the index is as small after a thousand watches as before."""
+def test_a_removed_watcher_leaves_no_index_entries() -> None:
     group: WatcherGroup[int] = WatcherGroup()
     for number in range(1000):
         group.add(number, b"%d" % number, b"%d0" % number)
@@ -39,8 +37,7 @@ ends = st.one_of(bounds, st.sampled_from([b"", b"\0"]))
 
 @settings(derandomize=True, deadline=None, max_examples=200)
 @given(st.lists(st.tuples(bounds, ends, st.booleans()), max_size=12))
-def test_the_index_finds_exactly_what_a_search_through_all_would(ranges: list[tuple[bytes, bytes, bool]]) -> None:
-    """Teaches: overlapping, nested, equal and open ranges, some of them gone again."""
+def test_the_index_finds_the_same_watchers_as_a_linear_search(ranges: list[tuple[bytes, bytes, bool]]) -> None:
     group: WatcherGroup[int] = WatcherGroup()
     living = {}
     for number, (key, end, _) in enumerate(ranges):

@@ -1,6 +1,6 @@
-"""A member of etcd that writes as fast as it can and says what was acknowledged; made to be killed at any moment.
+"""An etcd member that writes as fast as it can and prints each acknowledged write, until a test kills it.
 
-usage: write_until_killed.py FOLDER RUN [FILE_BYTES_MAX]
+Usage: write_until_killed.py FOLDER RUN [FILE_BYTES_MAX]
 """
 
 from __future__ import annotations

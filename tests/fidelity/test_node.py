@@ -23,20 +23,19 @@ EXPLAINED = {
 
 @pytest.mark.parametrize("case", read_cases(GOLDEN), ids=lambda case: case.name)
 def test_a_case_has_the_recorded_lines(case: Case) -> None:
-    """Teaches: what a real kubelet and containerd say, word for word."""
+    """The expected lines are the exact output of a real kubelet and containerd."""
     missing = [line for result in play(case) for line in result.only_real]
     assert [line for line in missing if not re.fullmatch(EXPLAINED.get(case.name, ""), line)] == []
     assert bool(missing) == (case.name in EXPLAINED)
 
 
-def test_another_manifest_differs() -> None:
-    """Teaches: the lines come from the simulation, not from the recording."""
+def test_a_changed_manifest_gives_different_lines() -> None:
+    """This shows that the lines come from the simulation, not from the recording."""
     folder, missing = read_cases(GOLDEN, "command-(is-folder|missing)$")
     (result,) = play(msgspec.structs.replace(folder, manifests=missing.manifests))
     assert any("is a directory" in line for line in result.only_real)
 
 
 def test_the_command_counts_lines(tmp_path: Path) -> None:
-    """Teaches: `kubesim fidelity node FOLDER`."""
     assert "pods 1/1 lines " in CliRunner().invoke(fidelity, ["node", str(GOLDEN), "--only", "image-never"]).output
     assert "has no cases/NAME.yaml" in CliRunner().invoke(fidelity, ["node", str(tmp_path)]).output

@@ -1,4 +1,4 @@
-"""The page of what is there is made from the code."""
+"""The coverage reference page is generated from the code."""
 
 from __future__ import annotations
 
@@ -10,12 +10,11 @@ PAGE = Path(__file__).parent.parent.parent / "docs" / "reference" / "coverage.md
 
 
 def test_the_page_is_up_to_date() -> None:
-    """Teaches: python -m kubesim.cli.coverage.reference > docs/reference/coverage.md."""
+    """Regenerate it with `python -m kubesim.cli.coverage.reference > docs/reference/coverage.md`."""
     assert PAGE.read_text(encoding="utf-8") == reference()
 
 
-def test_every_kind_and_plugin_is_on_it() -> None:
-    """Teaches: what the page says is what the server does."""
+def test_the_page_lists_every_kind_and_plugin() -> None:
     page = reference()
     assert "| Pod | v1 | all |" in page
     assert "| ResourceQuota | " in page

@@ -1,4 +1,4 @@
-"""Holds our scheduler against a real kube-scheduler v1.36.2: 650 random clusters, 1,276 placements.
+"""Compares our scheduler with a real kube-scheduler v1.36.2: 650 random clusters, 1,276 placements.
 
 tests/golden/scheduler/recordings.jsonl.gz is described in `kubesim_fidelity.scheduler.recordings`.
 """
@@ -24,8 +24,8 @@ def first_difference(results: list[StepResult]) -> str:
     return next((f"seed {r.seed}, {r.pod}: {difference}" for r in results for difference in r.differences), "")
 
 
-def test_every_placement_is_the_real_one(recordings: list[Recording]) -> None:
-    """Teaches: scores are exact integers; a rounding done elsewhere would show. Ties are broken by chance."""
+def test_every_placement_matches_the_real_scheduler(recordings: list[Recording]) -> None:
+    """Scores are compared as exact integers, so a rounding difference fails. Ties are broken randomly."""
     results = [result for recording in recordings for result in play(recording)]
     assert first_difference(results) == ""
     counts = totals(results)
@@ -35,10 +35,7 @@ def test_every_placement_is_the_real_one(recordings: list[Recording]) -> None:
     assert counts["preemptions"] == (PREEMPTIONS, PREEMPTIONS)
 
 
-def test_the_quick_form_places_as_the_real_one_too(recordings: list[Recording]) -> None:
-    """Teaches: columns of numbers must not know anything better than the plugin that is asked node by node.
-
-    Every fifth cluster: to set up columns costs more than to place a few Pods.
-    """
+def test_the_fast_path_also_matches_the_real_scheduler(recordings: list[Recording]) -> None:
+    """Only every fifth cluster is used, because setting up the columns costs more than placing a few Pods."""
     results = [result for recording in recordings[::5] for result in play(recording, columns=True)]
     assert first_difference(results) == ""

@@ -1,4 +1,4 @@
-"""Recordings of a real Kubernetes v1.36.2 control plane, played again, must come out the same."""
+"""Replays of recordings from a real Kubernetes v1.36.2 control plane must have the same outcome."""
 
 from __future__ import annotations
 
@@ -41,19 +41,17 @@ async def differences(name: str, seed: int, *, as_recorded: bool = True) -> list
 
 @pytest.mark.parametrize("name", NAMES)
 async def test_the_ordered_outcome_is_that_of_the_real_control_plane(name: str) -> None:
-    """Teaches: reasons, messages, conditions, taints and counts are Kubernetes' own, word for word."""
     assert await differences(name, 1) == []
 
 
 @pytest.mark.parametrize("seed", [2, 3])
 @pytest.mark.parametrize("name", ["node-crash", "node-deleted", "statefulset", "hpa-no-metrics", "daemonset-new-node"])
 async def test_the_phase_of_heartbeats_and_loops_does_not_matter(name: str, seed: int) -> None:
-    """Teaches: how long a node was silent, how long its taint was tolerated: each delay counts from its cause."""
+    """Each delay is measured from its cause."""
     assert await differences(name, seed) == []
 
 
 @pytest.mark.parametrize("seed", [1, 2, 3])
 @pytest.mark.parametrize("name", SHORT)
-async def test_what_chance_draws_does_not_matter(name: str, seed: int) -> None:
-    """Teaches: other names, uids and choices between equal nodes make the same story."""
+async def test_the_outcome_does_not_depend_on_random_names_uids_or_tie_breaks(name: str, seed: int) -> None:
     assert await differences(name, seed, as_recorded=False) == []

@@ -92,7 +92,6 @@ LAYOUTS: dict[str, Files] = {
     ],
 )
 def test_every_layout_gives_the_same_students_and_solutions(layout: str, form: str, tmp_path: Path) -> None:
-    """Teaches: a teacher need not rearrange what a learning platform exports."""
     files = LAYOUTS[layout]
     forms: dict[str, Files | bytes] = {"directory": files, "zip": zipped(files)}
     found = read(tmp_path, forms.get(form, {"export.zip": zipped(files)}))
@@ -100,13 +99,12 @@ def test_every_layout_gives_the_same_students_and_solutions(layout: str, form: s
 
 
 def test_a_single_student_is_not_taken_for_a_class(tmp_path: Path) -> None:
-    """Teaches: the directories of exercises are not students."""
     found = read(tmp_path, {"ana/wrong-port/a.sh": SCRIPT, "ana/quota/a.yaml": MANIFEST}, WRONG_PORT, QUOTA)
     assert [(each.student, work_of(each)) for each in found] == [("ana", [SCRIPT]), ("ana", [MANIFEST])]
 
 
 def test_the_exports_of_several_assignments_make_one_table(tmp_path: Path) -> None:
-    """Teaches: Moodle numbers the students anew for each assignment, whose name is in that of the export."""
+    """Moodle renumbers the students for each assignment. The export's name includes the assignment's name."""
     files = {
         "K8S-Wrong port-7.zip": zipped({f"{name}_assignsubmission_file_/a.sh": SCRIPT for name in ("ana_1", "bo_2")}),
         **{f"K8S-Quota-8/{name}_assignsubmission_file_/a.yml": MANIFEST for name in ("ana_3", "bo_4")},
@@ -117,7 +115,7 @@ def test_the_exports_of_several_assignments_make_one_table(tmp_path: Path) -> No
 
 
 def test_students_with_the_same_name_stay_apart_and_accents_survive(tmp_path: Path) -> None:
-    """Teaches: macOS writes decomposed UTF-8 without the flag that says so."""
+    """macOS writes decomposed UTF-8 names without setting the UTF-8 flag."""
     names = ("Li_1_assignsubmission_file_", "Li_2_assignsubmission_file_", "ZoeXX_3_assignsubmission_file_")
     archive = zipped({f"{name}/a.sh": SCRIPT for name in names}).replace(b"ZoeXX", "Zoe\u0308".encode())
     assert [each.student for each in read(tmp_path, archive)] == ["Li (1)", "Li (2)", "Zoë"]
@@ -134,14 +132,13 @@ def test_students_with_the_same_name_stay_apart_and_accents_survive(tmp_path: Pa
         "echo ä\r\n".encode("cp1252"),
     ],
 )
-def test_text_is_read_however_it_was_saved(content: bytes, tmp_path: Path) -> None:
-    """Teaches: bash and kubectl get UTF-8 with line feeds."""
+def test_text_is_normalized_to_utf_8_with_line_feeds(content: bytes, tmp_path: Path) -> None:
     assert work_of(read(tmp_path, {"ana/solve.sh": content})[0]) == ["echo ä\n".encode()]
 
 
 @pytest.mark.parametrize("name", ["ANSWER.TXT", "answer.txt.txt", "answer-1.txt", "answer (2).txt", "out/answer.txt"])
 def test_a_file_that_a_goal_reads_is_found_under_another_spelling(name: str, tmp_path: Path) -> None:
-    """Teaches: Notepad, browsers and Canvas rename files."""
+    """Notepad, browsers and Canvas rename files."""
     goal = Goal(say="Answer", file=File(path="answer.txt", contains=["4"]))
     exercise = WRONG_PORT._replace(spec=WRONG_PORT.spec.model_copy(update={"expect": [goal]}))
     (found,) = read(tmp_path, {f"ana/wrong-port/{name}": b"4"}, exercise)
@@ -161,21 +158,20 @@ def test_a_file_that_a_goal_reads_is_found_under_another_spelling(name: str, tmp
         ({"exercise.yaml": b"kind: Exercise", "package.json": b"{}"}, [], ["exercise.yaml", "package.json"]),
     ],
 )
-def test_each_file_is_used_or_named(files: Files, solutions: list[str], ignored: list[str], tmp_path: Path) -> None:
-    """Teaches: what runs, in which order, and that nothing is skipped silently."""
+def test_each_file_is_used_or_reported_as_skipped(
+    files: Files, solutions: list[str], ignored: list[str], tmp_path: Path
+) -> None:
     (found,) = read(tmp_path, {f"ana/wrong-port/{name}": content for name, content in files.items()})
     assert [each.name for each in found.solutions] == solutions
     assert sorted(each.path.removeprefix("wrong-port/") for each in found.ignored) == ignored
 
 
 def test_a_script_finds_its_files_in_any_letter_case(tmp_path: Path) -> None:
-    """Teaches: it worked on the student's Windows or macOS."""
     (found,) = read(tmp_path, {"ana/solve.sh": b"kubectl apply -f k8s/svc.yaml", "ana/K8s/Svc.yaml": MANIFEST})
     assert ((found.directory / "k8s" / "svc.yaml").read_bytes(), found.ignored) == (MANIFEST, [])
 
 
 def test_a_download_belongs_to_the_exercise_that_it_was_saved_from(tmp_path: Path) -> None:
-    """Teaches: its name does not matter, and numbered files are not merged into one student."""
     files = {"ana/quota/work.txt": DOWNLOAD, "bo.txt": DOWNLOAD, "x.tab.json": DOWNLOAD, "x.tab (1).json": DOWNLOAD}
     found = read(tmp_path, files, WRONG_PORT, QUOTA)
     assert [(each.student, each.exercise.name) for each in found if each.downloads] == [
@@ -186,7 +182,6 @@ def test_a_download_belongs_to_the_exercise_that_it_was_saved_from(tmp_path: Pat
 def test_what_cannot_be_read_is_reported_and_the_rest_is_graded(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Teaches: reading is bounded, and nothing outside of a submission is read or written."""
     monkeypatch.setattr("kubesim.grading.submissions.entries.FILE_BYTES_MAX", 10_000)
     nested = zipped({"a.sh": SCRIPT})
     for _ in range(20):
@@ -220,8 +215,9 @@ PARTS = ["..", "", "a", "A", "wrong-port", "solve.sh", "a.yaml", "..zip", "x" * 
 
 @settings(max_examples=60, derandomize=True, deadline=None)
 @given(st.lists(st.lists(st.sampled_from(PARTS), min_size=1, max_size=4).map("/".join), unique=True, max_size=6))
-def test_no_names_in_an_archive_stop_the_class(tmp_path_factory: pytest.TempPathFactory, names: list[str]) -> None:
-    """Teaches: whatever one archive holds, the other student is graded and only the scratch directory is written."""
+def test_no_file_name_in_an_archive_prevents_grading_the_other_students(
+    tmp_path_factory: pytest.TempPathFactory, names: list[str]
+) -> None:
     directory = tmp_path_factory.mktemp("names")
     archive = zipped(dict.fromkeys(filter(None, names), SCRIPT + MANIFEST))
     found = read(directory, {"ana/solve.sh": SCRIPT, "bo.zip": archive})

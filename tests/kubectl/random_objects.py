@@ -1,7 +1,7 @@
-"""Random objects of every kind that a server takes.
+"""Random objects of every kind that the API server accepts.
 
-Hardly any object that is drawn whole is valid. So the least one of its kind grows by one random field after the other,
-from the Go types, and keeps each that a dry run accepts.
+A completely random object is almost never valid. So the generator starts with a minimal object of the kind, adds one
+random field at a time from the Go types, and keeps each field that a dry run accepts.
 """
 
 from __future__ import annotations

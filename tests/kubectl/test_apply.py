@@ -1,4 +1,4 @@
-"""`kubectl apply`: what the manifest says is set, and what it says no more is removed."""
+"""`kubectl apply` sets the fields in the manifest, and removes those that were dropped from it."""
 
 from __future__ import annotations
 
@@ -44,10 +44,9 @@ async def applied(hands: Any, cluster: SimCluster, folder: Path, text: str) -> s
 
 
 @pytest.mark.cluster(nodes=0)
-async def test_the_first_apply_creates_and_the_same_again_changes_nothing(
+async def test_the_first_apply_creates_and_a_repeated_apply_changes_nothing(
     cluster: SimCluster, hands: Any, tmp_path: Path
 ) -> None:
-    """Teaches: apply may be repeated without harm."""
     assert await applied(hands, cluster, tmp_path, CONFIG) == "configmap/settings created"
     before = hands(cluster).object("ConfigMap", "settings")["metadata"]["resourceVersion"]
     assert await applied(hands, cluster, tmp_path, CONFIG) == "configmap/settings unchanged"
@@ -55,10 +54,8 @@ async def test_the_first_apply_creates_and_the_same_again_changes_nothing(
 
 
 @pytest.mark.cluster(nodes=0)
-async def test_a_field_that_the_manifest_says_no_more_is_removed(
-    cluster: SimCluster, hands: Any, tmp_path: Path
-) -> None:
-    """Teaches: the last applied manifest stands in an annotation, so that removals can be told from others' fields."""
+async def test_a_field_dropped_from_the_manifest_is_removed(cluster: SimCluster, hands: Any, tmp_path: Path) -> None:
+    """The last-applied annotation distinguishes dropped fields from fields that other clients set."""
     await applied(hands, cluster, tmp_path, CONFIG)
     await hands(cluster).kubectl("""patch configmap settings --type=merge -p '{"data":{"theirs":"kept"}}'""")
     changed = CONFIG.replace("  color: blue\n", "").replace("large", "small")
@@ -67,10 +64,9 @@ async def test_a_field_that_the_manifest_says_no_more_is_removed(
 
 
 @pytest.mark.cluster(nodes=0)
-async def test_a_refused_object_is_named_with_file_line_and_field(
+async def test_a_rejected_object_is_reported_with_file_line_and_field(
     cluster: SimCluster, hands: Any, tmp_path: Path
 ) -> None:
-    """Teaches: the apiserver's word, and where to look."""
     with pytest.raises(RefusedError) as caught:
         await applied(hands, cluster, tmp_path, SERVICE)
     message = str(caught.value)
@@ -84,27 +80,25 @@ async def test_a_refused_object_is_named_with_file_line_and_field(
     ("old", "new", "where"),
     [("99999", "http", "line 6: "), ("port: 99999", "prot: 80", "line 11: "), ("name: web", "name: Web", "line 4: ")],
 )
-async def test_an_object_that_cannot_be_read_has_a_line_too(
+async def test_a_decoding_error_also_has_a_line_number(
     cluster: SimCluster, hands: Any, tmp_path: Path, old: str, new: str, where: str
 ) -> None:
-    """Teaches: the apiserver checks types, then fields, then values."""
+    """The API server checks types, then fields, then values."""
     with pytest.raises(RefusedError) as caught:
         await applied(hands, cluster, tmp_path, SERVICE.replace(old, new))
     assert where in str(caught.value)
 
 
 @pytest.mark.cluster(nodes=0)
-async def test_a_kind_that_nobody_knows_is_refused_in_kubectls_words(
+async def test_an_unknown_kind_is_rejected_with_the_message_of_kubectl(
     cluster: SimCluster, hands: Any, tmp_path: Path
 ) -> None:
-    """Teaches: kind and apiVersion belong together."""
     with pytest.raises(KubectlError, match='no matches for kind "ConfigMap" in version "apps/v1"'):
         await applied(hands, cluster, tmp_path, CONFIG.replace("v1", "apps/v1"))
 
 
 @pytest.mark.cluster(nodes=0)
 async def test_a_generated_name_cannot_be_applied(cluster: SimCluster, hands: Any, tmp_path: Path) -> None:
-    """Teaches: apply must find again what it made; create need not."""
     generated = CONFIG.replace("name: settings", "generateName: settings-")
     with pytest.raises(KubectlError, match="cannot use generate name with apply"):
         await applied(hands, cluster, tmp_path, generated)
@@ -114,8 +108,9 @@ async def test_a_generated_name_cannot_be_applied(cluster: SimCluster, hands: An
 
 
 @pytest.mark.cluster(nodes=0)
-async def test_a_list_and_a_folder_are_taken_apart(cluster: SimCluster, hands: Any, tmp_path: Path) -> None:
-    """Teaches: one command, many objects, in order of name."""
+async def test_apply_and_delete_handle_every_document_in_a_directory(
+    cluster: SimCluster, hands: Any, tmp_path: Path
+) -> None:
     second = CONFIG.replace("settings", "other")
     (tmp_path / "two.yaml").write_text(f"{CONFIG}---\n{second}")
     cluster.kubectl.folder = tmp_path.parent
@@ -136,16 +131,14 @@ async def test_a_list_and_a_folder_are_taken_apart(cluster: SimCluster, hands: A
         ("a: [\n", "not valid YAML"),
     ],
 )
-async def test_what_is_no_manifest_says_where(
+async def test_an_invalid_manifest_is_reported_with_its_location(
     cluster: SimCluster, hands: Any, tmp_path: Path, text: str, words: str
 ) -> None:
-    """Teaches: mistakes in YAML have a line."""
     with pytest.raises(ManifestError, match=words):
         await applied(hands, cluster, tmp_path, text)
 
 
 async def test_a_second_apply_keeps_the_annotations_of_others(cluster: SimCluster) -> None:
-    """Teaches: apply removes what its own last manifest said, not what controllers have written since."""
     manifest: Object = {
         "apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "c", "namespace": "default"}, "data": {"a": "1"},
     }  # fmt: skip

@@ -1,4 +1,4 @@
-"""Verbs that change or delete what is there."""
+"""Verbs that change or delete existing objects."""
 
 from __future__ import annotations
 
@@ -12,8 +12,7 @@ from kubesim.kubectl import KubectlError
 
 
 @pytest.mark.cluster(nodes=0)
-async def test_scale_writes_one_number(cluster: SimCluster, hands: Any, web: str) -> None:
-    """Teaches: everything else is the controllers' work."""
+async def test_scale_changes_only_the_replica_count(cluster: SimCluster, hands: Any, web: str) -> None:
     await hands(cluster).kubectl(web)
     assert await hands(cluster).kubectl("scale deployment/web --replicas=4") == "deployment.apps/web scaled"
     assert len(hands(cluster).names("Pod")) == 4
@@ -23,7 +22,6 @@ async def test_scale_writes_one_number(cluster: SimCluster, hands: Any, web: str
 
 @pytest.mark.cluster(nodes=0)
 async def test_set_image_changes_one_container(cluster: SimCluster, hands: Any, web: str) -> None:
-    """Teaches: a new template, so a new ReplicaSet."""
     await hands(cluster).kubectl(web)
     told = await hands(cluster).kubectl("set image deployment/web nginx=nginx:1.27")
     assert told == "deployment.apps/web image updated"
@@ -34,7 +32,6 @@ async def test_set_image_changes_one_container(cluster: SimCluster, hands: Any, 
 
 @pytest.mark.cluster(nodes=0)
 async def test_set_image_never_adds_a_container(cluster: SimCluster, hands: Any, web: str) -> None:
-    """Teaches: a typo in a container's name is an error."""
     await hands(cluster).kubectl(web)
     with pytest.raises(KubectlError, match=r'unable to find container named "ngnix" in deployment\.apps/web'):
         await cluster.kubectl.run("set image deployment/web ngnix=nginx:1.27")
@@ -42,7 +39,6 @@ async def test_set_image_never_adds_a_container(cluster: SimCluster, hands: Any,
 
 @pytest.mark.cluster(nodes=0)
 async def test_set_env_adds_a_variable_or_changes_it(cluster: SimCluster, hands: Any, web: str) -> None:
-    """Teaches: the variables are a list that is merged by name."""
     await hands(cluster).kubectl(web)
     assert await hands(cluster).kubectl("set env deployment/web A=1 B=2") == "deployment.apps/web env updated"
     await hands(cluster).kubectl("set env deploy web B=3")
@@ -52,7 +48,7 @@ async def test_set_env_adds_a_variable_or_changes_it(cluster: SimCluster, hands:
 
 @pytest.mark.cluster(nodes=0)
 async def test_set_resources_changes_requests_and_limits(cluster: SimCluster, hands: Any, web: str) -> None:
-    """Teaches: without -c it is every container's."""
+    """Without -c, the command changes every container."""
     await hands(cluster).kubectl(web)
     line = "set resources deployment web --requests=cpu=200m,memory=64Mi --limits=memory=128Mi"
     assert await hands(cluster).kubectl(line) == "deployment.apps/web resource requirements updated"
@@ -72,10 +68,9 @@ async def test_set_resources_changes_requests_and_limits(cluster: SimCluster, ha
         ("merge", "spec: {template: {spec: {containers: [{name: nginx, image: x:2}]}}}"),
     ],
 )
-async def test_a_patch_of_any_type_as_json_or_yaml(
+async def test_every_patch_type_is_accepted_as_json_or_yaml(
     cluster: SimCluster, hands: Any, web: str, kind: str, patch: str
 ) -> None:
-    """Teaches: three ways to say the same change."""
     await hands(cluster).kubectl(web)
     told = await hands(cluster).kubectl(f"patch deployment web --type={kind} -p '{patch}'")
     assert told == "deployment.apps/web patched"
@@ -85,7 +80,6 @@ async def test_a_patch_of_any_type_as_json_or_yaml(
 
 @pytest.mark.cluster(nodes=0)
 async def test_labels_are_set_overwritten_and_removed(cluster: SimCluster, hands: Any, web: str) -> None:
-    """Teaches: to overwrite must be meant."""
     await hands(cluster).kubectl(web)
     assert await hands(cluster).kubectl("label deployment web tier=front") == "deployment.apps/web labeled"
     with pytest.raises(KubectlError, match=r"'tier' already has a value \(front\), and --overwrite is false"):
@@ -98,7 +92,6 @@ async def test_labels_are_set_overwritten_and_removed(cluster: SimCluster, hands
 
 @pytest.mark.cluster(nodes=0)
 async def test_annotations_are_set_and_removed(cluster: SimCluster, hands: Any, web: str) -> None:
-    """Teaches: annotations are for tools, labels for selectors."""
     await hands(cluster).kubectl(web)
     told = await hands(cluster).kubectl("annotate deployments --all example.com/owner=ada")
     assert told == "deployment.apps/web annotated"
@@ -109,7 +102,6 @@ async def test_annotations_are_set_and_removed(cluster: SimCluster, hands: Any, 
 
 @pytest.mark.cluster(nodes=0)
 async def test_delete_by_name_and_by_selectors(cluster: SimCluster, hands: Any) -> None:
-    """Teaches: three ways to say which."""
     for name in ("a", "b", "c", "d"):
         await hands(cluster).kubectl(f"run {name} --image=nginx --labels=app={name}")
     assert await hands(cluster).kubectl("delete pod/a") == 'pod "a" deleted'
@@ -121,16 +113,14 @@ async def test_delete_by_name_and_by_selectors(cluster: SimCluster, hands: Any) 
 
 
 @pytest.mark.cluster(nodes=0)
-async def test_what_is_not_there_cannot_be_deleted_unless_that_is_fine(cluster: SimCluster) -> None:
-    """Teaches: --ignore-not-found."""
+async def test_deleting_a_missing_object_fails_without_ignore_not_found(cluster: SimCluster) -> None:
     with pytest.raises(ApiError, match='pods "a" not found'):
         await cluster.kubectl.run("delete pod a")
     assert await cluster.kubectl.run("delete pod a --ignore-not-found") == []
 
 
 @pytest.mark.cluster(nodes=1)
-async def test_grace_is_what_the_user_says(cluster: SimCluster, hands: Any) -> None:
-    """Teaches: 30 s to end gracefully, unless somebody is in a hurry."""
+async def test_delete_honors_grace_period_and_force(cluster: SimCluster, hands: Any) -> None:
     for name in ("slow", "quick", "now"):
         await hands(cluster).kubectl(f"run {name} --image=busybox --command -- sleep infinity")
     await cluster.run_for(30)
@@ -146,8 +136,7 @@ async def test_grace_is_what_the_user_says(cluster: SimCluster, hands: Any) -> N
 
 
 @pytest.mark.cluster(nodes=0)
-async def test_an_orphan_outlives_its_owner(cluster: SimCluster, hands: Any, web: str) -> None:
-    """Teaches: --cascade=orphan leaves the ReplicaSet, and nobody owns it."""
+async def test_cascade_orphan_keeps_the_replica_set(cluster: SimCluster, hands: Any, web: str) -> None:
     await hands(cluster).kubectl(web)
     await hands(cluster).kubectl("delete deployment web --cascade=orphan")
     await cluster.run_for(5)
@@ -179,8 +168,7 @@ async def test_an_orphan_outlives_its_owner(cluster: SimCluster, hands: Any, web
         ("patch deployment web -p '", "does not parse as shell words"),
     ],
 )
-async def test_a_command_that_makes_no_sense_gets_one_sentence(cluster: SimCluster, line: str, words: str) -> None:
-    """Teaches: what is wrong, and what would be right."""
+async def test_an_invalid_command_gets_a_one_line_error(cluster: SimCluster, line: str, words: str) -> None:
     with pytest.raises(KubectlError, match=words) as caught:
         await cluster.kubectl.run(line)
     assert "\n" not in str(caught.value)

@@ -45,7 +45,7 @@ def changed_lines(difference: str) -> list[str]:
 async def test_diff_does_not_show_what_another_client_writes_meanwhile(
     cluster: SimCluster, interfere: Interfere
 ) -> None:
-    """Teaches: a resourceVersion in a patch ties it to the object that was read, in a dry run, too."""
+    """A resourceVersion in a patch ties it to the object that was read, even in a dry run."""
     await cluster.kubectl("apply -f -", stdin=BLUE)
     interfere(lambda request: request.verb == "patch", 2)
     told = await cluster.kubectl("diff -f -", stdin=RED)
@@ -53,7 +53,6 @@ async def test_diff_does_not_show_what_another_client_writes_meanwhile(
 
 
 async def test_diff_warns_of_an_object_that_keeps_changing(cluster: SimCluster, interfere: Interfere) -> None:
-    """Teaches: optimistic concurrency may never get its turn, so the tries are counted."""
     await cluster.kubectl("apply -f -", stdin=BLUE)
     interfere(lambda request: request.verb == "patch", 100)
     told = await cluster.kubectl("diff -f -", stdin=RED, check=False)
@@ -62,7 +61,6 @@ async def test_diff_warns_of_an_object_that_keeps_changing(cluster: SimCluster, 
 
 
 async def test_diff_takes_a_manifest_with_an_old_resource_version(cluster: SimCluster) -> None:
-    """Teaches: what `get -o yaml` has printed can be compared with the object later."""
     await cluster.kubectl("create -f -", stdin=BLUE)
     saved = await cluster.kubectl("get configmap settings -o yaml")
     await cluster.client.merge_patch(CONFIG_MAPS, "settings", {"data": {"color": "red"}}, "default")
@@ -73,7 +71,7 @@ async def test_diff_takes_a_manifest_with_an_old_resource_version(cluster: SimCl
 async def test_server_side_apply_takes_over_the_fields_in_spite_of_another_writer(
     cluster: SimCluster, interfere: Interfere
 ) -> None:
-    """Teaches: managedFields are replaced as a whole, so the list must be the newest."""
+    """managedFields is replaced as a whole, so the list must be up to date."""
     await cluster.kubectl("apply -f -", stdin=BLUE)
     interfere(lambda request: request.patch_type == JSON_PATCH, 2)
     told = await cluster.kubectl("apply --server-side -f -", stdin=BLUE.replace("color", "shade"))
@@ -82,8 +80,7 @@ async def test_server_side_apply_takes_over_the_fields_in_spite_of_another_write
     assert any("f:labels" in entry["fieldsV1"].get("f:metadata", ()) for entry in obj["metadata"]["managedFields"])
 
 
-async def test_a_request_is_approved_in_spite_of_another_writer(cluster: SimCluster, interfere: Interfere) -> None:
-    """Teaches: after a conflict, read again and repeat the change."""
+async def test_a_csr_is_approved_in_spite_of_another_writer(cluster: SimCluster, interfere: Interfere) -> None:
     await create_random(cluster.client, CERTIFICATE_SIGNING_REQUESTS, 0, Random(0), tries=0)
     interfere(lambda request: request.verb == "update", 2)
     await cluster.kubectl("certificate approve a0")

@@ -13,7 +13,6 @@ from kubesim.kubectl import KubectlError
 
 @pytest.mark.cluster(nodes=0)
 async def test_a_deployment_is_created_without_a_file(cluster: SimCluster, hands: Any) -> None:
-    """Teaches: what `create deployment` stands for."""
     line = "create deployment web --image=registry.example/team/nginx:1.26 --replicas=2 --port=80 -- nginx -g x"
     assert await hands(cluster).kubectl(line) == "deployment.apps/web created"
     spec = hands(cluster).object("Deployment", "web")["spec"]
@@ -25,8 +24,7 @@ async def test_a_deployment_is_created_without_a_file(cluster: SimCluster, hands
 
 
 @pytest.mark.cluster(nodes=0)
-async def test_no_replicas_are_as_good_a_number_as_any(cluster: SimCluster, hands: Any) -> None:
-    """Teaches: 0 is not the same as nothing said."""
+async def test_a_deployment_can_be_created_with_zero_replicas(cluster: SimCluster, hands: Any) -> None:
     await hands(cluster).kubectl("create deployment none --image=nginx --replicas=0")
     await hands(cluster).kubectl("create deployment one --image=nginx")
     assert hands(cluster).object("Deployment", "none")["spec"]["replicas"] == 0
@@ -35,7 +33,6 @@ async def test_no_replicas_are_as_good_a_number_as_any(cluster: SimCluster, hand
 
 @pytest.mark.cluster(nodes=0)
 async def test_namespaces_and_config_maps_are_created_without_a_file(cluster: SimCluster, hands: Any) -> None:
-    """Teaches: -n puts a thing into a namespace."""
     assert await hands(cluster).kubectl("create ns team") == "namespace/team created"
     told = await hands(cluster).kubectl("create cm settings -n team --from-literal=a=1 --from-literal=b=c=d")
     assert told == "configmap/settings created"
@@ -43,8 +40,7 @@ async def test_namespaces_and_config_maps_are_created_without_a_file(cluster: Si
 
 
 @pytest.mark.cluster(nodes=0)
-async def test_run_makes_a_bare_pod(cluster: SimCluster, hands: Any) -> None:
-    """Teaches: nobody replaces a bare Pod."""
+async def test_run_creates_a_bare_pod(cluster: SimCluster, hands: Any) -> None:
     line = "run hello --image=busybox --restart=Never --labels=a=b,c=d --env=X=y -- echo hi"
     assert await hands(cluster).kubectl(line) == "pod/hello created"
     pod = hands(cluster).object("Pod", "hello")
@@ -70,8 +66,7 @@ async def test_run_makes_a_bare_pod(cluster: SimCluster, hands: Any) -> None:
         ("create deployment web --image=x --replicas=two", 'invalid argument "two" for "-r, --replicas"'),
     ],
 )
-async def test_what_is_missing_is_said_in_one_sentence(cluster: SimCluster, line: str, words: str) -> None:
-    """Teaches: a command that cannot work says what it needs."""
+async def test_a_missing_argument_is_reported_in_one_sentence(cluster: SimCluster, line: str, words: str) -> None:
     with pytest.raises(KubectlError) as caught:
         await cluster.kubectl.run(line)
     assert words in str(caught.value)
@@ -79,8 +74,7 @@ async def test_what_is_missing_is_said_in_one_sentence(cluster: SimCluster, line
 
 
 @pytest.mark.cluster(nodes=0)
-async def test_a_name_can_be_taken_only_once(cluster: SimCluster, hands: Any, web: str) -> None:
-    """Teaches: create is not apply."""
+async def test_create_fails_if_the_name_already_exists(cluster: SimCluster, hands: Any, web: str) -> None:
     await hands(cluster).kubectl(web)
     with pytest.raises(ApiError, match=r'deployments\.apps "web" already exists'):
         await cluster.kubectl.run(web)

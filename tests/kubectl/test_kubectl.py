@@ -28,7 +28,6 @@ from kubesim.sim.clock import VIRTUAL_EPOCH
 
 
 async def test_a_command_gives_text_and_objects(cluster: SimCluster, web: str) -> None:
-    """Teaches: a table for people, the same objects for programs."""
     made = await cluster.kubectl(web)
     assert (made, made.objects[0]["spec"]["replicas"]) == ("deployment.apps/web created\n", 2)
     assert (await cluster.kubectl("rollout status deploy/web")).endswith('"web" successfully rolled out\n')
@@ -40,8 +39,7 @@ async def test_a_command_gives_text_and_objects(cluster: SimCluster, web: str) -
     assert [pod["status"]["phase"] for pod in pods.objects] == ["Running", "Running"]
 
 
-async def test_an_error_is_raised_but_a_no_is_an_answer(cluster: SimCluster) -> None:
-    """Teaches: `check` is about what kubectl calls an error."""
+async def test_an_error_raises_but_a_no_from_can_i_does_not(cluster: SimCluster) -> None:
     with pytest.raises(KubectlError, match=r'^Error from server \(NotFound\): pods "a" not found$'):
         await cluster.kubectl("get pod a")
     assert (await cluster.kubectl("get pod a", check=False)).code == 1
@@ -49,8 +47,7 @@ async def test_an_error_is_raised_but_a_no_is_an_answer(cluster: SimCluster) -> 
     assert (answer, answer.code) == ("no\n", 1)
 
 
-async def test_bad_input_is_an_error_and_no_crash(cluster: SimCluster) -> None:
-    """Teaches: also where no server checks it."""
+async def test_bad_input_causes_an_error_and_not_a_crash(cluster: SimCluster) -> None:
     for line, stdin, words in (
         ("set env --local -f - A=1", "{apiVersion: v1, kind: Pod, spec: [1]}", "cannot unmarshal array"),
         ("diff -f -", "{apiVersion: null, kind: Pod}", 'no matches for kind "Pod"'),
@@ -60,7 +57,6 @@ async def test_bad_input_is_an_error_and_no_crash(cluster: SimCluster) -> None:
 
 
 async def test_waiting_takes_virtual_time_to_the_second(cluster: SimCluster) -> None:
-    """Teaches: a timeout is the cluster's, and `delete` returns when the Pod is gone."""
     await cluster.kubectl("run deaf --image=busybox -- sleep 3600")
     now = cluster.sim.clock.now
     began = now()
@@ -72,15 +68,13 @@ async def test_waiting_takes_virtual_time_to_the_second(cluster: SimCluster) -> 
     assert (await cluster.kubectl("get pods")).objects == []
 
 
-async def test_a_step_waits_for_a_rollout_if_it_says_so(cluster: SimCluster, web: str) -> None:
-    """Teaches: time in a scenario belongs to the scenario."""
+async def test_a_step_waits_for_a_rollout_only_with_the_watch_flag(cluster: SimCluster, web: str) -> None:
     await cluster.kubectl.run(web)
     assert await cluster.kubectl.run("rollout status deploy/web") == []
     assert (await cluster.kubectl.run("rollout status deploy/web -w"))[-1] == 'deployment "web" successfully rolled out'
 
 
 async def test_run_ends_with_the_exit_code_of_its_container(cluster: SimCluster) -> None:
-    """Teaches: `run --rm -i` is a program that runs in the cluster."""
     line = "run once --image=busybox --restart=Never --rm -iq -- sh"
     ended = await cluster.kubectl(line, stdin="echo hello; exit 3\n", check=False)
     assert (ended, ended.stderr, ended.code) == ("hello\n", "pod default/once terminated (Error)\n", 3)
@@ -88,8 +82,7 @@ async def test_run_ends_with_the_exit_code_of_its_container(cluster: SimCluster)
     assert (await cluster.kubectl("get pods")).objects == []
 
 
-async def test_a_refused_edit_comes_back_with_the_reason(cluster: SimCluster, web: str) -> None:
-    """Teaches: nothing that was typed is lost."""
+async def test_a_rejected_edit_is_reopened_with_the_reason(cluster: SimCluster, web: str) -> None:
     await cluster.kubectl(web)
     seen = []
 
@@ -101,8 +94,8 @@ async def test_a_refused_edit_comes_back_with_the_reason(cluster: SimCluster, we
     assert "# * spec.replicas: Invalid value: -1: must be greater than or equal to 0\n" in seen[1]
 
 
-async def test_a_certificate_counts_if_the_clusters_authority_signed_it(tmp_path: Path) -> None:
-    """Teaches: its common name is the user and its organisation a group, also without TLS."""
+async def test_a_client_certificate_authenticates_if_the_cluster_ca_signed_it(tmp_path: Path) -> None:
+    """The common name is the user and the organization is a group, even without TLS."""
     authority = make_certificate("ca", "ca", now=VIRTUAL_EPOCH, is_authority=True)
     async with SimCluster(0, folder=tmp_path, trust=Trust(virtual_trust(0).signer, authority[0])) as cluster:
         for issuer, words in ((authority, "ann devs"), (None, "You must be logged in")):
@@ -113,7 +106,6 @@ async def test_a_certificate_counts_if_the_clusters_authority_signed_it(tmp_path
 
 
 async def test_without_an_apiserver_the_connection_is_refused(cluster: SimCluster) -> None:
-    """Teaches: faults reach a kubectl in the same process, too."""
     cluster.faults.crash("apiserver")
     for line in ("get pods", "get --raw /readyz", "auth whoami"):
         assert "was refused - did you specify" in (await cluster.kubectl(line, check=False)).stderr, line
@@ -130,8 +122,10 @@ async def test_without_an_apiserver_the_connection_is_refused(cluster: SimCluste
         ("get pods --kubeconfig=../beside.txt", "a step cannot use --kubeconfig"),
     ],
 )
-async def test_a_step_keeps_to_its_folder(cluster: SimCluster, tmp_path: Path, line: str, words: str) -> None:
-    """Teaches: a scenario may be a stranger's."""
+async def test_a_step_cannot_access_files_outside_its_directory(
+    cluster: SimCluster, tmp_path: Path, line: str, words: str
+) -> None:
+    """A scenario may come from an untrusted source."""
     (folder := tmp_path / "lesson").mkdir()
     (tmp_path / "beside.txt").write_text("private")
     (folder / "kustomization.yaml").write_text("configMapGenerator: [{name: a}]")
@@ -148,15 +142,15 @@ async def test_a_step_keeps_to_its_folder(cluster: SimCluster, tmp_path: Path, l
         ("apply -k .", 'does not support the field "replacements"'),
     ],
 )
-async def test_what_is_not_built_is_refused_by_name(cluster: SimCluster, tmp_path: Path, line: str, words: str) -> None:
-    """Teaches: nothing is done by half."""
+async def test_an_unsupported_feature_is_rejected_by_name(
+    cluster: SimCluster, tmp_path: Path, line: str, words: str
+) -> None:
     (tmp_path / "kustomization.yaml").write_text("replacements: []")
     with pytest.raises(KubectlError, match=words):
         await Kubectl(cluster.client, tmp_path)(line)
 
 
 async def test_every_verb_has_its_function_its_help_and_examples_that_parse(cluster: SimCluster) -> None:
-    """Teaches: one table serves parser, help and manual."""
     for verb in root().walk():
         assert verb.children or callable(function_of(verb.function))
         assert verb.summary
@@ -165,7 +159,7 @@ async def test_every_verb_has_its_function_its_help_and_examples_that_parse(clus
 
 
 def test_get_in_process_needs_no_http_and_a_cluster_imports_no_verb() -> None:
-    """Teaches: that is why it runs in a browser, and costs a plain run nothing."""
+    """This lets kubectl run in a browser, and keeps its imports out of runs that do not use it."""
     program = """if True:
         import sys
         from kubesim.cluster import SimCluster
@@ -182,7 +176,6 @@ def test_get_in_process_needs_no_http_and_a_cluster_imports_no_verb() -> None:
 def test_a_process_reads_a_manifest_from_a_url(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """Teaches: tutorials say `apply -f https://…`."""
     monkeypatch.setenv("no_proxy", "*")
     (tmp_path / "a.yaml").write_text("{apiVersion: v1, kind: Secret, metadata: {name: a}}")
     with HTTPServer(("127.0.0.1", 0), partial(SimpleHTTPRequestHandler, directory=str(tmp_path))) as server:
@@ -193,8 +186,8 @@ def test_a_process_reads_a_manifest_from_a_url(
             assert words in capsys.readouterr()[code]
 
 
-def test_a_step_may_be_written_as_scenarios_have_always_written_it() -> None:
-    """Teaches: stored scenarios keep their meaning, also where the real kubectl is stricter."""
+def test_a_step_accepts_the_older_scenario_syntax_for_flags() -> None:
+    """Existing scenarios must keep working, even where the real kubectl is stricter."""
     command = parse_command("delete rs web --cascade orphan --wait false")
     assert (command.arguments, command.flag("cascade")) == (("rs", "web"), "orphan")
     assert parse_command("set env deploy/web --container=c A=1 --wait=true").flag("container") == "c"
@@ -204,11 +197,9 @@ VARIABLES = st.dictionaries(st.sampled_from("ABCDE"), st.sampled_from("xy"))
 
 
 @given(VARIABLES, VARIABLES, VARIABLES)
-def test_apply_sets_its_own_removes_its_former_and_leaves_the_rest(
+def test_three_way_merge_sets_applied_fields_removes_dropped_ones_and_keeps_others(
     last: dict[str, str], wanted: dict[str, str], live: dict[str, str]
 ) -> None:
-    """Teaches: the three-way merge, for a map and for a list with a merge key."""
-
     def pod(values: dict[str, str]) -> dict[str, Any]:
         container = {"name": "c", "env": [{"name": name, "value": value} for name, value in values.items()]}
         return {"apiVersion": "v1", "kind": "Pod", "metadata": {"labels": values}, "spec": {"containers": [container]}}
@@ -220,6 +211,5 @@ def test_apply_sets_its_own_removes_its_former_and_leaves_the_rest(
 
 
 @given(st.dictionaries(st.text("ay1_.-", min_size=1), st.text("yn~01e.:-#'\" \n\tü")))
-def test_what_is_printed_as_yaml_is_read_back_the_same(data: dict[str, str]) -> None:
-    """Teaches: `get -o yaml | apply -f -` changes nothing."""
+def test_yaml_output_round_trips(data: dict[str, str]) -> None:
     assert go_yaml.load(to_yaml(data)) == data

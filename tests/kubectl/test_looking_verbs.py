@@ -1,6 +1,6 @@
-"""describe, and the verbs that connect, in this process and in virtual time.
+"""`describe` and the verbs that connect to containers, in process and in virtual time.
 
-tests/e2e/test_both_kubectls.py holds their words against the real kubectl's.
+tests/e2e/test_both_kubectls.py compares their output with that of the real kubectl.
 """
 
 from __future__ import annotations
@@ -26,12 +26,11 @@ from tests.kubectl.random_objects import KINDS, LEAST, create_random
 
 
 def test_a_line_without_a_tab_ends_a_column() -> None:
-    """Teaches: that is why the values of one description do not all begin in the same place."""
+    """This is why the values in one description are not all aligned."""
     assert aligned("a:\t1\nlong:\t2\nTitle:\nb:\t3") == "a:     1\nlong:  2\nTitle:\nb:  3\n"
 
 
-async def test_every_kind_can_be_described_and_none_can_steer_the_terminal() -> None:
-    """Teaches: a kind without a describer of its own is shown field by field."""
+async def test_every_kind_can_be_described_without_terminal_escape_sequences() -> None:
     assert sorted(LEAST) == sorted(KINDS)
     async with SimCluster(0, without=("scheduler", "controller-manager")) as cluster:
         await cluster.kubectl("create serviceaccount default")
@@ -42,7 +41,6 @@ async def test_every_kind_can_be_described_and_none_can_steer_the_terminal() -> 
 
 
 async def test_logs_are_followed_in_virtual_time(cluster: SimCluster) -> None:
-    """Teaches: -f waits for the container to start, and ends with it."""
     await cluster.kubectl("create job count --image=busybox -- sh -c 'for n in 1 2; do echo $n; sleep 100; done'")
     await cluster.run_for(0.1)
     began = cluster.sim.clock.now()
@@ -52,7 +50,6 @@ async def test_logs_are_followed_in_virtual_time(cluster: SimCluster) -> None:
 
 
 async def test_debug_reaches_a_pod_and_a_node(cluster: SimCluster) -> None:
-    """Teaches: an ephemeral container stays in the Pod for good; a node's files are below /host."""
     await cluster.kubectl("run web --image=nginx:1.27")
     await cluster.kubectl("wait pod/web --for=condition=Ready")
     for _ in range(2):
@@ -64,16 +61,15 @@ async def test_debug_reaches_a_pod_and_a_node(cluster: SimCluster) -> None:
     )
 
 
-async def test_a_folder_is_copied_there_and_back(cluster: SimCluster) -> None:
-    """Teaches: cp is tar through exec."""
+async def test_cp_copies_a_directory_to_and_from_a_container(cluster: SimCluster) -> None:
     shell = StudentShell(cluster.kubectl, files={"site/a/b": bytes(range(256)) * 999})
     await shell.run("k run web --image=nginx:1.27; k wait pod/web --for=condition=Ready; mkdir site/empty")
     ended = await shell.run("k cp site web:/tmp && k cp default/web:tmp/site back && cmp site/a/b back/a/b && ls back")
     assert ended[:3] == ("a\nempty\n", "", 0)
 
 
-async def test_an_archive_cannot_write_beside_its_target(cluster: SimCluster, tmp_path: Path) -> None:
-    """Teaches: the names in it are the container's choice."""
+async def test_an_archive_cannot_write_outside_its_target(cluster: SimCluster, tmp_path: Path) -> None:
+    """The container controls the file names in the archive."""
     packed, link = BytesIO(), tarfile.TarInfo("data/link")
     link.type, link.linkname = tarfile.SYMTYPE, ".."
     with tarfile.open(fileobj=packed, mode="w") as archive:
@@ -83,8 +79,7 @@ async def test_an_archive_cannot_write_beside_its_target(cluster: SimCluster, tm
     assert [Terminal(tmp_path).list_folder(path) for path in (".", "to", "to/link")] == [["to"], ["a", "link"], ["c"]]
 
 
-async def test_a_request_is_decided_once(cluster: SimCluster) -> None:
-    """Teaches: approving is a condition, written through a subresource with rights of its own."""
+async def test_an_approved_csr_cannot_be_denied(cluster: SimCluster) -> None:
     await create_random(cluster.client, CERTIFICATE_SIGNING_REQUESTS, 0, Random(0), tries=0)
     assert (
         await cluster.kubectl("certificate approve a0") == "certificatesigningrequest.certificates.k8s.io/a0 approved\n"
@@ -94,7 +89,7 @@ async def test_a_request_is_decided_once(cluster: SimCluster) -> None:
 
 
 async def test_a_context_with_a_token_is_another_user(cluster: SimCluster) -> None:
-    """Teaches: of two kubeconfig files, an entry is changed in the one that has it."""
+    """With two kubeconfig files, an entry is changed in the file that contains it."""
     shell = StudentShell(cluster.kubectl)
     await shell.run(
         """export KUBECONFIG=mine:$HOME/.kube/config
@@ -105,8 +100,7 @@ async def test_a_context_with_a_token_is_another_user(cluster: SimCluster) -> No
     assert ("contexts: null" in shell.read("mine"), "user: robot" in shell.read(".kube/config")) == (True, True)
 
 
-async def test_a_server_tells_of_itself(cluster: SimCluster) -> None:
-    """Teaches: Tab in another shell is a hidden verb."""
+async def test_version_completion_top_and_cluster_info_query_the_server(cluster: SimCluster) -> None:
     assert (await cluster.kubectl("version")).endswith("Server Version: v1.36.2\n")
     assert await cluster.kubectl("__complete drain node-") == "node-1\nnode-2\nnode-3\n:4\n"
     assert (await cluster.kubectl("top nodes", check=False)).stderr == "error: Metrics API not available\n"
@@ -115,8 +109,8 @@ async def test_a_server_tells_of_itself(cluster: SimCluster) -> None:
     assert len(json.loads(shell.read("state/nodes.json"))["items"]) == 3
 
 
-async def test_the_server_stores_nothing_that_describe_stumbles_over(cluster: SimCluster) -> None:
-    """Teaches: the real kubectl relies on defaults, and on selectors that are valid."""
+async def test_the_server_defaults_and_validates_fields_that_describe_relies_on(cluster: SimCluster) -> None:
+    """The real kubectl relies on defaulted fields and valid selectors."""
     disk = {"name": "a", "azureDisk": {"diskName": "a", "diskURI": "https://a"}}
     job = {
         "template": {"spec": {"restartPolicy": "Never", "containers": [{"name": "a", "image": "a"}], "volumes": [disk]}}

@@ -1,4 +1,4 @@
-"""What kubectl takes from a file, and where it is said that something is wrong."""
+"""Which manifest files kubectl accepts, and how it reports the location of an error."""
 
 from __future__ import annotations
 
@@ -32,30 +32,28 @@ def names(text: str) -> list[str]:
         ("{a: 1, a: 2}", {"a": 2}),
     ],
 )  # fmt: skip
-def test_a_bare_word_means_what_it_means_to_kubectl(text: str, data: dict[str, Any]) -> None:
-    """Teaches: `y` is a boolean and 12e4 a number, so quote what is meant as text. Each was tried with kubectl 1.32."""
+def test_unquoted_scalars_are_parsed_as_kubectl_parses_them(text: str, data: dict[str, Any]) -> None:
+    """`y` is a boolean and 12e4 is a number. Each case was checked with kubectl 1.32."""
     found = parse_manifests(f"{HEAD}data: {text}")[0].object["data"]
     assert found == data
     assert [type(value) for value in found.values()] == [type(value) for value in data.values()]
 
 
-def test_json_objects_may_follow_one_another() -> None:
-    """Teaches: `jq` and `kubectl get -o json` in a loop write such files; YAML may come after them."""
+def test_a_file_can_contain_concatenated_json_objects() -> None:
+    """`jq`, or `kubectl get -o json` in a loop, writes such files. YAML may follow the objects."""
     assert names(f"{OBJECT % 'a'}{OBJECT % 'b'}\n{OBJECT % 'c'}\n---\n{HEAD}") == ["a", "b", "c", "a"]
     last = parse_manifests(f"\n{OBJECT % 'a'}\n{OBJECT % 'b'}")[1]
     assert (last.line, last.locate("metadata.name")) == (4, "manifest, line 5")
 
 
-def test_json_may_escape_every_character() -> None:
-    """Teaches: what is beyond the first 65,536 characters takes two escapes; a backslash may stand before a "u"."""
+def test_json_surrogate_pairs_and_escaped_backslashes_are_decoded() -> None:
     text = OBJECT % "a"
     data = r'"data": {"face": "\ud83d\ude42", "path": "C:\\ud83d\\ude42"}}'
     found = parse_manifests(f"{text[:-1]}, {data}")[0].object["data"]
     assert found == {"face": "🙂", "path": r"C:\ud83d\ude42"}
 
 
-def test_a_list_says_what_its_items_are() -> None:
-    """Teaches: an API answers with a ConfigMapList; an error is told of the item's own line."""
+def test_the_items_of_a_typed_list_inherit_its_kind() -> None:
     assert names("apiVersion: v1\nkind: ConfigMapList\nitems:\n- metadata: {name: a}\n- metadata: {name: b}\n") == [
         "a",
         "b",
@@ -66,8 +64,8 @@ def test_a_list_says_what_its_items_are() -> None:
 
 
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "utf-16-be"])
-def test_a_file_may_come_from_windows(tmp_path: Path, encoding: str) -> None:
-    """Teaches: PowerShell's `>` writes UTF-16 with a byte-order mark, and lines end with two characters."""
+def test_utf_16_and_windows_line_endings_are_accepted(tmp_path: Path, encoding: str) -> None:
+    """PowerShell's `>` writes UTF-16 with a byte order mark and CRLF line endings."""
     mark = codecs.BOM_UTF16_BE if encoding == "utf-16-be" else b""
     (tmp_path / "a.yaml").write_bytes(mark + f"{HEAD}data: {{a: ü}}\n".replace("\n", "\r\n").encode(encoding))
     assert read_manifests(tmp_path / "a.yaml")[0].object["data"] == {"a": "ü"}
@@ -84,8 +82,8 @@ def test_a_file_may_come_from_windows(tmp_path: Path, encoding: str) -> None:
         (b"--- \nhello", "line 5: expected a Kubernetes object, found text"),
     ],
 )  # fmt: skip
-def test_what_is_no_manifest_is_told_with_its_line(tmp_path: Path, data: bytes, sentence: str) -> None:
-    """Teaches: a Helm template is YAML with objects as keys, which JSON does not know."""
+def test_an_invalid_manifest_is_reported_with_its_line(tmp_path: Path, data: bytes, sentence: str) -> None:
+    """A Helm template parses as YAML with mappings as keys, which JSON cannot represent."""
     (tmp_path / "a.yaml").write_bytes(HEAD.encode() + data)
     with pytest.raises(ManifestError) as refused:
         read_manifests(tmp_path / "a.yaml")

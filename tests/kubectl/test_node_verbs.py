@@ -18,7 +18,7 @@ def taints(hands: Any) -> list[dict[str, str]]:
 
 @pytest.mark.cluster(nodes=0)
 async def test_taints_are_added_replaced_and_removed(cluster: SimCluster, hands: Any) -> None:
-    """Teaches: a taint is known by its key and its effect."""
+    """A taint is identified by its key and its effect."""
     await hands(cluster).add_node("n1")
     told = await hands(cluster).kubectl("taint nodes n1 dedicated=db:NoSchedule dedicated=db:NoExecute")
     assert told == "node/n1 tainted"
@@ -35,7 +35,6 @@ async def test_taints_are_added_replaced_and_removed(cluster: SimCluster, hands:
 
 @pytest.mark.cluster(nodes=0)
 async def test_a_cordoned_node_takes_no_new_pods(cluster: SimCluster, hands: Any) -> None:
-    """Teaches: spec.unschedulable."""
     await hands(cluster).add_node("n1")
     assert await hands(cluster).kubectl("cordon n1") == "node/n1 cordoned"
     assert hands(cluster).object("Node", "n1", "")["spec"]["unschedulable"] is True
@@ -54,8 +53,9 @@ async def test_a_cordoned_node_takes_no_new_pods(cluster: SimCluster, hands: Any
         ("cordon", "for example: cordon node-1"),
     ],
 )
-async def test_bad_taints_and_missing_nodes(cluster: SimCluster, hands: Any, line: str, words: str) -> None:
-    """Teaches: one sentence each."""
+async def test_invalid_taints_and_missing_nodes_are_errors(
+    cluster: SimCluster, hands: Any, line: str, words: str
+) -> None:
     await hands(cluster).add_node("n1")
     with pytest.raises(KubectlError, match=words):
         await cluster.kubectl.run(line)

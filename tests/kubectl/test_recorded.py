@@ -17,7 +17,6 @@ CASES = read_transcripts(ROOT / "tests" / "golden" / "kubectl" / "transcripts.js
 
 @pytest.mark.parametrize("case", CASES, ids=lambda case: case.id)
 def test_a_recorded_case_differs_only_as_the_manual_says(case: Case) -> None:
-    """Teaches: fidelity is measured, and each difference has its reason."""
     found = compare_case(case, play_case(case), recorded_nodes=NODES, nodes=NODES).differences
     texts = ["\n".join(difference.lines) for difference in found]
     signs = [next((known.sign for known in DIFFERENT if known.sign in text), text) for text in texts]
@@ -25,18 +24,16 @@ def test_a_recorded_case_differs_only_as_the_manual_says(case: Case) -> None:
 
 
 def test_at_least_600_recorded_commands_are_answered_word_for_word() -> None:
-    """Teaches: the list of differences is exact, so the rest is the same."""
     assert sum(command.compare for case in CASES for command in case.commands) == RECORDED
     assert RECORDED - sum(len(known.cases.split()) for known in DIFFERENT) >= 600
 
 
 @pytest.mark.parametrize("name", NAMES)
-def test_a_session_reads_as_with_the_real_kubectl(name: str) -> None:
-    """Teaches: flags, mistakes and formats, to the space."""
+def test_a_session_has_the_same_output_as_with_the_real_kubectl(name: str) -> None:
     case = case_of(name)
     assert text_of(case, play_case(case)) == text_in(name)
 
 
 def test_the_page_is_up_to_date() -> None:
-    """Teaches: `make reference` writes it from the table of verbs."""
+    """`make reference` generates the page from the table of verbs."""
     assert (ROOT / "docs" / "reference" / "kubectl.md").read_text(encoding="utf-8") == reference()

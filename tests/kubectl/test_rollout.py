@@ -17,8 +17,7 @@ def image(hands: Any) -> str:
 
 
 @pytest.mark.cluster(nodes=0)
-async def test_restart_makes_a_new_template_every_time(cluster: SimCluster, hands: Any, web: str) -> None:
-    """Teaches: a restart is a roll-out of the same image."""
+async def test_restart_changes_the_pod_template_every_time(cluster: SimCluster, hands: Any, web: str) -> None:
     await hands(cluster).kubectl(web)
     assert await hands(cluster).kubectl("rollout restart deployment/web") == "deployment.apps/web restarted"
     await hands(cluster).kubectl("rollout restart deployment web")
@@ -27,8 +26,8 @@ async def test_restart_makes_a_new_template_every_time(cluster: SimCluster, hand
 
 
 @pytest.mark.cluster(nodes=0)
-async def test_undo_puts_the_template_before_back(cluster: SimCluster, hands: Any, web: str) -> None:
-    """Teaches: the history is the old ReplicaSets, and an undo makes a new revision of the old one."""
+async def test_undo_restores_the_previous_template(cluster: SimCluster, hands: Any, web: str) -> None:
+    """An undo gives the old ReplicaSet a new revision number."""
     await hands(cluster).kubectl(web)
     for tag in ("1.27", "1.28"):
         await hands(cluster).kubectl(f"set image deployment/web nginx=nginx:{tag}")
@@ -41,7 +40,6 @@ async def test_undo_puts_the_template_before_back(cluster: SimCluster, hands: An
 
 @pytest.mark.cluster(nodes=0)
 async def test_a_paused_deployment_does_not_roll_out(cluster: SimCluster, hands: Any, web: str) -> None:
-    """Teaches: several changes, one roll-out."""
     await hands(cluster).kubectl(web)
     assert await hands(cluster).kubectl("rollout pause deployment/web") == "deployment.apps/web paused"
     await hands(cluster).kubectl("set image deployment/web nginx=nginx:1.27")
@@ -51,8 +49,7 @@ async def test_a_paused_deployment_does_not_roll_out(cluster: SimCluster, hands:
 
 
 @pytest.mark.cluster(nodes=0)
-async def test_what_cannot_be_undone_says_so(cluster: SimCluster, hands: Any, web: str) -> None:
-    """Teaches: no history, no undo."""
+async def test_undo_without_a_history_is_an_error(cluster: SimCluster, hands: Any, web: str) -> None:
     await hands(cluster).kubectl(web)
     with pytest.raises(KubectlError, match='no rollout history found for deployment "web"'):
         await cluster.kubectl.run("rollout undo deployment/web")
@@ -65,8 +62,10 @@ async def test_what_cannot_be_undone_says_so(cluster: SimCluster, hands: Any, we
 
 @pytest.mark.cluster(nodes=2, behavior="hollow")
 @pytest.mark.parametrize("kind", ["DaemonSet", "StatefulSet"])
-async def test_sets_with_revisions_go_back_by_them(cluster: SimCluster, kind: str) -> None:
-    """Teaches: a ControllerRevision is a patch that brings its template back; going back again goes forward."""
+async def test_daemon_sets_and_stateful_sets_roll_back_with_controller_revisions(
+    cluster: SimCluster, kind: str
+) -> None:
+    """A ControllerRevision is a patch that restores its template. A second undo reverts the first."""
 
     async def image() -> str:
         stored = await cluster.client.get(BY_KIND["apps/v1", kind], "db", "default")

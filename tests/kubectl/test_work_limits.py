@@ -37,8 +37,7 @@ JSON_PATHS = {
 
 
 @pytest.mark.parametrize("name", GO_TEMPLATES)
-def test_a_go_template_without_bound_stops_with_an_error(name: str) -> None:
-    """Teaches: time and output are limited together."""
+def test_an_unbounded_go_template_stops_with_an_error(name: str) -> None:
     printed: list[str] = []
     with pytest.raises(TemplateError, match=r"limit on loops and output|depth|at most"):
         Template(GO_TEMPLATES[name]).execute(NESTED, printed.append)
@@ -46,14 +45,13 @@ def test_a_go_template_without_bound_stops_with_an_error(name: str) -> None:
 
 
 @pytest.mark.parametrize("name", JSON_PATHS)
-def test_a_json_path_without_bound_stops_with_an_error(name: str) -> None:
-    """Teaches: each step of a path may multiply the values."""
+def test_an_unbounded_json_path_stops_with_an_error(name: str) -> None:
+    """Each step of a path can multiply the number of values."""
     with pytest.raises(jsonpath.JsonPathError, match=r"limit on loops and output|unterminated|at most"):
         list(jsonpath.results(jsonpath.parse(JSON_PATHS[name]), NESTED))
 
 
 def test_the_limit_grows_with_the_list() -> None:
-    """Teaches: a simple template works on a cluster of any size."""
     items = [{"metadata": {"name": "a", "namespace": "b"}, "spec": {"ports": [1, 2]}}] * (BASE_STEPS // 3)
     printed: list[str] = []
     Template("{{range .items}}{{.metadata.name}} {{end}}").execute({"items": items}, printed.append)
@@ -62,8 +60,8 @@ def test_the_limit_grows_with_the_list() -> None:
     assert list(jsonpath.results(path, {"items": items})) == [["a"]] * len(items)
 
 
-async def test_bases_that_multiply_are_refused(cluster: SimCluster, tmp_path: Path) -> None:
-    """Teaches: forty kustomizations that each use the next one twice would be loaded 2^40 times."""
+async def test_exponentially_nested_kustomize_bases_are_rejected(cluster: SimCluster, tmp_path: Path) -> None:
+    """Forty kustomizations that each use the next one twice would be loaded 2^40 times."""
     for level in range(41):
         (tmp_path / f"k{level}").mkdir()
         resources = [f"../k{level + 1}"] * 2 if level < 40 else []

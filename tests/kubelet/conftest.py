@@ -1,4 +1,4 @@
-"""One kubelet on a tiny apiserver: fast, and every write can be looked at with its time."""
+"""One kubelet on a minimal API server: it is fast, and records every write with its time."""
 
 from __future__ import annotations
 

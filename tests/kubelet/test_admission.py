@@ -1,4 +1,4 @@
-"""The kubelet's own last check of a Pod."""
+"""Kubelet admission: the last check before a Pod runs."""
 
 from __future__ import annotations
 
@@ -36,8 +36,8 @@ def asking(cpu: str) -> list[dict[str, Any]]:
     return [{"name": "c", "image": "nginx:1.27", "resources": {"requests": {"cpu": cpu}}}]
 
 
-async def test_a_pod_that_does_not_fit_fails_for_good(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: spec.nodeName bypasses the scheduler, not the kubelet."""
+async def test_a_pod_that_does_not_fit_fails_permanently(sim: Simulation, new_world: NewWorld) -> None:
+    """spec.nodeName bypasses the scheduler, but not kubelet admission."""
     world = new_world(sim, node=NODE)
     world.bind("a", asking("700m"))
     world.bind("b", asking("400m"))
@@ -51,8 +51,7 @@ async def test_a_pod_that_does_not_fit_fails_for_good(sim: Simulation, new_world
     assert "containerStatuses" not in refused
 
 
-async def test_a_pod_that_ended_makes_room(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: a terminating Pod still holds its share; a gone one does not."""
+async def test_a_terminated_pod_frees_its_resources(sim: Simulation, new_world: NewWorld) -> None:
     world = new_world(sim, node=NODE)
     world.bind("a", asking("700m"))
     await world.run_until(5)
@@ -63,8 +62,7 @@ async def test_a_pod_that_ended_makes_room(sim: Simulation, new_world: NewWorld)
     assert world.status("b")["phase"] == "Running"
 
 
-async def test_a_node_takes_only_so_many_pods(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: max-pods."""
+async def test_a_node_rejects_pods_beyond_max_pods(sim: Simulation, new_world: NewWorld) -> None:
     world = new_world(sim, node=NODE)
     for name in "abcd":
         world.bind(name)
@@ -73,8 +71,7 @@ async def test_a_node_takes_only_so_many_pods(sim: Simulation, new_world: NewWor
     assert world.status("d")["reason"] == "OutOfpods"
 
 
-async def test_a_restarted_kubelet_keeps_what_runs(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: admission is for newcomers."""
+async def test_a_restarted_kubelet_keeps_its_running_pods(sim: Simulation, new_world: NewWorld) -> None:
     world = new_world(sim, node=NODE)
     world.bind("a", asking("700m"))
     await world.run_until(5)
@@ -86,8 +83,8 @@ async def test_a_restarted_kubelet_keeps_what_runs(sim: Simulation, new_world: N
     assert (world.status("a")["phase"], world.status("b")["phase"]) == ("Running", "Failed")
 
 
-def test_init_containers_share_the_room_of_the_others() -> None:
-    """Teaches: a Pod needs the most of its init containers, or the sum of what runs together."""
+def test_pod_requests_account_for_init_containers_sidecars_and_overhead() -> None:
+    """A Pod needs the larger of its biggest init container and the sum of what runs at the same time."""
 
     def one(cpu: str, **more: Any) -> dict[str, Any]:
         return {"name": "x", "resources": {"requests": {"cpu": cpu}}, **more}
@@ -100,8 +97,8 @@ def test_init_containers_share_the_room_of_the_others() -> None:
     assert pod_requests(msgspec.convert(raw, PodSpec)) == {"cpu": 710, "memory": 1 << 20}
 
 
-def test_a_resource_that_the_node_does_not_know_is_not_asked_of_it() -> None:
-    """Teaches: an extended resource may belong to the whole cluster; one that the node has is counted."""
+def test_an_extended_resource_is_checked_only_if_the_node_has_it() -> None:
+    """An extended resource that the node does not list may be a cluster-level resource."""
     asking_gpu = {"containers": [{"name": "c", "resources": {"requests": {"example.com/gpu": "2"}}}]}
     assert Admission(NODE).admit(pod_of(asking_gpu)) is None
     with_gpu = NodeConfig("node-1", capacity={**NODE.capacity, "example.com/gpu": "1"})
@@ -125,8 +122,7 @@ def test_a_resource_that_the_node_does_not_know_is_not_asked_of_it() -> None:
         ({}, {"key": "a", "effect": "NoSchedule"}, {}, ""),
     ],
 )
-def test_the_kubelet_asks_labels_and_taints_again(labels: Any, taint: Any, spec: Any, reason: str) -> None:
-    """Teaches: spec.nodeName bypasses node selectors and taints of the scheduler, but NoExecute drives away."""
+def test_admission_checks_node_affinity_and_no_execute_taints(labels: Any, taint: Any, spec: Any, reason: str) -> None:
     admission = Admission(NODE)
     node = {"metadata": {"name": "node-1", "labels": labels}, "spec": {"taints": [taint] if taint else []}}
     admission.set_node(msgspec.convert(node, Node))
@@ -136,8 +132,8 @@ def test_the_kubelet_asks_labels_and_taints_again(labels: Any, taint: Any, spec:
         assert refused[1].startswith(f"Pod was rejected: Predicate {reason} failed: node(s) ")
 
 
-def test_a_pod_for_another_system_is_rejected() -> None:
-    """Teaches: the scheduler does not read spec.os, the kubelet does."""
+def test_a_pod_for_another_operating_system_is_rejected() -> None:
+    """The kubelet checks spec.os, but the scheduler does not."""
     words = "Pod was rejected: Failed to admit pod as the OS field doesn't match node OS"
     assert Admission(NODE).admit(pod_of({"os": {"name": "windows"}}))[:2] == ("PodOSNotSupported", words)
     assert Admission(NODE).admit(pod_of({"os": {"name": "linux"}})) is None
@@ -146,8 +142,7 @@ def test_a_pod_for_another_system_is_rejected() -> None:
     assert labelled[0] == "PodOSSelectorNodeLabelDoesNotMatch"
 
 
-def test_two_pods_cannot_have_one_port_of_the_machine() -> None:
-    """Teaches: the same number of one protocol, on the same address or on all of them."""
+def test_two_pods_cannot_use_the_same_host_port() -> None:
     admission = Admission(NODE)
 
     def port(number: int, **more: Any) -> Any:

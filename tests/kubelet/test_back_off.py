@@ -11,7 +11,6 @@ SECOND = 1_000_000_000
 
 
 def test_delays_double_up_to_five_minutes() -> None:
-    """Teaches: 10, 20, 40, 80, 160, 300, 300 seconds."""
     back_off, now = BackOff(), 0
     waits = []
     for _ in range(8):
@@ -22,8 +21,7 @@ def test_delays_double_up_to_five_minutes() -> None:
     assert waits == [0, 10, 20, 40, 80, 160, 300, 300]
 
 
-def test_ten_good_minutes_are_forgiven() -> None:
-    """Teaches: a container that ran for ten minutes starts from the beginning."""
+def test_the_back_off_resets_after_ten_minutes() -> None:
     back_off = BackOff()
     for _ in range(4):
         back_off.next("c", 0, 0)
@@ -34,8 +32,7 @@ def test_ten_good_minutes_are_forgiven() -> None:
     assert back_off.delay_seconds("c") == 10
 
 
-def test_a_pull_counts_from_its_last_try() -> None:
-    """Teaches: an image's back-off counts from the failure, a container's from its exit."""
+def test_an_image_pull_back_off_counts_from_the_last_attempt() -> None:
     back_off = BackOff()
     assert back_off.remaining_since_update_ns("i", 0) == 0
     back_off.next("i", 0, 0)
@@ -43,8 +40,7 @@ def test_a_pull_counts_from_its_last_try() -> None:
     assert back_off.remaining_since_update_ns("i", 10 * SECOND) == 0
 
 
-def test_what_is_forgotten_starts_anew() -> None:
-    """Teaches: another Pod has its own back-off."""
+def test_forgetting_a_pod_resets_only_its_back_off() -> None:
     back_off = BackOff()
     back_off.next("pod-1/c", 0, 0)
     back_off.next("pod-10/c", 0, 0)
@@ -56,6 +52,5 @@ def test_what_is_forgotten_starts_anew() -> None:
     ("seconds", "text"),
     [(0, "0s"), (0.312, "312ms"), (10, "10s"), (1.05, "1.05s"), (80, "1m20s"), (300, "5m0s"), (3661.5, "1h1m1.5s")],
 )
-def test_durations_are_written_as_go_writes_them(seconds: float, text: str) -> None:
-    """Teaches: the messages of a kubelet are word for word."""
+def test_durations_are_formatted_as_in_go(seconds: float, text: str) -> None:
     assert go_duration(seconds) == text

@@ -1,4 +1,4 @@
-"""Containers that end although they should not: CrashLoopBackOff at exact times."""
+"""Containers that keep exiting: CrashLoopBackOff at exact times."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ def starts(world: Any, name: str = "web") -> list[float]:
 
 
 async def test_restarts_come_after_10_20_40_80_160_and_then_300_seconds(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: the first restart is immediate, then each waits twice as long, counted from the exit."""
+    """The first restart is immediate. Each later delay counts from the container's exit."""
     world = new_world(sim)
     world.bind(containers=CRASHING)
     await world.run_until(1500)
@@ -37,7 +37,6 @@ async def test_restarts_come_after_10_20_40_80_160_and_then_300_seconds(sim: Sim
 
 
 async def test_users_see_running_error_and_crash_loop_back_off(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: what `kubectl get pods --watch` shows of a crashing container."""
     world = new_world(sim)
     world.bind(containers=CRASHING)
     await world.run_until(20)
@@ -67,8 +66,7 @@ async def test_users_see_running_error_and_crash_loop_back_off(sim: Simulation, 
     assert kinds == {("Warning", f"Back-off restarting failed container c in pod web_default({uid})")}
 
 
-async def test_a_container_that_ends_at_once_is_never_seen_running(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: `exit 1` is over before the kubelet looks, so the Pod never becomes ready."""
+async def test_a_container_that_exits_at_once_is_never_seen_running(sim: Simulation, new_world: NewWorld) -> None:
     world = new_world(sim)
     world.bind(containers=[{"name": "c", "image": "busybox:1.36", "command": ["false"]}])
     await world.run_until(300)
@@ -81,8 +79,7 @@ async def test_a_container_that_ends_at_once_is_never_seen_running(sim: Simulati
     assert states == {"waiting", "terminated"}
 
 
-async def test_ten_good_minutes_reset_the_back_off(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: a container that ran long enough is restarted at once."""
+async def test_running_for_ten_minutes_resets_the_back_off(sim: Simulation, new_world: NewWorld) -> None:
     world = new_world(sim)
     long_run = [{"name": "c", "image": "busybox:1.36", "command": ["sh", "-c", "sleep 700; exit 1"]}]
     world.bind(containers=long_run)
@@ -91,8 +88,7 @@ async def test_ten_good_minutes_reset_the_back_off(sim: Simulation, new_world: N
     assert [round(later - earlier, 3) for earlier, later in itertools.pairwise(begins)] == [700 + START] * 4
 
 
-async def test_a_flaky_container_comes_up_in_the_end(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: the annotation says what a container does; here it fails twice and then runs."""
+async def test_a_flaky_container_eventually_runs(sim: Simulation, new_world: NewWorld) -> None:
     world = new_world(sim)
     world.bind(annotations={"kubesim.dev/behavior": '{"runSeconds": 1, "exitCode": 1, "failures": 2}'})
     await world.run_until(300)
@@ -101,8 +97,7 @@ async def test_a_flaky_container_comes_up_in_the_end(sim: Simulation, new_world:
     assert world.container()["lastState"]["terminated"]["exitCode"] == 1
 
 
-async def test_an_unreadable_annotation_is_an_error_of_the_container(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: a typing error in a behaviour shows in the Pod's events."""
+async def test_an_invalid_behavior_annotation_is_a_create_container_error(sim: Simulation, new_world: NewWorld) -> None:
     world = new_world(sim)
     world.bind(annotations={"kubesim.dev/behavior": '{"runSecond": 1}'})
     await world.run_until(5)
@@ -112,7 +107,6 @@ async def test_an_unreadable_annotation_is_an_error_of_the_container(sim: Simula
 
 @pytest.mark.parametrize("code", [0, 1])
 async def test_a_deleted_pod_is_not_restarted(sim: Simulation, new_world: NewWorld, code: int) -> None:
-    """Teaches: deletion beats the restart policy."""
     world = new_world(sim)
     world.bind(containers=[{**CRASHING[0], "command": ["sh", "-c", f"sleep 1; exit {code}"]}])
     await world.run_until(5)

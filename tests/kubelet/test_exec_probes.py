@@ -17,8 +17,7 @@ def container(script: str, kind: str, command: list[str], **probe: Any) -> list[
     return [{"name": "c", "image": "busybox:1.36", "args": ["/bin/sh", "-c", script], kind: asked}]
 
 
-async def test_the_example_of_the_documentation_is_restarted(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: a liveness probe that looks for a file fails when the file is gone, and the third failure kills."""
+async def test_the_liveness_example_from_the_documentation_is_restarted(sim: Simulation, new_world: NewWorld) -> None:
     world = new_world(sim)
     probe = container(SCRIPT, "livenessProbe", ["cat", "/tmp/healthy"], initialDelaySeconds=5)
     world.bind(containers=probe, terminationGracePeriodSeconds=10)
@@ -35,7 +34,6 @@ async def test_the_example_of_the_documentation_is_restarted(sim: Simulation, ne
 
 
 async def test_a_readiness_probe_sees_what_process_1_writes(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: a container says that it is ready by making a file."""
     world = new_world(sim)
     world.bind(containers=container("sleep 12; touch /tmp/ready; sleep 600", "readinessProbe", ["ls", "/tmp/ready"]))
     await world.run_until(12)
@@ -44,8 +42,8 @@ async def test_a_readiness_probe_sees_what_process_1_writes(sim: Simulation, new
     assert world.container()["ready"] is True
 
 
-async def test_a_program_that_takes_too_long_is_a_failure(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: timeoutSeconds is 1 unless it is said."""
+async def test_an_exec_probe_that_times_out_fails(sim: Simulation, new_world: NewWorld) -> None:
+    """timeoutSeconds defaults to 1."""
     world = new_world(sim)
     world.bind(containers=container("sleep 600", "readinessProbe", ["sh", "-c", "sleep 3"]))
     await world.run_until(8)
@@ -54,8 +52,9 @@ async def test_a_program_that_takes_too_long_is_a_failure(sim: Simulation, new_w
     assert said[0] == 'Readiness probe failed: command timed out: "sh -c sleep 3" timed out after 1s'
 
 
-async def test_a_probe_that_cannot_be_run_is_no_answer(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: a misspelt program in a readiness probe leaves the container unready, and says so."""
+async def test_a_probe_whose_program_is_missing_errors_and_leaves_the_container_unready(
+    sim: Simulation, new_world: NewWorld
+) -> None:
     world = new_world(sim)
     world.bind(containers=container("sleep 600", "readinessProbe", ["nosuch"]))
     await world.run_until(20)
@@ -65,8 +64,7 @@ async def test_a_probe_that_cannot_be_run_is_no_answer(sim: Simulation, new_worl
     assert 'exec: "nosuch": executable file not found in $PATH' in said
 
 
-async def test_a_server_is_probed_by_any_program(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: `false` fails, and `curl localhost` finds the port at which nginx listens."""
+async def test_an_exec_probe_runs_its_program_in_a_server_container(sim: Simulation, new_world: NewWorld) -> None:
     world = new_world(sim)
     wanted = {"ok": ["curl", "-f", "localhost"], "wrong": ["curl", "-f", "localhost:8080"], "no": ["false"]}
     for name, command in wanted.items():
@@ -76,10 +74,8 @@ async def test_a_server_is_probed_by_any_program(sim: Simulation, new_world: New
     assert [world.container(name)["ready"] for name in wanted] == [True, False, False]
 
 
-async def test_a_file_that_an_unknown_program_may_have_written_is_believed(
-    sim: Simulation, new_world: NewWorld
-) -> None:
-    """Teaches: kubesim does not fail a probe of an image that nobody knows for want of its files."""
+async def test_a_probe_for_a_file_in_an_unknown_image_succeeds(sim: Simulation, new_world: NewWorld) -> None:
+    """kubesim cannot know which files an unknown program writes, so it assumes that they exist."""
     world = new_world(sim)
     for name, command in {"file": ["cat", "/tmp/ready"], "false": ["false"]}.items():
         probe = {"exec": {"command": command}, "periodSeconds": 5}
@@ -88,8 +84,7 @@ async def test_a_file_that_an_unknown_program_may_have_written_is_believed(
     assert [world.container(name)["ready"] for name in ("file", "false")] == [True, False]
 
 
-async def test_a_probe_runs_where_its_container_mounts_volumes(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: a readiness probe finds what a sidecar writes to a shared emptyDir, and what a ConfigMap says."""
+async def test_a_probe_sees_the_volumes_of_its_container(sim: Simulation, new_world: NewWorld) -> None:
     world = new_world(sim)
     world.api.put(CONFIG_MAPS, {"metadata": {"name": "settings", "namespace": "default"}, "data": {"mode": "on"}})
     mounts = [{"name": "shared", "mountPath": "/shared"}, {"name": "settings", "mountPath": "/etc/app"}]
@@ -106,10 +101,7 @@ async def test_a_probe_runs_where_its_container_mounts_volumes(sim: Simulation, 
     assert [world.container(name)["ready"] for name in wanted] == [True, True, False]
 
 
-async def test_the_programs_of_an_unknown_image_are_believed_in_a_shell_too(
-    sim: Simulation, new_world: NewWorld
-) -> None:
-    """Teaches: `sh -c "app-ready 2181"` succeeds as `app-ready 2181` does, unless the image is known to lack it."""
+async def test_programs_of_an_unknown_image_also_succeed_in_a_shell_probe(sim: Simulation, new_world: NewWorld) -> None:
     world = new_world(sim)
     images = {"own": "example.com/app:1", "official": "nginx:1.27"}
     for name, image in images.items():

@@ -1,4 +1,4 @@
-"""Hollow nodes: what the recordings of a real control plane were made with."""
+"""Hollow nodes, as used for the recordings of a real control plane."""
 
 from __future__ import annotations
 
@@ -11,7 +11,6 @@ NewWorld = Callable[..., Any]
 
 
 async def test_a_hollow_pod_runs_within_half_a_second_with_one_write(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: every image exists, everything starts, and Running and Ready come together."""
     world = new_world(sim, "hollow")
     await world.run_until(1)
     world.bind(containers=[{"name": "c", "image": "no/such:image", "command": ["false"]}])
@@ -25,7 +24,6 @@ async def test_a_hollow_pod_runs_within_half_a_second_with_one_write(sim: Simula
 
 
 async def test_a_deleted_hollow_pod_succeeds_and_is_gone_soon(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: containers exit 0 at once; Succeeded, not ready (PodCompleted), then deleted."""
     world = new_world(sim, "hollow")
     world.bind()
     await world.run_until(10)
@@ -41,7 +39,6 @@ async def test_a_deleted_hollow_pod_succeeds_and_is_gone_soon(sim: Simulation, n
 
 
 async def test_probes_of_hollow_containers_always_succeed(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: a hollow container is ready as soon as it runs, whatever its probe asks."""
     world = new_world(sim, "hollow")
     probe = {"exec": {"command": ["false"]}, "periodSeconds": 1}
     world.bind(containers=[{"name": "c", "image": "a", "readinessProbe": probe, "livenessProbe": probe}])

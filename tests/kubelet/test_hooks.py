@@ -38,8 +38,7 @@ def ended(world: Any) -> tuple[int, float]:
     raise AssertionError("it never ended")
 
 
-async def test_a_pre_stop_pause_comes_before_sigterm(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: preStop sleep gives the proxies time to forget a Pod that still serves."""
+async def test_a_pre_stop_sleep_delays_sigterm(sim: Simulation, new_world: NewWorld) -> None:
     world = new_world(sim)
     world.bind(containers=nginx(preStop={"sleep": {"seconds": 7}}))
     await world.run_until(10)
@@ -50,8 +49,8 @@ async def test_a_pre_stop_pause_comes_before_sigterm(sim: Simulation, new_world:
     assert ended(world) == (0, 17.1)
 
 
-async def test_a_pre_stop_hook_eats_the_grace_period(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: hook and SIGTERM share terminationGracePeriodSeconds; two seconds are left in any case."""
+async def test_a_pre_stop_hook_counts_against_the_grace_period(sim: Simulation, new_world: NewWorld) -> None:
+    """The container still gets at least two seconds after SIGTERM."""
     world = new_world(sim)
     world.bind(containers=sleeper(preStop=shell("sleep 20")), terminationGracePeriodSeconds=30)
     await world.run_until(10)
@@ -66,8 +65,9 @@ async def test_a_pre_stop_hook_eats_the_grace_period(sim: Simulation, new_world:
     assert ended(world) == (137, 87.0)
 
 
-async def test_a_pre_stop_hook_that_fails_is_told_and_stops_nothing(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: FailedPreStopHook; SIGTERM follows at once."""
+async def test_a_failed_pre_stop_hook_is_reported_and_termination_continues(
+    sim: Simulation, new_world: NewWorld
+) -> None:
     world = new_world(sim)
     world.bind(containers=nginx(preStop=shell("echo no; exit 3")))
     await world.run_until(10)
@@ -77,8 +77,7 @@ async def test_a_pre_stop_hook_that_fails_is_told_and_stops_nothing(sim: Simulat
     assert (10.0, "Warning", "FailedPreStopHook", "PreStopHook failed") in world.events("web")
 
 
-async def test_a_pre_stop_hook_can_end_the_program_itself(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: nginx -s quit."""
+async def test_a_pre_stop_hook_can_stop_the_main_process(sim: Simulation, new_world: NewWorld) -> None:
     world = new_world(sim)
     world.bind(containers=nginx(preStop={"exec": {"command": ["nginx", "-s", "quit"]}}))
     await world.run_until(10)
@@ -88,8 +87,8 @@ async def test_a_pre_stop_hook_can_end_the_program_itself(sim: Simulation, new_w
     assert "FailedPreStopHook" not in world.reasons()
 
 
-async def test_an_http_hook_needs_somebody_who_listens(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: httpGet hooks go to the Pod's own address, by the name of a port if you like; any answer will do."""
+async def test_an_http_hook_fails_if_its_port_is_closed(sim: Simulation, new_world: NewWorld) -> None:
+    """Any HTTP response counts as a success."""
     world = new_world(sim)
     world.bind("good", nginx(preStop={"httpGet": {"port": "http", "path": "/nothing"}}))
     world.bind("bad", nginx(preStop={"httpGet": {"port": 8081}}))
@@ -101,8 +100,7 @@ async def test_an_http_hook_needs_somebody_who_listens(sim: Simulation, new_worl
     assert "FailedPreStopHook" in world.reasons("bad")
 
 
-async def test_a_force_deletion_leaves_no_time_for_a_hook(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: --grace-period=1 gives the hook one second."""
+async def test_a_one_second_grace_period_cuts_a_pre_stop_hook_short(sim: Simulation, new_world: NewWorld) -> None:
     world = new_world(sim)
     world.bind(containers=nginx(preStop={"sleep": {"seconds": 20}}))
     await world.run_until(10)
@@ -111,8 +109,9 @@ async def test_a_force_deletion_leaves_no_time_for_a_hook(sim: Simulation, new_w
     assert ended(world) == (0, 11.1)
 
 
-async def test_a_post_start_hook_holds_up_the_pod(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: a container is not running for others before its postStart hook is through."""
+async def test_a_container_is_not_reported_as_running_until_its_post_start_hook_ends(
+    sim: Simulation, new_world: NewWorld
+) -> None:
     world = new_world(sim)
     world.bind(containers=nginx(postStart={"sleep": {"seconds": 5}}))
     await world.run_until(5)
@@ -121,10 +120,9 @@ async def test_a_post_start_hook_holds_up_the_pod(sim: Simulation, new_world: Ne
     assert "running" in world.container()["state"]
 
 
-async def test_a_container_whose_post_start_hook_fails_is_killed_and_tried_again(
+async def test_a_container_whose_post_start_hook_fails_is_killed_and_restarted(
     sim: Simulation, new_world: NewWorld
 ) -> None:
-    """Teaches: PostStartHookError, and then a crash loop."""
     world = new_world(sim)
     world.bind(containers=nginx(postStart=shell("cat /missing")))
     await world.run_until(1.5)
@@ -146,8 +144,7 @@ async def test_a_container_whose_post_start_hook_fails_is_killed_and_tried_again
     assert ("Normal", "Killing", "FailedPostStartHook") in [each[1:] for each in world.events("web")]
 
 
-async def test_the_stop_signal_can_be_another_one(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: lifecycle.stopSignal; SIGKILL is not a request."""
+async def test_stop_signal_replaces_sigterm(sim: Simulation, new_world: NewWorld) -> None:
     world = new_world(sim)
     world.bind(containers=sleeper(stopSignal="SIGKILL"))
     await world.run_until(10)

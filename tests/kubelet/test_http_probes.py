@@ -1,4 +1,4 @@
-"""HTTP probes hear what the program answers."""
+"""HTTP probes get the response of the simulated program."""
 
 from __future__ import annotations
 
@@ -30,8 +30,9 @@ def probed(path: str, port: Any = 80, kind: str = "readinessProbe", **more: Any)
         ("/", 8080, 'Get "http://{ip}:8080/": dial tcp {ip}:8080: connect: connection refused'),
     ],
 )
-async def test_the_program_decides(sim: Simulation, new_world: NewWorld, path: str, port: Any, words: str) -> None:
-    """Teaches: nginx has no /healthz and listens at one port; a Pod with such a probe is never ready."""
+async def test_an_http_probe_passes_only_on_a_path_and_port_that_the_program_serves(
+    sim: Simulation, new_world: NewWorld, path: str, port: Any, words: str
+) -> None:
     world = new_world(sim)
     world.bind(containers=probed(path, port))
     await world.run_until(10)
@@ -41,8 +42,7 @@ async def test_the_program_decides(sim: Simulation, new_world: NewWorld, path: s
     assert told == ({f"Readiness probe failed: {expected}"} if words else set())
 
 
-async def test_answers_of_a_behaviour_count(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: a program that answers 500 after a while is restarted by its liveness probe."""
+async def test_a_500_from_the_behavior_annotation_fails_a_liveness_probe(sim: Simulation, new_world: NewWorld) -> None:
     world = new_world(sim)
     answers = [{"path": "/alive", "code": 200, "untilSeconds": 12}, {"path": "/", "code": 500}]
     containers = probed("/alive", kind="livenessProbe", failureThreshold=1)
@@ -70,10 +70,10 @@ async def test_answers_of_a_behaviour_count(sim: Simulation, new_world: NewWorld
         ("example.com/app:1", ["./serve"], {"httpGet": {"path": "/healthz", "port": 8080}}, True),
     ],
 )
-async def test_a_port_is_open_where_a_program_listens(
+async def test_a_port_is_open_only_if_a_program_listens_on_it(
     sim: Simulation, new_world: NewWorld, image: str, command: list[str], probe: dict[str, Any], ready: bool
 ) -> None:
-    """Teaches: that a Pod declares a port opens none; a program that nobody knows is believed to listen."""
+    """Declaring a containerPort opens nothing. An unknown program is assumed to listen."""
     world = new_world(sim)
     ports = [{"containerPort": 80}]
     world.bind(containers=[{"name": "c", "image": image, "command": command, "ports": ports, "readinessProbe": probe}])

@@ -1,4 +1,4 @@
-"""Images that cannot be had: ErrImagePull, ImagePullBackOff and their kin."""
+"""Images that cannot be pulled: ErrImagePull, ImagePullBackOff and related errors."""
 
 from __future__ import annotations
 
@@ -22,8 +22,7 @@ MISSING = msgspec.structs.replace(
 )
 
 
-async def test_a_missing_image_is_asked_for_less_and_less_often(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: pulls come 10, 20, 40 … seconds after the last failure."""
+async def test_pulls_of_a_missing_image_back_off_exponentially(sim: Simulation, new_world: NewWorld) -> None:
     world = new_world(sim, MISSING)
     world.bind(containers=[{"name": "c", "image": "nginx:no-such-tag"}])
     await world.run_until(100)
@@ -31,8 +30,9 @@ async def test_a_missing_image_is_asked_for_less_and_less_often(sim: Simulation,
     assert pulls == [0.5, 10.65, 30.8, 70.95]
 
 
-async def test_the_waiting_state_says_why(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: ErrImagePull is the failure, ImagePullBackOff the wait after it."""
+async def test_the_waiting_reason_is_err_image_pull_and_then_image_pull_back_off(
+    sim: Simulation, new_world: NewWorld
+) -> None:
     world = new_world(sim, MISSING)
     world.bind(containers=[{"name": "c", "image": "nginx:no-such-tag"}])
     await world.run_until(2)
@@ -53,8 +53,8 @@ async def test_the_waiting_state_says_why(sim: Simulation, new_world: NewWorld) 
     ]
 
 
-async def test_a_registry_where_nobody_answers_has_a_reason_of_its_own(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: CRI-O tells the kubelet so; with containerd it is an ErrImagePull like any other."""
+async def test_an_unreachable_registry_is_registry_unavailable_with_cri_o(sim: Simulation, new_world: NewWorld) -> None:
+    """With containerd, it is an ordinary ErrImagePull."""
     world = new_world(sim, node=NodeConfig("node-1", runtime="cri-o"))
     world.runtime.registries.down("quay.io", "refused")
     world.bind(containers=[{"name": "c", "image": "quay.io/a/b:1"}])
@@ -64,8 +64,7 @@ async def test_a_registry_where_nobody_answers_has_a_reason_of_its_own(sim: Simu
     assert "Error: RegistryUnavailable" in [message for *_, message in world.events("web")]
 
 
-async def test_never_means_never(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: imagePullPolicy Never fails where the image is not on the node."""
+async def test_pull_policy_never_fails_if_the_image_is_not_on_the_node(sim: Simulation, new_world: NewWorld) -> None:
     world = new_world(sim)
     world.bind(containers=[{"name": "c", "image": "redis:7", "imagePullPolicy": "Never"}])
     await world.run_until(3)
@@ -74,8 +73,8 @@ async def test_never_means_never(sim: Simulation, new_world: NewWorld) -> None:
     assert ("Warning", "ErrImageNeverPull", message) in [event[1:] for event in world.events("web")]
 
 
-async def test_never_does_not_tell_that_a_private_image_is_there(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: a Pod without the credentials that an image was pulled with hears the same as if it were missing."""
+async def test_pull_policy_never_does_not_reveal_a_private_image(sim: Simulation, new_world: NewWorld) -> None:
+    """A Pod without the credentials that pulled the image gets the same error as for a missing image."""
     world = new_world(sim)
     world.runtime.pull_records["docker.io/library/nginx:1.27"] = [Credentials("ann", "secret")]
     world.bind(containers=[{"name": "c", "image": "nginx:1.27", "imagePullPolicy": "Never"}])
@@ -84,8 +83,7 @@ async def test_never_does_not_tell_that_a_private_image_is_there(sim: Simulation
     assert world.container()["state"]["waiting"] == {"reason": "ErrImageNeverPull", "message": message}
 
 
-async def test_a_name_that_is_no_name_is_not_asked_for(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: InvalidImageName."""
+async def test_an_invalid_image_name_is_not_pulled(sim: Simulation, new_world: NewWorld) -> None:
     world = new_world(sim)
     world.bind(containers=[{"name": "c", "image": "Nginx:1"}])
     await world.run_until(3)
@@ -94,8 +92,7 @@ async def test_a_name_that_is_no_name_is_not_asked_for(sim: Simulation, new_worl
     assert tuple(dict.fromkeys(world.reasons())) == ("InspectFailed", "Failed")
 
 
-async def test_always_asks_the_registry_at_every_start(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: with imagePullPolicy Always even a present image costs a look at the registry."""
+async def test_pull_policy_always_contacts_the_registry_at_every_start(sim: Simulation, new_world: NewWorld) -> None:
     world = new_world(sim)
     world.bind(containers=[{"name": "c", "image": "nginx:1.27", "imagePullPolicy": "Always"}])
     await world.run_until(3)
@@ -105,8 +102,10 @@ async def test_always_asks_the_registry_at_every_start(sim: Simulation, new_worl
     )
 
 
-async def test_an_image_of_ones_own_is_on_the_nodes_and_nowhere_else(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: `minikube image load` is enough unless a Pod always pulls; `:latest` counts as pushed, too."""
+async def test_a_locally_built_image_is_on_the_nodes_but_not_in_a_registry(
+    sim: Simulation, new_world: NewWorld
+) -> None:
+    """This simulates `minikube image load`. An image tagged `:latest` is assumed to be pushed as well."""
     world = new_world(sim)
     world.runtime.registries.is_lifelike = True
     wanted = {"tag": {"image": "my-app:1.0"}, "latest": {"image": "my-app"}}

@@ -22,8 +22,10 @@ def names(world: Any) -> list[str]:
     return sorted(each["names"][1].rsplit("/", 1)[-1] for each in world.node_object()["status"]["images"])
 
 
-async def test_unused_images_go_above_85_percent_until_80(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: the image cache of a node is cleaned by the kubelet, the longest unused first."""
+async def test_unused_images_are_removed_from_85_down_to_80_percent_disk_usage(
+    sim: Simulation, new_world: NewWorld
+) -> None:
+    """The least recently used image is removed first."""
     world = new_world(sim, node=small("mysql:9", "mongo:8", "golang:1.25"))
     world.bind(containers=[{"name": "c", "image": "busybox:1.36", "command": ["sleep", "infinity"]}])
     await world.run_until(250)
@@ -33,8 +35,10 @@ async def test_unused_images_go_above_85_percent_until_80(sim: Simulation, new_w
     assert "FreeDiskSpaceFailed" not in world.reasons("node-1")
 
 
-async def test_what_runs_is_not_removed_and_that_is_said(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: FreeDiskSpaceFailed at once, ImageGCFailed when it happens again."""
+async def test_images_in_use_are_kept_and_the_failure_to_free_space_is_reported(
+    sim: Simulation, new_world: NewWorld
+) -> None:
+    """The first failure is FreeDiskSpaceFailed. ImageGCFailed follows only if it happens again."""
     world = new_world(sim, node=small("mysql:9"))
     world.bind(containers=[{"name": "c", "image": "busybox:1.36", "command": ["sleep", "infinity"]}])
     await world.run_until(250)
@@ -53,8 +57,8 @@ async def test_what_runs_is_not_removed_and_that_is_said(sim: Simulation, new_wo
     assert reasons == ["FreeDiskSpaceFailed", "FreeDiskSpaceFailed", "ImageGCFailed"]
 
 
-async def test_what_has_just_come_stays(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: an image has two minutes until something runs from it."""
+async def test_a_recently_pulled_image_is_not_removed(sim: Simulation, new_world: NewWorld) -> None:
+    """The minimum image age is two minutes."""
     world = new_world(sim, node=small("mysql:9"))
     await world.run_until(290)
     await world.runtime.pull_image("python:3.14")

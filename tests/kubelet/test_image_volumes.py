@@ -1,4 +1,4 @@
-"""Volumes that show an image, and settings of the kernel that a Pod brings along."""
+"""Image volumes, hostPath volumes and Pod sysctls."""
 
 from __future__ import annotations
 
@@ -22,21 +22,18 @@ async def run(cluster: SimCluster, script: str, **spec: Object) -> str:
 
 
 async def test_a_volume_shows_the_files_of_an_image(cluster: SimCluster) -> None:
-    """Teaches: an image volume brings data without a program, and nobody can write to it."""
     script = "grep NAME= /volume/etc/os-release | head -1; echo x > /volume/x"
     printed = await run(cluster, script, volumes=[{"name": "v", "image": {"reference": "alpine:3.22"}}])
     assert printed == 'NAME="Alpine Linux"\nsh: can\'t create /volume/x: Read-only file system\n'
 
 
-async def test_a_pod_has_settings_of_the_kernel_of_its_own(cluster: SimCluster) -> None:
-    """Teaches: `sysctls` of the securityContext hold in the Pod's namespaces only."""
+async def test_sysctls_apply_only_to_their_pod(cluster: SimCluster) -> None:
     context = {"sysctls": [{"name": "kernel.shm_rmid_forced", "value": "1"}]}
     printed = await run(cluster, "sysctl kernel.shm_rmid_forced net.core.somaxconn", securityContext=context)
     assert printed == "kernel.shm_rmid_forced = 1\nnet.core.somaxconn = 4096\n"
 
 
-async def test_a_host_path_shows_the_files_of_the_machine(cluster: SimCluster) -> None:
-    """Teaches: a Pod reads what its machine says of itself; a single file can be mounted, too."""
+async def test_a_host_path_volume_shows_the_files_of_the_node(cluster: SimCluster) -> None:
     volumes = [{"name": "v", "hostPath": {"path": "/etc/hostname", "type": "File"}}]
     assert await run(cluster, "cat /volume; head -1 /etc/hosts", volumes=volumes, hostNetwork=True) == (
         "node-1\n# Kubernetes-managed hosts file (host network).\n"

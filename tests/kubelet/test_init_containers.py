@@ -24,7 +24,6 @@ def started(world: Any) -> list[tuple[float, str]]:
 
 
 async def test_init_containers_run_one_after_another(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: the containers start when the last init container has ended."""
     world = new_world(sim)
     world.bind(initContainers=[shell("i", "sleep 2"), shell("j", "sleep 3")])
     await world.run_until(30)
@@ -46,7 +45,6 @@ async def test_init_containers_run_one_after_another(sim: Simulation, new_world:
 
 
 async def test_a_failing_init_container_backs_off(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: Init:CrashLoopBackOff; the Pod stays Pending."""
     world = new_world(sim)
     world.bind(initContainers=[shell("i", "exit 1")])
     await world.run_until(30)
@@ -57,7 +55,6 @@ async def test_a_failing_init_container_backs_off(sim: Simulation, new_world: Ne
 
 
 async def test_a_failed_init_container_fails_a_pod_that_never_restarts(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: restartPolicy Never applies to init containers too."""
     world = new_world(sim)
     world.bind(initContainers=[shell("i", "exit 1")], restartPolicy="Never")
     await world.run_until(30)
@@ -65,7 +62,6 @@ async def test_a_failed_init_container_fails_a_pod_that_never_restarts(sim: Simu
 
 
 async def test_a_sidecar_starts_first_and_stops_last(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: a log shipper must outlive what it ships for."""
     world = new_world(sim)
     world.bind(
         initContainers=[{"name": "s", "image": "nginx:1.27", "restartPolicy": "Always"}],
@@ -82,7 +78,6 @@ async def test_a_sidecar_starts_first_and_stops_last(sim: Simulation, new_world:
 
 
 async def test_a_sidecar_does_not_keep_a_job_alive(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: when the containers have ended, the sidecars are stopped and the Pod has succeeded."""
     world = new_world(sim)
     world.bind(
         initContainers=[{"name": "s", "image": "nginx:1.27", "restartPolicy": "Always"}],
@@ -94,8 +89,7 @@ async def test_a_sidecar_does_not_keep_a_job_alive(sim: Simulation, new_world: N
     assert "terminated" in world.status()["initContainerStatuses"][0]["state"]
 
 
-async def test_the_others_wait_for_a_sidecars_startup_probe(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: "started" is what a sidecar has to be, and its startup probe says when."""
+async def test_other_containers_wait_for_the_startup_probe_of_a_sidecar(sim: Simulation, new_world: NewWorld) -> None:
     world = new_world(sim)
     sidecar = {"name": "s", "image": "nginx:1.27", "restartPolicy": "Always"}
     sidecar["startupProbe"] = {"tcpSocket": {"port": 80}, "periodSeconds": 2}

@@ -1,4 +1,4 @@
-"""A node registers, becomes ready, and keeps saying so."""
+"""Node registration, status updates and heartbeats."""
 
 from __future__ import annotations
 
@@ -26,7 +26,6 @@ def node_writes(world: Any) -> list[float]:
 
 
 async def test_a_new_node_registers_not_ready_and_is_ready_soon(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: registration comes first, readiness some tenths of a second later."""
     world = new_world(sim)
     await world.run_until(0.1)
     first = world.node_object()
@@ -41,8 +40,9 @@ async def test_a_new_node_registers_not_ready_and_is_ready_soon(sim: Simulation,
     assert 0.2 <= node_writes(world)[1] <= 0.4
 
 
-async def test_a_node_says_what_it_is(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: labels, addresses, capacity and versions are the kubelet's to tell."""
+async def test_a_node_registers_its_labels_addresses_capacity_and_versions(
+    sim: Simulation, new_world: NewWorld
+) -> None:
     config = NodeConfig(
         "node-3", capacity={"cpu": "4", "memory": "8Gi", "pods": "110"}, allocatable={"cpu": "3900m"}, zone="a",
         region="r", labels={"disk": "ssd"}, taints=({"key": "x", "effect": "NoSchedule"},), images=("nginx:1.27",),
@@ -69,8 +69,7 @@ async def test_a_node_says_what_it_is(sim: Simulation, new_world: NewWorld) -> N
     assert config.pod_network() == "10.244.3.0/24"
 
 
-async def test_a_starting_kubelet_tells_it_in_events(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: the first lines of `kubectl describe node`."""
+async def test_a_starting_kubelet_records_node_events(sim: Simulation, new_world: NewWorld) -> None:
     world = new_world(sim)
     await world.run_until(1)
     assert [event[1:] for event in world.events("node-1")] == [
@@ -84,7 +83,7 @@ async def test_a_starting_kubelet_tells_it_in_events(sim: Simulation, new_world:
 
 
 async def test_a_healthy_node_reports_only_every_five_minutes(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: the lease is the heartbeat; the big Node object is written rarely."""
+    """The Lease is the heartbeat, so the large Node object is rarely written."""
     sim.loop.skips_idle_time = False
     world = new_world(sim)
     await world.run_until(3600)
@@ -95,7 +94,6 @@ async def test_a_healthy_node_reports_only_every_five_minutes(sim: Simulation, n
 
 
 async def test_a_pulled_image_is_reported_at_the_next_check(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: what changed is told within 10 s: the scheduler prefers nodes that have the image."""
     world = new_world(sim)
     await world.run_until(30)
     world.bind(containers=[{"name": "c", "image": "redis:7"}])
@@ -104,7 +102,6 @@ async def test_a_pulled_image_is_reported_at_the_next_check(sim: Simulation, new
 
 
 async def test_the_lease_is_renewed_every_ten_seconds(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: who is alive writes a Lease of 40 s every 10 s; it belongs to its Node."""
     sim.loop.skips_idle_time = False
     world = new_world(sim)
     await world.run_until(600)
@@ -121,7 +118,7 @@ async def test_the_lease_is_renewed_every_ten_seconds(sim: Simulation, new_world
 
 
 async def test_the_lease_survives_conflicts_errors_and_deletion(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: a heartbeat reads again after a conflict, and makes a new Lease if somebody deleted it."""
+    """The kubelet reads the Lease again after a conflict, and creates a new one if it was deleted."""
     world = new_world(sim)
     await world.run_until(30)
     stored = world.api.objects["leases", "kube-node-lease/node-1"]
@@ -139,8 +136,7 @@ async def test_the_lease_survives_conflicts_errors_and_deletion(sim: Simulation,
     assert renewed > "2024-01-13T09:02:00"
 
 
-async def test_a_kubelet_waits_for_the_apiserver(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: registration is tried again, with growing pauses, until it works."""
+async def test_registration_is_retried_until_the_apiserver_is_available(sim: Simulation, new_world: NewWorld) -> None:
     world = new_world(sim, start=False)
     world.api.failing = lambda _: ServiceUnavailableError("not yet")
     world.start()
@@ -154,7 +150,6 @@ async def test_a_kubelet_waits_for_the_apiserver(sim: Simulation, new_world: New
 async def test_a_node_that_was_deleted_is_not_registered_again_by_a_running_kubelet(
     sim: Simulation, new_world: NewWorld
 ) -> None:
-    """Teaches: `kubectl delete node` lasts until the kubelet is restarted."""
     world = new_world(sim)
     await world.run_until(10)
     world.api.remove(NODES, "node-1")
@@ -167,7 +162,6 @@ async def test_a_node_that_was_deleted_is_not_registered_again_by_a_running_kube
 
 
 async def test_a_returning_node_goes_straight_to_ready(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: the controller had called it Unknown; the kubelet's first status says Ready."""
     world = new_world(sim)
     await world.run_until(10)
     await world.crash_kubelet()
@@ -194,8 +188,7 @@ async def test_a_returning_node_goes_straight_to_ready(sim: Simulation, new_worl
     assert world.node_object()["metadata"]["labels"]["kubernetes.io/os"] == "linux"
 
 
-async def test_nodes_do_not_beat_in_step(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: heartbeats are spread, by a seeded draw for each node."""
+async def test_heartbeats_of_different_nodes_are_staggered(sim: Simulation, new_world: NewWorld) -> None:
     worlds = [new_world(sim, HOLLOW, NodeConfig(f"node-{number}")) for number in range(5)]
     await worlds[0].run_until(60)
     second_beats = [[second for second, _, plural, _ in world.api.log if plural == "leases"][1] for world in worlds]
@@ -208,15 +201,14 @@ def describe(image: str) -> Image:
     return Image(manifest.name, manifest.digest, manifest.size_bytes, (manifest.digest, manifest.name))
 
 
-def test_images_are_told_biggest_first() -> None:
-    """Teaches: a node tells at most 50 images, the biggest ones."""
+def test_node_status_lists_the_largest_images_first() -> None:
+    """A node reports at most 50 images."""
     told = node_images([describe("pause:3"), describe("mysql:8"), describe("nginx:1")])
     assert [each["names"][1].rsplit("/", 1)[1] for each in told] == ["mysql:8", "nginx:1", "pause:3"]
     assert len(node_images([describe(f"app:{number}") for number in range(60)])) == 50
 
 
-def test_heartbeats_alone_are_no_change() -> None:
-    """Teaches: lastHeartbeatTime moves with every report, which must not cause one."""
+def test_a_new_heartbeat_time_alone_is_not_a_status_change() -> None:
     old = {"conditions": [{"type": "Ready", "status": "True", "lastHeartbeatTime": "a"}], "images": []}
     new = {"conditions": [{"type": "Ready", "status": "True", "lastHeartbeatTime": "b"}]}
     assert not node_status_has_changed(old, new)
@@ -225,8 +217,7 @@ def test_heartbeats_alone_are_no_change() -> None:
     )
 
 
-def test_a_node_patch_names_what_changed() -> None:
-    """Teaches: the patch of a periodic report holds conditions and nothing else."""
+def test_a_node_status_patch_contains_only_changed_fields() -> None:
     old = {"conditions": [{"type": "Ready", "status": "False"}], "capacity": {"cpu": "1"}, "images": [1], "other": 1}
     new = {"conditions": [{"type": "Ready", "status": "True"}], "capacity": {"cpu": "1"}}
     assert node_patch(old, new) == {
@@ -238,8 +229,9 @@ def test_a_node_patch_names_what_changed() -> None:
     }
 
 
-async def test_an_extended_resource_can_be_allocated_once_its_node_has_it(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: the kubelet copies what was added to `status.capacity` at its next look, and takes it back with it."""
+async def test_an_extended_resource_is_copied_from_capacity_to_allocatable(
+    sim: Simulation, new_world: NewWorld
+) -> None:
     world = new_world(sim)
     await world.run_until(20)
     for amount, allocatable in (("4", "4"), (None, None)):

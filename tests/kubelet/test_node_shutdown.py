@@ -1,4 +1,4 @@
-"""A machine that is shut down: with and without a kubelet that holds it up."""
+"""Node shutdown, with and without graceful node shutdown."""
 
 from __future__ import annotations
 
@@ -44,8 +44,7 @@ def ready(cluster: SimCluster) -> dict[str, Any]:
     return condition
 
 
-async def test_pods_end_before_the_machine_does() -> None:
-    """Teaches: shutdownGracePeriod; the Pods are Failed with reason Terminated, the node says why it is not ready."""
+async def test_graceful_shutdown_terminates_pods_before_the_node_powers_off() -> None:
     async with SimCluster(nodes(shutdown_grace_period=30, shutdown_grace_period_critical_pods=10), seed=1) as cluster:
         await cluster.apply(pod("quick"))
         await cluster.apply(pod("slow", '{"stopSeconds": 15}'))
@@ -72,8 +71,7 @@ async def test_pods_end_before_the_machine_does() -> None:
         assert {"Shutdown", "NodeNotReady"} <= set(reasons)
 
 
-async def test_a_node_that_shuts_down_takes_no_pods() -> None:
-    """Teaches: NodeShutdown."""
+async def test_a_node_that_is_shutting_down_rejects_pods() -> None:
     async with SimCluster(nodes(shutdown_grace_period=30), seed=1) as cluster:
         await cluster.apply(pod("slow", '{"stopSeconds": 15}'))
         await cluster.run_for(20)
@@ -87,8 +85,7 @@ async def test_a_node_that_shuts_down_takes_no_pods() -> None:
         await stopping
 
 
-async def test_priorities_can_have_shares_of_their_own() -> None:
-    """Teaches: shutdownGracePeriodByPodPriority."""
+async def test_the_shutdown_grace_period_can_be_set_by_pod_priority() -> None:
     shares = (PriorityGrace(0, 5), PriorityGrace(1000, 8))
     configuration = {"shutdown_grace_period_by_pod_priority": shares}
     async with SimCluster(nodes(**configuration), seed=1) as cluster:
@@ -103,8 +100,8 @@ async def test_priorities_can_have_shares_of_their_own() -> None:
         assert [round(ended(cluster, name) - began) for name in ("low", "high")] == [5, 13]
 
 
-async def test_without_a_grace_period_nobody_is_told() -> None:
-    """Teaches: the default: the control plane hears of it by silence."""
+async def test_without_a_grace_period_the_node_stops_at_once_and_becomes_unknown() -> None:
+    """This is the default. The control plane only notices the missing heartbeats."""
     async with SimCluster(nodes(), seed=1) as cluster:
         await cluster.apply(pod("web"))
         await cluster.run_for(20)

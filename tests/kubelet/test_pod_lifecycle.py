@@ -1,4 +1,4 @@
-"""A Pod's life on a node, from bound to gone, at exact times."""
+"""The lifecycle of a Pod on a node, from binding to deletion, at exact times."""
 
 from __future__ import annotations
 
@@ -26,8 +26,9 @@ def story(world: Any, name: str = "web") -> list[tuple[float, str, str]]:
     return told
 
 
-async def test_a_pod_runs_after_sandbox_image_and_start(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: what a kubelet does for a Pod, and the events that tell of it."""
+async def test_a_pod_runs_after_sandbox_creation_image_pull_and_container_start(
+    sim: Simulation, new_world: NewWorld
+) -> None:
     world = new_world(sim)
     await world.run_until(1)
     world.bind()
@@ -48,8 +49,7 @@ async def test_a_pod_runs_after_sandbox_image_and_start(sim: Simulation, new_wor
     assert event["source"] == {"component": "kubelet", "host": "node-1"}
 
 
-async def test_a_quiet_pod_costs_nothing(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: nobody writes when nothing changes."""
+async def test_an_unchanged_pod_has_no_task_timer_or_writes(sim: Simulation, new_world: NewWorld) -> None:
     world = new_world(sim)
     world.bind()
     await world.run_until(100)
@@ -61,7 +61,6 @@ async def test_a_quiet_pod_costs_nothing(sim: Simulation, new_world: NewWorld) -
 
 
 async def test_a_missing_image_is_pulled_first(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: the first Pod of an image on a node starts later than the second."""
     world = new_world(sim)
     world.bind("first", [{"name": "c", "image": "redis:7"}])
     await world.run_until(10)
@@ -75,8 +74,9 @@ async def test_a_missing_image_is_pulled_first(sim: Simulation, new_world: NewWo
     ]
 
 
-async def test_a_deleted_pod_stops_reports_and_then_goes(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: the object disappears only after its containers have ended, and it is the kubelet who removes it."""
+async def test_a_deleted_pod_is_removed_after_its_containers_stop_and_its_status_is_sent(
+    sim: Simulation, new_world: NewWorld
+) -> None:
     world = new_world(sim)
     world.bind()
     await world.run_until(10)
@@ -91,8 +91,8 @@ async def test_a_deleted_pod_stops_reports_and_then_goes(sim: Simulation, new_wo
     assert world.runtime.pods() == ()
 
 
-async def test_the_status_tells_of_the_new_generation_while_the_pod_ends(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: observedGeneration follows the deletion, which is a change of the Pod."""
+async def test_a_terminating_pod_reports_the_new_observed_generation(sim: Simulation, new_world: NewWorld) -> None:
+    """Deletion increments the Pod's generation."""
     world = new_world(sim)
     world.bind(containers=SLEEPER)
     await world.run_until(10)
@@ -106,10 +106,9 @@ async def test_the_status_tells_of_the_new_generation_while_the_pod_ends(sim: Si
     "command",
     [["sleep", "3600"], ["sh", "-c", "trap '' TERM; while true; do sleep 1; done"], ["perl", "-e", "sleep"]],
 )
-async def test_a_process_that_ignores_sigterm_is_killed_when_its_grace_is_over(
+async def test_a_process_that_ignores_sigterm_is_killed_after_the_grace_period(
     sim: Simulation, new_world: NewWorld, command: list[str]
 ) -> None:
-    """Teaches: exit code 137 after terminationGracePeriodSeconds, and the Pod has Failed."""
     world = new_world(sim)
     containers = [{"name": "c", "image": "nginx:1.27", "command": command}]
     world.bind(containers=containers, terminationGracePeriodSeconds=20)
@@ -121,8 +120,7 @@ async def test_a_process_that_ignores_sigterm_is_killed_when_its_grace_is_over(
     assert (last["exitCode"], last["reason"]) == (137, "Error")
 
 
-async def test_a_shorter_grace_hastens_the_end(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: a second delete may only shorten the time."""
+async def test_a_second_delete_can_shorten_the_grace_period(sim: Simulation, new_world: NewWorld) -> None:
     world = new_world(sim)
     world.bind(containers=SLEEPER)
     await world.run_until(10)
@@ -136,7 +134,6 @@ async def test_a_shorter_grace_hastens_the_end(sim: Simulation, new_world: NewWo
 async def test_a_forced_deletion_does_not_wait_but_still_stops_the_container(
     sim: Simulation, new_world: NewWorld
 ) -> None:
-    """Teaches: --force removes the object at once; the process may run a little longer."""
     world = new_world(sim)
     world.bind(containers=SLEEPER)
     await world.run_until(10)
@@ -153,7 +150,6 @@ async def test_a_forced_deletion_does_not_wait_but_still_stops_the_container(
 async def test_a_pod_deleted_while_it_is_pulling_does_not_wait_for_the_pull(
     sim: Simulation, new_world: NewWorld
 ) -> None:
-    """Teaches: a deletion cancels whatever the worker was doing."""
     world = new_world(sim)
     world.bind(containers=[{"name": "c", "image": "mysql:8"}])
     await world.run_until(1)
@@ -162,8 +158,7 @@ async def test_a_pod_deleted_while_it_is_pulling_does_not_wait_for_the_pull(
     assert story(world)[-1][:2] == (1.1, "gone")
 
 
-async def test_a_pod_that_may_end_completes(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: restartPolicy Never or OnFailure: Succeeded, and the object stays."""
+async def test_a_pod_with_restart_policy_never_or_on_failure_completes(sim: Simulation, new_world: NewWorld) -> None:
     world = new_world(sim)
     job = [{"name": "c", "image": "busybox:1.36", "command": ["sh", "-c", "sleep 5"]}]
     world.bind("done", job, restartPolicy="OnFailure")
@@ -180,7 +175,7 @@ async def test_a_pod_that_may_end_completes(sim: Simulation, new_world: NewWorld
 
 
 async def test_containers_of_one_pod_stop_together(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: the grace period is the Pod's, not each container's."""
+    """The grace period applies to the whole Pod, not to each container."""
     world = new_world(sim)
     world.bind(containers=[{**SLEEPER[0], "name": "a"}, {**SLEEPER[0], "name": "b"}], terminationGracePeriodSeconds=10)
     await world.run_until(10)
@@ -189,8 +184,7 @@ async def test_containers_of_one_pod_stop_together(sim: Simulation, new_world: N
     assert story(world)[-1][:2] == (20.1, "gone")
 
 
-async def test_time_runs_out(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: activeDeadlineSeconds ends a Pod with reason DeadlineExceeded."""
+async def test_active_deadline_seconds_fails_a_pod_with_deadline_exceeded(sim: Simulation, new_world: NewWorld) -> None:
     world = new_world(sim)
     world.bind(activeDeadlineSeconds=30)
     await world.run_until(60)
@@ -202,7 +196,6 @@ async def test_time_runs_out(sim: Simulation, new_world: NewWorld) -> None:
 
 
 async def test_a_changed_image_restarts_the_container(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: `kubectl set image pod/…` restarts in place, in the same sandbox."""
     world = new_world(sim)
     world.bind()
     await world.run_until(10)
@@ -218,10 +211,9 @@ async def test_a_changed_image_restarts_the_container(sim: Simulation, new_world
 @pytest.mark.parametrize(
     "conditions", [[], [{"type": "DisruptionTarget", "status": "True", "lastTransitionTime": "x"}]]
 )
-async def test_conditions_of_others_are_left_alone(
+async def test_conditions_set_by_other_components_are_preserved(
     sim: Simulation, new_world: NewWorld, conditions: list[dict[str, Any]]
 ) -> None:
-    """Teaches: a Pod's status has several authors."""
     world = new_world(sim)
     world.bind()
     await world.run_until(5)

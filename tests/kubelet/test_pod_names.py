@@ -28,15 +28,13 @@ def pod(**spec: Any) -> dict[str, Any]:
          ("10.96.0.10",), CLUSTER, ("ndots:1", "edns0")),
     ],
 )  # fmt: skip
-def test_the_policy_says_who_is_asked_and_the_configuration_adds_to_it(
+def test_dns_policy_selects_the_resolver_and_dns_config_extends_it(
     spec: dict[str, Any], servers: tuple[str, ...], searches: tuple[str, ...] | None, options: tuple[str, ...]
 ) -> None:
-    """Teaches: `dnsPolicy` and `dnsConfig`."""
     assert resolver_of(pod(**spec)) == (servers, searches, options)
 
 
-def test_a_subdomain_gives_a_full_name() -> None:
-    """Teaches: a Pod behind a headless Service has a name in the cluster's DNS."""
+def test_a_subdomain_gives_a_pod_a_fully_qualified_name() -> None:
     spec = pod(hostname="db-0", subdomain="db", hostAliases=[{"ip": "10.1.1.1", "hostnames": ["a", "b"]}])
     assert (hostname_of(spec, "node-1"), domain_of(spec)) == ("db-0", "db.default.svc.cluster.local")
     assert host_aliases_of(spec) == (("10.1.1.1", "a", "b"),)

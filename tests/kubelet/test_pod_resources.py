@@ -1,4 +1,4 @@
-"""Resources of a Pod as a whole: `spec.resources`."""
+"""Pod-level resources: `spec.resources`."""
 
 from __future__ import annotations
 
@@ -35,8 +35,7 @@ def state_of(name: str, **fields: Any) -> PodState:
     return new_pod_state(Stored(1, {"metadata": {"name": name, "uid": name}, "spec": spec}), 0, "")
 
 
-async def test_the_pods_own_resources_decide_whether_it_fits(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: containers may say nothing at all; the Pod asks for them."""
+async def test_pod_level_requests_decide_whether_a_pod_fits(sim: Simulation, new_world: NewWorld) -> None:
     world = new_world(sim)
     world.bind("first", PLAIN, resources=whole("1500m", "1Gi"))
     world.bind("second", PLAIN, resources=whole("600m", "1Gi"))
@@ -47,8 +46,7 @@ async def test_the_pods_own_resources_decide_whether_it_fits(sim: Simulation, ne
     assert (world.status("second")["phase"], world.status("second")["reason"]) == ("Failed", "OutOfcpu")
 
 
-async def test_a_container_without_a_limit_is_held_to_that_of_its_pod(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: OOMKilled by the limit of the Pod; a resize moves it without a restart."""
+async def test_the_pod_level_limit_applies_to_a_container_without_a_limit(sim: Simulation, new_world: NewWorld) -> None:
     world = new_world(sim)
     leak = json.dumps({"a": {"memoryBytes": 50 * MI, "leakBytesPerSecond": 5 * MI}})
     world.bind(containers=PLAIN, resources=whole("500m", "100Mi"), annotations={"kubesim.dev/behavior": leak})
@@ -66,7 +64,7 @@ async def test_a_container_without_a_limit_is_held_to_that_of_its_pod(sim: Simul
 
 
 async def test_containers_share_the_limit_of_their_pod(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: each keeps below it, both do not; the kernel kills the one that uses more."""
+    """Each container is below the limit, but their sum is not. The kernel kills the one that uses more."""
     world = new_world(sim)
     use = {"a": {"memoryBytes": 60 * MI}, "b": {"memoryBytes": 30 * MI, "leakBytesPerSecond": MI}}
     world.bind(
@@ -88,27 +86,25 @@ async def test_containers_share_the_limit_of_their_pod(sim: Simulation, new_worl
         ({"requests": {"cpu": "1"}, "limits": {"cpu": "2"}}, "Burstable"),
     ],
 )
-def test_the_pods_own_resources_decide_its_class(resources: Any, expected: str) -> None:
-    """Teaches: Guaranteed needs no word from any container."""
+def test_pod_level_resources_determine_the_qos_class(resources: Any, expected: str) -> None:
     assert qos_class(spec_of(resources=resources)) == expected
 
 
-def test_who_keeps_within_the_pods_request_is_evicted_last() -> None:
-    """Teaches: without `spec.resources` counted, the first Pod would use more than it asked for."""
+def test_a_pod_within_its_pod_level_request_is_evicted_last() -> None:
     within, over = state_of("within", resources=whole("1", "500Mi")), state_of("over")
     used = {within: 300 * MI, over: 50 * MI}
     usage = {pod: PodUsage((ContainerUsage("a", memory, 0, "", 1),), True) for pod, memory in used.items()}
     assert rank_for_eviction([within, over], usage, "memory") == [over, within]
 
 
-def test_the_kernel_hears_of_the_pods_request() -> None:
-    """Teaches: what no container has asked for is shared out evenly: 200 of 1000 MiB, a tenth for each."""
+def test_the_pod_level_request_affects_the_oom_score_adjustment() -> None:
+    """The request is split evenly among the containers: 200 of 1000 MiB is a tenth for each."""
     pod = state_of("p", resources={"requests": {"memory": "200Mi"}})
     assert oom_score_adjustment(pod, "a", 1000 * MI) == 900
 
 
-def test_a_status_adds_up_what_containers_were_given() -> None:
-    """Teaches: a limit of the Pod shows only if each container has one."""
+def test_the_pod_status_sums_the_resources_of_its_containers() -> None:
+    """A limit appears only if every container has one."""
     with_limit = {"name": "a", "resources": {"requests": {"cpu": "100m"}, "limits": {"cpu": "200m", "memory": "1Gi"}}}
     without = {"name": "b", "resources": {"requests": {"cpu": "350m"}, "limits": {"cpu": "1"}}}
     assert allocated_status(spec_of(containers=[with_limit, without])) == {

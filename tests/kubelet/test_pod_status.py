@@ -1,4 +1,4 @@
-"""The status that a kubelet writes, as a function of what it knows."""
+"""How the kubelet computes a Pod's status."""
 
 from __future__ import annotations
 
@@ -46,8 +46,7 @@ def conditions(status: dict[str, Any]) -> dict[str, tuple[str, str, str]]:
     }
 
 
-def test_a_pod_that_has_just_arrived_is_creating_its_containers() -> None:
-    """Teaches: the first thing a kubelet writes: it knows of the Pod, and nothing runs yet."""
+def test_a_new_pod_is_in_container_creating() -> None:
     new = status(sandbox=False)
     unready = ("False", "ContainersNotReady", "containers with unready status: [c]")
     assert conditions(new) == {
@@ -69,7 +68,6 @@ def test_a_pod_that_has_just_arrived_is_creating_its_containers() -> None:
 
 
 def test_a_running_pod_is_ready_and_has_an_address() -> None:
-    """Teaches: without a readiness probe a container is ready as soon as it runs."""
     running = status(RUNNING)
     assert running["phase"] == "Running"
     assert (running["podIP"], running["podIPs"]) == ("10.244.1.2", [{"ip": "10.244.1.2"}])
@@ -85,14 +83,12 @@ def test_a_running_pod_is_ready_and_has_an_address() -> None:
 
 
 def test_a_container_that_is_not_ready_makes_the_pod_unready() -> None:
-    """Teaches: started is the startup probe's word, ready the readiness probe's."""
     assert conditions(status(RUNNING, ready={"c": False}))["ContainersReady"][1] == "ContainersNotReady"
     starting = status(RUNNING, started={"c": False}, ready={"c": True})["containerStatuses"][0]
     assert (starting["started"], starting["ready"]) == (False, False)
 
 
-def test_transition_times_move_only_with_the_status() -> None:
-    """Teaches: lastTransitionTime says since when it is so."""
+def test_last_transition_time_changes_only_with_the_condition_status() -> None:
     first = status(sandbox=False, old={"phase": "Pending", "conditions": [
         {"type": "PodScheduled", "status": "True", "lastTransitionTime": BEFORE},
     ]})  # fmt: skip
@@ -112,13 +108,11 @@ def test_transition_times_move_only_with_the_status() -> None:
     ],
 )
 def test_the_phase_follows_exit_code_and_restart_policy(policy: str, code: int, phase: str, reason: str) -> None:
-    """Teaches: Succeeded and Failed are for Pods whose containers do not come back."""
     ended = status(exited(code), policy=policy)
     assert (ended["phase"], conditions(ended)["Ready"][1]) == (phase, reason)
 
 
-def test_a_crashing_container_waits_and_remembers_how_it_ended() -> None:
-    """Teaches: CrashLoopBackOff is a waiting reason; lastState has the exit code."""
+def test_a_crashing_container_is_waiting_with_its_exit_code_in_last_state() -> None:
     message = "back-off 10s restarting failed container=c pod=web_default(uid)"
     crashing = status(exited(1, 0), exited(2, 1), reasons={"c": ("CrashLoopBackOff", message)})
     container = crashing["containerStatuses"][0]
@@ -128,7 +122,6 @@ def test_a_crashing_container_waits_and_remembers_how_it_ended() -> None:
 
 
 def test_a_restarted_container_keeps_its_last_state() -> None:
-    """Teaches: state is now, lastState the run before."""
     again = Container("c2", "c", "uid", "s", 1, "i", "r", Behaviour(), ContainerState.RUNNING, started_at=NOW)
     container = status(exited(3, 0), again)["containerStatuses"][0]
     assert list(container["state"]) == ["running"]
@@ -138,7 +131,7 @@ def test_a_restarted_container_keeps_its_last_state() -> None:
 
 
 def test_a_container_that_the_runtime_lost_counts_as_restarted() -> None:
-    """Teaches: after a hollow node's crash: ContainerStatusUnknown, exit code 137, restartCount + 1."""
+    """After a hollow node crashes, the container has ContainerStatusUnknown and exit code 137."""
     before = status(RUNNING)
     lost = status(sandbox=False, old=before)
     container = lost["containerStatuses"][0]
@@ -156,19 +149,16 @@ def test_a_container_that_the_runtime_lost_counts_as_restarted() -> None:
 
 
 def test_a_terminal_phase_never_changes() -> None:
-    """Teaches: a Pod that has failed stays failed."""
     failed = status(exited(1), policy="Never")
     assert status(RUNNING, policy="Never", old=failed)["phase"] == "Failed"
 
 
-def test_a_pod_that_ran_out_of_time_fails_with_a_reason() -> None:
-    """Teaches: activeDeadlineSeconds."""
+def test_a_pod_past_its_active_deadline_fails_with_a_reason() -> None:
     late = status(exited(0), ended=True, failure=("DeadlineExceeded", "too long"))
     assert (late["phase"], late["reason"], late["message"]) == ("Failed", "DeadlineExceeded", "too long")
 
 
-def test_readiness_gates_wait_for_somebody_elses_condition() -> None:
-    """Teaches: a load balancer's controller may hold a Pod's readiness back."""
+def test_a_readiness_gate_waits_for_its_condition() -> None:
     spec = {"readinessGates": [{"conditionType": "example.com/lb"}]}
     ready = conditions(status(RUNNING, spec=spec))["Ready"]
     assert ready == (
@@ -184,8 +174,7 @@ def test_readiness_gates_wait_for_somebody_elses_condition() -> None:
     assert conditions(status(RUNNING, spec=spec, other_conditions=[gate | {"status": "True"}]))["Ready"][0] == "True"
 
 
-def test_init_containers_hold_everything_back() -> None:
-    """Teaches: Initialized, PodInitializing, and Pending until the last one is through."""
+def test_a_pod_is_pending_until_its_init_containers_complete() -> None:
     spec = {"initContainers": [{"name": "i", "image": "b"}, {"name": "j", "image": "b"}]}
     first = status(exited(0, name="i"), spec=spec)
     assert first["phase"] == "Pending"
@@ -201,13 +190,11 @@ def test_init_containers_hold_everything_back() -> None:
     assert failed["containerStatuses"][0]["state"] == {"waiting": {"reason": "PodInitializing"}}
 
 
-def test_a_pod_on_the_hosts_network_has_the_hosts_address() -> None:
-    """Teaches: hostNetwork."""
+def test_a_host_network_pod_has_the_ip_of_its_node() -> None:
     assert status(RUNNING, spec={"hostNetwork": True})["podIP"] == "192.168.49.2"
 
 
-def test_what_a_container_was_given_is_told() -> None:
-    """Teaches: allocatedResources and resources are what the node set aside; volumeMounts what it mounted."""
+def test_a_container_status_reports_resources_and_volume_mounts() -> None:
     container = {
         "name": "c", "image": "nginx:1", "resources": {"requests": {"cpu": "450m"}, "limits": {"cpu": "1"}},
         "volumeMounts": [{"name": "t", "mountPath": "/t", "readOnly": True}, {"name": "d", "mountPath": "/d"}],

@@ -37,8 +37,9 @@ def readiness(world: Any) -> list[tuple[float, str]]:
     return told
 
 
-async def test_a_ready_container_is_ready_at_once(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: the first readiness probe comes with the start, not a period later."""
+async def test_the_first_readiness_probe_runs_as_soon_as_the_container_starts(
+    sim: Simulation, new_world: NewWorld
+) -> None:
     world = new_world(sim)
     world.bind(containers=containers(readinessProbe={}))
     await world.run_until(60)
@@ -47,7 +48,6 @@ async def test_a_ready_container_is_ready_at_once(sim: Simulation, new_world: Ne
 
 
 async def test_a_slow_container_is_ready_at_the_next_probe(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: the period decides how late readiness is noticed."""
     world = new_world(sim)
     world.bind(containers=containers(readinessProbe={}), annotations=behaviour('{"readyAfterSeconds": 12}'))
     await world.run_until(60)
@@ -60,16 +60,15 @@ async def test_a_slow_container_is_ready_at_the_next_probe(sim: Simulation, new_
     assert unhealthy == [(0.8, refused), (10.8, refused)]
 
 
-async def test_the_initial_delay_is_waited_for(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: initialDelaySeconds counts from the container's start; ticks go on meanwhile."""
+async def test_probes_wait_for_the_initial_delay(sim: Simulation, new_world: NewWorld) -> None:
+    """initialDelaySeconds counts from the container's start, and does not shift the probe's period."""
     world = new_world(sim)
     world.bind(containers=containers(readinessProbe={"initialDelaySeconds": 5, "periodSeconds": 2}))
     await world.run_until(60)
     assert readiness(world)[-1] == (6.8, "True")
 
 
-async def test_thresholds_want_several_answers_in_a_row(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: failureThreshold and successThreshold keep a flapping container from flapping the Service."""
+async def test_thresholds_require_consecutive_results(sim: Simulation, new_world: NewWorld) -> None:
     world = new_world(sim)
     probe = {"periodSeconds": 5, "failureThreshold": 3, "successThreshold": 2}
     world.bind(containers=containers(readinessProbe=probe), annotations=behaviour('{"readyForSeconds": 21}'))
@@ -81,7 +80,6 @@ async def test_thresholds_want_several_answers_in_a_row(sim: Simulation, new_wor
 
 
 async def test_a_failed_liveness_probe_restarts_the_container(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: three failures in a row, then the container is killed and started again."""
     world = new_world(sim)
     world.bind(containers=containers(livenessProbe={}), annotations=behaviour('{"liveForSeconds": 15}'))
     await world.run_until(45)
@@ -95,10 +93,7 @@ async def test_a_failed_liveness_probe_restarts_the_container(sim: Simulation, n
 
 
 async def test_a_liveness_crash_loop_backs_off_too(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: a container that is killed again and again is restarted more and more slowly.
-
-    The back-off counts from the end before the last one: that is what the kubelet knew when it decided to kill.
-    """
+    """The back-off counts from the previous exit, the last one that the kubelet knew when it decided to kill."""
     world = new_world(sim)
     probe = {"periodSeconds": 1, "failureThreshold": 1}
     world.bind(containers=containers(livenessProbe=probe), annotations=behaviour('{"liveForSeconds": 1.5}'))
@@ -108,8 +103,7 @@ async def test_a_liveness_crash_loop_backs_off_too(sim: Simulation, new_world: N
     assert starts == [0.8, 3.4, 5.4, 17.4]
 
 
-async def test_a_startup_probe_holds_the_others_back(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: liveness does not kill what is still starting; readiness is asked as soon as it has started."""
+async def test_a_startup_probe_delays_liveness_and_readiness_probes(sim: Simulation, new_world: NewWorld) -> None:
     world = new_world(sim)
     probes = {
         "startupProbe": {"periodSeconds": 5, "failureThreshold": 10},
@@ -127,8 +121,8 @@ async def test_a_startup_probe_holds_the_others_back(sim: Simulation, new_world:
     }
 
 
-async def test_a_container_that_never_starts_up_is_killed(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: failureThreshold times periodSeconds is the time that a start may take."""
+async def test_a_container_whose_startup_probe_never_passes_is_killed(sim: Simulation, new_world: NewWorld) -> None:
+    """Startup may take failureThreshold times periodSeconds."""
     world = new_world(sim)
     probe = {"periodSeconds": 2, "failureThreshold": 3}
     world.bind(containers=containers(startupProbe=probe), annotations=behaviour('{"readyAfterSeconds": 1000}'))
@@ -136,8 +130,8 @@ async def test_a_container_that_never_starts_up_is_killed(sim: Simulation, new_w
     assert (6.0, "Normal", "Killing", "Container c failed startup probe, will be restarted") in world.events("web")
 
 
-async def test_an_answer_that_comes_too_late_is_a_failure(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: timeoutSeconds is 1 by default, a classic trap."""
+async def test_a_probe_that_times_out_fails(sim: Simulation, new_world: NewWorld) -> None:
+    """timeoutSeconds defaults to 1."""
     world = new_world(sim)
     world.bind(containers=containers(readinessProbe={}), annotations=behaviour('{"answerSeconds": 1.5}'))
     await world.run_until(5)
@@ -149,7 +143,6 @@ async def test_an_answer_that_comes_too_late_is_a_failure(sim: Simulation, new_w
 
 
 async def test_a_probe_that_changes_nothing_writes_nothing(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: probing is between kubelet and container; the apiserver hears only of changes."""
     world = new_world(sim)
     world.bind(containers=containers(readinessProbe={"periodSeconds": 1}, livenessProbe={"periodSeconds": 1}))
     await world.run_until(10)
@@ -159,7 +152,7 @@ async def test_a_probe_that_changes_nothing_writes_nothing(sim: Simulation, new_
 
 
 async def test_a_terminating_pod_is_not_restarted_by_its_probes(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: liveness ends with the deletion; readiness is still asked while the container stops."""
+    """Liveness probes stop at deletion. Readiness probes continue while the container stops."""
     world = new_world(sim)
     probes = {"readinessProbe": {"periodSeconds": 1, "failureThreshold": 1}, "livenessProbe": {"periodSeconds": 1}}
     slow = '{"readyForSeconds": 12, "liveForSeconds": 12, "stopSeconds": 20}'
@@ -175,7 +168,6 @@ async def test_a_terminating_pod_is_not_restarted_by_its_probes(sim: Simulation,
 async def test_readiness_fails_while_the_sandbox_is_torn_down(
     sim: Simulation, new_world: NewWorld, threshold: int, reasons: list[str]
 ) -> None:
-    """Teaches: a ready Pod that ends is first Unhealthy, and ContainersNotReady if its threshold is reached in time."""
     world = new_world(sim)
     probe = {"tcpSocket": {"port": 80}, "periodSeconds": 1, "failureThreshold": threshold}
     world.bind(containers=containers(readinessProbe=probe))
@@ -213,14 +205,14 @@ async def test_readiness_fails_while_the_sandbox_is_torn_down(
         ),
     ],
 )  # fmt: skip
-def test_every_kind_of_probe_fails_in_its_own_words(handler: Any, is_up: bool, timed_out: bool, words: str) -> None:
-    """Teaches: the text says what went wrong: refused, too late, or an answer that says no."""
+def test_each_kind_of_probe_failure_has_a_specific_message(
+    handler: Any, is_up: bool, timed_out: bool, words: str
+) -> None:
     probe = msgspec.convert(handler, Probe)
     assert failure_message(probe, "readiness", (), SANDBOX, is_up=is_up, timed_out=timed_out) == words
 
 
-def test_a_port_with_a_name_is_told_by_its_number() -> None:
-    """Teaches: names of ports are for people who write manifests; a connection has a number."""
+def test_a_named_port_is_reported_by_its_number() -> None:
     probe = msgspec.convert({"tcpSocket": {"port": "db"}}, Probe)
     ports = (msgspec.convert({"name": "db", "containerPort": 5432}, ContainerPort),)
     words = failure_message(probe, "readiness", ports, SANDBOX, is_up=False, timed_out=False)

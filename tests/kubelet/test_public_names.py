@@ -6,8 +6,8 @@ import kubesim.kubelet
 import kubesim.runtime
 
 
-def test_runtimes_and_behaviours_can_be_had_from_the_kubelet() -> None:
-    """Teaches: programs that were written when containers were a part of the kubelet go on working."""
+def test_runtime_names_can_still_be_imported_from_the_kubelet_package() -> None:
+    """Programs that were written before the runtime became a separate package must keep working."""
     for name in ("HOLLOW", "PLAUSIBLE", "Behaviour", "ContainerRuntime", "PodPorts", "Profile", "Registries",
                  "Workload", "make_registries", "make_runtime"):  # fmt: skip
         assert getattr(kubesim.kubelet, name) is getattr(kubesim.runtime, name)

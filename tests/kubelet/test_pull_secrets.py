@@ -1,4 +1,4 @@
-"""Which credentials of a pull secret are for an image."""
+"""Which credentials in a pull secret apply to an image."""
 
 from __future__ import annotations
 
@@ -24,5 +24,4 @@ USER = Credentials("me", "secret")
     ],
 )
 def test_a_docker_config_is_matched_by_host_and_path(key: str, image: str, matches: bool) -> None:
-    """Teaches: a pull secret is for the registry that it names, and for no other."""
     assert bool(matching_credentials({key: USER}, image)) is matches

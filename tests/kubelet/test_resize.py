@@ -1,4 +1,4 @@
-"""In-place resize: what a running Pod gets, what it waits for, and what it never gets."""
+"""In-place Pod resize: when it is applied and when it has to wait."""
 
 from __future__ import annotations
 
@@ -33,8 +33,7 @@ def cpu(world: Any, name: str) -> str:
     return found
 
 
-async def test_a_pod_grows_without_a_restart(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: the container runs on with more; two events say so."""
+async def test_a_pod_is_resized_without_a_restart(sim: Simulation, new_world: NewWorld) -> None:
     world = new_world(sim)
     world.bind("web", asking("500m"))
     await world.run_until(5)
@@ -50,8 +49,8 @@ async def test_a_pod_grows_without_a_restart(sim: Simulation, new_world: NewWorl
     assert told["ResizeCompleted"] == f"Pod resize completed: {said}"
 
 
-async def test_more_than_the_node_has_waits_too(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: to the kubelet every lack of room is Deferred; what a node can never give, the apiserver refuses."""
+async def test_a_resize_beyond_the_node_capacity_is_deferred(sim: Simulation, new_world: NewWorld) -> None:
+    """The kubelet reports every lack of room as Deferred. Rejecting infeasible sizes is up to the API server."""
     world = new_world(sim)
     world.bind("web", asking("500m"))
     await world.run_until(5)
@@ -72,8 +71,7 @@ async def test_more_than_the_node_has_waits_too(sim: Simulation, new_world: NewW
     assert pending(world, "web") is None
 
 
-async def test_a_resize_waits_until_another_pod_goes(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: Deferred is tried again as soon as there is room."""
+async def test_a_deferred_resize_is_applied_when_another_pod_is_removed(sim: Simulation, new_world: NewWorld) -> None:
     world = new_world(sim)
     world.bind("web", asking("500m"))
     world.bind("other", asking("1"))
@@ -91,8 +89,7 @@ async def test_a_resize_waits_until_another_pod_goes(sim: Simulation, new_world:
     assert world.reasons("web")[-2:] == ["ResizeStarted", "ResizeCompleted"]
 
 
-async def test_a_resize_policy_can_ask_for_a_restart(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: resizePolicy RestartContainer, for programs that read their memory once."""
+async def test_a_resize_policy_can_require_a_restart(sim: Simulation, new_world: NewWorld) -> None:
     world = new_world(sim)
     policy = [{"resourceName": "memory", "restartPolicy": "RestartContainer"}]
     world.bind("web", asking("500m", resizePolicy=policy))
@@ -107,8 +104,7 @@ async def test_a_resize_policy_can_ask_for_a_restart(sim: Simulation, new_world:
     assert ("Killing", "Container c resize requires restart") in [each[2:] for each in world.events("web")]
 
 
-async def test_a_larger_limit_saves_a_container_that_leaks(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: the kernel's limit is the resized one at once."""
+async def test_raising_the_memory_limit_prevents_an_oom_kill(sim: Simulation, new_world: NewWorld) -> None:
     world = new_world(sim)
     leak = json.dumps({"memoryBytes": 50 * MI, "leakBytesPerSecond": 5 * MI})
     world.bind("web", asking("500m"), annotations={"kubesim.dev/behavior": leak})
@@ -120,8 +116,8 @@ async def test_a_larger_limit_saves_a_container_that_leaks(sim: Simulation, new_
     assert world.container("web")["lastState"]["terminated"]["reason"] == "OOMKilled"
 
 
-async def test_a_limit_below_what_is_used_waits(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: PodResizeInProgress says why; nothing is killed, and the resize is tried again every ten seconds."""
+async def test_a_resize_to_a_limit_below_the_current_usage_waits(sim: Simulation, new_world: NewWorld) -> None:
+    """Nothing is killed. The resize stays in PodResizeInProgress and is retried every ten seconds."""
     world = new_world(sim)
     falls = {"memoryBytes": 80 * MI, "usage": [{"afterSeconds": 9, "cpuMilli": 1, "memoryBytes": 20 * MI}]}
     world.bind("web", asking("500m"), annotations={"kubesim.dev/behavior": json.dumps(falls)})

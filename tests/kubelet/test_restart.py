@@ -1,4 +1,4 @@
-"""What survives a crash of the kubelet, and what a crash of its machine."""
+"""What survives a crash of the kubelet, and what survives a crash of its node."""
 
 from __future__ import annotations
 
@@ -16,7 +16,6 @@ NewWorld = Callable[..., Any]
 
 
 async def test_containers_outlive_their_kubelet(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: a kubelet is not the parent of its containers; restarting it restarts nothing."""
     world = new_world(sim)
     world.bind()
     await world.run_until(10)
@@ -29,10 +28,9 @@ async def test_containers_outlive_their_kubelet(sim: Simulation, new_world: NewW
     assert world.reasons().count("Started") == 1
 
 
-async def test_an_exit_during_the_kubelets_absence_is_noticed_when_it_returns(
+async def test_an_exit_while_the_kubelet_is_down_is_detected_after_its_restart(
     sim: Simulation, new_world: NewWorld
 ) -> None:
-    """Teaches: nobody restarts a container while there is no kubelet."""
     world = new_world(sim)
     world.bind(containers=[{"name": "c", "image": "busybox:1.36", "command": ["sh", "-c", "sleep 20; exit 1"]}])
     await world.run_until(10)
@@ -48,7 +46,6 @@ async def test_an_exit_during_the_kubelets_absence_is_noticed_when_it_returns(
 
 
 async def test_after_a_power_cut_pods_start_again_in_new_sandboxes(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: exit code 255, reason Unknown, SandboxChanged, Rebooted; restartCount counts it."""
     world = new_world(sim)
     world.bind()
     await world.run_until(10)
@@ -66,8 +63,8 @@ async def test_after_a_power_cut_pods_start_again_in_new_sandboxes(sim: Simulati
     assert world.condition("Ready")["status"] == "True"
 
 
-async def test_a_hollow_node_forgets_its_containers(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: what the recordings show of a killed hollow node: ContainerStatusUnknown, restartCount 1."""
+async def test_a_crashed_hollow_node_loses_its_containers(sim: Simulation, new_world: NewWorld) -> None:
+    """The recordings of a killed hollow node show ContainerStatusUnknown and restartCount 1."""
     world = new_world(sim, HOLLOW)
     world.bind()
     await world.run_until(10)
@@ -84,10 +81,9 @@ async def test_a_hollow_node_forgets_its_containers(sim: Simulation, new_world: 
     }  # fmt: skip
 
 
-async def test_a_pod_deleted_while_its_hollow_node_was_down_fails_and_goes(
+async def test_a_pod_deleted_while_its_hollow_node_was_down_fails_and_is_removed(
     sim: Simulation, new_world: NewWorld
 ) -> None:
-    """Teaches: a terminating Pod on a dead node waits for the node; then it is Failed and removed."""
     world = new_world(sim, HOLLOW)
     world.bind()
     await world.run_until(10)
@@ -104,8 +100,9 @@ async def test_a_pod_deleted_while_its_hollow_node_was_down_fails_and_goes(
     assert world.history()[-1][2]["status"]["containerStatuses"][0]["restartCount"] == 0
 
 
-async def test_what_runs_of_a_pod_that_nobody_knows_any_more_is_stopped(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: a Pod that was deleted by force while the kubelet was down leaves an orphan."""
+async def test_containers_of_a_pod_force_deleted_while_the_kubelet_was_down_are_stopped(
+    sim: Simulation, new_world: NewWorld
+) -> None:
     world = new_world(sim)
     world.bind()
     await world.run_until(10)
@@ -118,7 +115,6 @@ async def test_what_runs_of_a_pod_that_nobody_knows_any_more_is_stopped(sim: Sim
 
 
 async def test_a_completed_pod_stays_completed(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: a restarted kubelet does not run a finished Job's Pod again."""
     world = new_world(sim)
     world.bind(containers=[{"name": "c", "image": "busybox:1.36"}], restartPolicy="Never")
     await world.run_until(10)
@@ -130,8 +126,7 @@ async def test_a_completed_pod_stays_completed(sim: Simulation, new_world: NewWo
     assert (world.status()["phase"], world.status()) == ("Succeeded", before)
 
 
-async def test_readiness_is_remembered_over_a_restart_of_the_kubelet(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: a ready Pod does not drop out of its Service because its kubelet was restarted."""
+async def test_readiness_survives_a_kubelet_restart(sim: Simulation, new_world: NewWorld) -> None:
     world = new_world(sim)
     probe = {"httpGet": {"port": 80}, "periodSeconds": 10}
     world.bind(containers=[{"name": "c", "image": "nginx:1.27", "readinessProbe": probe, "livenessProbe": probe}])
@@ -149,8 +144,8 @@ async def test_readiness_is_remembered_over_a_restart_of_the_kubelet(sim: Simula
     assert "False" not in readiness[readiness.index("True") :]
 
 
-async def test_the_status_is_sent_again_when_the_apiserver_was_away(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: what could not be written is tried again every 10 s."""
+async def test_the_status_is_sent_again_after_an_apiserver_outage(sim: Simulation, new_world: NewWorld) -> None:
+    """A failed write is retried every 10 s."""
     world = new_world(sim)
     world.bind()
     await world.run_until(0.6)
@@ -162,8 +157,7 @@ async def test_the_status_is_sent_again_when_the_apiserver_was_away(sim: Simulat
     assert world.status()["phase"] == "Running"
 
 
-async def test_one_status_that_is_refused_holds_up_no_other(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: statuses fail one by one."""
+async def test_a_rejected_status_update_does_not_block_other_pods(sim: Simulation, new_world: NewWorld) -> None:
     world = new_world(sim)
     world.api.failing = lambda request: ServiceUnavailableError("no") if request.name == "a" else None
     world.bind("a")
@@ -175,10 +169,9 @@ async def test_one_status_that_is_refused_holds_up_no_other(sim: Simulation, new
     assert world.status("a")["phase"] == "Running"
 
 
-async def test_a_stopped_kubelet_does_not_wait_for_an_apiserver_that_is_away(
+async def test_kubelet_shutdown_takes_two_seconds_if_the_apiserver_is_unreachable(
     sim: Simulation, new_world: NewWorld
 ) -> None:
-    """Teaches: SIGTERM is obeyed within two seconds, reachable or not."""
     world = new_world(sim)
     await world.run_until(5)
     world.api.failing = lambda _: TransportError("away", definite=True)
@@ -189,7 +182,6 @@ async def test_a_stopped_kubelet_does_not_wait_for_an_apiserver_that_is_away(
 
 
 async def test_two_runs_of_one_seed_are_the_same(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: ids, addresses and delays come from seeded streams named after the node."""
     worlds = []
     for _ in range(2):
         world = new_world(Simulation(seed=3), msgspec.structs.replace(HOLLOW, name="mine"))
@@ -201,8 +193,8 @@ async def test_two_runs_of_one_seed_are_the_same(sim: Simulation, new_world: New
     assert worlds[0]["containerID"] == worlds[1]["containerID"]
 
 
-async def test_on_a_hollow_node_a_pod_stays_ready_while_it_starts_again(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: nobody probes there, as in the recordings: only restartCount tells of the new start."""
+async def test_on_a_hollow_node_a_pod_stays_ready_while_it_restarts(sim: Simulation, new_world: NewWorld) -> None:
+    """As in the recordings, no probes run there, and only restartCount shows the restart."""
     world = new_world(sim, HOLLOW)
     world.bind()
     await world.run_until(10)

@@ -1,4 +1,4 @@
-"""Who decides whether a container runs again: its rules, its own policy, or the Pod's."""
+"""What decides whether a container restarts: its restart rules, its restart policy, or that of the Pod."""
 
 from __future__ import annotations
 
@@ -24,8 +24,10 @@ def killings(world: Any) -> list[tuple[float, str]]:
 
 
 @pytest.mark.parametrize("probe", ["livenessProbe", "startupProbe"])
-async def test_never_means_never_also_after_a_failed_probe(sim: Simulation, new_world: NewWorld, probe: str) -> None:
-    """Teaches: the container is killed, and since nothing else runs, the Pod has ended. nginx ends with code 0."""
+async def test_restart_policy_never_also_applies_after_a_failed_probe(
+    sim: Simulation, new_world: NewWorld, probe: str
+) -> None:
+    """The Pod is Succeeded because nginx exits with code 0 when it is stopped."""
     world = new_world(sim)
     world.bind(containers=[sick(probe)], annotations=DYING, restartPolicy="Never")
     await world.run_until(60)
@@ -35,8 +37,7 @@ async def test_never_means_never_also_after_a_failed_probe(sim: Simulation, new_
     assert world.container()["state"]["terminated"]["finishedAt"] == "2024-01-13T09:00:05Z"
 
 
-async def test_beside_others_only_the_failed_container_ends(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: a Pod with restartPolicy Never goes on with what is left, and is not ready."""
+async def test_with_restart_policy_never_only_the_failed_container_stops(sim: Simulation, new_world: NewWorld) -> None:
     world = new_world(sim)
     healthy = {"name": "healthy", "image": "nginx:1.27"}
     world.bind(containers=[sick(), healthy], annotations=DYING, restartPolicy="Never")
@@ -48,10 +49,9 @@ async def test_beside_others_only_the_failed_container_ends(sim: Simulation, new
 
 
 @pytest.mark.parametrize(("own", "of_pod", "restarts"), [("Always", "Never", 1), ("Never", "Always", 0)])
-async def test_a_containers_own_policy_decides_first(
+async def test_the_restart_policy_of_a_container_overrides_that_of_the_pod(
     sim: Simulation, new_world: NewWorld, own: str, of_pod: str, restarts: int
 ) -> None:
-    """Teaches: the Pod's policy is for containers that have none."""
     world = new_world(sim)
     healthy = {"name": "healthy", "image": "nginx:1.27"}
     world.bind(containers=[sick(restartPolicy=own), healthy], annotations=DYING, restartPolicy=of_pod)
@@ -61,8 +61,8 @@ async def test_a_containers_own_policy_decides_first(
     assert killings(world) == [(5.0, f"Container sick failed liveness probe{suffix}")]
 
 
-async def test_a_sidecar_that_fails_its_probe_always_comes_back(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: a sidecar is an init container with the policy Always, and is called so in the event."""
+async def test_a_sidecar_that_fails_its_probe_is_always_restarted(sim: Simulation, new_world: NewWorld) -> None:
+    """The event calls the sidecar an init container."""
     world = new_world(sim)
     world.bind(initContainers=[sick(restartPolicy="Always")], annotations=DYING, restartPolicy="Never")
     await world.run_until(9)
@@ -70,8 +70,8 @@ async def test_a_sidecar_that_fails_its_probe_always_comes_back(sim: Simulation,
     assert world.status()["initContainerStatuses"][0]["restartCount"] == 1
 
 
-async def test_a_rule_can_have_all_containers_begin_anew(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: RestartAllContainers kills and removes all, and runs init containers again in the same sandbox."""
+async def test_a_rule_can_restart_all_containers(sim: Simulation, new_world: NewWorld) -> None:
+    """RestartAllContainers removes all containers, and runs the init containers again in the same sandbox."""
     world = new_world(sim)
     worker = {"name": "worker", "image": "busybox:1.36", "command": ["sh", "-c", "sleep 9; exit 42"]}
     world.bind(
@@ -104,8 +104,8 @@ async def test_a_rule_can_have_all_containers_begin_anew(sim: Simulation, new_wo
     assert "SandboxChanged" not in world.reasons()
 
 
-async def test_beginning_anew_knows_no_back_off(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: the removed container is forgotten, and with it how lately it ended."""
+async def test_restart_all_containers_has_no_back_off(sim: Simulation, new_world: NewWorld) -> None:
+    """Removing a container also removes the exit time from which a back-off would count."""
     world = new_world(sim)
     worker = {"name": "worker", "image": "busybox:1.36", "command": ["sh", "-c", "sleep 2; exit 42"]}
     world.bind(containers=[{**worker, "restartPolicy": "Never", "restartPolicyRules": RESTART_ALL}])

@@ -1,4 +1,4 @@
-"""A container runtime that dies: the node is not ready, and its containers go on."""
+"""A container runtime outage: the node is not ready, but its containers keep running."""
 
 from __future__ import annotations
 
@@ -50,7 +50,6 @@ def ready(world: Any) -> list[tuple[float, str, str]]:
 async def test_a_node_without_its_runtime_is_not_ready_after_half_a_minute(
     sim: Simulation, new_world: NewWorld
 ) -> None:
-    """Teaches: NotReady is not Unknown: the kubelet lives, and says what is wrong."""
     world = new_world(sim)
     daemon = Daemon(world)
     world.bind(containers=SLEEPING)
@@ -75,8 +74,9 @@ async def test_a_node_without_its_runtime_is_not_ready_after_half_a_minute(
     assert sum(plural == "leases" for second, _, plural, _ in world.api.log if second > 150) > 20
 
 
-async def test_a_runtime_that_is_back_in_time_was_never_missed(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: containerd can be restarted under running containers."""
+async def test_a_short_runtime_outage_affects_neither_readiness_nor_containers(
+    sim: Simulation, new_world: NewWorld
+) -> None:
     world = new_world(sim)
     daemon = Daemon(world)
     world.bind(containers=SLEEPING)
@@ -90,7 +90,7 @@ async def test_a_runtime_that_is_back_in_time_was_never_missed(sim: Simulation, 
 
 
 async def test_a_pod_waits_for_the_runtime(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: at first a sandbox cannot be made; once the runtime counts as down, Pods are left alone."""
+    """Sandbox creation fails at first. Once the runtime is marked as down, the kubelet stops syncing Pods."""
     world = new_world(sim)
     daemon = Daemon(world)
     await world.run_until(100.5)
@@ -109,8 +109,7 @@ async def test_a_pod_waits_for_the_runtime(sim: Simulation, new_world: NewWorld)
     assert ready(world)[-1][1] == "True"
 
 
-async def test_a_deleted_pod_ends_when_the_runtime_is_back(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: without its runtime a node can end nothing: the Pod stays Terminating."""
+async def test_a_deleted_pod_stays_terminating_until_the_runtime_is_back(sim: Simulation, new_world: NewWorld) -> None:
     world = new_world(sim)
     daemon = Daemon(world)
     world.bind(containers=SLEEPING, terminationGracePeriodSeconds=5)
@@ -131,8 +130,8 @@ async def test_a_deleted_pod_ends_when_the_runtime_is_back(sim: Simulation, new_
     assert world.pod() is None
 
 
-async def test_docker_takes_its_containers_with_it(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: without live-restore every Pod of the node starts again, in a new sandbox."""
+async def test_a_docker_crash_restarts_all_containers(sim: Simulation, new_world: NewWorld) -> None:
+    """Without live-restore, every Pod on the node restarts in a new sandbox."""
     images = ("busybox:1.36",)
     world = new_world(sim, node=NodeConfig("node-1", images=images, runtime="docker"))
     daemon = Daemon(world)
@@ -152,8 +151,9 @@ async def test_docker_takes_its_containers_with_it(sim: Simulation, new_world: N
 
 
 @pytest.mark.parametrize("kind", ["containerd", "docker", "cri-o"])
-async def test_ids_and_images_are_the_runtimes(sim: Simulation, new_world: NewWorld, kind: str) -> None:
-    """Teaches: a container id begins with the name of its runtime."""
+async def test_container_ids_and_images_use_the_format_of_the_runtime(
+    sim: Simulation, new_world: NewWorld, kind: str
+) -> None:
     world = new_world(sim, node=NodeConfig("node-1", images=("busybox:1.36",), runtime=kind))
     world.bind(containers=SLEEPING)
     await world.run_until(10)

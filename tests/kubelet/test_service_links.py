@@ -1,4 +1,4 @@
-"""The variables that a container finds for Services."""
+"""The environment variables that a container gets for Services."""
 
 from __future__ import annotations
 
@@ -10,8 +10,7 @@ DB = {
 }
 
 
-def test_a_service_is_seven_variables_and_one_for_each_name_of_a_port() -> None:
-    """Teaches: what programs of the time before DNS found."""
+def test_a_service_adds_seven_variables_and_one_for_each_named_port() -> None:
     assert variables(DB) == {
         "MY_DB_SERVICE_HOST": "10.96.0.20",
         "MY_DB_SERVICE_PORT": "5432",
@@ -24,13 +23,11 @@ def test_a_service_is_seven_variables_and_one_for_each_name_of_a_port() -> None:
     }
 
 
-def test_a_service_that_came_later_is_not_seen() -> None:
-    """Teaches: the environment is made once, when the container starts; DNS is asked every time."""
+def test_a_service_created_after_the_container_started_has_no_variables() -> None:
     assert "MY_DB_SERVICE_HOST" not in service_links([DB], "2024-01-13T09:00:04Z")
     assert "MY_DB_SERVICE_HOST" in service_links([DB], "2024-01-13T09:00:05Z")
     assert service_links([], "2024-01-13T09:00:04Z")["KUBERNETES_PORT_443_TCP_ADDR"] == "10.96.0.1"
 
 
-def test_a_headless_service_has_none() -> None:
-    """Teaches: there is no address to tell."""
+def test_a_headless_service_has_no_variables() -> None:
     assert variables({"metadata": {"name": "a"}, "spec": {"clusterIP": "None", "ports": [{"port": 80}]}}) == {}

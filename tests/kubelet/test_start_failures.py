@@ -1,4 +1,4 @@
-"""Containers that cannot be started, or end badly: the words that a user searches for."""
+"""Containers that cannot start or that fail, and the exact messages that users search for."""
 
 from __future__ import annotations
 
@@ -30,7 +30,6 @@ def said(world: Any) -> list[tuple[str, str]]:
 async def test_a_mistyped_command_is_run_container_error_and_then_a_crash_loop(
     sim: Simulation, new_world: NewWorld
 ) -> None:
-    """Teaches: exit code 128 with reason StartError is a program that was never there."""
     world = new_world(sim)
     world.bind(containers=[{"name": "c", "image": "busybox:1.36", "command": ["nosuch"]}])
     await world.run_until(8)
@@ -43,8 +42,8 @@ async def test_a_mistyped_command_is_run_container_error_and_then_a_crash_loop(
     assert "Started" not in world.reasons()
 
 
-async def test_cri_o_does_not_crash_in_a_loop(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: the same mistake is CreateContainerError where crun runs containers."""
+async def test_with_cri_o_a_mistyped_command_is_a_create_container_error(sim: Simulation, new_world: NewWorld) -> None:
+    """crun detects the missing program when it creates the container, so there is no crash loop."""
     world = new_world(sim, node=NodeConfig("node-1", images=("busybox:1.36",), runtime="cri-o"))
     world.bind(containers=[{"name": "c", "image": "busybox:1.36", "command": ["nosuch"]}])
     await world.run_until(30)
@@ -66,7 +65,6 @@ def from_key(kind: str, **more: Any) -> list[dict[str, Any]]:
 async def test_a_missing_source_of_a_variable_is_a_config_error(
     sim: Simulation, new_world: NewWorld, kind: str, resource: Any, name: str
 ) -> None:
-    """Teaches: CreateContainerConfigError says what is missing, and heals by itself once it is there."""
     world = new_world(sim)
     world.bind(containers=from_key(kind))
     await world.run_until(5)
@@ -83,7 +81,6 @@ async def test_a_missing_source_of_a_variable_is_a_config_error(
 
 
 async def test_an_optional_source_may_be_missing(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: optional: true starts the container without the variable."""
     world = new_world(sim)
     world.bind(containers=from_key("secret", optional=True))
     await world.run_until(5)
@@ -102,10 +99,9 @@ async def test_an_optional_source_may_be_missing(sim: Simulation, new_world: New
         ),
     ],
 )
-async def test_an_image_that_would_run_as_root_is_stopped(
+async def test_run_as_non_root_rejects_an_image_that_runs_as_root(
     sim: Simulation, new_world: NewWorld, context: dict[str, Any], image: str, words: str
 ) -> None:
-    """Teaches: runAsNonRoot is a check of the kubelet's, not a setting."""
     world = new_world(sim)
     world.bind(containers=[{"name": "c", "image": image, "securityContext": context}])
     await world.run_until(8)
@@ -116,10 +112,9 @@ async def test_an_image_that_would_run_as_root_is_stopped(
 
 
 @pytest.mark.parametrize(("image", "needs"), [("postgres:17", "POSTGRES_PASSWORD"), ("mysql:9", "MYSQL_ROOT_PASSWORD")])
-async def test_a_database_without_a_password_ends_with_code_1(
+async def test_a_database_without_a_password_exits_with_code_1(
     sim: Simulation, new_world: NewWorld, image: str, needs: str
 ) -> None:
-    """Teaches: the cause of a crash loop is in the log; one variable mends it."""
     world = new_world(sim, node=NodeConfig("node-1", images=(image,)))
     world.bind("bad", [{"name": "c", "image": image}])
     world.bind("good", [{"name": "c", "image": image, "env": [{"name": needs, "value": "x"}]}])
@@ -129,8 +124,7 @@ async def test_a_database_without_a_password_ends_with_code_1(
     assert "running" in world.container("good")["state"]
 
 
-async def test_a_leak_is_ended_by_the_kernel(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: OOMKilled, exit code 137: the container passed its memory limit."""
+async def test_a_memory_leak_is_oom_killed(sim: Simulation, new_world: NewWorld) -> None:
     world = new_world(sim)
     limits = {"resources": {"limits": {"memory": "100Mi"}}}
     behaviour = f'{{"memoryBytes": {20 << 20}, "leakBytesPerSecond": {1 << 20}}}'
@@ -149,10 +143,10 @@ async def test_a_leak_is_ended_by_the_kernel(sim: Simulation, new_world: NewWorl
 
 
 @pytest.mark.parametrize(("bytes_", "killed"), [("150M", False), ("250M", True)])
-async def test_stress_uses_what_its_arguments_say(
+async def test_stress_uses_the_memory_given_in_its_arguments(
     sim: Simulation, new_world: NewWorld, bytes_: str, killed: bool
 ) -> None:
-    """Teaches: the example of the documentation on memory limits."""
+    """This is the example from the Kubernetes documentation on memory limits."""
     world = new_world(sim, node=NodeConfig("node-1", images=("polinux/stress",)))
     container = {
         "name": "c", "image": "polinux/stress", "imagePullPolicy": "IfNotPresent", "command": ["stress"],
@@ -166,7 +160,6 @@ async def test_stress_uses_what_its_arguments_say(
 
 
 async def test_a_termination_message_is_a_file_or_the_end_of_the_log(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: /dev/termination-log, and FallbackToLogsOnError for programs that do not know it."""
     world = new_world(sim)
     never = {"restartPolicy": "Never"}
     world.bind("file", shell("echo out of cheese > /dev/termination-log; exit 3"), **never)
@@ -180,8 +173,9 @@ async def test_a_termination_message_is_a_file_or_the_end_of_the_log(sim: Simula
     assert "message" not in ends["fine"]
 
 
-async def test_rules_decide_before_policies(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: restartPolicyRules: exit code 42 is worth another try, any other is the end."""
+async def test_restart_policy_rules_take_precedence_over_the_restart_policy(
+    sim: Simulation, new_world: NewWorld
+) -> None:
     world = new_world(sim)
     rules = [{"action": "Restart", "exitCodes": {"operator": "In", "values": [42]}}]
     one = shell("sleep 1; exit 42", restartPolicy="Never", restartPolicyRules=rules)
@@ -193,8 +187,9 @@ async def test_rules_decide_before_policies(sim: Simulation, new_world: NewWorld
     assert (world.status("over")["phase"], world.container("over")["restartCount"]) == ("Failed", 0)
 
 
-async def test_a_container_of_its_own_policy_ends_alone(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: restartPolicy of one container, in a Pod whose others are always restarted."""
+async def test_a_container_with_restart_policy_never_stays_terminated_while_others_run(
+    sim: Simulation, new_world: NewWorld
+) -> None:
     world = new_world(sim)
     once = shell("sleep 1; exit 1", restartPolicy="Never")[0]
     world.bind(containers=[once, {**shell("sleep 2000")[0], "name": "d"}])
@@ -205,8 +200,8 @@ async def test_a_container_of_its_own_policy_ends_alone(sim: Simulation, new_wor
     assert world.status()["phase"] == "Running"
 
 
-async def test_a_private_image_needs_the_pods_secret(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: imagePullSecrets; a secret that is not there is told, and an image that is here asks again."""
+async def test_a_private_image_needs_an_image_pull_secret(sim: Simulation, new_world: NewWorld) -> None:
+    """A Pod needs the credentials even if the image is already on the node."""
     world = new_world(sim)
     world.runtime.registries.private("r.example.com", "me", "secret")
     image = [{"name": "c", "image": "r.example.com/app:1"}]
@@ -225,8 +220,7 @@ async def test_a_private_image_needs_the_pods_secret(sim: Simulation, new_world:
     assert "ImagePull" in world.container("without")["state"]["waiting"]["reason"]  # Present, but not for everybody.
 
 
-async def test_two_pulls_wait_for_each_other(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: serializeImagePulls is the default, and the event tells both durations."""
+async def test_image_pulls_are_serialized_by_default(sim: Simulation, new_world: NewWorld) -> None:
     world = new_world(sim)
     world.bind("big", [{"name": "c", "image": "mysql:9", "env": [{"name": "MYSQL_ROOT_PASSWORD", "value": "x"}]}])
     world.bind("small", [{"name": "c", "image": "example.com/app:1"}])
@@ -237,8 +231,7 @@ async def test_two_pulls_wait_for_each_other(sim: Simulation, new_world: NewWorl
     ]
 
 
-async def test_pulls_at_once_do_not_wait(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: serializeImagePulls: false."""
+async def test_image_pulls_run_in_parallel_if_not_serialized(sim: Simulation, new_world: NewWorld) -> None:
     world = new_world(sim, node=NodeConfig("node-1", serialize_image_pulls=False))
     world.bind("big", [{"name": "c", "image": "mysql:9"}])
     world.bind("small", [{"name": "c", "image": "example.com/app:1"}])

@@ -1,4 +1,4 @@
-"""Static Pods, on a whole cluster: the kubelet's own Pods and what the API shows of them."""
+"""Static Pods and their mirror Pods, on a whole cluster."""
 
 from __future__ import annotations
 
@@ -29,7 +29,6 @@ def nodes() -> tuple[Any, ...]:
 
 
 async def test_a_static_pod_has_a_mirror() -> None:
-    """Teaches: NAME-NODE, annotations config.source and config.mirror, owned by its Node, Running like any other."""
     async with SimCluster(nodes(), seed=1) as own:
         await own.run_for(30)
         pod = own.get(PODS, KEY)
@@ -44,8 +43,7 @@ async def test_a_static_pod_has_a_mirror() -> None:
         assert pod.object["spec"]["priority"] == 2_000_001_000
 
 
-async def test_a_mirror_that_is_deleted_comes_back_and_the_container_runs_on() -> None:
-    """Teaches: kubectl delete does not stop a static Pod; only its manifest does."""
+async def test_a_deleted_mirror_pod_is_recreated_and_the_container_keeps_running() -> None:
     async with SimCluster(nodes(), seed=1) as own:
         await own.run_for(30)
         before = own.get(PODS, KEY)
@@ -61,7 +59,6 @@ async def test_a_mirror_that_is_deleted_comes_back_and_the_container_runs_on() -
 
 
 async def test_a_static_pod_outlives_its_kubelet() -> None:
-    """Teaches: the same manifest is the same Pod: a kubelet that comes back finds its container running."""
     async with SimCluster(nodes(), seed=1) as own:
         await own.run_for(30)
         before = own.get(PODS, KEY)
@@ -86,13 +83,12 @@ async def test_a_static_pod_outlives_its_kubelet() -> None:
         ({"volumes": [{"name": "v", "hostPath": {"path": "/etc"}}, {"name": "w", "emptyDir": {}}]}, ""),
     ],
 )
-def test_a_static_pod_must_do_without_the_api(needs: dict[str, Any], told: str) -> None:
-    """Teaches: a static Pod may run before there is an apiserver; since v1.34 the kubelet refuses what needs one."""
+def test_a_static_pod_cannot_reference_api_objects(needs: dict[str, Any], told: str) -> None:
+    """Since v1.34, the kubelet rejects such a static Pod."""
     assert api_reference(msgspec.convert({**MANIFEST["spec"], **needs}, PodSpec)) == told
 
 
-async def test_a_refused_static_pod_is_nowhere() -> None:
-    """Teaches: only the kubelet's log tells why."""
+async def test_a_rejected_static_pod_has_no_mirror_pod() -> None:
     manifest = {**MANIFEST, "spec": {**MANIFEST["spec"], "serviceAccountName": "robot"}}
     (node,) = default_nodes(1)
     node = msgspec.structs.replace(node, configuration=KubeletConfiguration(static_pods=(manifest,)))
@@ -101,8 +97,7 @@ async def test_a_refused_static_pod_is_nowhere() -> None:
         assert own.get(PODS, KEY) is None
 
 
-async def test_a_static_pod_ends_when_its_manifest_is_taken_away() -> None:
-    """Teaches: so a part of the control plane is stopped on a real cluster: move its file out of the folder."""
+async def test_a_static_pod_stops_when_its_manifest_is_removed() -> None:
     folder = [MANIFEST]
     (node,) = default_nodes(1)
     node = msgspec.structs.replace(node, configuration=KubeletConfiguration(static_pods=folder))

@@ -1,4 +1,4 @@
-"""What a node and its Pods use, as /stats/summary tells it."""
+"""The resource usage of a node and its Pods, as /stats/summary reports it."""
 
 from __future__ import annotations
 
@@ -27,8 +27,7 @@ async def read(world: Any, path: str) -> str:
     return text.decode()
 
 
-async def test_processor_time_adds_up(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: Prometheus reads counters, of which it makes rates; /metrics/resource and cadvisor tell the same."""
+async def test_cpu_time_is_a_cumulative_counter(sim: Simulation, new_world: NewWorld) -> None:
     world = new_world(sim, node=NodeConfig("node-1", images=("nginx:1.27",)))
     world.bind(annotations={"kubesim.dev/behavior": json.dumps({"memoryBytes": 100 * MI, "cpuMilli": 250})})
     await world.run_until(5)
@@ -41,8 +40,9 @@ async def test_processor_time_adds_up(sim: Simulation, new_world: NewWorld) -> N
     assert "kubelet_running_pods 1.0" in await read(world, "metrics")
 
 
-async def test_the_summary_is_what_eviction_goes_by(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: memory, disk and processes of the node and of each container, with what is left."""
+async def test_the_summary_reports_the_memory_disk_and_process_usage_that_eviction_uses(
+    sim: Simulation, new_world: NewWorld
+) -> None:
     capacity = {"cpu": "2", "memory": "1Gi", "ephemeral-storage": "20Gi", "pods": "110"}
     world = new_world(sim, node=NodeConfig("node-1", capacity=capacity, images=("nginx:1.27",)))
     behaviour = {"memoryBytes": 100 * MI, "diskBytes": 50 * MI, "processes": 5, "cpuMilli": 250}

@@ -1,18 +1,16 @@
-"""The patch that takes the apiserver from one status to another."""
+"""The patch from one Pod status to the next."""
 
 from __future__ import annotations
 
 from kubesim.kubelet.status_manager import status_patch
 
 
-def test_nothing_changed_is_no_patch() -> None:
-    """Teaches: a quiet Pod costs no request."""
+def test_an_unchanged_status_needs_no_patch() -> None:
     status = {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]}
     assert status_patch(status, {**status}) == {}
 
 
 def test_only_what_changed_is_sent() -> None:
-    """Teaches: a strategic merge patch: lists with a key are merged, others replaced, null removes."""
     old = {
         "phase": "Pending",
         "reason": "x",
@@ -35,14 +33,12 @@ def test_only_what_changed_is_sent() -> None:
     }
 
 
-def test_conditions_of_others_are_theirs_to_write() -> None:
-    """Teaches: a kubelet never touches DisruptionTarget."""
+def test_the_patch_omits_conditions_of_other_components() -> None:
     others = {"type": "DisruptionTarget", "status": "True"}
     assert status_patch({"conditions": []}, {"conditions": [others]}) == {}
     assert status_patch({"conditions": [others]}, {"conditions": []}) == {}
 
 
-def test_an_address_that_went_is_deleted_from_its_list() -> None:
-    """Teaches: `$patch: delete` removes an item of a merged list."""
+def test_a_removed_address_is_deleted_with_a_patch_directive() -> None:
     patch = status_patch({"podIPs": [{"ip": "10.0.0.1"}]}, {"podIPs": [{"ip": "10.0.0.2"}]})
     assert patch["podIPs"] == [{"ip": "10.0.0.2"}, {"$patch": "delete", "ip": "10.0.0.1"}]

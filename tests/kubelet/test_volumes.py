@@ -1,4 +1,4 @@
-"""Volumes: what a Pod waits for, in which words, how often it is tried, and what its containers see."""
+"""Volumes: what a Pod waits for, the messages and retries, and what its containers see."""
 
 from __future__ import annotations
 
@@ -51,8 +51,7 @@ async def cat(world: Any, path: str) -> str:
     return text.decode()
 
 
-async def test_a_git_repository_cannot_be_mounted_any_more(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: an init container that runs `git clone` into an emptyDir takes the place of gitRepo."""
+async def test_a_git_repo_volume_can_no_longer_be_mounted(sim: Simulation, new_world: NewWorld) -> None:
     world = new_world(sim)
     bind(world, {"gitRepo": {"repository": "https://example.com/site.git"}})
     await world.run_until(1)
@@ -62,8 +61,8 @@ async def test_a_git_repository_cannot_be_mounted_any_more(sim: Simulation, new_
     assert failures(world) == [(0.0, told), (0.5, told)]
 
 
-async def test_a_missing_config_map_holds_up_the_pod(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: ContainerCreating for ever; the event says why, after pauses that double from half a second."""
+async def test_a_missing_config_map_keeps_the_pod_in_container_creating(sim: Simulation, new_world: NewWorld) -> None:
+    """The delay between attempts starts at half a second and doubles."""
     world = new_world(sim)
     bind(world, {"configMap": {"name": "settings"}})
     await world.run_until(20)
@@ -91,10 +90,9 @@ async def test_a_missing_config_map_holds_up_the_pod(sim: Simulation, new_world:
         ({"hostPath": {"path": "/data/x", "type": "File"}}, "hostPath type check failed: /data/x is not a file"),
     ],
 )  # fmt: skip
-async def test_what_is_missing_is_named(
+async def test_failed_mount_names_the_missing_source(
     sim: Simulation, new_world: NewWorld, source: dict[str, Any], words: str
 ) -> None:
-    """Teaches: FailedMount says which source of which volume is not there."""
     world = new_world(sim)
     put(world, CONFIG_MAPS, "there", data={"a": "1"})
     bind(world, source)
@@ -117,10 +115,9 @@ async def test_what_is_missing_is_named(
         {"downwardAPI": {"items": [{"path": "name", "fieldRef": {"fieldPath": "metadata.name"}}]}},
     ],
 )
-async def test_what_may_be_missing_or_is_made_holds_up_nobody(
+async def test_optional_and_generated_volumes_do_not_block_the_pod(
     sim: Simulation, new_world: NewWorld, source: dict[str, Any]
 ) -> None:
-    """Teaches: optional sources, and volumes that are made on the spot."""
     world = new_world(sim)
     bind(world, source)
     await world.run_until(2)
@@ -128,15 +125,16 @@ async def test_what_may_be_missing_or_is_made_holds_up_nobody(
 
 
 async def test_a_volume_that_no_container_mounts_is_not_needed(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: only what is mounted has to be there."""
     world = new_world(sim)
     world.bind(volumes=[{"name": "v", "configMap": {"name": "none"}}])
     await world.run_until(2)
     assert world.status()["phase"] == "Running"
 
 
-async def test_a_change_reaches_the_files_at_the_next_look(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: a mounted ConfigMap follows within about a minute; a subPath only once its container restarts."""
+async def test_a_config_map_change_reaches_the_mounted_files_at_the_next_sync(
+    sim: Simulation, new_world: NewWorld
+) -> None:
+    """This takes about a minute. A subPath mount changes only when its container restarts."""
     world = new_world(sim)
     put(world, CONFIG_MAPS, "settings", data={"a": "old"})
     both = [{"name": "v", "mountPath": "/etc/v"}, {"name": "v", "mountPath": "/etc/one", "subPath": "a"}]
@@ -155,8 +153,7 @@ async def test_a_change_reaches_the_files_at_the_next_look(sim: Simulation, new_
     assert await cat(world, "/etc/one") == "new"
 
 
-async def test_what_may_be_missing_disappears_from_the_files(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: a volume whose ConfigMap is optional is empty a minute after that is deleted."""
+async def test_deleting_an_optional_config_map_empties_its_volume(sim: Simulation, new_world: NewWorld) -> None:
     world = new_world(sim)
     put(world, CONFIG_MAPS, "settings", data={"a": "old"})
     containers = [{"name": "c", "image": "nginx:1.27", "volumeMounts": [{"name": "v", "mountPath": "/etc/v"}]}]
@@ -168,8 +165,7 @@ async def test_what_may_be_missing_disappears_from_the_files(sim: Simulation, ne
     assert not await cat(world, "/etc/v/a")
 
 
-async def test_a_claim_that_is_not_bound_is_told(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: a Pod that somebody bound by hand waits for its claim."""
+async def test_an_unbound_pvc_is_reported(sim: Simulation, new_world: NewWorld) -> None:
     world = new_world(sim)
     bind(world, {"persistentVolumeClaim": {"claimName": "data"}})
     await world.run_until(5)
@@ -182,8 +178,8 @@ async def test_a_claim_that_is_not_bound_is_told(sim: Simulation, new_world: New
     assert failures(world)[-1][1] == f"{begin}volumes=[v]: error processing PVC default/data: PVC is not bound"
 
 
-async def test_a_disk_of_the_network_must_be_attached_first(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: volumesAttached is the controller's word, volumesInUse the kubelet's."""
+async def test_a_network_disk_must_be_attached_before_it_is_mounted(sim: Simulation, new_world: NewWorld) -> None:
+    """The attach/detach controller writes volumesAttached, and the kubelet writes volumesInUse."""
     world = new_world(sim)
     put(world, CSI_DRIVERS, "disk.example.com", spec={"attachRequired": True})
     put(world, PERSISTENT_VOLUMES, "pv", spec={"csi": {"driver": "disk.example.com", "volumeHandle": "h"}})
@@ -203,8 +199,7 @@ async def test_a_disk_of_the_network_must_be_attached_first(sim: Simulation, new
     assert "volumesInUse" not in world.node_object()["status"]
 
 
-async def test_a_secret_that_goes_later_stops_nobody(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: what is mounted stays, and a container that ends is started again with it."""
+async def test_deleting_a_mounted_secret_does_not_affect_the_pod(sim: Simulation, new_world: NewWorld) -> None:
     world = new_world(sim)
     put(world, SECRETS, "s", data={"k": "eA=="})
     bind(world, {"secret": {"secretName": "s"}})
@@ -216,8 +211,8 @@ async def test_a_secret_that_goes_later_stops_nobody(sim: Simulation, new_world:
     assert await cat(world, "/etc/v/k") == "x"
 
 
-async def test_on_a_hollow_node_too_a_pod_waits_for_its_config_map(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: it is the real kubelet's code there: the Pod is Pending, and said to be ready since nobody probes."""
+async def test_a_pod_on_a_hollow_node_also_waits_for_its_config_map(sim: Simulation, new_world: NewWorld) -> None:
+    """A hollow node runs the real kubelet code. The Pending Pod shows as Ready because no probes run."""
     world = new_world(sim, "hollow")
     bind(world, {"configMap": {"name": "settings"}})
     await world.run_until(10)
@@ -230,7 +225,6 @@ async def test_on_a_hollow_node_too_a_pod_waits_for_its_config_map(sim: Simulati
 
 
 async def test_an_image_can_be_a_volume(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: it is pulled before the container is made, and a container waits for one that is missing."""
     world = new_world(sim)
     bind(world, {"image": {"reference": "redis:8", "pullPolicy": "IfNotPresent"}})
     await world.run_until(10)
@@ -254,10 +248,10 @@ async def test_an_image_can_be_a_volume(sim: Simulation, new_world: NewWorld) ->
         ({"hostNetwork": True}, "node-1"),
     ],
 )
-async def test_a_pod_has_the_name_that_it_wants(
+async def test_the_hostname_follows_the_pod_spec(
     sim: Simulation, new_world: NewWorld, spec: dict[str, Any], hostname: str
 ) -> None:
-    """Teaches: hostnameOverride goes before all, and may have dots."""
+    """hostnameOverride takes precedence, and may contain dots."""
     world = new_world(sim)
     world.bind(**spec)
     await world.run_until(5)

@@ -1,4 +1,4 @@
-"""A kubelet on the real apiserver and store: patches, preconditions, selectors and rights are accepted."""
+"""A kubelet with the full API server and store: its patches, preconditions, selectors and permissions work."""
 
 from __future__ import annotations
 
@@ -53,7 +53,6 @@ def pod(name: str, node: str, **spec: Any) -> dict[str, Any]:
 
 
 async def test_pods_run_on_the_node_that_they_are_bound_to(sim: Simulation) -> None:
-    """Teaches: a kubelet sees only its own Pods and writes only their status."""
     async with cluster(sim, "plausible") as (admin, _):
         for name, node in (("a", "node-1"), ("b", "node-2")):
             await admin.create(PODS, pod(name, node))
@@ -73,7 +72,6 @@ async def test_pods_run_on_the_node_that_they_are_bound_to(sim: Simulation) -> N
 
 
 async def test_nodes_and_leases_are_accepted(sim: Simulation) -> None:
-    """Teaches: registration, readiness and heartbeats as the apiserver keeps them."""
     async with cluster(sim, "hollow") as (admin, _):
         await asyncio.sleep(30)
         nodes = [stored.view(Node) for stored in (await admin.list(NODES)).items]
@@ -84,8 +82,8 @@ async def test_nodes_and_leases_are_accepted(sim: Simulation) -> None:
         assert all(sim.clock.since(lease.view(Lease).spec.renew_time) <= 10.4 for lease in leases)
 
 
-async def test_a_deleted_pod_goes_after_its_containers(sim: Simulation) -> None:
-    """Teaches: the kubelet's final delete, with grace 0 and the UID as precondition."""
+async def test_a_deleted_pod_is_removed_after_its_containers_stop(sim: Simulation) -> None:
+    """The kubelet's final delete has a grace period of 0 and the UID as a precondition."""
     async with cluster(sim, "hollow") as (admin, _):
         await admin.create(PODS, pod("a", "node-1"))
         await asyncio.sleep(2)
@@ -95,8 +93,7 @@ async def test_a_deleted_pod_goes_after_its_containers(sim: Simulation) -> None:
         assert (await admin.list(PODS)).items == []
 
 
-async def test_a_crashed_kubelet_simply_stops(sim: Simulation) -> None:
-    """Teaches: nobody is told; the lease stays as it was, and so does the Pod."""
+async def test_a_crashed_kubelet_leaves_its_lease_and_pods_unchanged(sim: Simulation) -> None:
     async with cluster(sim, "hollow") as (admin, tasks):
         await admin.create(PODS, pod("a", "node-1"))
         await asyncio.sleep(20)

@@ -1,4 +1,4 @@
-"""Tables of Services made by hand, and packets that meet the rules made of them."""
+"""Hand-written Service tables, and helpers that send packets through the rules generated from them."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What kube-proxy itself answers on its node."""
+"""kube-proxy's health endpoints and warnings."""
 
 from __future__ import annotations
 
@@ -34,15 +34,14 @@ async def ask(cluster: SimCluster, node: str, port: int, path: str = "/") -> Rep
 
 
 @pytest.mark.cluster(nodes=1, proxy=ProxyConfig(mode="ipvs"))
-async def test_kube_proxy_warns_of_the_mode_ipvs(cluster: SimCluster) -> None:
-    """Teaches: ipvs is deprecated since Kubernetes 1.35; nftables takes its place."""
+async def test_kube_proxy_warns_that_ipvs_mode_is_deprecated(cluster: SimCluster) -> None:
+    """ipvs mode is deprecated since Kubernetes 1.35, in favor of nftables."""
     events = [each.object for each in cluster.all(EVENTS) if each.object["reason"] == "IPVSDeprecation"]
     assert [(event["involvedObject"]["name"], event["type"]) for event in events] == [("node-1", "Warning")]
     assert events[0]["message"].startswith("The ipvs proxier is now deprecated and may be removed")
 
 
-async def test_a_load_balancer_hears_which_nodes_have_endpoints(cluster: SimCluster) -> None:
-    """Teaches: healthCheckNodePort says 200 where a ready Pod runs, and 503 elsewhere."""
+async def test_the_health_check_node_port_reports_whether_a_node_has_ready_endpoints(cluster: SimCluster) -> None:
     await cluster.kubectl.run("create deployment web --image=nginx")
     await cluster.apply(WEB)
     await cluster.run_for(15)
@@ -59,7 +58,7 @@ async def test_a_load_balancer_hears_which_nodes_have_endpoints(cluster: SimClus
 
 
 async def test_kube_proxy_is_healthy_while_it_runs(cluster: SimCluster) -> None:
-    """Teaches: its health port is its own: it is refused when the process is gone, though the rules still work."""
+    """After kube-proxy exits, its health port refuses connections, although its rules still work."""
     assert (await ask(cluster, "node-1", HEALTHZ_PORT, "/healthz")).code == 200
     assert (await ask(cluster, "node-1", HEALTHZ_PORT, "/other")).code == 404
     cluster.faults.crash("kube-proxy/node-1")

@@ -16,8 +16,7 @@ def lines(table: Table, chain: str, **options: str) -> list[str]:
     return [line.removeprefix(start) for line in rules(table, **options).text() if line.startswith(start)]
 
 
-def test_chains_are_named_by_the_real_hash() -> None:
-    """Teaches: whoever searches a node's iptables for a Service finds the same chain here."""
+def test_chain_names_use_the_same_hash_as_the_real_kube_proxy() -> None:
     table = Table()
     table.put(
         "default/kubernetes",
@@ -27,8 +26,8 @@ def test_chains_are_named_by_the_real_hash() -> None:
     assert lines(table, "KUBE-SERVICES")[0].endswith("-j KUBE-SVC-NPX46M4PTMTKRN6Y")
 
 
-def test_a_third_is_printed_as_the_kernel_keeps_it() -> None:
-    """Teaches: iptables keeps a probability in 31 bits."""
+def test_probabilities_are_printed_with_the_rounding_of_the_kernel() -> None:
+    """iptables stores a probability in 31 bits."""
     assert [probability(n) for n in (2, 3, 4, 10)] == [
         "0.50000000000",
         "0.33333333349",
@@ -37,8 +36,8 @@ def test_a_third_is_printed_as_the_kernel_keeps_it() -> None:
     ]
 
 
-def test_every_endpoint_is_as_likely() -> None:
-    """Teaches: the first of three is chosen with 1/3, the second of the rest with 1/2, the last always."""
+def test_every_endpoint_is_equally_likely() -> None:
+    """Of three endpoints, the first is chosen with 1/3, the second with 1/2 of the rest, and the last always."""
     table = Table()
     table.put("ns4/svc4", service("ns4/svc4", "172.30.0.44"), slice_of("10.180.0.4", "10.180.0.5", "10.180.0.6"))
     comment = '-m comment --comment "ns4/svc4:p80 -> 10.180.0.{}:80"'
@@ -56,8 +55,7 @@ def test_every_endpoint_is_as_likely() -> None:
     ]
 
 
-def test_a_service_without_endpoints_is_refused_in_the_table_filter() -> None:
-    """Teaches: "connection refused" from a Service that nobody serves is a rule of kube-proxy."""
+def test_a_service_without_endpoints_is_rejected_in_the_filter_table() -> None:
     table = Table()
     table.put("ns6/svc6", service("ns6/svc6", "172.30.0.46", node_port=3006), {})
     comment = '-m comment --comment "ns6/svc6:p80 has no endpoints"'
@@ -71,8 +69,8 @@ def test_a_service_without_endpoints_is_refused_in_the_table_filter() -> None:
     ]
 
 
-def test_policy_local_keeps_the_source_of_what_comes_from_outside() -> None:
-    """Teaches: KUBE-EXT lets Pods and the node go anywhere, and sends the rest to the endpoints of this node only."""
+def test_external_traffic_policy_local_preserves_the_external_source_ip() -> None:
+    """KUBE-EXT sends traffic from Pods and the node to any endpoint, and all else only to local endpoints."""
     table = Table()
     local = service("ns2/svc2", "172.30.0.42", node_port=3001, type="NodePort", externalTrafficPolicy="Local")
     table.put("ns2/svc2", local, slice_of(("10.180.0.2", {"nodeName": "n1"}), ("10.180.0.3", {"nodeName": "n2"})))
@@ -90,8 +88,8 @@ def test_policy_local_keeps_the_source_of_what_comes_from_outside() -> None:
     ]
 
 
-def test_session_affinity_asks_the_list_of_recent_clients_first() -> None:
-    """Teaches: sessionAffinity ClientIP is the match "recent" of iptables, three hours unless said otherwise."""
+def test_session_affinity_checks_recent_clients_first() -> None:
+    """ClientIP affinity uses the iptables `recent` match, with a default timeout of three hours."""
     table = Table()
     table.put("ns5/svc5", service("ns5/svc5", "172.30.0.45", sessionAffinity="ClientIP"), slice_of("10.180.0.3"))
     name = "KUBE-SEP-I77PXRDZVX7PMWMN"
@@ -105,8 +103,8 @@ def test_session_affinity_asks_the_list_of_recent_clients_first() -> None:
     )
 
 
-def test_large_clusters_do_without_comments() -> None:
-    """Teaches: beyond 1,000 endpoints kube-proxy leaves out the comments of their rules."""
+def test_large_clusters_omit_rule_comments() -> None:
+    """Above 1,000 endpoints, kube-proxy omits the comments of endpoint rules."""
     table = Table()
     endpoints = [f"10.180.{number >> 8}.{number & 255}" for number in range(1, 1002)]
     table.put("ns4/svc4", service("ns4/svc4", "172.30.0.44"), slice_of(*endpoints))
@@ -114,8 +112,7 @@ def test_large_clusters_do_without_comments() -> None:
     assert "--comment" in lines(table, "KUBE-SVC-4SW47YFZTEDKD3PK")[0]
 
 
-def test_headless_and_external_names_have_no_rules() -> None:
-    """Teaches: a Service without an address of its own is a matter of DNS alone."""
+def test_headless_and_external_name_services_have_no_rules() -> None:
     table = Table()
     table.put("a/headless", service("a/headless", "None"), slice_of("10.180.0.4"))
     table.put("a/elsewhere", service("a/elsewhere", "", type="ExternalName", externalName="example.com"), {})

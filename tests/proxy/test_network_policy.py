@@ -1,4 +1,4 @@
-"""NetworkPolicies in a simulated cluster: who reaches whom."""
+"""NetworkPolicies in a simulated cluster: which connections are allowed."""
 
 from __future__ import annotations
 
@@ -64,14 +64,13 @@ async def outcomes(cluster: SimCluster) -> dict[str, str]:
     return {source: (await call(cluster, source, "default/db")).outcome for source in ("default/web", "other/guest")}
 
 
-async def test_without_a_policy_everybody_reaches_everybody(cluster: SimCluster) -> None:
-    """Teaches: Pods are open until a policy selects them."""
+async def test_without_a_policy_all_traffic_is_allowed(cluster: SimCluster) -> None:
     await with_pods(cluster)
     assert await outcomes(cluster) == {"default/web": ANSWERED, "other/guest": ANSWERED}
 
 
 async def test_default_deny_isolates_and_a_node_still_reaches_its_own_pods(cluster: SimCluster) -> None:
-    """Teaches: an empty selector selects all, no rule allows nothing; kubelets must be able to probe."""
+    """Traffic from the node is always allowed, so that the kubelet can run probes."""
     await with_pods(cluster, policy("deny", policyTypes=["Ingress"]))
     reply = await call(cluster, "default/web", "default/db")
     assert (reply.outcome, reply.reason) == (
@@ -93,8 +92,8 @@ async def test_default_deny_isolates_and_a_node_still_reaches_its_own_pods(clust
         ({"ipBlock": {"cidr": "10.244.0.0/16", "except": ["10.244.2.0/24"]}}, LOST, LOST),
     ],
 )
-async def test_a_rule_names_its_peers(cluster: SimCluster, peer: Object, web: str, guest: str) -> None:
-    """Teaches: a Pod selector alone means the policy's own namespace; with a namespace selector both must match."""
+async def test_a_rule_allows_only_the_selected_peers(cluster: SimCluster, peer: Object, web: str, guest: str) -> None:
+    """A podSelector alone applies to the policy's namespace. With a namespaceSelector, both must match."""
     await with_pods(
         cluster, policy("deny"), policy("db", podSelector={"matchLabels": {"app": "db"}}, ingress=[{"from": [peer]}])
     )
@@ -112,14 +111,12 @@ async def test_a_rule_names_its_peers(cluster: SimCluster, peer: Object, web: st
         ({"port": 80, "protocol": "UDP"}, LOST),
     ],
 )
-async def test_a_rule_names_its_ports(cluster: SimCluster, port: Object, outcome: str) -> None:
-    """Teaches: ports are those of the Pod, by number, by name or as a range."""
+async def test_a_rule_allows_pod_ports_by_number_name_or_range(cluster: SimCluster, port: Object, outcome: str) -> None:
     await with_pods(cluster, policy("db", ingress=[{"ports": [port]}]))
     assert (await call(cluster, "default/web", "default/db")).outcome == outcome
 
 
-async def test_egress_is_asked_at_the_sender(cluster: SimCluster) -> None:
-    """Teaches: both ends must agree; the other namespace is not concerned."""
+async def test_egress_is_enforced_at_the_sender(cluster: SimCluster) -> None:
     await with_pods(cluster, policy("locked", podSelector={"matchLabels": {"app": "web"}}, policyTypes=["Egress"]))
     reply = await call(cluster, "default/web", "default/db")
     assert (reply.outcome, reply.node) == (LOST, "node-2")
@@ -127,8 +124,7 @@ async def test_egress_is_asked_at_the_sender(cluster: SimCluster) -> None:
     assert (await call(cluster, "other/guest", "default/db")).outcome == ANSWERED
 
 
-async def test_policies_add_up_and_their_end_opens_again(cluster: SimCluster) -> None:
-    """Teaches: what one policy allows no other forbids."""
+async def test_policies_are_additive_and_deleting_them_ends_the_isolation(cluster: SimCluster) -> None:
     web = {"from": [{"podSelector": {"matchLabels": {"app": "web"}}}]}
     await with_pods(cluster, policy("deny"), policy("allow-web", ingress=[web]))
     assert await outcomes(cluster) == {"default/web": ANSWERED, "other/guest": LOST}

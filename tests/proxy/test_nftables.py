@@ -10,8 +10,7 @@ from .conftest import NODE, Send, rules, service, slice_of
 HERE = {"nodeName": "n1"}
 
 
-def test_maps_find_the_service() -> None:
-    """Teaches: one map for all Services; its entries lead to chains that are named readably, and draw an endpoint."""
+def test_a_map_dispatches_to_the_chain_of_each_service() -> None:
     table = Table()
     table.put("ns1/svc1", service("ns1/svc1", "172.30.0.41"), slice_of("10.180.0.1", "10.180.0.2"))
     text = "\n".join(rules(table, "nftables").text())
@@ -22,7 +21,6 @@ def test_maps_find_the_service() -> None:
 
 
 def test_session_affinity_needs_a_chain_for_each_endpoint() -> None:
-    """Teaches: the endpoint's chain puts the client into a set, which the next packet finds first."""
     table = Table()
     table.put("ns1/svc1", service("ns1/svc1", "172.30.0.41", sessionAffinity="ClientIP"), slice_of("10.180.0.1"))
     text = "\n".join(rules(table, "nftables").text())
@@ -38,7 +36,7 @@ def test_session_affinity_needs_a_chain_for_each_endpoint() -> None:
 
 
 def test_a_pod_that_reaches_itself_through_its_service_is_masqueraded(send: Send) -> None:
-    """Teaches: the set hairpin-connections holds the endpoints of this node, so that answers find their way back."""
+    """The set hairpin-connections contains the endpoints on this node."""
     table = Table()
     table.put("ns1/svc1", service("ns1/svc1", "172.30.0.41"), slice_of(("10.180.0.1", HERE), "10.180.0.2"))
     made = rules(table, "nftables")
@@ -49,8 +47,7 @@ def test_a_pod_that_reaches_itself_through_its_service_is_masqueraded(send: Send
     assert (other.address, other.masquerade) == ("10.180.0.2", False)
 
 
-def test_services_without_endpoints_have_a_map_of_their_own() -> None:
-    """Teaches: no endpoints is an entry of a map that leads to a chain which rejects."""
+def test_services_without_endpoints_are_rejected_through_a_separate_map() -> None:
     table = Table()
     table.put("ns6/svc6", service("ns6/svc6", "172.30.0.46"), {})
     text = "\n".join(rules(table, "nftables").text())
@@ -59,7 +56,6 @@ def test_services_without_endpoints_have_a_map_of_their_own() -> None:
 
 
 def test_ipvs_lists_servers_as_ipvsadm_does() -> None:
-    """Teaches: a virtual server for each address, its endpoints below it."""
     table = Table()
     table.put("ns1/svc1", service("ns1/svc1", "172.30.0.41", sessionAffinity="ClientIP"), slice_of("10.180.0.1"))
     lines = list(rules(table, "ipvs").text())
@@ -68,8 +64,8 @@ def test_ipvs_lists_servers_as_ipvsadm_does() -> None:
     assert "add KUBE-CLUSTER-IP 172.30.0.41,tcp:80" in lines
 
 
-def test_ipvs_guards_the_ports_of_the_machine(send: Send) -> None:
-    """Teaches: a Service's address is the machine's own, so what is no port of it is refused, after all else."""
+def test_ipvs_rejects_other_ports_of_a_service_ip(send: Send) -> None:
+    """In ipvs mode a Service IP is a local address, so the node's other ports would be reachable on it."""
     table = Table()
     table.put("ns1/svc1", service("ns1/svc1", "172.30.0.41", node_port=30080), slice_of("10.180.0.1"))
     made = rules(table, "ipvs")
@@ -81,8 +77,7 @@ def test_ipvs_guards_the_ports_of_the_machine(send: Send) -> None:
     assert "-A KUBE-IPVS-FILTER -m set --match-set KUBE-CLUSTER-IP dst,dst -j RETURN" in passed
 
 
-def test_ipvs_keeps_a_node_from_a_load_balancer_that_does_not_welcome_it(send: Send) -> None:
-    """Teaches: loadBalancerSourceRanges holds for the nodes themselves, too."""
+def test_ipvs_applies_load_balancer_source_ranges_to_the_node_itself(send: Send) -> None:
     table = Table()
     for name, ranges in (("open", ["192.168.0.0/24"]), ("closed", ["203.0.113.0/25"])):
         balancer = {"open": "1.2.3.4", "closed": "1.2.3.5"}[name]

@@ -1,4 +1,4 @@
-"""Packets in all three modes: other rules, the same way."""
+"""All three proxy modes route packets in the same way, with different rules."""
 
 from __future__ import annotations
 
@@ -24,8 +24,7 @@ def balanced() -> Table:
 
 
 @in_every_mode
-def test_a_cluster_ip_becomes_an_endpoint(mode: str, send: Send) -> None:
-    """Teaches: nobody has the cluster IP; a rule puts an endpoint in its place, and the source stays."""
+def test_a_cluster_ip_is_translated_to_an_endpoint(mode: str, send: Send) -> None:
     verdict = send(rules(balanced(), mode), POD, "172.30.0.1")
     assert (verdict.action, verdict.address, verdict.port) == (ACCEPT, "10.180.0.1", 80)
     assert (verdict.masquerade, verdict.service) == (False, "a/web:p80")
@@ -33,8 +32,8 @@ def test_a_cluster_ip_becomes_an_endpoint(mode: str, send: Send) -> None:
 
 
 @in_every_mode
-def test_who_reaches_itself_sees_the_node(mode: str, send: Send) -> None:
-    """Teaches: hairpin traffic is masqueraded, or the answer would not come back through the rules."""
+def test_hairpin_traffic_is_masqueraded(mode: str, send: Send) -> None:
+    """Otherwise the reply would bypass the NAT rules."""
     table = Table()
     table.put("a/web", service("a/web", "172.30.0.1"), slice_of(("10.180.0.1", HERE)))
     assert send(rules(table, mode), "10.180.0.1", "172.30.0.1").masquerade
@@ -42,14 +41,13 @@ def test_who_reaches_itself_sees_the_node(mode: str, send: Send) -> None:
 
 @in_every_mode
 def test_a_node_port_is_masqueraded(mode: str, send: Send) -> None:
-    """Teaches: what comes in by a node port may go to another node, so the answer has to come back this way."""
+    """The endpoint may be on another node, and the reply has to return through this one."""
     verdict = send(rules(balanced(), mode), OUTSIDE, NODE, 30080)
     assert (verdict.action, verdict.port, verdict.masquerade) == (ACCEPT, 80, True)
 
 
 @in_every_mode
-def test_no_endpoints_refuse(mode: str, send: Send) -> None:
-    """Teaches: a Service without endpoints refuses, at every address that it has."""
+def test_a_service_without_endpoints_rejects_connections(mode: str, send: Send) -> None:
     table = Table()
     table.put("a/web", service("a/web", "172.30.0.1", node_port=30080, externalIPs=["192.168.99.1"]), {})
     made = rules(table, mode)
@@ -59,7 +57,6 @@ def test_no_endpoints_refuse(mode: str, send: Send) -> None:
 
 @in_every_mode
 def test_endpoints_that_are_not_ready_are_not_used(mode: str, send: Send) -> None:
-    """Teaches: readiness is what kube-proxy goes by."""
     table = Table()
     unready = ("10.180.0.1", {"conditions": {"ready": False}})
     table.put("a/web", service("a/web", "172.30.0.1"), slice_of(unready, "10.180.0.2"))
@@ -68,8 +65,7 @@ def test_endpoints_that_are_not_ready_are_not_used(mode: str, send: Send) -> Non
 
 
 @in_every_mode
-def test_the_last_ones_serve_while_they_end(mode: str, send: Send) -> None:
-    """Teaches: if no endpoint is ready, those that terminate but still serve are better than none."""
+def test_serving_terminating_endpoints_are_used_if_none_is_ready(mode: str, send: Send) -> None:
     table = Table()
     ending = {"conditions": {"ready": False, "serving": True, "terminating": True}}
     table.put("a/web", service("a/web", "172.30.0.1"), slice_of(("10.180.0.1", ending)))
@@ -77,8 +73,7 @@ def test_the_last_ones_serve_while_they_end(mode: str, send: Send) -> None:
 
 
 @in_every_mode
-def test_affinity_lasts_for_its_time(mode: str, send: Send) -> None:
-    """Teaches: a client comes back to its endpoint until it was away for longer than the time-out."""
+def test_session_affinity_lasts_until_its_timeout(mode: str, send: Send) -> None:
     config = {"clientIP": {"timeoutSeconds": 60}}
     table = Table()
     sticky = service("a/web", "172.30.0.1", sessionAffinity="ClientIP", sessionAffinityConfig=config)
@@ -94,8 +89,8 @@ def test_affinity_lasts_for_its_time(mode: str, send: Send) -> None:
 
 
 @in_every_mode
-def test_external_policy_local_drops_where_nobody_serves(mode: str, send: Send) -> None:
-    """Teaches: with policy Local a node without endpoints is no way in; for Pods there is no policy."""
+def test_external_policy_local_drops_external_traffic_without_a_local_endpoint(mode: str, send: Send) -> None:
+    """The policy does not apply to traffic from Pods or from the node itself."""
     table = Table()
     local = service("a/web", "172.30.0.1", node_port=30080, balancer="1.2.3.4", type="LoadBalancer",
                     externalTrafficPolicy="Local")  # fmt: skip
@@ -110,7 +105,6 @@ def test_external_policy_local_drops_where_nobody_serves(mode: str, send: Send) 
 
 @in_every_mode
 def test_internal_policy_local_stays_on_the_node(mode: str, send: Send) -> None:
-    """Teaches: internalTrafficPolicy Local uses the endpoints of the node, and nothing if there are none."""
     table = Table()
     near = service("a/near", "172.30.0.1", internalTrafficPolicy="Local")
     far = service("a/far", "172.30.0.2", internalTrafficPolicy="Local")
@@ -122,8 +116,8 @@ def test_internal_policy_local_stays_on_the_node(mode: str, send: Send) -> None:
 
 
 @in_every_mode
-def test_source_ranges_guard_a_load_balancer(mode: str, send: Send) -> None:
-    """Teaches: loadBalancerSourceRanges drops who is not on the list; node ports are not guarded."""
+def test_source_ranges_restrict_a_load_balancer(mode: str, send: Send) -> None:
+    """loadBalancerSourceRanges does not apply to node ports."""
     table = Table()
     guarded = service("a/web", "172.30.0.1", node_port=30080, balancer="1.2.3.4", type="LoadBalancer",
                       loadBalancerSourceRanges=["203.0.113.0/25"])  # fmt: skip
@@ -136,7 +130,7 @@ def test_source_ranges_guard_a_load_balancer(mode: str, send: Send) -> None:
 
 @in_every_mode
 def test_hints_keep_traffic_in_the_zone(mode: str, send: Send) -> None:
-    """Teaches: with hints for its zone a node uses only those endpoints; without any for it, all."""
+    """A node uses all endpoints if none has a hint for its zone."""
     table = Table()
     a, b = ({"hints": {"forZones": [{"name": zone}]}} for zone in "ab")
     table.put("a/web", service("a/web", "172.30.0.1"), slice_of(("10.180.0.1", a), ("10.180.0.2", b)))
@@ -145,21 +139,18 @@ def test_hints_keep_traffic_in_the_zone(mode: str, send: Send) -> None:
     assert len({send(rules(table, mode, "c"), POD, "172.30.0.1", drawn=each).address for each in draws}) == 2
 
 
-def test_ipvs_takes_turns(send: Send) -> None:
-    """Teaches: ipvs does not draw, it goes round."""
+def test_ipvs_uses_round_robin(send: Send) -> None:
     made = rules(balanced(), "ipvs")
     assert [send(made, POD, "172.30.0.1").address[-1] for _ in range(4)] == ["1", "2", "1", "2"]
 
 
 @pytest.mark.parametrize(("mode", "action"), [("iptables", ACCEPT), ("ipvs", REJECT), ("nftables", REJECT)])
-def test_a_port_that_a_service_does_not_have(mode: str, action: str, send: Send) -> None:
-    """Teaches: mode iptables lets such a packet go on, to nowhere; the others refuse it."""
+def test_an_unknown_service_port_is_rejected_except_in_iptables_mode(mode: str, action: str, send: Send) -> None:
     assert send(rules(balanced(), mode), POD, "172.30.0.1", 81).action == action
 
 
 @in_every_mode
-def test_what_was_hit_is_what_is_printed(mode: str, send: Send) -> None:
-    """Teaches: the rules that a packet met are lines of the node's own listing."""
+def test_the_rules_that_a_packet_matched_appear_in_the_listing(mode: str, send: Send) -> None:
     made = rules(balanced(), mode)
     printed = {line.strip() for line in made.text()}
     for hit in send(made, OUTSIDE, NODE, 30080).hits:
@@ -167,8 +158,7 @@ def test_what_was_hit_is_what_is_printed(mode: str, send: Send) -> None:
         assert any(line.startswith(rule) for line in printed), hit
 
 
-def test_a_change_of_one_service_leaves_the_rules_of_others() -> None:
-    """Teaches: work is proportional to what changed."""
+def test_changing_one_service_does_not_rebuild_the_rules_of_others() -> None:
     table = balanced()
     table.put("a/db", service("a/db", "172.30.0.9"), slice_of("10.180.0.9"))
     made = rules(table)

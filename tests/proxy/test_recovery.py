@@ -1,4 +1,4 @@
-"""Random work and random trouble with kube-proxies and machines: after it only living Pods are served."""
+"""After random changes and random kube-proxy and node faults, traffic goes only to running Pods."""
 
 from __future__ import annotations
 
@@ -68,6 +68,7 @@ async def live_through(commands: list[str], faults: list[FaultAt], mode: str) ->
 @pytest.mark.slow
 @settings(max_examples=10, derandomize=True, deadline=None, database=None, suppress_health_check=[HealthCheck.too_slow])
 @given(actions, troubles, st.sampled_from(MODES))
-def test_no_dead_pod_is_served_once_all_is_repaired(commands: list[str], faults: list[FaultAt], mode: str) -> None:
-    """Teaches: a kube-proxy works from the state that it finds: what it missed does no harm once it lists again."""
+def test_no_traffic_goes_to_a_dead_pod_after_all_faults_are_repaired(
+    commands: list[str], faults: list[FaultAt], mode: str
+) -> None:
     run(lambda: live_through(commands, faults, mode))

@@ -54,7 +54,7 @@ async def test_steady_traffic_is_reported_rarely_and_its_end_once(cluster):
     assert paths[-1] == []
 
 
-async def test_a_request_that_its_client_gives_up_on_counts_as_timed_out(cluster):
+async def test_a_request_that_its_client_abandons_counts_as_timed_out(cluster):
     await serve(cluster, replicas=1)
     reply = await ask(cluster, "node-1")
     sender = "node-2" if reply.node == "node-1" else "node-1"

@@ -1,4 +1,4 @@
-"""What a node knows of Services while it is connected, cut off, and connected again."""
+"""The Service rules of a node before, during and after a network partition."""
 
 from __future__ import annotations
 
@@ -38,23 +38,20 @@ def endpoints(cluster: SimCluster, node: str) -> int:
     return sum(len(rules.categories(*each).cluster) for each in rules.ports() if each[1].service == "web")
 
 
-async def test_a_service_answers_on_every_node(cluster: SimCluster) -> None:
-    """Teaches: the cluster IP works from everywhere; which Pod answers is drawn anew for each connection."""
+async def test_a_cluster_ip_is_reachable_from_every_node(cluster: SimCluster) -> None:
     await serve(cluster)
     replies = [await ask(cluster, node) for node in ("node-1", "node-2", "node-3") for _ in range(8)]
     assert {reply.outcome for reply in replies} == {ANSWERED}
     assert {reply.pod for reply in replies} == {pod.name for pod in cluster.all(PODS)}
 
 
-async def test_without_endpoints_it_refuses(cluster: SimCluster) -> None:
-    """Teaches: no Pod is ready, so kube-proxy has a REJECT rule instead of a DNAT."""
+async def test_a_service_without_ready_endpoints_refuses_connections(cluster: SimCluster) -> None:
     await serve(cluster, replicas=0)
     reply = await ask(cluster, "node-1")
     assert (reply.outcome, reply.reason) == (REFUSED, "default/web has no endpoints")
 
 
-async def test_a_node_that_is_cut_off_routes_to_dead_pods(cluster: SimCluster) -> None:
-    """Teaches: kube-proxy's rules are as old as its last word from the apiserver, and nobody tells the clients."""
+async def test_a_partitioned_node_still_routes_to_dead_pods(cluster: SimCluster) -> None:
     await serve(cluster)
     cluster.faults.partition("kube-proxy/node-1", "apiserver")
     await cluster.kubectl.run("delete deployment web")
@@ -66,8 +63,8 @@ async def test_a_node_that_is_cut_off_routes_to_dead_pods(cluster: SimCluster) -
     assert (await ask(cluster, "node-1")).outcome == REFUSED
 
 
-async def test_after_45_seconds_it_has_to_list_again(cluster: SimCluster) -> None:
-    """Teaches: a watch that hears nothing is given up; then the client tries again with growing pauses."""
+async def test_after_a_long_partition_kube_proxy_relists_with_back_off(cluster: SimCluster) -> None:
+    """The client closes a watch after 45 seconds without a response."""
     await serve(cluster)
     cluster.faults.partition("kube-proxy/node-1", "apiserver")
     await cluster.kubectl.run("delete deployment web")
@@ -80,7 +77,6 @@ async def test_after_45_seconds_it_has_to_list_again(cluster: SimCluster) -> Non
 
 
 async def test_rules_outlive_a_crashed_kube_proxy(cluster: SimCluster) -> None:
-    """Teaches: packets never pass through kube-proxy; it only writes the kernel's rules."""
     await serve(cluster, replicas=1)
     cluster.faults.crash("kube-proxy/node-1")
     assert (await ask(cluster, "node-1")).outcome == ANSWERED
@@ -92,8 +88,8 @@ async def test_rules_outlive_a_crashed_kube_proxy(cluster: SimCluster) -> None:
     assert endpoints(cluster, "node-1") == 3
 
 
-async def test_changes_of_one_second_are_taken_together(cluster: SimCluster) -> None:
-    """Teaches: minSyncPeriod: the first change is written at once, those that follow when a second is over."""
+async def test_changes_within_one_second_are_batched(cluster: SimCluster) -> None:
+    """With minSyncPeriod, the first change is written at once and later ones after one second."""
     await serve(cluster, replicas=1)
     feed = cluster.pod_network.feed
     await cluster.apply(named("first"))
@@ -108,8 +104,7 @@ async def test_changes_of_one_second_are_taken_together(cluster: SimCluster) -> 
     assert feed.current().get("default/second") is not None
 
 
-async def test_a_dead_machine_does_not_answer(cluster: SimCluster) -> None:
-    """Teaches: until the control plane notices, a Service sends a part of its clients to a machine that is off."""
+async def test_connections_to_a_pod_on_a_crashed_node_get_no_response(cluster: SimCluster) -> None:
     await serve(cluster, replicas=3)
     pod = cluster.all(PODS)[0].object
     dead = pod["spec"]["nodeName"]
@@ -121,8 +116,7 @@ async def test_a_dead_machine_does_not_answer(cluster: SimCluster) -> None:
     assert cluster.sim.clock.now() - started == 127  # SYN, and six more after 1, 2, 4 … seconds.
 
 
-async def test_a_pod_in_which_nobody_listens_refuses(cluster: SimCluster) -> None:
-    """Teaches: a refused connection comes from a machine that is there; silence from one that is not."""
+async def test_a_pod_that_does_not_listen_refuses_connections(cluster: SimCluster) -> None:
     await serve(cluster, replicas=1)
     pod = cluster.all(PODS)[0].object
     address = pod["status"]["podIP"]
@@ -133,12 +127,10 @@ async def test_a_pod_in_which_nobody_listens_refuses(cluster: SimCluster) -> Non
 
 @pytest.mark.cluster(nodes=0)
 async def test_a_cluster_without_nodes_has_no_kernels(cluster: SimCluster) -> None:
-    """Teaches: rules stand on machines."""
     assert cluster.pod_network.kernels == {}
 
 
-async def test_a_machine_that_is_removed_is_no_hop_any_more(cluster: SimCluster) -> None:
-    """Teaches: with the machine its routes go."""
+async def test_removing_a_node_removes_its_routes(cluster: SimCluster) -> None:
     await cluster.remove_node("node-3")
     assert cluster.pod_network.routes.node_of("10.244.3.5") == ""
     assert (await ask(cluster, "node-1", "10.244.3.5")).outcome == LOST

@@ -1,4 +1,4 @@
-"""trafficDistribution, from the Service's field over hints in slices to the rules of a node."""
+"""trafficDistribution, from the Service through EndpointSlice hints to the rules of a node."""
 
 from __future__ import annotations
 
@@ -55,15 +55,15 @@ async def answering(cluster: SimCluster, node: str, count: int = 24) -> set[str]
     ("distribution", "nodes"),
     [("PreferSameZone", {"node-1", "node-3"}), ("PreferClose", {"node-1", "node-3"}), ("PreferSameNode", {"node-1"})],
 )
-async def test_traffic_stays_near(cluster: SimCluster, distribution: str, nodes: set[str]) -> None:
-    """Teaches: hints keep traffic in the zone, or on the node, as long as somebody serves there."""
+async def test_traffic_stays_in_the_zone_or_on_the_node(
+    cluster: SimCluster, distribution: str, nodes: set[str]
+) -> None:
     await start(cluster, distribution)
     assert await answering(cluster, "node-1") == nodes
 
 
 @pytest.mark.cluster(nodes=NODES)
-async def test_without_a_near_endpoint_it_goes_anywhere(cluster: SimCluster) -> None:
-    """Teaches: a preference, no policy: when the last endpoint of the node is gone, the zone's, then all are used."""
+async def test_without_a_close_endpoint_traffic_falls_back_to_the_zone_and_then_to_all(cluster: SimCluster) -> None:
     await start(cluster, "PreferSameNode")
     await cluster.kubectl.run("cordon node-1")
     pod = next(each for each in cluster.all(PODS) if each.object["spec"]["nodeName"] == "node-1")
@@ -73,8 +73,7 @@ async def test_without_a_near_endpoint_it_goes_anywhere(cluster: SimCluster) -> 
 
 
 @pytest.mark.cluster(nodes=NODES)
-async def test_slices_say_for_whom_endpoints_are_meant(cluster: SimCluster) -> None:
-    """Teaches: the endpoint slice controller writes hints; without the field it takes them back."""
+async def test_endpoint_slice_hints_are_added_and_removed_with_the_field(cluster: SimCluster) -> None:
     await start(cluster, "PreferSameNode")
     slices = [each for each in cluster.all(ENDPOINT_SLICES) if each.name.startswith("web-")]
     for entry in slices[0].object["endpoints"]:

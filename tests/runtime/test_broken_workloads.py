@@ -1,4 +1,4 @@
-"""What is broken in exercises breaks here with the words of a real cluster, and works once it is repaired."""
+"""The broken workloads of exercises fail with the messages of a real cluster, and work once they are fixed."""
 
 from __future__ import annotations
 
@@ -72,7 +72,6 @@ CASES: dict[str, tuple[Object, Object, str, str]] = {
 
 @pytest.mark.parametrize("name", list(CASES))
 async def test_a_broken_container_waits_until_it_is_repaired(cluster: SimCluster, name: str) -> None:
-    """Teaches: the reason stands in the Pod's status, the words in its events."""
     broken, repaired, reason, words = CASES[name]
     cluster.registries.is_strict = True
     await cluster.apply(config(mode="test"))
@@ -94,8 +93,9 @@ async def test_a_broken_container_waits_until_it_is_repaired(cluster: SimCluster
         ("a command that is not there", 128, "StartError"),
     ],
 )
-async def test_an_exit_code_says_why(cluster: SimCluster, broken: str, code: int, reason: str) -> None:
-    """Teaches: `describe` shows how the last start ended."""
+async def test_last_state_has_the_exit_code_and_reason_of_the_failure(
+    cluster: SimCluster, broken: str, code: int, reason: str
+) -> None:
     await cluster.apply(deployment(**CASES[broken][0]))
     await cluster.run_for(40)
     last = (await container(cluster))["lastState"]["terminated"]
@@ -103,7 +103,6 @@ async def test_an_exit_code_says_why(cluster: SimCluster, broken: str, code: int
 
 
 async def test_a_probe_on_the_wrong_port_keeps_a_pod_unready(cluster: SimCluster) -> None:
-    """Teaches: nginx listens at 80, whatever the probe thinks."""
     await cluster.apply(deployment(**NGINX, readinessProbe={"httpGet": {"path": "/", "port": 8080}}))
     await cluster.run_for(40)
     assert (await container(cluster))["ready"] is False
@@ -114,9 +113,7 @@ async def test_a_probe_on_the_wrong_port_keeps_a_pod_unready(cluster: SimCluster
     assert (await container(cluster))["ready"] is True
 
 
-async def test_a_service_on_the_wrong_port_refuses(cluster: SimCluster) -> None:
-    """Teaches: a Service has endpoints and still nobody answers, if its targetPort is wrong."""
-
+async def test_a_service_with_the_wrong_target_port_refuses_connections(cluster: SimCluster) -> None:
     def service(port: int) -> Object:
         spec = {"selector": {"app": "web"}, "ports": [{"port": 80, "targetPort": port}]}
         return {"apiVersion": "v1", "kind": "Service", "metadata": {"name": "web"}, "spec": spec}

@@ -1,4 +1,4 @@
-"""Whatever needs the log or the files of an old container, the event loop keeps turning while they are computed."""
+"""The event loop keeps running while the log and the files of an old container are computed."""
 
 from __future__ import annotations
 
@@ -61,7 +61,6 @@ def last_count(pods: Pods, name: str = "x") -> int:
 
 
 async def test_logs_wait_for_the_backlog_while_other_requests_are_answered(pods: Pods) -> None:
-    """Teaches: the first `kubectl logs` of an old container delays only its own client."""
     await pods.run("x", BUSYBOX, "sh", "-c", COUNTER, seconds=AGE_SECONDS)
     client = pods.cluster.client
     tail = asyncio.ensure_future(client.logs("x", tailLines=1))
@@ -73,7 +72,7 @@ async def test_logs_wait_for_the_backlog_while_other_requests_are_answered(pods:
 
 
 async def test_the_tail_is_counted_from_the_time_of_the_request(pods: Pods) -> None:
-    """Teaches: in a served cluster time passes during the catch-up, and `--tail=1` is still one line."""
+    """In a served cluster, time passes during the catch-up, but `--tail=1` must still return one line."""
     await pods.run("x", BUSYBOX, "sh", "-c", COUNTER, seconds=AGE_SECONDS)
     expected = f"{last_count(pods)}\n"
     tail = asyncio.ensure_future(pods.cluster.client.logs("x", tailLines=1))
@@ -84,7 +83,6 @@ async def test_the_tail_is_counted_from_the_time_of_the_request(pods: Pods) -> N
 
 
 async def test_a_followed_log_continues_after_the_backlog(pods: Pods) -> None:
-    """Teaches: `logs -f --tail=1` starts at the present."""
     await pods.run("x", BUSYBOX, "sh", "-c", COUNTER, seconds=AGE_SECONDS)
     first = last_count(pods)
     session = await pods.cluster.client.connect("x", "log", "default", verb="get", follow=True, tailLines=1)
@@ -94,20 +92,18 @@ async def test_a_followed_log_continues_after_the_backlog(pods: Pods) -> None:
 
 
 async def test_exec_sees_the_files_as_they_are_now(pods: Pods) -> None:
-    """Teaches: `exec` and `cp` start after process 1 has caught up."""
     await pods.run("x", BUSYBOX, "sh", "-c", COUNTER, seconds=AGE_SECONDS)
     assert await pods.sh("x", "cat /tmp/index.html") == f"{last_count(pods)}\n"
 
 
 async def test_crictl_waits_for_the_backlog(pods: Pods) -> None:
-    """Teaches: the node has the same log as `kubectl logs`."""
     await pods.run("x", BUSYBOX, "sh", "-c", COUNTER, pod={"nodeName": "node-1"}, seconds=AGE_SECONDS)
     printed = await ssh(pods.cluster, "crictl logs $(crictl ps -q --name '^(m+)+ain$')")
     assert printed.split()[-1] == str(last_count(pods))
 
 
 async def test_a_log_file_says_that_it_is_incomplete_until_the_backlog_is_computed(pods: Pods) -> None:
-    """Teaches: reading a file cannot wait, but it starts the catch-up."""
+    """A file read cannot wait, but it starts the catch-up."""
     await pods.run("x", BUSYBOX, "sh", "-c", COUNTER, pod={"nodeName": "node-1"}, seconds=AGE_SECONDS)
     command = "tail -n 1 /var/log/pods/default_x_*/main/0.log"
     assert "still being computed" in await ssh(pods.cluster, command)
@@ -116,7 +112,6 @@ async def test_a_log_file_says_that_it_is_incomplete_until_the_backlog_is_comput
 
 
 async def test_a_request_gets_the_page_as_it_is_now(pods: Pods) -> None:
-    """Teaches: a script may rewrite the pages of the server that it has started."""
     script = "nginx; " + COUNTER.replace("/tmp", "/usr/share/nginx/html")
     await pods.run("client", BUSYBOX, "sleep", "1d")
     await pods.run("x", "nginx:1.27", "sh", "-c", script, seconds=AGE_SECONDS)
@@ -124,7 +119,6 @@ async def test_a_request_gets_the_page_as_it_is_now(pods: Pods) -> None:
 
 
 async def test_a_rare_probe_waits_for_the_backlog(pods: Pods) -> None:
-    """Teaches: a probe judges the present state of the container, however long its period is."""
     command = ["sh", "-c", "test $(cat /tmp/index.html) -gt 400"]
     probe = {"exec": {"command": command}, "periodSeconds": 60}
     await pods.run("x", BUSYBOX, "sh", "-c", COUNTER, readinessProbe=probe, seconds=55)
@@ -134,7 +128,6 @@ async def test_a_rare_probe_waits_for_the_backlog(pods: Pods) -> None:
 
 
 async def test_the_termination_message_is_the_end_of_the_log(pods: Pods) -> None:
-    """Teaches: FallbackToLogsOnError reports the last lines, not the first ones."""
     deadline = {"activeDeadlineSeconds": AGE_SECONDS, "terminationGracePeriodSeconds": 1}
     policy = "FallbackToLogsOnError"
     await pods.run("x", BUSYBOX, "sh", "-c", COUNTER, pod=deadline, terminationMessagePolicy=policy, seconds=200)
@@ -143,7 +136,6 @@ async def test_the_termination_message_is_the_end_of_the_log(pods: Pods) -> None
 
 @pytest.mark.parametrize("is_trap", [True, False])
 async def test_a_trap_and_a_hook_run_after_the_backlog(pods: Pods, is_trap: bool) -> None:
-    """Teaches: what runs when a container stops sees the state at that time."""
     report = "echo last $(cat /tmp/index.html) >> /tmp/report; cat /tmp/report; sleep 5"
     script = f"trap '{report}; exit 0' TERM; {COUNTER}" if is_trap else COUNTER
     lifecycle = {} if is_trap else {"preStop": {"exec": {"command": ["sh", "-c", report]}}}

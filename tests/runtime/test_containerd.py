@@ -22,8 +22,7 @@ def runtime(sim: Simulation, profile: Profile = EXACT) -> Containerd:
     return Containerd(sim, "node-1", profile, pod_cidr="10.244.1.0/24", present_images=["nginx:1.27", "busybox:1.36"])
 
 
-async def test_a_container_runs_after_sandbox_creation_and_start(sim: Simulation) -> None:
-    """Teaches: the CRI verbs, and that each takes time."""
+async def test_a_container_runs_after_the_sandbox_create_and_start_calls(sim: Simulation) -> None:
     containerd = runtime(sim)
     sandbox = await containerd.run_pod_sandbox(SANDBOX)
     assert (sim.clock.now(), sandbox.ip, len(sandbox.id)) == (0.5, "10.244.1.2", 64)
@@ -35,16 +34,14 @@ async def test_a_container_runs_after_sandbox_creation_and_start(sim: Simulation
     assert containerd.pods() == ("uid-1",)
 
 
-async def test_a_container_needs_its_image(sim: Simulation) -> None:
-    """Teaches: creating does not pull; that is a verb of its own."""
+async def test_creating_a_container_does_not_pull_its_image(sim: Simulation) -> None:
     containerd = runtime(sim)
     sandbox = await containerd.run_pod_sandbox(SANDBOX)
     with pytest.raises(CriError, match="code = NotFound"):
         await containerd.create_container(sandbox, Container(name="c", image="redis:7"), 0)
 
 
-async def test_an_exit_is_told_to_listeners(sim: Simulation) -> None:
-    """Teaches: the kubelet hears of a container's end, it does not look for it."""
+async def test_listeners_are_notified_of_an_exit(sim: Simulation) -> None:
     containerd = runtime(sim)
     heard: list[tuple[float, ContainerState]] = []
     unsubscribe = containerd.subscribe(lambda _, container: heard.append((sim.clock.now(), container.state)))
@@ -70,7 +67,6 @@ async def test_an_exit_is_told_to_listeners(sim: Simulation) -> None:
 async def test_sigkill_follows_sigterm(
     sim: Simulation, behaviour: Behaviour, timeout: float, code: int, seconds: float
 ) -> None:
-    """Teaches: exit code 137 is 128 + 9, a process that did not listen in time."""
     containerd = runtime(sim, msgspec.structs.replace(EXACT, behaviours={"nginx": behaviour}))
     sandbox = await containerd.run_pod_sandbox(SANDBOX)
     container = await containerd.create_container(sandbox, Container(name="c", image="nginx:1.27"), 0)
@@ -82,7 +78,7 @@ async def test_sigkill_follows_sigterm(
 
 
 async def test_only_one_dead_container_is_kept(sim: Simulation) -> None:
-    """Teaches: why `kubectl logs --previous` reaches back exactly one restart."""
+    """This is why `kubectl logs --previous` goes back exactly one restart."""
     containerd = runtime(sim)
     sandbox = await containerd.run_pod_sandbox(SANDBOX)
     spec = Container(name="c", image="busybox:1.36", command=("true",))
@@ -95,8 +91,8 @@ async def test_only_one_dead_container_is_kept(sim: Simulation) -> None:
     assert previous.attempt == 2
 
 
-async def test_after_a_power_cut_the_records_are_there_but_nothing_runs(sim: Simulation) -> None:
-    """Teaches: containerd knows its dead containers after a reboot: exit code 255, reason Unknown."""
+async def test_after_a_power_cut_containers_are_listed_as_exited(sim: Simulation) -> None:
+    """After a reboot, containerd reports exit code 255 and reason Unknown."""
     containerd = runtime(sim)
     boot_id = containerd.boot_id
     sandbox = await containerd.run_pod_sandbox(SANDBOX)
@@ -110,16 +106,15 @@ async def test_after_a_power_cut_the_records_are_there_but_nothing_runs(sim: Sim
     assert containerd.boot_id != boot_id
 
 
-async def test_a_hollow_runtime_forgets_everything(sim: Simulation) -> None:
-    """Teaches: a hollow node's runtime is part of its kubelet process and dies with it."""
+async def test_a_hollow_runtime_loses_all_state(sim: Simulation) -> None:
+    """The runtime of a hollow node is part of its kubelet process."""
     containerd = runtime(sim, HOLLOW)
     await containerd.run_pod_sandbox(SANDBOX)
     containerd.power_off()
     assert containerd.pods() == ()
 
 
-async def test_addresses_go_round_before_one_is_given_again(sim: Simulation) -> None:
-    """Teaches: a new Pod does not get the address of one that has just died."""
+async def test_pod_ips_are_allocated_round_robin(sim: Simulation) -> None:
     containerd = runtime(sim, HOLLOW)
     first = await containerd.run_pod_sandbox(SANDBOX)
     await containerd.stop_pod_sandbox(first)

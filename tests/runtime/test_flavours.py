@@ -1,4 +1,4 @@
-"""containerd, docker and CRI-O: the same verbs, and what differs where a user sees it."""
+"""containerd, Docker and CRI-O: the same CRI calls, and the differences that users see."""
 
 from __future__ import annotations
 
@@ -41,10 +41,9 @@ async def started(made: SimulatedRuntime, **spec: Any) -> Any:
         ("cri-o", "docker.io/library/nginx:1.27", "docker.io/library/nginx@sha256:", 194_400_000),
     ],
 )
-async def test_each_names_and_measures_images_its_own_way(
+async def test_image_names_and_sizes_depend_on_the_runtime(
     sim: Simulation, kind: str, name: str, ref: str, size: int
 ) -> None:
-    """Teaches: `image` and `imageID` of a container come from the runtime, and so does the size of an image."""
     image = await runtime(sim, kind).pull_image("nginx:1.27")
     assert (image.name, image.ref[: len(ref)], image.size_bytes) == (name, ref, size)
     assert image.names == (image.ref.removeprefix("docker-pullable://"), name)
@@ -113,10 +112,9 @@ ARTIFACT = "artifact err: get manifest: build image source"
         ),
     ],
 )  # fmt: skip
-async def test_each_tells_of_a_failed_pull_in_its_own_words(
+async def test_the_message_of_a_failed_pull_depends_on_the_runtime(
     sim: Simulation, kind: str, trouble: str, image: str, words: str
 ) -> None:
-    """Teaches: the cause is the same and the text is not; who searches for it must know the runtime."""
     registries = Registries()
     if trouble == "missing":
         registries.delete("nginx:nope")
@@ -134,8 +132,7 @@ async def test_each_tells_of_a_failed_pull_in_its_own_words(
     assert caught.value.code == ("NotFound" if (kind, trouble) == ("containerd", "missing") else "Unknown")
 
 
-async def test_containerd_says_429_with_the_address(sim: Simulation) -> None:
-    """Teaches: what a rate limit looks like on most clusters."""
+async def test_containerd_reports_a_rate_limit_as_429_with_the_url(sim: Simulation) -> None:
     registries = Registries()
     registries.limit("docker.io", 0)
     with pytest.raises(CriError) as caught:
@@ -153,10 +150,9 @@ async def test_containerd_says_429_with_the_address(sim: Simulation) -> None:
         ("docker", "ContainerCannotRun", 127, "failed to create task for container: failed to create shim task: "),
     ],
 )
-async def test_a_missing_program_ends_a_container_before_it_begins(
+async def test_a_missing_program_fails_the_start_with_a_runtime_specific_exit_code(
     sim: Simulation, kind: str, reason: str, code: int, frame: str
 ) -> None:
-    """Teaches: a mistyped command shows as exit code 128 or 127 and a text that says what is missing."""
     made = runtime(sim, kind)
     with pytest.raises(CriError, match=r'exec: "nosuch": executable file not found in \$PATH'):
         await started(made, image="busybox:1.36", command=("nosuch",))
@@ -167,7 +163,7 @@ async def test_a_missing_program_ends_a_container_before_it_begins(
 
 
 async def test_cri_o_finds_a_missing_program_while_creating(sim: Simulation) -> None:
-    """Teaches: with crun there is no container at all, so nothing crashes in a loop."""
+    """With crun no container is created, so there is no crash loop."""
     made = runtime(sim, "cri-o")
     with pytest.raises(CriError) as caught:
         await started(made, image="busybox:1.36", command=("nosuch",))
@@ -179,7 +175,6 @@ async def test_cri_o_finds_a_missing_program_while_creating(sim: Simulation) -> 
 
 @pytest.mark.parametrize(("kind", "code"), [("containerd", 0), ("docker", 127), ("cri-o", 255)])
 async def test_exec_of_a_missing_program_is_an_error_or_an_exit_code(sim: Simulation, kind: str, code: int) -> None:
-    """Teaches: `kubectl exec POD -- nosuch` fails in three ways."""
     made = runtime(sim, kind)
     container = await started(made, image="busybox:1.36", command=("sleep", "1000"))
     with pytest.raises(ExecError) as caught:
@@ -189,10 +184,8 @@ async def test_exec_of_a_missing_program_is_an_error_or_an_exit_code(sim: Simula
 
 
 @pytest.mark.parametrize(("kind", "survives"), [("containerd", True), ("cri-o", True), ("docker", False)])
-async def test_a_daemon_that_dies_takes_containers_with_it_only_in_docker(
-    sim: Simulation, kind: str, survives: bool
-) -> None:
-    """Teaches: shims and monitors hold containers; docker without live-restore does not leave them."""
+async def test_a_daemon_crash_stops_containers_only_with_docker(sim: Simulation, kind: str, survives: bool) -> None:
+    """Shims and monitors keep containers running. Docker without live-restore stops them."""
     made = runtime(sim, kind)
     container = await started(made, image="busybox:1.36", command=("sleep", "1000"))
     daemon = sim.loop.create_task(made.run())
@@ -205,8 +198,7 @@ async def test_a_daemon_that_dies_takes_containers_with_it_only_in_docker(
         await made.run_pod_sandbox(SandboxConfig("uid-2", "default", "db"))
 
 
-async def test_what_ended_while_the_daemon_was_dead_is_told_when_it_is_back(sim: Simulation) -> None:
-    """Teaches: nobody restarts a container while the runtime is down, and nothing is forgotten."""
+async def test_an_exit_while_the_daemon_was_down_is_reported_when_it_is_back(sim: Simulation) -> None:
     made = runtime(sim, "containerd")
     container = await started(made, image="busybox:1.36", command=("sleep", "10"))
     heard: list[float] = []

@@ -1,4 +1,4 @@
-"""Ports of the machine that Pods take for themselves."""
+"""The host ports of Pods."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ async def start(cluster: SimCluster, name: str, *words: str, port: Any = None, *
 
 @pytest.mark.cluster(nodes=1, behavior="plausible")
 async def test_pods_share_a_host_port_at_different_addresses(cluster: SimCluster) -> None:
-    """Teaches: address, protocol and number together make a host port."""
+    """A host port is identified by its address, protocol and number."""
     node = cluster.get(NODES, "node-1")
     assert node is not None
     address = node.object["status"]["addresses"][0]["address"]

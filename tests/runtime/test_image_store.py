@@ -22,16 +22,15 @@ def store(sim: Simulation, registries: Registries | None = None) -> ImageStore:
     return ImageStore(sim.clock, registries or Registries(), described)
 
 
-async def test_an_image_that_nobody_knows_is_there_within_a_third_of_a_second(sim: Simulation) -> None:
-    """Teaches: an image that no registry fault names exists and is small."""
+async def test_an_unknown_image_is_pulled_within_a_third_of_a_second(sim: Simulation) -> None:
+    """An unknown image is assumed to exist and to be small."""
     images = store(sim)
     pulled = await images.pull("example.com/team/unheard-of:1")
     assert (pulled.name, pulled.size_bytes) == ("example.com/team/unheard-of:1", 10_000_000)
     assert sim.clock.now() == pytest.approx(0.15 + 10 / 80)
 
 
-async def test_layers_that_are_there_are_not_fetched_again(sim: Simulation) -> None:
-    """Teaches: two images on one base share its layer, in transfer and on the disk."""
+async def test_cached_layers_are_not_fetched_again(sim: Simulation) -> None:
     images = store(sim)
     await images.pull("nginx:1.27")
     began = sim.clock.now()
@@ -43,8 +42,7 @@ async def test_layers_that_are_there_are_not_fetched_again(sim: Simulation) -> N
     assert images.get("nginx:1.27") is None
 
 
-async def test_a_present_image_costs_one_look_at_the_registry(sim: Simulation) -> None:
-    """Teaches: with pull policy Always the digest is compared, and nothing is fetched."""
+async def test_pulling_a_cached_image_only_checks_its_digest(sim: Simulation) -> None:
     images = store(sim)
     await images.pull("nginx:1.27")
     began = sim.clock.now()
@@ -53,7 +51,6 @@ async def test_a_present_image_costs_one_look_at_the_registry(sim: Simulation) -
 
 
 async def test_a_tag_that_was_pushed_again_is_another_image(sim: Simulation) -> None:
-    """Teaches: a tag is a name that moves; a digest stays."""
     registries = Registries()
     images = store(sim, registries)
     first = registries.publish("example.com/app:1")
@@ -68,8 +65,7 @@ async def test_a_tag_that_was_pushed_again_is_another_image(sim: Simulation) -> 
     assert images.manifest(f"example.com/app@{second.digest}") == second
 
 
-async def test_a_registry_that_dies_during_a_pull_ends_it(sim: Simulation) -> None:
-    """Teaches: a big image needs its registry for a while."""
+async def test_a_registry_outage_aborts_a_running_pull(sim: Simulation) -> None:
     registries = Registries()
     images = store(sim, registries)
     pull = asyncio.ensure_future(images.pull("mysql:9"))
@@ -80,8 +76,7 @@ async def test_a_registry_that_dies_during_a_pull_ends_it(sim: Simulation) -> No
     assert images.get("mysql:9") is None
 
 
-async def test_a_slow_registry_takes_its_time(sim: Simulation) -> None:
-    """Teaches: a pull takes as long as its bytes."""
+async def test_a_slow_registry_makes_a_pull_take_longer(sim: Simulation) -> None:
     registries = Registries()
     registries.slow("docker.io", 1_000_000)
     await store(sim, registries).pull("nginx:1.27")
@@ -89,19 +84,17 @@ async def test_a_slow_registry_takes_its_time(sim: Simulation) -> None:
 
 
 def test_every_node_agrees_on_a_digest() -> None:
-    """Teaches: a digest names content; two nodes that pulled one tag have the same image."""
     assert library_manifest("nginx") == library_manifest("docker.io/library/nginx:latest")
     assert library_manifest("nginx:1").digest != library_manifest("nginx:2").digest
     assert library_manifest(f"nginx@sha256:{'a' * 64}").digest.endswith("a" * 64)
 
 
 def test_an_alpine_variant_is_smaller() -> None:
-    """Teaches: the same program on another base."""
     assert library_manifest("nginx:1.27-alpine").size_bytes < library_manifest("nginx:1.27").size_bytes / 2
 
 
-def test_a_full_network_is_a_bug_of_ours() -> None:
-    """Teaches: max-pods is below the number of addresses of a /24 for a reason."""
+def test_running_out_of_pod_ips_is_an_assertion_error() -> None:
+    """max-pods is below the number of addresses in a /24, so this would be a bug in kubesim."""
     network = PodNetwork("10.0.0.0/29")
     assert [network.allocate() for _ in range(5)] == [f"10.0.0.{number}" for number in range(2, 7)]
     with pytest.raises(AssertionError):
@@ -110,7 +103,6 @@ def test_a_full_network_is_a_bug_of_ours() -> None:
     assert network.allocate() == "10.0.0.4"
 
 
-def test_a_wide_network_counts_past_one_byte() -> None:
-    """Teaches: a /16 has room for more than 254 Pods."""
+def test_a_large_pod_network_allocates_more_than_254_addresses() -> None:
     network = PodNetwork("10.8.0.0/16")
     assert [network.allocate() for _ in range(256)][-1] == "10.8.1.1"

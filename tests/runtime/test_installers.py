@@ -1,4 +1,4 @@
-"""Containers that make what others need: Secrets, files with variables."""
+"""Containers that create Secrets and env files for other containers."""
 
 from __future__ import annotations
 
@@ -26,7 +26,6 @@ def pod(name: str, script: str, **reference: object) -> Object:
 
 
 async def test_a_variable_comes_from_a_file_that_an_init_container_writes(cluster: SimCluster) -> None:
-    """Teaches: fileKeyRef reads lines like KEY='value' from an emptyDir."""
     await cluster.apply(pod("a", "echo \"COLOR='green' # A note.\nno more is read\" > /data/app.env"))
     await cluster.apply(pod("b", "true", optional=True))
     await cluster.run_for(20)
@@ -44,8 +43,8 @@ async def test_a_variable_comes_from_a_file_that_an_init_container_writes(cluste
         ("echo \"COLOR=''\" > /data/app.env", NOT_FOUND),
     ],
 )
-async def test_a_container_waits_for_a_variable_that_is_not_there(cluster: SimCluster, script: str, words: str) -> None:
-    """Teaches: a missing file or key is a CreateContainerConfigError, never an empty value."""
+async def test_a_container_waits_for_a_missing_env_file_or_key(cluster: SimCluster, script: str, words: str) -> None:
+    """It is a CreateContainerConfigError, never an empty value."""
     await cluster.apply(pod("a", script))
     await cluster.run_for(20)
     stored = cluster.get(PODS, "default/a")
@@ -55,7 +54,7 @@ async def test_a_container_waits_for_a_variable_that_is_not_there(cluster: SimCl
 
 
 async def test_a_job_writes_the_secret_that_the_next_pod_needs(cluster: SimCluster) -> None:
-    """Teaches: kube-webhook-certgen speaks to the apiserver with its ServiceAccount's token, and needs its Role."""
+    """kube-webhook-certgen calls the API server with its ServiceAccount token, so it needs its Role."""
     certgen = {"name": "c", "image": "registry.k8s.io/ingress-nginx/kube-webhook-certgen:v1.6.0",
                "args": ["create", "--host=hook", "--namespace=default", "--secret-name=hook-cert"]}  # fmt: skip
     template = {"spec": {"restartPolicy": "OnFailure", "containers": [certgen]}}

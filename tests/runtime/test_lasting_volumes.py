@@ -1,4 +1,4 @@
-"""Volumes that outlive their Pod: folders of a machine, and disks in the network."""
+"""Volumes that outlive their Pod: hostPath directories and network storage."""
 
 from __future__ import annotations
 
@@ -38,8 +38,7 @@ async def written_and_read(cluster: SimCluster, volume: Object, node: str) -> st
 
 
 @pytest.mark.parametrize(("node", "found"), [("node-1", "kept\n"), ("node-2", MISSING)])
-async def test_a_folder_of_a_machine_stays_there(cluster: SimCluster, node: str, found: str) -> None:
-    """Teaches: with `hostPath` a Pod that moves to another node loses its data."""
+async def test_host_path_data_stays_on_its_node(cluster: SimCluster, node: str, found: str) -> None:
     assert await written_and_read(cluster, {"hostPath": {"path": "/data"}}, node) == found
 
 
@@ -50,8 +49,9 @@ async def test_a_folder_of_a_machine_stays_there(cluster: SimCluster, node: str,
         ({"hostPath": {"path": "/data"}}, MISSING),
     ],
 )
-async def test_a_disk_in_the_network_goes_with_the_pod(cluster: SimCluster, source: Object, found: str) -> None:
-    """Teaches: what a claim keeps depends on the volume behind it."""
+async def test_pvc_data_follows_the_pod_to_another_node_only_with_network_storage(
+    cluster: SimCluster, source: Object, found: str
+) -> None:
     for obj in claimed(**source):
         await cluster.apply(obj)
     await cluster.run_for(20)

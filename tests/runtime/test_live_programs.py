@@ -1,4 +1,4 @@
-"""Process 1 that asks the network: what it sees depends on when it asks."""
+"""A main process that uses the network sees the cluster as it is at the time of each request."""
 
 from __future__ import annotations
 
@@ -27,8 +27,7 @@ def phase(cluster: SimCluster) -> str:
     return text
 
 
-async def test_a_loop_sees_a_service_come(cluster: SimCluster) -> None:
-    """Teaches: `kubectl logs` shows what each try found at its time."""
+async def test_a_loop_sees_a_service_become_available(cluster: SimCluster) -> None:
     script = "while true; do wget -qO /dev/null http://web && echo served; sleep 5; done"
     await cluster.apply(pod(script))
     await cluster.run_for(12)
@@ -42,7 +41,6 @@ async def test_a_loop_sees_a_service_come(cluster: SimCluster) -> None:
 
 
 async def test_an_init_container_waits_for_a_service(cluster: SimCluster) -> None:
-    """Teaches: `until nc -z db 80; do sleep 2; done`: the Pod starts when its dependency serves."""
     wait = {"name": "wait", "image": "busybox", "command": ["sh", "-c", "until nc -z web 80; do sleep 2; done"]}
     await cluster.apply(pod("sleep infinity", initContainers=[wait]))
     await cluster.run_for(30)
@@ -53,8 +51,7 @@ async def test_an_init_container_waits_for_a_service(cluster: SimCluster) -> Non
     assert phase(cluster) == "Running"
 
 
-async def test_the_end_of_the_program_is_the_end_of_the_container(cluster: SimCluster) -> None:
-    """Teaches: a job that cannot reach its Service fails with the program's exit code."""
+async def test_a_container_exits_with_the_exit_code_of_its_program(cluster: SimCluster) -> None:
     await cluster.apply(pod("wget -qO- http://web || exit 42"))
     await cluster.run_for(15)
     stored = cluster.get(PODS, "default/client")
@@ -64,8 +61,7 @@ async def test_the_end_of_the_program_is_the_end_of_the_container(cluster: SimCl
     assert await cluster.client.logs("client") == "wget: bad address 'web'\n"
 
 
-async def test_it_goes_on_without_its_kubelet(cluster: SimCluster) -> None:
-    """Teaches: containers belong to the machine, not to the kubelet."""
+async def test_a_program_keeps_running_without_its_kubelet(cluster: SimCluster) -> None:
     await cluster.kubectl.run("create deployment web --image=nginx")
     await cluster.apply(WEB)
     await cluster.run_for(10)

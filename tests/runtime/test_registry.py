@@ -1,4 +1,4 @@
-"""Registries: what they have, whom they let in, and what is wrong with them."""
+"""Registries: their images, authentication, rate limits and outages."""
 
 from __future__ import annotations
 
@@ -27,17 +27,14 @@ def refusal(registries: Registries, image: str, *credentials: Credentials) -> st
         ("docker.io/team/app", ["team/app:v1"], ["team/other"]),
     ],
 )
-def test_what_is_missing_is_named_by_registry_repository_or_tag(
-    missing: str, gone: list[str], there: list[str]
-) -> None:
-    """Teaches: every image exists unless the scenario says otherwise."""
+def test_a_registry_repository_or_tag_can_be_marked_as_missing(missing: str, gone: list[str], there: list[str]) -> None:
     registries = Registries([missing])
     assert all(refusal(registries, image) in ("no-tag", "no-repository") for image in gone)
     assert not any(refusal(registries, image) for image in there)
 
 
-def test_a_private_registry_wants_the_right_password() -> None:
-    """Teaches: no credentials and wrong ones are two different answers."""
+def test_a_private_registry_requires_the_right_password() -> None:
+    """Missing and wrong credentials cause different errors."""
     registries = Registries()
     registries.private("registry.example.com/team", "me", "secret")
     assert refusal(registries, "registry.example.com/team/app:1") == "denied"
@@ -46,8 +43,8 @@ def test_a_private_registry_wants_the_right_password() -> None:
     assert refusal(registries, "registry.example.com/other/app:1") == ""
 
 
-def test_a_limit_counts_fetches_in_a_window() -> None:
-    """Teaches: Docker Hub lets so many pulls through in six hours, and counts those of all nodes together."""
+def test_a_rate_limit_counts_pulls_in_a_window() -> None:
+    """Docker Hub limits the pulls in six hours, and counts those of all nodes together."""
     registries = Registries()
     registries.limit("docker.io", 2, 60)
     for second in (0, 1):
@@ -61,7 +58,6 @@ def test_a_limit_counts_fetches_in_a_window() -> None:
 
 @pytest.mark.parametrize("how", ["refused", "timeout", "no-such-host", "unavailable"])
 def test_a_registry_can_be_down_in_several_ways(how: str) -> None:
-    """Teaches: a registry that is down is seen in the error, not in the image."""
     registries = Registries()
     registries.down("quay.io", how)
     assert refusal(registries, "quay.io/app:1") == how
@@ -71,7 +67,6 @@ def test_a_registry_can_be_down_in_several_ways(how: str) -> None:
 
 
 def test_a_deleted_tag_is_gone_until_it_is_published() -> None:
-    """Teaches: `docker push` brings a tag; without it a Deployment of that tag cannot start anywhere new."""
     registries = Registries()
     registries.delete("example.com/app:1")
     assert refusal(registries, "example.com/app:1") == "no-tag"

@@ -44,7 +44,6 @@ def status(cluster: SimCluster, name: str) -> Object:
 
 @pytest.mark.cluster(nodes=1, behavior="plausible")
 async def test_a_mounted_page_is_served(cluster: SimCluster) -> None:
-    """Teaches: what is in the ConfigMap is what a browser sees, after a change within a minute."""
     await cluster.apply(config_map("page", index_html="one"))
     await cluster.apply(pod("web", HTML, {"configMap": {"name": "page"}}))
     await cluster.run_for(10)
@@ -55,8 +54,7 @@ async def test_a_mounted_page_is_served(cluster: SimCluster) -> None:
 
 
 @pytest.mark.cluster(nodes=1, behavior="plausible")
-async def test_a_mounted_configuration_is_followed(cluster: SimCluster) -> None:
-    """Teaches: nginx listens where its configuration says, and passes requests on to a Service."""
+async def test_nginx_uses_a_mounted_configuration(cluster: SimCluster) -> None:
     site = "server { listen 8080; location / { proxy_pass http://page; } location /hi { return 200 hi; } }"
     await cluster.apply(config_map("site", default_conf=site))
     await cluster.apply(pod("page", "/tmp/any", {"emptyDir": {}}))
@@ -73,8 +71,7 @@ async def test_a_mounted_configuration_is_followed(cluster: SimCluster) -> None:
 
 
 @pytest.mark.cluster(nodes=1, behavior="plausible")
-async def test_a_configuration_with_a_mistake_ends_the_container(cluster: SimCluster) -> None:
-    """Teaches: `kubectl logs` has nginx's words, with the file and the line."""
+async def test_an_invalid_configuration_makes_the_container_exit(cluster: SimCluster) -> None:
     await cluster.apply(config_map("site", default_conf="server { listen 80 }"))
     await cluster.apply(pod("web", "/etc/nginx/conf.d", {"configMap": {"name": "site"}}))
     await cluster.run_for(30)
@@ -87,7 +84,6 @@ async def test_a_configuration_with_a_mistake_ends_the_container(cluster: SimClu
 
 @pytest.mark.cluster(nodes=1, behavior="plausible")
 async def test_the_containers_of_a_pod_share_an_empty_dir(cluster: SimCluster) -> None:
-    """Teaches: an init container makes the page, a second container writes beside it."""
     work = {"image": "busybox:1.36", "volumeMounts": [{"name": "v", "mountPath": "/work"}]}
     made = {"name": "make", "command": ["sh", "-c", "echo made > /work/index.html"], **work}
     loop = "while true; do date +%S >> /work/log.txt; sleep 5; done"
@@ -101,8 +97,7 @@ async def test_the_containers_of_a_pod_share_an_empty_dir(cluster: SimCluster) -
 
 
 @pytest.mark.cluster(nodes=1, behavior="plausible")
-async def test_apache_serves_the_files_that_are_there(cluster: SimCluster) -> None:
-    """Teaches: a readiness probe on a page fails when the page is gone."""
+async def test_apache_serves_only_files_that_exist(cluster: SimCluster) -> None:
     probe = {"httpGet": {"path": "/index.html", "port": 80}, "periodSeconds": 1}
     web = {"name": "web", "image": "httpd:2.4", "ports": [{"containerPort": 80}], "readinessProbe": probe}
     await cluster.apply({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "web"}, "spec": {"containers": [web]}})

@@ -35,8 +35,8 @@ async def refusal(cluster: Any, name: str) -> str:
     return caught.value.message
 
 
-async def test_a_webhook_is_asked_in_its_pod(cluster: Any) -> None:
-    """Teaches: with failurePolicy Fail a webhook locks everybody out until its Pod is ready, and after it is gone."""
+async def test_a_webhook_call_is_served_by_its_pod(cluster: Any) -> None:
+    """With failurePolicy Fail, requests are rejected until the Pod is ready and after it is deleted."""
     await install(cluster)
     await cluster.client.create(VALIDATING_WEBHOOKS, guard())
     assert 'no endpoints available for service "guard"' in await refusal(cluster, "early")

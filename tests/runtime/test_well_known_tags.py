@@ -32,15 +32,14 @@ test-image:1 broken my-app:broken bad-app badger notifier no-code-editor tag-ser
 unknown-pleasures"""
 
 
-def test_what_manifests_use_exists() -> None:
-    """Teaches: a version that could be there is there, in all its variants."""
+def test_plausible_tags_of_well_known_images_exist() -> None:
     assert [image for image in THERE.split() if absence_of(image)] == []
     assert [name for name in (*NAMES, *OFFICIAL) if absence_of(f"{name}:latest")] == []
     assert [image for image in THERE.split() if realistic_absence(image)] == []
 
 
-def test_a_name_that_says_so_does_not_exist() -> None:
-    """Teaches: what teachers write for a missing image is missing, but no word alone makes a name suspicious."""
+def test_an_obviously_invented_image_name_does_not_exist() -> None:
+    """A single word such as `broken` does not make an image missing."""
     assert [image for image in INVENTED.split() if realistic_absence(image) is None or is_local_image(image)] == []
     assert [image for image in ONES_OWN.split() if not is_local_image(image)] == []
     others = (
@@ -80,13 +79,11 @@ def test_a_name_that_says_so_does_not_exist() -> None:
         ("team/ngnix:2", None),
     ],
 )
-def test_only_a_slip_in_a_well_known_name_is_not_found(image: str, absence: str | None) -> None:
-    """Teaches: every name of one's own exists; `nginx` with a wrong letter or an impossible version does not."""
+def test_only_a_typo_or_impossible_tag_of_a_well_known_image_is_not_found(image: str, absence: str | None) -> None:
     assert absence_of(image) == absence
 
 
 def test_publishing_makes_any_name_exist() -> None:
-    """Teaches: strict registries are opened one name at a time."""
     registries = Registries()
     registries.look_up("ngnix:1")
     registries.is_strict = True

@@ -1,4 +1,4 @@
-"""Small Nodes and Pods, and a world of them that a framework can be asked about."""
+"""Small Nodes and Pods, and a `World` that runs the scheduling framework on them."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""From all nodes to one."""
+"""The scheduling algorithm: how one node is selected from all nodes."""
 
 from __future__ import annotations
 
@@ -21,27 +21,25 @@ from kubesim.scheduler.snapshot import Snapshot
     ("nodes", "wanted"), [(1, 1), (99, 99), (100, 100), (200, 100), (500, 230), (5000, 500), (6000, 300), (50000, 2500)]
 )
 def test_the_bigger_the_cluster_the_smaller_the_share_that_is_scored(nodes: int, wanted: int) -> None:
-    """Teaches: 50 % less one per 125 nodes, at least 5 %, at least 100 nodes."""
+    """The default is 50% minus one point per 125 nodes, but at least 5% and at least 100 nodes."""
     assert SchedulingAlgorithm(Snapshot(), Random(0)).num_feasible_nodes_to_find(nodes) == wanted
 
 
-def test_the_share_can_be_set() -> None:
-    """Teaches: percentageOfNodesToScore."""
+def test_percentage_of_nodes_to_score_can_be_set() -> None:
     algorithm = SchedulingAlgorithm(Snapshot(), Random(0), percentage_of_nodes_to_score=80)
     assert (algorithm.num_feasible_nodes_to_find(1000), algorithm.num_feasible_nodes_to_find(110)) == (800, 100)
 
 
-def test_a_profile_has_its_own_share() -> None:
-    """Teaches: none inherits the configuration's; an explicit 0 adapts to the size, whatever that one says."""
+def test_a_profile_can_override_percentage_of_nodes_to_score() -> None:
+    """An unset value inherits the global one. An explicit 0 always selects the adaptive default."""
     algorithm = SchedulingAlgorithm(Snapshot(), Random(0), percentage_of_nodes_to_score=80)
     assert [algorithm.num_feasible_nodes_to_find(1000, percentage) for percentage in (None, 0, 30)] == [800, 420, 300]
 
 
 @pytest.mark.parametrize("columns_min_nodes", [0, 1000])
-def test_the_search_goes_round(
+def test_the_search_wraps_around_the_node_list(
     world: Any, node: Callable[..., Stored], pod: Callable[..., Stored], columns_min_nodes: int
 ) -> None:
-    """Teaches: of 120 nodes 100 are looked at; rejected ones are passed by and count for the next start."""
     one = world([node(f"n{number:03}", unschedulable=number < 10) for number in range(120)])
     one.algorithm.columns_min_nodes = columns_min_nodes
     starts = []
@@ -51,10 +49,9 @@ def test_the_search_goes_round(
     assert starts == [110, 100, 90, 80]
 
 
-def test_without_scores_the_first_node_that_will_do_is_taken(
+def test_without_score_plugins_or_extenders_the_first_feasible_node_is_chosen(
     world: Any, node: Callable[..., Stored], pod: Callable[..., Stored]
 ) -> None:
-    """Teaches: where nobody compares, nobody needs a choice; unless an extender wants one."""
     plugins = [row for row in DEFAULT_PLUGINS if row.name in ("PrioritySort", "NodeUnschedulable", "DefaultBinder")]
     one = world([node(f"n{number}", unschedulable=number == 1) for number in range(4)], plugins=plugins)
     assert [one.schedule(pod(f"p{number}")).node for number in range(4)] == ["n0", "n2", "n3", "n0"]
@@ -63,10 +60,9 @@ def test_without_scores_the_first_node_that_will_do_is_taken(
 
 
 @pytest.mark.parametrize("columns_min_nodes", [0, 100])
-def test_a_promise_takes_room_from_those_that_are_not_above_it(
+def test_a_nominated_pod_reserves_resources_against_pods_of_equal_or_lower_priority(
     world: Any, node: Callable[..., Stored], pod: Callable[..., Stored], columns_min_nodes: int
 ) -> None:
-    """Teaches: nominated Pods count for others of their priority and below, and not for themselves."""
     one = world([node("a", cpu="2"), node("b", cpu="1")])
     one.algorithm.columns_min_nodes = columns_min_nodes
     waiting = one.place_nowhere(pod("waiting", requests={"cpu": "2"}, priority=10))
@@ -81,7 +77,6 @@ def test_a_promise_takes_room_from_those_that_are_not_above_it(
 def test_the_next_search_begins_where_the_last_one_stopped(
     world: Any, node: Callable[..., Stored], pod: Callable[..., Stored]
 ) -> None:
-    """Teaches: every node gets its turn although no search sees all of them."""
     one = world([node(f"n{number}", unschedulable=number == 1) for number in range(6)])
     one.algorithm.num_feasible_nodes_to_find = lambda nodes, percentage: 2
     seen = []
@@ -92,11 +87,9 @@ def test_the_next_search_begins_where_the_last_one_stopped(
     assert one.algorithm.next_start_index == 1
 
 
-def test_ties_are_broken_by_chance_and_the_seed_decides(
+def test_ties_are_broken_randomly_and_depend_on_the_seed(
     world: Any, node: Callable[..., Stored], pod: Callable[..., Stored]
 ) -> None:
-    """Teaches: equals are chosen equally often, and the same seed chooses the same."""
-
     def choices(seed: int) -> list[str]:
         one = world([node(name) for name in "abc"], seed=seed)
         return [one.schedule(pod()).node for _ in range(300)]
@@ -108,15 +101,13 @@ def test_ties_are_broken_by_chance_and_the_seed_decides(
 def test_a_single_feasible_node_is_not_scored(
     world: Any, node: Callable[..., Stored], pod: Callable[..., Stored]
 ) -> None:
-    """Teaches: without a choice there is nothing to compare."""
     decision = world([node("a", cpu="1"), node("b")]).schedule(pod(requests={"cpu": "2"}))
     assert (decision.node, list(decision.evaluation.totals)) == ("b", [])
 
 
-def test_nodes_given_by_name_are_the_only_ones_asked(
+def test_only_the_nodes_that_a_pod_names_are_evaluated(
     world: Any, node: Callable[..., Stored], pod: Callable[..., Stored]
 ) -> None:
-    """Teaches: a DaemonSet's Pod names its node, and the others are not even looked at."""
     terms = [{"matchFields": [{"key": "metadata.name", "operator": "In", "values": ["b", "nowhere"]}]}]
     affinity = {"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": terms}}}
     one = world([node("a"), node("b", cpu="1"), node("c")])
@@ -133,7 +124,6 @@ def test_a_plugin_that_fails_is_named(
     world: Any, node: Callable[..., Stored], pod: Callable[..., Stored], monkeypatch: pytest.MonkeyPatch,
     point: str, columns_min_nodes: int,
 ) -> None:  # fmt: skip
-    """Teaches: an error says nothing about the Pod, so it must not look like a verdict."""
     one = world([node("a"), node("b")])
     one.algorithm.columns_min_nodes = columns_min_nodes
 
@@ -146,10 +136,9 @@ def test_a_plugin_that_fails_is_named(
     assert raised.value.plugin == "NodeResourcesFit"
 
 
-def test_a_plugin_may_answer_with_an_error(
+def test_an_error_status_is_handled_like_an_exception(
     world: Any, node: Callable[..., Stored], pod: Callable[..., Stored], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Teaches: an ERROR status and an exception are the same to the scheduler."""
     one = world([node("a")])
     monkeypatch.setattr(one.plugin("NodeName"), "filter", lambda *_: failed("no idea"))
     with pytest.raises(PluginError, match='running "NodeName" filter plugin: no idea'):

@@ -23,5 +23,4 @@ from kubesim.scheduler.pod_info import PodInfo
     ],
 )
 def test_a_custom_plugin_can_use_the_earlier_name(owner: type, alias: str, name: str) -> None:
-    """Teaches: renaming a member of the plugin API must not break existing plugins."""
     assert getattr(owner, alias) is getattr(owner, name)

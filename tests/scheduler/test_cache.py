@@ -1,4 +1,4 @@
-"""Assumptions, confirmations, and snapshots that cost only what changed."""
+"""The scheduler cache: assumed Pods, their confirmation, and incremental snapshots."""
 
 from __future__ import annotations
 
@@ -25,8 +25,7 @@ def cache(node: Callable[..., Stored]) -> SchedulerCache:
     return cache
 
 
-def test_an_assumed_pod_takes_its_place_at_once(cache: SchedulerCache, info: Callable[..., PodInfo]) -> None:
-    """Teaches: the next Pod must see the place as taken, although the apiserver knows nothing yet."""
+def test_an_assumed_pod_is_counted_on_its_node_immediately(cache: SchedulerCache, info: Callable[..., PodInfo]) -> None:
     pod = info("a", requests=HALF)
     cache.assume_pod(pod, "n1")
     assert cache.nodes["n1"].requested == {"cpu": 500, "memory": 1024**3}
@@ -34,7 +33,6 @@ def test_an_assumed_pod_takes_its_place_at_once(cache: SchedulerCache, info: Cal
 
 
 def test_the_informer_confirms_without_counting_twice(cache: SchedulerCache, info: Callable[..., PodInfo]) -> None:
-    """Teaches: assumption and confirmation are about one Pod."""
     cache.assume_pod(info("a", requests=HALF), "n1")
     confirmed = info("a", requests=HALF, node="n1", revision=2)
     cache.add_pod(confirmed, "n1")
@@ -45,8 +43,7 @@ def test_the_informer_confirms_without_counting_twice(cache: SchedulerCache, inf
     assert cache.node_of(confirmed.uid) == "n1"
 
 
-def test_a_failed_binding_gives_the_place_back(cache: SchedulerCache, info: Callable[..., PodInfo]) -> None:
-    """Teaches: forget undoes assume."""
+def test_forgetting_an_assumed_pod_releases_its_resources(cache: SchedulerCache, info: Callable[..., PodInfo]) -> None:
     pod = info("a", requests=HALF, ports=[{"hostPort": 80}])
     cache.assume_pod(pod, "n1")
     cache.forget_pod(pod.uid)
@@ -54,18 +51,19 @@ def test_a_failed_binding_gives_the_place_back(cache: SchedulerCache, info: Call
     assert (n1.requested, n1.pods, n1.ports, n1.non_zero_cpu) == ({}, {}, {}, 0)
 
 
-def test_the_informer_is_right_about_the_node(cache: SchedulerCache, info: Callable[..., PodInfo]) -> None:
-    """Teaches: what was assumed elsewhere moves to where it really is."""
+def test_an_assumed_pod_moves_to_the_node_that_the_informer_reports(
+    cache: SchedulerCache, info: Callable[..., PodInfo]
+) -> None:
     cache.assume_pod(info("a", requests=HALF), "n1")
     cache.add_pod(info("a", requests=HALF, node="n2", revision=2), "n2")
     assert cache.nodes["n1"].requested == {}
     assert cache.nodes["n2"].requested["cpu"] == 500
 
 
-def test_pods_of_a_deleted_node_keep_a_nameless_place(
+def test_pods_of_a_deleted_node_stay_in_the_cache(
     cache: SchedulerCache, info: Callable[..., PodInfo], node: Callable[..., Stored]
 ) -> None:
-    """Teaches: a node may come back before its Pods are gone, and must not look empty then."""
+    """The node can return before its Pods are deleted, and must not look empty then."""
     pod = info("a", requests=HALF, node="n1")
     cache.add_pod(pod, "n1")
     cache.remove_node("n1")
@@ -82,7 +80,6 @@ def test_pods_of_a_deleted_node_keep_a_nameless_place(
 
 
 def test_a_heartbeat_changes_nothing(cache: SchedulerCache, node: Callable[..., Stored]) -> None:
-    """Teaches: a thousand idle nodes must not cost the scheduler anything."""
     snapshot = Snapshot()
     cache.update_snapshot(snapshot)
     position, generation = snapshot.changes.position, cache.nodes["n1"].generation
@@ -93,7 +90,6 @@ def test_a_heartbeat_changes_nothing(cache: SchedulerCache, node: Callable[..., 
 
 
 def test_a_snapshot_update_touches_only_what_changed(cache: SchedulerCache, info: Callable[..., PodInfo]) -> None:
-    """Teaches: generations and a log of changes instead of copies."""
     snapshot = Snapshot()
     cache.update_snapshot(snapshot)
     position, layout = snapshot.changes.position, snapshot.layout
@@ -106,7 +102,6 @@ def test_a_snapshot_update_touches_only_what_changed(cache: SchedulerCache, info
 def test_labels_that_binding_copies_from_the_node_change_only_groups(
     cache: SchedulerCache, info: Callable[..., PodInfo]
 ) -> None:
-    """Teaches: a bound Pod comes back with its node's zone, and the node need not be asked again for that."""
     cache.assume_pod(info("a", labels={"app": "a"}), "n1")
     snapshot = Snapshot()
     cache.update_snapshot(snapshot)
@@ -123,7 +118,6 @@ def test_labels_that_binding_copies_from_the_node_change_only_groups(
 
 
 def test_a_status_update_of_a_pod_is_no_change(cache: SchedulerCache, info: Callable[..., PodInfo]) -> None:
-    """Teaches: Running or Pending, it takes up the same room."""
     cache.add_pod(info("a", node="n1"), "n1")
     generation = cache.nodes["n1"].generation
     cache.add_pod(info("a", node="n1", phase="Running", revision=2), "n1")
@@ -134,10 +128,9 @@ def test_a_status_update_of_a_pod_is_no_change(cache: SchedulerCache, info: Call
 @given(
     steps=st.lists(st.tuples(st.sampled_from(["assume", "forget", "add", "remove"]), st.integers(0, 3)), max_size=30)
 )
-def test_the_sums_always_equal_the_pods(
+def test_the_totals_of_a_node_always_equal_the_sum_of_its_pods(
     node: Callable[..., Stored], info: Callable[..., PodInfo], steps: list[tuple[str, int]]
 ) -> None:
-    """Teaches: a running total is only as good as every single addition."""
     cache = SchedulerCache()
     for name in ("n0", "n1"):
         cache.set_node(node(name).view(Node))

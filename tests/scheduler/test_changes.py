@@ -25,10 +25,10 @@ from kubesim.scheduler.pod_info import PodInfo
         ({"cpu": "8", "labels": {"x": "y"}}, [ClusterEvent.NODE_ALLOCATABLE, ClusterEvent.NODE_LABEL]),
     ],
 )
-def test_a_node_changes_in_ways_that_matter(
+def test_node_updates_are_classified_into_cluster_events(
     node: Callable[..., Stored], changed: dict[str, Any], events: list[ClusterEvent]
 ) -> None:
-    """Teaches: cordoning counts as a change of taints; a heartbeat is nothing."""
+    """Cordoning counts as a taint change. A heartbeat is not an event."""
     assert node_changes(node("n").view(Node), node("n", **changed).view(Node)) == events
 
 
@@ -42,24 +42,21 @@ def test_a_node_changes_in_ways_that_matter(
         ({"tolerations": [{"operator": "Exists"}]}, [ClusterEvent.POD_TOLERATION]),
     ],
 )
-def test_a_waiting_pod_changes_in_ways_that_matter(
+def test_updates_of_a_pending_pod_are_classified_into_cluster_events(
     info: Callable[..., PodInfo], changed: dict[str, Any], events: list[ClusterEvent]
 ) -> None:
-    """Teaches: what a Pod asks for can shrink while it waits."""
     before = {"requests": {"cpu": "2"}}
     assert waiting_pod_changes(info(**before), info(generation=2, **(before | changed))) == events
 
 
-def test_losing_the_last_gate_is_an_event(info: Callable[..., PodInfo]) -> None:
-    """Teaches: the queue asks again only when no gate is left."""
+def test_removing_the_last_scheduling_gate_is_an_event(info: Callable[..., PodInfo]) -> None:
     two, one = [{"name": "a"}, {"name": "b"}], [{"name": "a"}]
     gated = info(schedulingGates=two)
     assert waiting_pod_changes(gated, info(generation=2, schedulingGates=one)) == [ClusterEvent.POD_UPDATE]
     assert waiting_pod_changes(gated, info(generation=2)) == [ClusterEvent.POD_GATES_ELIMINATED]
 
 
-def test_an_assigned_pod_matters_by_labels_and_requests_only(info: Callable[..., PodInfo]) -> None:
-    """Teaches: thousands of status updates must wake nobody."""
+def test_only_label_and_request_changes_of_an_assigned_pod_are_events(info: Callable[..., PodInfo]) -> None:
     before = info(requests={"cpu": "2"})
     assert assigned_pod_changes(before, info(requests={"cpu": "2"}, phase="Running")) == []
     assert assigned_pod_changes(before, info(requests={"cpu": "1"})) == [ClusterEvent.ASSIGNED_POD_SCALE_DOWN]

@@ -1,4 +1,4 @@
-"""The quick form of Filter and Score against the readable one."""
+"""Compares the fast path of Filter and Score with the normal path."""
 
 from __future__ import annotations
 
@@ -66,12 +66,11 @@ def changes() -> st.SearchStrategy[list[tuple[int, dict[str, Any]]]]:
     percentage=st.sampled_from([0, 40]),
     seed=st.integers(0, 3),
 )
-def test_both_forms_choose_alike_with_the_same_luck(
+def test_both_paths_choose_the_same_node_with_the_same_seed(
     world: Any, node: Callable[..., Stored], pod: Callable[..., Stored], nodes: list[dict[str, Any]],
     templates: list[dict[str, Any]], rounds: list[tuple[int, list[tuple[int, dict[str, Any]]]]], percentage: int,
     seed: int,
 ) -> None:  # fmt: skip
-    """Teaches: a cache is right when nobody can tell it from the thing itself."""
     made = [node(f"n{number}", **fields) for number, fields in enumerate(nodes)]
     readable, quick = world(made, seed=seed), world(made, seed=seed)
     quick.algorithm.columns_min_nodes = 0
@@ -115,11 +114,10 @@ def resized() -> st.SearchStrategy[list[tuple[int, str]]]:
 @given(
     rounds=st.lists(st.tuples(st.integers(0, 4), st.integers(0, 1), promises(), resized()), min_size=1, max_size=8),
 )
-def test_both_forms_heed_what_others_are_promised(
+def test_both_paths_account_for_nominated_pods(
     world: Any, node: Callable[..., Stored], pod: Callable[..., Stored],
     rounds: list[tuple[int, int, list[tuple[int, int, int]], list[tuple[int, str]]]],
 ) -> None:  # fmt: skip
-    """Teaches: room that is promised counts for some Pods and not for others, and changes without the node."""
     made = [node(f"n{number}", cpu="2") for number in range(FEW_NODES)]
     readable, quick = world(made), world(made)
     quick.algorithm.columns_min_nodes = 0
@@ -141,10 +139,9 @@ def test_both_forms_heed_what_others_are_promised(
                 form.cache.set_node(node(f"n{index}", cpu=cpu).view(NodeView))
 
 
-def test_a_placement_makes_only_its_node_answer_again(
+def test_only_the_changed_node_is_evaluated_again_after_a_placement(
     world: Any, node: Callable[..., Stored], pod: Callable[..., Stored], monkeypatch: Any
 ) -> None:
-    """Teaches: work per Pod must not grow with the cluster."""
     one = world([node(f"n{number}") for number in range(70)])
     asked: list[str] = []
     fit = one.plugin("NodeResourcesFit")
@@ -158,10 +155,9 @@ def test_a_placement_makes_only_its_node_answer_again(
         asked.clear()
 
 
-def test_a_plugin_that_looks_beyond_one_node_is_always_asked(
+def test_a_plugin_that_is_not_node_local_forces_the_normal_path(
     world: Any, node: Callable[..., Stored], pod: Callable[..., Stored], monkeypatch: Any
 ) -> None:
-    """Teaches: only who promises to look at one node alone may be remembered."""
     one = world([node("a"), node("b")])
     one.algorithm.columns_min_nodes = 0
     monkeypatch.setattr(type(one.plugin("NodeName")), "node_local", False)
@@ -172,7 +168,6 @@ def test_a_plugin_that_looks_beyond_one_node_is_always_asked(
 @settings(deadline=None)
 @given(totals=st.lists(st.integers(0, 5), min_size=1, max_size=40), limit=st.integers(1, 10))
 def test_the_ranking_of_an_array_is_a_stable_sort(totals: list[int], limit: int) -> None:
-    """Teaches: equals keep their order, or two runs would print two tables."""
     feasible = range(100, 100 + len(totals))
     quick = ColumnEvaluation(np.array(feasible), np.array(totals), 0, Diagnosis, dict)
     readable = Evaluation(feasible, totals, 0, Diagnosis, dict)

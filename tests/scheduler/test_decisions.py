@@ -103,7 +103,7 @@ async def test_a_custom_filter_is_quoted_and_not_called_again(sim):
     assert calls == ["n1"]
 
 
-async def test_a_pod_waits_for_its_unbound_claim(sim):
+async def test_a_pod_waits_for_its_unbound_pvc(sim):
     world = World([make_node("n1")])
     claim = {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "spec": {}}
     world.know(claim | {"metadata": {"name": "data", "namespace": "default"}})

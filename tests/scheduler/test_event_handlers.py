@@ -1,4 +1,4 @@
-"""A Pod is waiting, assigned or nothing: watch events move it between the three."""
+"""Watch events move a Pod between three states: queued, assigned and untracked."""
 
 from __future__ import annotations
 
@@ -39,8 +39,9 @@ def make_parts(world: Any, node: Callable[..., Stored]) -> Callable[[Simulation]
     return lambda sim: Parts(sim, world, node)
 
 
-async def test_the_life_of_a_pod(sim: Simulation, make_parts: Any, pod: Callable[..., Stored]) -> None:
-    """Teaches: waiting → assigned → ended."""
+async def test_a_pod_goes_from_queued_to_assigned_to_terminated(
+    sim: Simulation, make_parts: Any, pod: Callable[..., Stored]
+) -> None:
     parts = make_parts(sim)
     waiting, bound, ended = pod(), pod(node="n1", revision=2), pod(node="n1", phase="Failed", revision=3)
     parts.handlers.pod_added(waiting)
@@ -59,10 +60,10 @@ async def test_the_life_of_a_pod(sim: Simulation, make_parts: Any, pod: Callable
      ({"schedulerName": "mine", "node": "n1"}, (False, "n1")), ({"phase": "Succeeded"}, (False, "")),
      ({"node": "n1", "phase": "Succeeded"}, (False, ""))],
 )  # fmt: skip
-async def test_where_a_new_pod_belongs(
+async def test_a_new_pod_is_queued_cached_or_ignored(
     sim: Simulation, make_parts: Any, pod: Callable[..., Stored], fields: dict[str, Any], state: tuple[bool, str]
 ) -> None:
-    """Teaches: other schedulers' Pods take up room, but are not for us to place."""
+    """Assigned Pods of other schedulers use resources, but their pending Pods are not queued."""
     parts = make_parts(sim)
     parts.handlers.pod_added(pod(**fields))
     assert parts.state == state
@@ -71,7 +72,6 @@ async def test_where_a_new_pod_belongs(
 async def test_an_update_of_an_assumed_pod_does_not_queue_it_again(
     sim: Simulation, make_parts: Any, pod: Callable[..., Stored], info: Any
 ) -> None:
-    """Teaches: between decision and confirmation the Pod still looks unassigned to the informer."""
     parts = make_parts(sim)
     parts.handlers.pod_added(pod())
     parts.queue.delete(UID)
@@ -82,10 +82,9 @@ async def test_an_update_of_an_assumed_pod_does_not_queue_it_again(
     assert parts.state == (False, "")
 
 
-async def test_a_pod_that_goes_makes_room_for_one_that_waits(
+async def test_deleting_a_pod_requeues_a_pod_that_waits_for_resources(
     sim: Simulation, make_parts: Any, pod: Callable[..., Stored]
 ) -> None:
-    """Teaches: deletion is the event that a Pod without room waits for."""
     parts = make_parts(sim)
     running = pod("running", node="n1", requests={"cpu": "1"})
     parts.handlers.pod_added(running)
@@ -102,10 +101,9 @@ async def test_a_pod_that_goes_makes_room_for_one_that_waits(
     assert parts.cache.nodes["n1"].requested == {"cpu": 500}
 
 
-async def test_nodes_come_change_and_go(
+async def test_uncordoning_requeues_a_pod_and_a_deleted_node_leaves_the_cache(
     sim: Simulation, make_parts: Any, pod: Callable[..., Stored], node: Callable[..., Stored]
 ) -> None:
-    """Teaches: uncordoning a node is what a Pod waits for that found it cordoned."""
     parts = make_parts(sim)
     cordoned = node("n1", unschedulable=True)
     parts.handlers.node_updated(node("n1"), cordoned)

@@ -1,4 +1,4 @@
-"""A plugin that raises, at each extension point: the Pod goes back to the queue and the scheduler lives on."""
+"""A plugin that raises, at each extension point: the Pod is requeued and the scheduler keeps running."""
 
 from __future__ import annotations
 
@@ -87,8 +87,7 @@ def told(cluster: SimCluster, reason: str = "FailedScheduling") -> set[tuple[str
 
 
 @pytest.mark.parametrize("point", BROKEN)
-async def test_the_pod_goes_back_and_the_scheduler_lives_on(point: str) -> None:
-    """Teaches: an error is no verdict; the event names the plugin, and nobody else suffers."""
+async def test_the_pod_is_requeued_and_the_scheduler_keeps_running(point: str) -> None:
     method, message = BROKEN[point]
     async with SimCluster(2, scheduler=bad(point, method)) as cluster:
         await cluster.apply(pod("unlucky"))
@@ -99,9 +98,7 @@ async def test_the_pod_goes_back_and_the_scheduler_lives_on(point: str) -> None:
         assert told(cluster) == {("unlucky", message)}
 
 
-async def test_a_failing_normalize_is_told_apart_from_a_failing_score() -> None:
-    """Teaches: the words say at which step of scoring it happened."""
-
+async def test_a_normalize_score_error_is_distinguished_from_a_score_error() -> None:
     class Bad(ScorePlugin):
         name = "Bad"
         scale = Scale.OWN
@@ -120,8 +117,7 @@ async def test_a_failing_normalize_is_told_apart_from_a_failing_score() -> None:
         assert told(cluster) == {("web", message)}
 
 
-async def test_a_failing_post_filter_leaves_the_verdict_as_it_is() -> None:
-    """Teaches: the Pod does not fit, whoever failed to make room."""
+async def test_a_failing_post_filter_leaves_the_pod_unschedulable() -> None:
     async with SimCluster(1, scheduler=bad("PostFilter", "post_filter")) as cluster:
         await cluster.apply(pod("unlucky", nodeSelector={"disk": "ssd"}))
         await cluster.run_for(3)
@@ -140,7 +136,6 @@ class Bad(PostBindPlugin):
 
 
 async def test_a_failing_post_bind_cannot_undo_the_binding() -> None:
-    """Teaches: who is only told has no say; the event names it all the same."""
     config = SchedulerConfiguration((Profile(plugins=(*DEFAULT_PLUGINS, Registration("Bad", Bad))),))
     async with SimCluster(1, scheduler=config) as cluster:
         await cluster.apply(pod("web"))
@@ -165,8 +160,7 @@ PATIENCE = SchedulerConfiguration((Profile(plugins=(*DEFAULT_PLUGINS, Registrati
 
 
 @pytest.mark.cluster(nodes=1, seed=1, scheduler=PATIENCE)
-async def test_permit_holds_back_lets_go_and_turns_down(cluster: SimCluster) -> None:
-    """Teaches: a Pod that waits has its place already; whoever waits too long gives it back."""
+async def test_permit_can_delay_allow_and_reject_a_pod(cluster: SimCluster) -> None:
     for name in ("patient-1", "patient-2", "unwanted", "quick"):
         await cluster.apply(pod(name))
     await cluster.run_for(5)
@@ -201,7 +195,6 @@ class OddNodes(FilterPlugin):
 async def test_an_installed_package_offers_its_plugin_by_entry_point(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Teaches: `pip install` is all that it takes; the configuration says the plugin's name."""
     (tmp_path / "odd_nodes_plugin.py").write_text(ENTRY)
     info = tmp_path / "odd_nodes-1.0.dist-info"
     info.mkdir()
@@ -234,8 +227,7 @@ class Clumsy(PreFilterPlugin):
         return ALL_NODES, unschedulable(f"in a {self.mood} mood")
 
 
-async def test_arguments_of_ones_own_plugin_are_keywords() -> None:
-    """Teaches: pluginConfig serves own plugins, too."""
+async def test_plugin_config_args_are_passed_to_a_custom_plugin_as_keywords() -> None:
     row = Registration("Clumsy", partial(Clumsy, mood="bad"))
     config = SchedulerConfiguration((Profile(plugins=(*DEFAULT_PLUGINS, row)),))
     async with SimCluster(1, scheduler=config) as cluster:

@@ -7,8 +7,8 @@ from kubesim.scheduler.framework.interface import Diagnosis
 from kubesim.scheduler.framework.status import unresolvable, unschedulable
 
 
-def test_reasons_are_counted_and_sorted_as_texts() -> None:
-    """Teaches: "10 …" comes before "2 …" because texts are compared, not numbers."""
+def test_reasons_are_counted_and_sorted_as_strings() -> None:
+    """As strings, "10 ..." sorts before "2 ...", so the counts are not in numeric order."""
     diagnosis = Diagnosis()
     for number in range(10):
         diagnosis.add(f"cpu-{number}", unschedulable("Insufficient cpu"))
@@ -19,8 +19,7 @@ def test_reasons_are_counted_and_sorted_as_texts() -> None:
     )
 
 
-def test_nodes_without_a_verdict_of_their_own_are_counted_too() -> None:
-    """Teaches: nodes ruled out by name were never asked."""
+def test_nodes_excluded_by_name_are_counted_too() -> None:
     diagnosis = Diagnosis(absent_nodes_status=unresolvable("node(s) didn't satisfy plugin(s) [NodeAffinity]"))
     diagnosis.add("n1", unschedulable("Insufficient cpu"))
     diagnosis.post_filter_message = "no new claims to deallocate"
@@ -30,19 +29,17 @@ def test_nodes_without_a_verdict_of_their_own_are_counted_too() -> None:
     )
 
 
-def test_a_verdict_before_any_node_stands_alone() -> None:
-    """Teaches: PreFilter speaks once, not once per node."""
+def test_a_pre_filter_rejection_appears_once_and_not_per_node() -> None:
     status = unresolvable("pod affinity terms conflict")
     diagnosis = Diagnosis(absent_nodes_status=status, pre_filter_message=status.message)
     assert fit_error(3, diagnosis) == "0/3 nodes are available: pod affinity terms conflict."
 
 
 def test_without_reasons_only_the_count_is_left() -> None:
-    """Teaches: nothing is made up."""
     assert fit_error(0, Diagnosis()) == "0/0 nodes are available:"
 
 
-def test_long_messages_are_cut_for_events() -> None:
-    """Teaches: an event holds 1024 characters."""
+def test_long_messages_are_truncated_for_events() -> None:
+    """The message of an event is limited to 1024 characters."""
     assert truncate_message("a" * 1024) == "a" * 1024
     assert truncate_message("a" * 1025) == "a" * 1020 + " ..."

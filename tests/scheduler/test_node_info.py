@@ -1,4 +1,4 @@
-"""What is promised to Pods on a node."""
+"""NodeInfo: the resources and ports that the Pods on a node use."""
 
 from __future__ import annotations
 
@@ -18,7 +18,6 @@ def n1(node: Callable[..., Stored]) -> NodeInfo:
 
 
 def test_allocatable_is_read_once_as_integers(n1: NodeInfo) -> None:
-    """Teaches: how many Pods fit is no resource that Pods ask for."""
     assert n1.allocatable == {"cpu": 4000, "memory": 8 * 1024**3, "example.com/gpu": 2}
     assert n1.allowed_pods == 110
 
@@ -31,14 +30,12 @@ def test_allocatable_is_read_once_as_integers(n1: NodeInfo) -> None:
 def test_a_port_is_taken_per_address_and_protocol(
     n1: NodeInfo, info: Callable[..., PodInfo], wanted: tuple[str, str, int], conflict: bool
 ) -> None:
-    """Teaches: 0.0.0.0 stands for every address, on either side."""
     assert not n1.has_port_conflict(wanted)
     n1.add_pod(info("a", ports=[{"hostPort": 80, "hostIP": "10.0.0.1"}, {"hostPort": 443}]))
     assert n1.has_port_conflict(wanted) is conflict
 
 
-def test_a_clone_can_be_tried_on(n1: NodeInfo, info: Callable[..., PodInfo]) -> None:
-    """Teaches: preemption asks "what if?" without doing it."""
+def test_changing_a_clone_does_not_affect_the_original(n1: NodeInfo, info: Callable[..., PodInfo]) -> None:
     n1.add_pod(info("a", requests={"cpu": "1"}, ports=[{"hostPort": 80}]))
     trial = n1.clone()
     trial.remove_pod("uid-a")
@@ -46,8 +43,7 @@ def test_a_clone_can_be_tried_on(n1: NodeInfo, info: Callable[..., PodInfo]) -> 
     assert (n1.requested, len(n1.ports), list(n1.pods)) == ({"cpu": 1000}, 1, ["uid-a"])
 
 
-def test_a_resized_pod_is_counted_anew(n1: NodeInfo, info: Callable[..., PodInfo]) -> None:
-    """Teaches: requests of a running Pod can change."""
+def test_a_resized_pod_is_counted_with_its_new_requests(n1: NodeInfo, info: Callable[..., PodInfo]) -> None:
     n1.add_pod(info("a", requests={"cpu": "1"}))
     assert n1.replace_pod(info("a", requests={"cpu": "2"}, generation=2))
     assert n1.requested == {"cpu": 2000}

@@ -14,7 +14,6 @@ from kubesim.scheduler.pod_info import PodInfo, PodShapes
 
 
 def test_pods_of_one_template_share_a_shape(pod: Callable[..., Stored]) -> None:
-    """Teaches: names, labels and volumes do not decide where a Pod can run."""
     shapes = PodShapes()
     first = shapes.pod_info(pod("a", volumes=[{"name": "kube-api-access-x"}]))
     second = shapes.pod_info(pod("b", labels={"x": "y"}, volumes=[{"name": "kube-api-access-z"}]))
@@ -28,14 +27,14 @@ def test_pods_of_one_template_share_a_shape(pod: Callable[..., Stored]) -> None:
      {"tolerations": [{"operator": "Exists"}]}, {"overhead": {"cpu": "1m"}},
      {"initContainers": [{"name": "i", "image": "busybox"}]}],
 )  # fmt: skip
-def test_whatever_a_plugin_reads_makes_another_shape(pod: Callable[..., Stored], changed: dict[str, Any]) -> None:
-    """Teaches: a cache key must hold everything that the answer depends on."""
+def test_every_field_that_a_plugin_reads_is_part_of_the_shape(
+    pod: Callable[..., Stored], changed: dict[str, Any]
+) -> None:
     shapes = PodShapes()
     assert shapes.pod_info(pod()).shape is not shapes.pod_info(pod(**changed)).shape
 
 
-def test_a_status_update_keeps_the_shape_without_looking(pod: Callable[..., Stored]) -> None:
-    """Teaches: metadata.generation counts changes of the spec."""
+def test_the_shape_is_reused_until_the_generation_changes(pod: Callable[..., Stored]) -> None:
     shapes = PodShapes()
     old = shapes.pod_info(pod())
     assert shapes.pod_info(pod(phase="Running", revision=2), old).shape is old.shape
@@ -44,7 +43,6 @@ def test_a_status_update_keeps_the_shape_without_looking(pod: Callable[..., Stor
 
 
 def test_host_ports_of_containers_and_sidecars_count(pod: Callable[..., Stored]) -> None:
-    """Teaches: an init container that ends before the rest starts holds no port."""
     port = {"hostPort": 1, "hostIP": "10.0.0.1", "protocol": "UDP"}
     sidecar = {"name": "s", "restartPolicy": "Always", "ports": [port]}
     ended = {"name": "i", "ports": [{"hostPort": 2}]}
@@ -52,8 +50,7 @@ def test_host_ports_of_containers_and_sidecars_count(pod: Callable[..., Stored])
     assert PodShapes().pod_info(made).shape.host_ports == (("0.0.0.0", "TCP", 80), ("10.0.0.1", "UDP", 1))
 
 
-def test_old_shapes_are_forgotten(pod: Callable[..., Stored], monkeypatch: pytest.MonkeyPatch) -> None:
-    """Teaches: every cache has a stated limit."""
+def test_the_shape_cache_is_bounded(pod: Callable[..., Stored], monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(pod_info, "SHAPES_MAX", 2)
     shapes = PodShapes()
     first = shapes.pod_info(pod(image="a")).shape
@@ -62,8 +59,7 @@ def test_old_shapes_are_forgotten(pod: Callable[..., Stored], monkeypatch: pytes
     assert shapes.pod_info(pod(image="a")).shape is not first
 
 
-def test_a_group_answers_every_selector_anew(info: Callable[..., PodInfo]) -> None:
-    """Teaches: the last answer is remembered, and the next question may be another."""
+def test_a_group_does_not_reuse_its_cached_result_for_another_selector(info: Callable[..., PodInfo]) -> None:
     group = info(labels={"app": "web"}).group
     web, db = equality_selector({"app": "web"}), equality_selector({"app": "db"})
     assert [group.is_selected_by(selector) for selector in (web, web, db, db, web)] == [True, True, False, False, True]

@@ -1,4 +1,4 @@
-"""Preemption on a whole cluster: what the victims, the watchers and the Pod that takes their place see."""
+"""Preemption on a whole cluster, as seen by the victims, the watchers and the preemptor."""
 
 from __future__ import annotations
 
@@ -43,8 +43,7 @@ def seen(cluster: SimCluster, reason: str) -> list[tuple[str, str]]:
 
 
 @pytest.mark.cluster(nodes=1, seed=1)
-async def test_the_lowest_pod_leaves_and_the_higher_one_takes_its_place(cluster: SimCluster) -> None:
-    """Teaches: condition, deletion and event of a victim; a promise while it ends; then a place."""
+async def test_the_lowest_priority_pod_is_preempted_and_the_preemptor_is_scheduled(cluster: SimCluster) -> None:
     await fill(cluster, pod("low", "1", "low"), pod("mid", "900m", "mid"))
     told: list[str] = []
 
@@ -68,8 +67,7 @@ async def test_the_lowest_pod_leaves_and_the_higher_one_takes_its_place(cluster:
 
 
 @pytest.mark.cluster(nodes=1, seed=1)
-async def test_two_waves_of_preemption_do_not_take_each_others_place(cluster: SimCluster) -> None:
-    """Teaches: a Pod of the same priority has to find another place than one that is promised."""
+async def test_a_preemptor_does_not_take_the_place_of_a_nominated_pod_of_equal_priority(cluster: SimCluster) -> None:
     await fill(cluster, pod("low", "1900m", "low"))
     await cluster.apply(pod("first", "1500m", "high"))
     await cluster.apply(pod("second", "1500m", "high"))
@@ -80,8 +78,7 @@ async def test_two_waves_of_preemption_do_not_take_each_others_place(cluster: Si
 
 
 @pytest.mark.cluster(nodes=1, seed=1)
-async def test_a_promise_goes_to_whoever_is_higher_still(cluster: SimCluster) -> None:
-    """Teaches: nobody owns a node that it is only promised."""
+async def test_a_higher_priority_pod_takes_over_a_nominated_node(cluster: SimCluster) -> None:
     await fill(cluster, pod("low", "1900m", "low"))
     await cluster.apply(pod("mid", "1500m", "mid"))
     await cluster.apply(pod("high", "1500m", "high"))

@@ -1,4 +1,4 @@
-"""What holds for every cluster: random ones, as the recordings of the real scheduler have them."""
+"""Properties that hold for random clusters, like those in the recordings of the real scheduler."""
 
 from __future__ import annotations
 
@@ -179,8 +179,9 @@ TEAM = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "team-a", 
 @pytest.mark.parametrize("profile", PROFILES)
 @settings(max_examples=8, deadline=None)
 @given(seed=st.integers(0, 10**6))
-def test_both_forms_agree_whatever_is_configured(world: Any, node: Make, pod: Make, profile: str, seed: int) -> None:
-    """Teaches: arguments of plugins change both forms alike."""
+def test_the_fast_and_normal_paths_agree_for_any_plugin_arguments(
+    world: Any, node: Make, pod: Make, profile: str, seed: int
+) -> None:
     dice = Dice(seed, node, pod)
     nodes = [dice.node(f"n{number}") for number in range(8)]
     forms = readable, quick = [world(nodes, plugins=PROFILES[profile]) for _ in range(2)]
@@ -204,7 +205,6 @@ def test_both_forms_agree_whatever_is_configured(world: Any, node: Make, pod: Ma
 @settings(max_examples=35, deadline=None)
 @given(seed=st.integers(0, 10**6), is_quick=st.booleans())
 def test_a_placement_violates_no_hard_constraint(world: Any, node: Make, pod: Make, seed: int, is_quick: bool) -> None:
-    """Teaches: a second opinion, written from the API alone, agrees with every verdict of the filters."""
     dice = Dice(seed, node, pod)
     nodes = {f"n{number}": dice.node(f"n{number}") for number in range(7)}
     one = world(list(nodes.values()))
@@ -226,8 +226,9 @@ def test_a_placement_violates_no_hard_constraint(world: Any, node: Make, pod: Ma
 
 @settings(max_examples=35, deadline=None)
 @given(seed=st.integers(0, 10**6))
-def test_preemption_takes_only_from_the_lower_and_makes_room(world: Any, node: Make, pod: Make, seed: int) -> None:
-    """Teaches: nobody of equal priority leaves, and whoever leaves does not leave in vain."""
+def test_preemption_removes_only_lower_priority_pods_and_makes_the_pod_fit(
+    world: Any, node: Make, pod: Make, seed: int
+) -> None:
     dice = Dice(seed, node, pod)
     nodes = {f"n{number}": dice.node(f"n{number}") for number in range(5)}
     one = world(list(nodes.values()))
@@ -271,7 +272,6 @@ def best_nodes(one: Any, pod: Stored) -> set[str]:
 def test_neither_names_nor_the_order_of_arrival_matter(
     world: Any, node: Make, pod: Make, seed: int, is_quick: bool
 ) -> None:
-    """Teaches: what is best is a matter of the nodes, not of what they are called or when they came."""
     dice = Dice(seed, node, pod)
     count = 7
     nodes = [dice.node(f"n{number}") for number in range(count)]

@@ -1,4 +1,4 @@
-"""Which event wakes which rejected Pod: what plugins register, and what their hints see when they look closer."""
+"""Which event requeues which rejected Pod: the events that plugins register, and their queueing hints."""
 
 from __future__ import annotations
 
@@ -38,8 +38,7 @@ REGISTERED = {
 }  # fmt: skip
 
 
-def test_plugins_register_upstreams_events(world: Any) -> None:
-    """Teaches: who is turned down by a plugin sleeps through every event that the plugin does not name."""
+def test_plugins_register_the_same_events_as_upstream(world: Any) -> None:
     plugins = world([]).framework.plugins
     registered = {plugin.name: {one.event.name for one in plugin.events()} for plugin in plugins}
     assert {name: events for name, events in registered.items() if events} == REGISTERED
@@ -114,10 +113,9 @@ async def place_after(
 
 
 @pytest.mark.parametrize(("plugin", "event", "old", "new", "wakes"), VOLUMES)
-async def test_what_happens_to_volumes_wakes_whom_it_concerns(
+async def test_storage_events_requeue_only_affected_pods(
     sim: Simulation, world: Any, info: Any, plugin: str, event: Event, old: Any, new: Any, wakes: bool
 ) -> None:
-    """Teaches: a claim counts for the Pod that mounts it; a volume, a class, a driver for what changed about it."""
     waiting = info("a", volumes=[{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}])
     place = await place_after(sim, world, waiting, plugin, event, old, new)
     assert place is (Place.BACKOFF if wakes else Place.UNSCHEDULABLE)
@@ -156,11 +154,10 @@ def near(kind: str) -> dict[str, Any]:
         ("NodeVolumeLimits", {}, Event.NODE_ADD, None, {}, False),
     ],
 )  # fmt: skip
-async def test_what_happens_to_a_node_wakes_whom_it_concerns(
+async def test_node_events_requeue_only_affected_pods(
     sim: Simulation, world: Any, node: Make, info: Any, plugin: str, spec: dict[str, Any], event: Event,
     before: dict[str, Any] | None, after: dict[str, Any], wakes: bool,
 ) -> None:  # fmt: skip
-    """Teaches: each plugin looks at what it rejected the Pod for, at nothing else."""
     old, new = (None if kind is None else node("n", **kind).view(Node) for kind in (before, after))
     place = await place_after(sim, world, info("a", **spec), plugin, event, old, new)
     assert place is (Place.BACKOFF if wakes else Place.UNSCHEDULABLE)
@@ -181,10 +178,9 @@ async def test_what_happens_to_a_node_wakes_whom_it_concerns(
         ("DefaultPreemption", {}, False),
     ],
 )  # fmt: skip
-async def test_a_pod_that_goes_wakes_those_in_whose_way_it_was(
+async def test_a_pod_deletion_requeues_the_pods_that_it_blocked(
     sim: Simulation, world: Any, info: Any, plugin: str, gone: dict[str, Any], wakes: bool
 ) -> None:
-    """Teaches: it gives back its room, its ports and its volumes; no taint and no label goes with it."""
     waiting = info(
         "a", ports=[{"containerPort": 80, "hostPort": 8080}],
         volumes=[{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}],

@@ -1,4 +1,4 @@
-"""What a Pod asks for, added up."""
+"""How the total resource requests of a Pod are calculated."""
 
 from __future__ import annotations
 
@@ -21,53 +21,45 @@ def container(cpu: str = "", memory: str = "", **fields: Any) -> dict[str, Any]:
     return {"name": "c", "resources": {"requests": {k: v for k, v in requests.items() if v}}} | fields
 
 
-def test_containers_run_side_by_side() -> None:
-    """Teaches: their requests add up; cpu counts in thousandths."""
+def test_the_requests_of_containers_add_up() -> None:
     pod = spec(containers=[container("250m", "64Mi"), container("1", "1G")])
     assert pod_requests(pod) == {"cpu": 1250, "memory": 64 * MIB + 10**9}
 
 
-def test_init_containers_run_one_after_the_other_and_before() -> None:
-    """Teaches: the largest counts, and only if it needs more than the containers later."""
+def test_the_largest_init_container_counts_if_it_exceeds_the_containers() -> None:
     pod = spec(containers=[container("500m", "1Gi")], initContainers=[container("1"), container("200m", "2Gi")])
     assert pod_requests(pod) == {"cpu": 1000, "memory": 2048 * MIB}
 
 
-def test_a_sidecar_counts_beside_what_comes_after_it() -> None:
-    """Teaches: an init container that is restarted always stays, next to later ones and to the containers."""
+def test_a_sidecar_adds_to_later_init_containers_and_to_the_containers() -> None:
     sidecar = container("300m", restartPolicy="Always")
     pod = spec(containers=[container("500m")], initContainers=[container("900m"), sidecar, container("600m")])
     assert pod_requests(pod)["cpu"] == 900  # 300 + 600, the same as the first alone; 300 + 500 is less.
 
 
-def test_overhead_comes_on_top() -> None:
-    """Teaches: a RuntimeClass may cost something itself."""
+def test_pod_overhead_is_added() -> None:
     assert pod_requests(spec(containers=[container("1")], overhead={"cpu": "50m"}))["cpu"] == 1050
 
 
 def test_pod_level_resources_replace_the_sum() -> None:
-    """Teaches: spec.resources speaks for all containers together, for what it names."""
     pod = spec(containers=[container("1", "1Gi")], resources={"requests": {"cpu": "3"}})
     assert pod_requests(pod) == {"cpu": 3000, "memory": 1024 * MIB}
     assert non_zero_pod_requests(pod)["cpu"] == 3000
 
 
-def test_silent_containers_count_with_small_defaults_when_scoring() -> None:
-    """Teaches: Pods without requests would otherwise all go to one node."""
+def test_containers_without_requests_get_defaults_for_scoring() -> None:
     pod = spec(containers=[container(), container("1")])
     assert pod_requests(pod) == {"cpu": 1000}
     assert non_zero_pod_requests(pod) == {"cpu": 1100, "memory": 400 * MIB}
 
 
 def test_extended_resources_are_counted_in_whole_units() -> None:
-    """Teaches: a gpu is a number like any other."""
     gpu = {"name": "c", "resources": {"requests": {"example.com/gpu": "2"}}}
     assert pod_requests(spec(containers=[gpu, gpu])) == {"example.com/gpu": 4}
 
 
 @pytest.mark.parametrize("less", [{"cpu": 5}, {"cpu": 2, "gpu": 1}])
-def test_what_is_added_can_be_taken_away_again(less: dict[str, int]) -> None:
-    """Teaches: used-up resources leave no zeros behind."""
+def test_subtracting_added_resources_leaves_no_zero_entries(less: dict[str, int]) -> None:
     total = {"cpu": 5}
     add(total, less)
     subtract(total, less)

@@ -1,4 +1,4 @@
-"""The scheduler on a real apiserver of ours: what it writes, and when."""
+"""The scheduler against kubesim's API server: what it writes, and when."""
 
 from __future__ import annotations
 
@@ -107,8 +107,9 @@ async def bench(sim: Simulation, *, run_scheduler: bool = True) -> AsyncIterator
     await made.server.stop()
 
 
-async def test_a_pod_gets_a_node_and_says_so(sim: Simulation, node: MakeObject, pod: MakeObject) -> None:
-    """Teaches: a placement is a Binding, a condition (by the apiserver) and an event."""
+async def test_scheduling_a_pod_results_in_a_binding_a_condition_and_an_event(
+    sim: Simulation, node: MakeObject, pod: MakeObject
+) -> None:
     async with bench(sim) as cluster:
         await cluster.add_node(node("n1"))
         await cluster.add_pod(pod("web", requests=HALF_A_CPU))
@@ -122,10 +123,9 @@ async def test_a_pod_gets_a_node_and_says_so(sim: Simulation, node: MakeObject, 
         assert cluster.attempts("web") == [(0.0, "n1")]  # Deciding takes no virtual time.
 
 
-async def test_a_pod_without_room_says_why_and_gets_the_node_that_comes(
+async def test_an_unschedulable_pod_reports_why_and_is_scheduled_when_a_node_is_added(
     sim: Simulation, node: MakeObject, pod: MakeObject
 ) -> None:
-    """Teaches: the whole story of Pending: event, condition, and the hint that ends it."""
     message = (
         "0/1 nodes are available: 1 Insufficient cpu. no new claims to deallocate, preemption: 0/1 nodes are "
         "available: 1 Preemption is not helpful for scheduling."
@@ -149,7 +149,6 @@ async def test_a_pod_without_room_says_why_and_gets_the_node_that_comes(
 
 
 async def test_it_explains_a_pod_on_request(sim: Simulation, node: MakeObject, pod: MakeObject) -> None:
-    """Teaches: the whole table, also after the fact: a placed Pod is asked about as if it had no node."""
     async with bench(sim) as cluster:
         await cluster.add_node(node("small", cpu="1"))
         await cluster.add_node(node("big"))
@@ -164,8 +163,10 @@ async def test_it_explains_a_pod_on_request(sim: Simulation, node: MakeObject, p
         assert cluster.scheduler.explain("default/nobody") is None
 
 
-async def test_a_cluster_without_nodes_is_asked_again_later(sim: Simulation, node: MakeObject, pod: MakeObject) -> None:
-    """Teaches: no node is no verdict of a plugin, so it counts as an error with its back-off of 1, 2, 4 … s."""
+async def test_scheduling_without_nodes_is_retried_with_backoff(
+    sim: Simulation, node: MakeObject, pod: MakeObject
+) -> None:
+    """No plugin rejected the Pod, so the attempt counts as an error, with a backoff of 1, 2, 4, ... s."""
     async with bench(sim) as cluster:
         await asyncio.sleep(0.5)
         await cluster.add_pod(pod("web"))
@@ -174,8 +175,7 @@ async def test_a_cluster_without_nodes_is_asked_again_later(sim: Simulation, nod
         assert (await cluster.condition("web")).message == "no nodes available to schedule pods"
 
 
-async def test_a_terminal_pod_frees_its_place(sim: Simulation, node: MakeObject, pod: MakeObject) -> None:
-    """Teaches: a Pod that has ended takes no room, long before it is deleted."""
+async def test_a_terminal_pod_frees_its_resources(sim: Simulation, node: MakeObject, pod: MakeObject) -> None:
     async with bench(sim) as cluster:
         await cluster.add_node(node("n1", cpu="1"))
         await cluster.add_pod(pod("old", requests={"cpu": "1"}))
@@ -189,10 +189,9 @@ async def test_a_terminal_pod_frees_its_place(sim: Simulation, node: MakeObject,
         assert cluster.attempts("new")[-1] == (5.0, "n1")
 
 
-async def test_a_refused_binding_gives_the_place_back_and_is_tried_again(
+async def test_a_rejected_binding_releases_the_resources_and_is_retried(
     sim: Simulation, node: MakeObject, pod: MakeObject
 ) -> None:
-    """Teaches: what was assumed is forgotten when the apiserver says no, whatever the reason."""
     async with bench(sim) as cluster:
         cluster.transport.refusals = [
             TransportError("connection reset", definite=False), ConflictError("Operation cannot be fulfilled"),
@@ -212,8 +211,7 @@ async def test_a_refused_binding_gives_the_place_back_and_is_tried_again(
         assert (await cluster.condition("web")).status == "True"
 
 
-async def test_nobody_promises_one_place_twice(sim: Simulation, node: MakeObject, pod: MakeObject) -> None:
-    """Teaches: the cache assumes; 40 Pods in one instant fill four nodes and not a millicore more."""
+async def test_a_burst_of_pods_does_not_overcommit_nodes(sim: Simulation, node: MakeObject, pod: MakeObject) -> None:
     async with bench(sim) as cluster:
         for number in range(4):
             await cluster.add_node(node(f"n{number}", cpu="4"))
@@ -225,10 +223,9 @@ async def test_nobody_promises_one_place_twice(sim: Simulation, node: MakeObject
         assert placed.count("") == 8
 
 
-async def test_pods_of_other_schedulers_are_none_of_its_business(
+async def test_pods_of_other_schedulers_are_not_scheduled_but_use_resources(
     sim: Simulation, node: MakeObject, pod: MakeObject
 ) -> None:
-    """Teaches: spec.schedulerName chooses; but what others placed takes up room all the same."""
     async with bench(sim) as cluster:
         await cluster.add_node(node("n1", cpu="1"))
         await cluster.add_pod(pod("theirs", requests={"cpu": "1"}, schedulerName="mine"))
@@ -243,7 +240,6 @@ async def test_pods_of_other_schedulers_are_none_of_its_business(
 
 
 async def test_a_deleted_pod_is_not_scheduled(sim: Simulation, node: MakeObject, pod: MakeObject) -> None:
-    """Teaches: the queue forgets what is gone."""
     async with bench(sim) as cluster:
         await cluster.add_node(node("n1", cpu="250m"))
         await cluster.add_pod(pod("web", requests=HALF_A_CPU))
@@ -257,7 +253,6 @@ async def test_a_deleted_pod_is_not_scheduled(sim: Simulation, node: MakeObject,
 async def test_a_plugin_that_breaks_does_not_break_the_scheduler(
     sim: Simulation, node: MakeObject, pod: MakeObject
 ) -> None:
-    """Teaches: the event names the plugin, the Pod comes back later, the others go on."""
     async with bench(sim) as cluster:
         (framework,) = cluster.scheduler.frameworks.values()
         fit = next(plugin for plugin in framework.filters if plugin.name == "NodeResourcesFit")
@@ -282,7 +277,6 @@ async def test_a_plugin_that_breaks_does_not_break_the_scheduler(
 async def test_only_the_leader_schedules_and_another_takes_over(
     sim: Simulation, node: MakeObject, pod: MakeObject
 ) -> None:
-    """Teaches: two schedulers, one lease; the second begins when the first has been silent for 15 s."""
     async with bench(sim, run_scheduler=False) as cluster:
         first, second = (
             cluster.make_scheduler(msgspec.structs.replace(ALONE, leader_elect=True, host=host)) for host in "ab"
@@ -304,8 +298,9 @@ async def test_only_the_leader_schedules_and_another_takes_over(
             assert await cluster.nodes_of("late") == ["n1"]
 
 
-async def test_a_leader_that_lost_its_lease_decides_afresh(sim: Simulation, node: MakeObject, pod: MakeObject) -> None:
-    """Teaches: what was under way when the lease went is neither lost nor counted twice."""
+async def test_a_scheduler_that_regains_its_lease_counts_each_pod_once(
+    sim: Simulation, node: MakeObject, pod: MakeObject
+) -> None:
     async with bench(sim, run_scheduler=False) as cluster:
         cluster.scheduler = cluster.make_scheduler(msgspec.structs.replace(ALONE, leader_elect=True, host="a"))
         async with Tasks("scheduler") as tasks:
@@ -322,8 +317,8 @@ async def test_a_leader_that_lost_its_lease_decides_afresh(sim: Simulation, node
 
 
 @pytest.mark.cluster(nodes=1, without=["leader-election"])
-async def test_a_crash_ends_a_binding_that_waits_for_a_condition(cluster: SimCluster) -> None:
-    """Teaches: a Pod is bound only after the condition "unschedulable" is written; a new scheduler does both again."""
+async def test_a_new_scheduler_binds_a_pod_whose_binding_was_interrupted_by_a_crash(cluster: SimCluster) -> None:
+    """A binding waits until the Unschedulable condition is written. The crash happens during that wait."""
     cluster.faults.slow("scheduler", "apiserver", 1)
     spec = {"containers": [{"name": "c", "image": "nginx"}], "nodeSelector": {"disk": "ssd"}}
     await cluster.apply({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "p"}, "spec": spec})
@@ -338,9 +333,7 @@ async def test_a_crash_ends_a_binding_that_waits_for_a_condition(cluster: SimClu
     assert cluster.count(PODS, phase="Running") == 1
 
 
-def test_the_same_seed_places_alike(node: MakeObject, pod: MakeObject) -> None:
-    """Teaches: chance is part of the recording."""
-
+def test_the_same_seed_gives_the_same_placements(node: MakeObject, pod: MakeObject) -> None:
     def placements(seed: int) -> list[str]:
         async def main() -> list[str]:
             async with bench(Simulation(seed=seed)) as cluster:

@@ -18,14 +18,12 @@ def infos(node: Callable[..., Stored], zones: dict[str, str]) -> list[NodeInfo]:
     ]
 
 
-def test_nodes_are_visited_zone_by_zone_in_turn(node: Callable[..., Stored]) -> None:
-    """Teaches: a search that stops early must not always end in the first zone."""
+def test_nodes_are_ordered_round_robin_across_zones(node: Callable[..., Stored]) -> None:
     nodes = infos(node, {"a1": "a", "a2": "a", "a3": "a", "b1": "b", "x": "", "b2": "b"})
     assert [info.name for info in Snapshot(nodes).nodes] == ["a1", "b1", "x", "a2", "b2", "a3"]
 
 
-def test_the_log_tells_what_changed_since(node: Callable[..., Stored]) -> None:
-    """Teaches: whoever keeps something per node reads on from where it stopped."""
+def test_the_log_returns_the_changes_since_a_position(node: Callable[..., Stored]) -> None:
     snapshot = Snapshot(infos(node, {"a": "", "b": "", "c": ""}))
     position = snapshot.changes.position
     snapshot.touch({"b": True, "unknown": True, "c": False})
@@ -34,8 +32,7 @@ def test_the_log_tells_what_changed_since(node: Callable[..., Stored]) -> None:
     assert list(snapshot.group_changes.since(0)) == [1, 2]
 
 
-def test_a_reader_that_fell_too_far_behind_is_told_so(node: Callable[..., Stored], monkeypatch) -> None:
-    """Teaches: the log is bounded; then everything may have changed."""
+def test_the_log_reports_that_a_reader_fell_too_far_behind(node: Callable[..., Stored], monkeypatch) -> None:
     monkeypatch.setattr(module, "CHANGES_MIN", 4)
     snapshot = Snapshot(infos(node, {"a": ""}))
     start = snapshot.changes.position
@@ -46,8 +43,7 @@ def test_a_reader_that_fell_too_far_behind_is_told_so(node: Callable[..., Stored
     assert list(snapshot.changes.since(snapshot.changes.position - 1)) == [0]
 
 
-def test_a_new_node_makes_another_layout(node: Callable[..., Stored]) -> None:
-    """Teaches: an index means nothing once nodes come or go."""
+def test_adding_a_node_changes_the_layout(node: Callable[..., Stored]) -> None:
     snapshot = Snapshot(infos(node, {"a": ""}))
     layout, position = snapshot.layout, snapshot.changes.position
     snapshot.rebuild(infos(node, {"b": "", "a": ""}))
@@ -57,7 +53,6 @@ def test_a_new_node_makes_another_layout(node: Callable[..., Stored]) -> None:
 
 
 def test_images_are_counted_over_the_nodes(node: Callable[..., Stored]) -> None:
-    """Teaches: how widely an image is spread is a matter of the whole cluster."""
     nodes = [NodeInfo(n, node(n, images={"nginx": 1} if n != "c" else {"db": 1}).view(Node)) for n in "abc"]
     snapshot = Snapshot(nodes)
     version = snapshot.images_version

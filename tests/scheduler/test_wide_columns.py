@@ -1,4 +1,4 @@
-"""The quick forms of affinity and topology spread against the readable ones."""
+"""Compares the fast path of inter-Pod affinity and topology spread with the normal path."""
 
 from __future__ import annotations
 
@@ -104,11 +104,10 @@ def place_alike(readable: Any, quick: Any, new: Stored) -> None:
     changes=st.lists(st.tuples(st.integers(0, NODES - 1), node_fields(), st.booleans()), max_size=8),
     wanted=st.sampled_from([0, 3]),
 )
-def test_both_forms_choose_alike(
+def test_both_paths_give_the_same_results(
     world: Any, node: Callable[..., Stored], pod: Callable[..., Stored], nodes: list[dict[str, Any]],
     pods: list[dict[str, Any]], changes: list[tuple[int, dict[str, Any], bool]], wanted: int,
 ) -> None:  # fmt: skip
-    """Teaches: adding up columns must find what walking over nodes and Pods finds, words and all."""
     made = [node(f"n{number}", **fields) for number, fields in enumerate(nodes)]
     forms = readable, quick = world(made), world(made)
     quick.algorithm.columns_min_nodes = 0
@@ -129,11 +128,11 @@ def test_both_forms_choose_alike(
     sets=st.lists(pod_fields(), min_size=2, max_size=2),
     rounds=st.lists(st.tuples(st.integers(0, 1), st.integers(0, 30)), min_size=6, max_size=16),
 )
-def test_sums_that_are_kept_stay_right_while_pods_of_sets_come_and_go(
+def test_cached_sums_stay_correct_while_stateful_set_pods_are_added_and_removed(
     world: Any, node: Callable[..., Stored], pod: Callable[..., Stored], nodes: list[dict[str, Any]],
     sets: list[dict[str, Any]], rounds: list[tuple[int, int]],
 ) -> None:  # fmt: skip
-    """Teaches: Pods of a StatefulSet have the same terms and each a label of its own."""
+    """The Pods of a StatefulSet have the same terms, but each has a unique label."""
     made = [node(f"n{number}", **fields) for number, fields in enumerate(nodes)]
     readable, quick = world(made), world(made)
     quick.algorithm.columns_min_nodes = 0
@@ -147,7 +146,6 @@ def test_sums_that_are_kept_stay_right_while_pods_of_sets_come_and_go(
 def test_a_pod_of_a_stateful_set_is_not_compared_with_all_before_it(
     world: Any, node: Callable[..., Stored], pod: Callable[..., Stored], monkeypatch: Any
 ) -> None:
-    """Teaches: work per Pod must not grow with the set."""
     one, compared, matches = world([node(f"n{number}") for number in range(70)]), [], AffinityTerm.matches
     monkeypatch.setattr(AffinityTerm, "matches", lambda *arguments: compared.append(1) or matches(*arguments))
     term = {"topologyKey": HOSTNAME, "labelSelector": {"matchLabels": {"app": "db"}}}

@@ -1,4 +1,4 @@
-"""A home of its own for every test."""
+"""A separate home directory for every test."""
 
 from __future__ import annotations
 

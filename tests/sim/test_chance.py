@@ -1,4 +1,4 @@
-"""Everything random, from one seed."""
+"""All randomness comes from one seed."""
 
 from __future__ import annotations
 
@@ -15,7 +15,6 @@ from kubesim.sim.chance import NAME_ALPHABET
 
 @given(st.integers(0, 2**32))
 def test_a_uid_is_a_random_uuid_of_version_4(seed: int) -> None:
-    """Teaches: what the apiserver writes into metadata.uid, though it comes from the seed."""
     text = Chance(seed).uid()
     uid = UUID(text)
     assert str(uid) == text
@@ -23,13 +22,12 @@ def test_a_uid_is_a_random_uuid_of_version_4(seed: int) -> None:
 
 
 def test_uids_differ() -> None:
-    """Teaches: a million objects, no collision."""
     chance = Chance(1)
     assert len({chance.uid() for _ in range(10_000)}) == 10_000
 
 
 def test_name_suffixes_use_kubernetes_alphabet() -> None:
-    """Teaches: no vowels, so no words arise; no 0, 1, 3, so nothing looks alike."""
+    """The alphabet has no vowels and no 0, 1 or 3, so that suffixes do not form words."""
     chance = Chance(1)
     suffixes = [chance.name_suffix() for _ in range(2000)]
     assert {len(suffix) for suffix in suffixes} == {5}
@@ -38,8 +36,7 @@ def test_name_suffixes_use_kubernetes_alphabet() -> None:
     assert len(chance.name_suffix(10)) == 10
 
 
-def test_streams_do_not_disturb_each_other() -> None:
-    """Teaches: one more draw in the scheduler does not change the names of Pods."""
+def test_random_streams_are_independent() -> None:
     quiet, busy = Chance(7), Chance(7)
     for _ in range(100):
         busy.stream("scheduler").random()
@@ -49,19 +46,17 @@ def test_streams_do_not_disturb_each_other() -> None:
 
 
 def test_a_stream_is_the_same_object_at_every_call() -> None:
-    """Teaches: a name stands for one sequence, not for one beginning."""
     chance = Chance(7)
     assert chance.stream("a") is chance.stream("a")
     assert [chance.stream("a").random() for _ in range(3)] != [chance.stream("b").random() for _ in range(3)]
 
 
-def test_another_seed_is_another_world() -> None:
-    """Teaches: seeds are not shifted copies of each other."""
+def test_different_seeds_give_unrelated_streams() -> None:
     assert len({Chance(seed).uid() for seed in range(100)}) == 100
 
 
-def test_the_same_seed_is_the_same_in_another_process() -> None:
-    """Teaches: streams come from SHA-256 of the name; Python's own hash differs per process."""
+def test_the_same_seed_gives_the_same_values_in_another_process() -> None:
+    """Streams are derived with SHA-256, because Python's hash() differs between processes."""
     code = "from kubesim.sim import Chance; c = Chance(7); print(c.uid(), c.name_suffix(), c.stream('x').random())"
     outputs = {
         subprocess.run(

@@ -36,8 +36,7 @@ class World:
         return [record.fields for record in self.sim.trace.records if record.event == "fault"]
 
 
-async def test_a_crashed_process_cannot_say_goodbye(sim: Simulation) -> None:
-    """Teaches: a crash is a power cut: what the cleanup code would write never leaves the machine."""
+async def test_a_crashed_process_cannot_send_messages_during_cleanup(sim: Simulation) -> None:
     world = World(sim)
     await asyncio.sleep(1)
     world.faults.crash("kubelet/node-1")
@@ -46,8 +45,7 @@ async def test_a_crashed_process_cannot_say_goodbye(sim: Simulation) -> None:
     assert sim.faults.hosts["node-1"].processes["kubelet/node-1"].state is State.CRASHED
 
 
-async def test_not_even_when_it_is_started_again_at_once(sim: Simulation) -> None:
-    """Teaches: the dead one does not speak through its successor."""
+async def test_a_crashed_process_sends_nothing_even_if_it_is_restarted_immediately(sim: Simulation) -> None:
     world = World(sim)
     await asyncio.sleep(1)
     world.faults.crash("kubelet/node-1")
@@ -58,8 +56,7 @@ async def test_not_even_when_it_is_started_again_at_once(sim: Simulation) -> Non
     assert await sim.network.cross("kubelet/node-1", "apiserver")
 
 
-async def test_a_stopped_process_says_goodbye(sim: Simulation) -> None:
-    """Teaches: an orderly end is seen by others, and afterwards nobody listens there."""
+async def test_a_stopped_process_can_send_during_cleanup_and_then_refuses_connections(sim: Simulation) -> None:
     world = World(sim)
     await asyncio.sleep(1)
     await world.faults.stop("kubelet/node-1")
@@ -70,7 +67,6 @@ async def test_a_stopped_process_says_goodbye(sim: Simulation) -> None:
 
 
 async def test_a_shutdown_hook_runs_before_the_tasks_end(sim: Simulation) -> None:
-    """Teaches: graceful node shutdown needs a running kubelet; a crash skips it."""
     order: list[str] = []
     host = sim.add_host("node-1", "10.0.0.1")
 
@@ -96,8 +92,7 @@ async def test_a_shutdown_hook_runs_before_the_tasks_end(sim: Simulation) -> Non
     assert order == ["shut down", "ended", "ended"]
 
 
-async def test_a_host_takes_everything_on_it_down(sim: Simulation) -> None:
-    """Teaches: what stands on one machine dies together, and boots in the same order again."""
+async def test_a_host_failure_ends_all_its_processes_and_they_restart_in_order(sim: Simulation) -> None:
     world = World(sim)
     await asyncio.sleep(5)
     world.faults.crash("control-plane")
@@ -115,8 +110,7 @@ async def test_a_host_takes_everything_on_it_down(sim: Simulation) -> None:
     assert len(world.lives) == 5
 
 
-async def test_partition_and_repair(sim: Simulation) -> None:
-    """Teaches: both ways unless said; repair undoes every rule between the two."""
+async def test_a_partition_is_bidirectional_by_default_and_repair_removes_all_rules(sim: Simulation) -> None:
     world = World(sim)
     world.faults.partition("node-1", "control-plane", one_way=True)
     assert not await sim.network.cross("kubelet/node-1", "apiserver")
@@ -129,8 +123,7 @@ async def test_partition_and_repair(sim: Simulation) -> None:
     assert sim.network.is_free
 
 
-async def test_hold_and_release(sim: Simulation) -> None:
-    """Teaches: messages wait and are not lost."""
+async def test_held_messages_are_delivered_on_release(sim: Simulation) -> None:
     world = World(sim)
     world.faults.hold("node-1", "*", one_way=True)
     world.faults.hold("node-1", "*", one_way=True)  # Once is enough.
@@ -145,8 +138,7 @@ async def test_hold_and_release(sim: Simulation) -> None:
     assert sim.network.is_free
 
 
-async def test_slow_and_drop_can_be_taken_back(sim: Simulation) -> None:
-    """Teaches: a latency or a probability of 0 is none."""
+async def test_slow_and_drop_are_undone_by_a_value_of_zero(sim: Simulation) -> None:
     world = World(sim)
     world.faults.slow("node-1", "control-plane", 2)
     await sim.network.cross("kubelet/node-1", "apiserver")
@@ -158,8 +150,7 @@ async def test_slow_and_drop_can_be_taken_back(sim: Simulation) -> None:
     assert sim.network.is_free
 
 
-async def test_an_unknown_target_is_refused_with_a_sentence(sim: Simulation) -> None:
-    """Teaches: the message says what there is, and nothing happened."""
+async def test_an_unknown_target_is_rejected_with_the_valid_targets(sim: Simulation) -> None:
     world = World(sim)
     message = (
         r'unknown fault target "node-9"; valid targets: apiserver, control-plane, kubelet/node-1, node-1, scheduler$'
@@ -182,14 +173,12 @@ async def test_an_unknown_target_is_refused_with_a_sentence(sim: Simulation) -> 
     assert world.verbs() == []
 
 
-async def test_an_empty_world_says_so() -> None:
-    """Teaches: no hosts, no targets."""
+async def test_a_simulation_without_hosts_has_no_valid_targets() -> None:
     with pytest.raises(UnknownTargetError, match=r"valid targets: none$"):
         Simulation().faults.find("node-1")
 
 
 async def test_every_verb_is_in_the_trace(sim: Simulation) -> None:
-    """Teaches: the narrator tells of faults as of everything else."""
     world = World(sim)
     await asyncio.sleep(3)
     world.faults.crash("node-1")
@@ -206,7 +195,6 @@ async def test_every_verb_is_in_the_trace(sim: Simulation) -> None:
 
 
 async def test_a_fault_is_the_cause_of_what_it_starts(sim: Simulation) -> None:
-    """Teaches: "why did the kubelet register again" ends at the fault."""
     causes: list[object] = []
     host = sim.add_host("node-1", "10.0.0.1")
 
@@ -220,8 +208,7 @@ async def test_a_fault_is_the_cause_of_what_it_starts(sim: Simulation) -> None:
     assert CAUSES.get() == ()
 
 
-async def test_a_paused_process_is_silent_until_it_is_resumed(sim: Simulation) -> None:
-    """Teaches: a frozen process is not dead; what it and others said meanwhile arrives later."""
+async def test_messages_to_and_from_a_paused_process_wait_until_it_is_resumed(sim: Simulation) -> None:
     sim.add_host("node-1", "10.0.0.1").add("kubelet/node-1", lambda: asyncio.sleep(1000))
     sim.add_host("control-plane", "10.0.0.2")
     sim.faults.pause("kubelet/node-1")
@@ -238,8 +225,7 @@ async def test_a_paused_process_is_silent_until_it_is_resumed(sim: Simulation) -
     assert [record.fields["verb"] for record in sim.trace.records] == ["pause", "resume"]
 
 
-async def test_a_skewed_clock_is_wrong_on_its_own_machine_only(sim: Simulation) -> None:
-    """Teaches: nobody else notices, until dates are compared."""
+async def test_clock_skew_affects_only_one_host(sim: Simulation) -> None:
     host = sim.add_host("node-1", "10.0.0.1")
     sim.faults.skew("node-1", 90)
     assert sim.on(host).clock.timestamp() == "2024-01-13T09:01:30Z"
@@ -250,8 +236,7 @@ async def test_a_skewed_clock_is_wrong_on_its_own_machine_only(sim: Simulation) 
         sim.faults.skew("node-2", 1)
 
 
-async def test_watches_can_lag_behind_answers(sim: Simulation) -> None:
-    """Teaches: an event may arrive after the answer to the write that caused it, by another time for each watch."""
+async def test_watch_events_can_lag_behind_responses(sim: Simulation) -> None:
     world = World(sim)
     assert sim.network.lag("apiserver", "scheduler") == 0
     world.faults.lag("scheduler", 2)

@@ -1,4 +1,4 @@
-"""Handing over what arrives by one callback instead of waking a task for it."""
+"""Delivering items with one callback instead of waking a task for each."""
 
 from __future__ import annotations
 
@@ -9,8 +9,7 @@ import pytest
 from kubesim.sim import CAUSES, Handover, Simulation
 
 
-async def test_all_that_arrives_in_one_turn_is_handed_over_in_the_next(sim: Simulation) -> None:
-    """Teaches: many wakes are one callback, in the context of the task that waits."""
+async def test_items_that_arrive_in_one_turn_are_delivered_together_in_the_next(sim: Simulation) -> None:
     arrived: list[int] = []
     taken: list[tuple[list[int], tuple[object, ...]]] = []
 
@@ -33,9 +32,7 @@ async def test_all_that_arrives_in_one_turn_is_handed_over_in_the_next(sim: Simu
     assert len(taken) == 2
 
 
-async def test_an_error_is_raised_where_somebody_waits(sim: Simulation) -> None:
-    """Teaches: the callback belongs to the task, so its failures do too."""
-
+async def test_a_callback_error_is_raised_in_the_waiting_task(sim: Simulation) -> None:
     def take() -> bool:
         raise ValueError("bad event")
 
@@ -45,8 +42,7 @@ async def test_an_error_is_raised_where_somebody_waits(sim: Simulation) -> None:
         await handover.wait()
 
 
-async def test_nothing_is_handed_to_a_task_that_was_cancelled(sim: Simulation) -> None:
-    """Teaches: a crashed process sees nothing any more, also what was on its way to it in that very instant."""
+async def test_nothing_is_delivered_to_a_cancelled_task(sim: Simulation) -> None:
     taken: list[int] = []
 
     def take() -> bool:
@@ -63,8 +59,7 @@ async def test_nothing_is_handed_to_a_task_that_was_cancelled(sim: Simulation) -
     assert taken == []
 
 
-async def test_the_end_of_an_instant_comes_after_everything_that_it_brings_about(sim: Simulation) -> None:
-    """Teaches: not one turn later, but when nothing is ready and no timer of the same time is left."""
+async def test_the_end_of_an_instant_comes_after_all_its_callbacks_and_timers(sim: Simulation) -> None:
     told: list[str] = []
     sim.loop.call_at_end_of_instant(told.append, "end")
     sim.loop.call_at_ns(sim.loop.now_ns, lambda: sim.loop.call_soon(told.append, "what a timer set off"))

@@ -1,4 +1,4 @@
-"""Time as a number that the user owns. Exercises the CPython internals that the loop relies on."""
+"""The virtual-time event loop. Exercises the CPython internals that the loop relies on."""
 
 from __future__ import annotations
 
@@ -24,8 +24,7 @@ def sim_loop() -> SimLoop:
 # -- virtual ----------------------------------------------------------------------------------------------
 
 
-async def test_hours_pass_in_no_time_and_exactly(sim: Simulation) -> None:
-    """Teaches: when nothing is ready, time jumps to the next timer."""
+async def test_virtual_time_jumps_exactly_to_the_next_timer(sim: Simulation) -> None:
     began = wall.perf_counter()
     await asyncio.sleep(3600)
     assert sim.loop.now_ns == 3600 * SECOND
@@ -35,7 +34,7 @@ async def test_hours_pass_in_no_time_and_exactly(sim: Simulation) -> None:
 
 
 async def test_a_run_of_years_is_still_exact_to_the_nanosecond(sim: Simulation) -> None:
-    """Teaches: time is an integer; as a float, a year in nanoseconds would be rounded."""
+    """Time is an integer. A float cannot represent a year to the nanosecond."""
     await asyncio.sleep(10 * 365 * 86400)
     before = sim.loop.now_ns
     for _ in range(1000):
@@ -43,15 +42,14 @@ async def test_a_run_of_years_is_still_exact_to_the_nanosecond(sim: Simulation) 
     assert sim.loop.now_ns - before == 7000
 
 
-async def test_a_thousand_tenths_are_a_hundred(sim: Simulation) -> None:
-    """Teaches: sums of floats drift, sums of nanoseconds do not."""
+async def test_a_thousand_sleeps_of_a_tenth_of_a_second_do_not_drift(sim: Simulation) -> None:
     for _ in range(1000):
         await asyncio.sleep(0.1)
     assert sim.loop.now_ns == 100 * SECOND
 
 
 async def test_timers_of_one_instant_fire_in_order_of_creation(sim: Simulation) -> None:
-    """Teaches: asyncio alone would order ties by the shape of its heap."""
+    """Plain asyncio would order ties by the shape of its heap."""
     order: list[int] = []
     numbers = [7, 3, 9, 1, 8, 2, 6, 4, 5, 0] * 20
     for place, _ in enumerate(numbers):
@@ -62,7 +60,6 @@ async def test_timers_of_one_instant_fire_in_order_of_creation(sim: Simulation) 
 
 
 async def test_timers_fire_in_order_of_time(sim: Simulation) -> None:
-    """Teaches: later in the program is not later in time."""
     order: list[float] = []
     for when in (3, 1, 2, 0.5, 2.5):
         sim.loop.call_at(when, lambda when=when: order.append((when, sim.clock.now())))
@@ -71,7 +68,6 @@ async def test_timers_fire_in_order_of_time(sim: Simulation) -> None:
 
 
 async def test_a_timer_in_the_past_fires_now_and_time_does_not_go_back(sim: Simulation) -> None:
-    """Teaches: time only moves forward."""
     await asyncio.sleep(10)
     moments: list[int] = []
     sim.loop.call_at(3, lambda: moments.append(sim.loop.now_ns))
@@ -80,8 +76,7 @@ async def test_a_timer_in_the_past_fires_now_and_time_does_not_go_back(sim: Simu
     assert moments == [10 * SECOND, 10 * SECOND]
 
 
-async def test_what_is_ready_runs_before_time_moves(sim: Simulation) -> None:
-    """Teaches: an instant is over only when nobody has anything left to do in it."""
+async def test_ready_callbacks_run_before_time_advances(sim: Simulation) -> None:
     order: list[str] = []
 
     async def chatter() -> None:
@@ -97,7 +92,6 @@ async def test_what_is_ready_runs_before_time_moves(sim: Simulation) -> None:
 
 
 async def test_cancelled_timers_neither_fire_nor_hold_time_up_nor_pile_up(sim: Simulation) -> None:
-    """Teaches: a timeout that was not needed leaves nothing behind."""
     for _ in range(1000):
         sim.loop.call_later(1000, pytest.fail, "was cancelled").cancel()
     async with asyncio.timeout(500):
@@ -112,7 +106,6 @@ async def test_cancelled_timers_neither_fire_nor_hold_time_up_nor_pile_up(sim: S
 
 
 async def test_asyncios_own_tools_work_on_virtual_time(sim: Simulation) -> None:
-    """Teaches: components use plain asyncio; only the meaning of "later" differs."""
     with pytest.raises(TimeoutError):
         async with asyncio.timeout(30):
             await asyncio.sleep(60)
@@ -125,8 +118,7 @@ async def test_asyncios_own_tools_work_on_virtual_time(sim: Simulation) -> None:
     assert sim.clock.now() == 38
 
 
-async def test_another_thread_is_heard_while_time_flies(sim: Simulation) -> None:
-    """Teaches: a signal (Ctrl-C) reaches a run that never waits for anything real."""
+async def test_a_callback_from_another_thread_runs_during_virtual_time(sim: Simulation) -> None:
     heard = asyncio.Event()
     threading.Timer(0.05, lambda: sim.loop.call_soon_threadsafe(heard.set)).start()
     while not heard.is_set():  # noqa: ASYNC110 (a timer at every millisecond is what is tried)
@@ -137,8 +129,7 @@ async def test_another_thread_is_heard_while_time_flies(sim: Simulation) -> None
 # -- errors of a run --------------------------------------------------------------------------------------
 
 
-async def test_time_waits_for_an_answer_from_outside(sim: Simulation) -> None:
-    """Teaches: however long a server takes, no timer fires meanwhile."""
+async def test_virtual_time_does_not_advance_while_an_external_response_is_awaited(sim: Simulation) -> None:
     answer = sim.loop.create_future()
     sim.loop.is_awaiting = lambda: not answer.done()
     sleeping = asyncio.create_task(asyncio.sleep(60))
@@ -149,8 +140,7 @@ async def test_time_waits_for_an_answer_from_outside(sim: Simulation) -> None:
     assert sim.clock.now() == 60
 
 
-async def test_time_does_not_wait_for_ever(sim: Simulation, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Teaches: so whoever asked a server that is gone can lose patience."""
+async def test_the_wait_for_an_external_response_is_limited(sim: Simulation, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(loop_module, "ANSWER_SECONDS_MAX", 0)
     sim.loop.is_awaiting = lambda: True
     with pytest.raises(TimeoutError):
@@ -159,9 +149,7 @@ async def test_time_does_not_wait_for_ever(sim: Simulation, monkeypatch: pytest.
     assert sim.clock.now() == 5
 
 
-def test_a_deadlock_names_who_waits() -> None:
-    """Teaches: when nothing will ever happen again, the run ends and says why."""
-
+def test_a_deadlock_error_names_the_waiting_tasks() -> None:
     async def wait_for_ever() -> None:
         await asyncio.get_running_loop().create_future()
 
@@ -175,9 +163,7 @@ def test_a_deadlock_names_who_waits() -> None:
     assert "kubelet/main" in caught.value.waiting
 
 
-def test_a_deadlock_of_many_names_a_few() -> None:
-    """Teaches: a message that can be read."""
-
+def test_a_deadlock_error_names_only_a_few_of_many_tasks() -> None:
     async def main() -> None:
         tasks = [asyncio.create_task(wait(), name=f"w{number:02}") for number in range(20)]
         await asyncio.gather(*tasks)
@@ -189,8 +175,7 @@ def test_a_deadlock_of_many_names_a_few() -> None:
         run(main)
 
 
-def test_a_livelock_names_who_is_alive(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Teaches: somebody who retries without letting time pass does not hang the run."""
+def test_a_livelock_error_names_the_running_tasks(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(loop_module, "CALLBACKS_PER_INSTANT_MAX", 1000)
 
     async def spin() -> None:
@@ -208,7 +193,6 @@ def test_a_livelock_names_who_is_alive(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def test_a_busy_instant_is_no_livelock_if_time_moves(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Teaches: the count starts anew at every instant."""
     monkeypatch.setattr(loop_module, "CALLBACKS_PER_INSTANT_MAX", 1000)
 
     async def main() -> None:
@@ -222,7 +206,6 @@ def test_a_busy_instant_is_no_livelock_if_time_moves(monkeypatch: pytest.MonkeyP
 
 
 def test_a_newer_python_gets_one_warning(monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture) -> None:
-    """Teaches: the loop relies on CPython internals, which have rarely changed."""
     for version in ((3, 15, 1), (3, 99, 0), (3, 99, 0)):
         with monkeypatch.context() as patch:
             patch.setattr(sys, "version_info", version)
@@ -232,8 +215,7 @@ def test_a_newer_python_gets_one_warning(monkeypatch: pytest.MonkeyPatch, caplog
     ]
 
 
-def test_this_python_has_the_internals() -> None:
-    """Teaches: the internals that the loop uses exist here."""
+def test_this_python_has_the_internals_that_the_loop_uses() -> None:
     loop = SimLoop()
     try:
         for name in ("_scheduled", "_ready", "_selector", "_timer_cancelled_count", "_process_events", "_stopping"):
@@ -258,7 +240,6 @@ def permuted_order(seed: int | None) -> list[int]:
 
 
 def test_a_seed_permutes_what_is_ready_at_the_same_time() -> None:
-    """Teaches: orders that a real cluster might show as well, to search for races; each seed gives the same one."""
     assert permuted_order(None) == list(range(8))
     orders = [permuted_order(seed) for seed in range(5)]
     assert orders == [permuted_order(seed) for seed in range(5)]
@@ -267,8 +248,7 @@ def test_a_seed_permutes_what_is_ready_at_the_same_time() -> None:
 
 
 @pytest.mark.parametrize("seed", range(5))
-def test_a_permuted_run_is_still_legal(seed: int) -> None:
-    """Teaches: nothing runs twice, is forgotten, or happens before its time, whatever the order."""
+def test_a_permuted_run_executes_every_callback_once_and_never_early(seed: int) -> None:
     seen: list[tuple[float, int]] = []
 
     async def work(number: int) -> int:

@@ -1,4 +1,4 @@
-"""Who moves time forward: the wall clock (paced), or nobody until asked (paused). The only tests that really wait."""
+"""The paced mode (time follows the wall clock) and the paused mode. These are the only tests that wait in real time."""
 
 from __future__ import annotations
 
@@ -18,8 +18,7 @@ SECOND = 1_000_000_000
 # -- paced ------------------------------------------------------------------------------------------------
 
 
-async def test_paced_time_follows_the_wall_and_serves_sockets(sim: Simulation) -> None:
-    """Teaches: `kubesim start`: virtual seconds at N per real second, with clients connecting meanwhile."""
+async def test_paced_time_follows_the_wall_clock_and_serves_sockets(sim: Simulation) -> None:
     await asyncio.sleep(100)
     sim.loop.pace(50)
     assert sim.loop.mode is Mode.PACED
@@ -58,7 +57,6 @@ async def test_paced_time_follows_the_wall_and_serves_sockets(sim: Simulation) -
 
 
 async def test_the_pace_may_change_while_running(sim: Simulation) -> None:
-    """Teaches: slower, faster, as fast as it goes; time never jumps back."""
     sim.loop.pace(1000)
     await asyncio.sleep(10)
     first = sim.clock.now()
@@ -73,15 +71,14 @@ async def test_the_pace_may_change_while_running(sim: Simulation) -> None:
     assert sim.loop.mode is Mode.VIRTUAL
 
 
-async def test_a_pace_is_more_than_nothing(sim: Simulation) -> None:
-    """Teaches: to stop time, pause it."""
+async def test_the_speed_must_be_positive(sim: Simulation) -> None:
     for speed in (0.0, -1.0, float("nan")):
         with pytest.raises(ValueError, match="the speed must be more than 0"):
             sim.loop.pace(speed)
 
 
 async def test_a_timer_may_be_years_away(sim: Simulation) -> None:
-    """Teaches: a selector cannot wait that long at once, so the loop looks again every day."""
+    """A selector cannot wait that long, so the loop wakes up once a day."""
     outside = Outside(sim.loop)
     outside.after(0.02, sim.loop.virtual)
     sim.loop.pace(1e-300)
@@ -91,7 +88,6 @@ async def test_a_timer_may_be_years_away(sim: Simulation) -> None:
 
 
 async def test_timers_are_released_in_order_also_when_late(sim: Simulation) -> None:
-    """Teaches: a paced loop that was kept busy fires what it missed in order of time."""
     order: list[int] = []
     sim.loop.pace(1000)
     for number in (3, 1, 2):
@@ -125,8 +121,7 @@ class Outside:
         timer.start()
 
 
-async def test_a_paused_clock_stands_still_but_answers(sim: Simulation) -> None:
-    """Teaches: what needs no time still happens; what needs some waits until time moves again."""
+async def test_a_paused_loop_still_runs_work_that_needs_no_time(sim: Simulation) -> None:
     fired: list[float] = []
     await asyncio.sleep(5)
     for delay in (1, 2, 3):
@@ -143,8 +138,7 @@ async def test_a_paused_clock_stands_still_but_answers(sim: Simulation) -> None:
     assert sim.clock.now() == 15
 
 
-async def test_a_step_ends_on_time_without_a_timer_there(sim: Simulation) -> None:
-    """Teaches: time moves by exactly what was granted, whether or not anything happens then."""
+async def test_a_step_advances_time_exactly_even_without_a_timer(sim: Simulation) -> None:
     outside = Outside(sim.loop)
     outside.after(0.03, lambda: sim.loop.step(SECOND // 4))
     outside.after(0.06, lambda: sim.loop.step(SECOND // 4))
@@ -155,7 +149,6 @@ async def test_a_step_ends_on_time_without_a_timer_there(sim: Simulation) -> Non
 
 
 async def test_two_steps_at_once_add_up(sim: Simulation) -> None:
-    """Teaches: `kubesim step 1` twice is two seconds."""
     outside = Outside(sim.loop)
 
     def step_twice() -> None:
@@ -170,13 +163,11 @@ async def test_two_steps_at_once_add_up(sim: Simulation) -> None:
 
 
 async def test_only_a_paused_clock_can_be_stepped(sim: Simulation) -> None:
-    """Teaches: a running clock needs no step."""
     with pytest.raises(AssertionError, match="only a paused clock"):
         sim.loop.step(1)
 
 
 async def test_a_long_pause_is_no_livelock(sim: Simulation, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Teaches: requests answered while time stands still are not held against the run later."""
     monkeypatch.setattr(loop_module, "CALLBACKS_PER_INSTANT_MAX", 1000)
     sim.loop.pause()
     for _ in range(1500):
@@ -187,8 +178,7 @@ async def test_a_long_pause_is_no_livelock(sim: Simulation, monkeypatch: pytest.
     assert sim.clock.now() == 1
 
 
-async def test_paced_then_paused_then_paced(sim: Simulation) -> None:
-    """Teaches: pause and resume; the pause takes no virtual time."""
+async def test_a_pause_between_paced_phases_takes_no_virtual_time(sim: Simulation) -> None:
     sim.loop.pace(100)
     await asyncio.sleep(1)
     outside = Outside(sim.loop)

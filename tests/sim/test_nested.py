@@ -13,7 +13,6 @@ from kubesim.sim.turns import TurnLoop
 
 
 async def test_the_outer_loop_runs_between_slices_and_its_time_stands_still() -> None:
-    """Teaches: a long simulation blocks other work for one slice at most."""
     steps = []
 
     async def take_steps() -> float:
@@ -31,8 +30,6 @@ async def test_the_outer_loop_runs_between_slices_and_its_time_stands_still() ->
 
 
 async def test_errors_reach_the_caller() -> None:
-    """Teaches: neither a failed callback nor a deadlock leaves the caller waiting."""
-
     async def fail_in_a_callback() -> None:
         asyncio.get_running_loop().call_soon(divmod, 1, 0)
         await asyncio.sleep(1)
@@ -44,7 +41,6 @@ async def test_errors_reach_the_caller() -> None:
 
 
 async def test_cancelling_the_caller_ends_the_nested_tasks() -> None:
-    """Teaches: a client that disconnects leaves no simulation running."""
     ended = []
 
     async def forever() -> None:
@@ -63,7 +59,6 @@ async def test_cancelling_the_caller_ends_the_nested_tasks() -> None:
 
 
 def test_a_browser_runs_it_between_turns_even_while_paused_and_a_replay_skips_it() -> None:
-    """Teaches: the nested run is not part of the instant at which it was started."""
     loop = TurnLoop()
     loop.pause()
     nested = loop.create_task(run_nested(lambda: asyncio.sleep(60, "done")))

@@ -25,7 +25,6 @@ def connect(sim: Simulation) -> Network:
 
 
 async def test_without_rules_a_message_takes_no_time(sim: Simulation) -> None:
-    """Teaches: a hop costs nothing unless somebody asked for trouble."""
     network = connect(sim)
     assert network.is_free
     assert network.is_open("scheduler", "kubelet/node-1")
@@ -36,7 +35,6 @@ async def test_without_rules_a_message_takes_no_time(sim: Simulation) -> None:
 
 
 async def test_latency_is_per_direction(sim: Simulation) -> None:
-    """Teaches: a slow way there and a fast way back."""
     network = connect(sim)
     network.link("control-plane", "node-1").latency_seconds = 0.25
     network.tidy()
@@ -48,7 +46,6 @@ async def test_latency_is_per_direction(sim: Simulation) -> None:
 
 
 async def test_rules_on_all_names_that_apply_add_up(sim: Simulation) -> None:
-    """Teaches: a rule may lie on everything, on a host or on one endpoint."""
     network = connect(sim)
     for source, target, seconds in (
         ("*", "*", 1),
@@ -65,7 +62,6 @@ async def test_rules_on_all_names_that_apply_add_up(sim: Simulation) -> None:
 
 
 async def test_a_one_way_partition_lets_the_other_direction_through(sim: Simulation) -> None:
-    """Teaches: the node's heartbeats arrive, but it hears nothing."""
     network = connect(sim)
     network.link("control-plane", "node-1").partitioned = True
     assert not await network.cross("scheduler", "kubelet/node-1")
@@ -75,8 +71,7 @@ async def test_a_one_way_partition_lets_the_other_direction_through(sim: Simulat
 
 
 @pytest.mark.parametrize("lost_direction", [("node-1", "control-plane"), ("control-plane", "node-1")])
-async def test_a_lost_message_is_silence(sim: Simulation, lost_direction: tuple[str, str]) -> None:
-    """Teaches: whether the request or the answer was lost looks the same to the sender."""
+async def test_a_lost_request_or_response_causes_a_timeout(sim: Simulation, lost_direction: tuple[str, str]) -> None:
     network = connect(sim)
     network.link(*lost_direction).partitioned = True
     with pytest.raises(TimeoutError):
@@ -85,8 +80,7 @@ async def test_a_lost_message_is_silence(sim: Simulation, lost_direction: tuple[
     assert sim.clock.now() == 30
 
 
-async def test_a_lossy_link_loses_its_share(sim: Simulation) -> None:
-    """Teaches: a quarter of the messages, decided by the seed."""
+async def test_a_lossy_link_drops_the_configured_fraction_of_messages(sim: Simulation) -> None:
     network = connect(sim)
     network.link("node-1", "control-plane").loss = 0.25
     arrived = [await network.cross("kubelet/node-1", "scheduler") for _ in range(1000)]
@@ -96,7 +90,6 @@ async def test_a_lossy_link_loses_its_share(sim: Simulation) -> None:
 
 
 async def test_held_messages_arrive_in_the_order_in_which_they_were_sent(sim: Simulation) -> None:
-    """Teaches: hold, look at the state in between, release."""
     network = connect(sim)
     link = network.link("node-1", "control-plane")
     link.held = sim.loop.create_future()
@@ -115,8 +108,7 @@ async def test_held_messages_arrive_in_the_order_in_which_they_were_sent(sim: Si
     assert arrived == [(0, 5), (1, 5), (2, 5)]
 
 
-async def test_giving_up_on_a_held_message_does_not_release_the_others(sim: Simulation) -> None:
-    """Teaches: one sender's deadline is its own."""
+async def test_cancelling_a_held_message_does_not_release_the_others(sim: Simulation) -> None:
     network = connect(sim)
     link = network.link("node-1", "control-plane")
     link.held = sim.loop.create_future()
@@ -130,7 +122,6 @@ async def test_giving_up_on_a_held_message_does_not_release_the_others(sim: Simu
 
 
 async def test_a_dead_host_neither_sends_nor_receives(sim: Simulation) -> None:
-    """Teaches: whatever stands on a host is silent with it."""
     network = connect(sim)
     network.take_down("node-1")
     assert not network.is_free
@@ -143,8 +134,8 @@ async def test_a_dead_host_neither_sends_nor_receives(sim: Simulation) -> None:
     assert network.is_free
 
 
-async def test_a_dead_process_on_a_living_host_is_refused(sim: Simulation) -> None:
-    """Teaches: "connection refused" is said by the host's kernel."""
+async def test_connections_to_a_dead_process_on_a_running_host_are_refused(sim: Simulation) -> None:
+    """The host's kernel sends the refusal, so there is none if the host is unreachable."""
     network = connect(sim)
     network.take_down("kubelet/node-1")
     assert network.refuses("scheduler", "kubelet/node-1")
@@ -154,15 +145,13 @@ async def test_a_dead_process_on_a_living_host_is_refused(sim: Simulation) -> No
 
 
 async def test_a_message_in_flight_to_a_host_that_dies_is_lost(sim: Simulation) -> None:
-    """Teaches: what counts is who lives when the message arrives."""
     network = connect(sim)
     network.link("control-plane", "node-1").latency_seconds = 2
     sim.loop.call_later(1, network.take_down, "node-1")
     assert not await network.cross("scheduler", "kubelet/node-1")
 
 
-async def test_nobody_listening_is_a_definite_refusal(sim: Simulation) -> None:
-    """Teaches: a request that nobody took had surely no effect."""
+async def test_a_request_without_a_listener_is_definitely_refused(sim: Simulation) -> None:
     network = connect(sim)
     network.detach("kubelet/node-1")
     for name in ("kubelet/node-1", "control-plane", "nobody"):
@@ -171,8 +160,7 @@ async def test_nobody_listening_is_a_definite_refusal(sim: Simulation) -> None:
         assert caught.value.definite
 
 
-async def test_observers_hear_of_every_change(sim: Simulation) -> None:
-    """Teaches: a connection on which nothing is sent still notices that the other side died."""
+async def test_observers_are_notified_of_every_change(sim: Simulation) -> None:
     network = connect(sim)
     heard: list[str] = []
     unsubscribe = network.subscribe(lambda: heard.append("a"))
@@ -189,8 +177,7 @@ async def test_observers_hear_of_every_change(sim: Simulation) -> None:
     assert heard == ["a", "b"] * 3 + ["b"]
 
 
-async def test_links_without_rules_are_forgotten(sim: Simulation) -> None:
-    """Teaches: after a repair traffic is free again."""
+async def test_links_without_rules_are_removed(sim: Simulation) -> None:
     network = connect(sim)
     network.link("a", "b").loss = 0.5
     network.link("b", "c")

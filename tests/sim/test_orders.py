@@ -1,4 +1,4 @@
-"""Orders of what is ready at the same time: each is legal, repeatable, and another one than usual."""
+"""Alternative orders for callbacks that are ready at the same time. Each order is valid and reproducible."""
 
 from __future__ import annotations
 
@@ -32,7 +32,6 @@ async def take_turns(told: list[str], life: Life | None = None) -> None:
 
 
 def test_the_task_with_the_highest_priority_runs_until_it_waits() -> None:
-    """Teaches: a race between long stretches of two tasks needs no luck at every step, only the right priorities."""
     found = set()
     for seed in range(20):
         told: list[str] = []
@@ -48,15 +47,14 @@ def test_the_task_with_the_highest_priority_runs_until_it_waits() -> None:
     ("number", "wanted"), [(0, "abcabcabc"), (1, "abcabcabc"), (2, "abcacacbb"), (3, "abcabcacb"), (4, "abcabcabc")]
 )
 def test_a_wake_up_is_held_back_until_nothing_else_is_ready(number: int, wanted: str) -> None:
-    """Teaches: with one delay for each wake-up of a process in turn, all orders with one delay are tried."""
     order, told, life = DelayedOrder(number), [], Life()  # type: ignore[var-annotated]
     order.life = lambda: life
     run(partial(take_turns, told, life), order=order)
     assert "".join(told) == wanted
 
 
-def test_tasks_begin_in_the_order_in_which_they_are_made() -> None:
-    """Teaches: asyncio promises that, and a program may rely on it; so a first step is never held back."""
+def test_tasks_start_in_order_of_creation() -> None:
+    """asyncio guarantees this and programs rely on it, so the first step of a task is never delayed."""
     for number in range(1, 5):
         order, told, life = DelayedOrder(number), [], Life()  # type: ignore[var-annotated]
         order.life = lambda life=life: life  # type: ignore[misc]
@@ -75,9 +73,7 @@ def test_tasks_begin_in_the_order_in_which_they_are_made() -> None:
         assert told == ["a", "b", "c"]
 
 
-def test_who_waits_for_others_by_polling_does_not_keep_them_from_running() -> None:
-    """Teaches: a priority is no right to run for ever."""
-
+def test_a_polling_task_does_not_starve_other_tasks() -> None:
     async def main() -> None:
         done: list[int] = []
 
@@ -94,8 +90,8 @@ def test_who_waits_for_others_by_polling_does_not_keep_them_from_running() -> No
         run(main, order=PriorityOrder(Random(seed)))
 
 
-def test_a_wake_up_that_others_poll_for_comes_in_the_end() -> None:
-    """Teaches: while a task polls, something is always ready, so a delay needs a limit."""
+def test_a_delayed_wake_up_eventually_runs_while_another_task_polls() -> None:
+    """While a task polls, something is always ready, so a delay needs a limit."""
     life = Life()  # type: ignore[var-annotated]
 
     async def main() -> None:

@@ -31,7 +31,6 @@ def is_alive(pid: int) -> bool:
 
 
 def test_workers_end_when_their_parent_is_killed(tmp_path) -> None:
-    """Teaches: a sweep that is killed leaves nothing behind."""
     script = tmp_path / "parent.py"
     script.write_text(PROGRAM, encoding="utf-8")
     with subprocess.Popen([sys.executable, script], stdout=subprocess.PIPE, text=True) as parent:

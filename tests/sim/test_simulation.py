@@ -1,4 +1,4 @@
-"""Nothing of a simulated world is global."""
+"""A simulation has no global state."""
 
 from __future__ import annotations
 
@@ -24,16 +24,14 @@ async def play(seed: int) -> list[object]:
     return [*begun, arrived, sim.chance.uid(), sim.clock.now_ns(), sim.trace.records]
 
 
-def test_two_simulations_after_each_other_do_not_mix() -> None:
-    """Teaches: the second run of a process is as fresh as the first."""
+def test_two_consecutive_simulations_are_independent() -> None:
     first, second, other = (run(lambda seed=seed: play(seed)) for seed in (7, 7, 8))
     assert first == second
     assert first != other
     assert second[:4] == [0, True, 0, ()]
 
 
-async def test_two_simulations_on_one_loop_do_not_mix(sim: Simulation) -> None:
-    """Teaches: they share time and nothing else."""
+async def test_two_simulations_on_one_loop_share_only_time(sim: Simulation) -> None:
     other = Simulation(seed=7)
     sim.network.take_down("node-1")
     sim.trace.emit("here")
@@ -43,9 +41,7 @@ async def test_two_simulations_on_one_loop_do_not_mix(sim: Simulation) -> None:
     assert other.chance.uid() == Simulation(seed=7).chance.uid()
 
 
-def test_a_simulation_needs_a_loop_of_ours() -> None:
-    """Teaches: on asyncio's own loop time would be real."""
-
+def test_a_simulation_requires_a_sim_loop() -> None:
     async def main() -> None:
         Simulation()
 
@@ -55,8 +51,6 @@ def test_a_simulation_needs_a_loop_of_ours() -> None:
 
 @pytest.mark.parametrize("permute_seed", [None, 3])
 def test_a_run_returns_what_its_main_returns(permute_seed: int | None) -> None:
-    """Teaches: run(main) is asyncio.run(main()) on virtual time."""
-
     async def main() -> float:
         await asyncio.sleep(3)
         return asyncio.get_running_loop().time()
@@ -65,8 +59,6 @@ def test_a_run_returns_what_its_main_returns(permute_seed: int | None) -> None:
 
 
 def test_an_error_of_main_is_raised() -> None:
-    """Teaches: nothing is swallowed."""
-
     async def main() -> None:
         raise KeyError("x")
 
@@ -74,8 +66,8 @@ def test_an_error_of_main_is_raised() -> None:
         run(main)
 
 
-def test_a_refusal_that_comes_after_its_caller_gave_up_is_no_failure() -> None:
-    """Teaches: Python 3.14 reports it to the loop, which would end the run."""
+def test_an_error_that_arrives_after_the_caller_timed_out_does_not_fail_the_run() -> None:
+    """Python 3.14 reports it to the loop, which would end the run."""
 
     async def main() -> str:
         answer = asyncio.get_running_loop().create_future()
@@ -88,9 +80,7 @@ def test_a_refusal_that_comes_after_its_caller_gave_up_is_no_failure() -> None:
     assert run(main) == "too late"
 
 
-def test_cancelling_main_is_no_failure_of_somebody_else() -> None:
-    """Teaches: Ctrl-C stays what it is."""
-
+def test_cancelling_main_raises_cancelled_error() -> None:
     async def main() -> None:
         task = asyncio.current_task()
         assert task is not None

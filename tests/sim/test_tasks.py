@@ -11,7 +11,7 @@ from kubesim.sim.network import LIFE
 
 
 async def test_tasks_are_cancelled_in_order_of_creation(sim: Simulation) -> None:
-    """Teaches: asyncio keeps tasks in a set, whose order depends on memory; a run must not."""
+    """asyncio keeps tasks in a set, whose order depends on memory addresses and is not reproducible."""
     ended: list[int] = []
 
     async def work(number: int) -> None:
@@ -30,14 +30,12 @@ async def test_tasks_are_cancelled_in_order_of_creation(sim: Simulation) -> None
 
 
 async def test_a_task_is_named_after_its_group(sim: Simulation) -> None:
-    """Teaches: a deadlock can say who waits."""
     async with Tasks("controller/deployment") as tasks:
         task = tasks.spawn(asyncio.sleep(1), "worker-1")
         assert task.get_name() == "controller/deployment/worker-1"
 
 
-async def test_a_task_that_ended_is_forgotten(sim: Simulation) -> None:
-    """Teaches: a group may spawn for ever."""
+async def test_a_finished_task_is_removed_from_its_group(sim: Simulation) -> None:
     async with Tasks("group") as tasks:
         for _ in range(1000):
             tasks.spawn(asyncio.sleep(1), "short")
@@ -45,8 +43,7 @@ async def test_a_task_that_ended_is_forgotten(sim: Simulation) -> None:
         assert len(tasks) == 0
 
 
-async def test_stopping_waits_for_those_who_clean_up(sim: Simulation) -> None:
-    """Teaches: after stop nothing of the group runs any more."""
+async def test_stopping_waits_for_tasks_to_clean_up(sim: Simulation) -> None:
     cleaned: list[float] = []
 
     async def work(seconds: float) -> None:
@@ -66,8 +63,6 @@ async def test_stopping_waits_for_those_who_clean_up(sim: Simulation) -> None:
 
 
 async def test_stopping_can_itself_be_cancelled(sim: Simulation) -> None:
-    """Teaches: an impatient caller is not held up, and hears that it was cancelled."""
-
     async def stubborn() -> None:
         try:
             await asyncio.get_running_loop().create_future()
@@ -83,8 +78,7 @@ async def test_stopping_can_itself_be_cancelled(sim: Simulation) -> None:
     assert sim.clock.now() == 6
 
 
-async def test_a_cancellation_in_the_instant_of_the_last_end_is_not_lost(sim: Simulation) -> None:
-    """Teaches: two cancellations at once are two."""
+async def test_cancelling_stop_just_as_the_last_task_ends_is_not_lost(sim: Simulation) -> None:
     tasks = Tasks("group")
     tasks.spawn(asyncio.sleep(100), "worker")
     await asyncio.sleep(1)
@@ -96,8 +90,6 @@ async def test_a_cancellation_in_the_instant_of_the_last_end_is_not_lost(sim: Si
 
 
 def test_a_task_that_fails_ends_the_run_with_its_error() -> None:
-    """Teaches: a bug in a background task is heard at once."""
-
     async def fail() -> None:
         await asyncio.sleep(3)
         raise ZeroDivisionError("a bug of ours")
@@ -118,8 +110,6 @@ def test_a_task_that_fails_ends_the_run_with_its_error() -> None:
 
 
 def test_an_error_in_a_callback_ends_the_run_too() -> None:
-    """Teaches: nothing fails unheard."""
-
     async def main() -> None:
         asyncio.get_running_loop().call_later(3, lambda: 1 // 0)
         await asyncio.sleep(60)
@@ -128,8 +118,8 @@ def test_an_error_in_a_callback_ends_the_run_too() -> None:
         run(main)
 
 
-async def test_what_a_dead_process_wakes_in_its_successor_is_the_successors_work(sim: Simulation) -> None:
-    """Teaches: a timer remembers who set it; a task belongs to the group that it runs in."""
+async def test_a_task_woken_by_a_crashed_process_still_belongs_to_the_successor(sim: Simulation) -> None:
+    """A timer belongs to the process that set it, but a task belongs to the group in which it runs."""
     told: list[bool] = []
     groups: list[Tasks] = []
 

@@ -1,4 +1,4 @@
-"""A loop in turns."""
+"""An event loop that its caller runs in turns, as the browser version does."""
 
 from __future__ import annotations
 
@@ -35,8 +35,8 @@ def begin(loop: SimLoop, sleeps: list[list[int]]) -> list[tuple[str, int, int]]:
 
 
 @given(st.lists(st.lists(st.integers(0, 3), max_size=4), max_size=4), st.lists(st.floats(0, 3), max_size=6))
-def test_however_time_is_cut_into_turns_the_run_is_the_virtual_one(sleeps: list[list[int]], turns: list[float]) -> None:
-    """Teaches: this is why a tab can be played again from its inputs alone."""
+def test_a_run_in_turns_of_any_length_equals_the_virtual_run(sleeps: list[list[int]], turns: list[float]) -> None:
+    """This is why a browser session can be replayed from its inputs alone."""
     with closing(SimLoop()) as virtual, closing(TurnLoop()) as loop:
         expected, heard = begin(virtual, sleeps), begin(loop, sleeps)
         virtual.run_until_complete(asyncio.sleep(20))
@@ -48,7 +48,6 @@ def test_however_time_is_cut_into_turns_the_run_is_the_virtual_one(sleeps: list[
 
 
 def test_a_turn_says_when_the_next_is_due_and_a_paused_clock_only_steps() -> None:
-    """Teaches: the caller waits, not the loop."""
     with closing(TurnLoop()) as loop:
         loop.call_later(100, lambda: None)
         loop.pace(10)
@@ -59,8 +58,8 @@ def test_a_turn_says_when_the_next_is_due_and_a_paused_clock_only_steps() -> Non
         assert (loop.turn(0), loop.now_ns) == (math.inf, 25 * SECOND)
 
 
-def test_blocking_work_needs_no_thread_and_may_run_a_loop_of_its_own() -> None:
-    """Teaches: a browser's worker has one thread."""
+def test_blocking_work_needs_no_thread_and_can_run_a_separate_loop() -> None:
+    """A browser's worker has only one thread."""
     with closing(TurnLoop()) as loop:
         loop.pace(1)
         task = loop.create_task(off_loop(lambda: run(lambda: asyncio.sleep(60, "done"))))

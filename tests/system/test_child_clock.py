@@ -22,14 +22,12 @@ def binary(directory: Path, machine: bytes = b"\x3e\x00", rest: bytes = GO_MAGIC
 
 @on_linux
 def test_a_child_reads_the_time_that_its_parent_sets(tmp_path: Path) -> None:
-    """Teaches: the check uses the mechanism itself, on a small process."""
     assert child_clock.probe() == child_clock.PROBE_NS
     assert why_unavailable(binary(tmp_path)) == ""
 
 
 @on_linux
 def test_only_go_binaries_for_this_cpu_qualify(tmp_path: Path) -> None:
-    """Teaches: idleness and the next timer are read from the behavior of Go's runtime."""
     reason = "it is not a Go binary for x86-64"
     assert why_unavailable(binary(tmp_path, rest=b"written in C")) == reason
     assert why_unavailable(binary(tmp_path, machine=b"\xb7\x00")) == reason
@@ -38,13 +36,11 @@ def test_only_go_binaries_for_this_cpu_qualify(tmp_path: Path) -> None:
 
 
 @on_linux
-def test_a_kernel_that_refuses_is_named(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Teaches: a sandbox may forbid ptrace."""
+def test_a_kernel_that_forbids_ptrace_is_reported(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(child_clock, "PTRACE_TRACEME", -1)
     assert why_unavailable(binary(tmp_path)).endswith("(ptrace is not permitted)")
 
 
-def test_another_cpu_is_named(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Teaches: the replacement is machine code."""
+def test_an_unsupported_cpu_is_reported(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(platform, "machine", lambda: "aarch64")
     assert why_unavailable(binary(tmp_path)) == "virtual time needs Linux on x86-64"

@@ -36,13 +36,12 @@ def sources() -> dict[str, str]:
 
 
 def test_only_the_system_package_uses_what_windows_lacks() -> None:
-    """Teaches: kubesim.system has a portable function for each of these."""
+    """kubesim.system has a portable function for each of these."""
     found = [(name, match[0].strip()) for name, text in sources().items() for match in POSIX_ONLY.finditer(text)]
     assert found == [("grading/labs/worker.py", "import resource")]
 
 
 def test_text_files_are_written_with_an_encoding() -> None:
-    """Teaches: the default on Windows is a code page."""
     found = [
         f"{name}:{node.lineno}"
         for name, text in sources().items()
@@ -57,6 +56,5 @@ def test_text_files_are_written_with_an_encoding() -> None:
 @pytest.mark.slow
 @pytest.mark.timeout(600)
 def test_every_module_imports_without_the_posix_modules() -> None:
-    """Teaches: one such import at the top of a file breaks every command that needs the file."""
     done = subprocess.run([sys.executable, "-c", IMPORT_EVERYTHING], capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stderr

@@ -29,7 +29,7 @@ def test_an_exclusive_lock_conflicts_with_any_other(tmp_path: Path) -> None:
 
 
 def test_a_cluster_of_an_earlier_release_is_seen_as_running(tmp_path: Path) -> None:
-    """Teaches: those hold `flock` on the PID file."""
+    """Earlier releases hold `flock` on the PID file."""
     profile = Profile(tmp_path)
     profile.make_folder()
     profile.pid_file.write_bytes(b"4242\n")

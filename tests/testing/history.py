@@ -1,7 +1,7 @@
-"""Failures of Kubernetes' own control plane, each retold as a small controller with the same mistake.
+"""Bugs of the Kubernetes control plane as small controllers; docs/known-controller-bugs.md describes each fix.
 
-`test_history.py` finds them with `simulate`; docs/known-controller-bugs.md describes each bug and its fix. A Site
-stands for the object that the real controller looks after, its Pods and ConfigMaps for what that makes.
+`test_history.py` finds the bugs with `simulate`. A Site represents the object that the real controller reconciles, and
+its Pods and ConfigMaps represent what that controller creates.
 """
 
 from __future__ import annotations

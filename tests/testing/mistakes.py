@@ -1,7 +1,7 @@
-"""Operators with mistakes that real ones have had, each with its repaired twin.
+"""Operators with bugs that real operators have had, each with a fixed version.
 
-Beyond those in test_simulate.py: what is kept in memory, what is done for events instead of for the state, and what is
-not made to be done twice.
+They add to those in test_simulate.py: state that is kept in memory, logic that reacts to events instead of state, and
+actions that are not idempotent.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Small operators and their custom resource, for the tests beside this file: one right one, and what goes wrong."""
+"""Small operators and their custom resource for the tests in this directory: a correct one and faulty ones."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`always`, `never`, `eventually`, `until` and `leads_to` say in one line what a test wants of its cluster."""
+"""The one-line conditions `always`, `never`, `eventually`, `until` and `leads_to`."""
 
 from __future__ import annotations
 
@@ -17,8 +17,7 @@ def is_lost(cluster: SimCluster) -> bool:
     return node is not None and condition(node.object, "Ready").get("status") == "Unknown"
 
 
-async def test_what_comes_true_in_time_is_waited_for(cluster: SimCluster) -> None:
-    """Teaches: the virtual time at which it was true is the time at which the test goes on."""
+async def test_eventually_returns_when_the_condition_holds_or_times_out(cluster: SimCluster) -> None:
     cluster.faults.crash("node-2")
     await eventually(is_lost, within=60)
     assert cluster.sim.clock.now() == 55
@@ -37,9 +36,7 @@ async def test_what_comes_true_in_time_is_waited_for(cluster: SimCluster) -> Non
         ),
     ],
 )
-def test_what_does_not_hold_ends_the_test(say: object, what: str) -> None:
-    """Teaches: from the moment on in which it is said, at every change; in the words of the test."""
-
+def test_a_violated_condition_fails_the_test(say: object, what: str) -> None:
     async def main() -> None:
         async with checked_cluster() as cluster:
             assert callable(say)
@@ -51,15 +48,13 @@ def test_what_does_not_hold_ends_the_test(say: object, what: str) -> None:
         run(main)
 
 
-async def test_something_holds_until_something_else_happens(cluster: SimCluster) -> None:
-    """Teaches: after that it may be as it likes."""
+async def test_until_stops_checking_once_the_second_condition_holds(cluster: SimCluster) -> None:
     cluster.faults.crash("node-2")
     await until(lambda c: c.count(PODS) == 0, is_lost, within=100)
     await cluster.kubectl.run("run hello --image=nginx")
     await cluster.run_for(5)
 
 
-def test_without_a_cluster_there_is_nothing_to_say() -> None:
-    """Teaches: the message says what to ask for."""
+def test_a_condition_without_a_cluster_is_an_error() -> None:
     with pytest.raises(LookupError, match="use the `cluster` fixture, or decorate the test with"):
         always(lambda _: True)

@@ -1,4 +1,4 @@
-"""`crd` makes a kind of a definition, and objects that an apiserver takes."""
+"""`crd` creates a kind from a CustomResourceDefinition, and generates objects that the API server accepts."""
 
 from __future__ import annotations
 
@@ -46,8 +46,7 @@ KIND = crd(definition())
 
 @settings(max_examples=15)
 @given(objects=KIND.strategy(max_size=3))
-async def test_an_apiserver_takes_whatever_is_drawn(cluster: SimCluster, objects: list[Object]) -> None:
-    """Teaches: a structural schema says how to make objects, not only how to check them."""
+async def test_the_api_server_accepts_every_generated_object(cluster: SimCluster, objects: list[Object]) -> None:
     await cluster.apply(KIND.definition)
     await cluster.run_for(1)
     await cluster.apply(*objects)
@@ -58,7 +57,6 @@ async def test_an_apiserver_takes_whatever_is_drawn(cluster: SimCluster, objects
 
 
 def test_a_definition_is_read_from_a_file(tmp_path: Path) -> None:
-    """Teaches: the file that an operator is shipped with; and one without a definition is told apart."""
     (tmp_path / "crd.yaml").write_text(yaml.safe_dump(DEFINITION))
     site = crd(tmp_path / "crd.yaml")
     assert site.gvk == SITES.gvk
@@ -72,7 +70,6 @@ def test_a_definition_is_read_from_a_file(tmp_path: Path) -> None:
 
 @pytest.mark.slow
 @given(st.data())
-def test_there_are_as_many_objects_as_were_asked_for(data: st.DataObject) -> None:
-    """Teaches: each has a name of its own."""
+def test_the_requested_number_of_objects_is_generated_with_unique_names(data: st.DataObject) -> None:
     objects = data.draw(KIND.strategy(min_size=2, max_size=4))
     assert 2 <= len({each["metadata"]["name"] for each in objects}) == len(objects) <= 4

@@ -1,4 +1,4 @@
-"""The stand-ins for envtest's programs, started as controller-runtime starts them."""
+"""The replacements for envtest's binaries, started as controller-runtime starts them."""
 
 from __future__ import annotations
 
@@ -93,7 +93,6 @@ POD = {"metadata": {"name": "web"}, "spec": {"containers": [{"name": "web", "ima
 @pytest.mark.slow
 @pytest.mark.timeout(180)
 def test_a_suite_finds_an_apiserver_without_nodes_and_controllers(started: Started) -> None:
-    """Teaches: envtest is a bare API: a Pod is stored, and nobody runs it."""
     started.ask("/api/v1/namespaces", {"metadata": {"name": "mine"}})
     assert "nodeName" not in started.ask("/api/v1/namespaces/mine/pods", POD)["spec"]
     assert started.ask("/api/v1/nodes")["items"] == []
@@ -102,8 +101,7 @@ def test_a_suite_finds_an_apiserver_without_nodes_and_controllers(started: Start
 @pytest.mark.slow
 @pytest.mark.timeout(180)
 @pytest.mark.parametrize("started", [{"KUBESIM_NODES": "1"}], indirect=True)
-def test_nodes_and_controllers_are_an_extra(started: Started) -> None:
-    """Teaches: what envtest cannot test: whether Pods run."""
+def test_nodes_and_controllers_can_be_enabled(started: Started) -> None:
     started.ask("/api/v1/namespaces/default/pods", POD)
     ends_at = time.monotonic() + SECONDS_MAX
     while started.ask("/api/v1/namespaces/default/pods/web")["status"]["phase"] != "Running":
@@ -111,16 +109,16 @@ def test_nodes_and_controllers_are_an_extra(started: Started) -> None:
         time.sleep(0.1)
 
 
-def test_help_names_no_flag_that_old_servers_had(tmp_path: Path) -> None:
-    """Teaches: envtest reads the help to find out whether to pass --insecure-port."""
+def test_the_help_does_not_mention_insecure_port(tmp_path: Path) -> None:
+    """envtest reads the help to decide whether to pass --insecure-port."""
     install(tmp_path)
     printed = subprocess.run([tmp_path / "kube-apiserver", "--help"], capture_output=True, text=True, check=True).stdout
     assert "--secure-port" in printed
     assert "--insecure-port" not in printed
 
 
-def test_there_is_a_kubectl_and_a_real_one_is_left_in_place(tmp_path: Path) -> None:
-    """Teaches: envtest looks for it beside the other programs."""
+def test_kubectl_is_installed_unless_a_real_one_exists(tmp_path: Path) -> None:
+    """envtest looks for it next to the other binaries."""
     install(tmp_path)
     command = [tmp_path / "kubectl", "create", "namespace", "a", "--dry-run=client"]
     assert subprocess.check_output(command, env={}) == b"namespace/a created (dry run)\n"

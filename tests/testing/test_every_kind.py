@@ -1,4 +1,4 @@
-"""Every kind is there: what nobody watches and custom resources are read, applied and waited for as Pods are."""
+"""Unwatched kinds and custom resources can be read, applied and waited for like Pods."""
 
 from __future__ import annotations
 
@@ -17,7 +17,6 @@ async def defined(cluster: SimCluster) -> None:
 
 
 async def test_kinds_that_the_observer_does_not_watch_are_read_too(cluster: SimCluster) -> None:
-    """Teaches: an empty answer means that there is nothing."""
     assert cluster.all(SECRETS) == []
     for name in "ba":
         secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": name, "namespace": "default"}}
@@ -28,7 +27,6 @@ async def test_kinds_that_the_observer_does_not_watch_are_read_too(cluster: SimC
 
 
 async def test_a_custom_kind_is_applied_and_seen(cluster: SimCluster) -> None:
-    """Teaches: a definition makes a kind, and from then on it is one like all others."""
     await defined(cluster)
     assert (
         await cluster.apply(site("blog"), site("shop"))
@@ -41,7 +39,6 @@ async def test_a_custom_kind_is_applied_and_seen(cluster: SimCluster) -> None:
 
 
 async def test_a_kind_that_is_not_served_is_an_error(cluster: SimCluster) -> None:
-    """Teaches: what cannot be known is not the same as nothing."""
     with pytest.raises(UnknownKindError, match=r"serves no sites\.example\.com: apply its CustomResourceDefinition"):
         cluster.all(SITES)
     await defined(cluster)
@@ -52,8 +49,8 @@ async def test_a_kind_that_is_not_served_is_an_error(cluster: SimCluster) -> Non
         cluster.get(SITES, "default/blog")
 
 
-async def test_a_custom_kind_may_be_called_as_a_built_in_one(cluster: SimCluster) -> None:
-    """Teaches: Knative has Services, too, of the same names."""
+async def test_a_custom_kind_can_have_the_name_of_a_built_in_kind(cluster: SimCluster) -> None:
+    """For example, Knative also has a kind called Service."""
     names = {"kind": "Service", "plural": "services"}
     definition = {
         **DEFINITION,
@@ -72,7 +69,6 @@ async def test_a_custom_kind_may_be_called_as_a_built_in_one(cluster: SimCluster
 
 
 async def test_a_cluster_in_which_a_custom_object_changes_is_not_settled(cluster: SimCluster) -> None:
-    """Teaches: a controller that never stops writing is found out by `settle`."""
     await defined(cluster)
     await cluster.apply(site("blog"))
 
@@ -88,8 +84,7 @@ async def test_a_cluster_in_which_a_custom_object_changes_is_not_settled(cluster
     task.cancel()
 
 
-async def test_an_operator_is_watched_through_short_questions(cluster: SimCluster) -> None:
-    """Teaches: `count`, `pods` and `all_ready` say what most conditions ask."""
+async def test_count_pods_and_all_ready_work_with_an_operator(cluster: SimCluster) -> None:
     await defined(cluster)
     cluster.add("site", lambda client: SiteController(cluster.sim, client))
     assert not cluster.all_ready(SITES), "there is none"
@@ -101,8 +96,8 @@ async def test_an_operator_is_watched_through_short_questions(cluster: SimCluste
     assert len(cluster.pods()) == 4
 
 
-async def test_the_namespace_of_an_object_that_has_none_is_dropped(cluster):
-    """Teaches: operators send such manifests, and a real apiserver takes them."""
+async def test_the_namespace_of_a_cluster_scoped_object_is_dropped(cluster):
+    """Operators send such manifests, and a real API server accepts them."""
     obj = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "team", "namespace": "default"}}
     created = await cluster.client.create(NAMESPACES, obj)
     updated = await cluster.client.update(NAMESPACES, obj)

@@ -14,7 +14,6 @@ EXAMPLES = Path(__file__).parents[2] / "examples"
 
 @pytest.mark.slow
 def test_the_example_of_a_controller_passes(pytester: pytest.Pytester) -> None:
-    """Teaches: testing one's own controller takes one file and no configuration."""
     for name in ("test_my_controller.py", "zone_labeler.py"):
         shutil.copy(EXAMPLES / name, pytester.path)
     result = pytester.runpytest_subprocess("-p", "no:xdist", "-p", "no:cacheprovider")
@@ -22,8 +21,8 @@ def test_the_example_of_a_controller_passes(pytester: pytest.Pytester) -> None:
 
 
 @pytest.mark.slow
-def test_the_example_finds_a_controller_that_looks_only_once(pytester: pytest.Pytester) -> None:
-    """Teaches: a test is worth something only if it can fail; a Pod is bound after it was made."""
+def test_the_example_finds_a_controller_that_ignores_updates(pytester: pytest.Pytester) -> None:
+    """A Pod is bound after it is created, so the add event has no node yet."""
     shutil.copy(EXAMPLES / "test_my_controller.py", pytester.path)
     text = (EXAMPLES / "zone_labeler.py").read_text(encoding="utf-8")
     mistaken = text.replace("on_add=self._changed, on_update=lambda _, new: self._changed(new)", "on_add=self._changed")
@@ -36,7 +35,6 @@ def test_the_example_finds_a_controller_that_looks_only_once(pytester: pytest.Py
 
 @pytest.mark.slow
 def test_the_example_of_a_kopf_operator_passes(pytester: pytest.Pytester) -> None:
-    """Teaches: an operator that somebody wrote for real clusters is tested as it is."""
     for name in ("test_kopf_sites.py", "kopf_sites.py", "sites-crd.yaml"):
         shutil.copy(EXAMPLES / name, pytester.path)
     result = pytester.runpytest_subprocess("-p", "no:xdist", "-p", "no:cacheprovider")
@@ -44,8 +42,8 @@ def test_the_example_of_a_kopf_operator_passes(pytester: pytest.Pytester) -> Non
 
 
 @pytest.mark.slow
-def test_the_example_finds_a_kopf_operator_that_forgets_what_it_missed(pytester: pytest.Pytester) -> None:
-    """Teaches: without `resume` a status is lost for good, if kopf dies between its two patches of an object."""
+def test_the_example_finds_a_kopf_operator_without_a_resume_handler(pytester: pytest.Pytester) -> None:
+    """Without `resume`, a status is lost permanently if kopf crashes between its two patches of an object."""
     for name in ("test_kopf_sites.py", "sites-crd.yaml"):
         shutil.copy(EXAMPLES / name, pytester.path)
     text = (EXAMPLES / "kopf_sites.py").read_text(encoding="utf-8")

@@ -34,8 +34,8 @@ def replay(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Any:
     return run
 
 
-def test_a_recorded_failure_is_reproduced_even_if_a_search_would_only_ask(replay: Any) -> None:
-    """Teaches: the same difference as in the file is a failure."""
+def test_a_recorded_failure_is_reproduced_even_if_a_search_would_only_ask_about_it(replay: Any) -> None:
+    """A replay fails if it finds the same difference as the one in the file."""
     with pytest.raises(AssertionError, match="port is 8002 instead of 8001") as failed:
         replay(STORED / "NumbersFromMemory.json", mistakes.NumbersFromMemory, runs=3)
     assert NOT_REACHED not in str(failed.value)
@@ -43,7 +43,6 @@ def test_a_recorded_failure_is_reproduced_even_if_a_search_would_only_ask(replay
 
 @pytest.mark.slow
 def test_a_replay_that_misses_the_bug_searches_again(replay: Any) -> None:
-    """Teaches: the faulty operator still fails, and the new file reproduces that directly."""
     with pytest.raises(AssertionError, match=f"(?s){NOT_REACHED}.*A new search found.*without backoff"):
         replay(STORED / "RetriesAtOnce.json", mistakes.RetriesAtOnce, runs=150)
     with pytest.raises(AssertionError, match=r"^retries-at-once retries without backoff"):
@@ -54,7 +53,6 @@ def test_a_replay_that_misses_the_bug_searches_again(replay: Any) -> None:
     ("name", "fixed"), [("NumbersFromMemory", mistakes.NumbersFromState), ("RetriesAtOnce", mistakes.RetriesLater)]
 )
 def test_a_fixed_operator_passes(replay: Any, name: str, fixed: Any, capsys: pytest.CaptureFixture[str]) -> None:
-    """Teaches: the output says that neither the replay nor a new search failed."""
     replay(STORED / f"{name}.json", fixed, runs=3)
     output = capsys.readouterr().out
     assert NOT_REACHED in output
@@ -68,20 +66,19 @@ def with_fault(fault: dict[str, Any]) -> Path:
     return file
 
 
-def test_a_fault_that_is_not_injected_is_named(replay: Any, capsys: pytest.CaptureFixture[str]) -> None:
-    """Teaches: a fault at a write that the operator no longer makes tests nothing."""
+def test_a_fault_that_is_not_injected_is_reported(replay: Any, capsys: pytest.CaptureFixture[str]) -> None:
+    """A fault at a write that the operator no longer makes tests nothing."""
     replay(with_fault({"verb": "refuse", "number": 999}), mistakes.RetriesLater, runs=3)
     assert "was not injected, because the run did not reach it: server error at write 999" in capsys.readouterr().out
 
 
 def test_an_unknown_fault_is_refused(replay: Any) -> None:
-    """Teaches: a file of a later release is not replayed without its fault."""
     with pytest.raises(ValueError, match='has no fault "flood"; search again'):
         replay(with_fault({"verb": "flood"}), mistakes.RetriesLater, runs=3)
 
 
 def test_a_format_1_reason_matches_despite_its_old_wording() -> None:
-    """Teaches: a difference is compared by its details, and an error only by being an error."""
+    """A difference is compared by its details, but any error matches any other error."""
     difference = read_failure(STORED / "NumbersFromMemory.json")
     assert difference.has_reason(f"{DIFFERENCE}  Site blog: status.port is 8002 instead of 8001")
     assert not difference.has_reason(f"{DIFFERENCE}  Site blog: status.port is 8003 instead of 8001")

@@ -1,4 +1,4 @@
-"""The fixture `cluster` in whatever way a project writes its tests, and what a failure says."""
+"""The `cluster` fixture with different styles of tests, and the report of a failure."""
 
 from __future__ import annotations
 
@@ -10,7 +10,6 @@ pytest_plugins = ["pytester"]
 
 
 def test_a_test_that_is_not_async_has_a_cluster_too(pytester: pytest.Pytester) -> None:
-    """Teaches: between two calls time stands still."""
     text = """
         import asyncio
         import pytest
@@ -29,7 +28,6 @@ def test_a_test_that_is_not_async_has_a_cluster_too(pytester: pytest.Pytester) -
 
 
 def test_fixtures_may_build_on_the_cluster(pytester: pytest.Pytester) -> None:
-    """Teaches: sync or async, with or without `yield`, they live on the loop of the test."""
     text = """
         import pytest
         from kubesim.api.resources import CONFIG_MAPS
@@ -76,8 +74,8 @@ def test_fixtures_may_build_on_the_cluster(pytester: pytest.Pytester) -> None:
     assert outcomes(pytester, text)[0] == {"passed": 3}
 
 
-def test_a_fixture_called_cluster_of_the_project_is_left_alone(pytester: pytest.Pytester) -> None:
-    """Teaches: Dask has a fixture of that name, too."""
+def test_a_projects_own_cluster_fixture_is_not_overridden(pytester: pytest.Pytester) -> None:
+    """Dask also has a fixture with that name."""
     text = """
         import pytest
 
@@ -91,8 +89,7 @@ def test_a_fixture_called_cluster_of_the_project_is_left_alone(pytester: pytest.
     assert outcomes(pytester, text)[0] == {"passed": 1}
 
 
-def test_every_example_of_hypothesis_has_a_cluster_of_its_own(pytester: pytest.Pytester) -> None:
-    """Teaches: one example cannot spoil the next one; and a fixture cannot build on what is new each time."""
+def test_every_hypothesis_example_gets_a_new_cluster(pytester: pytest.Pytester) -> None:
     text = """
         import pytest
         from hypothesis import given, settings, strategies as st
@@ -123,8 +120,7 @@ def test_every_example_of_hypothesis_has_a_cluster_of_its_own(pytester: pytest.P
 
 
 @pytest.mark.slow
-def test_tests_on_anyio_and_on_virtual_time_live_side_by_side(pytester: pytest.Pytester) -> None:
-    """Teaches: whoever asks for a cluster has virtual time; all others keep the loop of their plugin."""
+def test_anyio_tests_and_virtual_time_tests_can_be_mixed(pytester: pytest.Pytester) -> None:
     text = """
         import asyncio
         import pytest
@@ -146,13 +142,11 @@ def test_tests_on_anyio_and_on_virtual_time_live_side_by_side(pytester: pytest.P
 
 @pytest.mark.slow
 def test_workers_of_xdist_have_clusters(pytester: pytest.Pytester) -> None:
-    """Teaches: nothing is shared between processes."""
     pytester.makepyfile("async def test_it(cluster):\n    await cluster.run_for(1)\n")
     pytester.runpytest_subprocess("-n", "1", "-p", "no:cacheprovider").assert_outcomes(passed=1)
 
 
-def test_a_failure_tells_what_happened(pytester: pytest.Pytester) -> None:
-    """Teaches: the seed, the last lines of the timeline, and the fault that may lie further back."""
+def test_a_failure_reports_the_seed_the_timeline_and_earlier_faults(pytester: pytest.Pytester) -> None:
     text = """
         async def test_seven(cluster):
             await cluster.kubectl.run("create deployment web --image=nginx --replicas=3")
@@ -172,8 +166,7 @@ def test_a_failure_tells_what_happened(pytester: pytest.Pytester) -> None:
     assert "Deployment app is created" in printed, "though the instant was not over"
 
 
-def test_an_operator_that_dies_of_an_error_fails_the_test(pytester: pytest.Pytester) -> None:
-    """Teaches: the error of a component is the test's, and the story says what it was doing."""
+def test_an_unhandled_error_in_an_operator_fails_the_test(pytester: pytest.Pytester) -> None:
     text = """
         from kubesim.client.informer import Informers
 
@@ -193,8 +186,8 @@ def test_an_operator_that_dies_of_an_error_fails_the_test(pytester: pytest.Pytes
     assert "KeyError: 'spec'" in printed
 
 
-def test_a_hot_loop_is_named_after_a_few_rounds(pytester: pytest.Pytester) -> None:
-    """Teaches: a controller whose own write is the reason for the next one never lets time pass."""
+def test_a_hot_loop_is_reported_after_a_few_rounds(pytester: pytest.Pytester) -> None:
+    """Virtual time never advances if each write of a controller triggers its next write."""
     text = """
         from kubesim.api.resources import CONFIG_MAPS
         from kubesim.client.informer import Informers

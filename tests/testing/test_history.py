@@ -89,8 +89,7 @@ STORIES: dict[Any, tuple[Any, Exploration | None, str]] = {
 
 @pytest.mark.slow
 @pytest.mark.parametrize("controller", STORIES, ids=lambda controller: controller.__name__)
-def test_history_repeats_itself(controller: Any) -> None:
-    """Teaches: each took a large cluster and bad luck to happen, and takes a second to be found."""
+def test_simulate_finds_each_known_control_plane_bug(controller: Any) -> None:
     test, exploration, said = STORIES[controller]
     with pytest.raises(AssertionError) as caught:
         simulate(operator=controller, explore=exploration, runs=RUNS, kinds=[SITE], findings=1)(test)()

@@ -1,7 +1,7 @@
-"""Controllers whose caches are behind: whatever they see late, it ends as it would have without.
+"""Controllers with stale caches reach the same final state as they do without the delay.
 
-A controller reads from its caches, and those may not show yet what it has just written. One that forgets that makes a
-Pod too many, gives back a volume that is in use, or counts too little, and only on a busy machine.
+A cache may not yet show what its controller has just written. A controller that ignores this creates an extra Pod,
+releases a volume that is in use, or counts too few objects, and only on a busy machine.
 """
 
 from __future__ import annotations
@@ -126,8 +126,10 @@ def played(lag: float, seed: int, *, crashes: bool) -> tuple[Counter[str], Count
 @pytest.mark.slow
 @settings(max_examples=6, derandomize=True, deadline=None, database=None, suppress_health_check=[HealthCheck.too_slow])
 @given(st.sampled_from([0.01, 0.5, 2.0]), st.integers(1, 50), st.booleans())
-def test_late_events_change_neither_the_end_nor_how_much_is_made(lag: float, seed: int, crashes: bool) -> None:
-    """Teaches: a controller waits until its cache shows its own writes, or asks the apiserver."""
+def test_late_events_change_neither_the_final_state_nor_the_number_of_creations(
+    lag: float, seed: int, crashes: bool
+) -> None:
+    """A controller waits until its cache shows its own writes, or reads from the API server."""
     end, made_of = played(lag, seed, crashes=crashes)
     wanted_end, wanted_made_of = played(0.0, 0, crashes=crashes)
     assert made_of == wanted_made_of
@@ -135,8 +137,8 @@ def test_late_events_change_neither_the_end_nor_how_much_is_made(lag: float, see
 
 
 @pytest.mark.cluster(nodes=1, behavior="hollow")
-async def test_a_quota_counts_pods_that_are_made_at_the_same_time(cluster: SimCluster) -> None:
-    """Teaches: admission did not know the quota yet, so it is up to the controller to count them, seen late or not."""
+async def test_a_quota_counts_pods_that_are_created_at_the_same_time(cluster: SimCluster) -> None:
+    """Admission does not see the quota yet, so the controller has to count these Pods."""
     cluster.faults.lag(MANAGER, 2)
     quota = made("v1", "ResourceQuota", "quota", {"hard": {"pods": "50"}})
     pods = [made("v1", "Pod", f"pod-{number}", template("app")["spec"]) for number in range(4)]
@@ -154,8 +156,8 @@ async def test_a_quota_counts_pods_that_are_made_at_the_same_time(cluster: SimCl
 
 
 @pytest.mark.cluster(nodes=1, behavior="hollow")
-async def test_a_volume_is_not_given_back_while_its_claim_is_late(cluster: SimCluster) -> None:
-    """Teaches: a provisioner makes the volume for a claim that the controller may not have heard of; it has to ask."""
+async def test_a_pv_is_not_released_while_its_pvc_is_missing_from_the_cache(cluster: SimCluster) -> None:
+    """The PV can reach the controller's cache before its PVC, so the controller has to ask the API server."""
     cluster.faults.lag(MANAGER, 2)
     names = [f"data-{number}" for number in range(4)]
     for name in names:

@@ -1,4 +1,4 @@
-"""`explore="all"` finds what is wrong with operators that pass ordinary tests, and leaves their twins alone."""
+"""`explore="all"` finds the bugs of operators that pass ordinary tests, and passes their fixed versions."""
 
 from __future__ import annotations
 
@@ -46,8 +46,7 @@ def _elsewhere(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("operator", SAID, ids=lambda operator: operator.__name__)
-def test_a_mistake_is_found_and_told_in_a_few_steps(operator: Any) -> None:
-    """Teaches: no line is needed beyond the operator, and what is told is the shortest way to the failure."""
+def test_a_bug_is_found_and_reported_in_a_few_steps(operator: Any) -> None:
     with pytest.raises(AssertionError) as caught:
         simulate(operator=operator, explore="all", runs=RUNS, kinds=[SITE], findings=1)(nothing)()
     said = str(caught.value)
@@ -57,6 +56,6 @@ def test_a_mistake_is_found_and_told_in_a_few_steps(operator: Any) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("operator", mistakes.TWINS.values(), ids=lambda operator: operator.__name__)
-def test_a_repaired_operator_passes(operator: Any) -> None:
-    """Teaches: what each mistake is mended with; `make nightly` explores each a thousand times."""
+def test_a_fixed_operator_passes(operator: Any) -> None:
+    """`make nightly` explores each operator a thousand times."""
     simulate(operator=operator, explore="all", runs=TWINS_RUNS, kinds=[SITE])(nothing)()

@@ -82,9 +82,9 @@ async def what_ends(cluster: SimCluster) -> None:
 @pytest.mark.timeout(7200)
 @pytest.mark.parametrize("life", [workloads, what_ends], ids=lambda life: life.__name__)
 @pytest.mark.parametrize("operator", ["controller-manager", "scheduler"])
-def test_our_controllers_end_as_they_should(
+def test_built_in_controllers_reach_the_same_final_state_under_faults(
     operator: str, life: Life, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Teaches: whatever happens on the way, the same is there at the end; `make nightly` tries many more ways."""
+    """`make nightly` explores many more runs."""
     monkeypatch.chdir(tmp_path)
     simulate(operator=operator, explore="all", runs=RUNS)(life)()

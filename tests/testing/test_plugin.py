@@ -1,4 +1,4 @@
-"""The pytest plugin as another project meets it: its fixtures, its marker, and what it leaves alone."""
+"""The pytest plugin as another project uses it: its fixtures, its marker, and what it does not affect."""
 
 from __future__ import annotations
 
@@ -22,7 +22,6 @@ def outcomes(pytester: pytest.Pytester, text: str, *arguments: str) -> tuple[dic
 
 
 def test_a_test_that_asks_for_a_cluster_gets_a_booted_one_in_virtual_time(pytester: pytest.Pytester) -> None:
-    """Teaches: a test needs no decorator and no configuration; half an hour passes in no time."""
     text = """
         from kubesim.api.resources import NODES
 
@@ -36,7 +35,6 @@ def test_a_test_that_asks_for_a_cluster_gets_a_booted_one_in_virtual_time(pytest
 
 
 def test_the_marker_passes_arguments_to_the_cluster(pytester: pytest.Pytester) -> None:
-    """Teaches: @pytest.mark.cluster takes what SimCluster takes."""
     text = """
         import pytest
         from kubesim.api.resources import NODES
@@ -50,8 +48,7 @@ def test_the_marker_passes_arguments_to_the_cluster(pytester: pytest.Pytester) -
     assert outcomes(pytester, text, "--strict-markers")[0] == {"passed": 1}
 
 
-def test_an_argument_that_nobody_knows_is_an_error(pytester: pytest.Pytester) -> None:
-    """Teaches: a misspelt argument is not silently ignored."""
+def test_an_unknown_marker_argument_is_an_error(pytester: pytest.Pytester) -> None:
     text = """
         import pytest
 
@@ -65,7 +62,6 @@ def test_an_argument_that_nobody_knows_is_an_error(pytester: pytest.Pytester) ->
 
 
 def test_a_broken_invariant_fails_a_test_that_would_pass(pytester: pytest.Pytester) -> None:
-    """Teaches: whatever a test asserts, the invariants are asserted as well, and say what was broken."""
     text = """
         from kubesim.api.resources import PODS
 
@@ -82,7 +78,6 @@ def test_a_broken_invariant_fails_a_test_that_would_pass(pytester: pytest.Pytest
 
 
 def test_invariants_of_a_settled_cluster_can_be_left_out(pytester: pytest.Pytester) -> None:
-    """Teaches: settle=False is for a test that ends in the middle of trouble."""
     text = """
         import pytest
 
@@ -94,8 +89,7 @@ def test_invariants_of_a_settled_cluster_can_be_left_out(pytester: pytest.Pytest
     assert outcomes(pytester, text)[0] == {"passed": 1}
 
 
-def test_the_failure_of_the_test_itself_comes_first(pytester: pytest.Pytester) -> None:
-    """Teaches: when an assertion fails, nothing else is reported in its place."""
+def test_a_failed_assertion_is_not_hidden_by_other_failures(pytester: pytest.Pytester) -> None:
     text = """
         async def test_wrong(cluster):
             assert cluster.sim.clock.now() == 11
@@ -107,7 +101,6 @@ def test_the_failure_of_the_test_itself_comes_first(pytester: pytest.Pytester) -
 
 
 def test_a_failure_in_the_background_fails_the_test(pytester: pytest.Pytester) -> None:
-    """Teaches: nothing fails unheard."""
     text = """
         import asyncio
         from kubesim.sim import Tasks
@@ -124,7 +117,6 @@ def test_a_failure_in_the_background_fails_the_test(pytester: pytest.Pytester) -
 
 
 def test_other_fixtures_work_beside_the_cluster(pytester: pytest.Pytester) -> None:
-    """Teaches: parameters, other fixtures and classes work as in any test."""
     text = """
         import pytest
 
@@ -141,8 +133,7 @@ def test_other_fixtures_work_beside_the_cluster(pytester: pytest.Pytester) -> No
     assert outcomes(pytester, text)[0] == {"passed": 2}
 
 
-def test_sim_alone_is_a_fresh_simulation(pytester: pytest.Pytester) -> None:
-    """Teaches: without a cluster there is still virtual time, with the same seed in every test."""
+def test_the_sim_fixture_is_a_fresh_simulation_without_a_cluster(pytester: pytest.Pytester) -> None:
     text = """
         import asyncio
         from kubesim.testing.plugin import SEED
@@ -158,8 +149,8 @@ def test_sim_alone_is_a_fresh_simulation(pytester: pytest.Pytester) -> None:
     assert outcomes(pytester, text)[0] == {"passed": 2}
 
 
-def test_in_strict_mode_the_async_tests_of_others_are_left_alone(pytester: pytest.Pytester) -> None:
-    """Teaches: the plugin is loaded in every pytest run of an environment, so it keeps its hands off by default."""
+def test_in_strict_mode_other_async_tests_are_unaffected(pytester: pytest.Pytester) -> None:
+    """The plugin is loaded in every pytest run of an environment, so strict mode is the default."""
     pytester.makeconftest(
         """
         import asyncio, inspect, pytest
@@ -187,7 +178,6 @@ def test_in_strict_mode_the_async_tests_of_others_are_left_alone(pytester: pytes
 
 
 def test_in_auto_mode_every_coroutine_test_runs_on_virtual_time(pytester: pytest.Pytester) -> None:
-    """Teaches: kubesim_async = auto is for a project whose coroutine tests are all simulated."""
     pytester.makeini("[pytest]\nkubesim_async = auto\n")
     text = """
         import asyncio
@@ -199,8 +189,7 @@ def test_in_auto_mode_every_coroutine_test_runs_on_virtual_time(pytester: pytest
     assert outcomes(pytester, text)[0] == {"passed": 1}
 
 
-def test_the_plugin_does_not_import_a_cluster_that_nobody_asked_for(pytester: pytest.Pytester) -> None:
-    """Teaches: who installs kubesim does not pay for it in every other test run."""
+def test_the_plugin_imports_the_cluster_only_when_a_test_needs_it(pytester: pytest.Pytester) -> None:
     text = """
         import subprocess, sys
 

@@ -93,7 +93,7 @@ def test_an_exception_in_a_thread_fails_the_test() -> None:
     assert isinstance(raised.value.__cause__, ZeroDivisionError)
 
 
-def test_a_program_can_handle_it_with_an_excepthook() -> None:
+def test_a_program_can_handle_a_thread_exception_with_an_excepthook() -> None:
     def main() -> None:
         threading.excepthook = lambda details: print("handled", details.exc_type.__name__)
         start_a_thread_that_crashes()

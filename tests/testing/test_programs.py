@@ -1,4 +1,4 @@
-"""Programs in virtual time: the same seed is the same run, though they speak HTTP and have threads."""
+"""Programs in virtual time: the same seed gives the same run, even though they use HTTP and threads."""
 
 from __future__ import annotations
 
@@ -54,9 +54,7 @@ async def live(cluster: SimCluster) -> None:
     await cluster.run_for(660)  # kopf, when it is cancelled, sets a timer that kills its process after ten minutes.
 
 
-def test_an_operator_that_was_away_catches_up_at_the_same_time_in_every_run() -> None:
-    """Teaches: a thread and a connection are no reason for chance, as long as time waits for them."""
-
+def test_an_operator_catches_up_after_downtime_at_the_same_time_in_every_run() -> None:
     async def main() -> list[tuple[int, str]]:
         async with checked_cluster(seed=3, behavior="hollow") as cluster:
             await live(cluster)
@@ -69,8 +67,6 @@ def test_an_operator_that_was_away_catches_up_at_the_same_time_in_every_run() ->
 
 @pytest.mark.slow
 def test_kopf_works_whichever_wake_up_is_delayed() -> None:
-    """Teaches: an operator with many tasks does its work although one of them is delayed."""
-
     async def one_site(cluster: SimCluster) -> None:
         await cluster.apply(SITE.object("blog", text="hello"))
         await eventually(lambda c: c.count(SITE, characters=5) == 1, within=60)
@@ -82,9 +78,7 @@ def test_kopf_works_whichever_wake_up_is_delayed() -> None:
 @pytest.mark.slow
 @pytest.mark.filterwarnings("default")  # Those of the clients.
 @pytest.mark.parametrize("client", CLIENTS.split())
-def test_any_client_reaches_the_apiserver_and_meets_its_faults(client, capsys):
-    """Teaches: the operator is named by its command, and not a line of it knows of the test."""
-
+def test_any_client_reaches_the_apiserver_and_is_affected_by_faults(client, capsys):
     async def one_site(cluster):
         await cluster.apply(site("blog"))
         await eventually(lambda c: c.get(CONFIG_MAPS, "default/blog"))
@@ -97,8 +91,8 @@ def test_any_client_reaches_the_apiserver_and_meets_its_faults(client, capsys):
 
 
 @pytest.mark.slow
-def test_a_program_that_exits_at_any_error_is_right():
-    """Teaches: its kubelet starts it again."""
+def test_a_program_that_exits_on_any_error_passes():
+    """It is restarted, as a kubelet would restart it."""
 
     async def one_site(cluster):
         await cluster.apply(site("blog", 2))
@@ -108,7 +102,6 @@ def test_a_program_that_exits_at_any_error_is_right():
 
 
 async def test_a_program_sleeps_and_reads_the_date_in_virtual_time(cluster):
-    """Teaches: two workers for three jobs of an hour need two hours, and take their turns in order."""
     seen, began = [], cluster.sim.clock.unix_seconds()
 
     def work(name):
@@ -126,7 +119,6 @@ async def test_a_program_sleeps_and_reads_the_date_in_virtual_time(cluster):
 
 
 async def test_a_program_never_reads_the_kubeconfig_of_its_user(cluster, tmp_path, monkeypatch):
-    """Teaches: an operator under test does not find the way to a real cluster, and the test still does."""
     real, read = tmp_path / "config", []
     real.write_text("production")
     monkeypatch.setenv("KUBECONFIG", str(real))
@@ -137,7 +129,6 @@ async def test_a_program_never_reads_the_kubeconfig_of_its_user(cluster, tmp_pat
 
 
 def test_threads_of_an_operator_take_no_time_and_end_in_order():
-    """Teaches: those of asyncio and of anyio alike; afterwards the standard library is as it was."""
     seen, before = [], (time.sleep, threading.Lock, open)
 
     async def operator(sim, client):
@@ -153,7 +144,7 @@ def test_threads_of_an_operator_take_no_time_and_end_in_order():
 
 
 def test_a_handler_that_always_raises_fails_the_test():
-    """Teaches: kopf only logs that. One that succeeds at its third try, here with kubesim's own client, passes."""
+    """kopf only logs such errors. A handler that succeeds on its third try passes."""
 
     def operator(failures):
         registry = kopf.OperatorRegistry()
@@ -173,7 +164,7 @@ def test_a_handler_that_always_raises_fails_the_test():
 
 @pytest.mark.slow
 def test_kopf_1_45_forgets_an_object_if_the_answer_to_its_finalizer_is_lost():
-    """Teaches: a bug in kopf (docs/known-controller-bugs.md). Check whether it is fixed when upgrading kopf."""
+    """This is a bug in kopf (docs/known-controller-bugs.md). Check whether it is fixed when upgrading kopf."""
     assert kopf.__version__ == "1.45.2"
     registry = kopf.OperatorRegistry()
     kopf.on.create("sites", registry=registry, id="made")(lambda patch, **_: patch.status.update(made=True))
@@ -192,7 +183,6 @@ def test_kopf_1_45_forgets_an_object_if_the_answer_to_its_finalizer_is_lost():
 @pytest.mark.slow
 @pytest.mark.parametrize("has_bug", [False, True])
 def test_the_search_continues_after_the_known_bug_of_kopf(has_bug, capsys):
-    """Teaches: the bug is named either way, and only the operator's own bug fails the test."""
     registry = kopf.OperatorRegistry()
     kopf.on.delete("sites", registry=registry, id="gone")(lambda **_: None)
 
@@ -217,7 +207,7 @@ def test_the_search_continues_after_the_known_bug_of_kopf(has_bug, capsys):
 
 @pytest.mark.slow
 def test_a_verdict_does_not_depend_on_when_python_collects_garbage():
-    """Teaches: a crashed program leaves no task behind, which asyncio would report when it is collected."""
+    """A crashed program must leave no task behind, because asyncio reports it when it is collected."""
 
     async def collecting(cluster):
         await cluster.apply(SITE.object("blog", text="hello"))
@@ -230,7 +220,7 @@ def test_a_verdict_does_not_depend_on_when_python_collects_garbage():
 
 
 def test_a_program_that_polls_without_sleeping_gets_an_error_that_names_its_request(monkeypatch) -> None:
-    """Teaches: after a thread's first turns time passes, but far too slowly to wait for anything in this way."""
+    """Time does advance after a thread's first turns, but far too slowly for such a loop to end."""
     monkeypatch.setattr("kubesim.sim.threads.POLLS_MAX", 10)
     monkeypatch.setattr("kubesim.client.throttle.OPERATOR_REPEATS_PER_SECOND_MAX", 50)
 

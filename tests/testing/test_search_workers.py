@@ -245,7 +245,7 @@ class KillsItsWorker(CountsRefusals):
 
 
 @pytest.mark.slow
-def test_the_runs_of_a_dead_worker_are_made_here():
+def test_the_runs_of_a_dead_worker_are_repeated_in_this_process():
     coverage = searched(KillsItsWorker, 2).coverage("test")
     assert coverage.families == searched(SiteController, 1).coverage("test").families
     assert coverage.questions == ["Fewer workers than requested, because a worker process died"]

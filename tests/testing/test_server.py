@@ -1,4 +1,4 @@
-"""The fixture `kubesim_server`: programs that know nothing of kubesim work with a cluster of the test."""
+"""The `kubesim_server` fixture: unmodified programs can use the cluster of a test."""
 
 from __future__ import annotations
 
@@ -27,8 +27,7 @@ async def printed(server: Server, *command: str) -> str:
 
 
 @pytest.mark.slow
-def test_a_program_in_a_process_of_its_own_reaches_the_cluster(kubesim_server: Server) -> None:
-    """Teaches: whatever takes a kubeconfig can be tested."""
+def test_a_program_in_a_separate_process_reaches_the_cluster(kubesim_server: Server) -> None:
     assert asyncio.run(printed(kubesim_server, sys.executable, "-c", CLIENT)) == "3\n"
 
     async def found() -> bool:
@@ -41,8 +40,7 @@ def test_a_program_in_a_process_of_its_own_reaches_the_cluster(kubesim_server: S
 
 
 @pytest.mark.cluster(nodes=1, speed=1000)
-def test_time_runs_by_itself(kubesim_server: Server) -> None:
-    """Teaches: a minute passes in a moment, and the marker says how fast."""
+def test_time_advances_automatically(kubesim_server: Server) -> None:
     kubesim_server.run(kubesim_server.cluster.run_for(60))
     nodes = kubesim_server.run(kubesim_server.cluster.client.list(NODES)).items
     assert [node.name for node in nodes] == ["node-1"]

@@ -1,4 +1,4 @@
-"""`simulate` finds what is wrong with an operator, says it in a few lines, and leaves a right one alone."""
+"""`simulate` finds the bugs of an operator, reports them in a few lines, and passes a correct operator."""
 
 from __future__ import annotations
 
@@ -167,15 +167,13 @@ MISTAKES = {
 
 
 @pytest.mark.parametrize("operator", MISTAKES, ids=lambda operator: operator.__name__)
-def test_a_mistake_is_found_without_a_line_of_ones_own(operator: Any) -> None:
-    """Teaches: seven mistakes that real operators had, each found by itself."""
+def test_a_bug_is_found_without_any_test_code(operator: Any) -> None:
     said = found(operator)
     assert re.search(MISTAKES[operator], said), said
     assert "\nto replay: kubesim test replay .kubesim/" in said
 
 
-def test_a_right_operator_passes() -> None:
-    """Teaches: whatever happens on the way, it ends as it should."""
+def test_a_correct_operator_passes() -> None:
     simulate(operator=SiteController, explore="all", runs=40, kinds=[SITE])(nothing)()
 
 
@@ -185,19 +183,19 @@ def test_a_right_operator_passes() -> None:
     explore=faults.crash_after_each_write() | faults.late_events(2) | faults.any_order(),
     runs=20,
 )
-async def test_a_test_says_what_it_wants(cluster: SimCluster, sites: list[Object] = SITES_MAX_3) -> None:  # noqa: PT028
-    """Teaches: objects from the definition's schema, and conditions in one line each."""
+async def test_a_test_can_use_generated_objects_and_conditions(
+    cluster: SimCluster,
+    sites: list[Object] = SITES_MAX_3,  # noqa: PT028
+) -> None:
     always(lambda c: len(c.pods(owner="blog")) <= 4)
     await cluster.apply(*sites)
     await eventually(lambda c: c.all_ready(SITE), within=300)
 
 
 @pytest.mark.slow
-def test_a_failure_is_shrunk_and_can_be_played_again(
+def test_a_failure_is_shrunk_and_can_be_replayed(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """Teaches: the fewest objects, and a file from which the very same run comes again."""
-
     @simulate(operator=CountsItsCache, explore=faults.late_events(2), runs=20)
     async def test(cluster: SimCluster, sites: list[Object] = SITES_MAX_3) -> None:
         await cluster.apply(*sites)
@@ -216,8 +214,7 @@ def test_a_failure_is_shrunk_and_can_be_played_again(
     assert " is created with " in capsys.readouterr().out, "and all of it is told"
 
 
-def test_a_request_that_the_rules_do_not_allow_is_found() -> None:
-    """Teaches: the ClusterRole that is shipped with an operator is tested with it."""
+def test_a_request_that_the_operators_cluster_role_forbids_is_found() -> None:
     everything = {"apiGroups": ["example.com", "apps"], "resources": ["*"], "verbs": ["*"]}
     said = found(SiteController, rules=[everything], explore=None)
     assert "site-controller is not allowed to list services: services is forbidden" in said
@@ -226,8 +223,6 @@ def test_a_request_that_the_rules_do_not_allow_is_found() -> None:
 
 
 def test_an_error_of_the_operator_keeps_its_traceback() -> None:
-    """Teaches: whose line it was."""
-
     class Raises(SiteController):
         async def reconcile(self, key: str) -> None:
             raise KeyError("spec")
@@ -257,14 +252,13 @@ class WaitsForTheEvent(SiteController):
             await self.create(CONFIG_MAPS, {"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata})
 
 
-def test_an_event_that_a_broken_watch_has_lost_is_missed() -> None:
-    """Teaches: after a new list nobody is told how something went; it is only not there any more."""
+def test_an_operator_that_depends_on_a_lost_watch_event_is_found() -> None:
+    """A relist shows only that an object is gone, not the events that led to it."""
     said = found(WaitsForTheEvent, explore=faults.missed_events())
     assert re.search(r"leaves behind ConfigMap default/dns-.*\nwith missed watch events at test step \d", said), said
 
 
-def test_a_right_operator_survives_a_node() -> None:
-    """Teaches: what a cluster does by itself is no fault of the operator's."""
+def test_a_correct_operator_survives_node_failures() -> None:
     simulate(operator=SiteController, explore=faults.node_failures(), runs=4, kinds=[SITE])(nothing)()
 
 
@@ -277,13 +271,12 @@ class StartsSlowly(SiteController):
 
 
 @pytest.mark.slow
-def test_an_operator_has_time_to_start_again() -> None:
-    """Teaches: what is left to do after a crash is no mistake until the operator has been back for a while."""
+def test_an_operator_gets_time_to_restart_after_a_crash() -> None:
     simulate(operator=StartsSlowly, explore=faults.crash_after_each_write(), runs=30, kinds=[SITE])(nothing)()
 
 
-def test_a_full_quota_is_no_lack_of_rights() -> None:
-    """Teaches: a 403 also comes from admission, whatever the operator's ClusterRole says."""
+def test_an_exceeded_quota_is_not_reported_as_missing_permissions() -> None:
+    """Admission also returns 403, whatever the operator's ClusterRole allows."""
 
     async def no_room(cluster: SimCluster) -> None:
         metadata = {"name": "full", "namespace": "default"}
@@ -307,8 +300,8 @@ class LooksOnlyAtSites(SiteController):
         return
 
 
-def test_each_object_that_is_left_is_looked_at_after_a_loss() -> None:
-    """Teaches: an operator need not watch what it makes, even if the test has deleted another object itself."""
+def test_each_remaining_object_is_reconciled_after_a_deletion_fault() -> None:
+    """An operator need not watch what it creates, even if the test itself has deleted another object."""
 
     async def one_goes(cluster: SimCluster) -> None:
         await cluster.apply(site("blog"), site("shop"))
@@ -327,5 +320,4 @@ class OneAfterTheOther(Exploration):
 
 
 def test_the_replica_that_writes_is_the_one_that_crashes() -> None:
-    """Teaches: with two replicas, a crash at a write ends the leader, and the other replica goes on."""
     simulate(operator=StepsDown, explore=OneAfterTheOther(), runs=4, kinds=[SITE])(nothing)()

@@ -1,4 +1,4 @@
-"""Whatever the strategies make is accepted by the apiserver, and schedules of faults can be carried out."""
+"""The API server accepts everything that the strategies generate, and fault schedules can be run."""
 
 from __future__ import annotations
 
@@ -27,28 +27,24 @@ async def accepted(resource: Resource, objects: list[Object]) -> None:
 @quickly
 @given(st.lists(pods(), min_size=1, max_size=5))
 def test_every_pod_is_accepted(made: list[Object]) -> None:
-    """Teaches: a strategy makes valid objects, or a test would only find what validation refuses."""
     run(lambda: accepted(PODS, made))
 
 
 @quickly
 @given(st.lists(deployments(), min_size=1, max_size=5))
 def test_every_deployment_is_accepted(made: list[Object]) -> None:
-    """Teaches: the same for Deployments of either strategy."""
     run(lambda: accepted(DEPLOYMENTS, made))
 
 
 @quickly
 @given(st.lists(nodes(), min_size=1, max_size=5))
 def test_every_node_is_accepted(made: list[Object]) -> None:
-    """Teaches: the same for Nodes, taints included."""
     run(lambda: accepted(NODES, made))
 
 
 @quickly
 @given(fault_schedules(processes=("scheduler", "apiserver"), until_seconds=60))
-def test_a_schedule_ends_with_everybody_well(schedule: list[FaultAt]) -> None:
-    """Teaches: every crash has its restart and every cut its repair, later."""
+def test_a_fault_schedule_undoes_every_crash_and_partition(schedule: list[FaultAt]) -> None:
     troubled: dict[str, str] = {}
     for fault in schedule:
         if fault.verb in ("crash", "partition"):
@@ -71,6 +67,5 @@ async def carried_out(schedule: list[FaultAt]) -> None:
 
 @settings(quickly, max_examples=10)
 @given(fault_schedules(nodes=2, processes=("scheduler",)))
-def test_a_schedule_can_be_carried_out(schedule: list[FaultAt]) -> None:
-    """Teaches: a fault is a plain value; `inject` makes it happen."""
+def test_a_fault_schedule_can_be_injected(schedule: list[FaultAt]) -> None:
     run(lambda: carried_out(schedule))

@@ -35,7 +35,6 @@ def runner(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> CliRunner:
 
 @pytest.mark.slow
 def test_a_seed_gives_the_same_result_on_every_worker() -> None:
-    """Teaches: a run depends on nothing but its seed and settings."""
     runs = list(plan(range(1, 4), {"cluster.nodes": ["3", "4"]}))
     work = partial(play, "node-failure")
     alone = work(runs)
@@ -55,16 +54,15 @@ def dies(folder: Path, runs: Sequence[Planned]) -> list[Outcome]:
     return [Outcome(seed=each.seed, settings={}) for each in runs]
 
 
-def test_a_worker_that_dies_costs_no_result(tmp_path: Path) -> None:
-    """Teaches: what it had is played again, and only a run that kills every worker counts as failed."""
+def test_a_worker_that_dies_loses_no_result(tmp_path: Path) -> None:
+    """Its runs are repeated. Only a run that kills every worker counts as failed."""
     chunks = chunks_of(plan(range(25), {}))
     outcomes = [each for some in in_processes(partial(dies, tmp_path), chunks, 2) for each in some]
     assert sorted(each.seed for each in outcomes) == list(range(25))
     assert [(each.seed, each.failure) for each in outcomes if each.failure] == [(5, DIED)]
 
 
-def test_a_test_is_swept_and_a_sweep_goes_on_where_it_was_interrupted(runner: CliRunner, tmp_path: Path) -> None:
-    """Teaches: results are lines that stay; only what is missing is played."""
+def test_a_test_can_be_swept_and_an_interrupted_sweep_resumes(runner: CliRunner, tmp_path: Path) -> None:
     Path("test_pods.py").write_text(TEST, encoding="utf-8")
     arguments = ["test_pods.py::test_pods", "--jobs=1", "--vary=nodes=1,2", "--results=r.jsonl"]
     first = runner.invoke(sweep, [*arguments, "--seeds=1"], standalone_mode=False)
@@ -92,14 +90,14 @@ def test_a_test_is_swept_and_a_sweep_goes_on_where_it_was_interrupted(runner: Cl
         (["node-failure", "--vary=nodes"], "'nodes' is not of the form NAME=VALUE,VALUE"),
     ],
 )
-def test_what_cannot_be_played_is_said(runner: CliRunner, arguments: list[str], said: str) -> None:
+def test_invalid_sweep_arguments_are_reported(runner: CliRunner, arguments: list[str], said: str) -> None:
     result = runner.invoke(sweep, [*arguments, "--jobs=1", "--seeds=1"])
     assert result.exit_code == 2
     assert said in result.output
 
 
 def test_failures_with_one_cause_are_counted_together() -> None:
-    """Teaches: numbers and drawn names are no difference; of all that are alike the simplest is shown."""
+    """Numbers and generated names are ignored in the comparison. The simplest failure of a group is shown."""
     failures = {3: "Pod web-x7k2p: 3 instead of 2", 2: "Pod web-b4d9z: 5 instead of 2", 9: "Job is gone", 4: ""}
     outcomes = [
         Outcome(seed=seed, settings={}, failure=text, figures={"s": float(seed)}) for seed, text in failures.items()

@@ -1,4 +1,4 @@
-"""Operators that are right in unusual ways are not accused; what depends on their purpose is asked."""
+"""Unusual but correct operators pass. Behavior that depends on an operator's purpose is reported as a question."""
 
 from __future__ import annotations
 
@@ -162,8 +162,7 @@ def _elsewhere(tmp_path, monkeypatch):
 @pytest.mark.parametrize(
     "operator", [*ASKED, RetriesAfterMinutes, DrawsAPassword, WithoutFinalizer, Polls, SweepsOrphans, RendersInThreads]
 )
-def test_a_right_operator_passes_with_the_defaults(operator, capsys):
-    """Teaches: a false alarm is the worst fault of such a tool."""
+def test_a_correct_operator_passes_with_the_defaults(operator, capsys):
     play(operator)
     assert ASKED.get(operator, " runs, ") in capsys.readouterr().out
 
@@ -178,15 +177,14 @@ def test_a_right_operator_passes_with_the_defaults(operator, capsys):
         (CountsItsChecks, {"rests": True}, "the cluster is never quiet"),
     ],
 )
-def test_the_line_that_a_question_names_makes_it_a_failure(operator, line, said):
-    """Teaches: only its author knows what an operator is for."""
+def test_the_option_that_a_question_suggests_turns_it_into_a_failure(operator, line, said):
     with pytest.raises(AssertionError, match=said):
         play(operator, **line)
 
 
 @pytest.mark.parametrize("seed", [1, 2, 3])
 def test_creating_what_the_garbage_collector_deletes_is_no_hot_loop(seed):
-    """Teaches: it ends when the watch of the owner is back."""
+    """The loop ends when the watch of the owner recovers."""
     play(WithoutFinalizer, explore=faults.missed_events(), seed=seed)
 
 
@@ -222,16 +220,13 @@ class CountsOnOthers(SiteController):
         (CountsOnOthers, faults.others_away(), "with controller-manager down for 35 s after test step 1"),
     ],
 )
-def test_an_operator_may_not_count_on_the_pace_of_anything_else(operator, family, said):
-    """Teaches: caches are independent of each other, and other components take as long as they take."""
+def test_an_operator_that_depends_on_the_timing_of_caches_or_components_fails(operator, family, said):
     with pytest.raises(AssertionError, match=said):
         play(operator, explore=family)
 
 
 @pytest.mark.slow
 def test_the_deadlines_of_a_test_wait_for_other_components(capsys):
-    """Teaches: it is not the operator's fault that the scheduler is away."""
-
     async def quickly(cluster):
         await cluster.apply(site("blog"))
         await eventually(lambda c: c.all_ready(SITES), within=10)
@@ -272,15 +267,13 @@ class WatchesSights(SiteController):
         ("schedular", nothing, "neither a command nor a process"),
     ],
 )
-def test_a_mistake_of_the_test_is_called_that(operator, test, said):
-    """Teaches: it is not "found in run 3"."""
+def test_a_mistake_in_the_test_is_reported_as_a_setup_error(operator, test, said):
     with pytest.raises(MistakeError, match=f"^test setup error: .*{said}"):
         play(operator, test)
 
 
 @pytest.mark.slow
-def test_a_green_run_says_what_it_has_covered():
-    """Teaches: in pytest's summary, and in a file for CI."""
+def test_a_passing_run_reports_its_coverage():
     Path("test_site.py").write_text(
         "from kubesim.testing import faults, simulate\n"
         "from tests.testing.operators import DEFINITION, SiteController\n"
@@ -297,8 +290,8 @@ def test_a_green_run_says_what_it_has_covered():
     assert covered["families"]["crash_after_each_write"] == {"tried": 2, "left": 2 * covered["writes"] - 2}
 
 
-def test_webhooks_are_among_the_other_components():
-    """Teaches: while one is away, the writes that it has to admit time out."""
+def test_faults_of_other_components_include_webhooks():
+    """While a webhook is down, the writes that it has to admit time out."""
     refusals = []
 
     class Notes(SiteController):

@@ -1,4 +1,4 @@
-"""Random Deployments under random trouble: once all is repaired, a cluster always finds its way back."""
+"""Random Deployments under random faults: the cluster always recovers once all faults are repaired."""
 
 from __future__ import annotations
 
@@ -80,11 +80,8 @@ async def live_through(wanted: list[Object], faults: list[FaultAt], seed: int) -
 @pytest.mark.slow
 @settings(max_examples=25, derandomize=True, deadline=None, database=None, suppress_health_check=[HealthCheck.too_slow])
 @given(wishes, troubles, st.integers(0, 3), st.one_of(st.none(), st.integers(0, 7)))
-def test_a_cluster_recovers_from_every_trouble(
+def test_a_cluster_recovers_from_every_fault_schedule(
     wanted: list[Object], faults: list[FaultAt], seed: int, permute_seed: int | None
 ) -> None:
-    """Teaches: controllers work from the state that they find, so no order of events can lead them astray.
-
-    The last argument shuffles what is ready at the same time: as many races as one could wish for.
-    """
+    """The last argument shuffles callbacks that are ready at the same time, to expose races."""
     run(lambda: live_through(wanted, faults, seed), permute_seed=permute_seed)

@@ -1,6 +1,6 @@
-"""Workloads of every kind under faults, evictions, deletions and updates: once all is repaired, each has what it wants.
+"""Workloads of every kind reach their desired state after faults, evictions, deletions and updates.
 
-Meanwhile every invariant is watched: no eviction violates a budget, no name of a StatefulSet runs twice, no Job counts
+All invariants are checked during the run: no eviction violates a PDB, no StatefulSet Pod runs twice, and no Job counts
 a Pod twice.
 """
 
@@ -88,11 +88,8 @@ async def live_through(wanted: list[Object], faults: list[FaultAt], done: list[D
     st.one_of(st.none(), st.integers(0, 7)),
     st.sampled_from([0.0, 0.1, 2.0]),
 )
-def test_every_workload_finds_its_way_back(
+def test_every_workload_recovers(
     wanted: list[Object], faults: list[FaultAt], done: list[Deed], seed: int, permute_seed: int | None, lag: float
 ) -> None:
-    """Teaches: what holds for one controller in its unit tests holds for all of them together, under any trouble.
-
-    The last argument is by how many seconds the controllers' caches may be behind.
-    """
+    """The last argument is the number of seconds by which the controllers' caches can lag."""
     run(lambda: live_through(wanted, faults, done, seed, lag), permute_seed=permute_seed)

@@ -21,8 +21,9 @@ def tool() -> ModuleType:
     return module
 
 
-def test_what_is_there_is_not_fetched(tool: ModuleType, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Teaches: programs are kept in the user's cache, a folder per minor release."""
+def test_a_cached_program_is_not_fetched_again(
+    tool: ModuleType, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
     monkeypatch.setattr(tool, "package", None)
     folder = tmp_path / "kubesim" / "kubectl-1.37"
@@ -32,10 +33,9 @@ def test_what_is_there_is_not_fetched(tool: ModuleType, tmp_path: Path, monkeypa
     assert tool.fetch("v1.37.1") == folder
 
 
-def test_what_cannot_be_fetched_is_one_sentence(
+def test_a_failed_fetch_gives_a_one_sentence_error(
     tool: ModuleType, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """Teaches: without a network, without a version, without such a machine."""
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
     monkeypatch.setattr(tool, "run", lambda command, folder: f"{command[0].rpartition('/')[2]} has no network")
     monkeypatch.setattr(tool.platform, "machine", lambda: "x86_64")
@@ -50,8 +50,7 @@ def test_what_cannot_be_fetched_is_one_sentence(
     assert tool.main([]) == 2
 
 
-def test_an_archive_of_another_layout_is_refused(tool: ModuleType, tmp_path: Path) -> None:
-    """Teaches: a package may change; then the tool says so instead of failing somewhere later."""
+def test_an_archive_with_an_unexpected_layout_is_rejected(tool: ModuleType, tmp_path: Path) -> None:
     archive = tmp_path / "some.tgz"
     archive.write_bytes(b"no archive")
     with pytest.raises(tool.FetchError, match=r"some.tgz is not laid out as expected"):

@@ -1,4 +1,4 @@
-"""Questions to a copy: drain, crash, scale, fit."""
+"""What-if questions about a copy of a cluster: drain, crash, scale and fit."""
 
 from __future__ import annotations
 
@@ -84,8 +84,7 @@ def budget(workload: str, number: int) -> str:
     return BUDGET.replace("WORKLOAD", workload).replace("NUMBER", str(number))
 
 
-async def test_a_drain_says_who_goes_where_and_who_finds_no_place(tmp_path: Path, sim: Any) -> None:
-    """Teaches: what only this node would take stays Pending, with the scheduler's own words."""
+async def test_a_drain_reports_which_pods_move_and_which_stay_pending(tmp_path: Path, sim: Any) -> None:
     answer: Answer = await ask(made(tmp_path), lambda cluster: drain(cluster, ("node-2",), SECONDS))
     moves = {move.owner.split("/")[1]: move for move in answer.moves}
     assert sorted(moves) == ["ReplicaSet", "StatefulSet"]
@@ -100,8 +99,7 @@ async def test_a_drain_says_who_goes_where_and_who_finds_no_place(tmp_path: Path
     assert not answer.ok
 
 
-async def test_a_budget_that_never_allows_it_blocks_a_drain(tmp_path: Path, sim: Any) -> None:
-    """Teaches: whom, and in which words, and that it was never."""
+async def test_a_pdb_that_allows_no_disruption_blocks_a_drain(tmp_path: Path, sim: Any) -> None:
     answer: Answer = await ask(made(tmp_path, budget("db", 1)), lambda cluster: drain(cluster, ("node-2",), 60))
     assert [(each.pod, each.seconds) for each in answer.blocked] == [("default/db-0", None)]
     assert "Cannot evict pod as it would violate the pod's disruption budget." in answer.blocked[0].message
@@ -109,8 +107,7 @@ async def test_a_budget_that_never_allows_it_blocks_a_drain(tmp_path: Path, sim:
     assert not answer.ok
 
 
-async def test_a_budget_that_allows_one_at_a_time_only_takes_longer(tmp_path: Path, sim: Any) -> None:
-    """Teaches: two nodes at once, one Pod after the other."""
+async def test_a_pdb_that_allows_one_disruption_only_slows_a_drain(tmp_path: Path, sim: Any) -> None:
     loaded = made(tmp_path, budget("web", 2))
     answer: Answer = await ask(loaded, lambda cluster: drain(cluster, ("node-1", "node-3"), SECONDS))
     assert [(each.pod.startswith("default/web"), each.seconds) for each in answer.blocked] == [(True, 5.0)]
@@ -118,8 +115,8 @@ async def test_a_budget_that_allows_one_at_a_time_only_takes_longer(tmp_path: Pa
     assert answer.ok
 
 
-async def test_a_crash_takes_its_time(tmp_path: Path, sim: Any) -> None:
-    """Teaches: five minutes of toleration; a Pod of a StatefulSet is not replaced while it might still run."""
+async def test_after_a_crash_pods_are_replaced_only_when_their_toleration_expires(tmp_path: Path, sim: Any) -> None:
+    """The toleration lasts five minutes. A StatefulSet Pod is not replaced while it might still be running."""
     answer: Answer = await ask(made(tmp_path), lambda cluster: crash(cluster, ("node-2",), SECONDS))
     moves = {move.owner.split("/")[1]: move for move in answer.moves}
     web = moves["ReplicaSet"]
@@ -130,8 +127,8 @@ async def test_a_crash_takes_its_time(tmp_path: Path, sim: Any) -> None:
     assert answer.notes == ("1 DaemonSet or static Pods stay on the failed nodes",)
 
 
-async def test_another_size_finds_places_or_does_not(tmp_path: Path, sim: Any) -> None:
-    """Teaches: nine of them fit on three nodes of one CPU."""
+async def test_scaling_reports_ready_pending_and_deleted_pods(tmp_path: Path, sim: Any) -> None:
+    """Nine replicas fit on three nodes with one CPU each."""
     answer: Answer = await ask(
         made(tmp_path), lambda cluster: scale(cluster, "deploy/web", 10, "default", SECONDS)
     )  # fmt: skip
@@ -146,8 +143,8 @@ async def test_another_size_finds_places_or_does_not(tmp_path: Path, sim: Any) -
 QUOTA = "{apiVersion: v1, kind: ResourceQuota, metadata: {name: q}, spec: {hard: {pods: '8'}}}\n"
 
 
-async def test_a_quota_is_said_to_be_what_stops_it(tmp_path: Path, sim: Any) -> None:
-    """Teaches: what is never created never pends."""
+async def test_a_quota_is_reported_as_the_limit(tmp_path: Path, sim: Any) -> None:
+    """Pods that the quota rejects are never created, so they are never Pending."""
     answer: Answer = await ask(
         made(tmp_path, QUOTA), lambda cluster: scale(cluster, "deployment/web", 6, "default", SECONDS)
     )
@@ -162,8 +159,7 @@ def pod(cpu: str, **spec: Any) -> dict[str, Any]:
     return {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "p"}, "spec": {"containers": containers, **spec}}
 
 
-async def test_as_many_as_fit_are_counted_by_node(tmp_path: Path, sim: Any) -> None:
-    """Teaches: each node takes what is left of it: CPU here, a number of Pods there."""
+async def test_the_maximum_number_of_pods_that_fit_is_counted_per_node(tmp_path: Path, sim: Any) -> None:
     found: list[Capacity] = await ask(
         made(tmp_path), lambda cluster: fit(cluster, [pod("100m")], None, as_many=True)
     )  # fmt: skip
@@ -172,8 +168,7 @@ async def test_as_many_as_fit_are_counted_by_node(tmp_path: Path, sim: Any) -> N
     assert found[0].limit.startswith("0/3 nodes are available: 1 Too many pods, 2 Insufficient cpu.")
 
 
-async def test_so_many_as_are_wanted_fit_or_not(tmp_path: Path, sim: Any) -> None:
-    """Teaches: a workload's own number, or another; in a namespace that has yet to be made."""
+async def test_fit_reports_whether_the_desired_replicas_fit(tmp_path: Path, sim: Any) -> None:
     wanted = {
         "apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "w", "namespace": "new"},
         "spec": {"replicas": 3, "template": {"spec": pod("600m")["spec"]}},
@@ -186,8 +181,7 @@ async def test_so_many_as_are_wanted_fit_or_not(tmp_path: Path, sim: Any) -> Non
     assert found[0].limit.startswith("0/3 nodes are available: 3 Insufficient cpu.")
 
 
-async def test_nobody_is_pushed_out_to_make_room(tmp_path: Path, sim: Any) -> None:
-    """Teaches: capacity is what is free, whatever the priority."""
+async def test_fit_does_not_preempt_pods(tmp_path: Path, sim: Any) -> None:
     high = {"apiVersion": "scheduling.k8s.io/v1", "kind": "PriorityClass", "metadata": {"name": "high"}, "value": 1000}
     objects = [high, pod("900m", priorityClassName="high")]
     found: list[Capacity] = await ask(made(tmp_path), lambda cluster: fit(cluster, objects, None, as_many=True))
@@ -209,8 +203,7 @@ async def test_nobody_is_pushed_out_to_make_room(tmp_path: Path, sim: Any) -> No
         (lambda cluster: fit(cluster, [], None, as_many=True), "the file contains nothing to schedule"),
     ],
 )
-async def test_senseless_questions_are_refused(tmp_path: Path, sim: Any, question: Any, words: str) -> None:
-    """Teaches: with what there is instead."""
+async def test_invalid_questions_are_rejected(tmp_path: Path, sim: Any, question: Any, words: str) -> None:
     with pytest.raises(WhatIfError) as refused:
         await ask(made(tmp_path), question)
     assert words in str(refused.value)

@@ -1,4 +1,4 @@
-"""CoreDNS in a simulated cluster: questions of Pods, on their way over the network."""
+"""CoreDNS in a simulated cluster: DNS queries from Pods over the simulated network."""
 
 from __future__ import annotations
 
@@ -61,7 +61,6 @@ def said(server: CoreDns, name: str, type_: str = "A") -> tuple[str, list[str]]:
 
 
 async def test_the_short_name_of_a_service_works_in_its_namespace(cluster: SimCluster) -> None:
-    """Teaches: the search path in resolv.conf makes web out of web.default.svc.cluster.local."""
     await with_dns(cluster, WEB, service("web", clusterIP="10.96.7.7"))
     found = await ask(cluster, "web")
     assert (found.addresses, found.full_name) == (("10.96.7.7",), "web.default.svc.cluster.local")
@@ -70,8 +69,7 @@ async def test_the_short_name_of_a_service_works_in_its_namespace(cluster: SimCl
     assert (await ask(cluster, "kubernetes")).addresses == ("10.96.0.1",)
 
 
-async def test_a_headless_service_is_the_addresses_of_its_ready_pods(cluster: SimCluster) -> None:
-    """Teaches: without a cluster IP the client chooses, from all of them."""
+async def test_a_headless_service_resolves_to_its_ready_pods(cluster: SimCluster) -> None:
     server = await with_dns(cluster, WEB, service("web", clusterIP="None"))
     pods = sorted(pod.object["status"]["podIP"] for pod in cluster.all(PODS) if pod.namespace == "default")
     name = "web.default.svc.cluster.local"
@@ -88,7 +86,7 @@ async def test_a_headless_service_is_the_addresses_of_its_ready_pods(cluster: Si
 
 
 async def test_every_kind_of_name_has_its_record(cluster: SimCluster) -> None:
-    """Teaches: the DNS specification of Kubernetes, in one table."""
+    """The cases follow the Kubernetes DNS specification."""
     server = await with_dns(
         cluster,
         service("web", clusterIP="10.96.7.7"),
@@ -107,8 +105,8 @@ async def test_every_kind_of_name_has_its_record(cluster: SimCluster) -> None:
     assert said(server, "web") == ("NXDOMAIN", [])
 
 
-async def test_a_name_without_the_record_asked_for_is_no_error(cluster: SimCluster) -> None:
-    """Teaches: NOERROR without an answer means that the name exists; the SOA record says who answers for the zone."""
+async def test_a_name_without_the_requested_record_type_returns_noerror(cluster: SimCluster) -> None:
+    """NOERROR with an empty answer means that the name exists."""
     server = await with_dns(cluster, WEB, service("web", clusterIP="None"), service("one", clusterIP="10.96.7.7"))
     name = "web.default.svc.cluster.local"
     for type_ in ("AAAA", "MX", "TXT", "PTR"):
@@ -125,8 +123,7 @@ async def test_a_name_without_the_record_asked_for_is_no_error(cluster: SimClust
     assert said(server, "cluster.local", "NS") == ("NOERROR", ["kube-dns.kube-system.svc.cluster.local."])
 
 
-async def test_without_its_pods_no_name_is_found(cluster: SimCluster) -> None:
-    """Teaches: it is always DNS; here it is DNS because nobody is behind kube-dns."""
+async def test_no_name_resolves_without_coredns_pods(cluster: SimCluster) -> None:
     await with_dns(cluster, service("web", clusterIP="10.96.7.7"))
     await cluster.kubectl.run("scale deployment coredns -n kube-system --replicas 0")
     await cluster.settle()
@@ -140,8 +137,8 @@ async def change_corefile(cluster: SimCluster, text: str) -> None:
     await cluster.apply({**stored.object, "data": {"Corefile": text}}, "kube-system")
 
 
-async def test_a_changed_corefile_counts_half_a_minute_later(cluster: SimCluster) -> None:
-    """Teaches: the plugin reload looks every 30 s; a file that is no good changes nothing."""
+async def test_a_changed_corefile_is_reloaded_after_30_seconds(cluster: SimCluster) -> None:
+    """The reload plugin checks every 30 s and keeps the old configuration if the new one is invalid."""
     server = await with_dns(cluster)
     await change_corefile(
         cluster, ".:53 {\n kubernetes cluster.local\n hosts {\n 10.9.9.9 lab.example\n fallthrough\n }\n reload\n}\n"
@@ -160,7 +157,7 @@ async def test_a_changed_corefile_counts_half_a_minute_later(cluster: SimCluster
 
 
 async def test_hosts_without_fallthrough_answers_for_all_names(cluster: SimCluster) -> None:
-    """Teaches: a classic mistake: one name of one's own, and every Service is SERVFAIL."""
+    """This is a common mistake: after adding one custom name, every Service lookup returns SERVFAIL."""
     server = await with_dns(cluster, service("web", clusterIP="10.96.7.7"))
     corefile = (
         ".:53 {\n kubernetes cluster.local\n hosts {\n 10.9.9.9 lab.example\n }\n forward . /etc/resolv.conf\n}\n"
@@ -181,8 +178,10 @@ async def test_hosts_without_fallthrough_answers_for_all_names(cluster: SimClust
      ({"hostNetwork": True, "dnsPolicy": "ClusterFirstWithHostNet"}, True),
      ({"dnsPolicy": "None", "dnsConfig": {"nameservers": ["1.1.1.1"]}}, False)],
 )  # fmt: skip
-async def test_who_asks_the_node_s_server_finds_no_service(cluster: SimCluster, fields: Object, finds: bool) -> None:
-    """Teaches: hostNetwork takes a Pod's cluster DNS away, unless its dnsPolicy says otherwise."""
+async def test_a_pod_that_uses_the_node_resolver_cannot_resolve_services(
+    cluster: SimCluster, fields: Object, finds: bool
+) -> None:
+    """A hostNetwork Pod uses the node's resolver unless its dnsPolicy says otherwise."""
     await with_dns(cluster, service("web", clusterIP="10.96.7.7"))
     spec = {"containers": [{"name": "c", "image": "busybox", "command": ["sleep", "1000"]}], **fields}
     await cluster.apply({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "asks"}, "spec": spec})
@@ -191,8 +190,7 @@ async def test_who_asks_the_node_s_server_finds_no_service(cluster: SimCluster, 
     assert ("Address: 10.96.7.7" in ended.stdout) == finds
 
 
-async def test_switched_off_the_rules_of_the_node_know_names_again(cluster: SimCluster) -> None:
-    """Teaches: a small cluster works without DNS, for its Services only."""
+async def test_service_names_still_resolve_after_the_dns_addon_is_disabled(cluster: SimCluster) -> None:
     addons = Addons(cluster)
     await addons.enable("dns")
     await cluster.apply(service("web", clusterIP="10.96.7.7"))

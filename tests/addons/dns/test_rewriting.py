@@ -1,4 +1,4 @@
-"""Which name is asked for instead."""
+"""The name rules of the CoreDNS rewrite plugin."""
 
 from __future__ import annotations
 
@@ -22,14 +22,12 @@ WEB = "web.default.svc.cluster.local"
     ],
 )
 def test_every_form_of_a_name_rule(rule: str, name: str, other: str) -> None:
-    """Teaches: CoreDNS' handbook has all of them, and a wrong kind has no effect in silence."""
     found = rule_of(rule.split())
     assert found is not None
     assert rewritten([found], name) == other
 
 
-def test_the_first_rule_that_fits_counts_unless_it_continues() -> None:
-    """Teaches: stop is the default."""
+def test_the_first_matching_rule_wins_unless_it_says_continue() -> None:
     stop, other = rule_of(["name", "a", "b"]), rule_of(["name", "b", "c"])
     go_on = rule_of(["continue", "name", "a", "b"])
     assert stop is not None

@@ -35,14 +35,12 @@ def op(name: str, path: str, **more: object) -> dict[str, object]:
     ],
 )
 def test_each_operation_changes_a_copy(operation, expected):
-    """Teaches: add, remove, replace, move, copy and test."""
     before = repr(DATA)
     assert apply_json_patch(DATA, [operation]) == expected
     assert repr(DATA) == before
 
 
-def test_what_a_patch_does_not_touch_is_shared():
-    """Teaches: only the containers on the path are copied."""
+def test_untouched_values_are_shared_with_the_original():
     patched = apply_json_patch(DATA, [op("replace", "/data/a", value="9")])
     assert patched["list"] is DATA["list"]
 
@@ -72,8 +70,8 @@ def test_what_a_patch_does_not_touch_is_shared():
         None,
     ],
 )
-def test_an_operation_that_does_not_apply_refuses_the_whole_patch_without_a_word_why(operation):
-    """Teaches: the real server's least helpful message; here the cause says more."""
+def test_a_failed_operation_rejects_the_whole_patch_with_a_generic_message(operation):
+    """The real API server does not say which operation failed either."""
     with pytest.raises(InvalidError) as caught:
         apply_json_patch(DATA, [op("add", "/data/x", value=1), operation])
     assert caught.value.message == "the server rejected our request due to an error in our request"
@@ -81,7 +79,7 @@ def test_an_operation_that_does_not_apply_refuses_the_whole_patch_without_a_word
 
 
 def test_a_missing_member_can_be_replaced_copied_and_tested():
-    """Teaches: upstream's library deviates from RFC 6902 here."""
+    """Upstream's library deviates from RFC 6902 here."""
     assert apply_json_patch({}, [op("replace", "/a", value=1)]) == {"a": 1}
     assert apply_json_patch({}, [op("copy", "/a", **{"from": "/b"})]) == {"a": None}
     assert apply_json_patch({}, [op("test", "/a", value=None)]) == {}
@@ -100,8 +98,7 @@ def test_an_operation_with_a_wrong_type_is_a_bad_request(operation, message):
     assert caught.value.message == f"error decoding patch: json: cannot unmarshal {message}"
 
 
-def test_a_patch_must_be_a_list_of_not_too_many_operations():
-    """Teaches: what is no patch is a bad request, not an invalid one."""
+def test_a_patch_must_be_a_list_with_a_limited_number_of_operations():
     with pytest.raises(BadRequestError) as caught:
         apply_json_patch(DATA, {"a": 1})
     message = "error decoding patch: json: cannot unmarshal object into Go value of type []handlers.jsonPatchOp"
@@ -120,7 +117,6 @@ objects = st.dictionaries(st.text("ab~/", min_size=1, max_size=2), documents, ma
 
 @settings(max_examples=50)
 @given(objects, objects)
-def test_a_difference_made_elsewhere_leads_from_one_object_to_the_other(source, target):
-    """Teaches: our operations mean what another implementation's mean."""
+def test_a_diff_from_the_jsonpatch_library_turns_the_source_into_the_target(source, target):
     operations = jsonpatch.make_patch(source, target).patch
     assert apply_json_patch(source, operations) == target

@@ -25,8 +25,7 @@ EXAMPLES = [
 
 
 @pytest.mark.parametrize(("target", "patch", "expected"), EXAMPLES)
-def test_the_examples_of_the_standard_hold(target, patch, expected):
-    """Teaches: a null removes, an object merges, everything else replaces."""
+def test_the_examples_of_the_rfc_hold(target, patch, expected):
     before = copy.deepcopy((target, patch))
     assert apply_merge_patch(target, patch) == expected
     assert (target, patch) == before
@@ -34,7 +33,6 @@ def test_the_examples_of_the_standard_hold(target, patch, expected):
 
 @pytest.mark.parametrize(("patch", "found"), [([], "array"), ("x", "string"), (1, "number"), (None, "null")])
 def test_a_patch_must_be_an_object(patch, found):
-    """Teaches: upstream's words for a body of the wrong type."""
     with pytest.raises(BadRequestError) as caught:
         apply_merge_patch({}, patch)
     into = "Go value of type map[string]interface {}"
@@ -50,15 +48,13 @@ objects = st.recursive(
 
 
 @given(objects, objects)
-def test_applying_a_patch_twice_is_applying_it_once(target, patch):
-    """Teaches: merge patches are idempotent, so a retry is harmless."""
+def test_applying_a_patch_twice_is_idempotent(target, patch):
     once = apply_merge_patch(target, patch)
     assert apply_merge_patch(once, patch) == once
 
 
 @given(objects, objects)
 def test_fields_that_the_patch_does_not_name_are_untouched(target, patch):
-    """Teaches: two people may patch different fields at once."""
     patched = apply_merge_patch(target, patch)
     for name in target.keys() - patch.keys():
         assert patched[name] is target[name]
@@ -66,5 +62,4 @@ def test_fields_that_the_patch_does_not_name_are_untouched(target, patch):
 
 @given(objects)
 def test_an_empty_patch_changes_nothing(target):
-    """Teaches: `kubectl patch -p '{}'` says (no change)."""
     assert apply_merge_patch(target, {}) == target

@@ -54,7 +54,6 @@ def names(items: list[dict[str, Any]]) -> list[str]:
 
 
 def test_items_merge_by_their_key_and_share_the_rest(patched):
-    """Teaches: `kubectl set image` sends one container's name and image."""
     made = patched(of_pod(containers=[{"name": "b", "image": "b:2"}]))
     assert containers(made) == [containers(DEPLOYMENT)[0], {"name": "b", "image": "b:2"}]
     assert containers(made)[0] is containers(DEPLOYMENT)[0]
@@ -62,62 +61,52 @@ def test_items_merge_by_their_key_and_share_the_rest(patched):
 
 
 def test_new_items_come_first(patched):
-    """Teaches: a sidecar added by a patch is the first container."""
     assert names(containers(patched(of_pod(containers=[{"name": "c"}])))) == ["c", "a", "b"]
 
 
-def test_patched_items_keep_the_order_of_the_patch_and_the_others_theirs(patched):
-    """Teaches: server-only items are put where they stood between known ones."""
+def test_patched_items_follow_the_patch_order_and_others_keep_their_order(patched):
     assert names(containers(patched(of_pod(containers=[{"name": "b"}, {"name": "c"}])))) == ["a", "b", "c"]
     assert names(containers(patched(of_pod(containers=[{"name": "b"}, {"name": "a"}])))) == ["b", "a"]
 
 
 def test_lists_inside_of_items_merge_too(patched):
-    """Teaches: env merges by name, args are replaced, since the schema says so."""
     made = patched(of_pod(containers=[{"name": "a", "env": [{"name": "y", "value": "2"}], "args": ["3"]}]))
     assert containers(made)[0]["env"] == [{"name": "y", "value": "2"}, {"name": "x", "value": "1"}]
     assert containers(made)[0]["args"] == ["3"]
 
 
 def test_lists_without_a_strategy_are_replaced(patched):
-    """Teaches: tolerations are atomic."""
     made = patched(of_pod(tolerations=[{"key": "other"}]))
     assert made["spec"]["template"]["spec"]["tolerations"] == [{"key": "other"}]
 
 
-def test_nulls_remove_and_are_never_kept(patched):
-    """Teaches: a null for what is not there is simply nothing."""
+def test_a_null_removes_a_field_and_is_never_kept(patched):
     made = patched({"metadata": {"labels": {"app": None, "gone": None}, "annotations": {"a": None, "b": "c"}}})
     assert made["metadata"]["labels"] == {}
     assert made["metadata"]["annotations"] == {"b": "c"}
     assert "replicas" not in patched({"spec": {"replicas": None}})["spec"]
 
 
-def test_scalars_merge_without_doubles(patched):
-    """Teaches: finalizers are a set; new ones come first."""
+def test_scalar_lists_merge_without_duplicates(patched):
     assert patched({"metadata": {"finalizers": ["three", "one"]}})["metadata"]["finalizers"] == ["three", "one", "two"]
 
 
-def test_delete_takes_an_item_away(patched):
-    """Teaches: `$patch: delete` beside the merge key."""
+def test_the_delete_directive_removes_an_item(patched):
     made = patched(of_pod(containers=[{"name": "a", "$patch": "delete"}, {"name": "b", "image": "b:2"}]))
     assert containers(made) == [{"name": "b", "image": "b:2"}]
 
 
-def test_replace_in_a_list_puts_the_patch_in_its_place(patched):
-    """Teaches: an item that says only `$patch: replace`."""
+def test_the_replace_directive_replaces_a_list(patched):
     made = patched(of_pod(containers=[{"$patch": "replace"}, {"name": "z"}]))
     assert containers(made) == [{"name": "z"}]
 
 
-def test_replace_and_delete_in_an_object(patched):
-    """Teaches: the same directives for maps."""
+def test_the_replace_and_delete_directives_work_on_maps(patched):
     assert patched({"spec": {"$patch": "replace", "replicas": 1}})["spec"] == {"replicas": 1}
     assert patched({"metadata": {"labels": {"$patch": "delete"}}})["metadata"]["labels"] == {}
 
 
 def test_retain_keys_clears_what_it_does_not_name(patched):
-    """Teaches: how changing the strategy's type gets rid of the old type's fields."""
     made = patched({"spec": {"strategy": {"$retainKeys": ["type"], "type": "Recreate"}}})
     assert made["spec"]["strategy"] == {"type": "Recreate"}
     for wrong in ({"$retainKeys": "type"}, {"$retainKeys": ["other"], "type": "Recreate"}):
@@ -125,8 +114,7 @@ def test_retain_keys_clears_what_it_does_not_name(patched):
             patched({"spec": {"strategy": wrong}})
 
 
-def test_delete_from_primitive_list_takes_scalars_away(patched):
-    """Teaches: how a finalizer is removed by a strategic merge patch."""
+def test_delete_from_primitive_list_removes_scalars(patched):
     made = patched({"metadata": {"$deleteFromPrimitiveList/finalizers": ["one"]}})
     assert made["metadata"]["finalizers"] == ["two"]
     assert "annotations" not in patched({"metadata": {"$deleteFromPrimitiveList/annotations": ["x"]}})["metadata"]
@@ -134,8 +122,7 @@ def test_delete_from_primitive_list_takes_scalars_away(patched):
         patched({"metadata": {"$deleteFromPrimitiveList/finalizers": "one"}})
 
 
-def test_set_element_order_orders(patched):
-    """Teaches: what `kubectl apply` sends along to keep the manifest's order."""
+def test_set_element_order_sets_the_order_of_items(patched):
     order = {"$setElementOrder/containers": [{"name": "b"}, {"name": "a"}]}
     assert names(containers(patched(of_pod(**order)))) == ["b", "a"]
     made = patched(of_pod(containers=[{"name": "a", "image": "a:2"}], **order))
@@ -148,8 +135,7 @@ def test_set_element_order_orders(patched):
     assert patched({"metadata": added})["metadata"]["ownerReferences"] == [{"uid": "1", "name": "n"}]
 
 
-def test_a_patch_must_agree_with_its_own_order(patched):
-    """Teaches: an item that the order does not name."""
+def test_a_patch_must_match_its_set_element_order(patched):
     patch = of_pod(containers=[{"name": "c"}], **{"$setElementOrder/containers": [{"name": "a"}]})
     with pytest.raises(ApiError, match=r"The order in patch list:\n\[map\[name:c\]\]\n doesn't match"):
         patched(patch)
@@ -171,8 +157,8 @@ def test_a_patch_must_agree_with_its_own_order(patched):
         ({"spec": {"$patch": "oops"}}, "unknown patch type: oops in map: map[$patch:oops]"),
     ],
 )  # fmt: skip
-def test_a_patch_that_cannot_be_applied_is_an_error_in_upstreams_words(patched, patch, message):
-    """Teaches: these come back with code 500 and no reason, as the real server answers."""
+def test_an_inapplicable_patch_fails_with_the_upstream_message(patched, patch, message):
+    """The real API server returns these errors with code 500 and no reason."""
     with pytest.raises(ApiError) as caught:
         patched(patch)
     assert caught.value.message == message
@@ -181,7 +167,7 @@ def test_a_patch_that_cannot_be_applied_is_an_error_in_upstreams_words(patched, 
 
 @pytest.mark.parametrize("items", [["A"], [{"name": "a"}, "A"], [5], [None], [["a"]]])
 def test_a_list_with_items_of_another_type_is_rejected(patched, items):
-    """Teaches: containers are objects; upstream rejects other items with a 500."""
+    """Upstream rejects such items with code 500."""
     with pytest.raises(ApiError, match=r"^list element types are not identical: ") as caught:
         patched(of_pod(containers=items))
     assert caught.value.code == 500
@@ -190,29 +176,26 @@ def test_a_list_with_items_of_another_type_is_rejected(patched, items):
     assert caught.value.code == 500
 
 
-def test_a_field_that_the_kind_does_not_have_cannot_be_merged(patched):
-    """Teaches: only what both sides have needs the schema; a new unknown field is for validation to refuse."""
+def test_an_unknown_field_cannot_be_merged(patched):
+    """The schema is needed only for a field that is in both the object and the patch."""
     with pytest.raises(ApiError, match='unable to find api field in struct DeploymentSpec for the json field "odd"'):
         patched({"spec": {"odd": {"a": 1}}}, {"spec": {"odd": {"b": 2}}})
     assert patched({"spec": {"odd": {"a": 1}}}, {"spec": {}}) == {"spec": {"odd": {"a": 1}}}
 
 
 def test_a_patch_must_be_an_object(patched):
-    """Teaches: `kubectl patch -p 'not json'` sends a string."""
     with pytest.raises(BadRequestError, match="json: cannot unmarshal string into Go value of type map"):
         patched("not json")
 
 
 def test_conditions_merge_by_type(schema):
-    """Teaches: why a kubelet can patch one condition without knowing the others."""
     conditions = [{"type": "Ready", "status": "True"}, {"type": "PodScheduled", "status": "True"}]
     patch = {"status": {"conditions": [{"type": "Ready", "status": "False"}]}}
     made = apply_strategic_merge_patch({"status": {"conditions": conditions}}, patch, schema, ("v1", "Pod"))
     assert made["status"]["conditions"] == [{"type": "Ready", "status": "False"}, conditions[1]]
 
 
-def test_go_prints_values_its_own_way():
-    """Teaches: how objects look in the server's error messages."""
+def test_values_in_error_messages_are_formatted_as_in_go():
     assert go_text({"b": [1, "x", None], "a": {"t": True, "f": False}}) == "map[a:map[f:false t:true] b:[1 x <nil>]]"
 
 
@@ -226,7 +209,6 @@ SCHEMA = Schema.load()
 
 @given(items, items)
 def test_merging_lists_is_a_union_that_obeys_both_orders(server, ours):
-    """Teaches: nothing is lost, nothing doubled, the patch wins, and both orders survive."""
     obj = {"spec": {"containers": server}}
     made = apply_strategic_merge_patch(obj, {"spec": {"containers": ours}}, SCHEMA, ("v1", "Pod"))["spec"]["containers"]
     by_name = {item["name"]: item for item in server} | {item["name"]: item for item in ours}
@@ -239,16 +221,15 @@ def test_merging_lists_is_a_union_that_obeys_both_orders(server, ours):
 
 
 @given(items, items)
-def test_applying_a_patch_twice_is_applying_it_once(server, ours):
-    """Teaches: a retried patch does no harm."""
+def test_applying_a_patch_twice_is_idempotent(server, ours):
     patch = {"spec": {"containers": ours}}
     once = apply_strategic_merge_patch({"spec": {"containers": server}}, patch, SCHEMA, ("v1", "Pod"))
     assert apply_strategic_merge_patch(once, patch, SCHEMA, ("v1", "Pod")) == once
 
 
 @given(items, items, st.randoms())
-def test_an_order_that_names_every_item_decides_alone(server, ours, random):
-    """Teaches: a name in the order that no item has changes nothing, though it takes the long way."""
+def test_a_complete_set_element_order_determines_the_order(server, ours, random):
+    """An extra name in the order takes the slow path, which must give the same result."""
     assume(server or ours)  # Upstream rejects an order for two empty lists.
     order = list(dict.fromkeys(names(server) + names(ours)))
     random.shuffle(order)

@@ -29,7 +29,6 @@ def body(api_version: str, kind: str, message: bytes) -> bytes:
 
 
 def test_a_map_is_a_list_of_entries() -> None:
-    """Teaches: names are numbers on the wire, and maps are repeated pairs."""
     message = field(1, field(1, "cfg") + field(2, "")) + field(2, field(1, "a") + field(2, "1"))
     assert decode(body("v1", "ConfigMap", message)) == {
         "kind": "ConfigMap",
@@ -39,8 +38,8 @@ def test_a_map_is_a_list_of_entries() -> None:
     }
 
 
-def test_a_zero_stays_only_where_go_has_a_pointer() -> None:
-    """Teaches: replicas: 0 means something, minReadySeconds: 0 does not; what Go never leaves out is there."""
+def test_a_zero_is_kept_only_where_go_has_a_pointer() -> None:
+    """`replicas: 0` is kept and `minReadySeconds: 0` is dropped. Fields that Go never omits are kept too."""
     spec = field(1, 0) + field(5, 0)  # replicas, minReadySeconds
     assert decode(body("apps/v1", "Deployment", field(2, spec)))["spec"] == {
         "replicas": 0,
@@ -51,7 +50,6 @@ def test_a_zero_stays_only_where_go_has_a_pointer() -> None:
 
 
 def test_special_types_look_like_their_json() -> None:
-    """Teaches: quantities, int-or-strings, times, bytes and negative numbers."""
     port = field(3, 80) + field(4, field(1, 1) + field(3, "web"))
     service = decode(body("v1", "Service", field(2, field(1, port))))
     # A protocol "" is absent, so that it is defaulted.
@@ -66,15 +64,13 @@ def test_special_types_look_like_their_json() -> None:
 
 
 def test_inline_messages_become_the_parents_fields() -> None:
-    """Teaches: `configMap: {name: c}` of a volume lies two messages deep."""
     source = field(19, field(1, field(1, "c")))
     pod = decode(body("v1", "Pod", field(2, field(1, field(1, "v") + field(2, source)))))
     assert pod["spec"]["volumes"] == [{"name": "v", "configMap": {"name": "c"}}]
 
 
 @pytest.mark.parametrize("data", [b"", b"{}", MAGIC + b"\xff", MAGIC + b"\x0a\xff\xff\x03", MAGIC + b"\x0a\x01"])
-def test_nonsense_is_refused(data: bytes) -> None:
-    """Teaches: a body that ends too early is an error and no guess."""
+def test_a_malformed_body_is_rejected(data: bytes) -> None:
     with pytest.raises(DecodeError):
         decode(data)
 
@@ -87,14 +83,12 @@ def test_nonsense_is_refused(data: bytes) -> None:
         field(2, b"\x0a\x05a"),  # and a string is as long as it says.
     ],
 )
-def test_a_field_of_another_type_is_refused(message: bytes) -> None:
-    """Teaches: the wire says how long a value is, not what it means; the reader must look."""
+def test_a_field_with_the_wrong_wire_type_is_rejected(message: bytes) -> None:
     with pytest.raises(DecodeError):
         decode(body("v1", "ConfigMap", message))
 
 
 def test_an_unknown_field_is_dropped() -> None:
-    """Teaches: an older server serves newer clients; what it does not know it forgets."""
     assert decode(body("v1", "ConfigMap", field(99, "new") + field(98, 7))) == {
         "kind": "ConfigMap",
         "apiVersion": "v1",
@@ -102,14 +96,12 @@ def test_an_unknown_field_is_dropped() -> None:
     }
 
 
-def test_a_custom_resource_has_no_message() -> None:
-    """Teaches: messages are compiled into the server, custom resources are not."""
+def test_a_custom_resource_has_no_protobuf_message() -> None:
     with pytest.raises(NoMessageError, match=r"Vase in example\.com/v1"):
         decode(body("example.com/v1", "Vase", b""))
 
 
-def test_a_schema_in_a_schema_in_a_schema_ends_somewhere() -> None:
-    """Teaches: bytes can nest deeper than any reader can follow."""
+def test_deeply_nested_messages_exceed_the_depth_limit() -> None:
     schema = b""
     for _ in range(5000):
         schema = field(28, schema)  # not
@@ -118,8 +110,8 @@ def test_a_schema_in_a_schema_in_a_schema_ends_somewhere() -> None:
         decode(body("apiextensions.k8s.io/v1", "CustomResourceDefinition", field(2, field(7, version))))
 
 
-def test_the_bytes_are_those_of_go() -> None:
-    """Teaches: what is no pointer is written even when it is empty, fields in the order of their numbers."""
+def test_the_encoding_is_byte_for_byte_that_of_go() -> None:
+    """Go writes non-pointer fields even when they are empty, in the order of their field numbers."""
     names = [field(number, "") for number in (2, 3, 4, 5, 6)]
     metadata = field(1, "a") + b"".join(names) + field(7, 0) + field(8, b"")
     config_map = {"kind": "ConfigMap", "apiVersion": "v1", "metadata": {"name": "a"}, "data": {"b": "2", "a": "1"}}
@@ -127,6 +119,5 @@ def test_the_bytes_are_those_of_go() -> None:
     assert encode(config_map) == body("v1", "ConfigMap", field(1, metadata) + entries) + field(3, "") + field(4, "")
 
 
-def test_an_event_of_a_watch_says_how_long_it_is() -> None:
-    """Teaches: JSON ends a line with a newline; protobuf has no such byte, so the length comes first."""
+def test_a_watch_event_has_a_length_prefix() -> None:
     assert watch_frame("ADDED", b"pod") == bytes((0, 0, 0, 14)) + field(1, "ADDED") + field(2, field(1, "pod"))

@@ -36,8 +36,7 @@ def simple(type_: str) -> str:
 
 
 @pytest.mark.parametrize("name", STRUCTS)
-def test_a_struct_is_complete_in_itself(name: str) -> None:
-    """Teaches: types exist, numbers and names are given once, and lists merge by fields that their items have."""
+def test_a_struct_has_known_types_unique_fields_and_valid_merge_keys(name: str) -> None:
     fields = struct(name)
     for field in fields:
         type_ = simple(field.type)
@@ -62,8 +61,7 @@ def definitions() -> dict[str, tuple[str, Any]]:
     return found
 
 
-def test_the_definitions_say_the_same_of_every_field() -> None:
-    """Teaches: two documents of one API, Go's source and OpenAPI, agree on names and on how lists merge."""
+def test_the_type_table_and_openapi_agree_on_every_field() -> None:
     options = {
         "merge": "x-kubernetes-patch-merge-key",
         "patch": "x-kubernetes-patch-strategy",
@@ -93,12 +91,10 @@ def test_the_definitions_say_the_same_of_every_field() -> None:
     ],
 )
 def test_a_kind_has_one_struct(api_version: str, kind: str, name: str) -> None:
-    """Teaches: a group is a Go package; options and Status belong to every group."""
     assert struct_of(api_version, kind) == name
 
 
-def test_a_type_may_be_another_name_for_a_simple_one() -> None:
-    """Teaches: a Protocol is a string, a ResourceList a map."""
+def test_a_named_type_resolves_to_its_underlying_type() -> None:
     assert underlying("core.v1.Protocol") == "string"
     assert underlying("core.v1.ResourceList") == "map[core.v1.ResourceName]resource.Quantity"
     assert [name for name in PACKAGES if set(read_package(name).structs) & set(read_package(name).named)] == []

@@ -1,4 +1,4 @@
-"""Plugins that complete an object from a class: storage, ingress, runtime; and what keeps things that are in use."""
+"""Admission plugins for storage, ingress, runtime and priority classes, and the protection of objects in use."""
 
 from __future__ import annotations
 
@@ -31,8 +31,8 @@ def claim(**spec: Any) -> Object:
     return {"metadata": {"name": "c"}, "spec": {"accessModes": ["ReadWriteOnce"], "resources": resources, **spec}}
 
 
-async def test_a_claim_gets_the_default_class_and_a_finalizer(sim: Simulation, boot: Any) -> None:
-    """Teaches: `storageClassName: ""` is an answer too, and keeps the default away."""
+async def test_a_pvc_gets_the_default_class_and_a_finalizer(sim: Simulation, boot: Any) -> None:
+    """An explicit `storageClassName: ""` disables the default class."""
     async with boot(sim) as api:
         await api.create(STORAGE_CLASSES, STANDARD)
         made = (await api.create(PERSISTENT_VOLUME_CLAIMS, claim())).object
@@ -42,8 +42,7 @@ async def test_a_claim_gets_the_default_class_and_a_finalizer(sim: Simulation, b
         assert (await api.create(PERSISTENT_VOLUME_CLAIMS, none)).object["spec"]["storageClassName"] == ""
 
 
-async def test_a_bound_claim_grows_only_if_its_class_lets_it(sim: Simulation, boot: Any) -> None:
-    """Teaches: validation lets only bound claims grow, then `allowVolumeExpansion` of the StorageClass decides."""
+async def test_a_bound_pvc_can_be_expanded_only_if_its_class_allows_it(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await api.create(STORAGE_CLASSES, STANDARD)
         made = (await api.create(PERSISTENT_VOLUME_CLAIMS, claim(volumeName="v"))).object
@@ -58,7 +57,6 @@ async def test_a_bound_claim_grows_only_if_its_class_lets_it(sim: Simulation, bo
 
 
 async def test_an_ingress_gets_the_default_class(sim: Simulation, boot: Any) -> None:
-    """Teaches: the same for Ingresses."""
     async with boot(sim) as api:
         annotations = {"ingressclass.kubernetes.io/is-default-class": "true"}
         spec = {"controller": "example.com/c"}
@@ -68,8 +66,7 @@ async def test_an_ingress_gets_the_default_class(sim: Simulation, boot: Any) -> 
         assert made.object["spec"]["ingressClassName"] == "x"
 
 
-async def test_a_runtime_class_brings_overhead_and_nodes(sim: Simulation, boot: Any) -> None:
-    """Teaches: what a sandbox costs is charged to the Pod, and only nodes that know it are chosen."""
+async def test_a_runtime_class_adds_overhead_and_a_node_selector(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await api.account()
         scheduling = {"nodeSelector": {"kata": "yes"}, "tolerations": [{"key": "kata", "operator": "Exists"}]}
@@ -87,8 +84,9 @@ async def test_a_runtime_class_brings_overhead_and_nodes(sim: Simulation, boot: 
             await api.pod("s", overhead={"cpu": "1"})
 
 
-async def test_priority_classes_have_one_default_and_the_systems_stay(sim: Simulation, boot: Any) -> None:
-    """Teaches: two defaults would make a Pod's priority a matter of chance."""
+async def test_only_one_priority_class_is_default_and_system_classes_cannot_be_deleted(
+    sim: Simulation, boot: Any
+) -> None:
     async with boot(sim) as api:
         await api.create(PRIORITY_CLASSES, {"metadata": {"name": "a"}, "value": 5, "globalDefault": True})
         with pytest.raises(ForbiddenError, match="PriorityClass a is already marked as default"):
@@ -97,8 +95,7 @@ async def test_priority_classes_have_one_default_and_the_systems_stay(sim: Simul
             await api.delete(PRIORITY_CLASSES, "system-node-critical")
 
 
-async def test_an_account_may_insist_on_its_own_secrets(sim: Simulation, boot: Any) -> None:
-    """Teaches: with the annotation a Pod mounts only secrets that its account lists."""
+async def test_a_service_account_can_enforce_mountable_secrets(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         annotations = {"kubernetes.io/enforce-mountable-secrets": "true"}
         account = {"metadata": {"name": "default", "annotations": annotations}, "secrets": [{"name": "mine"}]}

@@ -1,4 +1,4 @@
-"""LimitRanges: defaults, bounds, and which of them there may be."""
+"""LimitRanges: defaults, bounds and validation."""
 
 from __future__ import annotations
 
@@ -21,8 +21,7 @@ def pod(resources: Object | None = None, **spec: Any) -> Object:
     return {"metadata": {"name": "p"}, "spec": {"containers": [container], **spec}}
 
 
-async def test_containers_that_state_nothing_get_the_defaults(sim: Simulation, boot: Any) -> None:
-    """Teaches: a default limit is a default request too, and an annotation tells what was set."""
+async def test_containers_without_resources_get_the_defaults(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await api.account()
         await limit(api, {"type": "Container", "default": {"cpu": "500m", "memory": "128Mi"},
@@ -55,10 +54,9 @@ async def test_containers_that_state_nothing_get_the_defaults(sim: Simulation, b
          "1Mi]"),
     ],
 )  # fmt: skip
-async def test_what_is_out_of_bounds_is_refused(
+async def test_resources_outside_the_limit_range_are_rejected(
     sim: Simulation, boot: Any, item: Object, resources: Object, problem: str
 ) -> None:
-    """Teaches: minimum, maximum and ratio, of one container or of the whole Pod."""
     async with boot(sim) as api:
         await api.account()
         await limit(api, item)
@@ -67,8 +65,7 @@ async def test_what_is_out_of_bounds_is_refused(
         assert str(refused.value) == f'pods "p" is forbidden: {problem}'
 
 
-async def test_claims_have_bounds_too(sim: Simulation, boot: Any) -> None:
-    """Teaches: PersistentVolumeClaim is a type of its own; only requests count."""
+async def test_a_limit_range_also_bounds_pvc_requests(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await limit(api, {"type": "PersistentVolumeClaim", "max": {"storage": "1Gi"}})
         spec = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "2Gi"}}}
@@ -77,8 +74,7 @@ async def test_claims_have_bounds_too(sim: Simulation, boot: Any) -> None:
         assert str(refused.value).endswith("maximum storage usage per PersistentVolumeClaim is 1Gi, but request is 2Gi")
 
 
-async def test_bounds_leave_room_for_what_lies_between(sim: Simulation, boot: Any) -> None:
-    """Teaches: minimum ≤ default request ≤ default ≤ maximum; types are known and come once."""
+async def test_an_invalid_limit_range_is_rejected(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         with pytest.raises(InvalidError) as refused:
             await limit(api, {"type": "Pod", "min": {"cpu": "2"}, "max": {"cpu": "1"}, "default": {"cpu": "1"}},

@@ -37,8 +37,7 @@ async def label(api: Any, value: str, key: str = ENFORCE) -> Any:
     )  # fmt: skip
 
 
-async def test_a_restricted_namespace_takes_only_modest_pods(sim: Simulation, boot: Any) -> None:
-    """Teaches: restricted wants everything said that a container can do without."""
+async def test_a_restricted_namespace_rejects_a_pod_that_violates_the_level(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await api.account()
         await label(api, "restricted")
@@ -48,8 +47,8 @@ async def test_a_restricted_namespace_takes_only_modest_pods(sim: Simulation, bo
         await api.create(PODS, pod("modest", MODEST))
 
 
-async def test_whoever_makes_a_workload_is_warned(sim: Simulation, boot: Any) -> None:
-    """Teaches: a Deployment is stored all the same; its Pods would be refused later, out of sight."""
+async def test_creating_a_workload_with_a_violating_template_returns_a_warning(sim: Simulation, boot: Any) -> None:
+    """The Deployment is still stored. Only its Pods are rejected later."""
     async with boot(sim) as api:
         await label(api, "restricted")
         spec = {"selector": {"matchLabels": {"a": "b"}}, "template": {
@@ -58,8 +57,7 @@ async def test_whoever_makes_a_workload_is_warned(sim: Simulation, boot: Any) ->
         assert made.warnings == (f'would violate PodSecurity "restricted:latest": {NGINX}',)
 
 
-async def test_a_stricter_namespace_names_the_pods_that_break_the_rule(sim: Simulation, boot: Any) -> None:
-    """Teaches: nothing happens to Pods that are there; the labeller hears of them, and a wrong label is refused."""
+async def test_a_stricter_namespace_level_warns_about_existing_pods(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await api.account()
         await api.create(PODS, pod("b"))
@@ -106,14 +104,12 @@ async def test_a_stricter_namespace_names_the_pods_that_break_the_rule(sim: Simu
          "hostProcess (pod must not set securityContext.windowsOptions.hostProcess=true)"),
     ],
 )  # fmt: skip
-def test_what_baseline_forbids(spec: Object, problem: str) -> None:
-    """Teaches: each known way out of a container has a check and a sentence."""
+def test_the_baseline_level_reports_each_violation(spec: Object, problem: str) -> None:
     assert forbidden_detail(evaluate_pod(LevelVersion("baseline"), {}, spec)) == problem
     assert evaluate_pod(LevelVersion("privileged"), {}, spec) == []
 
 
-def test_a_level_is_what_it_was_in_its_version() -> None:
-    """Teaches: pinning a version keeps a cluster's upgrade from refusing what was allowed."""
+def test_a_pinned_version_skips_checks_that_were_added_later() -> None:
     spec = {"containers": [{"name": "c", "livenessProbe": {"httpGet": {"host": "h"}}}]}
     assert evaluate_pod(LevelVersion("baseline", 33), {}, spec) == []
     hungry = {"volumes": [{"name": "v", "hostPath": {}}, {"name": "w", "nfs": {}}]}

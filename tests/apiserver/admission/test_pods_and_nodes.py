@@ -1,4 +1,4 @@
-"""Plugins that look at a Pod's node: its zone becomes the Pod's, and its size is a bound."""
+"""Admission plugins that read a Pod's node: topology labels and resize validation."""
 
 from __future__ import annotations
 
@@ -13,8 +13,8 @@ from tests.apiserver.conftest import Api, pod_object
 ZONE, REGION = "topology.kubernetes.io/zone", "topology.kubernetes.io/region"
 
 
-async def test_a_pod_bears_the_zone_of_its_node(sim: Simulation) -> None:
-    """Teaches: since v1.35 binding copies zone and region from the node, over what the Pod said itself."""
+async def test_a_bound_pod_gets_the_zone_label_of_its_node(sim: Simulation) -> None:
+    """Since v1.35, binding copies the node's zone and region labels, overwriting those of the Pod."""
     async with Api(sim) as api:
         await api.create(NODES, {"metadata": {"name": "n1", "labels": {ZONE: "a", REGION: "eu", "disk": "ssd"}}})
         await api.pod("bound-later", labels={"app": "web", ZONE: "mine"})
@@ -25,8 +25,8 @@ async def test_a_pod_bears_the_zone_of_its_node(sim: Simulation) -> None:
         assert once["labels"] == {ZONE: "a", REGION: "eu"}
 
 
-async def test_an_older_kubelet_need_not_do_what_it_cannot(sim: Simulation) -> None:
-    """Teaches: init containers are resized since v1.36; a node says whether its kubelet can."""
+async def test_resizing_an_init_container_needs_a_node_that_declares_the_feature(sim: Simulation) -> None:
+    """Init containers can be resized since v1.36."""
     async with Api(sim) as api:
         status = {"allocatable": {"cpu": "4", "memory": "8Gi"}}
         for name, features in (("old", []), ("new", ["InPlacePodVerticalScalingInitContainers"])):
@@ -44,8 +44,7 @@ async def test_an_older_kubelet_need_not_do_what_it_cannot(sim: Simulation) -> N
         )
 
 
-async def test_a_resize_beyond_the_node_is_refused(sim: Simulation) -> None:
-    """Teaches: what the node could never give is refused by the server; the kubelet decides about the rest."""
+async def test_a_resize_that_exceeds_node_allocatable_is_rejected(sim: Simulation) -> None:
     async with Api(sim) as api:
         status = {"allocatable": {"cpu": "4", "memory": "8Gi"}}
         await api.create(NODES, {"metadata": {"name": "n1"}, "status": status})

@@ -1,4 +1,4 @@
-"""Admission policies: rules of the cluster as expressions."""
+"""Validating and mutating admission policies."""
 
 from __future__ import annotations
 
@@ -52,7 +52,7 @@ def config(name: str, **data: str) -> Object:
 
 
 async def test_a_denial_names_policy_and_binding(sim: Simulation, boot: Any) -> None:
-    """Teaches: the reason is Invalid although the text says forbidden, and there is one cause without a field."""
+    """The reason is Invalid although the message says forbidden, and there is one cause without a field."""
     async with boot(sim) as api:
         await rule(api, {"expression": "object.spec.replicas <= 5"}, rules=[DEPLOYMENT_RULE])
         await api.deployment("before", replicas=9)  # A policy without a binding does nothing.
@@ -75,8 +75,7 @@ async def test_a_denial_names_policy_and_binding(sim: Simulation, boot: Any) -> 
         await api.delete(DEPLOYMENTS, "before")  # The rule says nothing of deletions.
 
 
-async def test_messages_reasons_and_variables(sim: Simulation, boot: Any) -> None:
-    """Teaches: messageExpression wins over message; variables are worked out once they are named."""
+async def test_a_validation_can_use_a_message_expression_a_reason_and_variables(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await rule(
             api,
@@ -97,8 +96,7 @@ async def test_messages_reasons_and_variables(sim: Simulation, boot: Any) -> Non
         assert error.message.endswith(expected + 'composited variable "count" fails to evaluate: no such key: data')
 
 
-async def test_warnings_go_with_the_answer(sim: Simulation, boot: Any) -> None:
-    """Teaches: a new rule is tried out with Warn before it denies."""
+async def test_the_warn_action_adds_a_warning_to_the_response(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await rule(api, {"expression": "has(object.data)", "message": "no data"})
         await bind(api, "p", ["Warn", "Audit"])
@@ -107,8 +105,7 @@ async def test_warnings_go_with_the_answer(sim: Simulation, boot: Any) -> None:
         assert response.warnings == (text,)
 
 
-async def test_errors_count_as_the_failure_policy_says(sim: Simulation, boot: Any) -> None:
-    """Teaches: Ignore lets pass what cannot be decided."""
+async def test_evaluation_errors_follow_the_failure_policy(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await rule(api, {"expression": "object.data.x == '1'"}, failurePolicy="Ignore")
         await bind(api, "p")
@@ -116,8 +113,7 @@ async def test_errors_count_as_the_failure_policy_says(sim: Simulation, boot: An
         await refusal(api.create(CONFIG_MAPS, config("wrong", x="2")))
 
 
-async def test_match_conditions_and_selectors_narrow(sim: Simulation, boot: Any) -> None:
-    """Teaches: what a policy does not match it does not evaluate."""
+async def test_match_conditions_and_selectors_limit_which_requests_are_evaluated(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await api.create(NAMESPACES, {"metadata": {"name": "free", "labels": {"free": "yes"}}})
         await rule(
@@ -140,8 +136,7 @@ async def test_match_conditions_and_selectors_narrow(sim: Simulation, boot: Any)
         assert error.message.endswith("failed expression: false")
 
 
-async def test_deletions_have_only_an_old_object(sim: Simulation, boot: Any) -> None:
-    """Teaches: `object` is null in a DELETE."""
+async def test_a_delete_request_has_only_an_old_object(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await api.create(CONFIG_MAPS, config("kept", keep="yes"))
         condition = "request.operation != 'DELETE' || (object == null && oldObject.data.keep != 'yes')"
@@ -153,7 +148,6 @@ async def test_deletions_have_only_an_old_object(sim: Simulation, boot: Any) -> 
 
 
 async def test_parameters_are_objects_of_any_kind(sim: Simulation, boot: Any) -> None:
-    """Teaches: what is missing denies or allows, as the binding says."""
     async with boot(sim) as api:
         await rule(
             api,
@@ -171,8 +165,7 @@ async def test_parameters_are_objects_of_any_kind(sim: Simulation, boot: Any) ->
         await refusal(api.deployment("four", replicas=4))
 
 
-async def test_authorization_can_be_asked(sim: Simulation, boot: Any) -> None:
-    """Teaches: `authorizer` answers what the cluster's own authorization would."""
+async def test_a_policy_can_query_the_authorizer(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         question = "authorizer.group('apps').resource('deployments').namespace('default').check('create').allowed()"
         await rule(api, {"expression": question})
@@ -221,16 +214,14 @@ INVALID: list[tuple[Object, str]] = [
 
 
 @pytest.mark.parametrize(("spec", "text"), INVALID, ids=[text[:50] for _, text in INVALID])
-async def test_a_policy_that_makes_no_sense_is_refused(sim: Simulation, boot: Any, spec: Object, text: str) -> None:
-    """Teaches: expressions are compiled when the policy is written, not when it is needed."""
+async def test_an_invalid_policy_is_rejected(sim: Simulation, boot: Any, spec: Object, text: str) -> None:
     async with boot(sim) as api:
         body = {"matchConstraints": {"resourceRules": [MAP_RULE]}, **spec}
         error = await refusal(api.create(VALIDATING_POLICIES, {"metadata": {"name": "p"}, "spec": body}))
         assert text in error.message
 
 
-async def test_a_binding_that_makes_no_sense_is_refused(sim: Simulation, boot: Any) -> None:
-    """Teaches: Deny and Warn together would say everything twice."""
+async def test_an_invalid_binding_is_rejected(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         error = await refusal(bind(api, "p", ["Deny", "Warn"]))
         assert "must not contain both Deny and Warn" in error.message
@@ -238,8 +229,7 @@ async def test_a_binding_that_makes_no_sense_is_refused(sim: Simulation, boot: A
         assert "name and selector are mutually exclusive" in error.message
 
 
-async def test_defaults_of_policies(sim: Simulation, boot: Any) -> None:
-    """Teaches: a rule means all scopes and equivalent versions unless it says otherwise."""
+async def test_a_policy_gets_its_defaults(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await rule(api, {"expression": "true"})
         spec = (await api.get(VALIDATING_POLICIES, "p")).object["spec"]
@@ -269,8 +259,7 @@ def json_patch(expression: str) -> Object:
     return {"patchType": "JSONPatch", "jsonPatch": {"expression": expression}}
 
 
-async def test_a_policy_completes_objects(sim: Simulation, boot: Any) -> None:
-    """Teaches: a piece is merged in, a patch is applied; both see the object as it is by then."""
+async def test_a_mutating_policy_changes_objects(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await mutation(
             api,
@@ -286,7 +275,6 @@ async def test_a_policy_completes_objects(sim: Simulation, boot: Any) -> None:
 
 
 async def test_items_of_lists_are_merged_by_their_keys(sim: Simulation, boot: Any) -> None:
-    """Teaches: a sidecar is added behind the containers that are there."""
     async with boot(sim) as api:
         path = "Object.spec.template.spec"
         pod_spec = f"{path}{{containers: [{path}.containers{{name: 'proxy', image: 'proxy:1'}}]}}"
@@ -299,8 +287,8 @@ async def test_items_of_lists_are_merged_by_their_keys(sim: Simulation, boot: An
         assert containers[1]["imagePullPolicy"] == "IfNotPresent"  # Defaults come after the change.
 
 
-async def test_what_cannot_be_applied_refuses_the_request(sim: Simulation, boot: Any) -> None:
-    """Teaches: the words are the policy's alone; "is forbidden" does not precede them."""
+async def test_a_mutation_that_cannot_be_applied_denies_the_request(sim: Simulation, boot: Any) -> None:
+    """The message has no "is forbidden" prefix."""
     async with boot(sim) as api:
         await mutation(api, "m", apply("Object{spec: Object.spec{x: 1}}"))
         error = await refusal(api.create(CONFIG_MAPS, config("x")))
@@ -309,8 +297,7 @@ async def test_what_cannot_be_applied_refuses_the_request(sim: Simulation, boot:
         assert ".spec: field not declared in schema" in error.message
 
 
-async def test_policies_see_what_later_ones_did_if_needed(sim: Simulation, boot: Any) -> None:
-    """Teaches: with IfNeeded a policy is asked once more when another has changed the object."""
+async def test_reinvocation_if_needed_lets_a_policy_see_later_mutations(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         seen = "Object{metadata: Object.metadata{annotations: {'seen': object.?data.late.orValue('no')}}}"
         await mutation(api, "a", apply(seen), policy="IfNeeded")
@@ -320,7 +307,6 @@ async def test_policies_see_what_later_ones_did_if_needed(sim: Simulation, boot:
 
 
 async def test_a_mutating_policy_must_give_an_object_or_patches(sim: Simulation, boot: Any) -> None:
-    """Teaches: the kind of mutation says what the expression gives."""
     async with boot(sim) as api:
         error = await refusal(mutation(api, "m", apply("{'a': 'b'}")))
         assert "must evaluate to Object but got map(string, string)" in error.message

@@ -1,4 +1,4 @@
-"""Quotas: what admission charges and refuses, and which quotas there may be."""
+"""ResourceQuotas: what admission charges and rejects, and how quotas are validated."""
 
 from __future__ import annotations
 
@@ -35,8 +35,8 @@ def pod(name: str, requests: Object | None = None, **spec: Any) -> Object:
     return {"metadata": {"name": name}, "spec": {"containers": [container], **spec}}
 
 
-async def test_what_is_created_is_charged_at_once_and_too_much_is_refused(sim: Simulation, boot: Any) -> None:
-    """Teaches: admission itself writes the usage, so that two requests cannot both get the last place."""
+async def test_a_create_is_charged_at_once_and_rejected_over_the_quota(sim: Simulation, boot: Any) -> None:
+    """Admission writes the usage itself, so two concurrent requests cannot both take the last of the quota."""
     async with boot(sim) as api:
         await api.account()
         await quota(api, {"pods": "2", "requests.cpu": "500m"})
@@ -49,8 +49,7 @@ async def test_what_is_created_is_charged_at_once_and_too_much_is_refused(sim: S
         assert await used(api) == {"pods": "1", "requests.cpu": "200m"}
 
 
-async def test_what_a_quota_counts_must_be_stated(sim: Simulation, boot: Any) -> None:
-    """Teaches: with a quota on cpu a container that says nothing of cpu cannot be counted."""
+async def test_a_container_must_specify_the_resources_that_a_quota_tracks(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await api.account()
         await quota(api, {"limits.cpu": "2", "requests.memory": "1Gi"})
@@ -60,7 +59,6 @@ async def test_what_a_quota_counts_must_be_stated(sim: Simulation, boot: Any) ->
 
 
 async def test_a_dry_run_is_refused_but_never_charged(sim: Simulation, boot: Any) -> None:
-    """Teaches: dryRun=All asks admission without any effect."""
     async with boot(sim) as api:
         await quota(api, {"secrets": "1"})
         secret = {"metadata": {"name": "a"}}
@@ -72,7 +70,7 @@ async def test_a_dry_run_is_refused_but_never_charged(sim: Simulation, boot: Any
 
 
 async def test_a_quota_without_a_status_limits_nothing_yet(sim: Simulation, boot: Any) -> None:
-    """Teaches: a quota holds from when its controller has counted; a half-known one refuses."""
+    """Until the controller writes the status, nothing is enforced. A status without usage rejects requests."""
     async with boot(sim) as api:
         await api.create(RESOURCE_QUOTAS, {"metadata": {"name": "q"}, "spec": {"hard": {"secrets": "0"}}})
         await api.create(SECRETS, {"metadata": {"name": "a"}})
@@ -84,7 +82,6 @@ async def test_a_quota_without_a_status_limits_nothing_yet(sim: Simulation, boot
 
 
 async def test_a_service_that_becomes_a_node_port_is_charged_the_difference(sim: Simulation, boot: Any) -> None:
-    """Teaches: updates of Services and claims can use more than before."""
     async with boot(sim) as api:
         await quota(api, {"services": "1", "services.nodeports": "0"})
         spec = {"ports": [{"port": 80}], "selector": {"a": "b"}}
@@ -97,8 +94,7 @@ async def test_a_service_that_becomes_a_node_port_is_charged_the_difference(sim:
         )
 
 
-async def test_scopes_choose_pods(sim: Simulation, boot: Any) -> None:
-    """Teaches: a quota on BestEffort Pods has nothing to say of others."""
+async def test_quota_scopes_select_pods(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await api.account()
         await quota(api, {"pods": "1"}, scopes=["BestEffort"])
@@ -108,8 +104,7 @@ async def test_scopes_choose_pods(sim: Simulation, boot: Any) -> None:
         assert "exceeded quota: q" in await refusal(api, PODS, pod("more"))
 
 
-async def test_storage_is_counted_in_all_and_of_its_class(sim: Simulation, boot: Any) -> None:
-    """Teaches: `gold.storageclass.storage.k8s.io/requests.storage` limits one class."""
+async def test_storage_is_counted_in_total_and_per_storage_class(sim: Simulation, boot: Any) -> None:
     gold = "gold.storageclass.storage.k8s.io/requests.storage"
     async with boot(sim) as api:
         await quota(api, {"requests.storage": "10Gi", gold: "2Gi"})
@@ -146,16 +141,14 @@ async def test_storage_is_counted_in_all_and_of_its_class(sim: Simulation, boot:
         ),
     ],
 )  # fmt: skip
-async def test_a_quota_that_makes_no_sense_is_refused(sim: Simulation, boot: Any, spec: Object, problem: str) -> None:
-    """Teaches: which resources, amounts and scopes a quota may have."""
+async def test_an_invalid_quota_is_rejected(sim: Simulation, boot: Any, spec: Object, problem: str) -> None:
     async with boot(sim) as api:
         with pytest.raises(InvalidError) as refused:
             await api.create(RESOURCE_QUOTAS, {"metadata": {"name": "bad"}, "spec": spec})
         assert problem in str(refused.value)
 
 
-async def test_scopes_are_for_life(sim: Simulation, boot: Any) -> None:
-    """Teaches: what was counted under one scope means nothing under another."""
+async def test_quota_scopes_are_immutable(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await quota(api, {"pods": "1"})
         with pytest.raises(InvalidError) as refused:

@@ -67,8 +67,7 @@ def config(name: str = "x", **data: str) -> Object:
     return {"metadata": {"name": name}, "data": data}
 
 
-async def test_a_webhook_denies_in_its_own_words(sim: Simulation, boot: Any) -> None:
-    """Teaches: code and reason are the webhook's; the words say whose they are."""
+async def test_a_denial_has_the_code_reason_and_message_of_the_webhook(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         denial = {"allowed": False, "status": {"message": "not today", "code": 418}}
         heard = listen(sim, "a.b.c", lambda request: denial if request["name"] == "bad" else {})
@@ -83,8 +82,7 @@ async def test_a_webhook_denies_in_its_own_words(sim: Simulation, boot: Any) -> 
         assert (heard[-1]["operation"], heard[-1]["object"]) == ("DELETE", None)
 
 
-async def test_webhooks_change_new_and_old_objects(sim: Simulation, boot: Any) -> None:
-    """Teaches: a change is computed again with the webhook's answer, and only then written."""
+async def test_a_mutating_webhook_changes_creates_and_updates(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         operations = patch({"op": "add", "path": "/metadata/labels", "value": {"seen": "yes"}})
         heard = listen(sim, "a.b.c", lambda _request: {**operations, "warnings": ["labelled"]})
@@ -98,8 +96,7 @@ async def test_webhooks_change_new_and_old_objects(sim: Simulation, boot: Any) -
         assert len(heard) == 2
 
 
-async def test_an_answer_about_an_old_object_is_no_answer(sim: Simulation, boot: Any) -> None:
-    """Teaches: who loses the race computes again, and asks again."""
+async def test_a_webhook_is_called_again_after_a_write_conflict(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await api.create(CONFIG_MAPS, config(k="1"))
 
@@ -121,7 +118,6 @@ async def test_an_answer_about_an_old_object_is_no_answer(sim: Simulation, boot:
 
 
 async def test_a_webhook_that_hangs_fails_after_its_timeout(sim: Simulation, boot: Any) -> None:
-    """Teaches: Fail refuses what cannot be asked, Ignore lets it pass; others go on meanwhile."""
     async with boot(sim) as api:
 
         async def hang(_request: Object) -> Object:
@@ -141,8 +137,7 @@ async def test_a_webhook_that_hangs_fails_after_its_timeout(sim: Simulation, boo
         await api.create(CONFIG_MAPS, config())
 
 
-async def test_a_service_that_is_not_there(sim: Simulation, boot: Any) -> None:
-    """Teaches: the commonest way to lock oneself out of a cluster."""
+async def test_a_webhook_with_a_missing_service_or_no_endpoints_fails_the_request(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         service = {"service": {"name": "guard", "namespace": "default"}}
         await configure(api, VALIDATING_WEBHOOKS, hook("a.b.c", clientConfig=service))
@@ -157,8 +152,7 @@ async def test_a_service_that_is_not_there(sim: Simulation, boot: Any) -> None:
         await api.create(CONFIG_MAPS, config())
 
 
-async def test_webhooks_are_asked_again_if_needed(sim: Simulation, boot: Any) -> None:
-    """Teaches: IfNeeded sees what later webhooks did; Never does not."""
+async def test_reinvocation_if_needed_calls_a_webhook_again(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         first = listen(sim, "first.b.c", lambda _request: {})
         second = listen(sim, "second.b.c", lambda _request: patch({"op": "add", "path": "/data/late", "value": "1"}))
@@ -169,8 +163,7 @@ async def test_webhooks_are_asked_again_if_needed(sim: Simulation, boot: Any) ->
         assert len(second) == 1
 
 
-async def test_a_dry_run_asks_only_the_harmless(sim: Simulation, boot: Any) -> None:
-    """Teaches: matchConditions and selectors spare a webhook what does not concern it."""
+async def test_match_conditions_skip_a_webhook_and_a_dry_run_is_passed_to_it(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         heard = listen(sim, "a.b.c", lambda _request: {})
         condition = {"name": "only", "expression": "object.metadata.name == 'asked'"}
@@ -200,10 +193,9 @@ INVALID: list[tuple[Object, str]] = [
 
 
 @pytest.mark.parametrize(("change", "text"), INVALID, ids=[text[:40] for _, text in INVALID])
-async def test_a_configuration_that_makes_no_sense_is_refused(
+async def test_an_invalid_webhook_configuration_is_rejected(
     sim: Simulation, boot: Any, change: Object, text: str
 ) -> None:
-    """Teaches: what would lock everybody out is refused as far as it can be seen."""
     async with boot(sim) as api:
         made = {name: value for name, value in {**hook("a.b.c"), **change}.items() if value is not None}
         error = await refusal(configure(api, VALIDATING_WEBHOOKS, made))
@@ -211,8 +203,8 @@ async def test_a_configuration_that_makes_no_sense_is_refused(
         assert text in error.message
 
 
-async def test_a_webhook_forbids_to_attach(sim: Simulation, boot: Any) -> None:
-    """Teaches: exec, attach and their kin are CONNECT, and the object is what the client asks for."""
+async def test_a_webhook_can_deny_attach(sim: Simulation, boot: Any) -> None:
+    """For exec and attach, the operation is CONNECT and the object holds the client's options."""
     async with boot(sim) as api:
         heard = listen(sim, "a.b.c", lambda _: {"allowed": False, "status": {"message": "hands off"}})
         rule = {"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CONNECT"], "resources": ["pods/attach"]}
@@ -225,7 +217,6 @@ async def test_a_webhook_forbids_to_attach(sim: Simulation, boot: Any) -> None:
 
 
 async def test_what_a_webhook_adds_to_a_custom_object_is_pruned(sim: Simulation, boot: Any) -> None:
-    """Teaches: the schema has the last word, also over webhooks."""
     async with boot(sim) as api:
         schema = {"type": "object", "properties": {"known": {"type": "string"}}}
         version = {"name": "v1", "served": True, "storage": True, "schema": {"openAPIV3Schema": schema}}

@@ -1,4 +1,4 @@
-"""Who may grant rights, and who may approve certificates."""
+"""RBAC privilege escalation prevention, and permissions for approving certificates."""
 
 from __future__ import annotations
 
@@ -46,8 +46,7 @@ async def editor_of_roles(api: Any) -> None:
     await asyncio.sleep(0.001)
 
 
-async def test_nobody_grants_what_he_does_not_have(sim: Simulation, boot: Any) -> None:
-    """Teaches: the right to write roles is not the right to everything; the refusal lists what is missing."""
+async def test_a_user_cannot_grant_permissions_that_they_do_not_have(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await editor_of_roles(api)
         with pytest.raises(ForbiddenError) as refusal:
@@ -60,8 +59,8 @@ async def test_nobody_grants_what_he_does_not_have(sim: Simulation, boot: Any) -
         await api.create(ROLES, role({**RULES, "resources": ["pods"]}), credential=JOE)
 
 
-async def test_nobody_binds_a_role_that_is_more_than_he_has(sim: Simulation, boot: Any) -> None:
-    """Teaches: binding is granting; the verb `bind` on the role is the way out."""
+async def test_a_user_cannot_bind_a_role_with_permissions_that_they_do_not_have(sim: Simulation, boot: Any) -> None:
+    """The `bind` verb on the role allows it anyway."""
     async with boot(sim) as api:
         await editor_of_roles(api)
         with pytest.raises(ForbiddenError, match=r"is attempting to grant RBAC permissions not currently held"):
@@ -87,8 +86,7 @@ def request(text: str = "CERTIFICATE REQUEST", **spec: Any) -> Object:
     return {"metadata": {"name": "joe"}, "spec": {**wanted, **spec}}
 
 
-async def test_a_certificate_request_says_who_sent_it(sim: Simulation, boot: Any) -> None:
-    """Teaches: the server writes down the sender, whatever the request claims; and nothing of it changes later."""
+async def test_a_csr_records_the_authenticated_requester(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         stored = await api.create(CERTIFICATE_SIGNING_REQUESTS, request(username="root", groups=["x"]))
         assert stored.object["spec"]["username"] == "kubernetes-admin"
@@ -108,16 +106,14 @@ async def test_a_certificate_request_says_who_sent_it(sim: Simulation, boot: Any
         (request(signerName="joe"), "must be a fully qualified domain and path"),
     ],
 )
-async def test_certificate_requests_that_are_refused(sim: Simulation, boot: Any, obj: Object, message: str) -> None:
-    """Teaches: what a request must bring."""
+async def test_an_invalid_csr_is_rejected(sim: Simulation, boot: Any, obj: Object, message: str) -> None:
     async with boot(sim) as api:
         with pytest.raises(InvalidError) as refusal:
             await api.create(CERTIFICATE_SIGNING_REQUESTS, obj)
         assert message in refusal.value.message
 
 
-async def test_approving_needs_a_right_for_the_signer(sim: Simulation, boot: Any) -> None:
-    """Teaches: who may update approvals still needs `approve` on the signer."""
+async def test_approving_a_csr_needs_the_approve_permission_on_the_signer(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await api.create(CERTIFICATE_SIGNING_REQUESTS, request())
         rule = {

@@ -27,8 +27,7 @@ CHANGES = st.lists(
 
 
 @given(changes=CHANGES)
-def test_the_index_says_what_looking_at_all_pods_would(changes: list[tuple[str, bool, str, str]]) -> None:
-    """Teaches: an index is right when nobody can tell it from a search."""
+def test_the_index_matches_a_scan_of_all_pods(changes: list[tuple[str, bool, str, str]]) -> None:
     pods, index = dict[str, Stored](), NodePods()
     for key, is_there, node, secret in changes:
         stored = pod(key, node, secret) if is_there else None
@@ -43,8 +42,7 @@ def test_the_index_says_what_looking_at_all_pods_would(changes: list[tuple[str, 
         assert sorted(index.pod_keys()) == sorted(k for k, p in pods.items() if p.object["spec"].get("nodeName"))
 
 
-def test_what_a_pod_refers_to_is_looked_up_once_for_a_spec() -> None:
-    """Teaches: a Pod's status changes often, its spec hardly ever."""
+def test_the_references_of_a_pod_are_computed_once_per_spec() -> None:
     index = NodePods()
     first = pod("a/p", "n1", "s")
     index.set("a/p", first)

@@ -1,4 +1,4 @@
-"""Roles and bindings: who gets which rules, and how the server says why."""
+"""Roles and bindings: which rules apply to a user, and the reason that the authorizer gives."""
 
 from __future__ import annotations
 
@@ -56,8 +56,7 @@ def binding(role_name: str, subject: Object, *, kind: str = "Role", namespace: s
 USER_JOE = {"kind": "User", "name": "joe"}
 
 
-def test_a_role_counts_in_its_namespace_only() -> None:
-    """Teaches: the same role gives nothing in the namespace next door."""
+def test_a_role_applies_only_in_its_namespace() -> None:
     rbac = authorizer(role("reader", READ_PODS), binding("reader", USER_JOE))
     rbac.authorize(JOE, Request("list", PODS, "a"))
     for request in (Request("list", PODS, "b"), Request("list", PODS), Request("delete", PODS, "a", "p")):
@@ -66,7 +65,6 @@ def test_a_role_counts_in_its_namespace_only() -> None:
 
 
 def test_the_reason_names_binding_role_and_subject() -> None:
-    """Teaches: a SubjectAccessReview tells through which binding somebody may."""
     rbac = authorizer(role("reader", READ_PODS), binding("reader", USER_JOE))
     decision = rbac.decide(JOE, Attributes("get", "a", "", "pods"))
     assert decision == (True, 'RBAC: allowed by RoleBinding "b/a" of Role "reader" to User "joe"')
@@ -76,8 +74,7 @@ def test_the_reason_names_binding_role_and_subject() -> None:
     )
 
 
-def test_a_binding_to_a_role_that_is_not_there_explains_the_refusal() -> None:
-    """Teaches: a binding may come before its role; until then the refusal says what is missing."""
+def test_a_denial_names_the_missing_role_of_a_binding() -> None:
     rbac = authorizer(binding("ghost", USER_JOE))
     with pytest.raises(ForbiddenError) as refusal:
         rbac.authorize(JOE, Request("list", PODS, "a"))
@@ -87,8 +84,8 @@ def test_a_binding_to_a_role_that_is_not_there_explains_the_refusal() -> None:
     )
 
 
-def test_a_change_of_a_role_counts_at_once() -> None:
-    """Teaches: decisions are remembered only until a role or binding changes."""
+def test_a_role_change_takes_effect_at_once() -> None:
+    """Decisions are cached only until a role or binding changes."""
     rbac = authorizer(role("reader"), binding("reader", USER_JOE))
     request = Request("list", PODS, "a")
     with pytest.raises(ForbiddenError):
@@ -100,8 +97,8 @@ def test_a_change_of_a_role_counts_at_once() -> None:
         rbac.authorize(JOE, request)
 
 
-def test_a_rule_can_name_objects() -> None:
-    """Teaches: resourceNames narrow a rule; a list is allowed if its field selector names such an object."""
+def test_resource_names_restrict_a_rule() -> None:
+    """A list is allowed if its field selector names one of the objects."""
     rule = {"verbs": ["get", "list", "update"], "apiGroups": [""], "resources": ["configmaps"], "resourceNames": ["c"]}
     rbac = authorizer(role("one", rule), binding("one", USER_JOE))
     rbac.authorize(JOE, Request("get", CONFIG_MAPS, "a", "c"))
@@ -111,16 +108,14 @@ def test_a_rule_can_name_objects() -> None:
             rbac.authorize(JOE, request)
 
 
-def test_a_namespace_lies_in_itself() -> None:
-    """Teaches: whoever may view a namespace's objects may read the Namespace, and no other one."""
+def test_a_role_binding_also_covers_its_own_namespace_object() -> None:
     rbac = authorizer(binding("view", USER_JOE, kind="ClusterRole"))
     rbac.authorize(JOE, Request("get", NAMESPACES, name="a"))
     with pytest.raises(ForbiddenError, match=r'in the namespace "b"$'):
         rbac.authorize(JOE, Request("get", NAMESPACES, name="b"))
 
 
-def test_wildcards_reach_subresources() -> None:
-    """Teaches: `*` covers everything, `*/scale` the scale of everything."""
+def test_wildcards_cover_subresources() -> None:
     rule = {"verbs": ["get"], "apiGroups": ["*"], "resources": ["*/scale"]}
     rbac = authorizer(role("scaler", rule), binding("scaler", USER_JOE))
     assert rbac.decide(JOE, Attributes("get", "a", "apps", "deployments", "scale")).allowed
@@ -128,7 +123,7 @@ def test_wildcards_reach_subresources() -> None:
 
 
 def test_a_service_account_is_bound_by_namespace_and_name() -> None:
-    """Teaches: without a namespace the subject is of the binding's own."""
+    """A subject without a namespace defaults to the namespace of the binding."""
     bot = service_account_user("a", "bot")
     for subject in (
         {"kind": "ServiceAccount", "name": "bot"},
@@ -141,7 +136,6 @@ def test_a_service_account_is_bound_by_namespace_and_name() -> None:
 
 
 def test_anonymous_sees_health_and_version_and_nothing_else() -> None:
-    """Teaches: system:public-info-viewer is for everybody, system:discovery for those who are known."""
     rbac = authorizer()
     for path in ("/healthz", "/livez", "/readyz", "/version"):
         assert rbac.decide(ANONYMOUS, Attributes("get", path=path)).allowed
@@ -152,7 +146,6 @@ def test_anonymous_sees_health_and_version_and_nothing_else() -> None:
 
 
 def test_admin_edit_and_view_build_on_each_other() -> None:
-    """Teaches: aggregated roles: admin has what edit has, edit what view has; and view sees no Secrets."""
     roles = {obj["metadata"]["name"]: obj for row, obj in bootstrap_objects() if row is CLUSTER_ROLES}
     rules = {name: roles[name]["rules"] for name in ("view", "edit", "admin")}
     assert all(rule in rules["edit"] for rule in rules["view"])
@@ -163,10 +156,9 @@ def test_admin_edit_and_view_build_on_each_other() -> None:
 
 
 @pytest.mark.parametrize("stored", [True, False])
-async def test_the_bootstrap_policy_counts_whether_it_is_stored_or_not(
+async def test_the_bootstrap_policy_applies_whether_it_is_stored_or_not(
     sim: Simulation, boot: Any, stored: bool
 ) -> None:
-    """Teaches: the same rights in a served cluster, where the roles are objects, and in a virtual run."""
     async with boot(sim, writes_policy=stored) as api:
         roles = [item.name for item in (await api.call("list", CLUSTER_ROLES)).items]
         assert ("cluster-admin" in roles) is stored

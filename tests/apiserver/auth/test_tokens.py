@@ -1,4 +1,4 @@
-"""Tokens of service accounts: what they say, for how long, and what ends them."""
+"""ServiceAccount tokens: their claims, their expiry, and what invalidates them."""
 
 from __future__ import annotations
 
@@ -37,8 +37,7 @@ def who(api: Any, answer: Object) -> User:
     return user
 
 
-async def test_a_token_says_whose_it_is_and_for_how_long(sim: Simulation, boot: Any) -> None:
-    """Teaches: the claims of a bound token; anybody can read them, only the cluster can sign them."""
+async def test_a_token_has_claims_for_its_subject_and_expiry(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await api.account()
         answer = await token(api, expirationSeconds=600)
@@ -53,8 +52,7 @@ async def test_a_token_says_whose_it_is_and_for_how_long(sim: Simulation, boot: 
         assert user.extra == (("authentication.kubernetes.io/credential-id", (f"JTI={claims['jti']}",)),)
 
 
-async def test_a_token_ends_at_its_time_on_the_cluster_s_clock(sim: Simulation, boot: Any) -> None:
-    """Teaches: nobody revokes a token; it ends."""
+async def test_a_token_expires_by_the_cluster_clock(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await api.account()
         answer = await token(api, expirationSeconds=600)
@@ -65,8 +63,7 @@ async def test_a_token_ends_at_its_time_on_the_cluster_s_clock(sim: Simulation, 
             who(api, answer)
 
 
-async def test_a_token_ends_with_its_account_and_with_its_pod(sim: Simulation, boot: Any) -> None:
-    """Teaches: bound tokens: when the Pod is gone its token opens nothing any more."""
+async def test_a_token_is_invalid_once_its_service_account_or_pod_is_deleted(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await api.account()
         await api.pod("web")
@@ -84,7 +81,6 @@ async def test_a_token_ends_with_its_account_and_with_its_pod(sim: Simulation, b
 
 
 async def test_a_token_of_another_audience_or_key_is_refused(sim: Simulation, boot: Any) -> None:
-    """Teaches: a token made for somebody else does not open the API, and neither does a forged one."""
     async with boot(sim) as api:
         await api.account()
         answer = await token(api, audiences=["vault"])
@@ -100,7 +96,6 @@ async def test_a_token_of_another_audience_or_key_is_refused(sim: Simulation, bo
 
 
 async def test_a_token_of_one_namespace_does_not_read_another(sim: Simulation, boot: Any) -> None:
-    """Teaches: a token is a name and groups; what they may is for roles to say."""
     async with boot(sim) as api:
         await api.account()
         credential = BearerToken((await token(api))["status"]["token"])
@@ -120,10 +115,9 @@ async def test_a_token_of_one_namespace_does_not_read_another(sim: Simulation, b
          "cannot bind token to object of type /v1, Kind=ConfigMap"),
     ],
 )  # fmt: skip
-async def test_requests_that_are_refused(
+async def test_an_invalid_token_request_is_rejected(
     sim: Simulation, boot: Any, account: str, spec: Object, kind: type[ApiError], message: str
 ) -> None:
-    """Teaches: what a TokenRequest must respect."""
     async with boot(sim) as api:
         await api.account()
         with pytest.raises(kind) as refusal:
@@ -131,8 +125,7 @@ async def test_requests_that_are_refused(
         assert refusal.value.message == message
 
 
-async def test_a_token_is_for_the_account_that_was_meant(sim: Simulation, boot: Any) -> None:
-    """Teaches: an account that was made anew is another one; who names the old uid gets no token."""
+async def test_a_token_request_with_another_service_account_uid_is_a_conflict(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await api.account()
         body = {"metadata": {"uid": "old"}, "spec": {}}
@@ -143,8 +136,7 @@ async def test_a_token_is_for_the_account_that_was_meant(sim: Simulation, boot: 
 
 
 @pytest.mark.cluster(nodes=1)
-async def test_a_token_secret_is_filled_and_goes_with_its_account(cluster: Any) -> None:
-    """Teaches: a Secret of the type is completed by the tokens controller, and lives no longer than the account."""
+async def test_a_token_secret_is_populated_and_deleted_with_its_service_account(cluster: Any) -> None:
     await cluster.client.create(SERVICE_ACCOUNTS, {"metadata": {"name": "bot", "namespace": "default"}})
     annotations = {"kubernetes.io/service-account.name": "bot"}
     secret = {"apiVersion": "v1", "kind": "Secret", "type": "kubernetes.io/service-account-token"}
@@ -161,8 +153,7 @@ async def test_a_token_secret_is_filled_and_goes_with_its_account(cluster: Any) 
     assert not (await cluster.client.list(SECRETS, "default")).items
 
 
-def test_a_legacy_token_names_its_secret() -> None:
-    """Teaches: such a token does not end by itself, only with its Secret."""
+def test_a_legacy_token_has_no_expiry() -> None:
     claims = legacy_claims("a", "tok", "bot", "uid-1")
     assert claims["sub"] == "system:serviceaccount:a:bot"
     assert "exp" not in claims

@@ -1,4 +1,4 @@
-"""Expressions: what they give, what the checker refuses, what fails at run time."""
+"""CEL expressions: their values, type-checking errors and runtime errors."""
 
 from __future__ import annotations
 
@@ -62,8 +62,7 @@ def value(expression: str) -> Any:
         ("type(true) == type(1)", False),
     ],
 )
-def test_an_expression_has_a_value(expression: str, expected: Any) -> None:
-    """Teaches: CEL is a small language without time, chance or loops that do not end."""
+def test_an_expression_evaluates_to_the_expected_value(expression: str, expected: Any) -> None:
     assert value(expression) == expected
 
 
@@ -84,15 +83,13 @@ def test_an_expression_has_a_value(expression: str, expected: Any) -> None:
         ("'a'.matches('[')", "ERROR: <input>:1:13: invalid matches argument\n | 'a'.matches('[')\n | ............^"),
     ],
 )
-def test_what_cannot_be_is_refused_before_there_is_an_object(expression: str, text: str) -> None:
-    """Teaches: an expression is checked against the types of its variables, as far as they are known."""
+def test_type_errors_are_rejected_at_compile_time(expression: str, text: str) -> None:
     with pytest.raises(CompileError) as refusal:
         compile(expression, VARIABLES)
     assert refusal.value.text == text
 
 
-def test_syntax_errors_are_the_grammars() -> None:
-    """Teaches: the parser of the C++ CEL says what cel-go's says."""
+def test_syntax_errors_have_the_cel_go_messages() -> None:
     with pytest.raises(CompileError) as refusal:
         compile("object. ", VARIABLES)
     assert refusal.value.text.startswith("ERROR: <input>:1:9: Syntax error: ")
@@ -109,8 +106,7 @@ def test_syntax_errors_are_the_grammars() -> None:
         ("quantity(object.spec.name)", "unable to parse quantity's suffix"),
     ],
 )
-def test_what_fails_at_run_time_says_so(expression: str, text: str) -> None:
-    """Teaches: a value of unknown type is only known to be wrong when it is used."""
+def test_runtime_errors_are_reported(expression: str, text: str) -> None:
     if "quantity" in expression:
         text = "quantities must match the regular expression '^([+-]?[0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$'"
     with pytest.raises(EvaluationError) as failure:
@@ -118,15 +114,14 @@ def test_what_fails_at_run_time_says_so(expression: str, text: str) -> None:
     assert failure.value.text == text
 
 
-def test_an_expression_may_not_take_forever() -> None:
-    """Teaches: nested loops multiply; the budget ends what would hang the server, and nothing inside catches that."""
+def test_the_cost_limit_stops_an_expensive_expression() -> None:
+    """The expression itself cannot absorb the cost limit error."""
     program = compile("object.all(a, object.all(b, object.all(c, a + b + c >= 0))) || true", VARIABLES)
     with pytest.raises(CostExceededError):
         program.evaluate({"object": list(range(1000))}, Budget(10_000))
 
 
 def test_schemas_become_types() -> None:
-    """Teaches: the rules of a custom resource are checked against its own schema."""
     schema = {
         "type": "object",
         "properties": {"until": {"type": "string", "format": "date-time"}, "x-y": {"type": "integer"}},
@@ -138,8 +133,7 @@ def test_schemas_become_types() -> None:
         compile("self.untill", variables)
 
 
-def test_a_plain_install_is_enough() -> None:
-    """Teaches: expressions need no package besides kubesim itself."""
+def test_cel_works_without_the_cel_expr_python_package() -> None:
     code = "import sys; sys.modules['cel_expr_python'] = None\n"
     code += "from kubesim.apiserver.cel import compile\nprint(compile('[1, 2].all(x, x > 0)', {}).evaluate({}))"
     printed = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True).stdout

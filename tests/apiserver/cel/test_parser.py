@@ -1,4 +1,4 @@
-"""The parser beside that of Google's C++ CEL, whose grammar and generator are those of cel-go."""
+"""The parser compared with Google's C++ CEL, which has the same grammar and parser generator as cel-go."""
 
 import importlib.util
 from pathlib import Path
@@ -64,7 +64,6 @@ def _comparable(node):
 @settings(max_examples=300, deadline=None)
 @given(st.recursive(st.one_of(NAMES, LITERALS), _grown, max_leaves=12))
 def test_any_expression_has_the_tree_that_googles_parser_gives_it(text):
-    """Teaches: precedence, balanced chains of && and ||, macros as loops, and where in the text each node stands."""
     assert _comparable(parse(text)[0]) == _comparable(oracle.parse(text))
 
 
@@ -81,8 +80,7 @@ BROKEN = (
 
 
 @pytest.mark.parametrize("text", BROKEN)
-def test_a_syntax_error_has_the_words_of_kubernetes(text):
-    """Teaches: one token too many is extraneous, one too few is missing, all else is mismatched."""
+def test_a_syntax_error_has_the_same_message_as_in_kubernetes(text):
     with pytest.raises(CompileError) as refusal:
         parse(text)
     with pytest.raises(ValueError) as told:
@@ -108,8 +106,8 @@ def test_a_syntax_error_has_the_words_of_kubernetes(text):
         ("a.true", "1:3: Syntax error: mismatched input 'true' expecting IDENTIFIER"),
     ],
 )
-def test_where_the_two_differ_the_words_are_those_of_cel_go(text, message):
-    """Teaches: Kubernetes runs the Go form, so its words count."""
+def test_the_cel_go_message_wins_where_it_differs_from_the_cpp_one(text, message):
+    """Kubernetes uses cel-go."""
     with pytest.raises(CompileError) as refusal:
         parse(text)
     assert refusal.value.text.startswith(f"ERROR: <input>:{message}\n")
@@ -118,30 +116,25 @@ def test_where_the_two_differ_the_words_are_those_of_cel_go(text, message):
 @pytest.mark.parametrize(
     "text", ["(" * 300 + "a" + ")" * 300, "a" + ".b" * 300, "1" + " + 1" * 300, "[" * 50_000, "a ? b : " * 300 + "c"]
 )
-def test_an_expression_may_only_be_so_deep(text):
-    """Teaches: whoever writes a rule cannot exhaust the server's stack."""
+def test_expression_depth_is_limited(text):
     with pytest.raises(CompileError) as refusal:
         parse(text)
     assert refusal.value.text == f"ERROR: <input>:-1:0: expression recursion limit exceeded: {DEPTH_MAX}"
 
 
-def test_an_expression_may_only_be_so_long():
-    """Teaches: the limit counts characters, before anything is read."""
+def test_expression_length_is_limited():
     with pytest.raises(CompileError) as refusal:
         parse("a" * (CODE_POINTS_MAX + 1))
     assert "expression code point size exceeds limit: size: 100001, limit 100000" in refusal.value.text
 
 
-def test_a_broken_expression_does_not_take_long():
-    """Teaches: after thirty attempts to go on, the parser gives up."""
+def test_error_recovery_stops_after_30_attempts():
     with pytest.raises(CompileError) as refusal:
         parse(") + " * 10_000)
     assert "error recovery attempt limit exceeded: 30" in refusal.value.text
 
 
-def test_a_thousand_conditions_are_ten_deep():
-    """Teaches: chains of && are balanced, so that long lists of conditions need no deep stack."""
-
+def test_a_long_chain_of_conditions_becomes_a_balanced_tree():
     def depth(node):
         return 1 + max(map(depth, node.arguments)) if isinstance(node, Call) else 0
 

@@ -1,4 +1,4 @@
-"""Definitions to test with, and a server that serves them."""
+"""CRDs for the tests, and an API server that serves them."""
 
 from __future__ import annotations
 

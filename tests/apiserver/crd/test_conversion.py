@@ -1,4 +1,4 @@
-"""Custom objects in two versions whose fields differ, with a webhook between them."""
+"""Custom resources with two versions whose fields differ, converted by a webhook."""
 
 from __future__ import annotations
 
@@ -52,8 +52,7 @@ def two_versions(definitions: Any, schema: Object = ANYTHING) -> Object:
     return made
 
 
-async def test_every_client_sees_the_version_that_it_speaks(sim: Simulation, boot: Any, definitions: Any) -> None:
-    """Teaches: one version is stored; what was stored in another one before is converted when it is read."""
+async def test_every_client_gets_the_version_that_it_requests(sim: Simulation, boot: Any, definitions: Any) -> None:
     async with boot(sim) as api:
         made = two_versions(definitions)
         versions = made["spec"]["versions"]
@@ -79,7 +78,6 @@ async def test_every_client_sees_the_version_that_it_speaks(sim: Simulation, boo
 
 
 async def test_fields_are_selected_by_their_names_in_the_version(sim: Simulation, boot: Any, definitions: Any) -> None:
-    """Teaches: selectableFields belong to a version; a watch tells when an object begins to match."""
     async with boot(sim) as api:
         listen(sim)
         fields = {name: {"type": "string"} for name in ("host", "port")}

@@ -1,4 +1,4 @@
-"""What a CustomResourceDefinition is refused for."""
+"""Validation of CustomResourceDefinitions."""
 
 from __future__ import annotations
 
@@ -76,22 +76,21 @@ CASES: list[tuple[Callable[[Object], Any], str]] = [
 
 
 @pytest.mark.parametrize(("change", "complaint"), CASES)
-def test_a_definition_is_refused_in_the_words_of_the_real_server(
+def test_an_invalid_crd_is_rejected_with_the_upstream_message(
     change: Callable[[Object], Any], complaint: str, definitions: Any
 ) -> None:
-    """Teaches: what all versions share is complained about at the top, as the server's internal form has it."""
+    """Errors in what all versions share have a top-level path, as in the API server's internal type."""
     obj = definitions.make(spec={"type": "object", "properties": {"size": {"type": "integer"}}})
     change(obj)
     assert complaint in [str(problem) for problem in validate_definition(complete(obj))]
 
 
-def test_a_good_definition_is_accepted(definitions: Any) -> None:
-    """Teaches: singular, list kind and conversion need not be said."""
+def test_a_valid_crd_is_accepted(definitions: Any) -> None:
     assert validate_definition(complete(definitions.make())) == []
 
 
 def test_exactly_one_version_is_stored(definitions: Any) -> None:
-    """Teaches: the complaint shows the versions as the server's Go type prints them."""
+    """The error prints the versions as the API server's Go type does."""
     obj = definitions.make(storage=False)
     first, second = map(str, validate_definition(complete(obj)))
     assert first == (
@@ -102,8 +101,7 @@ def test_exactly_one_version_is_stored(definitions: Any) -> None:
     assert second == "status.storedVersions: Invalid value: null: must have at least one stored version"
 
 
-def test_names_and_scope_stay_once_they_are_established(definitions: Any) -> None:
-    """Teaches: where objects lie in etcd depends on them."""
+def test_names_and_scope_are_immutable_once_a_crd_is_established(definitions: Any) -> None:
     old = complete(definitions.make())
     new = complete(definitions.make())
     new["spec"] = {**new["spec"], "scope": "Cluster"}
@@ -111,8 +109,7 @@ def test_names_and_scope_stay_once_they_are_established(definitions: Any) -> Non
     assert [str(problem) for problem in problems] == ['spec.scope: Invalid value: "Cluster": field is immutable']
 
 
-def test_groups_of_the_community_need_an_approval(definitions: Any) -> None:
-    """Teaches: nobody may pretend to be Kubernetes."""
+def test_a_protected_group_needs_the_api_approved_annotation(definitions: Any) -> None:
     obj = definitions.make()
     obj["spec"]["group"] = "x.k8s.io"
     obj["metadata"]["name"] = "vases.x.k8s.io"

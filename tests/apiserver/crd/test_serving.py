@@ -1,4 +1,4 @@
-"""Custom resources from their definition to their end."""
+"""Custom resources, from creating their CRD to deleting it."""
 
 from __future__ import annotations
 
@@ -21,10 +21,9 @@ from kubesim.api.wire import JSON_PATCH, MERGE_PATCH, STRATEGIC_MERGE_PATCH
 from kubesim.sim import Simulation
 
 
-async def test_a_definition_is_established_at_once_and_then_its_kind_is_served(
+async def test_a_crd_is_established_at_once_and_then_its_kind_is_served(
     sim: Simulation, boot: Any, definitions: Any
 ) -> None:
-    """Teaches: names are accepted first, then the kind is served, and no virtual time passes."""
     async with boot(sim) as api:
         await api.create(CUSTOM_RESOURCE_DEFINITIONS, definitions.make(), namespace="")
         began = sim.clock.now()
@@ -40,10 +39,9 @@ async def test_a_definition_is_established_at_once_and_then_its_kind_is_served(
         assert found["status"]["storedVersions"] == ["v1"]
 
 
-async def test_objects_get_defaults_lose_unknown_fields_and_count_generations(
+async def test_custom_objects_are_defaulted_pruned_and_have_a_generation(
     sim: Simulation, boot: Any, definitions: Any
 ) -> None:
-    """Teaches: what the schema does not specify is dropped, with a warning; status is written apart."""
     async with boot(sim) as api:
         row = await definitions.define(api)
         response = await api.call("create", row, body=definitions.vase(bogus=1))
@@ -57,8 +55,9 @@ async def test_objects_get_defaults_lose_unknown_fields_and_count_generations(
         assert status.object["metadata"]["generation"] == 2
 
 
-async def test_a_strict_client_is_refused_and_a_wrong_value_named(sim: Simulation, boot: Any, definitions: Any) -> None:
-    """Teaches: the schema's refusals, in the words of the real server."""
+async def test_strict_validation_rejects_unknown_fields_and_errors_name_invalid_values(
+    sim: Simulation, boot: Any, definitions: Any
+) -> None:
     async with boot(sim) as api:
         row = await definitions.define(api)
         with pytest.raises(BadRequestError, match=r'strict decoding error: unknown field "spec.bogus"'):
@@ -73,8 +72,7 @@ async def test_a_strict_client_is_refused_and_a_wrong_value_named(sim: Simulatio
             await api.create(row, definitions.vase(api_version="example.com/v2"))
 
 
-async def test_what_an_update_leaves_alone_is_tolerated(sim: Simulation, boot: Any, definitions: Any) -> None:
-    """Teaches: ratcheting. A stricter schema refuses only what changes."""
+async def test_ratcheting_tolerates_unchanged_invalid_values(sim: Simulation, boot: Any, definitions: Any) -> None:
     async with boot(sim) as api:
         row = await definitions.define(api)
         await api.create(row, definitions.vase(size=9))
@@ -89,8 +87,9 @@ async def test_what_an_update_leaves_alone_is_tolerated(sim: Simulation, boot: A
             await api.patch(row, "one", {"spec": {"size": 8}})
 
 
-async def test_custom_objects_know_no_strategic_merge_patch(sim: Simulation, boot: Any, definitions: Any) -> None:
-    """Teaches: a schema of a user's has no merge keys."""
+async def test_custom_objects_do_not_support_strategic_merge_patch(
+    sim: Simulation, boot: Any, definitions: Any
+) -> None:
     async with boot(sim) as api:
         row = await definitions.define(api)
         await api.create(row, definitions.vase())
@@ -101,8 +100,7 @@ async def test_custom_objects_know_no_strategic_merge_patch(sim: Simulation, boo
         assert response.stored.object["spec"]["size"] == 5
 
 
-async def test_scale_reads_and_writes_where_the_definition_says(sim: Simulation, boot: Any, definitions: Any) -> None:
-    """Teaches: scale is one small object for every kind; the definition says where its numbers lie."""
+async def test_the_scale_subresource_uses_the_paths_from_the_crd(sim: Simulation, boot: Any, definitions: Any) -> None:
     async with boot(sim) as api:
         row = await definitions.define(api)
         await api.create(row, definitions.vase())
@@ -116,8 +114,9 @@ async def test_scale_reads_and_writes_where_the_definition_says(sim: Simulation,
             await api.call("patch", row, "one", {"spec": {"replicas": -1}}, patch_type=MERGE_PATCH, subresource="scale")
 
 
-async def test_a_second_definition_with_the_same_kind_waits(sim: Simulation, boot: Any, definitions: Any) -> None:
-    """Teaches: names belong to the definition that had them first, until it is gone."""
+async def test_a_second_crd_with_the_same_kind_waits_until_the_first_is_deleted(
+    sim: Simulation, boot: Any, definitions: Any
+) -> None:
     async with boot(sim) as api:
         await definitions.define(api)
         await api.create(CUSTOM_RESOURCE_DEFINITIONS, definitions.make("urns"), namespace="")
@@ -129,8 +128,7 @@ async def test_a_second_definition_with_the_same_kind_waits(sim: Simulation, boo
         assert api.server.catalogue.find("example.com/v1", "urns") is None
 
 
-async def test_deleting_a_definition_deletes_its_objects_first(sim: Simulation, boot: Any, definitions: Any) -> None:
-    """Teaches: a finalizer holds the definition until nothing of its kind is left."""
+async def test_deleting_a_crd_deletes_its_objects_first(sim: Simulation, boot: Any, definitions: Any) -> None:
     async with boot(sim) as api:
         row = await definitions.define(api)
         held = definitions.vase()
@@ -152,8 +150,7 @@ async def test_deleting_a_definition_deletes_its_objects_first(sim: Simulation, 
             await api.list(row)
 
 
-async def test_another_server_on_the_same_etcd_serves_the_same(sim: Simulation, boot: Any, definitions: Any) -> None:
-    """Teaches: definitions live in etcd; who starts later, or again, finds them there."""
+async def test_another_api_server_on_the_same_etcd_serves_the_crd(sim: Simulation, boot: Any, definitions: Any) -> None:
     async with boot(sim) as api:
         early = boot(sim, api.etcd)
         async with early:
@@ -169,7 +166,6 @@ async def test_another_server_on_the_same_etcd_serves_the_same(sim: Simulation, 
 async def test_an_object_can_be_read_in_every_version_and_is_stored_in_one(
     sim: Simulation, boot: Any, definitions: Any
 ) -> None:
-    """Teaches: each version has its own schema; what is stored bears the storage version."""
     async with boot(sim) as api:
         obj = definitions.make()
         v1 = obj["spec"]["versions"][0]
@@ -191,7 +187,6 @@ async def test_an_object_can_be_read_in_every_version_and_is_stored_in_one(
 async def test_rules_are_checked_and_transition_rules_compare_with_the_old_object(
     sim: Simulation, boot: Any, definitions: Any
 ) -> None:
-    """Teaches: x-kubernetes-validations, with messages of their own."""
     spec = {
         "type": "object",
         "properties": {"size": {"type": "integer"}, "color": {"type": "string"}},
@@ -219,8 +214,8 @@ async def test_rules_are_checked_and_transition_rules_compare_with_the_old_objec
             await api.create(CUSTOM_RESOURCE_DEFINITIONS, wrong, namespace="")
 
 
-async def test_patterns_are_those_of_go(sim: Simulation, boot: Any, definitions: Any) -> None:
-    """Teaches: flags may stand anywhere, as in the definitions of prometheus-operator and of the Gateway API."""
+async def test_patterns_use_go_regexp_syntax(sim: Simulation, boot: Any, definitions: Any) -> None:
+    """Flags may appear anywhere, as in the CRDs of prometheus-operator and the Gateway API."""
     host = {"rule": "self.matches('^(?i)[a-z]+$')", "message": "letters only"}
     spec = {
         "type": "object",
@@ -244,8 +239,9 @@ async def test_patterns_are_those_of_go(sim: Simulation, boot: Any, definitions:
             await api.create(CUSTOM_RESOURCE_DEFINITIONS, refused, namespace="")
 
 
-async def test_a_condition_without_a_type_harms_nothing(sim: Simulation, boot: Any, definitions: Any) -> None:
-    """Teaches: the status of a definition is open to clients, and the server reads it again when it starts."""
+async def test_a_crd_condition_without_a_type_does_not_break_serving(
+    sim: Simulation, boot: Any, definitions: Any
+) -> None:
     async with boot(sim) as api:
         row = await definitions.define(api)
         patch = {"status": {"conditions": [{"message": "patched"}]}}
@@ -255,8 +251,8 @@ async def test_a_condition_without_a_type_harms_nothing(sim: Simulation, boot: A
         await api.create(row, definitions.vase())
 
 
-async def test_a_new_default_shows_in_old_objects(sim: Simulation, boot: Any, definitions: Any) -> None:
-    """Teaches: defaults are filled in when an object is read, so it need not be written again."""
+async def test_a_new_default_applies_to_existing_objects(sim: Simulation, boot: Any, definitions: Any) -> None:
+    """Defaults are applied on read, so the object does not have to be written again."""
     async with boot(sim) as api:
         row = await definitions.define(api)
         await api.create(row, definitions.vase())

@@ -15,8 +15,7 @@ from kubesim.sim import Simulation
 ADMIN = ClientCertificate("kubernetes-admin", ("system:masters",))
 
 
-async def test_every_request_leaves_a_line_with_who_and_what_and_why() -> None:
-    """Teaches: who asked, as whom he acted, what came of it, and what the authorizer said."""
+async def test_every_request_logs_the_user_the_outcome_and_the_authorization_reason() -> None:
     sim, lines = Simulation(7), list[Object]()
     server = ApiServer(sim, Member(sim))
     await server.start()

@@ -1,4 +1,4 @@
-"""Who waits for whom when many clients read long answers."""
+"""Fairness between clients when many of them read large responses."""
 
 from __future__ import annotations
 
@@ -15,8 +15,7 @@ from kubesim.sim import Simulation, Tasks, next_turn
 from kubesim.sim.wall_timers import WallTimers
 
 
-async def test_a_short_request_waits_for_few_pieces(sim: Simulation) -> None:
-    """Teaches: two hundred lists of ten pieces are sent by and by; whoever asks for one object comes in between."""
+async def test_a_short_request_waits_for_only_a_few_chunks_of_large_lists(sim: Simulation) -> None:
     bulk, sent = ResponsePacer(WallTimers(sim.loop)), [0]
 
     async def send_list() -> None:
@@ -38,8 +37,7 @@ async def test_a_short_request_waits_for_few_pieces(sim: Simulation) -> None:
 
 
 @pytest.mark.parametrize("as_", ["", "Table", "PartialObjectMetadataList"])
-def test_a_list_in_pieces_is_the_same_list(served: Any, as_: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Teaches: every form of a long list is made while it is sent, and none shows its seams."""
+def test_a_list_sent_in_chunks_equals_the_whole_list(served: Any, as_: str, monkeypatch: pytest.MonkeyPatch) -> None:
     path = "/api/v1/namespaces/default/configmaps"
     readers = {"json": orjson.loads, "yaml": yaml.safe_load, "vnd.kubernetes.protobuf": protobuf.decode}
 

@@ -1,4 +1,4 @@
-"""Is the rest of the control plane well?"""
+"""ComponentStatus: the health of the other control plane components."""
 
 from __future__ import annotations
 
@@ -7,8 +7,8 @@ from typing import Any
 STATUSES = "/api/v1/componentstatuses"
 
 
-def test_component_statuses_are_made_up_for_every_question(served: Any) -> None:
-    """Teaches: `kubectl get cs`: etcd answers; nobody holds the scheduler's Lease."""
+def test_component_statuses_are_computed_for_every_request(served: Any) -> None:
+    """The scheduler is reported healthy only while its Lease is held."""
 
     async def test(http: Any) -> None:
         found = {item["metadata"]["name"]: item["conditions"][0] for item in (await http.get(STATUSES))["items"]}

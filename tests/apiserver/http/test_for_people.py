@@ -1,4 +1,4 @@
-"""What curl and browsers get: indented JSON, refusals in their format and with all reasons, and ETags."""
+"""What curl and browsers get: indented JSON, errors in the requested format with all reasons, and ETags."""
 
 from __future__ import annotations
 
@@ -12,8 +12,6 @@ MAPS = "/api/v1/namespaces/default/configmaps"
 
 @pytest.mark.parametrize("count", [0, 1, 4, 5])
 def test_json_is_indented_for_people(served: Any, count: int) -> None:
-    """Teaches: also a list that is sent in pieces, here of two objects each."""
-
     async def test(http: Any) -> None:
         async def text(path: str, agent: str) -> str:
             async with http.session.get(http.base + path, headers={"User-Agent": agent}) as answer:
@@ -31,9 +29,7 @@ def test_json_is_indented_for_people(served: Any, count: int) -> None:
     served(test)
 
 
-def test_a_refusal_has_the_format_asked_for_and_every_reason(served: Any) -> None:
-    """Teaches: a Status is an object like any other."""
-
+def test_an_error_has_the_requested_format_and_every_reason(served: Any) -> None:
     async def test(http: Any) -> None:
         assert (
             "\nreason: NotFound\n" in (await http.call("GET", f"{MAPS}/a", headers={"Accept": "application/yaml"}))[1]
@@ -47,9 +43,7 @@ def test_a_refusal_has_the_format_asked_for_and_every_reason(served: Any) -> Non
     served(test)
 
 
-def test_discovery_is_not_sent_to_a_client_that_has_it(served: Any) -> None:
-    """Teaches: the ETag is a hash of the document."""
-
+def test_discovery_is_not_sent_again_for_a_matching_etag(served: Any) -> None:
     async def test(http: Any) -> None:
         headers = {"Accept": "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList"}
         async with http.session.get(f"{http.base}/apis", headers=headers) as first:

@@ -1,4 +1,4 @@
-"""What the front bears: bodies, nesting, selectors and options that make no sense, and clients that do not read."""
+"""Limits of the HTTP server: bodies, nesting, invalid selectors and options, and clients that do not read."""
 
 from __future__ import annotations
 
@@ -48,9 +48,7 @@ async def revision(http: Any) -> str:
         (b"{}", "text/plain", 415, "the body of the request was in an unknown format"),
     ],
 )
-def test_a_body_that_is_no_object_is_refused(served: Any, body: bytes, media: str, code: int, words: str) -> None:
-    """Teaches: what cannot be read is refused in one sentence, and nothing is stored."""
-
+def test_a_body_that_is_not_an_object_is_rejected(served: Any, body: bytes, media: str, code: int, words: str) -> None:
     async def test(http: Any) -> None:
         before = await revision(http)
         found, status = await http.call("POST", CONFIG_MAPS, data=io.BytesIO(body), headers={"Content-Type": media})
@@ -61,8 +59,8 @@ def test_a_body_that_is_no_object_is_refused(served: Any, body: bytes, media: st
     served(test)
 
 
-def test_a_compressed_body_is_not_opened(served: Any) -> None:
-    """Teaches: the real server does not know compressed requests, so they cannot be bombs."""
+def test_a_compressed_body_is_not_decompressed(served: Any) -> None:
+    """The real API server does not support compressed requests, so decompression bombs are not possible."""
 
     async def test(http: Any) -> None:
         body = gzip.compress(b"[" + b"0," * 10_000_000 + b"0]")
@@ -98,9 +96,7 @@ def test_a_compressed_body_is_not_opened(served: Any) -> None:
         ("fieldSelector=spec.nope%3D1", "spec.nope"),
     ],
 )
-def test_options_of_a_list_that_cannot_be_understood_are_refused(served: Any, query: str, words: str) -> None:
-    """Teaches: a bad option is the client's mistake: 400, with the words of the real server."""
-
+def test_invalid_list_options_are_rejected(served: Any, query: str, words: str) -> None:
     async def test(http: Any) -> None:
         code, status = await http.call("GET", f"{CONFIG_MAPS}?{query}")
         assert code == 400
@@ -109,9 +105,7 @@ def test_options_of_a_list_that_cannot_be_understood_are_refused(served: Any, qu
     served(test)
 
 
-def test_a_limit_below_zero_is_none(served: Any) -> None:
-    """Teaches: only a positive limit cuts a list into pages."""
-
+def test_a_negative_limit_means_no_limit(served: Any) -> None:
     async def test(http: Any) -> None:
         await http.call("POST", CONFIG_MAPS, {"metadata": {"name": "a"}})
         found = await http.get(f"{CONFIG_MAPS}?limit=-1")
@@ -129,9 +123,7 @@ def test_a_limit_below_zero_is_none(served: Any) -> None:
         [{"op": "add"}],
     ],
 )
-def test_a_json_patch_cannot_explode(served: Any, operations: list[Any]) -> None:
-    """Teaches: a few operations could make an object of any size or depth; the server counts along."""
-
+def test_the_size_and_depth_of_a_json_patch_result_are_limited(served: Any, operations: list[Any]) -> None:
     async def test(http: Any) -> None:
         await http.call("POST", CONFIG_MAPS, {"metadata": {"name": "a"}})
         before = await revision(http)
@@ -145,9 +137,7 @@ def test_a_json_patch_cannot_explode(served: Any, operations: list[Any]) -> None
     served(test)
 
 
-def test_who_may_not_ask_is_told_so_before_his_body_is_read(served: Any) -> None:
-    """Teaches: authorization comes before decoding: a stranger cannot make the server work."""
-
+def test_a_forbidden_request_is_rejected_before_its_body_is_decoded(served: Any) -> None:
     async def test(http: Any) -> None:
         headers = {**JSON, "Nobody": "yes"}
         code, status = await http.call("POST", CONFIG_MAPS, data=b"{not json", headers=headers)
@@ -156,8 +146,8 @@ def test_who_may_not_ask_is_told_so_before_his_body_is_read(served: Any) -> None
     served(test)
 
 
-def test_a_refusal_leaves_the_connection_usable(served: Any) -> None:
-    """Teaches: the body of a refused request is read to its end; else its sender finds the connection broken."""
+def test_a_rejected_request_leaves_the_connection_usable(served: Any) -> None:
+    """The server reads the whole body of a rejected request. Otherwise the client sees a broken connection."""
 
     async def test(http: Any) -> None:
         for _ in range(3):
@@ -168,9 +158,7 @@ def test_a_refusal_leaves_the_connection_usable(served: Any) -> None:
     served(test)
 
 
-def test_a_stranger_sees_only_version_and_health(served: Any) -> None:
-    """Teaches: what everybody may know of a cluster, and that it is nothing else."""
-
+def test_an_anonymous_user_sees_only_version_and_health(served: Any) -> None:
     async def test(http: Any) -> None:
         nobody = {"Nobody": "yes"}
         for path in ("/version", "/healthz", "/livez", "/readyz"):
@@ -183,8 +171,8 @@ def test_a_stranger_sees_only_version_and_health(served: Any) -> None:
     served(test)
 
 
-def test_a_client_of_http_1_0_can_watch(served: Any) -> None:
-    """Teaches: it knows no chunks, so the connection ends with the watch."""
+def test_an_http_1_0_client_can_watch(served: Any) -> None:
+    """HTTP/1.0 has no chunked encoding, so the connection closes when the watch ends."""
 
     async def test(http: Any) -> None:
         reader, writer = await asyncio.open_connection("127.0.0.1", int(http.base.rpartition(":")[2]))
@@ -197,9 +185,7 @@ def test_a_client_of_http_1_0_can_watch(served: Any) -> None:
     served(test)
 
 
-def test_a_large_answer_is_sent_as_its_client_reads(served: Any) -> None:
-    """Teaches: who lists much and reads nothing costs the others neither time nor memory."""
-
+def test_a_large_response_is_sent_only_as_fast_as_the_client_reads(served: Any) -> None:
     async def test(http: Any) -> None:
         await http.call("POST", CONFIG_MAPS, {"metadata": {"name": "large"}, "data": {"value": "x" * 1_000_000}})
         for coding in ("gzip", "identity"):
@@ -217,9 +203,7 @@ def test_a_large_answer_is_sent_as_its_client_reads(served: Any) -> None:
     served(test)
 
 
-def test_a_reader_who_takes_nothing_is_hung_up_on() -> None:
-    """Teaches: what a client does not read is kept for a minute, then the connection ends and frees it."""
-
+def test_a_client_that_stops_reading_is_disconnected() -> None:
     class Transport(asyncio.Transport):
         unsent, aborted = 5, False
 
@@ -242,8 +226,8 @@ def test_a_reader_who_takes_nothing_is_hung_up_on() -> None:
     run(main)
 
 
-def test_what_waits_below_tls_is_not_taken_yet(tmp_path: Path) -> None:
-    """Teaches: TLS encrypts at once whatever it is given, and the transport below waits for the client."""
+def test_unsent_bytes_include_the_buffer_below_tls(tmp_path: Path) -> None:
+    """TLS encrypts at once, so the unsent data is in the buffer of the underlying transport."""
     files = certificates.ensure(tmp_path)
     written: list[asyncio.Transport] = []
 
@@ -270,8 +254,8 @@ def test_what_waits_below_tls_is_not_taken_yet(tmp_path: Path) -> None:
     asyncio.run(main())
 
 
-def test_a_connection_that_brings_no_request_is_closed() -> None:
-    """Teaches: silence is counted in real seconds, and a watch that has no news is not silent: it is being answered."""
+def test_an_idle_connection_is_closed() -> None:
+    """Idle time is counted in real seconds. A watch without events is not idle."""
 
     class Connection:
         closed = False
@@ -297,8 +281,8 @@ def test_a_connection_that_brings_no_request_is_closed() -> None:
     run(main)
 
 
-def test_every_task_of_a_connection_belongs_to_the_loop_that_runs(served: Any) -> None:
-    """Teaches: from Python 3.12 on aiohttp makes its tasks itself, with the loop that it was given."""
+def test_connection_tasks_belong_to_the_running_loop(served: Any) -> None:
+    """Since Python 3.12, aiohttp creates its tasks itself, with the loop that it was given."""
 
     async def test(http: Any) -> None:
         await http.get("/version")
@@ -310,9 +294,7 @@ def test_every_task_of_a_connection_belongs_to_the_loop_that_runs(served: Any) -
     served(test)
 
 
-def test_a_watcher_who_vanishes_is_forgotten(served: Any) -> None:
-    """Teaches: a watch ends with its connection, on the server too."""
-
+def test_a_watch_is_closed_when_its_client_disconnects(served: Any) -> None:
     async def test(http: Any) -> None:
         watchers = http.server.registries["", "configmaps"].cache._watchers
         before = len(list(watchers))

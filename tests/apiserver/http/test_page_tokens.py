@@ -10,8 +10,8 @@ from kubesim.apiserver.http.continue_expiry import ContinueExpiry
 from kubesim.apiserver.registry.continue_token import decode_continue, encode_continue
 
 
-def test_a_slow_reader_has_to_accept_what_is_there_by_then() -> None:
-    """Teaches: 410 Expired brings a token along, with which the rest is newer than the beginning."""
+def test_an_expired_continue_token_returns_a_token_for_an_inconsistent_list() -> None:
+    """The 410 response has a new token that continues the list at the latest revision."""
     now = [0.0]
     pages = ContinueExpiry(lambda: now[0])
     token = encode_continue(7, "b\0")

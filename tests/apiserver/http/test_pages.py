@@ -14,9 +14,7 @@ from kubesim.apiserver.http.openapi_v2 import custom_schema_v2
 AGGREGATED = "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList,application/json"
 
 
-def test_discovery_tells_groups_versions_and_resources(served: Any) -> None:
-    """Teaches: a client knows nothing beforehand; it asks /api and /apis."""
-
+def test_discovery_lists_groups_versions_and_resources(served: Any) -> None:
     async def test(http: Any) -> None:
         assert (await http.get("/api"))["versions"] == ["v1"]
         groups = (await http.get("/apis"))["groups"]
@@ -29,9 +27,7 @@ def test_discovery_tells_groups_versions_and_resources(served: Any) -> None:
     served(test)
 
 
-def test_everything_can_be_discovered_with_two_requests(served: Any) -> None:
-    """Teaches: aggregated discovery."""
-
+def test_aggregated_discovery_needs_only_two_requests(served: Any) -> None:
     async def test(http: Any) -> None:
         core = await http.get("/api", Accept=AGGREGATED)
         assert core["kind"] == "APIGroupDiscoveryList"
@@ -45,8 +41,6 @@ def test_everything_can_be_discovered_with_two_requests(served: Any) -> None:
 
 
 def test_openapi_documents_are_complete_and_cached_by_hash(served: Any) -> None:
-    """Teaches: kubectl explain, and why it is quick the second time."""
-
     async def test(http: Any) -> None:
         paths = (await http.get("/openapi/v3"))["paths"]
         url = paths["apis/apps/v1"]["serverRelativeURL"]
@@ -66,8 +60,6 @@ def test_openapi_documents_are_complete_and_cached_by_hash(served: Any) -> None:
 
 
 def test_health_says_which_check_fails(served: Any) -> None:
-    """Teaches: /readyz?verbose, and a path for every check."""
-
     async def test(http: Any) -> None:
         assert await http.call("GET", "/livez") == (200, "ok")
         _, text = await http.call("GET", "/readyz?verbose")
@@ -84,8 +76,6 @@ def test_health_says_which_check_fails(served: Any) -> None:
 
 
 def test_version_and_metrics_have_their_real_names(served: Any) -> None:
-    """Teaches: what kubectl version and Prometheus read."""
-
     async def test(http: Any) -> None:
         assert (await http.get("/version"))["gitVersion"] == "v1.36.2"
         await http.get("/api/v1/pods")
@@ -96,8 +86,8 @@ def test_version_and_metrics_have_their_real_names(served: Any) -> None:
     served(test)
 
 
-def test_metrics_name_requests_as_dashboards_do(served: Any) -> None:
-    """Teaches: the verb is HTTP's, but for LIST, WATCH, APPLY and CONNECT; scope is what the path names."""
+def test_request_metrics_have_the_upstream_verb_and_scope_labels(served: Any) -> None:
+    """The verb is the HTTP method, except for LIST, WATCH, APPLY and CONNECT."""
     path = "/api/v1/namespaces/default/configmaps"
 
     async def test(http: Any) -> None:
@@ -125,7 +115,6 @@ def test_metrics_name_requests_as_dashboards_do(served: Any) -> None:
 
 
 def test_a_custom_kind_is_discovered_documented_and_printed(served: Any) -> None:
-    """Teaches: kubectl learns of a new kind from discovery, its fields from OpenAPI, its columns from the table."""
     version = {
         "name": "v1", "served": True, "storage": True, "deprecated": True,
         "subresources": {"status": {}},
@@ -168,8 +157,8 @@ def test_a_custom_kind_is_discovered_documented_and_printed(served: Any) -> None
     served(test)
 
 
-def test_no_answer_says_which_server_gave_it(served: Any) -> None:
-    """Teaches: a real apiserver sends no Server header; some tools guess from it what they talk to."""
+def test_responses_have_no_server_header(served: Any) -> None:
+    """A real API server sends none, and some tools use the header to detect what they are talking to."""
 
     async def test(http: Any) -> None:
         for path in ("/version", "/api/v1/pods", "/nothing"):
@@ -189,8 +178,8 @@ def test_no_answer_says_which_server_gave_it(served: Any) -> None:
          {"type": "object", "properties": {"a": {"type": "array", "items": {"type": "integer"}}}}),
     ],
 )  # fmt: skip
-def test_old_clients_are_told_less_of_custom_kinds(schema: dict[str, Any], shown: dict[str, Any]) -> None:
-    """Teaches: kubectl checks manifests by OpenAPI v2, and would refuse what that cannot express."""
+def test_openapi_v2_omits_what_it_cannot_express_of_a_crd_schema(schema: dict[str, Any], shown: dict[str, Any]) -> None:
+    """Otherwise a kubectl that validates with OpenAPI v2 would reject valid manifests."""
     assert custom_schema_v2(schema) == shown
 
 

@@ -1,4 +1,4 @@
-"""A client that speaks protobuf, as Go programs do by default, beside one that speaks JSON."""
+"""A protobuf client, which is the default in Go programs, compared with a JSON client."""
 
 from __future__ import annotations
 
@@ -53,8 +53,6 @@ def pod() -> dict[str, Any]:
 
 
 def test_both_clients_get_the_same_objects(served: Any) -> None:
-    """Teaches: an object, a list and a Status are the same whatever they were sent in."""
-
     async def test(http: Any) -> None:
         account = {"kind": "ServiceAccount", "apiVersion": "v1", "metadata": {"name": "default"}}
         assert (await ask(http, "POST", "/api/v1/namespaces/default/serviceaccounts", account))[0] == 201
@@ -75,9 +73,7 @@ def test_both_clients_get_the_same_objects(served: Any) -> None:
     served(test)
 
 
-def test_discovery_speaks_it_too(served: Any) -> None:
-    """Teaches: a Go client asks for everything in the same way."""
-
+def test_discovery_supports_protobuf(served: Any) -> None:
     async def test(http: Any) -> None:
         for path in ("/api", "/apis", "/api/v1", "/apis/apps", "/apis/apps/v1"):
             assert (await ask(http, "GET", path))[1] == await http.get(path)
@@ -85,9 +81,7 @@ def test_discovery_speaks_it_too(served: Any) -> None:
     served(test)
 
 
-def test_a_definition_in_protobuf_makes_a_resource_that_is_only_json(served: Any) -> None:
-    """Teaches: nobody has compiled a message for a custom resource; who also takes JSON gets that, and others 406."""
-
+def test_a_crd_created_in_protobuf_serves_its_objects_only_in_json(served: Any) -> None:
     async def test(http: Any) -> None:
         code, made = await ask(http, "POST", CRDS, CRD)
         assert code == 201
@@ -121,9 +115,7 @@ def test_a_definition_in_protobuf_makes_a_resource_that_is_only_json(served: Any
          'ConfigMap in version "v1" cannot be handled as a ConfigMap: unexpected EOF'),
     ],
 )  # fmt: skip
-def test_a_bad_message_is_refused_in_the_words_of_a_real_server(served: Any, body: bytes, message: str) -> None:
-    """Teaches: the envelope says what an object is; without one the server can only say what it expected."""
-
+def test_an_invalid_message_is_rejected_with_the_upstream_error(served: Any, body: bytes, message: str) -> None:
     async def test(http: Any) -> None:
         code, refusal = await http.call("POST", CONFIG_MAPS, data=body, headers={"Content-Type": PROTOBUF_TYPE})
         assert (code, refusal["message"]) == (400, message)
@@ -131,9 +123,7 @@ def test_a_bad_message_is_refused_in_the_words_of_a_real_server(served: Any, bod
     served(test)
 
 
-def test_an_object_that_does_not_say_what_it_is_counts_as_expected(served: Any) -> None:
-    """Teaches: the path names the kind already."""
-
+def test_an_envelope_without_a_kind_is_decoded_as_the_kind_of_the_path(served: Any) -> None:
     async def test(http: Any) -> None:
         body = envelope("", "", message("core.v1.ConfigMap").encode({"metadata": {"name": "a"}}))
         code, made = await http.call("POST", CONFIG_MAPS, data=body, headers={"Content-Type": PROTOBUF_TYPE})
@@ -142,9 +132,7 @@ def test_an_object_that_does_not_say_what_it_is_counts_as_expected(served: Any) 
     served(test)
 
 
-def test_a_watch_is_a_row_of_frames(served: Any) -> None:
-    """Teaches: four bytes of length, then an event with the whole object in its envelope."""
-
+def test_a_watch_is_a_stream_of_length_prefixed_frames(served: Any) -> None:
     async def test(http: Any) -> None:
         made = await http.call("POST", CONFIG_MAPS, {"metadata": {"name": "a"}, "data": {"k": "v"}})
         accept = {"Accept": f"{PROTOBUF_TYPE};stream=watch"}
@@ -181,14 +169,15 @@ def test_a_watch_is_a_row_of_frames(served: Any) -> None:
         ("application/vnd.kubernetes.protobuf;stream=other,application/json", True, "application/json", ""),
     ],
 )
-def test_the_most_wanted_form_that_exists_wins(accept: str, messages: bool, media: str, form: str) -> None:
-    """Teaches: weights count first, then what is said exactly; Tables have no message."""
+def test_negotiation_picks_the_most_preferred_supported_media_type(
+    accept: str, messages: bool, media: str, form: str
+) -> None:
+    """Quality values come first, then specificity. Tables have no protobuf message."""
     found = negotiate(accept, messages=messages)
     assert (found.media, found.as_) == (media, form)
 
 
-def test_who_takes_nothing_that_there_is_hears_it_in_json() -> None:
-    """Teaches: a refusal must be in some form."""
+def test_an_accept_header_without_a_supported_type_falls_back_to_json() -> None:
     assert not wants_protobuf("text/html, application/vnd.kubernetes.protobuf;as=Vase")
     assert wants_protobuf("text/html, application/vnd.kubernetes.protobuf")
     assert message("meta.v1.Status").decode(b"") == {"metadata": {}}

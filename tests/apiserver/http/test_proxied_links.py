@@ -22,13 +22,11 @@ PROXY = "/api/v1/namespaces/default/pods/web/proxy/"
     ],
 )
 def test_links_lead_back_through_the_proxy(page: str, shown: str) -> None:
-    """Teaches: why a site works at `kubectl proxy` although it knows nothing of it."""
     assert rewrite_links(page.encode(), "text/html; charset=utf-8", PROXY) == shown.encode()
     assert rewrite_links(page.encode(), "text/plain", PROXY) == page.encode()
 
 
-def test_a_proxy_passes_every_method_on() -> None:
-    """Teaches: what a method means is up to the server behind; objects know OPTIONS not."""
+def test_a_proxy_forwards_every_http_method() -> None:
     target, pod = parse_path(f"{PROXY}x"), parse_path(PROXY.removesuffix("/proxy/"))
     assert target is not None
     assert pod is not None

@@ -1,4 +1,4 @@
-"""Objects over HTTP: create, read, change, delete, and what is said when something is wrong."""
+"""Objects over HTTP: create, read, update, delete, and the error responses."""
 
 from __future__ import annotations
 
@@ -14,9 +14,7 @@ def config_map(name: str, **data: str) -> dict[str, Any]:
     return {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name}, "data": data}
 
 
-def test_an_object_lives_and_dies_by_four_methods(served: Any) -> None:
-    """Teaches: POST, GET, PUT or PATCH, DELETE are create, get, update or patch, delete."""
-
+def test_http_methods_create_get_update_and_delete_an_object(served: Any) -> None:
     async def test(http: Any) -> None:
         code, made = await http.call("POST", CONFIG_MAPS, config_map("a", x="1"))
         assert (code, made["data"], made["kind"]) == (201, {"x": "1"}, "ConfigMap")
@@ -33,9 +31,7 @@ def test_an_object_lives_and_dies_by_four_methods(served: Any) -> None:
     served(test)
 
 
-def test_items_of_a_list_do_not_repeat_what_the_list_says(served: Any) -> None:
-    """Teaches: a list names kind and apiVersion once; its bytes are those that were stored."""
-
+def test_list_items_omit_kind_and_api_version(served: Any) -> None:
     async def test(http: Any) -> None:
         await http.call("POST", CONFIG_MAPS, config_map("a"))
         found = await http.get(CONFIG_MAPS)
@@ -46,9 +42,7 @@ def test_items_of_a_list_do_not_repeat_what_the_list_says(served: Any) -> None:
     served(test)
 
 
-def test_pages_of_a_list_say_how_to_go_on(served: Any) -> None:
-    """Teaches: limit and continue."""
-
+def test_a_paginated_list_has_a_continue_token(served: Any) -> None:
     async def test(http: Any) -> None:
         for name in "abc":
             await http.call("POST", CONFIG_MAPS, config_map(name))
@@ -61,8 +55,6 @@ def test_pages_of_a_list_say_how_to_go_on(served: Any) -> None:
 
 
 def test_yaml_is_read_and_dates_stay_text(served: Any) -> None:
-    """Teaches: YAML is another spelling of JSON, not a richer one."""
-
     async def test(http: Any) -> None:
         text = "kind: ConfigMap\napiVersion: v1\nmetadata: {name: dated, annotations: {day: 2024-01-01}}\n"
         code, made = await http.call("POST", CONFIG_MAPS, data=text, headers={"Content-Type": "application/yaml"})
@@ -88,8 +80,6 @@ def test_yaml_is_read_and_dates_stay_text(served: Any) -> None:
     ],
 )
 def test_a_bad_body_is_refused_and_nothing_stored(served: Any, content_type: str, body: bytes, code: int) -> None:
-    """Teaches: whatever is sent, the answer is a Status, never a 500."""
-
     async def test(http: Any) -> None:
         before = (await http.get(CONFIG_MAPS))["metadata"]["resourceVersion"]
         got, status = await http.call(
@@ -102,8 +92,6 @@ def test_a_bad_body_is_refused_and_nothing_stored(served: Any, content_type: str
 
 
 def test_unknown_fields_are_warned_about_or_refused(served: Any) -> None:
-    """Teaches: fieldValidation, and the Warning header that kubectl prints."""
-
     async def test(http: Any) -> None:
         body = {**config_map("a"), "dta": {}}
         async with http.session.post(http.base + CONFIG_MAPS + "?fieldValidation=Warn", json=body) as response:
@@ -117,9 +105,7 @@ def test_unknown_fields_are_warned_about_or_refused(served: Any) -> None:
     served(test)
 
 
-def test_a_field_that_stands_twice_is_refused(served: Any) -> None:
-    """Teaches: of two fields with one name JSON keeps the last; strict validation says so instead."""
-
+def test_strict_validation_rejects_a_duplicate_field(served: Any) -> None:
     async def test(http: Any) -> None:
         path, json = CONFIG_MAPS + "?fieldValidation=Strict", {"Content-Type": "application/json"}
         yaml = {"Content-Type": "application/apply-patch+yaml"}
@@ -146,8 +132,8 @@ def test_a_field_that_stands_twice_is_refused(served: Any) -> None:
         ("/api/v1/pods/name-without-namespace", True),
     ],
 )
-def test_a_path_that_nobody_knows_is_not_found(served: Any, path: str, is_known_version: bool) -> None:
-    """Teaches: a version that is served answers with a Status, everything else is a page that is not there."""
+def test_an_unknown_path_is_not_found(served: Any, path: str, is_known_version: bool) -> None:
+    """Under a served version the response is a Status. Anywhere else it is a plain 404 page."""
 
     async def test(http: Any) -> None:
         code, answer = await http.call("GET", path)
@@ -158,9 +144,7 @@ def test_a_path_that_nobody_knows_is_not_found(served: Any, path: str, is_known_
     served(test)
 
 
-def test_a_review_is_no_row_of_a_table(served: Any) -> None:
-    """Teaches: 406, for there is no object of which a table or metadata could be made."""
-
+def test_a_review_cannot_be_returned_as_a_table(served: Any) -> None:
     async def test(http: Any) -> None:
         path = "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews"
         body = {"spec": {"nonResourceAttributes": {"path": "/", "verb": "get"}}}
@@ -173,8 +157,8 @@ def test_a_review_is_no_row_of_a_table(served: Any) -> None:
     served(test)
 
 
-def test_large_answers_are_compressed_for_those_who_can_read_that(served: Any) -> None:
-    """Teaches: gzip from 128 KiB on."""
+def test_large_responses_are_gzipped_if_the_client_accepts_it(served: Any) -> None:
+    """The threshold is 128 KiB."""
 
     async def test(http: Any) -> None:
         await http.call("POST", CONFIG_MAPS, config_map("big", text="x" * 200_000))
@@ -188,9 +172,7 @@ def test_large_answers_are_compressed_for_those_who_can_read_that(served: Any) -
     served(test)
 
 
-def test_nobody_sees_only_what_is_public(served: Any) -> None:
-    """Teaches: without credentials health and version answer, nothing else."""
-
+def test_an_anonymous_user_can_read_only_public_paths(served: Any) -> None:
     async def test(http: Any) -> None:
         nobody = {"Nobody": "1"}
         codes = {}
@@ -204,9 +186,7 @@ def test_nobody_sees_only_what_is_public(served: Any) -> None:
     served(test)
 
 
-def test_an_admin_may_act_as_somebody_else(served: Any) -> None:
-    """Teaches: impersonation is a header, and a right of its own."""
-
+def test_an_admin_can_impersonate_another_user(served: Any) -> None:
     async def test(http: Any) -> None:
         code, status = await http.call("GET", CONFIG_MAPS, headers={"Impersonate-User": "joe"})
         assert code == 403
@@ -222,9 +202,7 @@ def test_an_admin_may_act_as_somebody_else(served: Any) -> None:
     served(test)
 
 
-def test_a_question_is_answered_and_not_kept(served: Any) -> None:
-    """Teaches: `kubectl auth can-i` posts a SelfSubjectAccessReview."""
-
+def test_a_self_subject_access_review_is_answered_and_not_stored(served: Any) -> None:
     async def test(http: Any) -> None:
         path = "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews"
         body = {"spec": {"resourceAttributes": {"verb": "create", "resource": "pods", "namespace": "default"}}}
@@ -238,9 +216,7 @@ def test_a_question_is_answered_and_not_kept(served: Any) -> None:
     served(test)
 
 
-def test_an_autoscaler_has_two_versions(served: Any) -> None:
-    """Teaches: what is stored is one; the other is made when asked for."""
-
+def test_an_hpa_is_served_in_two_versions(served: Any) -> None:
     async def test(http: Any) -> None:
         path = "/apis/autoscaling/{}/namespaces/default/horizontalpodautoscalers"
         target = {"kind": "Deployment", "name": "d", "apiVersion": "apps/v1"}
@@ -253,9 +229,7 @@ def test_an_autoscaler_has_two_versions(served: Any) -> None:
     served(test)
 
 
-def test_a_cause_travels_in_a_header(served: Any) -> None:
-    """Teaches: over HTTP too every write knows what it reacts to."""
-
+def test_the_kubesim_cause_header_is_recorded_in_the_trace(served: Any) -> None:
     async def test(http: Any) -> None:
         headers = {"Kubesim-Cause": "4, a timer", "User-Agent": "teacher/1.0 (linux)"}
         _, made = await http.call("POST", CONFIG_MAPS, config_map("a"), headers=headers)

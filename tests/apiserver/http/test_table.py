@@ -61,13 +61,11 @@ def cells(resource: Resource, **obj: Any) -> dict[str, Any]:
     ],
 )
 def test_an_age_has_two_units_where_the_larger_is_small(seconds: int, text: str) -> None:
-    """Teaches: how kubectl writes durations."""
     assert duration(seconds * SECOND) == text
 
 
 @pytest.mark.parametrize("resource", SERVED, ids=lambda resource: resource.qualified)
 def test_every_kind_can_be_printed_even_when_nearly_empty(resource: Resource) -> None:
-    """Teaches: a row has a cell for every column, whatever is missing in the object."""
     if resource.kind in ("Event", "PodTemplate") or "list" in resource.verbs:
         assert cells(resource)
 
@@ -81,8 +79,7 @@ def pod(statuses: list[dict[str, Any]], phase: str = "Running", **more: Any) -> 
     return cells(PODS, spec=spec, status={"phase": phase, "containerStatuses": statuses}, **more)
 
 
-def test_a_pods_status_is_its_most_telling_reason() -> None:
-    """Teaches: STATUS is not the phase."""
+def test_the_status_column_of_a_pod_shows_its_most_specific_reason() -> None:
     running: dict[str, Any] = {"running": {"startedAt": CREATED}}
     assert pod([], "Pending")["Status"] == "Pending"
     row = pod([container("c", running, ready=True)])
@@ -97,15 +94,13 @@ def test_a_pods_status_is_its_most_telling_reason() -> None:
     assert pod([container("c", running, ready=True)], metadata=deleted)["Status"] == "Terminating"
 
 
-def test_init_containers_come_first() -> None:
-    """Teaches: Init:0/2 says which one runs."""
+def test_the_status_column_shows_init_container_progress_first() -> None:
     spec = {"containers": [{"name": "c"}], "initContainers": [{"name": "i"}, {"name": "j"}]}
     status = {"phase": "Pending", "initContainerStatuses": [container("i", {"running": {}})]}
     assert cells(PODS, spec=spec, status=status)["Status"] == "Init:0/2"
 
 
 def test_a_sidecar_counts_as_a_container() -> None:
-    """Teaches: restartPolicy Always makes an init container a sidecar."""
     spec = {"containers": [{"name": "c"}], "initContainers": [{"name": "s", "restartPolicy": "Always"}]}
     running = container("s", {"running": {}}, ready=True) | {"started": True}
     statuses = {"initContainerStatuses": [running], "containerStatuses": [container("c", {"running": {}}, ready=True)]}
@@ -113,8 +108,7 @@ def test_a_sidecar_counts_as_a_container() -> None:
     assert (row["Ready"], row["Status"]) == ("2/2", "Running")
 
 
-def test_the_tables_of_common_kinds() -> None:
-    """Teaches: each kind shows what one wants to know of it."""
+def test_common_kinds_have_their_expected_columns() -> None:
     node_status = {"conditions": [{"type": "Ready", "status": "True"}], "nodeInfo": {"kubeletVersion": "v1.36.2"}}
     row = cells(NODES, spec={"unschedulable": True}, status=node_status)
     assert (row["Status"], row["Roles"], row["Version"]) == ("Ready,SchedulingDisabled", "<none>", "v1.36.2")
@@ -142,14 +136,12 @@ def test_the_tables_of_common_kinds() -> None:
     assert (row["Last Seen"], row["Object"], row["Message"], row["Count"]) == ("100s", "pod/p", "m", 2)
 
 
-def test_a_scale_shows_what_is_wanted_and_what_is_there() -> None:
-    """Teaches: a Scale has columns of its own, whatever it is the scale of."""
+def test_a_scale_table_shows_desired_and_actual_replicas() -> None:
     scale = {"metadata": {"name": "web", "creationTimestamp": "2024-01-13T09:00:00Z"}, "spec": {"replicas": 3}}
     assert SCALE_PRINTER.cells(scale, parse_timestamp_ns("2024-01-13T09:00:05Z")) == ["web", 3, 0, "5s"]
 
 
 def test_a_column_is_described_by_the_field_that_it_shows() -> None:
-    """Teaches: what a column means is what the schema says of the field, word for word."""
     definitions = {
         (kind, column["name"]): column["description"]
         for (_, kind), printer in ((key, kind.printer) for key, kind in KINDS.items())
@@ -161,7 +153,6 @@ def test_a_column_is_described_by_the_field_that_it_shows() -> None:
 
 
 def test_a_job_that_is_deleted_is_terminating_unless_it_is_finished() -> None:
-    """Teaches: which of many truths the STATUS of a Job shows."""
     suspended = {"conditions": [{"type": "Suspended", "status": "True"}]}
     assert cells(JOBS, spec={}, status=suspended)["Status"] == "Suspended"
     assert cells(JOBS, metadata={"deletionTimestamp": CREATED}, spec={}, status=suspended)["Status"] == "Terminating"
@@ -169,8 +160,7 @@ def test_a_job_that_is_deleted_is_terminating_unless_it_is_finished() -> None:
     assert cells(JOBS, metadata={"deletionTimestamp": CREATED}, spec={}, status=complete)["Status"] == "Complete"
 
 
-def test_endpoints_without_ready_addresses_show_nothing() -> None:
-    """Teaches: no subset is <none>, subsets of which nothing is ready are an empty cell."""
+def test_endpoints_without_ready_addresses_show_an_empty_cell() -> None:
     ports = [{"port": 80}]
     assert cells(ENDPOINTS)["Endpoints"] == "<none>"
     waiting = [{"notReadyAddresses": [{"ip": "10.0.0.1"}], "ports": ports}]

@@ -1,4 +1,4 @@
-"""Whatever the types of a kind allow can be printed: one odd object must not break the list of all."""
+"""Any well-typed object can be printed, so that one unusual object cannot break a whole list."""
 
 from __future__ import annotations
 
@@ -64,13 +64,11 @@ def row(resource: Resource, obj: dict[str, Any]) -> list[Any]:
 )
 @settings(max_examples=50, deadline=None)
 @given(seed=st.integers(0, 2**32))
-def test_every_object_has_a_row(resource: Resource, seed: int) -> None:
-    """Teaches: a printer may rely on types, but not on fields that only a careful author sets."""
+def test_any_well_typed_object_can_be_printed(resource: Resource, seed: int) -> None:
     cells = row(resource, anything(SCHEMA.node(resource), Random(seed)))
     assert len(cells) == len(printer_for(resource).columns)
     orjson.dumps(cells)
 
 
-def test_a_volume_may_be_kept_for_a_claim_without_a_namespace() -> None:
-    """Teaches: claimRef is half a reference then, and shown as such."""
+def test_a_pv_whose_claim_ref_has_no_namespace_can_be_printed() -> None:
     assert row(PERSISTENT_VOLUMES, {"spec": {"claimRef": {"name": "a"}}})[5] == "/a"

@@ -1,4 +1,4 @@
-"""Watches over HTTP: lines of JSON, their beginning, their end, and what time they live in."""
+"""Watches over HTTP: JSON lines, initial events, timeouts, and wall time versus virtual time."""
 
 from __future__ import annotations
 
@@ -24,9 +24,7 @@ async def lines(http: Any, query: str, **headers: str) -> list[Any]:
         return [json.loads(line) for line in (await response.read()).splitlines()]
 
 
-def test_a_watch_begins_with_what_is_there_and_ends_with_its_time(served: Any) -> None:
-    """Teaches: timeoutSeconds is the server's way to end a watch in peace."""
-
+def test_a_watch_starts_with_existing_objects_and_ends_at_its_timeout(served: Any) -> None:
     async def test(http: Any) -> None:
         await http.call("POST", CONFIG_MAPS, config_map("a"))
         began = wall_time()
@@ -37,9 +35,7 @@ def test_a_watch_begins_with_what_is_there_and_ends_with_its_time(served: Any) -
     served(test)
 
 
-def test_a_watch_hears_what_happens_while_it_lasts(served: Any) -> None:
-    """Teaches: one line an event, sent at once."""
-
+def test_a_watch_delivers_events_as_they_happen(served: Any) -> None:
     async def test(http: Any) -> None:
         async with http.session.get(f"{http.base}{CONFIG_MAPS}?watch=true") as response:
             for verb, path in (("POST", CONFIG_MAPS), ("DELETE", f"{CONFIG_MAPS}/a")):
@@ -51,8 +47,6 @@ def test_a_watch_hears_what_happens_while_it_lasts(served: Any) -> None:
 
 
 def test_events_in_quick_succession_all_arrive_in_order(served: Any) -> None:
-    """Teaches: a busy watch sends several events with one write, and holds none back."""
-
     async def test(http: Any) -> None:
         names = [f"c{number}" for number in range(50)]
         async with http.session.get(f"{http.base}{CONFIG_MAPS}?watch=true") as response:
@@ -64,8 +58,6 @@ def test_events_in_quick_succession_all_arrive_in_order(served: Any) -> None:
 
 
 def test_a_watch_as_a_table_names_its_columns_once(served: Any) -> None:
-    """Teaches: `kubectl get --watch` prints rows that the server made."""
-
     async def test(http: Any) -> None:
         for name in "ab":
             await http.call("POST", CONFIG_MAPS, config_map(name))
@@ -87,9 +79,7 @@ def test_a_streaming_list_of_tables_ends_with_a_bookmark_row(served: Any) -> Non
     served(test)
 
 
-def test_a_streaming_list_says_where_it_ends(served: Any) -> None:
-    """Teaches: sendInitialEvents, and the bookmark that closes the initial events."""
-
+def test_a_streaming_list_ends_with_a_bookmark(served: Any) -> None:
     async def test(http: Any) -> None:
         await http.call("POST", CONFIG_MAPS, config_map("a"))
         query = "sendInitialEvents=true&allowWatchBookmarks=true&resourceVersionMatch=NotOlderThan&timeoutSeconds=1"
@@ -101,8 +91,6 @@ def test_a_streaming_list_says_where_it_ends(served: Any) -> None:
 
 
 def test_a_name_in_the_path_of_a_watch_is_a_selector(served: Any) -> None:
-    """Teaches: the old paths /watch/ and a watch of one object still work."""
-
     async def test(http: Any) -> None:
         for name in "ab":
             await http.call("POST", CONFIG_MAPS, config_map(name))
@@ -114,9 +102,7 @@ def test_a_name_in_the_path_of_a_watch_is_a_selector(served: Any) -> None:
     served(test)
 
 
-def test_who_hangs_up_leaves_nothing_behind(served: Any) -> None:
-    """Teaches: a watch whose client has gone is closed, though nothing was ever written to it."""
-
+def test_an_idle_watch_is_closed_when_its_client_disconnects(served: Any) -> None:
     async def test(http: Any) -> None:
         cache = http.server.registries["", "configmaps"].cache
         before = len(list(cache._watchers))
@@ -130,9 +116,7 @@ def test_who_hangs_up_leaves_nothing_behind(served: Any) -> None:
 
 
 @pytest.mark.parametrize("speed", [0.1, 1000.0])
-def test_connections_live_in_wall_time(serve: Any, speed: float) -> None:
-    """Teaches: at any speed of the cluster's time a socket's seconds are real ones."""
-
+def test_connection_timeouts_use_wall_time_at_any_speed(serve: Any, speed: float) -> None:
     async def main() -> None:
         async with serve(speed) as http:
             began = wall_time()
@@ -145,8 +129,6 @@ def test_connections_live_in_wall_time(serve: Any, speed: float) -> None:
 
 
 def test_a_paused_cluster_still_answers(served: Any) -> None:
-    """Teaches: a request takes no virtual time."""
-
     async def test(http: Any) -> None:
         http.sim.loop.pause()
         now = http.sim.clock.now_ns()

@@ -50,8 +50,8 @@ async def messages(socket: Any) -> list[Any]:
 
 
 @pytest.mark.parametrize("name", ["v5.channel.k8s.io", "v4.channel.k8s.io", "channel.k8s.io", ""])
-def test_exec_in_binary_messages(name: str, beside_a_pod: Any) -> None:
-    """Teaches: a byte for the channel. Before v4 success is silence, and failure a sentence."""
+def test_exec_works_with_binary_subprotocols(name: str, beside_a_pod: Any) -> None:
+    """Before v4, success sends no status and a failure sends plain text."""
 
     async def test(open_: Open) -> None:
         for script, said, words in (("echo hi", b"hi\n", b'"Success"'), ("exit 3", b"", b"non-zero exit code")):
@@ -67,9 +67,7 @@ def test_exec_in_binary_messages(name: str, beside_a_pod: Any) -> None:
     beside_a_pod(test)
 
 
-def test_exec_in_text_messages(beside_a_pod: Any) -> None:
-    """Teaches: base64 for clients that know text only; a digit for the channel."""
-
+def test_exec_works_with_base64_subprotocols(beside_a_pod: Any) -> None:
     async def test(open_: Open) -> None:
         async with open_(f"{POD}/exec?command=cat&stdin=1&stdout=1", "v4.base64.channel.k8s.io") as socket:
             assert (await socket.receive()).data == "1"
@@ -79,8 +77,8 @@ def test_exec_in_text_messages(beside_a_pod: Any) -> None:
     beside_a_pod(test)
 
 
-def test_who_hangs_up_has_ended_the_input(beside_a_pod: Any) -> None:
-    """Teaches: v4 cannot say that nothing more comes, so clients send a file and close; it must arrive all the same."""
+def test_closing_the_connection_ends_stdin(beside_a_pod: Any) -> None:
+    """v4 cannot close stdin separately, so clients send a file and disconnect. The file must still arrive."""
 
     async def test(open_: Open) -> None:
         path = f"{POD}/exec?command=sh&command=-c&command="
@@ -93,7 +91,7 @@ def test_who_hangs_up_has_ended_the_input(beside_a_pod: Any) -> None:
 
 
 def test_ports_are_forwarded_in_pairs_of_channels(beside_a_pod: Any) -> None:
-    """Teaches: data and errors of each port; both begin with its number, so that a client can tell them apart."""
+    """Each port has a data channel and an error channel. Both start with the port number."""
 
     async def test(open_: Open) -> None:
         async with open_(f"{POD}/portforward?ports=81&ports=80", "v4.channel.k8s.io") as socket:
@@ -111,9 +109,7 @@ def test_ports_are_forwarded_in_pairs_of_channels(beside_a_pod: Any) -> None:
     beside_a_pod(test)
 
 
-def test_logs_and_watches(beside_a_pod: Any) -> None:
-    """Teaches: what a browser can read, which has no streams of lines."""
-
+def test_logs_and_watches_work_over_websockets(beside_a_pod: Any) -> None:
     async def test(open_: Open) -> None:
         async with open_(f"{POD}/log") as socket:
             first, *heard = await messages(socket)

@@ -1,4 +1,4 @@
-"""APIServices: what their names promise."""
+"""Validation of APIServices."""
 
 from __future__ import annotations
 
@@ -20,7 +20,6 @@ from kubesim.apiserver.kinds.apiregistration import APIServiceStrategy
         ({"group": "g.io", "version": "v1", "insecureSkipTLSVerify": True}, "may not have insecureSkipTLSVerify"),
     ],
 )
-def test_an_api_service_says_for_what_and_who(spec: Any, words: str) -> None:
-    """Teaches: an APIService without a spec would say nothing, so there is none."""
+def test_an_api_service_needs_a_valid_spec_that_matches_its_name(spec: Any, words: str) -> None:
     problems = APIServiceStrategy(API_SERVICES).validate({"metadata": {"name": "v1.g.io"}, "spec": spec})
     assert any(words in f"{problem.field}: {problem.message}" for problem in problems)

@@ -14,13 +14,11 @@ from kubesim.sim import Simulation
 
 
 def test_every_row_is_a_kind_that_is_served() -> None:
-    """Teaches: a row with a misspelled group or kind would say nothing, to nobody."""
     served = {(row.group, row.kind) for row in SERVED}
     assert {key for key in KINDS if key not in served and key[0] != METRICS_GROUP} == set()
 
 
-def test_a_kind_without_a_row_has_no_rules_of_its_own() -> None:
-    """Teaches: a new kind works as soon as `kubesim.api.resources` knows its name; a file only adds rules."""
+def test_a_kind_without_a_row_has_no_kind_specific_rules() -> None:
     plain = kind_of(Resource("example.com", "v1", "Vase", "vases"))
     obj = {"metadata": {"name": "x"}}
     assert (plain.default, plain.strategy) == (None, Strategy)
@@ -28,8 +26,7 @@ def test_a_kind_without_a_row_has_no_rules_of_its_own() -> None:
     assert [column.name for column in plain.printer.columns] == ["Name", "Created At"]
 
 
-async def test_every_server_has_strategies_of_its_own(sim: Simulation) -> None:
-    """Teaches: what one server remembers of Pods and addresses, another does not know."""
+async def test_every_server_has_separate_strategy_instances(sim: Simulation) -> None:
     for row in RESOURCES:
         one, other = (kind_of(row).strategy.for_server(row, sim) for _ in range(2))
         assert one is not other
@@ -38,7 +35,6 @@ async def test_every_server_has_strategies_of_its_own(sim: Simulation) -> None:
 
 @pytest.mark.parametrize(("row", "words"), [(JOBS, {"a": "b"}), (CONFIG_MAPS, None)])
 def test_only_a_job_takes_the_labels_of_its_template(row: Resource, words: Any) -> None:
-    """Teaches: a default may look at another part of the same object, and at nothing else."""
     template = {"metadata": {"labels": {"a": "b"}}, "spec": {"containers": []}}
     made = kind_of(row).with_defaults({"metadata": {"name": "x"}, "spec": {"template": template}})
     assert made["metadata"].get("labels") == words

@@ -34,14 +34,12 @@ def container(**fields: Any) -> dict[str, Any]:
     return made
 
 
-def test_what_the_real_server_sent_has_all_its_defaults(served):
-    """Teaches: defaulting is idempotent, and adds nothing that the real server would not."""
+def test_objects_from_a_real_server_already_have_all_defaults(served):
     for obj in served:
         assert kind_of(BY_KIND[obj["apiVersion"], obj["kind"]]).with_defaults(obj) is obj
 
 
-def test_a_manifest_becomes_what_the_real_server_made_of_it(served, schema):
-    """Teaches: decoding and defaulting together, against recordings of `kubectl apply`."""
+def test_a_defaulted_manifest_matches_the_object_from_a_real_server(served, schema):
     compared = set()
     for obj in served:
         applied = (obj["metadata"].get("annotations") or {}).get(LAST_APPLIED)
@@ -73,8 +71,7 @@ def settled(obj: dict[str, Any]) -> dict[str, Any]:
     return spec
 
 
-def test_a_plain_pod_gets_these():
-    """Teaches: how much of `kubectl get -o yaml` nobody wrote."""
+def test_a_minimal_pod_gets_its_defaults():
     spec = pod()["spec"]
     assert spec == {
         "containers": [
@@ -96,8 +93,7 @@ def test_a_plain_pod_gets_these():
     }
 
 
-def test_what_is_set_is_never_changed():
-    """Teaches: zero is a value too."""
+def test_explicit_values_are_not_overwritten():
     spec = pod(terminationGracePeriodSeconds=0, restartPolicy="Never", enableServiceLinks=False)["spec"]
     assert (spec["terminationGracePeriodSeconds"], spec["restartPolicy"]) == (0, "Never")
     assert spec["enableServiceLinks"] is False
@@ -115,13 +111,12 @@ def test_what_is_set_is_never_changed():
     ],
 )  # fmt: skip
 def test_only_the_latest_image_is_always_pulled(image, policy):
-    """Teaches: no tag means latest, unless a digest says exactly which; a port is no tag."""
+    """An image without a tag means `latest`, unless it has a digest. A registry port is not a tag."""
     assert image_pull_policy(image) == policy
     assert container(image=image)["imagePullPolicy"] == policy
 
 
 def test_requests_come_from_limits_in_a_pod_but_not_in_a_template():
-    """Teaches: a template stays as it was written; its Pods get the requests."""
     resources = {"limits": {"cpu": "1", "memory": "1Gi"}, "requests": {"cpu": "500m"}}
     assert container(resources=resources)["resources"]["requests"] == {"cpu": "500m", "memory": "1Gi"}
     template = {"spec": {"containers": [{"name": "c", "image": "i", "resources": resources}]}}
@@ -130,8 +125,7 @@ def test_requests_come_from_limits_in_a_pod_but_not_in_a_template():
     assert "enableServiceLinks" not in made
 
 
-def test_probes_have_timings_and_http_probes_a_path():
-    """Teaches: every ten seconds, one second to answer, three failures."""
+def test_probes_get_default_timings_and_an_http_path():
     made = container(
         livenessProbe={"httpGet": {"port": 80}}, readinessProbe={"grpc": {"port": 1}, "periodSeconds": 5},
         lifecycle={"preStop": {"httpGet": {"port": 80, "path": "/bye"}}},
@@ -145,16 +139,14 @@ def test_probes_have_timings_and_http_probes_a_path():
     assert made["lifecycle"]["preStop"]["httpGet"] == {"port": 80, "path": "/bye", "scheme": "HTTP"}
 
 
-def test_ports_are_tcp_and_on_the_host_the_same_in_the_hosts_network():
-    """Teaches: with host networking, every port is a host port."""
+def test_ports_default_to_tcp_and_to_host_ports_with_host_network():
     assert container(ports=[{"containerPort": 80}])["ports"] == [{"containerPort": 80, "protocol": "TCP"}]
     ports = [{"containerPort": 80}, {"containerPort": 81, "hostPort": 8081}]
     made = pod(hostNetwork=True, containers=[{"name": "c", "image": "i", "ports": ports}])["spec"]["containers"][0]
     assert [port["hostPort"] for port in made["ports"]] == [80, 8081]
 
 
-def test_environment_fields_name_a_version():
-    """Teaches: the downward API reads fields of v1 Pods."""
+def test_a_field_ref_gets_the_default_api_version():
     made = container(env=[{"name": "n", "valueFrom": {"fieldRef": {"fieldPath": "metadata.name"}}}, {"name": "v"}])
     assert made["env"][0]["valueFrom"]["fieldRef"] == {"fieldPath": "metadata.name", "apiVersion": "v1"}
     assert made["env"][1] == {"name": "v"}
@@ -187,27 +179,25 @@ def test_environment_fields_name_a_version():
     ],
 )  # fmt: skip
 def test_volumes_get_modes_and_types(source, expected):
-    """Teaches: a volume without a source is an empty directory; files are 0644, which is 420."""
+    """A volume without a source becomes an emptyDir. The default mode 420 is octal 0644."""
     volume = pod(volumes=[{"name": "v", **source}])["spec"]["volumes"][0]
     assert volume == {"name": "v", **expected}
 
 
-def test_both_names_of_the_service_account_are_kept_in_step():
-    """Teaches: the field was renamed long ago and both names are served."""
+def test_service_account_and_service_account_name_are_kept_in_sync():
     assert pod(serviceAccountName="a")["spec"]["serviceAccount"] == "a"
     assert pod(serviceAccount="a")["spec"]["serviceAccountName"] == "a"
 
 
-def test_statuses_carry_what_go_writes_of_an_empty_struct():
-    """Teaches: `lastState: {}` and `lastProbeTime: null` are in every Pod, for no reason but Go's encoder."""
+def test_pod_statuses_include_the_empty_fields_that_go_writes():
+    """Go's encoder always writes `lastState: {}` and `lastProbeTime: null`."""
     status = {"conditions": [{"type": "Ready"}], "containerStatuses": [{"name": "c", "state": {"waiting": {}}}]}
     made = of("v1", "Pod", spec={"containers": []}, status=status)["status"]
     assert made["conditions"] == [{"type": "Ready", "lastProbeTime": None, "lastTransitionTime": None}]
     assert made["containerStatuses"] == [{"name": "c", "state": {"waiting": {}}, "lastState": {}}]
 
 
-def test_workloads():
-    """Teaches: one replica, ten old revisions, a quarter at a time, ten minutes."""
+def test_workloads_get_their_defaults():
     spec = of("apps/v1", "Deployment", spec={})["spec"]
     assert (spec["replicas"], spec["revisionHistoryLimit"], spec["progressDeadlineSeconds"]) == (1, 10, 600)
     rolling = {"maxUnavailable": "25%", "maxSurge": "25%"}
@@ -228,16 +218,14 @@ def test_workloads():
     assert on_delete["updateStrategy"] == {"type": "OnDelete"}
 
 
-def test_a_replication_controller_learns_its_labels_from_its_template():
-    """Teaches: the elder of ReplicaSets needs no selector."""
+def test_a_replication_controller_defaults_its_labels_from_its_template():
     template = {"metadata": {"labels": {"app": "web"}}, "spec": {"containers": []}}
     made = of("v1", "ReplicationController", spec={"template": template})
     assert made["spec"]["selector"] == made["metadata"]["labels"] == {"app": "web"}
     assert made["spec"]["replicas"] == 1
 
 
-def test_jobs():
-    """Teaches: one run of one Pod, six retries; work queues have no completions."""
+def test_jobs_get_their_defaults():
     template = {"metadata": {"labels": {"app": "work"}}}
     made = of("batch/v1", "Job", spec={"template": template})
     assert made["metadata"]["labels"] == {"app": "work"}
@@ -259,8 +247,7 @@ def test_jobs():
     )
 
 
-def test_services():
-    """Teaches: a target port is the port itself; only what is reachable from outside has an outside policy."""
+def test_services_get_their_defaults():
     spec = of("v1", "Service", spec={"ports": [{"port": 80}, {"port": 81, "targetPort": "http"}]})["spec"]
     assert [port["targetPort"] for port in spec["ports"]] == [80, "http"]
     assert (spec["type"], spec["sessionAffinity"], spec["internalTrafficPolicy"]) == ("ClusterIP", "None", "Cluster")
@@ -275,15 +262,13 @@ def test_services():
     assert "sessionAffinityConfig" not in loose
 
 
-def test_a_namespace_bears_its_name_as_a_label():
-    """Teaches: so that selectors of namespaces can name one."""
+def test_a_namespace_gets_its_name_as_a_label():
     made = of("v1", "Namespace", status={})
     assert made["metadata"]["labels"] == {"kubernetes.io/metadata.name": "x"}
     assert made["status"]["phase"] == "Active"
 
 
-def test_smaller_kinds():
-    """Teaches: one default each."""
+def test_other_kinds_get_their_defaults():
     capacity = {"cpu": "4"}
     assert of("v1", "Node", status={"capacity": capacity})["status"]["allocatable"] == capacity
     assert of("v1", "Secret")["type"] == "Opaque"
@@ -309,8 +294,8 @@ def test_smaller_kinds():
     assert policy["egress"][0]["ports"] == [{"port": 53, "protocol": "TCP"}]
 
 
-def test_limits_of_containers_fill_each_other():
-    """Teaches: max becomes the default limit, that the default request; min fills what is left."""
+def test_container_limits_of_a_limit_range_default_from_each_other():
+    """`default` comes from `max`. `defaultRequest` comes from `default`, or else from `min`."""
     limit = {"type": "Container", "max": {"cpu": "2"}, "default": {"memory": "1Gi"}, "min": {"pods": "1"}}
     made = of("v1", "LimitRange", spec={"limits": [limit, {"type": "Pod"}]})["spec"]["limits"]
     assert made[0]["default"] == {"cpu": "2", "memory": "1Gi"}
@@ -319,13 +304,11 @@ def test_limits_of_containers_fill_each_other():
 
 
 def test_a_kind_without_defaults_is_left_alone():
-    """Teaches: a ConfigMap has nothing to fill in."""
     obj = {"metadata": {"name": "c"}}
     assert kind_of(CONFIG_MAPS).with_defaults(obj) is obj
 
 
-def test_defaulting_is_pure_and_settles_at_once():
-    """Teaches: the input is untouched, and a second round changes nothing."""
+def test_defaulting_is_pure_and_idempotent():
     for resource in RESOURCES:
         obj = {"apiVersion": resource.api_version, "kind": resource.kind, "metadata": {"name": "x"}}
         before = repr(obj)

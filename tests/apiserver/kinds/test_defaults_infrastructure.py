@@ -1,4 +1,4 @@
-"""Defaults of what lies below the workloads, and fields that are written even when they are empty."""
+"""Defaults of infrastructure kinds, and fields that are written even when they are empty."""
 
 from __future__ import annotations
 
@@ -40,19 +40,17 @@ from kubesim.apiserver.kinds.builtin import kind_of
              "type": "Queue", "queuing": {"queues": 2, "handSize": 8, "queueLengthLimit": 50}}}}, "status": {}}),
     ],
 )  # fmt: skip
-def test_what_the_sender_left_out_is_filled_in(resource: Resource, given: dict, made: dict) -> None:
-    """Teaches: `kubectl get -o yaml` shows more than one wrote."""
+def test_omitted_fields_get_their_defaults(resource: Resource, given: dict, made: dict) -> None:
     assert kind_of(resource).with_defaults(given) == made
     assert kind_of(resource).with_defaults(made) is made
 
 
-def test_a_driver_attaches_volumes_and_keeps_them_unless_it_says_otherwise() -> None:
-    """Teaches: what an empty CSIDriver means."""
+def test_a_csi_driver_gets_its_defaults_and_keeps_explicit_values() -> None:
     spec = kind_of(CSI_DRIVERS).with_defaults({"spec": {"attachRequired": False}})["spec"]
     assert spec["attachRequired"] is False
     assert spec["volumeLifecycleModes"] == ["Persistent"]
 
 
-def test_a_node_that_nobody_has_registered_has_empty_information() -> None:
-    """Teaches: kubectl describe reads fields that must be there."""
+def test_a_node_without_a_status_gets_an_empty_node_info() -> None:
+    """`kubectl describe` expects these fields to be present."""
     assert kind_of(NODES).with_defaults({})["status"]["nodeInfo"]["kubeletVersion"] == ""

@@ -1,4 +1,4 @@
-"""Fields whose feature is off in v1.36 are accepted and forgotten."""
+"""Fields whose feature gate is off in v1.36 are accepted and dropped."""
 
 from __future__ import annotations
 
@@ -34,8 +34,7 @@ def stateful_set(rolling: dict[str, Any]) -> dict[str, Any]:
     return {"spec": {"replicas": 3, "updateStrategy": {"type": "RollingUpdate", "rollingUpdate": rolling}}}
 
 
-def test_a_new_object_loses_the_field_and_an_old_one_keeps_it() -> None:
-    """Teaches: maxUnavailable of a StatefulSet does nothing by default, and the stored object says so."""
+def test_a_disabled_field_is_dropped_unless_the_old_object_has_it() -> None:
     wished, plain = stateful_set({"partition": 0, "maxUnavailable": 2}), stateful_set({"partition": 0})
     assert dropped(STATEFUL_SETS, wished) == plain
     assert dropped(STATEFUL_SETS, wished, old=plain) == plain
@@ -47,8 +46,8 @@ def in_template(spec: dict[str, Any]) -> dict[str, Any]:
 
 
 @pytest.mark.parametrize(("resource", "around"), [(PODS, dict), (DEPLOYMENTS, in_template)])
-def test_pods_and_templates_lose_the_same(resource: Resource, around: Any) -> None:
-    """Teaches: a lifecycle that only had a stop signal is gone with it; one that had more keeps the rest."""
+def test_disabled_fields_are_dropped_from_pods_and_templates(resource: Resource, around: Any) -> None:
+    """A lifecycle with only a stop signal is dropped entirely."""
     hook = {"preStop": {"sleep": {"seconds": 1}}}
     spec = {
         "schedulingGroup": {"podGroupName": "g"},

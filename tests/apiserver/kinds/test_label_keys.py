@@ -28,20 +28,17 @@ def merged(term: dict[str, Any]) -> Any:
 
 
 @pytest.mark.parametrize(("keys", "operator"), [("matchLabelKeys", "In"), ("mismatchLabelKeys", "NotIn")])
-def test_the_pods_own_value_joins_the_selector(keys: str, operator: str) -> None:
-    """Teaches: "Pods of my revision" is written as a key; the server knows the value."""
+def test_the_label_value_of_the_pod_is_added_to_the_selector(keys: str, operator: str) -> None:
     added = {"key": "pod-template-hash", "operator": operator, "values": ["5d4"]}
     selector = merged({"topologyKey": "zone", "labelSelector": SELECTOR, keys: ["pod-template-hash"]})
     assert selector == {"matchLabels": {"app": "web"}, "matchExpressions": [added]}
 
 
-def test_a_key_that_the_pod_does_not_bear_counts_for_nothing() -> None:
-    """Teaches: and without a selector there is nothing to join."""
+def test_a_key_that_is_not_a_label_of_the_pod_is_ignored() -> None:
     assert merged({"labelSelector": SELECTOR, "matchLabelKeys": ["none"]}) == SELECTOR
     assert merged({"matchLabelKeys": ["app"]}) is None
 
 
 def test_a_spec_without_keys_is_not_copied() -> None:
-    """Teaches: most Pods pay nothing."""
     spec = {"affinity": {"podAffinity": {}}, "topologySpreadConstraints": [{"labelSelector": SELECTOR}]}
     assert merge_label_keys(spec, LABELS) is spec

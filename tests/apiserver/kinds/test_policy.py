@@ -1,4 +1,4 @@
-"""Which PodDisruptionBudgets there may be."""
+"""Validation of PodDisruptionBudgets."""
 
 from __future__ import annotations
 
@@ -26,8 +26,9 @@ from kubesim.sim import Simulation
         ),
     ],
 )
-async def test_a_budget_is_a_number_or_a_share(sim: Simulation, boot: Any, spec: Object, problem: str) -> None:
-    """Teaches: either bound may be a number or a percentage, and only one of them may be given."""
+async def test_a_pdb_has_one_bound_that_is_a_number_or_a_percentage(
+    sim: Simulation, boot: Any, spec: Object, problem: str
+) -> None:
     async with boot(sim) as api:
         with pytest.raises(InvalidError) as refused:
             await api.create(POD_DISRUPTION_BUDGETS, {"metadata": {"name": "b"}, "spec": spec})

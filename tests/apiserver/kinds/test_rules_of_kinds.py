@@ -1,4 +1,4 @@
-"""What the strategies of kinds that people write by hand refuse, in the words of the real server."""
+"""Validation of commonly hand-written kinds, with the messages of the real API server."""
 
 from __future__ import annotations
 
@@ -81,15 +81,15 @@ def problems(resource: Resource, **obj: Any) -> list[str]:
     ],
     ids=lambda value: value.kind if isinstance(value, Resource) else "",
 )  # fmt: skip
-def test_a_mistake_is_named_as_the_real_server_does(resource: Resource, obj: dict[str, Any], words: list[str]) -> None:
-    """Teaches: what each kind insists on."""
+def test_an_invalid_object_is_rejected_with_the_upstream_message(
+    resource: Resource, obj: dict[str, Any], words: list[str]
+) -> None:
     found = problems(resource, **obj)
     assert [word for word in words if word not in found] == []
     assert len(found) == len(words)
 
 
-def test_a_service_account_is_of_the_bindings_own_namespace() -> None:
-    """Teaches: only a ClusterRoleBinding has to say in which namespace its ServiceAccount is."""
+def test_a_service_account_subject_needs_a_namespace_only_in_a_cluster_role_binding() -> None:
     binding = {
         "roleRef": {"apiGroup": "rbac.authorization.k8s.io", "kind": "ClusterRole", "name": "view"},
         "subjects": [{"kind": "ServiceAccount", "name": "robot"}],
@@ -100,7 +100,6 @@ def test_a_service_account_is_of_the_bindings_own_namespace() -> None:
 
 @pytest.mark.parametrize("schedule", ["* * * * *", "*/5 0-6 1,15 jan MON", "@daily", "0 0 1 1 *", "@every 1h"])
 def test_a_schedule_has_five_fields(schedule: str) -> None:
-    """Teaches: cron."""
     assert validate_schedule_format(schedule) == []
 
 
@@ -114,13 +113,11 @@ def test_a_schedule_has_five_fields(schedule: str) -> None:
         ("a * * * *", 'failed to parse int from a: strconv.Atoi: parsing "a": invalid syntax'),
     ],
 )
-def test_a_schedule_that_cannot_be_is_explained(schedule: str, words: str) -> None:
-    """Teaches: which values a field may have."""
+def test_an_invalid_schedule_is_explained(schedule: str, words: str) -> None:
     assert validate_schedule_format(schedule) == [words]
 
 
 def test_a_job_selects_its_pods_by_its_own_uid() -> None:
-    """Teaches: two Jobs of one name, one after the other, never share Pods."""
     job: dict[str, Any] = {"metadata": {"name": "j", "uid": "u"}, "spec": {"template": {"spec": POD}}}
     strategy(JOBS).prepare_for_create(job)
     strategy(JOBS).canonicalize(job)
@@ -129,15 +126,13 @@ def test_a_job_selects_its_pods_by_its_own_uid() -> None:
     assert job["metadata"]["labels"]["job-name"] == "j"
 
 
-def test_a_secrets_text_becomes_base64() -> None:
-    """Teaches: stringData is never stored, and wins over data."""
+def test_string_data_of_a_secret_is_stored_as_base64_data() -> None:
     secret: dict[str, Any] = {"metadata": {"name": "s"}, "stringData": {"a": "b"}, "data": {"a": "eA=="}}
     secret = kind_of(SECRETS).with_defaults(secret)
     assert (secret["data"], secret["type"], "stringData" in secret) == ({"a": "Yg=="}, "Opaque", False)
 
 
-def test_an_ingress_whose_class_is_an_annotation_is_warned_of() -> None:
-    """Teaches: the warning names the annotation that is deprecated."""
+def test_the_ingress_class_annotation_causes_a_deprecation_warning() -> None:
     ingress = {"metadata": {"name": "web", "annotations": {"kubernetes.io/ingress.class": "nginx"}}, "spec": {}}
     words = "annotation \"kubernetes.io/ingress.class\" is deprecated, please use 'spec.ingressClassName' instead"
     assert strategy(INGRESSES).warnings_on_create(ingress) == (words,)
@@ -153,13 +148,11 @@ def test_an_ingress_whose_class_is_an_annotation_is_warned_of() -> None:
         ("web", ("must be a valid IP address, (e.g. 10.9.8.7 or 2001:db8::ffff)",)),
     ],
 )
-def test_an_ip_address_is_called_as_it_is_written(name: str, words: tuple[str, ...]) -> None:
-    """Teaches: the name of an IPAddress is the address itself, so no two can have the same."""
+def test_the_name_of_an_ip_address_must_be_a_canonical_ip(name: str, words: tuple[str, ...]) -> None:
     assert strategy(IP_ADDRESSES).validate_name(name) == words
 
 
-def test_of_endpoints_every_address_that_differs_is_validated_again() -> None:
-    """Teaches: the same IP with another hostname is another address."""
+def test_an_endpoints_update_validates_every_changed_address() -> None:
     old = {"subsets": [{"addresses": [{"ip": "10.0.0.1"}, {"ip": "10.0.0.2"}]}]}
     addresses = [{"ip": "10.0.0.1"}, {"ip": "10.0.0.2", "hostname": "A_"}, {"ip": "10.0.0.256"}, {"ip": "224.0.0.9"}]
     found = strategy(ENDPOINTS).validate_update({"subsets": [{"addresses": addresses}]}, old)

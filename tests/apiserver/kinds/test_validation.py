@@ -1,4 +1,4 @@
-"""Tests of what is wrong with Services, Ingresses, policies, autoscalers, volumes, data and Endpoints."""
+"""Validation of Services, Ingresses, policies, HPAs, volumes, data and Endpoints."""
 
 from __future__ import annotations
 
@@ -50,14 +50,12 @@ def texts(problems: list[FieldError]) -> list[str]:
          '"PreferSameNode"'),
     ],
 )  # fmt: skip
-def test_a_service_that_cannot_be_is_refused(spec: dict[str, Any], words: str) -> None:
-    """Teaches: addresses, families, affinity and traffic of a Service."""
+def test_an_invalid_service_is_rejected(spec: dict[str, Any], words: str) -> None:
     _, problems = init_ip_families({**SERVICE, **spec}, {})
     assert texts(problems or validate_service({**SERVICE, **spec})) == [words]
 
 
-def test_a_service_keeps_its_address_and_hears_of_oddities() -> None:
-    """Teaches: an address may not change once set; external addresses are on their way out."""
+def test_a_cluster_ip_is_immutable_and_external_ips_cause_a_warning() -> None:
     old = {**SERVICE, "clusterIP": "10.96.0.2", "clusterIPs": ["10.96.0.2"]}
     new = {**SERVICE, "clusterIP": "10.96.0.3", "clusterIPs": ["10.96.0.3"]}
     assert texts(validate_service_update(new, old)) == [
@@ -68,8 +66,8 @@ def test_a_service_keeps_its_address_and_hears_of_oddities() -> None:
     ]
 
 
-def test_addresses_are_unambiguous() -> None:
-    """Teaches: some programs read leading zeros as octal, so nobody may write them."""
+def test_ambiguous_ip_addresses_are_rejected() -> None:
+    """Some programs read leading zeros as octal."""
     assert texts(validate_ip("1.2.3.04", "a")) == ['a: Invalid value: "1.2.3.04": must not have leading 0s']
     assert texts(validate_ip("::ffff:1.2.3.4", "a"))[0].endswith("must not be an IPv4-mapped IPv6 address")
     assert texts(validate_cidr("10.0.0.1/8", "a"))[0].endswith("must not have bits set beyond the prefix length")
@@ -110,6 +108,5 @@ def test_addresses_are_unambiguous() -> None:
           '"NoExecute"']),
     ],
 )  # fmt: skip
-def test_a_mistake_is_named_in_upstreams_words(found: list[FieldError], words: list[str]) -> None:
-    """Teaches: what each kind must say, field by field."""
+def test_an_invalid_field_is_reported_with_the_upstream_message(found: list[FieldError], words: list[str]) -> None:
     assert texts(found) == words

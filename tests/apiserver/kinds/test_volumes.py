@@ -1,4 +1,4 @@
-"""Claims and volumes: what of them may change."""
+"""Which fields of PVCs and PersistentVolumes may change."""
 
 from __future__ import annotations
 
@@ -21,8 +21,7 @@ VOLUME: Object = {
 }
 
 
-async def test_what_a_claim_asks_for_is_shown_when_it_may_not_change(sim: Simulation, boot: Any) -> None:
-    """Teaches: the refusal shows the difference of both specs as the server holds them."""
+async def test_a_rejected_pvc_update_shows_the_diff_of_the_spec(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await api.create(PERSISTENT_VOLUME_CLAIMS, CLAIM)
         with pytest.raises(InvalidError) as refusal:
@@ -41,8 +40,7 @@ async def test_what_a_claim_asks_for_is_shown_when_it_may_not_change(sim: Simula
         ]
 
 
-async def test_a_bound_claim_may_grow_but_not_shrink(sim: Simulation, boot: Any) -> None:
-    """Teaches: what was given is not taken back."""
+async def test_a_bound_pvc_may_grow_but_not_shrink(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         made = (await api.create(PERSISTENT_VOLUME_CLAIMS, CLAIM)).object
         status = {"phase": "Bound", "capacity": {"storage": "1Gi"}}
@@ -52,8 +50,7 @@ async def test_a_bound_claim_may_grow_but_not_shrink(sim: Simulation, boot: Any)
             await api.patch(PERSISTENT_VOLUME_CLAIMS, "data", patch)
 
 
-async def test_a_volume_stays_where_it_is(sim: Simulation, boot: Any) -> None:
-    """Teaches: its size may change, its source not; and three things may happen to it after its claim."""
+async def test_the_source_of_a_pv_is_immutable_but_its_capacity_is_not(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await api.create(PERSISTENT_VOLUMES, VOLUME)
         with pytest.raises(InvalidError, match="persistentvolumesource is immutable after creation"):

@@ -1,4 +1,4 @@
-"""What may be asked of StatefulSets, DaemonSets and ControllerRevisions."""
+"""Validation of StatefulSets, DaemonSets and ControllerRevisions."""
 
 from __future__ import annotations
 
@@ -40,8 +40,7 @@ def said(problems: Any) -> list[str]:
     return [f"{problem.field}: {problem.message}" for problem in problems]
 
 
-def test_little_of_a_stateful_set_may_change() -> None:
-    """Teaches: names and claims are for life, numbers and templates are not."""
+def test_most_fields_of_a_stateful_set_are_immutable() -> None:
     old = workload(serviceName="a", replicas=1)
     assert STATEFUL.validate_update(workload(serviceName="a", replicas=2), old) == []
     assert said(STATEFUL.validate_update(workload(serviceName="b", replicas=1), old)) == [
@@ -51,8 +50,7 @@ def test_little_of_a_stateful_set_may_change() -> None:
     ]
 
 
-def test_the_policies_of_a_stateful_set_are_known_ones() -> None:
-    """Teaches: a policy that does not exist is refused, with the ones that do."""
+def test_an_unknown_stateful_set_policy_is_rejected() -> None:
     obj = workload(podManagementPolicy="Later", updateStrategy={"type": "Never"})
     assert said(STATEFUL.validate(obj)) == [
         "spec.podManagementPolicy: Invalid value: \"Later\": must be 'OrderedReady' or 'Parallel'",
@@ -61,14 +59,13 @@ def test_the_policies_of_a_stateful_set_are_known_ones() -> None:
     ]
 
 
-def test_the_name_of_a_stateful_set_is_a_hostname() -> None:
-    """Teaches: a dot would not fit into the hostname of its Pods."""
+def test_the_name_of_a_stateful_set_must_be_a_dns_label() -> None:
+    """The name becomes part of the host names of its Pods, which cannot contain dots."""
     assert STATEFUL.validate_name("a.b") != ()
     assert STATEFUL.validate_name("a-b") == ()
 
 
-def test_a_daemon_set_counts_its_templates() -> None:
-    """Teaches: the annotation is the server's: clients can neither change nor drop it."""
+def test_the_server_maintains_the_template_generation_of_a_daemon_set() -> None:
     old = workload()
     DAEMON.prepare_for_create(old)
     assert old["metadata"]["annotations"] == {TEMPLATE_GENERATION: "1"}
@@ -80,8 +77,7 @@ def test_a_daemon_set_counts_its_templates() -> None:
     assert other["metadata"]["annotations"] == {TEMPLATE_GENERATION: "2"}
 
 
-def test_a_daemon_rolls_either_by_surge_or_by_absence() -> None:
-    """Teaches: exactly one of the two is not zero."""
+def test_a_daemon_set_needs_exactly_one_of_max_surge_and_max_unavailable() -> None:
     rolling = {"maxUnavailable": 0, "maxSurge": 0}
     obj = workload(updateStrategy={"type": "RollingUpdate", "rollingUpdate": rolling})
     path = "spec.updateStrategy.rollingUpdate"
@@ -91,8 +87,7 @@ def test_a_daemon_rolls_either_by_surge_or_by_absence() -> None:
     assert said(DAEMON.validate(obj)) == [f'{path}.maxSurge: Invalid value: "10%": {words}']
 
 
-def test_the_data_of_a_revision_never_change() -> None:
-    """Teaches: history can be renumbered, not rewritten."""
+def test_the_data_of_a_controller_revision_is_immutable() -> None:
     strategy = ControllerRevisionStrategy(CONTROLLER_REVISIONS)
     old = {"metadata": {"name": "r"}, "data": {"a": 1}, "revision": 1}
     assert strategy.validate_update({**old, "revision": 2}, old) == []

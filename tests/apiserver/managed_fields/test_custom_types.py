@@ -6,8 +6,7 @@ from kubesim.api.schema.node import ANY, INT_OR_STRING, LIST, OBJECT, TIME, Node
 from kubesim.apiserver.managed_fields.custom_types import custom_type
 
 
-def test_the_schema_of_a_definition_says_how_its_objects_merge() -> None:
-    """Teaches: lists merge by their keys, and what has no type is taken as a whole."""
+def test_the_schema_of_a_crd_determines_how_its_objects_merge() -> None:
     ports = {"type": "array", "x-kubernetes-list-type": "map", "x-kubernetes-list-map-keys": ["name"]}
     fields = {
         "port": {"x-kubernetes-int-or-string": True},

@@ -1,4 +1,4 @@
-"""What creators own is remembered by the outline of what they create."""
+"""The field set of a create is cached by the outline of the object."""
 
 from __future__ import annotations
 
@@ -60,8 +60,8 @@ def tracker_of(kind: Resource) -> FieldTracker:
 
 @settings(deadline=None, max_examples=150)
 @given(objects=st.sampled_from([EVENTS, CONFIG_MAPS, NODES]).flatmap(lambda kind: st.lists(made(kind), max_size=6)))
-def test_one_outline_is_one_set_of_fields(objects: list[tuple[Resource, Object, Any]]) -> None:
-    """Teaches: who owns what depends on names of fields, and on values only where they are empty."""
+def test_objects_with_the_same_outline_have_the_same_field_set(objects: list[tuple[Resource, Object, Any]]) -> None:
+    """Ownership depends on field names, and on values only where they are empty."""
 
     async def main() -> None:
         sim = Simulation()
@@ -73,8 +73,8 @@ def test_one_outline_is_one_set_of_fields(objects: list[tuple[Resource, Object, 
     run(main)
 
 
-def test_what_goes_deeper_has_no_outline() -> None:
-    """Teaches: items of lists are named by what is in them."""
+def test_an_object_with_a_list_has_no_outline() -> None:
+    """List items are identified by their content, so an outline cannot describe them."""
     assert outline_of({"status": {"conditions": []}}) is None
     assert outline_of({"items": [1]}) is None
     assert outline_of({"a": "", "b": 1}) != outline_of({"a": {}, "b": 1})

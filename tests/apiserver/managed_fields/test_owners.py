@@ -45,8 +45,7 @@ async def apply_to(api: Any, body: Object, manager: str = "one", **more: Any) ->
     return found
 
 
-async def test_whoever_changes_a_field_owns_it(sim: Simulation, boot: Any) -> None:
-    """Teaches: fields go from manager to manager; an update that changes nothing moves neither field nor time."""
+async def test_the_manager_that_changes_a_field_owns_it(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         made = await api.create(CONFIG_MAPS, config(a="1", b="2"), field_manager="maker")
         assert owners(made) == {"maker": {"f:data": {".": {}, "f:a": {}, "f:b": {}}}}
@@ -60,7 +59,6 @@ async def test_whoever_changes_a_field_owns_it(sim: Simulation, boot: Any) -> No
 
 
 async def test_an_unchanged_set_is_the_same_object(sim: Simulation, boot: Any) -> None:
-    """Teaches: a heartbeat changes a time at most; the sets of all revisions are one."""
     async with boot(sim) as api:
         made = await api.create(CONFIG_MAPS, config(a="1"))
         again = await api.patch(CONFIG_MAPS, "cfg", {"data": {"a": "2"}})
@@ -72,8 +70,7 @@ async def test_an_unchanged_set_is_the_same_object(sim: Simulation, boot: Any) -
         assert entry["time"] > before["time"]
 
 
-async def test_a_status_has_an_entry_of_its_own(sim: Simulation, boot: Any) -> None:
-    """Teaches: what a subresource cannot change is not owned through it."""
+async def test_the_status_subresource_has_a_separate_entry(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         made = (await api.deployment()).object
         body = {**with_fields(made, {"replicas": 9}, "spec"), "status": {"observedGeneration": 1}}
@@ -83,8 +80,8 @@ async def test_a_status_has_an_entry_of_its_own(sim: Simulation, boot: Any) -> N
         assert entry["fieldsV1"] == {"f:status": {"f:observedGeneration": {}}}
 
 
-async def test_scaling_takes_the_replicas_and_has_no_time(sim: Simulation, boot: Any) -> None:
-    """Teaches: the scale subresource is written in the object's own version."""
+async def test_scaling_takes_ownership_of_replicas_in_an_entry_without_a_time(sim: Simulation, boot: Any) -> None:
+    """The entry has the API version of the object, not that of the Scale."""
     async with boot(sim) as api:
         await api.deployment()
         await api.patch(DEPLOYMENTS, "web", {"spec": {"replicas": 7}}, subresource="scale", field_manager="scaler")
@@ -95,7 +92,6 @@ async def test_scaling_takes_the_replicas_and_has_no_time(sim: Simulation, boot:
 
 
 async def test_a_scale_can_be_applied(sim: Simulation, boot: Any) -> None:
-    """Teaches: the Scale's number has the owners of the object's number."""
     async with boot(sim) as api:
         await api.deployment()
         body = {"apiVersion": "autoscaling/v1", "kind": "Scale", "metadata": {"name": "web"}, "spec": {"replicas": 4}}
@@ -112,8 +108,8 @@ async def test_a_scale_can_be_applied(sim: Simulation, boot: Any) -> None:
         )
 
 
-async def test_managers_can_be_forgotten_but_not_broken(sim: Simulation, boot: Any) -> None:
-    """Teaches: one empty entry resets; what is no valid entry is as if it had not been sent."""
+async def test_managed_fields_can_be_reset_and_invalid_entries_are_ignored(sim: Simulation, boot: Any) -> None:
+    """A list with one empty entry resets managedFields."""
     async with boot(sim) as api:
         made = await api.create(CONFIG_MAPS, config(a="1"))
         broken = [{"op": "replace", "path": "/metadata/managedFields", "value": [{"operation": "Steal"}]}]
@@ -129,8 +125,8 @@ async def test_managers_can_be_forgotten_but_not_broken(sim: Simulation, boot: A
         }
 
 
-def test_old_entries_are_put_together() -> None:
-    """Teaches: ten who update are kept; the oldest become "ancient-changes"."""
+def test_the_oldest_update_entries_are_merged_into_ancient_changes() -> None:
+    """At most ten Update entries are kept."""
     entries = [
         entry_of((f"m{n:02}", "Update", "v1", ""), "v1", {"f:data": {f"f:{n}": {}}}, f"2024-01-01T00:00:{n:02}Z")
         for n in range(12)
@@ -142,8 +138,8 @@ def test_old_entries_are_put_together() -> None:
     assert set(ancient["fieldsV1"]["f:data"]) == {"f:0", "f:1", "f:2"}
 
 
-def test_who_does_not_name_himself_is_known_by_his_program() -> None:
-    """Teaches: the user agent up to its first slash is the manager, and may be 128 printable bytes long."""
+def test_the_field_manager_defaults_to_the_user_agent() -> None:
+    """The manager is the user agent up to its first slash, and is limited to 128 printable bytes."""
     asked = Request("create", PODS, user_agent="kubelet/node-1")
     assert manager_of(asked) == "kubelet"
     assert manager_of(Request("create", PODS)) == "unknown"
@@ -154,8 +150,7 @@ def test_who_does_not_name_himself_is_known_by_his_program() -> None:
     ]
 
 
-def test_of_two_entries_of_one_manager_the_later_counts() -> None:
-    """Teaches: entries are read as a map by manager."""
+def test_the_later_of_two_entries_of_one_manager_wins() -> None:
     entry = {"manager": "m", "operation": "Apply", "apiVersion": "v1", "fieldsType": "FieldsV1"}
     found = decode_managed_fields(
         [{**entry, "fieldsV1": {"f:a": {}}}, {**entry, "apiVersion": "v2", "fieldsV1": {"f:b": {}}}]
@@ -164,8 +159,7 @@ def test_of_two_entries_of_one_manager_the_later_counts() -> None:
     assert [(e["apiVersion"], e["fieldsV1"]) for e in found] == [("v2", {"f:b": {}})]
 
 
-async def test_what_is_applied_no_longer_goes_unless_others_own_it(sim: Simulation, boot: Any) -> None:
-    """Teaches: removal follows ownership, and a shared field stays with whoever goes on applying it."""
+async def test_a_field_that_is_no_longer_applied_is_removed_unless_others_own_it(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await apply_to(api, config(a="1", b="1", c="1"))
         both = await apply_to(api, config(b="1"), "two")
@@ -176,7 +170,6 @@ async def test_what_is_applied_no_longer_goes_unless_others_own_it(sim: Simulati
 
 
 async def test_conflicts_name_field_and_owner_and_force_takes_over(sim: Simulation, boot: Any) -> None:
-    """Teaches: another value for somebody's field is refused unless it is forced."""
     async with boot(sim) as api:
         await api.create(CONFIG_MAPS, config(a="1", b="1"), field_manager="kubectl-client-side-apply")
         with pytest.raises(ConflictError) as caught:
@@ -200,8 +193,8 @@ async def test_conflicts_name_field_and_owner_and_force_takes_over(sim: Simulati
         assert owners(forced)["kubectl-client-side-apply"] == {"f:data": {".": {}, "f:b": {}}}
 
 
-async def test_kubectl_goes_over_from_the_client_to_the_server(sim: Simulation, boot: Any) -> None:
-    """Teaches: what the annotation says was kubectl's anyway, and the annotation follows what is applied."""
+async def test_kubectl_can_upgrade_from_client_side_to_server_side_apply(sim: Simulation, boot: Any) -> None:
+    """For kubectl, fields in the last-applied annotation do not conflict, and the annotation is updated."""
     text = '{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"cfg"},"data":{"a":"1"}}'
     async with boot(sim) as api:
         body = with_fields(config(a="1"), {"annotations": {LAST_APPLIED: text}}, "metadata")
@@ -232,10 +225,9 @@ async def test_kubectl_goes_over_from_the_client_to_the_server(sim: Simulation, 
         (with_fields(config(), {"uid": "u"}, "metadata"), ConflictError, "uid mismatch: the provided object specified"),
     ],
 )
-async def test_what_cannot_be_applied_is_refused(
+async def test_an_invalid_apply_is_rejected(
     sim: Simulation, boot: Any, body: Any, kind: type[ApiError], words: str
 ) -> None:
-    """Teaches: nothing is written, and the words are the real server's."""
     async with boot(sim) as api:
         with pytest.raises(kind, match=words):
             await apply_to(api, body)
@@ -243,15 +235,13 @@ async def test_what_cannot_be_applied_is_refused(
             await api.get(CONFIG_MAPS, "cfg")
 
 
-async def test_who_applies_must_say_who_he_is(sim: Simulation, boot: Any) -> None:
-    """Teaches: an apply without a manager could own nothing."""
+async def test_an_apply_needs_a_field_manager(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         with pytest.raises(InvalidError, match="fieldManager: Required value: is required for apply patch"):
             await apply_to(api, config(a="1"), "")
 
 
 async def test_a_stale_resource_version_is_a_conflict_and_a_dry_run_writes_nothing(sim: Simulation, boot: Any) -> None:
-    """Teaches: a configuration may carry a precondition."""
     async with boot(sim) as api:
         dry = await apply_to(api, config(a="1"), dry_run=True)
         assert dry.object["data"] == {"a": "1"}
@@ -271,7 +261,6 @@ DATA = st.dictionaries(st.sampled_from("abcd"), st.sampled_from("12"), max_size=
 def test_applying_is_idempotent_and_a_subset_removes_what_was_owned_alone(
     first: dict[str, str], second: dict[str, str], shared: dict[str, str]
 ) -> None:
-    """Teaches: the laws of server-side apply, for any configurations."""
     run(lambda: _laws(first, second, shared))
 
 

@@ -7,8 +7,7 @@ import pytest
 from kubesim.apiserver.registry.continue_token import decode_continue, encode_continue
 
 
-def test_a_token_says_where_the_next_page_begins() -> None:
-    """Teaches: the server keeps nothing between two pages."""
+def test_a_token_encodes_where_the_next_page_begins() -> None:
     assert decode_continue(encode_continue(7, "web\0")) == (7, "web\0")
 
 
@@ -25,8 +24,7 @@ def test_a_token_says_where_the_next_page_begins() -> None:
         (encode_continue(5, ""), "continue key is not valid: encoded start key empty (version meta.k8s.io/v1)"),
     ],
 )  # fmt: skip
-def test_a_token_that_somebody_made_up_is_refused(token: str, words: str) -> None:
-    """Teaches: tokens are opaque; the refusal is Go's."""
+def test_an_invalid_token_is_rejected(token: str, words: str) -> None:
     with pytest.raises(ValueError) as refusal:
         decode_continue(token)
     assert str(refusal.value) == words

@@ -1,4 +1,4 @@
-"""POST: what the server adds, what it drops, what it refuses."""
+"""POST: what the server adds, drops and rejects."""
 
 from __future__ import annotations
 
@@ -25,8 +25,7 @@ SUBDOMAIN = (
 )
 
 
-async def test_a_new_object_gets_a_uid_a_date_and_a_revision(sim: Simulation, boot: Any) -> None:
-    """Teaches: these fields are the server's; what a client puts there is dropped."""
+async def test_a_new_object_gets_a_uid_a_creation_timestamp_and_a_resource_version(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         mine = {"name": "a", "uid": "mine", "creationTimestamp": "2000-01-01T00:00:00Z", "generation": 7,
                 "deletionTimestamp": "2000-01-01T00:00:00Z"}  # fmt: skip
@@ -39,16 +38,16 @@ async def test_a_new_object_gets_a_uid_a_date_and_a_revision(sim: Simulation, bo
         assert int(metadata["resourceVersion"]) > 0
 
 
-async def test_the_senders_object_is_left_alone(sim: Simulation, boot: Any) -> None:
-    """Teaches: in process nothing is copied over a wire, so the server must not write into what it got."""
+async def test_a_create_does_not_mutate_the_callers_object(sim: Simulation, boot: Any) -> None:
+    """In-process requests are not copied, so the server must not modify the body."""
     async with boot(sim) as api:
         body = {"metadata": {"name": "a"}, "data": {"k": "v"}}
         await api.create(CONFIG_MAPS, body)
         assert body == {"metadata": {"name": "a"}, "data": {"k": "v"}}
 
 
-async def test_only_kinds_with_a_spec_count_generations(sim: Simulation, boot: Any) -> None:
-    """Teaches: Pods and Deployments begin with generation 1; ConfigMaps, Nodes and Services have none."""
+async def test_only_some_kinds_have_a_generation(sim: Simulation, boot: Any) -> None:
+    """Pods and Deployments start at generation 1. ConfigMaps, Nodes and Services have none."""
     async with boot(sim) as api:
         assert (await api.pod()).object["metadata"]["generation"] == 1
         assert (await api.deployment()).object["metadata"]["generation"] == 1
@@ -57,8 +56,7 @@ async def test_only_kinds_with_a_spec_count_generations(sim: Simulation, boot: A
         assert "generation" not in (await api.node()).object["metadata"]
 
 
-async def test_a_client_cannot_bring_a_status_along(sim: Simulation, boot: Any) -> None:
-    """Teaches: spec is what users want, status is what the cluster says; a Node is the exception."""
+async def test_the_status_is_ignored_on_create_except_for_a_node(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await api.account()
         pod = await api.create(PODS, {"metadata": {"name": "p"}, "status": {"phase": "Running"},
@@ -70,7 +68,7 @@ async def test_a_client_cannot_bring_a_status_along(sim: Simulation, boot: Any) 
 
 
 async def test_a_name_can_be_generated(sim: Simulation, boot: Any) -> None:
-    """Teaches: generateName plus five characters without vowels, so no words arise."""
+    """The suffix has five characters and no vowels, so it cannot form words."""
     async with boot(sim) as api:
         first = await api.create(CONFIG_MAPS, {"metadata": {"generateName": "job-"}})
         second = await api.create(CONFIG_MAPS, {"metadata": {"generateName": "job-"}})
@@ -82,18 +80,17 @@ async def test_a_name_can_be_generated(sim: Simulation, boot: Any) -> None:
             assert made.object["metadata"]["generateName"] == "job-"
 
 
-async def test_a_long_prefix_is_cut_to_keep_the_name_a_label(sim: Simulation, boot: Any) -> None:
-    """Teaches: 58 characters of prefix and 5 of suffix make 63, the most that a label may have."""
+async def test_a_long_generate_name_is_truncated(sim: Simulation, boot: Any) -> None:
+    """A prefix of 58 characters and a suffix of 5 give 63, the maximum length of a DNS label."""
     async with boot(sim) as api:
         made = await api.create(CONFIG_MAPS, {"metadata": {"generateName": "a" * 70}})
         assert made.name[:58] == "a" * 58
         assert len(made.name) == 63
 
 
-async def test_a_generated_name_that_is_taken_is_drawn_again(
+async def test_a_generated_name_is_retried_on_a_collision(
     sim: Simulation, boot: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Teaches: collisions are rare, and not the client's problem."""
     async with boot(sim) as api:
         await api.create(CONFIG_MAPS, {"metadata": {"name": "x-aaaaa"}})
         suffixes = iter(["aaaaa", "aaaaa", "bbbbb"])
@@ -101,8 +98,9 @@ async def test_a_generated_name_that_is_taken_is_drawn_again(
         assert (await api.create(CONFIG_MAPS, {"metadata": {"generateName": "x-"}})).name == "x-bbbbb"
 
 
-async def test_eight_collisions_are_enough(sim: Simulation, boot: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Teaches: every retry has a limit."""
+async def test_name_generation_fails_after_eight_collisions(
+    sim: Simulation, boot: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
     async with boot(sim) as api:
         await api.create(CONFIG_MAPS, {"metadata": {"name": "x-aaaaa"}})
         monkeypatch.setattr(sim.chance, "name_suffix", lambda: "aaaaa")
@@ -110,8 +108,7 @@ async def test_eight_collisions_are_enough(sim: Simulation, boot: Any, monkeypat
             await api.create(CONFIG_MAPS, {"metadata": {"generateName": "x-"}})
 
 
-async def test_a_name_is_needed(sim: Simulation, boot: Any) -> None:
-    """Teaches: all complaints come in one answer, each with its field."""
+async def test_a_name_is_required(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await api.account()
         pod = {"metadata": {}, "spec": {"containers": [{"name": "c", "image": "i"}]}}
@@ -138,15 +135,13 @@ async def test_a_name_is_needed(sim: Simulation, boot: Any) -> None:
 
 
 async def test_a_name_may_be_253_characters_long(sim: Simulation, boot: Any) -> None:
-    """Teaches: names are DNS subdomains."""
     async with boot(sim) as api:
         await api.create(CONFIG_MAPS, {"metadata": {"name": "a" * 253}})
         with pytest.raises(InvalidError, match=r"metadata.name: .*: must be no more than 253 characters$"):
             await api.create(CONFIG_MAPS, {"metadata": {"name": "a" * 254}})
 
 
-async def test_a_name_can_be_taken_once(sim: Simulation, boot: Any) -> None:
-    """Teaches: 409 AlreadyExists."""
+async def test_a_duplicate_name_is_rejected_with_already_exists(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await api.create(CONFIG_MAPS, {"metadata": {"name": "a"}})
         with pytest.raises(AlreadyExistsError, match=r'^configmaps "a" already exists$') as refusal:
@@ -154,8 +149,7 @@ async def test_a_name_can_be_taken_once(sim: Simulation, boot: Any) -> None:
         assert refusal.value.status()["code"] == 409
 
 
-async def test_a_name_is_taken_as_long_as_its_holder_is_being_deleted(sim: Simulation, boot: Any) -> None:
-    """Teaches: delete and create again is no atomic replacement."""
+async def test_the_name_of_a_terminating_object_cannot_be_reused(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await api.create(CONFIG_MAPS, {"metadata": {"name": "a", "finalizers": ["example.com/hold"]}})
         await api.delete(CONFIG_MAPS, "a")
@@ -163,8 +157,7 @@ async def test_a_name_is_taken_as_long_as_its_holder_is_being_deleted(sim: Simul
             await api.create(CONFIG_MAPS, {"metadata": {"name": "a"}})
 
 
-async def test_an_object_goes_where_the_path_says(sim: Simulation, boot: Any) -> None:
-    """Teaches: the namespace in the object must agree with that of the request."""
+async def test_the_namespace_of_the_object_must_match_the_path(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         with pytest.raises(
             BadRequestError,
@@ -175,15 +168,13 @@ async def test_an_object_goes_where_the_path_says(sim: Simulation, boot: Any) ->
             await api.create(CONFIG_MAPS, {"metadata": {"name": "a"}}, namespace="nowhere")
 
 
-async def test_a_new_object_has_no_resource_version_yet(sim: Simulation, boot: Any) -> None:
-    """Teaches: what was read from one cluster cannot be created in another as it is."""
+async def test_a_resource_version_is_rejected_on_create(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         with pytest.raises(ApiError, match=r"^resourceVersion should not be set on objects to be created$"):
             await api.create(CONFIG_MAPS, {"metadata": {"name": "a", "resourceVersion": "5"}})
 
 
 async def test_an_unknown_field_is_dropped_with_a_warning_or_refused(sim: Simulation, boot: Any) -> None:
-    """Teaches: fieldValidation Warn (the server's default), Strict (kubectl's) and Ignore."""
     async with boot(sim) as api:
         body = {"metadata": {"name": "a"}, "dta": {}}
         response = await api.call("create", CONFIG_MAPS, "", body, dry_run=True)
@@ -197,8 +188,7 @@ async def test_an_unknown_field_is_dropped_with_a_warning_or_refused(sim: Simula
         )
 
 
-async def test_a_wrong_type_is_refused_in_the_words_of_gos_decoder(sim: Simulation, boot: Any) -> None:
-    """Teaches: the real server decodes into Go structs, and its messages show it."""
+async def test_a_wrong_type_is_rejected_with_the_message_of_the_go_decoder(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         with pytest.raises(BadRequestError) as refusal:
             await api.create(DEPLOYMENTS, {"metadata": {"name": "x"}, "spec": {"replicas": "two"}})
@@ -209,7 +199,6 @@ async def test_a_wrong_type_is_refused_in_the_words_of_gos_decoder(sim: Simulati
 
 
 async def test_another_version_or_kind_is_refused(sim: Simulation, boot: Any) -> None:
-    """Teaches: the body says what it is, and must be what the path says."""
     async with boot(sim) as api:
         with pytest.raises(BadRequestError) as refusal:
             await api.create(DEPLOYMENTS, {"apiVersion": "v1", "kind": "Deployment", "metadata": {"name": "x"}})
@@ -225,7 +214,6 @@ async def test_another_version_or_kind_is_refused(sim: Simulation, boot: Any) ->
 
 
 async def test_a_dry_run_does_everything_but_write(sim: Simulation, boot: Any) -> None:
-    """Teaches: defaults, admission and validation all happen, so the answer is what would be stored."""
     async with boot(sim) as api:
         await api.account()
         revision = (await api.list(PODS)).revision

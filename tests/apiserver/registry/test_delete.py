@@ -1,4 +1,4 @@
-"""DELETE: at once, after a grace, or when the last finalizer has gone."""
+"""DELETE: immediately, after a grace period, or when the last finalizer is removed."""
 
 from __future__ import annotations
 
@@ -12,8 +12,8 @@ from kubesim.api.wire import DELETED, MODIFIED
 from kubesim.sim import Simulation
 
 
-async def test_what_nothing_holds_is_gone_at_once(sim: Simulation, boot: Any, drained: Any) -> None:
-    """Teaches: the answer is a Status with the uid; watchers get the last state at the revision of the end."""
+async def test_an_object_without_finalizers_is_deleted_at_once(sim: Simulation, boot: Any, drained: Any) -> None:
+    """The response is a Status with the UID. Watchers get the last state at the revision of the deletion."""
     async with boot(sim) as api:
         made = await api.create(CONFIG_MAPS, {"metadata": {"name": "a"}, "data": {"k": "v"}})
         stream = await api.watch(CONFIG_MAPS, resource_version=str(made.revision))
@@ -34,8 +34,9 @@ async def test_what_nothing_holds_is_gone_at_once(sim: Simulation, boot: Any, dr
             await api.delete(CONFIG_MAPS, "a")
 
 
-async def test_a_bound_pod_is_marked_and_the_kubelet_ends_it(sim: Simulation, boot: Any, drained: Any) -> None:
-    """Teaches: graceful deletion: marked for 30 s ahead, then removed with grace 0 and the uid as precondition."""
+async def test_a_bound_pod_is_terminating_until_the_kubelet_deletes_it(
+    sim: Simulation, boot: Any, drained: Any
+) -> None:
     async with boot(sim) as api:
         made = await api.pod(node="n1")
         stream = await api.watch(PODS, resource_version=str(made.revision))
@@ -61,8 +62,7 @@ async def test_a_bound_pod_is_marked_and_the_kubelet_ends_it(sim: Simulation, bo
         assert events[-1].stored.object["metadata"]["generation"] == 2
 
 
-async def test_a_second_delete_can_only_shorten_the_grace(sim: Simulation, boot: Any) -> None:
-    """Teaches: asking again, or for longer, changes nothing."""
+async def test_a_second_delete_can_only_shorten_the_grace_period(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await api.pod(node="n1")
         first = (await api.delete(PODS, "web", {"gracePeriodSeconds": 20})).stored
@@ -75,8 +75,7 @@ async def test_a_second_delete_can_only_shorten_the_grace(sim: Simulation, boot:
         assert at_once["deletionGracePeriodSeconds"] == 1
 
 
-async def test_a_pod_that_nobody_runs_has_no_grace(sim: Simulation, boot: Any, drained: Any) -> None:
-    """Teaches: an unscheduled Pod, or one that has ended, waits for nobody: marked with 0 and removed."""
+async def test_an_unscheduled_or_finished_pod_has_no_grace_period(sim: Simulation, boot: Any, drained: Any) -> None:
     async with boot(sim) as api:
         await api.pod("pending")
         await api.pod("done", node="n1")
@@ -90,8 +89,7 @@ async def test_a_pod_that_nobody_runs_has_no_grace(sim: Simulation, boot: Any, d
         ]  # fmt: skip
 
 
-async def test_a_finalizer_holds_the_object_until_it_is_taken_away(sim: Simulation, boot: Any, drained: Any) -> None:
-    """Teaches: the first delete sets the grace to 0 and marks; the update that empties the list ends it."""
+async def test_a_finalizer_blocks_deletion_until_it_is_removed(sim: Simulation, boot: Any, drained: Any) -> None:
     async with boot(sim) as api:
         made = await api.create(CONFIG_MAPS, {"metadata": {"name": "a", "finalizers": ["example.com/hold"]}})
         stream = await api.watch(CONFIG_MAPS, resource_version=str(made.revision))
@@ -105,8 +103,7 @@ async def test_a_finalizer_holds_the_object_until_it_is_taken_away(sim: Simulati
             await api.get(CONFIG_MAPS, "a")
 
 
-async def test_a_pod_with_a_finalizer_outlives_its_kubelets_goodbye(sim: Simulation, boot: Any) -> None:
-    """Teaches: grace and finalizers add up: the object ends when both are done."""
+async def test_a_pod_with_a_finalizer_survives_the_final_delete_of_the_kubelet(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await api.pod(node="n1")
         await api.patch(PODS, "web", {"metadata": {"finalizers": ["example.com/hold"]}})
@@ -118,8 +115,7 @@ async def test_a_pod_with_a_finalizer_outlives_its_kubelets_goodbye(sim: Simulat
             await api.get(PODS, "web")
 
 
-async def test_removing_the_finalizer_before_the_grace_is_over_does_not_end_a_pod(sim: Simulation, boot: Any) -> None:
-    """Teaches: the kubelet still has its 30 seconds."""
+async def test_removing_the_finalizer_during_the_grace_period_does_not_delete_a_pod(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await api.pod(node="n1")
         await api.patch(PODS, "web", {"metadata": {"finalizers": ["example.com/hold"]}})
@@ -129,8 +125,9 @@ async def test_removing_the_finalizer_before_the_grace_is_over_does_not_end_a_po
 
 
 @pytest.mark.parametrize(("policy", "finalizer"), [("Foreground", "foregroundDeletion"), ("Orphan", "orphan")])
-async def test_a_propagation_policy_is_a_finalizer(sim: Simulation, boot: Any, policy: str, finalizer: str) -> None:
-    """Teaches: the server only writes down what shall happen to the dependents; the garbage collector does it."""
+async def test_a_propagation_policy_is_stored_as_a_finalizer(
+    sim: Simulation, boot: Any, policy: str, finalizer: str
+) -> None:
     async with boot(sim) as api:
         await api.deployment()
         kept = (await api.delete(DEPLOYMENTS, "web", {"propagationPolicy": policy})).stored.object["metadata"]
@@ -141,8 +138,7 @@ async def test_a_propagation_policy_is_a_finalizer(sim: Simulation, boot: Any, p
         assert (await api.list(DEPLOYMENTS)).items == []
 
 
-async def test_in_the_background_nothing_waits(sim: Simulation, boot: Any) -> None:
-    """Teaches: the owner goes first, its dependents follow; that is the default."""
+async def test_background_deletion_removes_the_owner_at_once(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         for body in ({"propagationPolicy": "Background"}, {}):
             await api.deployment()
@@ -150,15 +146,14 @@ async def test_in_the_background_nothing_waits(sim: Simulation, boot: Any) -> No
 
 
 async def test_a_later_policy_replaces_the_earlier_one(sim: Simulation, boot: Any) -> None:
-    """Teaches: an Orphan deletion that waits can still be turned into one of the background."""
     async with boot(sim) as api:
         await api.deployment()
         await api.delete(DEPLOYMENTS, "web", {"propagationPolicy": "Orphan"})
         assert (await api.delete(DEPLOYMENTS, "web", {"propagationPolicy": "Background"})).stored is None
 
 
-async def test_replication_controllers_orphan_unless_told_otherwise(sim: Simulation, boot: Any) -> None:
-    """Teaches: v1 keeps the default of its first days."""
+async def test_replication_controllers_orphan_their_pods_by_default(sim: Simulation, boot: Any) -> None:
+    """The v1 API keeps its original default for backward compatibility."""
     async with boot(sim) as api:
         template = {"metadata": {"labels": {"a": "b"}}, "spec": {"containers": [{"name": "c", "image": "i"}]}}
         body = {"metadata": {"name": "r"}, "spec": {"selector": {"a": "b"}, "template": template}}
@@ -167,8 +162,7 @@ async def test_replication_controllers_orphan_unless_told_otherwise(sim: Simulat
         assert kept.object["metadata"]["finalizers"] == ["orphan"]
 
 
-async def test_a_revision_can_be_a_precondition(sim: Simulation, boot: Any) -> None:
-    """Teaches: delete only what I have seen."""
+async def test_a_resource_version_can_be_a_precondition(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         made = await api.create(CONFIG_MAPS, {"metadata": {"name": "a"}})
         await api.patch(CONFIG_MAPS, "a", {"data": {"k": "v"}})
@@ -178,7 +172,6 @@ async def test_a_revision_can_be_a_precondition(sim: Simulation, boot: Any) -> N
 
 
 async def test_a_collection_is_deleted_by_selector(sim: Simulation, boot: Any) -> None:
-    """Teaches: deletecollection takes the selectors of a list."""
     async with boot(sim) as api:
         for name, tier in (("a", "x"), ("b", "y"), ("c", "x")):
             await api.create(CONFIG_MAPS, {"metadata": {"name": name, "labels": {"tier": tier}}})
@@ -188,7 +181,6 @@ async def test_a_collection_is_deleted_by_selector(sim: Simulation, boot: Any) -
 
 
 async def test_a_dry_run_deletes_nothing(sim: Simulation, boot: Any) -> None:
-    """Teaches: it answers as if."""
     async with boot(sim) as api:
         await api.create(CONFIG_MAPS, {"metadata": {"name": "a"}})
         assert (await api.delete(CONFIG_MAPS, "a", dry_run=True)).status["status"] == "Success"
@@ -196,8 +188,7 @@ async def test_a_dry_run_deletes_nothing(sim: Simulation, boot: Any) -> None:
         await api.get(CONFIG_MAPS, "a")
 
 
-async def test_options_that_make_no_sense_are_refused(sim: Simulation, boot: Any) -> None:
-    """Teaches: DeleteOptions are checked like any other body."""
+async def test_invalid_delete_options_are_rejected(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await api.create(CONFIG_MAPS, {"metadata": {"name": "a"}})
         with pytest.raises(InvalidError) as refusal:

@@ -34,7 +34,6 @@ async def every_page(api: Any, resource: Resource, **options: Any) -> list[list[
 
 
 async def test_a_list_is_in_the_order_of_etcds_keys(sim: Simulation, boot: Any) -> None:
-    """Teaches: by namespace, then by name; and a list sees every write that was finished before."""
     async with boot(sim) as api:
         await config_maps(api, "c", "a", "b")
         await config_maps(api, "z", namespace="kube-system")
@@ -49,8 +48,7 @@ async def test_a_list_is_in_the_order_of_etcds_keys(sim: Simulation, boot: Any) 
         assert listed.revision == await api.server.registries["", "configmaps"].storage.revision()
 
 
-async def test_a_namespace_is_not_a_prefix(sim: Simulation, boot: Any) -> None:
-    """Teaches: "a" does not contain what is in "a-b"."""
+async def test_a_list_excludes_namespaces_that_only_share_a_prefix(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         for namespace in ("a", "a-b"):
             await api.create(Resource("", "v1", "Namespace", "namespaces", False), {"metadata": {"name": namespace}})
@@ -60,7 +58,6 @@ async def test_a_namespace_is_not_a_prefix(sim: Simulation, boot: Any) -> None:
 
 
 async def test_label_selectors_choose_objects(sim: Simulation, boot: Any) -> None:
-    """Teaches: equality, sets, existence."""
     async with boot(sim) as api:
         for name, labels in (("a", {"app": "web"}), ("b", {"app": "web", "tier": "x"}), ("c", {"app": "db"})):
             await api.pod(name, labels=labels)
@@ -69,8 +66,7 @@ async def test_label_selectors_choose_objects(sim: Simulation, boot: Any) -> Non
             assert [p.name for p in (await api.list(PODS, label_selector=selector)).items] == found, selector
 
 
-async def test_field_selectors_know_a_few_fields(sim: Simulation, boot: Any) -> None:
-    """Teaches: only fields that a kind declares; anything else is refused."""
+async def test_field_selectors_support_only_declared_fields(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await api.pod("a", node="n1")
         await api.pod("b", node="n2")
@@ -90,8 +86,8 @@ async def test_field_selectors_know_a_few_fields(sim: Simulation, boot: Any) -> 
             await api.list(PODS, label_selector="a in b")
 
 
-async def test_a_long_list_comes_in_pages(sim: Simulation, boot: Any) -> None:
-    """Teaches: limit and continue; the server says how many are left when no selector makes it guess."""
+async def test_a_long_list_is_paginated(sim: Simulation, boot: Any) -> None:
+    """The remaining item count is reported only without a selector."""
     async with boot(sim) as api:
         await config_maps(api, *"edcba")
         first = await api.list(CONFIG_MAPS, limit=2)
@@ -105,8 +101,8 @@ async def test_a_long_list_comes_in_pages(sim: Simulation, boot: Any) -> None:
         assert len((await api.list(CONFIG_MAPS, limit=2, resource_version="0")).items) == 5, "any state is a whole one"
 
 
-async def test_pages_of_a_selection_are_full(sim: Simulation, boot: Any) -> None:
-    """Teaches: the limit counts what matches; whether more will match is not known, so a last page may be empty."""
+async def test_the_limit_counts_only_objects_that_match_the_selector(sim: Simulation, boot: Any) -> None:
+    """The server does not know whether more objects will match, so the last page may be empty."""
     async with boot(sim) as api:
         for number in range(9):
             await api.pod(f"p{number}", labels={"odd": str(number % 2)})
@@ -116,8 +112,7 @@ async def test_pages_of_a_selection_are_full(sim: Simulation, boot: Any) -> None
         assert pages == [["default/p1", "default/p3"], ["default/p5", "default/p7"], []]
 
 
-async def test_later_pages_show_the_moment_of_the_first(sim: Simulation, boot: Any) -> None:
-    """Teaches: the token holds the revision, so a list is consistent however long the client takes."""
+async def test_later_pages_are_read_at_the_revision_of_the_first(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await config_maps(api, *"abc")
         first = await api.list(CONFIG_MAPS, limit=1)
@@ -130,8 +125,7 @@ async def test_later_pages_show_the_moment_of_the_first(sim: Simulation, boot: A
         assert rest.revision == first.revision
 
 
-async def test_a_token_can_be_too_old(sim: Simulation, boot: Any) -> None:
-    """Teaches: compaction forgets the past; the client has to begin again: 410."""
+async def test_a_continue_token_expires_after_compaction(sim: Simulation, boot: Any) -> None:
     etcd = Member(sim)
     async with boot(sim, etcd) as api:
         await config_maps(api, *"abc")
@@ -149,8 +143,7 @@ async def test_a_token_can_be_too_old(sim: Simulation, boot: Any) -> None:
         assert str(refusal.value) == "The resourceVersion for the provided list is too old."
 
 
-async def test_a_list_can_show_the_past(sim: Simulation, boot: Any) -> None:
-    """Teaches: resourceVersionMatch=Exact reads etcd's history."""
+async def test_a_list_can_read_an_exact_older_revision(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await config_maps(api, "a")
         then = (await api.get(CONFIG_MAPS, "a")).revision
@@ -163,8 +156,8 @@ async def test_a_list_can_show_the_past(sim: Simulation, boot: Any) -> None:
         assert names(newer) == ["default/a", "default/b"]
 
 
-async def test_the_future_cannot_be_listed(sim: Simulation, boot: Any) -> None:
-    """Teaches: the server waits three seconds for it to come, then gives up."""
+async def test_listing_a_future_revision_times_out(sim: Simulation, boot: Any) -> None:
+    """The server waits three seconds for the revision."""
     async with boot(sim) as api:
         begin = sim.clock.now()
         with pytest.raises(ServerTimeoutError, match=r"^Too large resource version: 1000, current: \d+$"):
@@ -174,16 +167,14 @@ async def test_the_future_cannot_be_listed(sim: Simulation, boot: Any) -> None:
             await api.list(CONFIG_MAPS, resource_version="1000", resource_version_match="Exact")
 
 
-async def test_a_revision_to_come_is_waited_for(sim: Simulation, boot: Any) -> None:
-    """Teaches: "not older than" what I wrote a moment ago finds it, though the cache lags behind."""
+async def test_a_list_waits_until_the_cache_reaches_the_requested_revision(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         made = await api.create(CONFIG_MAPS, {"metadata": {"name": "a"}})
         assert names(await api.list(CONFIG_MAPS, resource_version="0")) == []
         assert names(await api.list(CONFIG_MAPS, resource_version=str(made.revision))) == ["default/a"]
 
 
-async def test_options_that_make_no_sense_are_refused(sim: Simulation, boot: Any) -> None:
-    """Teaches: ListOptions are validated like objects."""
+async def test_invalid_list_options_are_rejected(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         with pytest.raises(InvalidError) as refusal:
             await api.list(PODS, resource_version_match="Exact")
@@ -203,8 +194,7 @@ async def test_options_that_make_no_sense_are_refused(sim: Simulation, boot: Any
             await api.list(PODS, resource_version="x")
 
 
-async def test_get_asks_etcd_unless_told_that_any_answer_will_do(sim: Simulation, boot: Any) -> None:
-    """Teaches: a plain GET sees every finished write; resourceVersion 0 takes what the cache has."""
+async def test_a_get_reads_etcd_unless_the_resource_version_is_0(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         made = await api.node("n1")
         assert (await api.get(NODES, "n1")) is made

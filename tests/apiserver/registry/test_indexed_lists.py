@@ -1,4 +1,4 @@
-"""Lists by an indexed field, as kubelets ask for them."""
+"""Lists by an indexed field, as kubelets request them."""
 
 from __future__ import annotations
 
@@ -10,10 +10,7 @@ from kubesim.apiserver import watch_cache
 from kubesim.cluster import SimCluster
 
 
-async def test_the_index_finds_what_a_look_at_every_pod_finds(
-    cluster: SimCluster, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """Teaches: the index follows Pods that are made, bound and deleted after it was built."""
+async def test_the_index_matches_a_scan_of_all_pods(cluster: SimCluster, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(watch_cache, "INDEXED_OBJECTS_MIN", 0)
     for command in (
         "create deployment web --image=nginx --replicas=7",

@@ -1,4 +1,4 @@
-"""PATCH in its three languages, through the server."""
+"""The three patch types, through the API server."""
 
 from __future__ import annotations
 
@@ -14,7 +14,6 @@ from kubesim.sim import Simulation
 
 
 async def test_a_merge_patch_merges_maps_and_replaces_lists(sim: Simulation, boot: Any) -> None:
-    """Teaches: RFC 7386: null removes, lists are replaced whole."""
     async with boot(sim) as api:
         await api.create(CONFIG_MAPS, {"metadata": {"name": "a"}, "data": {"k": "1", "l": "2"}})
         changed = await api.patch(CONFIG_MAPS, "a", {"data": {"k": None, "m": "3"}}, MERGE_PATCH)
@@ -22,7 +21,6 @@ async def test_a_merge_patch_merges_maps_and_replaces_lists(sim: Simulation, boo
 
 
 async def test_a_json_patch_is_a_list_of_operations(sim: Simulation, boot: Any) -> None:
-    """Teaches: RFC 6902: test, then change; all or nothing."""
     async with boot(sim) as api:
         await api.create(CONFIG_MAPS, {"metadata": {"name": "a"}, "data": {"k": "1"}})
         operations = [
@@ -37,8 +35,7 @@ async def test_a_json_patch_is_a_list_of_operations(sim: Simulation, boot: Any) 
         assert str(refusal.value) == "the server rejected our request due to an error in our request"
 
 
-async def test_a_strategic_merge_patch_knows_the_keys_of_lists(sim: Simulation, boot: Any) -> None:
-    """Teaches: containers merge by name, so a patch may name just one of them."""
+async def test_a_strategic_merge_patch_merges_lists_by_key(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await api.deployment()
         patch = {"spec": {"template": {"spec": {"containers": [{"name": "c", "image": "nginx:2"}]}}}}
@@ -49,7 +46,6 @@ async def test_a_strategic_merge_patch_knows_the_keys_of_lists(sim: Simulation, 
 
 
 async def test_conditions_merge_by_type(sim: Simulation, boot: Any) -> None:
-    """Teaches: that is how a kubelet writes one condition without knowing the others."""
     async with boot(sim) as api:
         await api.pod(node="n1")
         for kind in ("Initialized", "Ready"):
@@ -65,7 +61,6 @@ async def test_conditions_merge_by_type(sim: Simulation, boot: Any) -> None:
 
 
 async def test_a_patch_with_a_resource_version_is_conditional(sim: Simulation, boot: Any) -> None:
-    """Teaches: only then can a patch conflict."""
     async with boot(sim) as api:
         made = await api.create(CONFIG_MAPS, {"metadata": {"name": "a"}})
         await api.patch(CONFIG_MAPS, "a", {"data": {"k": "1"}})
@@ -74,8 +69,7 @@ async def test_a_patch_with_a_resource_version_is_conditional(sim: Simulation, b
             await api.patch(CONFIG_MAPS, "a", {"metadata": {"resourceVersion": version}, "data": {"k": "2"}})
 
 
-async def test_patches_of_two_servers_both_arrive(sim: Simulation, boot: Any) -> None:
-    """Teaches: a patch that comes too late is applied again to the newer object."""
+async def test_concurrent_patches_through_two_servers_are_both_applied(sim: Simulation, boot: Any) -> None:
     etcd = Member(sim)
     async with boot(sim, etcd) as one, boot(sim, etcd, name="apiserver-2") as two:
         await one.create(CONFIG_MAPS, {"metadata": {"name": "a"}, "data": {"n": "0"}})
@@ -85,8 +79,7 @@ async def test_patches_of_two_servers_both_arrive(sim: Simulation, boot: Any) ->
         assert len((await one.get(CONFIG_MAPS, "a")).object["data"]) == 11
 
 
-async def test_what_is_no_patch_is_refused(sim: Simulation, boot: Any) -> None:
-    """Teaches: the words of Go's decoder, and of the media types that there are."""
+async def test_an_invalid_patch_is_rejected(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await api.create(CONFIG_MAPS, {"metadata": {"name": "a"}})
         with pytest.raises(BadRequestError) as refusal:
@@ -103,8 +96,7 @@ async def test_what_is_no_patch_is_refused(sim: Simulation, boot: Any) -> None:
             await api.patch(CONFIG_MAPS, "b", {})
 
 
-async def test_what_a_patch_makes_is_validated_as_anything_else(sim: Simulation, boot: Any) -> None:
-    """Teaches: types, names and rules hold whichever way a value came."""
+async def test_the_result_of_a_patch_is_validated(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await api.deployment()
         with pytest.raises(InvalidError) as refusal:

@@ -1,4 +1,4 @@
-"""PUT: who may overwrite whom, what may change, and what counts as a change."""
+"""PUT: optimistic concurrency, mutable fields, and what counts as a change."""
 
 from __future__ import annotations
 
@@ -15,8 +15,7 @@ from kubesim.sim import Simulation
 MODIFIED = "the object has been modified; please apply your changes to the latest version and try again"
 
 
-async def test_who_comes_second_with_an_old_revision_gets_a_conflict(sim: Simulation, boot: Any) -> None:
-    """Teaches: optimistic concurrency: the resourceVersion that was read is the condition of the write."""
+async def test_an_update_with_a_stale_resource_version_is_a_conflict(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         read = await api.deployment()
         await api.update(DEPLOYMENTS, with_fields(read.object, {"replicas": 5}, "spec"))
@@ -27,8 +26,7 @@ async def test_who_comes_second_with_an_old_revision_gets_a_conflict(sim: Simula
         assert (await api.get(DEPLOYMENTS, "web")).object["spec"]["replicas"] == 5
 
 
-async def test_without_a_resource_version_the_last_one_wins(sim: Simulation, boot: Any) -> None:
-    """Teaches: an unconditional update overwrites whatever is there, where the kind allows it."""
+async def test_without_a_resource_version_the_last_update_wins(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await api.create(CONFIG_MAPS, {"metadata": {"name": "a"}, "data": {"k": "1"}})
         await api.update(CONFIG_MAPS, {"metadata": {"name": "a"}, "data": {"k": "2"}})
@@ -42,8 +40,7 @@ async def test_without_a_resource_version_the_last_one_wins(sim: Simulation, boo
         )
 
 
-async def test_a_change_that_changes_nothing_is_not_written(sim: Simulation, boot: Any, events_of: Any) -> None:
-    """Teaches: no new revision, no event: so a controller may write what is there already."""
+async def test_a_no_op_update_is_not_written(sim: Simulation, boot: Any, events_of: Any) -> None:
     async with boot(sim) as api:
         made = await api.deployment()
         stream = await api.watch(DEPLOYMENTS, resource_version=str(made.revision))
@@ -53,8 +50,8 @@ async def test_a_change_that_changes_nothing_is_not_written(sim: Simulation, boo
         assert await events_of(stream) == []
 
 
-async def test_generation_counts_what_is_wanted(sim: Simulation, boot: Any) -> None:
-    """Teaches: spec counts, status and labels do not; of a Deployment annotations do."""
+async def test_the_generation_counts_spec_changes(sim: Simulation, boot: Any) -> None:
+    """Status and labels do not count. For a Deployment, annotations do."""
     async with boot(sim) as api:
         one = await api.deployment()
         two = await api.update(DEPLOYMENTS, with_fields(one.object, {"replicas": 5}, "spec"))
@@ -68,8 +65,8 @@ async def test_generation_counts_what_is_wanted(sim: Simulation, boot: Any) -> N
         assert five.object["metadata"]["generation"] == 3
 
 
-async def test_everything_of_an_endpoint_slice_is_wanted(sim: Simulation, boot: Any) -> None:
-    """Teaches: a kind without spec counts all its fields, and its labels."""
+async def test_changing_the_endpoints_of_a_slice_increments_its_generation(sim: Simulation, boot: Any) -> None:
+    """An EndpointSlice has no spec, so all its fields and its labels count. Annotations do not."""
     async with boot(sim) as api:
         one = await api.create(ENDPOINT_SLICES, {"metadata": {"name": "s"}, "addressType": "IPv4", "endpoints": []})
         two = await api.update(ENDPOINT_SLICES, {**one.object, "endpoints": [{"addresses": ["10.0.0.1"]}]})
@@ -80,8 +77,7 @@ async def test_everything_of_an_endpoint_slice_is_wanted(sim: Simulation, boot: 
             await api.patch(ENDPOINT_SLICES, "s", {"addressType": "IPv6"})
 
 
-async def test_status_and_the_rest_change_through_different_doors(sim: Simulation, boot: Any) -> None:
-    """Teaches: PUT keeps the old status, PUT to /status keeps everything else."""
+async def test_the_status_changes_only_through_the_status_subresource(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         made = await api.deployment()
         both = with_fields(with_fields(made.object, {"replicas": 7}, "spec"), {"replicas": 7}, "status")
@@ -94,8 +90,7 @@ async def test_status_and_the_rest_change_through_different_doors(sim: Simulatio
         assert changed.object["status"] == {"replicas": 7}
 
 
-async def test_the_identity_of_an_object_is_for_life(sim: Simulation, boot: Any) -> None:
-    """Teaches: the server keeps the fields that only it sets, whether a client changes or omits them."""
+async def test_an_update_keeps_the_metadata_that_the_server_sets(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         made = await api.create(CONFIG_MAPS, {"metadata": {"name": "a"}})
         old = with_fields(made.object, {"creationTimestamp": "2000-01-01T00:00:00Z"}, "metadata")
@@ -105,8 +100,7 @@ async def test_the_identity_of_an_object_is_for_life(sim: Simulation, boot: Any)
         assert changed.object["metadata"]["creationTimestamp"] == made.object["metadata"]["creationTimestamp"]
 
 
-async def test_another_uid_means_another_object(sim: Simulation, boot: Any) -> None:
-    """Teaches: the uid tells an object from a namesake that was there before."""
+async def test_an_update_with_another_uid_is_rejected(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         made = await api.create(CONFIG_MAPS, {"metadata": {"name": "a"}})
         with pytest.raises(ConflictError) as refusal:
@@ -118,8 +112,7 @@ async def test_another_uid_means_another_object(sim: Simulation, boot: Any) -> N
         )
 
 
-async def test_a_resource_version_is_a_number(sim: Simulation, boot: Any) -> None:
-    """Teaches: opaque to clients, but not to the server."""
+async def test_a_resource_version_must_be_a_number(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await api.create(CONFIG_MAPS, {"metadata": {"name": "a"}})
         with pytest.raises(ApiError) as refusal:
@@ -127,8 +120,8 @@ async def test_a_resource_version_is_a_number(sim: Simulation, boot: Any) -> Non
         assert str(refusal.value) == 'strconv.ParseUint: parsing "abc": invalid syntax'
 
 
-async def test_what_does_not_exist_cannot_be_replaced(sim: Simulation, boot: Any) -> None:
-    """Teaches: 404, but for Leases and Events, which PUT creates."""
+async def test_updating_a_missing_object_is_not_found(sim: Simulation, boot: Any) -> None:
+    """Leases and Events are exceptions: a PUT creates them."""
     async with boot(sim) as api:
         with pytest.raises(NotFoundError, match=r'^configmaps "a" not found$'):
             await api.update(CONFIG_MAPS, {"metadata": {"name": "a"}})
@@ -138,16 +131,14 @@ async def test_what_does_not_exist_cannot_be_replaced(sim: Simulation, boot: Any
         assert (await api.update(EVENTS, event)).object["reason"] == "Tested"
 
 
-async def test_the_name_in_the_body_is_that_of_the_path(sim: Simulation, boot: Any) -> None:
-    """Teaches: an object cannot be renamed."""
+async def test_the_name_in_the_body_must_match_the_path(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         with pytest.raises(BadRequestError) as refusal:
             await api.call("update", CONFIG_MAPS, "a", {"metadata": {"name": "b"}})
         assert str(refusal.value) == "the name of the object (b) does not match the name on the URL (a)"
 
 
-async def test_no_finalizer_can_be_added_to_what_is_being_deleted(sim: Simulation, boot: Any) -> None:
-    """Teaches: the end can be delayed only by who was there before; anything else may still change."""
+async def test_no_finalizer_can_be_added_to_a_terminating_object(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await api.create(CONFIG_MAPS, {"metadata": {"name": "a", "finalizers": ["example.com/one"]}})
         await api.delete(CONFIG_MAPS, "a")
@@ -162,8 +153,7 @@ async def test_no_finalizer_can_be_added_to_what_is_being_deleted(sim: Simulatio
         assert noted.object["metadata"]["annotations"] == {"a": "b"}
 
 
-async def test_a_change_does_not_touch_what_others_hold(sim: Simulation, boot: Any) -> None:
-    """Teaches: copy on write: old revisions stay as they were, and share what did not change."""
+async def test_an_update_does_not_mutate_older_revisions(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         one = await api.deployment()
         before = one.encoded
@@ -172,8 +162,8 @@ async def test_a_change_does_not_touch_what_others_hold(sim: Simulation, boot: A
         assert two.object["spec"]["template"] is one.object["spec"]["template"]
 
 
-async def test_a_refusal_rests_on_what_etcd_says_now(sim: Simulation, boot: Any) -> None:
-    """Teaches: before a server says no because of what it remembers, it asks etcd whether that is still so."""
+async def test_a_write_is_rechecked_against_etcd_before_it_is_rejected(sim: Simulation, boot: Any) -> None:
+    """The cached copy may be stale after a write through another API server."""
     etcd = Member(sim)
     async with boot(sim, etcd) as one, boot(sim, etcd, name="apiserver-2") as two:
         made = await one.pod()
@@ -187,8 +177,7 @@ async def test_a_refusal_rests_on_what_etcd_says_now(sim: Simulation, boot: Any)
         assert (await two.get(PODS, "web")).object["spec"]["nodeName"] == "n2"
 
 
-async def test_a_dry_run_of_a_change_answers_but_does_not_write(sim: Simulation, boot: Any) -> None:
-    """Teaches: the object as it would be."""
+async def test_a_dry_run_update_returns_the_object_but_does_not_write(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         made = await api.deployment()
         tried = await api.update(DEPLOYMENTS, with_fields(made.object, {"replicas": 9}, "spec"), dry_run=True)

@@ -20,7 +20,6 @@ from kubesim.sim import Simulation
 async def test_a_list_and_the_watch_from_its_revision_miss_and_repeat_nothing(
     sim: Simulation, boot: Any, events_of: Any
 ) -> None:
-    """Teaches: the pattern of every client: list, then watch from the revision of the list."""
     async with boot(sim) as api:
         await api.pod("before")
         listed = await api.list(PODS)
@@ -34,10 +33,9 @@ async def test_a_list_and_the_watch_from_its_revision_miss_and_repeat_nothing(
 
 
 @pytest.mark.parametrize("version", ["", "0"])
-async def test_a_watch_from_nowhere_begins_with_what_is_there(
+async def test_a_watch_without_a_resource_version_starts_with_existing_objects(
     sim: Simulation, boot: Any, events_of: Any, version: str
 ) -> None:
-    """Teaches: synthetic ADDED events in the order of a list, then what happens."""
     async with boot(sim) as api:
         for name in "ba":
             await api.create(CONFIG_MAPS, {"metadata": {"name": name}})
@@ -47,8 +45,7 @@ async def test_a_watch_from_nowhere_begins_with_what_is_there(
         assert await events_of(stream) == [(ADDED, "a"), (ADDED, "b"), (DELETED, "a")]
 
 
-async def test_a_streaming_list_says_when_it_is_complete(sim: Simulation, boot: Any, drained: Any) -> None:
-    """Teaches: sendInitialEvents: the list comes as events, closed by a bookmark with an annotation."""
+async def test_a_streaming_list_ends_with_a_bookmark(sim: Simulation, boot: Any, drained: Any) -> None:
     async with boot(sim) as api:
         made = await api.create(CONFIG_MAPS, {"metadata": {"name": "a"}})
         options = {"allow_watch_bookmarks": True, "resource_version_match": "NotOlderThan"}
@@ -67,8 +64,10 @@ async def test_a_streaming_list_says_when_it_is_complete(sim: Simulation, boot: 
         assert [event.stored.name for event in await later.next()] == ["b"], "false is not the same as not given"
 
 
-async def test_a_selector_sees_objects_come_and_go(sim: Simulation, boot: Any, drained: Any) -> None:
-    """Teaches: an object that begins to match is ADDED, one that ceases to is DELETED, as it last matched."""
+async def test_objects_are_added_and_deleted_as_they_start_and_stop_matching(
+    sim: Simulation, boot: Any, drained: Any
+) -> None:
+    """The DELETED event has the last state that matched the selector."""
     async with boot(sim) as api:
         made = await api.pod("p", labels={"app": "web"})
         stream = await api.watch(PODS, resource_version=str(made.revision), label_selector="app=db")
@@ -88,7 +87,6 @@ async def test_a_selector_sees_objects_come_and_go(sim: Simulation, boot: Any, d
 async def test_a_watch_of_one_node_sees_pods_when_they_are_bound_to_it(
     sim: Simulation, boot: Any, events_of: Any
 ) -> None:
-    """Teaches: what a kubelet watches: spec.nodeName=n1."""
     async with boot(sim) as api:
         await api.pod("a")
         await api.pod("b")
@@ -103,10 +101,9 @@ async def test_a_watch_of_one_node_sees_pods_when_they_are_bound_to_it(
         assert await events_of(nobody) == [(ADDED, "a"), (ADDED, "b"), (DELETED, "a"), (DELETED, "b")]
 
 
-async def test_a_watcher_of_one_node_costs_the_others_nothing(
+async def test_an_event_is_matched_only_against_the_watchers_of_its_node(
     sim: Simulation, boot: Any, events_of: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Teaches: an index by field value: of a thousand kubelets only the one concerned is asked."""
     asked: list[str] = []
     convert = Change.convert_to_watch_event
 
@@ -128,8 +125,7 @@ async def test_a_watcher_of_one_node_costs_the_others_nothing(
         assert asked == ["p", "n7"]
 
 
-async def test_a_namespace_is_watched_by_itself(sim: Simulation, boot: Any, events_of: Any) -> None:
-    """Teaches: watchers of a namespace are kept by it; an indexed one minds its namespace too."""
+async def test_a_namespaced_watch_sees_only_its_namespace(sim: Simulation, boot: Any, events_of: Any) -> None:
     async with boot(sim) as api:
         here = await api.watch(CONFIG_MAPS, namespace="default")
         there = await api.watch(CONFIG_MAPS, namespace="kube-public")
@@ -142,8 +138,7 @@ async def test_a_namespace_is_watched_by_itself(sim: Simulation, boot: Any, even
         assert await events_of(lease) == []
 
 
-async def test_an_old_revision_is_answered_from_etcds_history(sim: Simulation, boot: Any, drained: Any) -> None:
-    """Teaches: beyond the cache's window etcd still knows; selectors work on the past as on the present."""
+async def test_an_old_revision_is_served_from_etcd_history(sim: Simulation, boot: Any, drained: Any) -> None:
     async with boot(sim) as api:
         made = await api.pod("p", labels={"app": "web"})
         await api.patch(PODS, "p", {"metadata": {"labels": {"app": "db"}}})
@@ -162,7 +157,7 @@ async def test_an_old_revision_is_answered_from_etcds_history(sim: Simulation, b
 
 
 async def test_after_compaction_an_old_revision_is_gone(sim: Simulation, boot: Any) -> None:
-    """Teaches: 410 Expired: list again. It comes as the stream's first word."""
+    """The 410 Expired error is the first event of the stream."""
     etcd = Member(sim)
     async with boot(sim, etcd) as api:
         made = await api.pod("p")
@@ -178,8 +173,7 @@ async def test_after_compaction_an_old_revision_is_gone(sim: Simulation, boot: A
         assert list(await stream.next()) == []
 
 
-async def test_a_watch_from_the_future_is_refused(sim: Simulation, boot: Any) -> None:
-    """Teaches: nobody can have seen that revision."""
+async def test_a_watch_from_a_future_revision_is_rejected(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         stream = await api.watch(PODS, resource_version="100000")
         with pytest.raises(Exception, match=r"^Too large resource version: 100000, current: \d+$"):
@@ -187,7 +181,6 @@ async def test_a_watch_from_the_future_is_refused(sim: Simulation, boot: Any) ->
 
 
 async def test_bookmarks_come_once_a_minute(sim: Simulation, boot: Any, drained: Any) -> None:
-    """Teaches: a quiet watcher learns how far it is, so that it can resume from there after a break."""
     async with boot(sim) as api:
         listed = await api.list(PODS)
         quiet = await api.watch(
@@ -208,7 +201,7 @@ async def test_bookmarks_come_once_a_minute(sim: Simulation, boot: Any, drained:
 
 
 async def test_a_watch_ends_after_its_timeout(sim: Simulation, boot: Any) -> None:
-    """Teaches: timeoutSeconds: what is in the buffer is still delivered, then the end."""
+    """Buffered events are still delivered before the watch ends."""
     async with boot(sim) as api:
         stream = await api.watch(PODS, timeout_seconds=30)
         await api.pod("p")
@@ -218,8 +211,7 @@ async def test_a_watch_ends_after_its_timeout(sim: Simulation, boot: Any) -> Non
         assert list(await stream.next()) == []
 
 
-async def test_a_slow_watcher_is_cut_off(sim: Simulation, boot: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Teaches: every buffer has a limit; who cannot follow has to resume from the last revision it read."""
+async def test_a_slow_watcher_is_terminated(sim: Simulation, boot: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(watcher_module, "BUFFER_EVENTS_MAX", 5)
     async with boot(sim) as api:
         slow = await api.watch(CONFIG_MAPS)
@@ -233,8 +225,7 @@ async def test_a_slow_watcher_is_cut_off(sim: Simulation, boot: Any, monkeypatch
         assert len(await resumed.next()) == 14
 
 
-async def test_who_has_closed_hears_nothing_more(sim: Simulation, boot: Any) -> None:
-    """Teaches: a waiting reader wakes up with nothing."""
+async def test_a_closed_watch_receives_no_more_events(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         stream = await api.watch(CONFIG_MAPS)
         reader = asyncio.get_running_loop().create_task(stream.next())
@@ -245,8 +236,9 @@ async def test_who_has_closed_hears_nothing_more(sim: Simulation, boot: Any) -> 
         assert list(await stream.next()) == []
 
 
-async def test_when_etcd_drops_the_watch_everybody_begins_again(sim: Simulation, boot: Any, events_of: Any) -> None:
-    """Teaches: a cache that may have missed something starts anew and ends its watchers."""
+async def test_all_watches_end_when_etcd_cancels_the_watch_of_the_cache(
+    sim: Simulation, boot: Any, events_of: Any
+) -> None:
     async with boot(sim) as api:
         stream = await api.watch(CONFIG_MAPS)
         cache = api.server.registries["", "configmaps"].cache

@@ -1,4 +1,4 @@
-"""ephemeralcontainers and resize: what may change in a Pod that runs."""
+"""The ephemeralcontainers and resize subresources: what may change in a running Pod."""
 
 from __future__ import annotations
 
@@ -20,8 +20,7 @@ def resources(**more: Any) -> dict[str, Any]:
     return {"spec": {"containers": [{"name": "c", **more}]}}
 
 
-async def test_a_container_to_look_around_with_is_added_and_stays(sim: Simulation, boot: Any) -> None:
-    """Teaches: ephemeral containers come with defaults, and are neither changed nor taken away."""
+async def test_an_ephemeral_container_can_be_added_but_not_changed_or_removed(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await api.pod()
         made = await api.patch(PODS, "web", debugger(), subresource="ephemeralcontainers")
@@ -54,18 +53,16 @@ async def test_a_container_to_look_around_with_is_added_and_stays(sim: Simulatio
         ({"image": ""}, r"spec.ephemeralContainers\[0\].image: Required value"),
     ],
 )
-async def test_what_an_ephemeral_container_may_not_be(
+async def test_an_invalid_ephemeral_container_is_rejected(
     sim: Simulation, boot: Any, fields: dict[str, Any], words: str
 ) -> None:
-    """Teaches: it looks on; nothing is run by it."""
     async with boot(sim) as api:
         await api.pod()
         with pytest.raises(InvalidError, match=words):
             await api.patch(PODS, "web", debugger(**fields), subresource="ephemeralcontainers")
 
 
-async def test_ephemeral_containers_are_not_born_with_a_pod(sim: Simulation, boot: Any) -> None:
-    """Teaches: neither a new Pod nor a change of the main resource brings them."""
+async def test_ephemeral_containers_can_be_added_only_through_their_subresource(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         with pytest.raises(InvalidError, match=r"spec.ephemeralContainers: Forbidden: cannot be set on create"):
             await api.pod("other", **debugger()["spec"])
@@ -75,7 +72,6 @@ async def test_ephemeral_containers_are_not_born_with_a_pod(sim: Simulation, boo
 
 
 async def test_a_resize_changes_resources_and_nothing_else(sim: Simulation, boot: Any) -> None:
-    """Teaches: the main resource refuses what its subresource does."""
     async with boot(sim) as api:
         requests = {"requests": {"cpu": "100m"}}
         await api.pod(containers=[{"name": "c", "image": "nginx", "resources": requests}])
@@ -90,8 +86,8 @@ async def test_a_resize_changes_resources_and_nothing_else(sim: Simulation, boot
         assert (container["image"], container["resources"]) == ("nginx", more["resources"])
 
 
-async def test_the_whole_pod_can_be_resized(sim: Simulation, boot: Any) -> None:
-    """Teaches: since v1.36 the resources that a Pod states for all its containers may change, but not go."""
+async def test_pod_level_resources_can_be_resized(sim: Simulation, boot: Any) -> None:
+    """Since v1.36, pod-level resources can be changed but not removed."""
     async with boot(sim) as api:
         await api.pod(resources={"requests": {"cpu": "1", "memory": "1Gi"}})
 
@@ -118,8 +114,7 @@ async def test_the_whole_pod_can_be_resized(sim: Simulation, boot: Any) -> None:
         ({"requests": {"ephemeral-storage": "1Mi"}}, r"spec: Forbidden: only cpu and memory resources are mutable"),
     ],
 )
-async def test_what_a_resize_may_not_do(sim: Simulation, boot: Any, wanted: dict[str, Any], words: str) -> None:
-    """Teaches: the quality of service is for life."""
+async def test_an_invalid_resize_is_rejected(sim: Simulation, boot: Any, wanted: dict[str, Any], words: str) -> None:
     async with boot(sim) as api:
         await api.pod(containers=[{"name": "c", "image": "nginx", "resources": {"requests": {"cpu": "100m"}}}])
         with pytest.raises(InvalidError, match=words):

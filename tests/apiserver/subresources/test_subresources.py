@@ -1,4 +1,4 @@
-"""binding, eviction, scale, finalize: parts of objects with a meaning of their own."""
+"""The binding, eviction, scale and finalize subresources."""
 
 from __future__ import annotations
 
@@ -27,7 +27,6 @@ from kubesim.sim import Simulation
 
 
 async def test_a_binding_sets_the_node_and_the_condition(sim: Simulation, boot: Any) -> None:
-    """Teaches: nodeName and PodScheduled change in one write; the generation does not."""
     async with boot(sim) as api:
         made = await api.pod()
         response = await api.bind("web", "n1", made.uid)
@@ -50,7 +49,6 @@ async def test_a_binding_sets_the_node_and_the_condition(sim: Simulation, boot: 
 
 
 async def test_a_pod_is_bound_once(sim: Simulation, boot: Any) -> None:
-    """Teaches: two schedulers cannot send one Pod to two nodes."""
     async with boot(sim) as api:
         await api.pod("web-1")
         await api.bind("web-1", "n1")
@@ -61,8 +59,7 @@ async def test_a_pod_is_bound_once(sim: Simulation, boot: Any) -> None:
         )
 
 
-async def test_a_binding_means_one_very_pod(sim: Simulation, boot: Any) -> None:
-    """Teaches: the uid keeps a late binding from hitting a namesake; a dying Pod is not bound."""
+async def test_a_binding_is_rejected_for_another_uid_or_a_terminating_pod(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await api.pod()
         with pytest.raises(ConflictError, match="Precondition failed: UID in precondition: other"):
@@ -75,8 +72,7 @@ async def test_a_binding_means_one_very_pod(sim: Simulation, boot: Any) -> None:
             await api.bind("web", "n1")
 
 
-async def test_a_failed_attempt_is_overwritten_by_success(sim: Simulation, boot: Any) -> None:
-    """Teaches: PodScheduled=False and the nomination go when the Pod is bound; other conditions stay in place."""
+async def test_a_binding_clears_the_unschedulable_condition_and_the_nomination(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await api.pod()
         failed = {"type": "PodScheduled", "status": "False", "reason": "Unschedulable"}
@@ -91,7 +87,6 @@ async def test_a_failed_attempt_is_overwritten_by_success(sim: Simulation, boot:
 
 
 async def test_a_binding_needs_a_node(sim: Simulation, boot: Any) -> None:
-    """Teaches: bindings are validated too."""
     async with boot(sim) as api:
         await api.pod()
         with pytest.raises(InvalidError, match=r'^Binding "web" is invalid: target.name: Required value$'):
@@ -130,8 +125,7 @@ async def test_the_bindings_resource_binds_the_named_pod_with_its_own_permission
 # -- eviction -----------------------------------------------------------------------------------------------
 
 
-async def test_an_eviction_deletes_with_grace(sim: Simulation, boot: Any) -> None:
-    """Teaches: eviction is deletion by the official way, which budgets can close."""
+async def test_an_eviction_deletes_the_pod_gracefully(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await api.pod(node="n1")
         body = {"metadata": {"name": "web"}, "deleteOptions": {"gracePeriodSeconds": 7}}
@@ -142,7 +136,7 @@ async def test_an_eviction_deletes_with_grace(sim: Simulation, boot: Any) -> Non
 
 
 async def test_nothing_is_evicted_in_a_terminating_namespace(sim: Simulation, boot: Any) -> None:
-    """Teaches: an eviction is a creation of sorts, and those are forbidden there."""
+    """An eviction is a create request, and those are forbidden in a terminating namespace."""
     async with boot(sim) as api:
         await api.create(NAMESPACES, {"metadata": {"name": "dev"}})
         await api.create(SERVICE_ACCOUNTS, {"metadata": {"name": "default"}}, namespace="dev")
@@ -157,7 +151,6 @@ async def test_nothing_is_evicted_in_a_terminating_namespace(sim: Simulation, bo
 
 
 async def test_a_scale_is_another_view_of_the_object(sim: Simulation, boot: Any) -> None:
-    """Teaches: autoscaling/v1 Scale: who scales need not know what."""
     async with boot(sim) as api:
         made = await api.deployment()
         scale = (await api.get(DEPLOYMENTS, "web", subresource="scale")).object
@@ -183,7 +176,6 @@ async def test_a_scale_is_another_view_of_the_object(sim: Simulation, boot: Any)
 
 
 async def test_a_scale_can_be_patched(sim: Simulation, boot: Any) -> None:
-    """Teaches: kubectl scale sends a merge patch; zero replicas is a number too."""
     async with boot(sim) as api:
         await api.deployment()
         await api.patch(DEPLOYMENTS, "web", {"spec": {"replicas": 0}}, MERGE_PATCH, subresource="scale")
@@ -199,7 +191,6 @@ async def test_a_scale_can_be_patched(sim: Simulation, boot: Any) -> None:
 
 
 async def test_everything_with_replicas_can_be_scaled(sim: Simulation, boot: Any) -> None:
-    """Teaches: one verb for Deployments, ReplicaSets, StatefulSets and ReplicationControllers."""
     async with boot(sim) as api:
         template = {"metadata": {"labels": {"a": "b"}}, "spec": {"containers": [{"name": "c", "image": "i"}]}}
         for resource, selector in ((REPLICA_SETS, {"matchLabels": {"a": "b"}}), (REPLICATION_CONTROLLERS, {"a": "b"})):
@@ -215,8 +206,7 @@ async def test_everything_with_replicas_can_be_scaled(sim: Simulation, boot: Any
 # -- finalize -----------------------------------------------------------------------------------------------
 
 
-async def test_a_namespace_ends_when_it_is_finalized(sim: Simulation, boot: Any, drained: Any) -> None:
-    """Teaches: Terminating first; the namespace controller empties it, then takes `kubernetes` away."""
+async def test_a_namespace_is_removed_when_it_is_finalized(sim: Simulation, boot: Any, drained: Any) -> None:
     async with boot(sim) as api:
         made = await api.create(NAMESPACES, {"metadata": {"name": "dev"}})
         stream = await api.watch(NAMESPACES, resource_version=str(made.revision))
@@ -232,8 +222,7 @@ async def test_a_namespace_ends_when_it_is_finalized(sim: Simulation, boot: Any,
             await api.get(NAMESPACES, "dev")
 
 
-async def test_finalizers_of_the_content_change_only_through_finalize(sim: Simulation, boot: Any) -> None:
-    """Teaches: a PUT cannot end a namespace; a live one may be finalized without ending."""
+async def test_the_spec_finalizers_of_a_namespace_change_only_through_finalize(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         made = await api.create(NAMESPACES, {"metadata": {"name": "dev"}})
         changed = await api.update(NAMESPACES, with_fields(made.object, {"finalizers": []}, "spec"))

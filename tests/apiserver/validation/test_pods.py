@@ -1,4 +1,4 @@
-"""Tests of what is wrong with Pods: containers, volumes, probes, environments, placement, security, warnings."""
+"""Pod validation: containers, volumes, probes, environment variables, scheduling, security and warnings."""
 
 from __future__ import annotations
 
@@ -53,8 +53,7 @@ def problems(spec: dict[str, Any] | None = None, **container: Any) -> list[str]:
           "Localhost"]),
     ],
 )  # fmt: skip
-def test_a_container_that_cannot_run_is_refused(container: dict[str, Any], words: list[str]) -> None:
-    """Teaches: what each part of a container must say, in upstream's words."""
+def test_an_invalid_container_is_rejected(container: dict[str, Any], words: list[str]) -> None:
     assert problems(**container) == words
 
 
@@ -99,13 +98,11 @@ def test_a_container_that_cannot_run_is_refused(container: dict[str, Any], words
           "requests of 1100m"]),
     ],
 )  # fmt: skip
-def test_a_pod_that_cannot_be_is_refused(spec: dict[str, Any], words: list[str]) -> None:
-    """Teaches: volumes, placement, names and gates, in upstream's words."""
+def test_an_invalid_pod_is_rejected(spec: dict[str, Any], words: list[str]) -> None:
     assert problems(spec) == words
 
 
 def test_odd_pods_are_accepted_with_a_warning() -> None:
-    """Teaches: a warning is for what works, but not as its author thinks."""
     container = {
         "env": [{"name": "A", "value": "1"}, {"name": "A", "value": "2"}],
         "resources": {"limits": {"memory": "100m"}}, "ports": [{"containerPort": 80}, {"containerPort": 80}],
@@ -125,8 +122,7 @@ def test_odd_pods_are_accepted_with_a_warning() -> None:
     ]
 
 
-def test_a_deadline_only_shrinks_and_gates_only_go() -> None:
-    """Teaches: of the few fields that may change, each changes in one direction."""
+def test_a_deadline_can_only_decrease_and_scheduling_gates_only_be_removed() -> None:
     old = default_pod_spec({"containers": [{"name": "c", "image": "i"}], "activeDeadlineSeconds": 5})
     (problem,) = validate_pod_update({**old, "activeDeadlineSeconds": 6}, old)
     assert problem.message == "Invalid value: 6: must be less than or equal to previous value"

@@ -1,4 +1,4 @@
-"""An apiserver behind a real socket, and our own transport against it, on one loop at the wall's speed."""
+"""An API server behind a real socket and kubesim's HTTP transport, on one event loop in real time."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Which proxy is on the way to a cluster."""
+"""Which proxy is used to reach a cluster."""
 
 from __future__ import annotations
 
@@ -40,12 +40,11 @@ def proxy(server: str, **environment: str) -> str:
     ],
 )
 def test_no_proxy_is_read_as_kubectl_reads_it(server: str, no_proxy: str, is_direct: bool) -> None:
-    """Teaches: names with and without a dot in front, addresses, ranges and ports."""
     assert proxy(server, NO_PROXY=no_proxy) == ("" if is_direct else "http://proxy:3128")
 
 
-def test_a_proxy_may_lack_its_scheme_and_must_speak_http() -> None:
-    """Teaches: what works with curl works here; capital letters win."""
+def test_a_proxy_url_may_omit_its_scheme_but_must_be_http_or_https() -> None:
+    """The upper-case variable takes precedence over the lower-case one."""
     assert proxy("https://a", HTTPS_PROXY="proxy:8080", https_proxy="http://other") == "http://proxy:8080"
     assert proxy("https://a", HTTPS_PROXY="", https_proxy="http://other") == "http://other"
     assert proxy("http://a") == ""

@@ -1,4 +1,4 @@
-"""HTTPS as a kubeconfig wants it: whom the client trusts, and who it is by certificate."""
+"""HTTPS as configured by a kubeconfig: server verification and client certificates."""
 
 from __future__ import annotations
 
@@ -58,9 +58,7 @@ async def ask(access: Access, **fields: Any) -> None:
         await transport.close()
 
 
-def test_who_is_trusted_and_known_by_certificate_may_ask(secured: Callable[[Test], None]) -> None:
-    """Teaches: both ends show a certificate, and each trusts the cluster's authority."""
-
+def test_a_request_succeeds_with_mutual_tls(secured: Callable[[Test], None]) -> None:
     async def test(access: Access) -> None:
         await ask(access)
         await ask(access, tls_server_name="localhost")
@@ -69,9 +67,7 @@ def test_who_is_trusted_and_known_by_certificate_may_ask(secured: Callable[[Test
     secured(test)
 
 
-def test_a_server_that_is_not_trusted_is_not_spoken_to(secured: Callable[[Test], None]) -> None:
-    """Teaches: the words are OpenSSL's, and the sentence names the server."""
-
+def test_an_untrusted_server_certificate_is_rejected(secured: Callable[[Test], None]) -> None:
     async def test(access: Access) -> None:
         where = access.address
         with pytest.raises(TransportError, match=rf"^the certificate of {where} is not trusted: self.signed") as caught:
@@ -83,9 +79,7 @@ def test_a_server_that_is_not_trusted_is_not_spoken_to(secured: Callable[[Test],
     secured(test)
 
 
-def test_a_client_that_is_not_known_is_told_so(secured: Callable[[Test], None]) -> None:
-    """Teaches: without a certificate one is anonymous; a token that nobody issued is refused."""
-
+def test_an_unknown_token_is_rejected_as_unauthorized(secured: Callable[[Test], None]) -> None:
     async def test(access: Access) -> None:
         with pytest.raises(UnauthorizedError):
             await ask(access, certificate=b"", key=b"", token="nonsense")
@@ -93,9 +87,7 @@ def test_a_client_that_is_not_known_is_told_so(secured: Callable[[Test], None]) 
     secured(test)
 
 
-def test_plain_http_to_a_secure_port_is_an_answer_that_is_no_apiserver_s(secured: Callable[[Test], None]) -> None:
-    """Teaches: a wrong scheme is a common mistake, and no traceback."""
-
+def test_plain_http_to_a_tls_port_raises_a_transport_error(secured: Callable[[Test], None]) -> None:
     async def test(access: Access) -> None:
         with pytest.raises(TransportError, match=r"the connection to .* was lost|is no apiserver"):
             await ask(access, server=access.server.replace("https", "http"))

@@ -1,4 +1,4 @@
-"""Whom a client trusts, and the certificate that it shows."""
+"""The TLS context of a client: trusted CAs and the client certificate."""
 
 from __future__ import annotations
 
@@ -40,27 +40,25 @@ def pair(begins: timedelta, ends: timedelta) -> tuple[bytes, bytes]:
 HOUR = timedelta(hours=1)
 
 
-def test_a_pair_is_loaded_and_leaves_no_file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Teaches: OpenSSL reads keys from files only, so one is written for a moment."""
+def test_loading_a_key_pair_leaves_no_temporary_file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """OpenSSL reads keys only from files, so a temporary one is written."""
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
     tls_context(ACCESS, *pair(-HOUR, HOUR))
     assert not list(tmp_path.iterdir())
 
 
 def test_an_expired_certificate_is_found_before_anything_is_sent() -> None:
-    """Teaches: the server would only hang up."""
+    """The server would only close the connection, without giving a reason."""
     with pytest.raises(KubeconfigError, match=r'^the client certificate of user "jane" .* has expired on \d{4}-'):
         tls_context(ACCESS, *pair(-2 * HOUR, -HOUR))
 
 
-def test_a_certificate_from_the_future_hints_at_the_clock() -> None:
-    """Teaches: nearly always it is this machine's clock that is wrong."""
+def test_a_certificate_that_is_not_yet_valid_suggests_checking_the_clock() -> None:
     with pytest.raises(KubeconfigError, match=r"is valid only from .* is this machine's clock right\?$"):
         tls_context(ACCESS, *pair(HOUR, 2 * HOUR))
 
 
-def test_what_is_no_certificate_and_what_does_not_belong_together_is_refused() -> None:
-    """Teaches: garbage in a kubeconfig has a name."""
+def test_an_invalid_certificate_or_a_mismatched_key_is_refused() -> None:
     certificate, _ = pair(-HOUR, HOUR)
     _, other = pair(-HOUR, HOUR)
     with pytest.raises(KubeconfigError, match=r'^user "jane": the client certificate is not a valid PEM certificate$'):
@@ -71,7 +69,6 @@ def test_what_is_no_certificate_and_what_does_not_belong_together_is_refused() -
         tls_context(Access("main", "c", "u", "https://a", authority=b"x"), b"", b"")
 
 
-def test_who_trusts_nobody_in_particular_checks_nothing() -> None:
-    """Teaches: insecure-skip-tls-verify."""
+def test_insecure_skip_tls_verify_disables_verification() -> None:
     context = tls_context(Access("main", "c", "u", "https://a", insecure=True), b"", b"")
     assert (context.check_hostname, context.verify_mode) == (False, ssl.CERT_NONE)

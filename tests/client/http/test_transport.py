@@ -42,9 +42,7 @@ def config_map(name: str, **data: str) -> dict[str, Any]:
     return {"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": data}
 
 
-def test_an_object_lives_as_it_does_in_process(served: Served) -> None:
-    """Teaches: every verb is a method, a path and a body; what comes back is the same handle."""
-
+def test_create_update_patch_and_delete_work_over_http(served: Served) -> None:
     async def test(client: Client) -> None:
         made = await client.create(CONFIG_MAPS, config_map("a", x="1"))
         assert (made.key, made.object["data"], str(made.revision)) == (
@@ -63,8 +61,8 @@ def test_an_object_lives_as_it_does_in_process(served: Served) -> None:
     served(test)
 
 
-def test_a_list_s_items_say_what_they_are(served: Served) -> None:
-    """Teaches: a real apiserver leaves kind and apiVersion out of a list's items; a client puts them back."""
+def test_list_items_get_their_kind_and_api_version(served: Served) -> None:
+    """A real API server omits kind and apiVersion from the items of a list, so the client adds them."""
 
     async def test(client: Client) -> None:
         for name in ("a", "b", "c"):
@@ -84,9 +82,7 @@ def test_a_list_s_items_say_what_they_are(served: Served) -> None:
     served(test)
 
 
-def test_refusals_are_the_errors_that_they_are_in_process(served: Served) -> None:
-    """Teaches: a Status carries reason, message and causes; a client makes an error of it again."""
-
+def test_a_failure_status_raises_the_same_error_as_in_process(served: Served) -> None:
     async def test(client: Client) -> None:
         await client.create(CONFIG_MAPS, config_map("a"))
         with pytest.raises(AlreadyExistsError, match=r'^configmaps "a" already exists$'):
@@ -102,9 +98,7 @@ def test_refusals_are_the_errors_that_they_are_in_process(served: Served) -> Non
     served(test)
 
 
-def test_a_dry_run_and_an_apply_reach_the_server_as_such(served: Served) -> None:
-    """Teaches: options travel in the query."""
-
+def test_dry_run_and_apply_options_reach_the_server(served: Served) -> None:
     async def test(client: Client) -> None:
         await client.create(CONFIG_MAPS, config_map("a"), options=Options(dry_run=True))
         options = Options(field_manager="me", force=True)
@@ -118,9 +112,7 @@ def test_a_dry_run_and_an_apply_reach_the_server_as_such(served: Served) -> None
     served(test)
 
 
-def test_a_watch_tells_what_happens_and_goes_on_where_it_was(served: Served) -> None:
-    """Teaches: a watch is an answer that does not end; a line is an event."""
-
+def test_a_watch_delivers_events_from_a_revision_until_it_is_closed_or_times_out(served: Served) -> None:
     async def test(client: Client) -> None:
         made = await client.create(CONFIG_MAPS, config_map("a"))
         stream = await client.watch(CONFIG_MAPS, "default", Options(resource_version=str(made.revision)))
@@ -139,9 +131,7 @@ def test_a_watch_tells_what_happens_and_goes_on_where_it_was(served: Served) -> 
     served(test)
 
 
-def test_what_a_watch_refuses_is_known_before_its_first_event(served: Served) -> None:
-    """Teaches: a refused watch is an answer like any other."""
-
+def test_an_invalid_watch_fails_before_its_first_event(served: Served) -> None:
     async def test(client: Client) -> None:
         with pytest.raises(BadRequestError, match="unable to parse requirement"):
             await client.watch(CONFIG_MAPS, options=Options(label_selector="a in"))
@@ -150,8 +140,6 @@ def test_what_a_watch_refuses_is_known_before_its_first_event(served: Served) ->
 
 
 def test_informers_work_over_http(served: Served) -> None:
-    """Teaches: reflectors, caches and handlers do not know which transport they have."""
-
     async def test(client: Client) -> None:
         sim = Simulation()
         informers = Informers(sim, client)
@@ -170,8 +158,7 @@ def test_informers_work_over_http(served: Served) -> None:
     served(test)
 
 
-def test_a_cause_travels_in_a_header(answered: Served) -> None:
-    """Teaches: the trace of a served cluster knows why one of our components wrote something."""
+def test_the_cause_of_a_request_is_sent_in_a_header(answered: Served) -> None:
     heard = []
 
     async def answer(request: web.BaseRequest) -> web.StreamResponse:
@@ -195,8 +182,7 @@ def status(code: int, reason: str = "", **details: Any) -> web.Response:
     return web.Response(status=code, body=orjson.dumps(body), content_type="application/json", headers=headers)
 
 
-def test_who_is_told_when_to_come_back_comes_back(answered: Served) -> None:
-    """Teaches: 429 with Retry-After is obeyed; without, it is an answer like any other."""
+def test_a_429_is_retried_only_with_retry_after(answered: Served) -> None:
     answers = [status(429, "TooManyRequests", retryAfterSeconds=1), status(503, "ServiceUnavailable"), status(429)]
     answers.insert(0, status(429, "TooManyRequests", retryAfterSeconds=0))
 
@@ -222,10 +208,10 @@ def test_who_is_told_when_to_come_back_comes_back(answered: Served) -> None:
         (200, b"<html>login</html>", TransportError, "the response is not JSON"),
     ],
 )
-def test_what_is_no_status_becomes_an_error_by_its_code(
+def test_a_response_without_a_status_object_raises_an_error_by_its_code(
     code: int, body: bytes, kind: type[Exception], words: str, answered: Served
 ) -> None:
-    """Teaches: between a client and its apiserver there may be proxies with words of their own."""
+    """A proxy between the client and the API server can send its own error page."""
 
     async def answer(_: web.BaseRequest) -> web.StreamResponse:
         return web.Response(status=code, body=body)
@@ -237,9 +223,7 @@ def test_what_is_no_status_becomes_an_error_by_its_code(
     answered(answer, test)
 
 
-def test_a_connection_lost_before_the_answer_may_have_had_its_effect(answered: Served) -> None:
-    """Teaches: a write without an answer is the one thing that nobody can know."""
-
+def test_a_connection_lost_before_the_response_is_an_indefinite_failure(answered: Served) -> None:
     async def answer(request: web.BaseRequest) -> web.StreamResponse:
         assert request.transport is not None
         request.transport.abort()
@@ -253,9 +237,7 @@ def test_a_connection_lost_before_the_answer_may_have_had_its_effect(answered: S
     answered(answer, test)
 
 
-def test_a_watch_that_breaks_says_so_after_the_events_that_came(answered: Served) -> None:
-    """Teaches: half a line is no event."""
-
+def test_a_broken_watch_raises_after_the_complete_events(answered: Served) -> None:
     async def answer(request: web.BaseRequest) -> web.StreamResponse:
         response = web.StreamResponse()
         response.enable_chunked_encoding()
@@ -277,7 +259,6 @@ def test_a_watch_that_breaks_says_so_after_the_events_that_came(answered: Served
 
 
 def test_an_error_event_is_raised_after_the_events_before_it(answered: Served) -> None:
-    """Teaches: 410 ends a watch; the reflector lists anew."""
     lines = [
         {"type": "BOOKMARK", "object": {"kind": "Node", "metadata": {"resourceVersion": "8"}}},
         {"type": "ERROR", "object": {"kind": "Status", "code": 410, "reason": "Expired", "message": "too old"}},
@@ -297,8 +278,7 @@ def test_an_error_event_is_raised_after_the_events_before_it(answered: Served) -
     answered(answer, test)
 
 
-def test_nobody_at_home_is_a_definite_failure_and_told_once() -> None:
-    """Teaches: what never left had no effect; that it works again is told as well."""
+def test_a_refused_connection_is_a_definite_failure_and_is_reported_once() -> None:
     told: list[str] = []
 
     async def main(_: Simulation) -> None:
@@ -317,8 +297,7 @@ def test_nobody_at_home_is_a_definite_failure_and_told_once() -> None:
     assert told == ["dial 127.0.0.1:1: connect: connection refused"]
 
 
-def test_credentials_go_with_every_request(answered: Served, tmp_path: Any) -> None:
-    """Teaches: a token from a file, and whom its owner impersonates."""
+def test_a_request_carries_the_token_and_the_impersonation_headers(answered: Served, tmp_path: Any) -> None:
     (tmp_path / "token").write_text("abc\n")
     seen: list[dict[str, Any]] = []
 
@@ -339,8 +318,8 @@ def test_credentials_go_with_every_request(answered: Served, tmp_path: Any) -> N
     ]  # fmt: skip
 
 
-def test_a_password_is_sent_as_such(answered: Served) -> None:
-    """Teaches: basic authentication, which real apiservers gave up and proxies in front of them have not."""
+def test_a_password_is_sent_with_basic_authentication(answered: Served) -> None:
+    """The API server no longer supports basic authentication, but proxies in front of it do."""
     seen: list[str] = []
 
     async def answer(request: web.BaseRequest) -> web.StreamResponse:
@@ -354,9 +333,7 @@ def test_a_password_is_sent_as_such(answered: Served) -> None:
     assert seen == ["Basic bWU6c2VjcmV0"]
 
 
-def test_a_token_that_cannot_be_read_is_no_traceback(answered: Served, tmp_path: Any) -> None:
-    """Teaches: what is wrong with the kubeconfig comes out as what is wrong with the connection."""
-
+def test_an_unreadable_token_file_is_reported_as_a_connection_error(answered: Served, tmp_path: Any) -> None:
     async def answer(_: web.BaseRequest) -> web.StreamResponse:
         raise AssertionError("nothing is sent")
 
@@ -367,8 +344,7 @@ def test_a_token_that_cannot_be_read_is_no_traceback(answered: Served, tmp_path:
     answered(answer, test, token_file=tmp_path / "gone")
 
 
-def test_a_proxy_is_asked_for_the_whole_address(answered: Served) -> None:
-    """Teaches: proxy-url; the apiserver's name need not even be known here."""
+def test_proxy_url_sends_requests_through_the_proxy(answered: Served) -> None:
     seen: list[str] = []
 
     async def answer(request: web.BaseRequest) -> web.StreamResponse:
@@ -392,9 +368,7 @@ def test_a_proxy_is_asked_for_the_whole_address(answered: Served) -> None:
     assert seen == ["apiserver.invalid /api/v1/nodes"]
 
 
-def test_a_server_whose_name_nobody_knows_is_said_so() -> None:
-    """Teaches: DNS is the first thing that fails."""
-
+def test_an_unresolvable_server_name_is_reported() -> None:
     async def main(_: Simulation) -> None:
         transport = HttpTransport(Access("main", "c", "u", "https://apiserver.invalid:6443"))
         with pytest.raises(
@@ -406,8 +380,7 @@ def test_a_server_whose_name_nobody_knows_is_said_so() -> None:
     run_in_wall_time(main)
 
 
-def test_a_refused_token_is_asked_for_anew_once(answered: Served, tmp_path: Any) -> None:
-    """Teaches: 401 with an exec plugin; the program is asked again, and the request is sent again."""
+def test_a_401_reruns_the_exec_plugin_and_retries_once(answered: Served, tmp_path: Any) -> None:
     script = tmp_path / "login.py"
     version = "client.authentication.k8s.io/v1"
     script.write_text(

@@ -13,8 +13,8 @@ from kubesim.client.kubeconfig import Access, ExecConfig, Impersonation, Kubecon
 from tests.client.kubeconfig.conftest import Write
 
 
-def test_everything_about_a_cluster_and_a_user_is_understood(write: Write, tmp_path: Path) -> None:
-    """Teaches: data and files are alike, and a path is relative to the file in which it stands."""
+def test_all_cluster_and_user_fields_are_parsed(write: Write, tmp_path: Path) -> None:
+    """A relative path is relative to the kubeconfig file that contains it."""
     (tmp_path / "deep").mkdir()
     (tmp_path / "deep/ca.crt").write_bytes(b"CA")
     (tmp_path / "deep/me.key").write_bytes(b"KEY")
@@ -33,20 +33,19 @@ def test_everything_about_a_cluster_and_a_user_is_understood(write: Write, tmp_p
     )  # fmt: skip
 
 
-def test_what_looks_like_a_number_stays_text(write: Write) -> None:
-    """Teaches: a password 0123 has a zero in front."""
+def test_a_value_that_looks_like_a_number_stays_a_string(write: Write) -> None:
     access = access_of(load(write(user={"username": "yes", "password": "0123"})))
     assert (access.username, access.password) == ("yes", "0123")
 
 
-def test_the_file_of_a_token_wins_over_the_token(write: Write, tmp_path: Path) -> None:
-    """Teaches: a token in a file may be renewed while we run, so the file is read later, and again."""
+def test_a_token_file_takes_precedence_over_a_token(write: Write, tmp_path: Path) -> None:
+    """The token in a file can be rotated, so the file is read later, and repeatedly."""
     access = access_of(load(write(user={"token": "old", "tokenFile": "token"})))
     assert (access.token, access.token_file) == ("", tmp_path / "token")
 
 
-def test_a_program_that_hands_out_credentials(write: Write, tmp_path: Path) -> None:
-    """Teaches: a command with a slash is a path, one without is looked for in $PATH."""
+def test_an_exec_plugin_configuration_is_parsed(write: Write, tmp_path: Path) -> None:
+    """A command with a slash is a path; one without is looked up in $PATH."""
     plugin = {
         "apiVersion": "client.authentication.k8s.io/v1beta1", "command": "./login", "args": ["--for", "me"],
         "env": [{"name": "A", "value": "1"}], "installHint": "get it", "provideClusterInfo": True,
@@ -58,14 +57,12 @@ def test_a_program_that_hands_out_credentials(write: Write, tmp_path: Path) -> N
     )  # fmt: skip
 
 
-def test_a_context_that_is_not_there_is_refused_with_those_that_are(write: Write) -> None:
-    """Teaches: no such context."""
+def test_an_unknown_context_is_refused_with_a_list_of_the_known_ones(write: Write) -> None:
     with pytest.raises(KubeconfigError, match=r'^there is no context "minikube" in .*/config; there is main$'):
         access_of(load(write()), "minikube")
 
 
-def test_without_a_current_context_one_must_be_named(write: Write) -> None:
-    """Teaches: nobody guesses which cluster is meant."""
+def test_without_a_current_context_the_context_option_is_required(write: Write) -> None:
     with pytest.raises(KubeconfigError, match=r"has no current context; name one with --context; there is main$"):
         access_of(load(write(**{"current-context": ""})))
 
@@ -80,7 +77,7 @@ def oidc(expires: int, **more: str) -> dict[str, Any]:
 
 
 def test_the_id_token_of_oidc_is_the_bearer_token(write: Write) -> None:
-    """Teaches: oidc is the one auth-provider that v1.36 still has."""
+    """oidc is the only auth-provider that v1.36 still has."""
     provider = oidc(expires=2**40)
     assert access_of(load(write(user={"auth-provider": provider}))).token == provider["config"]["id-token"]
 
@@ -91,7 +88,7 @@ PLUGIN = {"apiVersion": V1, "command": "login", "interactiveMode": "Never"}
 @pytest.mark.parametrize("server", ["http://10.0.0.1:8080", "10.0.0.1:8080"])
 @pytest.mark.parametrize("user", [{"token": "t"}, {"username": "me"}, {"exec": PLUGIN}, {"auth-provider": oidc(1)}])
 def test_over_plain_http_no_credential_is_sent(server: str, user: dict[str, Any], write: Write) -> None:
-    """Teaches: everybody on the way could read it. A server without a scheme is plain HTTP, too."""
+    """A server address without a scheme also means plain HTTP."""
     access = access_of(load(write(cluster={"server": server}, user={**user, "as": "jane"})))
     assert access == Access(
         context="main", cluster="c", user="u", server="http://10.0.0.1:8080", impersonation=Impersonation("jane")
@@ -99,14 +96,13 @@ def test_over_plain_http_no_credential_is_sent(server: str, user: dict[str, Any]
 
 
 @pytest.mark.parametrize("known", [{"token": "t"}, {"username": "me", "password": "p"}])
-def test_a_program_is_not_asked_where_the_user_is_known(known: dict[str, Any], write: Write) -> None:
-    """Teaches: a token beside an exec plugin wins, as after `kubectl config set-credentials --token`."""
+def test_static_credentials_take_precedence_over_an_exec_plugin(known: dict[str, Any], write: Write) -> None:
+    """`kubectl config set-credentials --token` can leave both in one entry."""
     access = access_of(load(write(user={**known, "exec": PLUGIN})))
     assert (access.exec, access.token, access.username) == (None, known.get("token", ""), known.get("username", ""))
 
 
-def test_what_a_cluster_says_to_plugins_keeps_its_types(write: Write) -> None:
-    """Teaches: one user, many clusters: what a login needs to know of each stands in the cluster's entry."""
+def test_the_exec_extension_of_a_cluster_keeps_its_value_types(write: Write) -> None:
     config = {"audience": "learners", "port": 443, "strict": True}
     extension = {"name": "client.authentication.k8s.io/exec", "extension": config}
     access = access_of(load(write(cluster={"extensions": [{"name": "other"}, extension]}, user={"exec": PLUGIN})))
@@ -144,16 +140,14 @@ def test_what_a_cluster_says_to_plugins_keeps_its_types(write: Write) -> None:
         ({}, {"exec": [1]}, "exec must be a mapping"),
     ],
 )
-def test_what_contradicts_itself_is_refused(
+def test_contradictory_settings_are_refused(
     cluster: dict[str, Any], user: dict[str, Any], words: str, write: Write
 ) -> None:
-    """Teaches: each refusal names the entry, the file and what is wrong."""
     with pytest.raises(KubeconfigError, match=words):
         access_of(load(write(cluster=cluster, user=user)))
 
 
 @pytest.mark.parametrize("missing", ["cluster", "user"])
-def test_a_context_that_names_what_is_not_there_is_refused(missing: str, write: Write) -> None:
-    """Teaches: entries refer to each other by name."""
+def test_a_context_that_refers_to_a_missing_entry_is_refused(missing: str, write: Write) -> None:
     with pytest.raises(KubeconfigError, match=rf'^context "main" names the {missing} "gone", which .* does not have$'):
         access_of(load(write(context={missing: "gone"})))

@@ -1,4 +1,4 @@
-"""Credentials from a program, as managed clusters have them."""
+"""Exec credential plugins, as managed clusters use them."""
 
 from __future__ import annotations
 
@@ -40,8 +40,7 @@ def answer(status: str, version: str = V1) -> str:
     return f"print(json.dumps({{'kind': 'ExecCredential', 'apiVersion': '{version}', 'status': {status}}}))"
 
 
-def test_a_token_is_kept_until_it_is_over_or_refused(plugin: Plugin, tmp_path: Path) -> None:
-    """Teaches: the program is slow (it may open a browser), so it is asked no more often than needed."""
+def test_a_token_is_cached_until_it_expires_or_is_rejected(plugin: Plugin, tmp_path: Path) -> None:
     later = (wall_now() + timedelta(hours=1)).isoformat()
     asked = plugin(answer(f"{{'token': 'abc', 'expirationTimestamp': '{later}'}}"))
 
@@ -56,8 +55,7 @@ def test_a_token_is_kept_until_it_is_over_or_refused(plugin: Plugin, tmp_path: P
     assert (tmp_path / "runs").read_text() == "xx"
 
 
-def test_one_that_is_over_is_asked_for_again(plugin: Plugin, tmp_path: Path) -> None:
-    """Teaches: expirationTimestamp."""
+def test_an_expired_token_is_requested_again(plugin: Plugin, tmp_path: Path) -> None:
     asked = plugin(answer("{'token': 'abc', 'expirationTimestamp': '2020-01-01T00:00:00Z'}"))
 
     async def main(_: Simulation) -> None:
@@ -68,8 +66,7 @@ def test_one_that_is_over_is_asked_for_again(plugin: Plugin, tmp_path: Path) -> 
     assert (tmp_path / "runs").read_text() == "xx"
 
 
-def test_the_program_is_told_what_is_asked_for(plugin: Plugin) -> None:
-    """Teaches: KUBERNETES_EXEC_INFO, with the cluster if the kubeconfig says so, and variables of the kubeconfig."""
+def test_the_plugin_receives_kubernetes_exec_info_and_its_env(plugin: Plugin) -> None:
     script = (
         "info = json.loads(os.environ['KUBERNETES_EXEC_INFO'])\n"
         "words = [info['kind'], str(info['spec']['interactive']), info['spec']['cluster']['server'], os.environ['A'],"
@@ -83,10 +80,10 @@ def test_the_program_is_told_what_is_asked_for(plugin: Plugin) -> None:
     assert run_in_wall_time(main) == "ExecCredential False https://10.0.0.1:6443 1 {'audience': 7}"
 
 
-def test_what_the_program_says_to_its_user_is_seen_at_once(
+def test_plugin_messages_are_shown_to_the_user_immediately(
     plugin: Plugin, tmp_path: Path, capfd: pytest.CaptureFixture[str]
 ) -> None:
-    """Teaches: a login with a device prints where to type which code, and waits until that has happened."""
+    """A device login prints a code and then waits until the user has entered it."""
     typed = tmp_path / "typed"
     words = "open https://login.example/device and type ABCD"
     waits = f"while not os.path.exists({str(typed)!r}): time.sleep(0.01)"
@@ -105,8 +102,7 @@ def test_what_the_program_says_to_its_user_is_seen_at_once(
     run_in_wall_time(main)
 
 
-def test_a_certificate_may_come_instead_of_a_token(plugin: Plugin) -> None:
-    """Teaches: clientCertificateData and clientKeyData."""
+def test_a_plugin_can_return_a_client_certificate(plugin: Plugin) -> None:
     asked = plugin(answer("{'clientCertificateData': 'CERT', 'clientKeyData': 'KEY'}"))
 
     async def main(_: Simulation) -> tuple[bytes, bytes]:
@@ -135,10 +131,7 @@ def test_a_certificate_may_come_instead_of_a_token(plugin: Plugin) -> None:
         ("", {"interactive_mode": "Always"}, "standard input is not a terminal"),
     ],
 )
-def test_what_goes_wrong_with_the_program_is_said(
-    script: str, config: dict[str, str], words: str, plugin: Plugin
-) -> None:
-    """Teaches: the words name the program, and how to get it."""
+def test_a_plugin_failure_gets_a_clear_error(script: str, config: dict[str, str], words: str, plugin: Plugin) -> None:
     asked = plugin(script, **config)
 
     async def main(_: Simulation) -> None:

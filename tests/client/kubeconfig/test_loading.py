@@ -1,4 +1,4 @@
-"""Which kubeconfig files count, and what comes of several."""
+"""Which kubeconfig files are loaded, and how several are merged."""
 
 from __future__ import annotations
 
@@ -10,8 +10,7 @@ from kubesim.client.kubeconfig import KubeconfigError, access_of, load
 from tests.client.kubeconfig.conftest import Write
 
 
-def test_of_several_files_the_first_that_says_something_counts(write: Write, tmp_path: Path) -> None:
-    """Teaches: $KUBECONFIG is a list, and an entry of the first file hides those of its name in the others."""
+def test_the_first_file_that_sets_a_value_wins(write: Write, tmp_path: Path) -> None:
     first = write("a", **{"current-context": ""}, contexts=None)
     second = write("b", cluster={"server": "https://hidden:1"}, user={"token": "hidden"})
     missing = tmp_path / "missing"
@@ -21,14 +20,13 @@ def test_of_several_files_the_first_that_says_something_counts(write: Write, tmp
     assert (access.context, access.server, access.token) == ("main", "https://10.0.0.1:6443", "")
 
 
-def test_without_any_file_the_message_says_where_it_looked(tmp_path: Path) -> None:
-    """Teaches: ~/.kube/config is the last place."""
+def test_without_any_file_the_error_lists_the_searched_paths(tmp_path: Path) -> None:
     with pytest.raises(KubeconfigError, match=rf"^there is no kubeconfig \({tmp_path}/.kube/config does not exist\); "):
         load(environment={"HOME": str(tmp_path)})
 
 
-def test_a_file_that_is_named_must_exist(tmp_path: Path) -> None:
-    """Teaches: --kubeconfig is stricter than $KUBECONFIG."""
+def test_an_explicit_kubeconfig_file_must_exist(tmp_path: Path) -> None:
+    """--kubeconfig is stricter than $KUBECONFIG."""
     with pytest.raises(KubeconfigError, match=r"nowhere does not exist$"):
         load(tmp_path / "nowhere")
 
@@ -44,8 +42,7 @@ def test_a_file_that_is_named_must_exist(tmp_path: Path) -> None:
         ("current-context: [1]", "current-context must be a string"),
     ],
 )
-def test_what_is_no_kubeconfig_is_refused(text: str, words: str, tmp_path: Path) -> None:
-    """Teaches: the message names the file and the place."""
+def test_an_invalid_kubeconfig_is_refused(text: str, words: str, tmp_path: Path) -> None:
     file = tmp_path / "config"
     file.write_text(text + "\n")
     with pytest.raises(KubeconfigError, match=words) as caught:
@@ -53,7 +50,6 @@ def test_what_is_no_kubeconfig_is_refused(text: str, words: str, tmp_path: Path)
     assert str(file) in str(caught.value)
 
 
-def test_a_folder_cannot_be_read(tmp_path: Path) -> None:
-    """Teaches: what the operating system says is passed on."""
+def test_a_directory_is_refused_as_a_kubeconfig(tmp_path: Path) -> None:
     with pytest.raises(KubeconfigError, match=r"cannot be read \(Is a directory\)"):
         load(tmp_path)

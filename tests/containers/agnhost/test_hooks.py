@@ -1,4 +1,4 @@
-"""Programs in Pods that others outside of them look for: hooks, and the issuer of tokens."""
+"""HTTP lifecycle hooks and service account issuer discovery with agnhost."""
 
 from __future__ import annotations
 
@@ -11,8 +11,7 @@ from kubesim.api.resources import PODS
 pytestmark = pytest.mark.cluster(nodes=1, behavior="plausible")
 
 
-async def test_a_hook_tells_another_server(agnhost: Any) -> None:
-    """Teaches: an HTTP hook may name a host; a Pod so says goodbye to whoever counts on it."""
+async def test_an_http_hook_with_a_host_calls_that_host(agnhost: Any) -> None:
     await agnhost.start("ears", "netexec")
     hook = {"httpGet": {"host": agnhost.address("ears"), "port": 8080, "path": "/echo?msg=bye"}}
     await agnhost.start("leaver", "pause", container={"lifecycle": {"preStop": hook}})
@@ -22,8 +21,7 @@ async def test_a_hook_tells_another_server(agnhost: Any) -> None:
     assert any("GET /echo?msg=bye" in line for line in await agnhost.log("ears"))
 
 
-async def test_a_hook_asks_a_sidecar(agnhost: Any) -> None:
-    """Teaches: a hook without a host goes to the Pod's address, at which all of its containers listen."""
+async def test_an_http_hook_without_a_host_reaches_a_sidecar(agnhost: Any) -> None:
     await agnhost.start("ears", "netexec")
     path = f"/dial?host={agnhost.address('ears')}&port=8080&request=echo%3Fmsg%3Dbye"
     image = "registry.k8s.io/e2e-test-images/agnhost:2.63.0"
@@ -36,11 +34,8 @@ async def test_a_hook_asks_a_sidecar(agnhost: Any) -> None:
 
 
 @pytest.mark.cluster(nodes=1, behavior="plausible", writes_policy=True)
-async def test_a_pod_finds_out_who_has_issued_its_token(agnhost: Any) -> None:
-    """Teaches: OpenID Connect discovery, by which others verify tokens of ServiceAccounts.
-
-    A run in virtual time signs with a shared secret, so it has no key to publish.
-    """
+async def test_a_pod_discovers_the_oidc_issuer_of_its_token(agnhost: Any) -> None:
+    """In virtual time, tokens are signed with a shared secret, so there is no public key to publish."""
     source = {"serviceAccountToken": {"path": "token", "audience": "me"}}
     mount = {"name": "t", "mountPath": "/tokens"}
     flags = ("--token-path", "/tokens/token", "--audience", "me")

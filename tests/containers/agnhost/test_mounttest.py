@@ -23,10 +23,9 @@ def config_map(**data: str) -> dict[str, Any]:
         ({"name": "config", "items": [{"key": "a", "path": "a", "mode": 0o777}]}, {}, "-rwxrwxrwx"),
     ],
 )
-async def test_a_mounted_config_map_has_the_mode_that_was_asked_for(
+async def test_a_mounted_config_map_has_the_requested_mode(
     agnhost: Any, volume: dict[str, Any], spec: dict[str, Any], perms: str
 ) -> None:
-    """Teaches: `defaultMode`, the mode of an item, and what `fsGroup` adds."""
     await agnhost.cluster.apply(config_map(a="value"))
     words = ("--file_perm=/v/a", "--file_content=/v/a")
     await agnhost.start(
@@ -37,8 +36,7 @@ async def test_a_mounted_config_map_has_the_mode_that_was_asked_for(
 
 
 @pytest.mark.parametrize(("medium", "kind"), [("", "61267"), ("Memory", "tmpfs")])
-async def test_an_empty_directory_is_on_disk_or_in_memory(agnhost: Any, medium: str, kind: str) -> None:
-    """Teaches: everybody may write into an emptyDir, and a new file belongs to whoever made it."""
+async def test_an_empty_dir_is_on_disk_or_in_memory(agnhost: Any, medium: str, kind: str) -> None:
     words = ("--fs_type=/v", "--file_perm=/v", "--new_file_0666=/v/new", "--file_owner=/v/new")
     volumes = [{"name": "v", "emptyDir": {"medium": medium}}]
     security = {"runAsUser": 1001}
@@ -54,7 +52,6 @@ async def test_an_empty_directory_is_on_disk_or_in_memory(agnhost: Any, medium: 
 
 
 async def test_a_change_of_a_config_map_reaches_a_running_program(agnhost: Any) -> None:
-    """Teaches: within a minute or two, without a restart."""
     await agnhost.cluster.apply(config_map(a="one"))
     words = ("--break_on_expected_content=false", "--file_content_in_loop=/v/a")
     volumes = [{"name": "v", "configMap": {"name": "config"}}]
@@ -65,8 +62,8 @@ async def test_a_change_of_a_config_map_reaches_a_running_program(agnhost: Any) 
     assert (log[0], log[-1]) == ('content of file "/v/a": one', 'content of file "/v/a": two')
 
 
-async def test_the_files_of_an_optional_config_map_go_with_it(agnhost: Any) -> None:
-    """Teaches: without `optional` they would stay as they were."""
+async def test_the_files_of_an_optional_config_map_are_removed_when_it_is_deleted(agnhost: Any) -> None:
+    """Without `optional`, the files would stay unchanged."""
     await agnhost.cluster.apply(config_map(a="one"))
     words = ("--break_on_expected_content=false", "--file_content_in_loop=/v/a")
     volumes = [{"name": "v", "configMap": {"name": "config", "optional": True}}]
@@ -78,8 +75,7 @@ async def test_the_files_of_an_optional_config_map_go_with_it(agnhost: Any) -> N
     assert log[-1] == "Error reading file /v/a: open /v/a: no such file or directory, retrying"
 
 
-async def test_sub_paths_name_a_directory_after_the_pod(agnhost: Any) -> None:
-    """Teaches: `subPathExpr`; the kubelet makes the directory, and the volume shows it."""
+async def test_sub_path_expr_creates_a_directory_named_after_the_pod(agnhost: Any) -> None:
     mounts = [
         {"name": "v", "mountPath": "/mine", "subPathExpr": "$(POD)"},
         {"name": "v", "mountPath": "/all"},
@@ -92,8 +88,7 @@ async def test_sub_paths_name_a_directory_after_the_pod(agnhost: Any) -> None:
     assert await agnhost.log("web") == ["hi", "drwxrwxrwx directory"]
 
 
-async def test_whoever_is_not_root_writes_where_the_pod_lets_him(agnhost: Any) -> None:
-    """Teaches: a directory that `subPath` makes is as open as its volume, and the termination message is for all."""
+async def test_a_non_root_user_can_write_to_a_sub_path_and_the_termination_message(agnhost: Any) -> None:
     security = {"runAsUser": 1001, "fsGroup": 2000}
     script = "touch /data/a && stat -c '%a %g' /data && echo done > /dev/last-words && grep Seccomp: /proc/self/status"
     container = {"image": "busybox", "command": ["sh", "-c", script], "args": [],

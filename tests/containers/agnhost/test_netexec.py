@@ -1,4 +1,4 @@
-"""netexec: a Pod that says who it is, who asks, and what others say."""
+"""netexec: a server that reports its hostname and its client, and sends requests to other servers."""
 
 from __future__ import annotations
 
@@ -10,8 +10,7 @@ import pytest
 pytestmark = pytest.mark.cluster(nodes=1, behavior="plausible")
 
 
-async def test_it_says_who_it_is_and_who_asks(agnhost: Any) -> None:
-    """Teaches: what tests of the network look at."""
+async def test_netexec_serves_hostname_echo_and_clientip(agnhost: Any) -> None:
     await agnhost.start("web", "netexec", "--http-port=80")
     assert await agnhost.get("web", "/hostname", 80) == (200, "web")
     assert await agnhost.get("web", "/echo?msg=hi&code=418", 80) == (418, "hi")
@@ -21,8 +20,7 @@ async def test_it_says_who_it_is_and_who_asks(agnhost: Any) -> None:
     assert (await agnhost.log("web"))[-1].endswith("GET /healthz")
 
 
-async def test_it_asks_others_over_http_and_udp(agnhost: Any) -> None:
-    """Teaches: one Pod tells whether another one can be reached, by its address and by its Service."""
+async def test_netexec_dials_other_pods_over_http_and_udp(agnhost: Any) -> None:
     await agnhost.start("web", "netexec")
     await agnhost.start("client", "netexec")
     ports = [{"port": 80, "targetPort": 8080}]
@@ -40,8 +38,7 @@ async def test_it_asks_others_over_http_and_udp(agnhost: Any) -> None:
     assert json.loads((await agnhost.get("client", asked))[1]) == {"errors": [refused]}
 
 
-async def test_it_runs_a_command(agnhost: Any) -> None:
-    """Teaches: the answer has what the command printed on both streams, and its exit code."""
+async def test_netexec_runs_a_command(agnhost: Any) -> None:
     await agnhost.start("web", "netexec")
     answer = (await agnhost.get("web", "/shell?cmd=echo+one%3B+cat+/nosuch"))[1]
     assert json.loads(answer) == {
@@ -49,8 +46,7 @@ async def test_it_runs_a_command(agnhost: Any) -> None:
     }  # fmt: skip
 
 
-async def test_it_ends_when_it_is_told_to(agnhost: Any) -> None:
-    """Teaches: a Pod that fails on demand."""
+async def test_netexec_exits_on_request(agnhost: Any) -> None:
     await agnhost.start("web", "netexec")
     await agnhost.get("web", "/exit?code=42&wait=3s")
     await agnhost.cluster.run_for(1)

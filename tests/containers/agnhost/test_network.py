@@ -19,7 +19,6 @@ def service(name: str, port: int = 80, target: int = 8080, **spec: Any) -> dict[
 
 
 async def test_nc_sends_its_input_and_prints_the_answer(agnhost: Any) -> None:
-    """Teaches: `echo hostName | nc SERVICE PORT`: raw TCP, UDP, and a web server that expects HTTP."""
     await agnhost.start("raw", "serve-hostname", "--http=false", "--tcp", "--udp", "--port=80")
     await agnhost.start("web", "netexec")
     for name, target in (("raw", 80), ("web", 8080)):
@@ -32,8 +31,7 @@ async def test_nc_sends_its_input_and_prints_the_answer(agnhost: Any) -> None:
     )
 
 
-async def test_connect_says_in_one_word_what_is_wrong(agnhost: Any) -> None:
-    """Teaches: refused, timed out, or no such name."""
+async def test_connect_reports_refused_timeout_and_dns_errors(agnhost: Any) -> None:
     await agnhost.start("web", "netexec")
     here = agnhost.address("web")
     assert await agnhost.run("web", f"/agnhost connect --timeout=3s {here}:8080; echo $?") == "0"
@@ -42,8 +40,7 @@ async def test_connect_says_in_one_word_what_is_wrong(agnhost: Any) -> None:
     assert await agnhost.run("web", "/agnhost connect nosuch:80 2>&1") == "DNS: lookup nosuch: no such host"
 
 
-async def test_dig_asks_for_all_kinds_of_records(agnhost: Any) -> None:
-    """Teaches: a Service has an address, a record for each named port, and its address has a name."""
+async def test_dig_resolves_the_address_srv_and_ptr_records_of_a_service(agnhost: Any) -> None:
     await Addons(agnhost.cluster).enable("dns")
     await agnhost.start("web", "netexec")
     await agnhost.cluster.apply(service("web", clusterIP="10.96.7.7"))
@@ -58,7 +55,6 @@ async def test_dig_asks_for_all_kinds_of_records(agnhost: Any) -> None:
 
 
 async def test_the_guestbook_writes_to_its_primary_and_reads_from_a_replica(agnhost: Any) -> None:
-    """Teaches: what is written reaches the replicas, and the front end needs only the names of two Services."""
     await agnhost.start("agnhost-primary", "guestbook", "--http-port", "6379")
     await agnhost.cluster.apply(service("agnhost-primary", 6379, 6379))
     await agnhost.start("agnhost-replica", "guestbook", "--replicaof", "agnhost-primary", "--http-port", "6379")
@@ -71,16 +67,14 @@ async def test_the_guestbook_writes_to_its_primary_and_reads_from_a_replica(agnh
     assert await agnhost.get("frontend", "/guestbook?cmd=get&key=messages", 80) == (200, '{"data":"Hi"}')
 
 
-async def test_a_server_that_becomes_ill_is_restarted(agnhost: Any) -> None:
-    """Teaches: a liveness probe finds /healthz failing after ten seconds."""
+async def test_a_server_that_fails_its_liveness_probe_is_restarted(agnhost: Any) -> None:
     probe = {"httpGet": {"path": "/healthz", "port": 8080}, "failureThreshold": 1, "periodSeconds": 5}
     await agnhost.start("web", "liveness", container={"livenessProbe": probe}, restartPolicy="Always")
     await agnhost.cluster.run_for(20)
     assert agnhost.status("web")["restartCount"] == 1
 
 
-async def test_logs_come_evenly(agnhost: Any) -> None:
-    """Teaches: a generator of logs for `kubectl logs --tail` and `--since`."""
+async def test_the_logs_generator_prints_at_a_steady_rate(agnhost: Any) -> None:
     await agnhost.start("web", "logs-generator", "-t", "10", "--run-duration=20s")
     assert len(await agnhost.log("web")) == 5
     await agnhost.cluster.run_for(20)

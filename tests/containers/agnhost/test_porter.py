@@ -8,8 +8,7 @@ import pytest
 
 
 @pytest.mark.cluster(nodes=1, behavior="plausible")
-async def test_it_listens_at_the_ports_of_its_variables(agnhost: Any) -> None:
-    """Teaches: one container can stand for many servers."""
+async def test_porter_listens_on_the_ports_in_its_environment_variables(agnhost: Any) -> None:
     env = [{"name": "SERVE_PORT_80", "value": "foo"}, {"name": "SERVE_TLS_PORT_443", "value": "bar"}]
     await agnhost.start("web", "porter", container={"env": env})
     assert [await agnhost.get("web", "/", port) for port in (80, 443, 81)] == [(200, "foo"), (200, "bar"), (0, "")]

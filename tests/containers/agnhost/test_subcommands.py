@@ -21,23 +21,20 @@ pytestmark = pytest.mark.cluster(nodes=1, behavior="plausible")
         ),
     ],
 )
-async def test_command_and_args_replace_what_the_image_has(
+async def test_command_and_args_override_those_of_the_image(
     agnhost: Any, container: dict[str, Any], printed: str
 ) -> None:
-    """Teaches: `args` are for the image's program, `command` is another one; `$(NAME)` is a variable."""
     await agnhost.start("web", container=container)
     assert (await agnhost.log("web"), agnhost.terminated("web")["exitCode"]) == ([printed], 0)
 
 
-async def test_without_arguments_it_pauses_until_it_is_stopped(agnhost: Any) -> None:
-    """Teaches: the image's own arguments hold if a Pod has none."""
+async def test_agnhost_without_arguments_pauses_until_it_is_stopped(agnhost: Any) -> None:
     await agnhost.start("web", container={"args": []})
     assert (await agnhost.log("web"))[0] == "Paused"
     assert agnhost.terminated("web") == {}
 
 
-async def test_a_wrong_flag_ends_it(agnhost: Any) -> None:
-    """Teaches: a typo in the arguments is a Pod that fails, and its log says why."""
+async def test_an_invalid_flag_makes_the_container_fail(agnhost: Any) -> None:
     await agnhost.start("web", "netexec", "--http-prot=80")
     assert (await agnhost.log("web"), agnhost.terminated("web")["exitCode"]) == (
         ["Error: unknown flag: --http-prot"],

@@ -36,8 +36,9 @@ def review(obj: dict[str, Any], operation: str = "CREATE") -> dict[str, Any]:
         ("/crd", {"metadata": {"labels": {MARK: "webhook-disallow"}}}, {"message": "the crd contains unwanted label"}),
     ],
 )
-async def test_it_refuses_what_is_marked(agnhost: Any, path: str, obj: dict[str, Any], said: dict[str, str]) -> None:
-    """Teaches: the answer has the request's uid, and a Status that says why."""
+async def test_the_webhook_denies_marked_objects(
+    agnhost: Any, path: str, obj: dict[str, Any], said: dict[str, str]
+) -> None:
     await agnhost.start("hook", "webhook", "--port=8444", "-v=4")
     answer = json.loads((await agnhost.get("hook", path, 8444, review(obj)))[1])
     assert (answer["apiVersion"], answer["response"]["uid"]) == ("admission.k8s.io/v1", "u-1")
@@ -45,8 +46,7 @@ async def test_it_refuses_what_is_marked(agnhost: Any, path: str, obj: dict[str,
     assert answer["response"]["status"].items() >= said.items()
 
 
-async def test_it_changes_objects_by_a_patch(agnhost: Any) -> None:
-    """Teaches: a mutating webhook answers with a JSON patch in base64."""
+async def test_the_webhook_mutates_objects_with_a_json_patch(agnhost: Any) -> None:
     await agnhost.start("hook", "webhook")
     answer = json.loads((await agnhost.get("hook", "/add-label", 443, review({"metadata": {"labels": {"a": "b"}}})))[1])
     assert json.loads(base64.b64decode(answer["response"]["patch"])) == [
@@ -54,8 +54,7 @@ async def test_it_changes_objects_by_a_patch(agnhost: Any) -> None:
     ]
 
 
-async def test_the_apiserver_asks_it_through_its_service(agnhost: Any) -> None:
-    """Teaches: a webhook that runs as a Pod; without a caBundle its certificate is not trusted."""
+async def test_the_apiserver_calls_the_webhook_through_its_service(agnhost: Any) -> None:
     await agnhost.start("hook", "webhook", "--port=8444")
     client = {"service": {"name": "hook", "namespace": "default", "path": "/configmaps"}, "caBundle": "Q0E="}
     hook = {

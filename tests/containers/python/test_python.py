@@ -1,4 +1,4 @@
-"""Python programs in containers: what they print, how they end, and what they find around them."""
+"""Python programs in containers: their output, exit codes and environment."""
 
 from __future__ import annotations
 
@@ -63,21 +63,18 @@ async def start(cluster: SimCluster, name: str, code: str, seconds: float = 15, 
         ("import flask", NO_FLASK, 1),
     ],
 )  # fmt: skip
-async def test_a_program_prints_and_ends(cluster: SimCluster, code: str, printed: str, exit_code: int) -> None:
-    """Teaches: an exception is exit code 1, and its traceback is in the log."""
+async def test_a_program_prints_and_exits(cluster: SimCluster, code: str, printed: str, exit_code: int) -> None:
     state = await start(cluster, "web", code, env=[{"name": "A", "value": "x"}])
     assert (await cluster.client.logs("web"), state["terminated"]["exitCode"]) == (printed, exit_code)
 
 
 async def test_a_program_sleeps_in_virtual_time(cluster: SimCluster) -> None:
-    """Teaches: `time.sleep` and `time.time` follow the cluster's clock."""
     code = "import time\nstart = time.time()\nwhile True:\n    print(round(time.time() - start))\n    time.sleep(600)"
     await start(cluster, "web", code, 3610)
     assert (await cluster.client.logs("web")).split() == ["0", "600", "1200", "1800", "2400", "3000", "3600"]
 
 
-async def test_a_web_server_answers_and_remembers(cluster: SimCluster) -> None:
-    """Teaches: a server from the standard library serves other Pods; its variables live as long as it does."""
+async def test_a_web_server_keeps_state_between_requests(cluster: SimCluster) -> None:
     await start(cluster, "web", SERVER)
     pod = cluster.get(PODS, "default/web")
     assert pod is not None
@@ -91,22 +88,19 @@ async def test_a_web_server_answers_and_remembers(cluster: SimCluster) -> None:
 
 
 async def test_too_much_memory_kills_the_container(cluster: SimCluster) -> None:
-    """Teaches: OOMKilled, exit code 137."""
     code = "kept = []\nwhile True:\n    kept.append(' ' * 10**6)"
     state = await start(cluster, "web", code, resources={"limits": {"memory": "64Mi"}})
     assert (state["terminated"]["reason"], state["terminated"]["exitCode"]) == ("OOMKilled", 137)
 
 
 @pytest.mark.parametrize("code", ["while True:\n    pass", "def f():\n    yield 1\nprint(list(f()))"])
-async def test_what_cannot_be_run_keeps_running(cluster: SimCluster, code: str) -> None:
-    """Teaches: a loop without a pause goes on for ever; a program that the interpreter does not know only seems to."""
+async def test_an_endless_or_unsupported_program_keeps_running(cluster: SimCluster, code: str) -> None:
     assert "running" in await start(cluster, "web", code)
     log = await cluster.client.logs("web")
     assert log.startswith("kubesim: this Python program cannot be simulated") is ("yield" in code)
 
 
-async def test_a_program_in_a_config_map_needs_what_pip_installs(cluster: SimCluster) -> None:
-    """Teaches: an application that is mounted; with its packages it serves at the port that its Pod declares."""
+async def test_a_program_from_a_config_map_reports_a_pip_package_that_is_not_simulated(cluster: SimCluster) -> None:
     files = {"app.py": "import os\nprint(os.listdir('/app')[1:])", "web.py": "import flask"}
     await cluster.apply({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "app"}, "data": files})
     container = {

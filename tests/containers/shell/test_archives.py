@@ -33,8 +33,8 @@ def run(files: Files, words: Sequence[str], stdin: bytes = b"") -> tuple[bytes, 
             answer = lines.pop(0) if lines else b""
 
 
-def test_what_is_packed_here_is_unpacked_there() -> None:
-    """Teaches: kubectl cp is `tar cf -` at one end and `tar xmf -` at the other, any bytes included."""
+def test_tar_round_trips_arbitrary_bytes() -> None:
+    """`kubectl cp` runs `tar cf -` at one end and `tar xmf -` at the other."""
     content = bytes(range(256)) * 3
     one, other = Files(), Files()
     assert run(one, ["mkdir", "/tmp/a"])[2] == 0
@@ -48,8 +48,8 @@ def test_what_is_packed_here_is_unpacked_there() -> None:
     assert run(other, ["tar", "tf", "-"], archive) == (b"a/\na/b\n", "", 0)
 
 
-def test_an_archive_without_its_folders_makes_them() -> None:
-    """Teaches: `kubectl cp` of a folder sends its files only."""
+def test_extracting_creates_missing_parent_directories() -> None:
+    """`kubectl cp` of a directory sends only its files."""
     sent, files = io.BytesIO(), Files()
     with tarfile.open(fileobj=sent, mode="w") as archive:
         member = tarfile.TarInfo("a/b/c")
@@ -59,8 +59,7 @@ def test_an_archive_without_its_folders_makes_them() -> None:
     assert (files.read("/tmp/a/b/c"), files.is_directory("/tmp/a/b")) == (b"x", True)
 
 
-def test_what_is_not_there_is_said() -> None:
-    """Teaches: tar goes on after a path that is missing, and ends with 1."""
+def test_tar_reports_a_missing_path_and_continues() -> None:
     files = Files()
     _, err, code = run(files, ["tar", "cf", "-", "/nope"])
     assert (err, code) == ("tar: /nope: No such file or directory\n", 1)

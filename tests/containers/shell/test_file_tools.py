@@ -1,4 +1,4 @@
-"""ls, stat, chmod, chown, hexdump and others: what is known of a file besides its content."""
+"""ls, stat, chmod, chown, hexdump and other tools that inspect or change files and their metadata."""
 
 from __future__ import annotations
 
@@ -38,12 +38,10 @@ def run(script: str, environment: ContainerEnvironment | None = None, files: Fil
     ],
 )  # fmt: skip
 def test_files_have_modes_and_owners(script: str, printed: str) -> None:
-    """Teaches: what `ls -l` shows is what chmod and chown have made."""
     assert run(f"cd /tmp; {script}") == printed
 
 
-def test_new_files_belong_to_whoever_makes_them_or_to_the_group_of_their_directory() -> None:
-    """Teaches: `runAsUser`, `runAsGroup`, and why a volume with `fsGroup` can be shared."""
+def test_a_new_file_belongs_to_its_creator_or_inherits_the_group_of_its_directory() -> None:
     mounted = {"/data/": File(mode=0o2777, group=3000)}
     around = ContainerEnvironment(files=mounted, mounts=("/data",), user_id=1000, group_id=2000)
     files = Files((Volume("/data", {}),))
@@ -51,8 +49,7 @@ def test_new_files_belong_to_whoever_makes_them_or_to_the_group_of_their_directo
     assert run(script, around, files) == "1000:2000\n1000:3000\nchown: /data/a: Operation not permitted\n"
 
 
-def test_modes_keep_out_whoever_is_not_root() -> None:
-    """Teaches: "Permission denied" with `runAsUser`, and that `fsGroup` opens what a group may read."""
+def test_file_modes_restrict_non_root_users() -> None:
     key = File(b"secret\n", 0o440, group=2000)
     around = ContainerEnvironment(
         files={"/keys/": File(mode=0o755), "/keys/a": key, "/keys/b": key._replace(group=0, mode=0o400)},
@@ -71,7 +68,6 @@ def test_modes_keep_out_whoever_is_not_root() -> None:
 
 
 def test_a_read_only_root_leaves_volumes_writable() -> None:
-    """Teaches: `readOnlyRootFilesystem` needs an emptyDir for what a program writes."""
     around = ContainerEnvironment(mounts=("/data",), read_only=("/",))
     files = Files((Volume("/data", {}),))
     script = "echo a > /tmp/a; mkdir /x; rm /etc/passwd; echo b > /data/b; cat /data/b"

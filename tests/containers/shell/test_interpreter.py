@@ -62,8 +62,7 @@ def run(script: str, stdin: Iterable[bytes] = (), effects_max: int = 200) -> tup
         ("x=/a/b.txt; echo ${x##*/} ${x%.txt} ${#x}", "b.txt /a/b 8\n", 0),
     ],
 )
-def test_scripts_do_what_they_do_in_a_real_shell(script: str, out: str, code: int) -> None:
-    """Teaches: exit codes, quoting, expansions, pipes and redirections."""
+def test_scripts_behave_as_in_a_real_shell(script: str, out: str, code: int) -> None:
     assert run(script)[:3] == (out, "", code)
 
 
@@ -85,8 +84,7 @@ def test_scripts_do_what_they_do_in_a_real_shell(script: str, out: str, code: in
         ("false | true; echo $?; set -o pipefail; false | true; echo $?", "0\n1\n", 0),
     ],
 )
-def test_a_script_is_more_than_its_commands(script: str, out: str, code: int) -> None:
-    """Teaches: functions, patterns, here-documents, traps, and `set -e` with its exceptions."""
+def test_functions_patterns_here_documents_traps_and_set_e_work(script: str, out: str, code: int) -> None:
     assert run(script)[:3] == (out, "", code)
 
 
@@ -101,13 +99,12 @@ def test_a_script_is_more_than_its_commands(script: str, out: str, code: int) ->
         ('read a b <<< "one two"; echo $b', "two\n"),
     ],
 )  # fmt: skip
-def test_bash_has_more(script: str, out: str) -> None:
-    """Teaches: arrays, `[[ ]]` and `(( ))` are bash's, not sh's."""
+def test_bash_supports_arrays_double_brackets_and_arithmetic(script: str, out: str) -> None:
     assert run(f"bash -c '{script}'" if "'" not in script else f'bash <<"END"\n{script}\nEND')[:3] == (out, "", 0)
 
 
-def test_sleeping_takes_virtual_time_and_no_other() -> None:
-    """Teaches: a loop that never waits would stand still in time, so it takes time after its first rounds."""
+def test_sleep_takes_only_virtual_time() -> None:
+    """A loop that never waits would stop virtual time, so it takes time after its first iterations."""
     assert run("sleep 1; sleep 2m")[3] == 121.0
     code, seconds = run("while true; do :; done")[2:]
     assert code is None
@@ -127,17 +124,14 @@ def test_sleeping_takes_virtual_time_and_no_other() -> None:
         ("echo $((1/0))", "sh: divide by zero\n", 2),
     ],
 )
-def test_what_goes_wrong_is_said_as_busybox_says_it(script: str, err: str, code: int) -> None:
-    """Teaches: mounted ConfigMaps are read-only."""
+def test_error_messages_match_those_of_busybox(script: str, err: str, code: int) -> None:
     assert run(script)[1:3] == (err, code)
 
 
 def test_a_shell_reads_commands_until_its_input_ends() -> None:
-    """Teaches: `kubectl exec -i pod -- sh` runs a script that is piped to it."""
     assert run("sh", [b"echo a\n", b"exit 5\n"])[:3] == ("a\n", "", 5)
 
 
-def test_only_what_is_there_can_be_run() -> None:
-    """Teaches: the runtime looks a program up before it starts it."""
+def test_find_program_finds_only_existing_programs() -> None:
     assert (find_program("/bin/ls"), find_program("ls"), find_program("bash")) == ("ls", "ls", "bash")
     assert (find_program("/opt/ls"), find_program("foo")) == (None, None)

@@ -25,7 +25,6 @@ def _early_throttling(monkeypatch: pytest.MonkeyPatch) -> None:
     ],
 )
 async def test_a_loop_that_grows_a_string_is_oom_killed(pods: Pods, script: str) -> None:
-    """Teaches: a leak ends with exit code 137."""
     await pods.run("leak", "busybox", "sh", "-c", script, seconds=300)
     state = pods.state("leak")
     assert (state["reason"], state.get("exitCode")) == ("OOMKilled", 137)
@@ -41,14 +40,14 @@ async def test_a_loop_that_grows_a_string_is_oom_killed(pods: Pods, script: str)
     ],
 )
 async def test_other_loops_are_not_killed(pods: Pods, script: str, reason: str) -> None:
-    """Teaches: CPU load alone, a slow leak and a counted loop do not exhaust memory."""
+    """CPU load alone, a slow leak and a counted loop do not exhaust memory."""
     await pods.run("loop", "busybox", "sh", "-c", script, seconds=300)
     assert pods.state("loop")["reason"] == reason
 
 
 @pytest.mark.parametrize(("period_seconds", "is_leak"), [(1, True), (10, False)])
 def test_only_a_busy_session_is_extrapolated(period_seconds: int, *, is_leak: bool) -> None:
-    """Teaches: a session that is mostly idle runs until it reaches the real limit."""
+    """A session that is mostly idle runs until it reaches the real limit."""
     ticks: list[int] = []
     detector = LeakDetector(lambda: len(ticks) * period_seconds * NANOSECONDS_PER_SECOND, lambda: len(ticks) * 1000)
     results = []

@@ -92,7 +92,6 @@ def slow_cpu(monkeypatch: pytest.MonkeyPatch) -> None:
     ],
 )
 def test_patterns_match_as_in_posix(script: str, out: str) -> None:
-    """Teaches: the longest of the leftmost matches wins, and nested repetitions take no exponential time."""
     ended = run(script)
     assert (ended.out, ended.err, ended.seconds) == (out, "", 0.0)
 
@@ -110,7 +109,6 @@ REGEXES = st.recursive(
 @settings(deadline=None)
 @given(REGEXES, st.text("abc", max_size=6))
 def test_a_search_finds_the_leftmost_longest_match(pattern: str, text: str) -> None:
-    """Teaches: the model tries every part of the text."""
     regex = Patterns(Work(lambda: 0, has_oom_killer=False)).posix(pattern, extended=True)
     spans = ((start, end) for start in range(len(text) + 1) for end in range(len(text), start - 1, -1))
     expected = next((span for span in spans if re.fullmatch(pattern, text[span[0] : span[1]])), None)
@@ -122,7 +120,6 @@ def test_a_search_finds_the_leftmost_longest_match(pattern: str, text: str) -> N
 @settings(deadline=None)
 @given(st.lists(st.sampled_from([*"ab*?.\\", "[ab]", "[!a]", "[a-b]", "[]a]", "[b-a]"])).map("".join), st.text("ab.]"))
 def test_a_glob_matches_as_fnmatch_does(pattern: str, text: str) -> None:
-    """Teaches: `*`, `?` and brackets."""
     patterns = Patterns(Work(lambda: 0, has_oom_killer=False))
     assert run_immediately(patterns.matches_glob(text, pattern)) == fnmatchcase(text, pattern)
 
@@ -130,7 +127,6 @@ def test_a_glob_matches_as_fnmatch_does(pattern: str, text: str) -> None:
 @pytest.mark.usefixtures("slow_cpu")
 @pytest.mark.parametrize("script", SPINNING)
 def test_computing_takes_time_and_cpu(script: str) -> None:
-    """Teaches: a timeout ends a program that never waits."""
     ended = run(f"{{ {script}; }} & sleep 2; kill $!; wait $!")
     assert (ended.code, round(ended.seconds, 6)) == (143, 2.0)
     assert ended.cpu_seconds >= 1.9
@@ -138,14 +134,13 @@ def test_computing_takes_time_and_cpu(script: str) -> None:
 
 @pytest.mark.parametrize("script", SPINNING)
 def test_ctrl_c_ends_a_program_that_computes(script: str) -> None:
-    """Teaches: SIGINT arrives between two time slices."""
     program = start(script)
     next(program)
     assert run_immediately(interrupted(program)) == 130
 
 
-def test_a_container_has_a_limit_of_processes(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Teaches: a fork bomb fails at the limit, which all sessions of a container share."""
+def test_a_container_has_a_process_limit(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A fork bomb fails at the limit, which all sessions of a container share."""
     monkeypatch.setattr(processes, "PIDS_MAX", 16)
     files = Files()
     assert "can't fork" in run("f(){ f | f & }; f; sleep 1000", files).err
@@ -179,7 +174,7 @@ def test_a_container_has_a_limit_of_processes(monkeypatch: pytest.MonkeyPatch) -
     ],
 )
 def test_large_results_are_complete(script: str, out: str) -> None:
-    """Teaches: the results are those of bash and GNU's tools."""
+    """The expected results are those of bash and the GNU tools."""
     assert run(script)[:3] == (out, "", 0)
 
 
@@ -202,22 +197,20 @@ def test_large_results_are_complete(script: str, out: str) -> None:
         ("date -d @99999999999999999", "date: invalid argument"),
     ],
 )
-def test_what_is_too_large_is_an_error(script: str, error: str) -> None:
-    """Teaches: a limit never shortens a result silently."""
+def test_a_result_that_is_too_large_is_an_error_and_not_truncated(script: str, error: str) -> None:
     ended = run(script)
     assert error in ended.err
     assert ended.code
 
 
 async def test_a_probe_that_spins_times_out(pods: Pods) -> None:
-    """Teaches: the Pod does not become ready."""
     probe = {"exec": {"command": ["awk", "BEGIN { while (1); }"]}}
     await pods.run("x", "busybox", "sleep", "1d", readinessProbe=probe, seconds=12)
     assert not pods.status("x")["containerStatuses"][0]["ready"]
 
 
 async def test_a_substitution_that_only_fills_memory_cannot_be_read(pods: Pods) -> None:
-    """Teaches: the container is charged for all of it, but kubesim does not keep it."""
+    """The container is charged for all of the memory, but kubesim does not store the data."""
     await pods.run("x", "busybox", "sh", "-c", "a=$(head -c 9m /dev/zero | tr '\\0' x); echo held; echo ${#a}")
     log = await pods.log("x")
     assert log.startswith("held\n")
@@ -225,7 +218,6 @@ async def test_a_substitution_that_only_fills_memory_cannot_be_read(pods: Pods) 
 
 
 async def test_a_loop_that_keeps_forking_ends_its_container(pods: Pods, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Teaches: a shell that cannot fork exits."""
     monkeypatch.setattr(processes, "PIDS_MAX", 64)
     await pods.run("x", "busybox", "sh", "-c", "while :; do sleep 100 & done")
     assert pods.state("x")["exitCode"] == 2

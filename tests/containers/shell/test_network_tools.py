@@ -1,4 +1,4 @@
-"""curl, wget and nc inside of containers: they take the packet's way, and say what the real ones say."""
+"""curl, wget and nc in containers: they use the simulated network and print what the real tools print."""
 
 from __future__ import annotations
 
@@ -35,7 +35,6 @@ async def run(cluster: SimCluster, line: str) -> Ended:
 
 
 async def test_curl_fetches_a_page_from_a_service(cluster: SimCluster) -> None:
-    """Teaches: a program in a Pod needs only the Service's name."""
     await start(cluster)
     ended = await run(cluster, "curl -s http://web")
     assert ended.code == 0
@@ -43,8 +42,7 @@ async def test_curl_fetches_a_page_from_a_service(cluster: SimCluster) -> None:
     assert ended.stderr == ""
 
 
-async def test_curl_writes_what_it_is_asked_for(cluster: SimCluster) -> None:
-    """Teaches: -w and -o make curl a probe."""
+async def test_curl_supports_write_out_and_output_options(cluster: SimCluster) -> None:
     await start(cluster, replicas=1)
     asked = "curl -so /dev/null -w '%{http_code} %{size_download} %{remote_ip}' web.default.svc.cluster.local/nothing"
     assert (await run(cluster, asked)).stdout.startswith("404 ")
@@ -52,16 +50,14 @@ async def test_curl_writes_what_it_is_asked_for(cluster: SimCluster) -> None:
     assert head.startswith("HTTP/1.1 200 OK\r\nServer: nginx/")
 
 
-async def test_curl_shows_its_meter_when_the_output_is_no_terminal(cluster: SimCluster) -> None:
-    """Teaches: why `kubectl exec … curl` prints a table: standard output is a pipe."""
+async def test_curl_shows_its_progress_meter_if_stdout_is_not_a_terminal(cluster: SimCluster) -> None:
     await start(cluster, replicas=1)
     ended = await run(cluster, "curl web")
     assert ended.stderr.startswith("  % Total    % Received % Xferd")
     assert ended.stdout.startswith("<!DOCTYPE html>")
 
 
-async def test_the_log_of_the_server_shows_who_asked(cluster: SimCluster) -> None:
-    """Teaches: inside of the cluster a server sees the Pod's own address."""
+async def test_the_server_log_shows_the_ip_of_the_client_pod(cluster: SimCluster) -> None:
     await start(cluster, replicas=1)
     await run(cluster, "curl -s web/hello")
     pods = {pod.name: pod for pod in cluster.all(PODS)}
@@ -98,8 +94,9 @@ async def test_the_log_of_the_server_shows_who_asked(cluster: SimCluster) -> Non
         ("nc -zv empty 80", 1, "nc: empty (10.96.8.8:80): Connection refused\n"),
     ],
 )  # fmt: skip
-async def test_trouble_has_the_real_words_and_codes(cluster: SimCluster, line: str, code: int, words: str) -> None:
-    """Teaches: what each error of curl and wget means: no name, nobody there, nobody answers."""
+async def test_network_errors_have_the_real_messages_and_exit_codes(
+    cluster: SimCluster, line: str, code: int, words: str
+) -> None:
     await start(cluster, replicas=1)
     empty = WEB | {"metadata": {"name": "empty"}, "spec": {"clusterIP": "10.96.8.8", "ports": [{"port": 80}]}}
     await cluster.apply(empty)
@@ -108,8 +105,8 @@ async def test_trouble_has_the_real_words_and_codes(cluster: SimCluster, line: s
     assert (ended.code, ended.stderr[: len(words)]) == (code, words)
 
 
-async def test_without_a_limit_the_kernel_gives_up_after_127_seconds(cluster: SimCluster) -> None:
-    """Teaches: a SYN is sent seven times; programs without a time-out wait for all of them."""
+async def test_without_a_timeout_a_connection_attempt_fails_after_127_seconds(cluster: SimCluster) -> None:
+    """The kernel sends a SYN seven times."""
     await start(cluster, replicas=1)
     started = cluster.sim.clock.now()
     ended = await run(cluster, "wget -qO- http://10.244.1.250")
@@ -117,8 +114,7 @@ async def test_without_a_limit_the_kernel_gives_up_after_127_seconds(cluster: Si
     assert cluster.sim.clock.now() - started == 127
 
 
-async def test_wget_tells_what_it_does(cluster: SimCluster) -> None:
-    """Teaches: busybox' wget writes to a file unless told otherwise."""
+async def test_wget_prints_its_progress_and_writes_a_file_by_default(cluster: SimCluster) -> None:
     await start(cluster, replicas=1)
     ended = await run(cluster, "wget -O- web")
     assert ended.stderr.splitlines()[:2] == ["Connecting to web (10.96.7.7:80)", "writing to stdout"]
@@ -130,10 +126,7 @@ async def test_wget_tells_what_it_does(cluster: SimCluster) -> None:
 
 
 async def test_a_pod_reaches_itself_through_its_service(cluster: SimCluster) -> None:
-    """Teaches: hairpin: the server sees its node's address, since the packet was masqueraded.
-
-    The short name would not leave the Pod: it is the Pod's own name, which stands in its /etc/hosts.
-    """
+    """Hairpin traffic is masqueraded to the node IP. The short name would resolve to the Pod via /etc/hosts."""
     await cluster.kubectl.run("run web --image=nginx --labels=app=web")
     await cluster.apply(WEB)
     await cluster.run_for(15)
@@ -145,8 +138,7 @@ async def test_a_pod_reaches_itself_through_its_service(cluster: SimCluster) -> 
     assert local.stdout == "200"
 
 
-async def test_a_retry_waits_longer_each_time(cluster: SimCluster) -> None:
-    """Teaches: --retry waits 1, 2, 4 … seconds; a refused connection is only tried again if asked for."""
+async def test_curl_retry_backs_off_exponentially(cluster: SimCluster) -> None:
     await start(cluster, replicas=0)
     started = cluster.sim.clock.now()
     ended = await run(cluster, "curl -sS --retry 3 --retry-connrefused web")
@@ -154,8 +146,8 @@ async def test_a_retry_waits_longer_each_time(cluster: SimCluster) -> None:
     assert cluster.sim.clock.now() - started == 1 + 2 + 4
 
 
-async def test_nslookup_of_busybox_asks_for_every_name_of_the_search_path(cluster: SimCluster) -> None:
-    """Teaches: it finds the address and still ends with 1, so `until nslookup web` never ends; a full name helps."""
+async def test_busybox_nslookup_queries_every_name_of_the_search_path(cluster: SimCluster) -> None:
+    """It finds the address and still exits with 1, so `until nslookup web` never ends."""
     await Addons(cluster).enable("dns")
     await start(cluster, replicas=1)
     ended = await run(cluster, "nslookup web")
@@ -171,8 +163,8 @@ async def test_nslookup_of_busybox_asks_for_every_name_of_the_search_path(cluste
     assert (await run(cluster, "cat /etc/resolv.conf")).stdout.startswith("search default.svc.cluster.local svc.")
 
 
-async def test_the_same_question_looks_different_in_every_program(cluster: SimCluster) -> None:
-    """Teaches: dig takes a name as it is, the others search; an old busybox shows the names behind addresses."""
+async def test_each_dns_tool_has_its_own_lookup_rules_and_output(cluster: SimCluster) -> None:
+    """dig does not use the search path, and an old busybox also prints reverse lookups."""
     await Addons(cluster).enable("dns")
     await start(cluster, replicas=1)
     await cluster.kubectl.run("run tools --image=nicolaka/netshoot -- sleep infinity")
@@ -204,7 +196,6 @@ async def test_the_same_question_looks_different_in_every_program(cluster: SimCl
 
 
 async def test_without_a_dns_server_nslookup_times_out(cluster: SimCluster) -> None:
-    """Teaches: what a cluster whose CoreDNS is down looks like from inside of a container."""
     await Addons(cluster).enable("dns")
     await start(cluster, replicas=1)
     await cluster.kubectl.run("scale deployment coredns -n kube-system --replicas=0")

@@ -195,7 +195,6 @@ async def run_pod(script: str, patch: pytest.MonkeyPatch, *, is_probe: bool) -> 
 @example(script="f(){ f | f & }; f; sleep 1000", is_probe=False)
 @given(script=SCRIPTS, is_probe=st.sampled_from([False, False, False, True]))
 def test_no_script_blocks_the_event_loop(script: str, is_probe: bool) -> None:
-    """Teaches: whatever a container runs, the control plane keeps running, and virtual time passes."""
     with pytest.MonkeyPatch.context() as patch:
         # Time passes sooner, which makes the test cheap. The length of a turn does not depend on these.
         patch.setattr(work, "FREE_STEPS", 20_000)

@@ -1,4 +1,4 @@
-"""Looking around in a container: the machine, pipelines, and the clients of well-known programs."""
+"""Tools for inspecting a container: system information, pipelines, and the clients of well-known programs."""
 
 from __future__ import annotations
 
@@ -64,8 +64,7 @@ def run(script: str, image: str = "busybox:1.36", files: Files | None = None) ->
         ("head -1 /etc/resolv.conf", "search default.svc.cluster.local svc.cluster.local cluster.local\n"),
     ],
 )
-def test_pipelines_as_people_type_them(script: str, out: str) -> None:
-    """Teaches: a container is looked into with the tools that are in it."""
+def test_common_pipelines_give_the_expected_output(script: str, out: str) -> None:
     assert run(script)[0] == out
 
 
@@ -77,13 +76,11 @@ def test_pipelines_as_people_type_them(script: str, out: str) -> None:
         ("node:22.1.0", "node --version; node -e 'console.log(6*7)'", "v22.1.0\n42\n"),
     ],
 )
-def test_clients_come_with_their_images(image: str, script: str, out: str) -> None:
-    """Teaches: they have the version of the tag."""
+def test_clients_have_the_version_of_their_image(image: str, script: str, out: str) -> None:
     assert run(script, image)[0] == out
 
 
-def test_a_client_is_not_in_another_image() -> None:
-    """Teaches: redis-cli is not part of nginx."""
+def test_a_client_is_missing_from_other_images() -> None:
     assert run("redis-cli ping", "nginx:1.29") == ("", "sh: 1: redis-cli: not found\n", 127)
 
 
@@ -92,7 +89,6 @@ def test_a_client_is_not_in_another_image() -> None:
     [("kill 1", [15]), ("kill -9 1", [9]), ("kill -s HUP 1", [1]), ("killall nginx", [15]), ("kill 99", [])],
 )
 def test_kill_sends_signals_to_process_1(script: str, numbers: list[int]) -> None:
-    """Teaches: inside of a container the program is process 1."""
     program = Interpreter(ContainerEnvironment(main_command="nginx"), Files(), lambda: 0).command(["sh", "-c", script])
     assert [effect.number for effect in program if isinstance(effect, Signal)] == numbers
 
@@ -105,10 +101,10 @@ def test_kill_sends_signals_to_process_1(script: str, numbers: list[int]) -> Non
         ("busybox:1.36", ("sleep", "1000"), "kill 1", False),
     ],
 )
-async def test_only_a_program_that_listens_is_ended_from_inside(
+async def test_kill_1_in_a_container_stops_only_a_program_with_a_signal_handler(
     sim: Simulation, image: str, command: tuple[str, ...], script: str, ends: bool
 ) -> None:
-    """Teaches: `kubectl exec POD -- kill 1` restarts nginx; a sleep, and SIGKILL from within, is ignored."""
+    """The kernel ignores SIGKILL to process 1 from inside its container."""
     made = Containerd(sim, "node-1", EXACT, pod_cidr="10.244.1.0/24", present_images=[image])
     sandbox = await made.run_pod_sandbox(SandboxConfig("uid-1", "default", "web"))
     container = await made.create_container(sandbox, Container(name="c", image=image, command=command), 0)
@@ -128,7 +124,6 @@ async def type_in(made: Containerd, container: Started, script: str) -> None:
 
 
 def test_each_image_has_its_own_package_manager() -> None:
-    """Teaches: apk belongs to Alpine, apt-get to Debian; busybox has neither."""
     assert "Installing curl" in run("apk add --no-cache curl", "alpine")[0]
     assert "Setting up curl" in run("apt-get update && apt-get install -y curl", "nginx")[0]
     assert run("apt-get update", "alpine") == ("", "sh: apt-get: not found\n", 127)

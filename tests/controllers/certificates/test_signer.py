@@ -1,4 +1,4 @@
-"""For how long the signers of the cluster certify."""
+"""The lifetime of the certificates that the built-in signers issue."""
 
 from __future__ import annotations
 
@@ -10,6 +10,5 @@ YEAR = 365 * 24 * 3600
 
 
 @pytest.mark.parametrize(("requested", "signed"), [(None, YEAR), (3600, 3600), (10 * YEAR, YEAR)])
-def test_nobody_gets_more_than_the_clusters_signing_duration(requested: int | None, signed: int) -> None:
-    """Teaches: expirationSeconds asks for less than --cluster-signing-duration, never for more."""
+def test_expiration_seconds_is_capped_at_the_cluster_signing_duration(requested: int | None, signed: int) -> None:
     assert duration_seconds(requested) == signed

@@ -1,4 +1,4 @@
-"""Deployments against a real apiserver: the words and numbers of the recordings."""
+"""Deployments against a real API server, with the messages and numbers of the recordings."""
 
 from __future__ import annotations
 
@@ -20,8 +20,10 @@ Make = Callable[..., Object]
 REVISION = "deployment.kubernetes.io/revision"
 
 
-async def test_a_new_deployment_tells_its_story(sim: Simulation, make_world: Any, make_deployment: Make) -> None:
-    """Teaches: one ReplicaSet, named after the template, sized at once; conditions as in golden/deployment-of-3."""
+async def test_a_new_deployment_gets_a_replica_set_conditions_and_a_status(
+    sim: Simulation, make_world: Any, make_deployment: Make
+) -> None:
+    """The conditions are those of golden/deployment-of-3."""
     async with make_world(sim) as world:
         created = await world.client.create(DEPLOYMENTS, make_deployment(3))
         await world.run_for(1)
@@ -50,7 +52,6 @@ async def test_a_new_deployment_tells_its_story(sim: Simulation, make_world: Any
 
 
 async def test_a_taken_name_counts_as_a_hash_collision(sim: Simulation, make_world: Any, make_deployment: Make) -> None:
-    """Teaches: what collisionCount is for; the next hash is another one."""
     async with make_world(sim) as world:
         paused = await world.client.create(DEPLOYMENTS, make_deployment(1, paused=True))
         hash_ = compute_hash(paused.object["spec"]["template"], None)
@@ -68,10 +69,9 @@ async def test_a_taken_name_counts_as_a_hash_collision(sim: Simulation, make_wor
         assert f"web-{compute_hash(paused.object['spec']['template'], 1)}" in names
 
 
-async def test_a_matching_orphan_set_is_adopted_and_found(
+async def test_a_matching_orphaned_replica_set_is_adopted_and_reused(
     sim: Simulation, make_world: Any, make_deployment: Make
 ) -> None:
-    """Teaches: after `delete --cascade=orphan`, creating the Deployment again takes its Pods over untouched."""
     async with make_world(sim) as world:
         await world.client.create(DEPLOYMENTS, make_deployment(2))
         await world.run_for(1)
@@ -88,10 +88,9 @@ async def test_a_matching_orphan_set_is_adopted_and_found(
         assert world.story("web", "Progressing")[0] == "True/FoundNewReplicaSet"
 
 
-async def test_min_ready_seconds_reach_the_set_without_a_new_rollout(
+async def test_min_ready_seconds_reaches_the_replica_set_without_a_new_rollout(
     sim: Simulation, make_world: Any, make_deployment: Make
 ) -> None:
-    """Teaches: only the template makes a new revision."""
     async with make_world(sim) as world:
         await world.client.create(DEPLOYMENTS, make_deployment(1))
         await world.run_for(1)
@@ -101,10 +100,10 @@ async def test_min_ready_seconds_reach_the_set_without_a_new_rollout(
         assert world.revisions() == {"nginx:1": "1"}
 
 
-async def test_a_set_that_the_cache_does_not_show_yet_is_taken_not_made_twice(
+async def test_a_replica_set_missing_from_the_cache_is_reused_and_not_duplicated(
     sim: Simulation, make_world: Any, make_deployment: Make
 ) -> None:
-    """Teaches: names made from the template's hash make creation repeatable."""
+    """The name comes from the template hash, so creation is idempotent."""
     async with make_world(sim) as world:
         await world.client.create(DEPLOYMENTS, make_deployment(2))
         await world.run_for(1)
@@ -124,8 +123,9 @@ async def test_a_set_that_the_cache_does_not_show_yet_is_taken_not_made_twice(
         assert "collisionCount" not in world.one(DEPLOYMENTS, "web")["status"]
 
 
-async def test_a_set_that_cannot_be_made_is_reported(sim: Simulation, make_world: Any, make_deployment: Make) -> None:
-    """Teaches: Progressing False with the apiserver's own words; it clears up by itself."""
+async def test_a_failed_replica_set_creation_sets_progressing_to_false(
+    sim: Simulation, make_world: Any, make_deployment: Make
+) -> None:
     async with make_world(sim) as world:
         world.refuse(ForbiddenError("no sets today"), "create", REPLICA_SETS)
         created = await world.client.create(DEPLOYMENTS, make_deployment(1))
@@ -140,10 +140,9 @@ async def test_a_set_that_cannot_be_made_is_reported(sim: Simulation, make_world
         assert world.story("web", "Progressing")[-1] == "True/NewReplicaSetAvailable"
 
 
-async def test_pods_that_cannot_be_made_show_on_the_deployment(
+async def test_a_failed_pod_creation_sets_replica_failure_on_the_deployment(
     sim: Simulation, make_world: Any, make_deployment: Make
 ) -> None:
-    """Teaches: ReplicaFailure travels from the set to the Deployment and goes away again."""
     async with make_world(sim) as world:
         world.refuse(ForbiddenError("exceeded quota: q"), "create", PODS)
         await world.client.create(DEPLOYMENTS, make_deployment(2))
@@ -155,10 +154,10 @@ async def test_pods_that_cannot_be_made_show_on_the_deployment(
         assert types == {"Available", "Progressing"}
 
 
-async def test_a_deployment_that_is_being_deleted_only_reports(
+async def test_a_deployment_that_is_being_deleted_only_updates_its_status(
     sim: Simulation, make_world: Any, make_deployment: Make
 ) -> None:
-    """Teaches: no new revision for one that is going; foreground deletion relies on it."""
+    """Foreground deletion relies on this."""
     async with make_world(sim) as world:
         held = make_deployment(2)
         held = {**held, "metadata": {**held["metadata"], "finalizers": ["example.com/hold"]}}
@@ -172,10 +171,9 @@ async def test_a_deployment_that_is_being_deleted_only_reports(
         assert deployment["status"]["observedGeneration"] == deployment["metadata"]["generation"]
 
 
-async def test_annotations_of_the_deployment_reach_the_set(
+async def test_annotations_of_the_deployment_are_copied_to_the_replica_set(
     sim: Simulation, make_world: Any, make_deployment: Make
 ) -> None:
-    """Teaches: kubernetes.io/change-cause, for `rollout history`; no new revision for it."""
     async with make_world(sim) as world:
         await world.client.create(DEPLOYMENTS, make_deployment(1))
         await world.run_for(1)

@@ -1,4 +1,4 @@
-"""Templates as Go prints them, and the hashes that a real control plane made of them."""
+"""Templates as Go prints them, and the hashes that a real control plane computed for them."""
 
 from __future__ import annotations
 
@@ -70,7 +70,6 @@ SPREAD = {
     ],
 )
 def test_a_template_has_the_hash_that_a_real_control_plane_gave_it(given: dict[str, Any], hash_: str) -> None:
-    """Teaches: pod-template-hash is no secret; the same template has the same hash on every v1.36 cluster."""
     assert compute_hash(given, None) == hash_
 
 
@@ -85,13 +84,11 @@ def test_a_template_has_the_hash_that_a_real_control_plane_gave_it(given: dict[s
          "{Dec:(*inf.Dec)<nil>} s:(string)0 Format:(resource.Format)}"),
     ],
 )  # fmt: skip
-def test_a_quantity_is_digits_and_a_scale(value: str, printed: str) -> None:
-    """Teaches: what a Quantity is made of in Go."""
+def test_a_quantity_is_printed_as_its_go_struct(value: str, printed: str) -> None:
     assert dump(value, "resource.Quantity") == f"(resource.Quantity){printed}"
 
 
-def test_embedded_structs_and_ports_are_shown_as_go_has_them() -> None:
-    """Teaches: an embedded struct has its name; an int-or-string has a type, a number and a text."""
+def test_embedded_structs_and_int_or_string_ports_are_printed_as_in_go() -> None:
     probe = {"httpGet": {"path": "/", "port": "web"}, "periodSeconds": 5}
     printed = dump(probe, "*core.v1.Probe")
     assert printed.startswith("(*v1.Probe){ProbeHandler:(v1.ProbeHandler){Exec:(*v1.ExecAction)<nil> HTTPGet:")
@@ -99,15 +96,15 @@ def test_embedded_structs_and_ports_are_shown_as_go_has_them() -> None:
     assert "PeriodSeconds:(int32)5" in printed
 
 
-def test_a_vendors_volume_has_a_hash_as_any_other() -> None:
-    """Teaches: every field of the struct counts, even deprecated ones."""
+def test_a_vendor_specific_volume_is_included_in_the_hash() -> None:
+    """Every field of the struct counts, even deprecated ones."""
     volume = {"name": "v", "rbd": {"monitors": ["a"], "image": "i"}}
     printed = dump(template(volumes=[volume]), "core.v1.PodTemplateSpec")
     assert "RBD:(*v1.RBDVolumeSource){CephMonitors:([]string)[a] RBDImage:(string)i FSType:(string) " in printed
 
 
-def test_what_has_no_known_text_still_has_a_hash() -> None:
-    """Teaches: an odd quantity must not stop a rollout."""
+def test_a_template_that_cannot_be_printed_as_in_go_still_has_a_hash() -> None:
+    """An unusual quantity must not block a rollout."""
     odd = template(resources={"requests": {"cpu": "1234567890123456789"}})
     with pytest.raises(UnknownFieldError):
         dump(odd, "core.v1.PodTemplateSpec")

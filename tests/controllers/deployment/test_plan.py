@@ -36,15 +36,14 @@ def size(name: str, replicas: int, available: int | None = None, *, age: int = 0
         (0, "25%", "25%", Limits(0, 0, 0)),
     ],
 )
-def test_percentages_round_towards_a_rollout_that_moves(
+def test_percentages_are_rounded_so_that_a_rollout_can_progress(
     replicas: int, surge: int | str, unavailable: int | str, limits: Limits
 ) -> None:
-    """Teaches: 25 % of 3 is one more and none less, which is why small Deployments flip Available when scaled."""
+    """25 % of 3 replicas gives maxSurge 1 and maxUnavailable 0."""
     assert resolve_limits(replicas, surge, unavailable) == limits
 
 
-def test_the_new_set_grows_into_the_room_that_the_surge_leaves() -> None:
-    """Teaches: 8 old ones and a surge of 2 leave room for 2 new ones."""
+def test_the_new_replica_set_scales_up_within_max_surge() -> None:
     limits = Limits(8, 2, 2)
     assert plan_new_set(limits, size("new", 0), 8) == 2
     assert plan_new_set(limits, size("new", 2), 10) == 2
@@ -52,8 +51,7 @@ def test_the_new_set_grows_into_the_room_that_the_surge_leaves() -> None:
     assert plan_new_set(limits, size("new", 9), 9) == 8
 
 
-def test_old_sets_give_way_only_as_far_as_availability_allows() -> None:
-    """Teaches: of 8 and 2 unavailable, 6 must stay; new Pods that are not available yet do not count."""
+def test_old_replica_sets_scale_down_within_max_unavailable() -> None:
     limits = Limits(8, 2, 2)
     assert plan_old_sets(limits, size("new", 2, 0), [size("old", 8)]) == [Scale("old", 6)]
     assert plan_old_sets(limits, size("new", 4, 0), [size("old", 6)]) == []
@@ -61,29 +59,26 @@ def test_old_sets_give_way_only_as_far_as_availability_allows() -> None:
     assert plan_old_sets(limits, size("new", 8, 8), [size("old", 2)]) == [Scale("old", 0)]
 
 
-def test_old_pods_that_are_not_available_go_first() -> None:
-    """Teaches: a rollout out of a broken version is not held up by it."""
+def test_unavailable_old_pods_are_removed_first() -> None:
     limits = Limits(4, 1, 1)
     old = [size("broken", 2, 0, age=1), size("good", 3, 3, age=9)]
     assert plan_old_sets(limits, size("new", 0), old) == [Scale("broken", 0)]
 
 
 def test_a_stuck_rollout_keeps_the_old_version_up() -> None:
-    """Teaches: what golden/rollout-stuck shows: 3 of 4 old ones stay, 2 new ones wait."""
+    """As in golden/rollout-stuck, 3 of 4 old Pods stay and 2 new ones wait."""
     assert plan_old_sets(Limits(4, 1, 1), size("new", 1, 0), [size("old", 4)]) == [Scale("old", 3)]
     assert plan_new_set(Limits(4, 1, 1), size("new", 1, 0), 4) == 2
     assert plan_old_sets(Limits(4, 1, 1), size("new", 2, 0), [size("old", 3)]) == []
 
 
-def test_scaling_in_the_middle_of_a_rollout_keeps_the_shares() -> None:
-    """Teaches: 10 to 15 replicas with 8 old and 5 new Pods (maxSurge 3) gives each set half as many again."""
+def test_scaling_during_a_rollout_is_proportional() -> None:
     limits = Limits(15, 3, 2)
     old, new = size("old", 8, max_before=13, age=1), size("new", 5, max_before=13)
     assert plan_scaling(limits, True, 13, new, [old]).steps == [Scale("old", 11), Scale("new", 7)]
 
 
-def test_what_rounding_leaves_goes_to_the_biggest_set() -> None:
-    """Teaches: the total is always met."""
+def test_the_rounding_remainder_goes_to_the_largest_replica_set() -> None:
     limits = Limits(10, 0, 1)
     sets = [size(name, 3, max_before=9, age=age) for name, age in (("a", 3), ("b", 2), ("c", 1))]
     steps = plan_scaling(limits, True, 9, None, sets).steps
@@ -91,8 +86,7 @@ def test_what_rounding_leaves_goes_to_the_biggest_set() -> None:
     assert steps[0] == Scale("c", 4)
 
 
-def test_a_single_active_set_just_takes_the_new_size() -> None:
-    """Teaches: outside a rollout scaling is simple."""
+def test_a_single_active_replica_set_is_scaled_to_the_new_size() -> None:
     assert plan_scaling(Limits(10), True, 3, size("new", 3), [size("old", 0)]).steps == [Scale("new", 10)]
     assert plan_scaling(Limits(3), True, 3, size("new", 3), []).steps == []
     assert plan_scaling(Limits(4), True, 0, None, [size("young", 0, age=1), size("elder", 0, age=9)]).steps == [
@@ -102,25 +96,19 @@ def test_a_single_active_set_just_takes_the_new_size() -> None:
 
 
 def test_once_the_new_set_is_complete_the_old_ones_go_to_zero() -> None:
-    """Teaches: a paused Deployment whose new set has all its Pods does not keep old ones."""
     new = size("new", 4, 4, desired_before=4)
     assert plan_scaling(Limits(4), True, 6, new, [size("old", 2)]).steps == [Scale("old", 0)]
     assert plan_scaling(Limits(4), False, 6, size("new", 4, 3, desired_before=4), [size("old", 2)]).steps == ()
 
 
-def test_several_active_sets_have_no_single_one() -> None:
-    """Teaches: then shares must be computed."""
+def test_find_active_or_latest_returns_none_for_several_active_replica_sets() -> None:
     assert find_active_or_latest(size("new", 1), [size("old", 1)]) is None
     assert find_active_or_latest(size("new", 0), [size("old", 1)]) == size("old", 1)
 
 
 @given(st.integers(1, 30), st.integers(0, 30), st.integers(0, 30), st.lists(st.integers(0, 12), max_size=3))
-def test_shares_always_add_up(replicas: int, surge: int, new: int, old: list[int]) -> None:
-    """Teaches: however odd the shares, a scaled rollout wants exactly what is allowed.
-
-    What rounding leaves is the biggest set's affair. If it has less than that to give up (four sets of one Pod, two
-    of which must go), it gives all, and the next look goes on: so does the real one.
-    """
+def test_proportional_scaling_adds_up_to_the_allowed_total(replicas: int, surge: int, new: int, old: list[int]) -> None:
+    """As upstream, if the largest ReplicaSet cannot absorb the remainder, the next sync removes the rest."""
     limits = Limits(replicas, surge, 1)
     olds = [size(f"old-{index}", count, age=index, max_before=sum(old) + new) for index, count in enumerate(old)]
     steps = plan_scaling(limits, True, sum(old) + new, size("new", new, 0, max_before=sum(old) + new), olds).steps
@@ -131,8 +119,8 @@ def test_shares_always_add_up(replicas: int, surge: int, new: int, old: list[int
         assert wanted == limits.total_max or (gave_all and limits.total_max < wanted < sum(old) + new)
 
 
-def test_the_biggest_set_cannot_give_up_more_than_it_has() -> None:
-    """Teaches: then one look is not enough."""
+def test_the_largest_replica_set_is_not_scaled_below_zero() -> None:
+    """The next sync removes the remaining replicas."""
     olds = [size(f"old-{index}", 1, age=index, max_before=4) for index in range(3)]
     steps = plan_scaling(Limits(1, 1, 1), True, 4, size("new", 1, 0, max_before=4), olds).steps
     assert sorted(step.replicas for step in steps) == [0, 1, 1, 1]
@@ -142,11 +130,10 @@ rollouts = st.tuples(st.integers(1, 25), st.integers(0, 5), st.integers(0, 5)).m
 
 
 @given(rollouts, st.lists(st.integers(1, 6), max_size=3), st.data())
-def test_a_rolling_update_keeps_its_promises_and_ends(limits: Limits, batches: list[int], data: st.DataObject) -> None:
-    """Teaches: never more than replicas + maxSurge, never fewer available than replicas - maxUnavailable.
-
-    Pods become available in batches of any size; terminated ones are gone at once.
-    """
+def test_a_rolling_update_respects_max_surge_and_max_unavailable_and_completes(
+    limits: Limits, batches: list[int], data: st.DataObject
+) -> None:
+    """In this model, Pods become available in batches of any size, and terminated Pods disappear at once."""
     new, old = size("new", 0), size("old", limits.replicas, age=1)
     for step in range(20 * limits.replicas + 20):
         grown = plan_new_set(limits, new, new.replicas + old.replicas)

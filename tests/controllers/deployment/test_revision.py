@@ -50,31 +50,26 @@ def labelled(hash_: str, image: str = "nginx:1") -> dict[str, Any]:
 
 
 @pytest.mark.parametrize(("data", "value"), [(b"", 2166136261), (b"a", 0xE40C292C), (b"foobar", 0xBF9CF968)])
-def test_fnv_1a_is_the_published_one(data: bytes, value: int) -> None:
-    """Teaches: the hash behind the names of ReplicaSets is a simple one."""
+def test_fnv_1a_matches_the_published_values(data: bytes, value: int) -> None:
     assert fnv32a(data) == value
 
 
 def test_a_hash_looks_like_those_of_a_real_cluster() -> None:
-    """Teaches: web-7887448d46 ends with a number, written in ten letters that spell no words."""
     assert re.fullmatch(r"[4-9bcdf]{1,10}", compute_hash(TEMPLATE, None))
 
 
-def test_the_hash_ignores_the_order_of_fields_and_minds_their_values() -> None:
-    """Teaches: the same template always finds the same ReplicaSet."""
+def test_the_hash_depends_on_field_values_but_not_on_their_order() -> None:
     turned = {name: TEMPLATE[name] for name in reversed(TEMPLATE)}
     other = {**TEMPLATE, "spec": {"containers": [{"name": "c", "image": "nginx:2"}]}}
     assert compute_hash(turned, None) == compute_hash(TEMPLATE, None)
     assert compute_hash(other, None) != compute_hash(TEMPLATE, None)
 
 
-def test_a_collision_gives_another_name() -> None:
-    """Teaches: what status.collisionCount is for."""
+def test_the_collision_count_changes_the_hash() -> None:
     assert len({compute_hash(TEMPLATE, count) for count in (None, 0, 1, 2)}) == 4
 
 
-def test_templates_are_compared_without_their_hash() -> None:
-    """Teaches: the label pod-template-hash is the controller's own and no change of the user's."""
+def test_templates_are_compared_without_the_hash_label() -> None:
     assert equal_ignore_hash(TEMPLATE, labelled("abc"))
     assert equal_ignore_hash(
         {"metadata": {}, **TEMPLATE}, {**TEMPLATE, "metadata": {**TEMPLATE["metadata"], "annotations": {}}}
@@ -82,8 +77,8 @@ def test_templates_are_compared_without_their_hash() -> None:
     assert not equal_ignore_hash(TEMPLATE, labelled("abc", "nginx:2"))
 
 
-def test_of_two_sets_with_the_template_the_elder_is_the_new_one() -> None:
-    """Teaches: after a controller made two by mistake, all replicas of it agree on one."""
+def test_the_older_of_two_replica_sets_with_the_current_template_is_the_new_one() -> None:
+    """If duplicates were created by mistake, every controller instance must choose the same one."""
     young = replica_set("a", labelled("x"), created="2024-01-13T09:00:02Z")
     elder = replica_set("b", labelled("y"), created="2024-01-13T09:00:01Z")
     assert find_new_replica_set(TEMPLATE, [young, elder]) is elder
@@ -91,28 +86,25 @@ def test_of_two_sets_with_the_template_the_elder_is_the_new_one() -> None:
 
 
 def test_the_next_revision_is_one_above_all_older_ones() -> None:
-    """Teaches: numbers are never reused, so history stays readable."""
     sets = [replica_set("a", TEMPLATE, number="3"), replica_set("b", TEMPLATE, number="x")]
     assert next_revision(sets) == 4
     assert next_revision([]) == 1
     assert revision_of(sets[1]) == 0
 
 
-def test_a_rolled_back_set_gets_a_new_number_and_remembers_the_old() -> None:
-    """Teaches: undo moves revision 1 to the top as 4; `rollout history` then lists 2, 3, 4."""
+def test_a_rollback_assigns_a_new_revision_and_records_the_old_one() -> None:
     rolled_back = new_replica_set_annotations({}, {DEPLOYMENT_REVISION: "1", DESIRED_REPLICAS: "3"}, 4)
     assert rolled_back == {DEPLOYMENT_REVISION: "4", REVISION_HISTORY: "1", DESIRED_REPLICAS: "3"}
     assert new_replica_set_annotations({}, rolled_back, 6)[REVISION_HISTORY] == "1,4"
 
 
-def test_a_set_that_is_ahead_keeps_its_number() -> None:
-    """Teaches: when old sets were deleted, the count starts lower and must not go back."""
+def test_the_revision_of_a_replica_set_is_never_lowered() -> None:
+    """The computed revision can be lower after old ReplicaSets were deleted."""
     assert new_replica_set_annotations({}, {DEPLOYMENT_REVISION: "7"}, 2) == {DEPLOYMENT_REVISION: "7"}
     assert new_replica_set_annotations({}, {DEPLOYMENT_REVISION: "nonsense"}, 2) == {DEPLOYMENT_REVISION: "nonsense"}
 
 
-def test_annotations_of_the_deployment_reach_its_set_except_bookkeeping() -> None:
-    """Teaches: kubernetes.io/change-cause is seen in `rollout history` because it is copied."""
+def test_deployment_annotations_are_copied_except_internal_ones() -> None:
     deployment = {"kubernetes.io/change-cause": "upgrade", DEPLOYMENT_REVISION: "9", LAST_APPLIED: "{}"}
     assert new_replica_set_annotations(deployment, {}, 1) == {
         "kubernetes.io/change-cause": "upgrade",
@@ -120,8 +112,7 @@ def test_annotations_of_the_deployment_reach_its_set_except_bookkeeping() -> Non
     }
 
 
-def test_replicas_annotations_are_text() -> None:
-    """Teaches: how a set notices later that its Deployment was scaled."""
+def test_replicas_annotations_are_strings() -> None:
     assert replicas_annotations(8, 10) == {
         "deployment.kubernetes.io/desired-replicas": "8",
         "deployment.kubernetes.io/max-replicas": "10",
@@ -129,8 +120,8 @@ def test_replicas_annotations_are_text() -> None:
 
 
 @given(st.lists(st.integers(1, 10**6), max_size=500))
-def test_a_long_history_forgets_its_beginning(numbers: list[int]) -> None:
-    """Teaches: annotations are limited in size."""
+def test_a_long_revision_history_drops_its_oldest_entries(numbers: list[int]) -> None:
+    """Annotations are limited in size."""
     history = ""
     for number in numbers:
         history = append_to_history(history, str(number))
@@ -138,6 +129,5 @@ def test_a_long_history_forgets_its_beginning(numbers: list[int]) -> None:
     assert ",".join(map(str, numbers)).endswith(history)
 
 
-def test_the_hash_label_is_added_to_none_or_some() -> None:
-    """Teaches: the label keeps Pods of two sets of one Deployment apart."""
+def test_the_hash_label_is_added_even_without_other_labels() -> None:
     assert with_hash_label(None, "h") == {POD_TEMPLATE_HASH: "h"}

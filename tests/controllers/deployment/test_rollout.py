@@ -19,7 +19,7 @@ HISTORY = "deployment.kubernetes.io/revision-history"
 async def test_a_rolling_update_of_8_never_exceeds_10_nor_falls_below_6(
     sim: Simulation, make_world: Any, make_deployment: Make
 ) -> None:
-    """Teaches: 25 % and 25 % of 8, at every single moment; golden/rolling-update-default."""
+    """The limits are 25 % of 8 each, as in golden/rolling-update-default."""
     async with make_world(sim) as world:
         await world.client.create(DEPLOYMENTS, make_deployment(8))
         await world.run_for(2)
@@ -47,7 +47,6 @@ async def test_a_rolling_update_of_8_never_exceeds_10_nor_falls_below_6(
 async def test_recreate_starts_the_new_set_when_the_old_pods_have_ended(
     sim: Simulation, make_world: Any, make_deployment: Make
 ) -> None:
-    """Teaches: never two versions at once, at the price of a gap."""
     async with make_world(sim) as world:
         await world.client.create(DEPLOYMENTS, make_deployment(3, strategy={"type": "Recreate"}))
         await world.run_for(1)
@@ -68,10 +67,9 @@ async def test_recreate_starts_the_new_set_when_the_old_pods_have_ended(
         ]  # fmt: skip
 
 
-async def test_scaling_changes_one_set_and_flips_available(
+async def test_scaling_up_resizes_one_replica_set_and_briefly_sets_available_to_false(
     sim: Simulation, make_world: Any, make_deployment: Make
 ) -> None:
-    """Teaches: 3 of 10 are too few for a moment, so Available is False until the new ones are ready."""
     async with make_world(sim) as world:
         await world.client.create(DEPLOYMENTS, make_deployment(3))
         await world.run_for(1)
@@ -98,8 +96,9 @@ async def test_scaling_changes_one_set_and_flips_available(
         assert annotations["deployment.kubernetes.io/desired-replicas"] == "2"
 
 
-async def test_scaling_down_thins_out_the_crowded_node(sim: Simulation, make_world: Any, make_deployment: Make) -> None:
-    """Teaches: of three Pods on node-1 and one on node-2, one each stays."""
+async def test_scaling_down_deletes_pods_from_the_node_with_the_most_replicas(
+    sim: Simulation, make_world: Any, make_deployment: Make
+) -> None:
     async with make_world(sim) as world:
         world.nodes.places = ("node-1", "node-1", "node-1", "node-2")
         await world.client.create(DEPLOYMENTS, make_deployment(4))
@@ -110,10 +109,10 @@ async def test_scaling_down_thins_out_the_crowded_node(sim: Simulation, make_wor
         assert len(world.events("SuccessfulDelete")) == 2
 
 
-async def test_a_stuck_rollout_exceeds_its_deadline_and_undo_repairs_it(
+async def test_a_stuck_rollout_exceeds_its_deadline_and_undo_fixes_it(
     sim: Simulation, make_world: Any, make_deployment: Make
 ) -> None:
-    """Teaches: golden/rollout-stuck: 3 old Pods keep running, a condition shows the failure, undo makes revision 3."""
+    """As in golden/rollout-stuck, 3 old Pods keep running, and the undo creates revision 3."""
     async with make_world(sim) as world:
         await world.client.create(DEPLOYMENTS, make_deployment(4, progressDeadlineSeconds=20))
         await world.run_for(2)
@@ -136,8 +135,9 @@ async def test_a_stuck_rollout_exceeds_its_deadline_and_undo_repairs_it(
         assert world.one(DEPLOYMENTS, "web")["metadata"]["annotations"][REVISION] == "3"
 
 
-async def test_going_back_twice_keeps_the_history(sim: Simulation, make_world: Any, make_deployment: Make) -> None:
-    """Teaches: an old set gets a new number and remembers the old ones; it is never said to be created."""
+async def test_rolling_back_twice_keeps_the_revision_history(
+    sim: Simulation, make_world: Any, make_deployment: Make
+) -> None:
     async with make_world(sim) as world:
         await world.client.create(DEPLOYMENTS, make_deployment(3))
         for image in ("nginx:2", "nginx:1", "nginx:2"):
@@ -153,10 +153,9 @@ async def test_going_back_twice_keeps_the_history(sim: Simulation, make_world: A
         ]  # fmt: skip
 
 
-async def test_a_paused_deployment_scales_but_does_not_roll(
+async def test_a_paused_deployment_scales_but_does_not_roll_out(
     sim: Simulation, make_world: Any, make_deployment: Make
 ) -> None:
-    """Teaches: collect several changes, then resume and roll out once."""
     async with make_world(sim) as world:
         await world.client.create(DEPLOYMENTS, make_deployment(3))
         await world.run_for(1)
@@ -179,7 +178,6 @@ async def test_a_paused_deployment_scales_but_does_not_roll(
 async def test_old_sets_beyond_the_history_limit_are_deleted(
     sim: Simulation, make_world: Any, make_deployment: Make
 ) -> None:
-    """Teaches: revisionHistoryLimit is how far back one can undo."""
     async with make_world(sim) as world:
         await world.client.create(DEPLOYMENTS, make_deployment(1, revisionHistoryLimit=1))
         for image in ("nginx:2", "nginx:3", "nginx:4"):
@@ -192,7 +190,7 @@ async def test_old_sets_beyond_the_history_limit_are_deleted(
 async def test_scaling_in_the_middle_of_a_rollout_keeps_both_versions_in_proportion(
     sim: Simulation, make_world: Any, make_deployment: Make
 ) -> None:
-    """Teaches: the example of the documentation: 10 replicas, stuck at 8 and 5, become 11 and 7 of 15."""
+    """The example from the Kubernetes docs: 10 replicas, stuck at 8 and 5, become 11 and 7 when scaled to 15."""
     async with make_world(sim) as world:
         rolling = {"type": "RollingUpdate", "rollingUpdate": {"maxSurge": 3, "maxUnavailable": 2}}
         await world.client.create(DEPLOYMENTS, make_deployment(10, strategy=rolling))
@@ -205,10 +203,9 @@ async def test_scaling_in_the_middle_of_a_rollout_keeps_both_versions_in_proport
         assert world.sizes() == {"nginx:1": 11, "broken": 7}
 
 
-async def test_scaling_to_nothing_and_back_keeps_the_revision(
+async def test_scaling_to_zero_and_back_keeps_the_revision(
     sim: Simulation, make_world: Any, make_deployment: Make
 ) -> None:
-    """Teaches: zero is a size like any other; Available stays True, since none are wanted."""
     async with make_world(sim) as world:
         await world.client.create(DEPLOYMENTS, make_deployment(2))
         await world.run_for(1)
@@ -222,9 +219,9 @@ async def test_scaling_to_nothing_and_back_keeps_the_revision(
 
 
 @pytest.mark.parametrize("order", range(6))
-def test_a_rollout_ends_well_in_whatever_order_things_run(order: int, make_world: Any, make_deployment: Make) -> None:
-    """Teaches: controllers act on state, so who is faster must not matter; promises hold at every moment."""
-
+def test_a_rollout_completes_within_its_limits_in_any_task_order(
+    order: int, make_world: Any, make_deployment: Make
+) -> None:
     async def main() -> None:
         async with make_world(Simulation(seed=order)) as world:
             await world.client.create(DEPLOYMENTS, make_deployment(8))

@@ -1,4 +1,4 @@
-"""What a Deployment reports, against the words and dates of a real control plane."""
+"""The status of a Deployment, compared with the messages and timestamps of a real control plane."""
 
 from __future__ import annotations
 
@@ -52,8 +52,8 @@ def reasons(status: dict[str, Any]) -> dict[str, str]:
     return {entry["type"]: f"{entry['status']}/{entry['reason']}" for entry in status.get("conditions", ())}
 
 
-def test_the_first_status_counts_what_is_missing() -> None:
-    """Teaches: what a real cluster writes 50 ms after a Deployment of 3 was created, field by field."""
+def test_the_first_status_reports_all_replicas_as_unavailable() -> None:
+    """A real cluster writes this status 50 ms after a Deployment with 3 replicas is created."""
     status = judged(deployment({"conditions": [CREATED]}), replica_set())
     assert status == {
         "observedGeneration": 1,
@@ -73,8 +73,7 @@ def test_the_first_status_counts_what_is_missing() -> None:
     assert list(status) == ["observedGeneration", "unavailableReplicas", "terminatingReplicas", "conditions"]
 
 
-def test_a_rollout_tells_its_story_by_reasons() -> None:
-    """Teaches: created, updated, available: one condition, three reasons; and its transition time never moves."""
+def test_the_progressing_reason_changes_during_a_rollout_but_not_its_transition_time() -> None:
     first = judged(deployment({"conditions": [CREATED]}), replica_set(replicas=3))
     assert reasons(first) == {"Available": "False/MinimumReplicasUnavailable", "Progressing": "True/ReplicaSetUpdated"}
     progressing = first["conditions"][-1]
@@ -85,8 +84,7 @@ def test_a_rollout_tells_its_story_by_reasons() -> None:
     assert done["conditions"][-1]["message"] == 'ReplicaSet "web-1" has successfully progressed.'
 
 
-def test_a_finished_rollout_is_not_judged_again_when_a_pod_dies() -> None:
-    """Teaches: self-healing flips Available and leaves Progressing alone."""
+def test_a_pod_failure_after_a_rollout_changes_available_but_not_progressing() -> None:
     finished = judged(
         deployment({"conditions": [CREATED]}), replica_set(replicas=3, readyReplicas=3, availableReplicas=3)
     )
@@ -97,8 +95,7 @@ def test_a_finished_rollout_is_not_judged_again_when_a_pod_dies() -> None:
     }
 
 
-def test_nothing_moving_for_the_deadline_is_a_failed_rollout() -> None:
-    """Teaches: the condition turns False; nothing is rolled back."""
+def test_no_progress_until_the_deadline_sets_progress_deadline_exceeded() -> None:
     stuck = judged(deployment({"conditions": [CREATED]}), replica_set(replicas=3))
     in_time = judged(deployment(stuck), replica_set(replicas=3), at="2024-01-13T09:00:25Z")
     assert reasons(in_time)["Progressing"] == "True/ReplicaSetUpdated"
@@ -110,29 +107,28 @@ def test_nothing_moving_for_the_deadline_is_a_failed_rollout() -> None:
     assert seconds_until_deadline(deployment(late), parse_timestamp("2024-01-13T09:00:26Z")) is None
 
 
-def test_progress_after_the_deadline_repairs_the_condition() -> None:
-    """Teaches: a rollout that failed may still succeed."""
+def test_progress_after_the_deadline_sets_progressing_back_to_true() -> None:
     failed = make_condition("Progressing", "False", "ProgressDeadlineExceeded", "", START)
     status = judged(deployment({"conditions": [failed]}), replica_set(replicas=3))
     assert status["conditions"][-1]["lastTransitionTime"] == LATER
     assert reasons(status)["Progressing"] == "True/ReplicaSetUpdated"
 
 
-def test_without_a_deadline_there_is_no_progressing() -> None:
-    """Teaches: progressDeadlineSeconds of 2147483647 switches the judgement off."""
+def test_without_a_deadline_there_is_no_progressing_condition() -> None:
+    """A progressDeadlineSeconds of 2147483647 means no deadline."""
     owner = deployment({"conditions": [CREATED]}, progressDeadlineSeconds=2**31 - 1)
     assert set(reasons(judged(owner, replica_set(replicas=3)))) == {"Available"}
     assert seconds_until_deadline(owner, 0) is None
 
 
-def test_a_standing_rollout_is_looked_at_when_its_deadline_passes() -> None:
-    """Teaches: no event announces that nothing happens."""
+def test_the_time_until_the_progress_deadline_is_computed() -> None:
+    """A stuck rollout causes no watch event, so the controller has to requeue it."""
     owner = deployment({"conditions": [CREATED]})
     assert seconds_until_deadline(owner, parse_timestamp(START) + 8) == 12
 
 
 def test_the_failure_of_a_replica_set_shows_on_its_deployment() -> None:
-    """Teaches: an exceeded quota is visible in `kubectl describe deployment`; the new set's failure wins."""
+    """The failure of the new ReplicaSet takes precedence."""
     failure = {
         "type": "ReplicaFailure", "status": "True", "reason": "FailedCreate", "message": "quota",
         "lastTransitionTime": START,
@@ -145,21 +141,18 @@ def test_the_failure_of_a_replica_set_shows_on_its_deployment() -> None:
 
 
 def test_terminating_pods_of_all_sets_are_counted() -> None:
-    """Teaches: since v1.36 `terminatingReplicas` shows why a rollout is not over yet."""
     status = judged(deployment(), replica_set("web-0", wants=0, terminatingReplicas=2), replica_set(replicas=3))
     assert status["terminatingReplicas"] == 2
 
 
 def test_complete_means_all_new_all_available_and_none_old() -> None:
-    """Teaches: when `kubectl rollout status` says successfully rolled out."""
     done = {"observedGeneration": 1, "replicas": 3, "updatedReplicas": 3, "availableReplicas": 3}
     assert deployment_complete(deployment(), read(done, DeploymentStatus))
     for field in done:
         assert not deployment_complete(deployment(), read({**done, field: 0}, DeploymentStatus))
 
 
-def test_any_step_forward_is_progress() -> None:
-    """Teaches: old Pods going counts as much as new ones coming."""
+def test_fewer_old_pods_or_more_ready_pods_count_as_progress() -> None:
     before = DeploymentStatus(replicas=4, updated_replicas=1, ready_replicas=3, available_replicas=3)
     assert not deployment_progressing(before, before)
     assert deployment_progressing(before, replace(before, replicas=3))
@@ -168,7 +161,6 @@ def test_any_step_forward_is_progress() -> None:
 
 
 def test_conditions_are_replaced_only_when_something_changed() -> None:
-    """Teaches: a standing condition keeps its dates, so that `describe` shows since when."""
     again = make_condition("Progressing", "True", "NewReplicaSetCreated", "other words", LATER)
     assert set_condition([CREATED], again) == [CREATED]
     other = make_condition("Progressing", "True", "ReplicaSetUpdated", "", LATER)

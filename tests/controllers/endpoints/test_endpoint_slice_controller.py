@@ -44,7 +44,7 @@ async def states(cluster: Any, name: str = "web") -> dict[str, str]:
 
 
 async def test_a_new_service_has_an_empty_slice_at_once(sim: Simulation, plane: Any) -> None:
-    """Teaches: name, labels, owner and annotation of a slice; the two lists are null as long as there is nothing."""
+    """Its endpoints and ports are null, not empty lists."""
     async with plane(sim, CONTROLLERS, WATCHED) as cluster:
         owner = await service(cluster)
         await cluster.at(1)
@@ -56,7 +56,6 @@ async def test_a_new_service_has_an_empty_slice_at_once(sim: Simulation, plane: 
 
 
 async def test_endpoints_follow_the_readiness_of_their_pods(sim: Simulation, plane: Any) -> None:
-    """Teaches: one slice through a Pod's life: unready, ready, terminating, gone."""
     async with plane(sim, CONTROLLERS, WATCHED) as cluster:
         await cluster.node("node-1", **{"topology.kubernetes.io__zone": "eu-1"})
         await service(cluster)
@@ -90,8 +89,7 @@ async def test_endpoints_follow_the_readiness_of_their_pods(sim: Simulation, pla
         assert (entry["nodeName"], entry["zone"], entry["addresses"]) == ("node-1", "eu-1", ["10.0.0.1"])
 
 
-async def test_changes_of_one_instant_are_one_write(sim: Simulation, plane: Any) -> None:
-    """Teaches: the queue holds a Service once, however many of its Pods changed."""
+async def test_simultaneous_pod_changes_cause_one_write(sim: Simulation, plane: Any) -> None:
     async with plane(sim, CONTROLLERS, WATCHED) as cluster:
         await cluster.node("node-1")
         await service(cluster)
@@ -107,7 +105,7 @@ async def test_changes_of_one_instant_are_one_write(sim: Simulation, plane: Any)
 
 
 async def test_two_hundred_and_fifty_pods_fill_three_slices(sim: Simulation, plane: Any) -> None:
-    """Teaches: a slice holds a hundred, so that a change is sent as a hundred entries and not as all of them."""
+    """A slice holds at most 100 endpoints."""
     async with plane(sim, CONTROLLERS, WATCHED) as cluster:
         await cluster.node("node-1")
         for number in range(250):
@@ -123,7 +121,6 @@ async def test_two_hundred_and_fifty_pods_fill_three_slices(sim: Simulation, pla
 
 
 async def test_a_pod_belongs_to_every_service_that_selects_it(sim: Simulation, plane: Any) -> None:
-    """Teaches: labels decide, and they may change at any time."""
     async with plane(sim, CONTROLLERS, WATCHED) as cluster:
         await cluster.node("node-1")
         await service(cluster, "web")
@@ -137,8 +134,8 @@ async def test_a_pod_belongs_to_every_service_that_selects_it(sim: Simulation, p
         assert [list(await states(cluster, name)) for name in ("web", "also", "other")] == [[], [], ["a"]]
 
 
-async def test_another_selector_is_another_set_of_pods(sim: Simulation, plane: Any) -> None:
-    """Teaches: how traffic is switched between two versions; the trigger time goes, for no Pod changed."""
+async def test_changing_the_selector_replaces_the_endpoints(sim: Simulation, plane: Any) -> None:
+    """The trigger time annotation is removed, because no Pod changed."""
     async with plane(sim, CONTROLLERS, WATCHED) as cluster:
         await cluster.node("node-1")
         await service(cluster)
@@ -155,8 +152,7 @@ async def test_another_selector_is_another_set_of_pods(sim: Simulation, plane: A
         assert "annotations" not in empty["metadata"]
 
 
-async def test_a_headless_service_names_its_members(sim: Simulation, plane: Any) -> None:
-    """Teaches: hostname and subdomain make DNS names; the label says that the Service has no address for proxies."""
+async def test_a_slice_of_a_headless_service_has_hostnames_and_the_headless_label(sim: Simulation, plane: Any) -> None:
     async with plane(sim, CONTROLLERS, WATCHED) as cluster:
         await cluster.node("node-1")
         await service(cluster, "db", clusterIP="None")
@@ -168,8 +164,7 @@ async def test_a_headless_service_names_its_members(sim: Simulation, plane: Any)
         assert headless["endpoints"][0]["hostname"] == "db-0"
 
 
-async def test_what_somebody_does_to_a_slice_is_undone(sim: Simulation, plane: Any) -> None:
-    """Teaches: a managed slice is no place for one's own entries; a deleted one comes back."""
+async def test_manual_changes_to_a_managed_slice_are_reverted(sim: Simulation, plane: Any) -> None:
     async with plane(sim, CONTROLLERS, WATCHED) as cluster:
         await cluster.node("node-1")
         await service(cluster)
@@ -189,8 +184,8 @@ async def test_what_somebody_does_to_a_slice_is_undone(sim: Simulation, plane: A
         assert list(await states(cluster)) == ["a"]
 
 
-async def test_a_pod_of_an_unknown_node_waits_until_the_node_is_there(sim: Simulation, plane: Any) -> None:
-    """Teaches: the Service is looked at again after 1, 2, 4 … seconds."""
+async def test_a_pod_on_an_unknown_node_is_added_once_the_node_exists(sim: Simulation, plane: Any) -> None:
+    """The Service is retried after 1, 2, 4 seconds, and so on."""
     async with plane(sim, CONTROLLERS, WATCHED) as cluster:
         await service(cluster)
         await cluster.pod("a", "node-1", ready="True", ip="10.0.0.1")
@@ -201,8 +196,7 @@ async def test_a_pod_of_an_unknown_node_waits_until_the_node_is_there(sim: Simul
         assert list(await states(cluster)) == ["a"]
 
 
-async def test_services_without_a_selector_are_left_to_others(sim: Simulation, plane: Any) -> None:
-    """Teaches: their endpoints are written by hand, or there are none, as for ExternalName."""
+async def test_services_without_a_selector_are_ignored(sim: Simulation, plane: Any) -> None:
     async with plane(sim, CONTROLLERS, WATCHED) as cluster:
         await service(cluster, "manual", selector=None)
         await service(cluster, "outside", type="ExternalName", externalName="example.com")

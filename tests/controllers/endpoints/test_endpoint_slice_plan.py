@@ -61,8 +61,7 @@ def names(obj: dict[str, Any]) -> list[str]:
     return [entry["targetRef"]["name"] for entry in obj["endpoints"] or ()]
 
 
-def test_a_service_without_endpoints_has_a_placeholder() -> None:
-    """Teaches: an empty slice says that there are no endpoints, which no slice would not; its lists are null."""
+def test_a_service_without_endpoints_has_a_placeholder_slice() -> None:
     plan = plan_slices(SERVICE, ["IPv4"], [], {})
     (placeholder,) = plan.create
     assert placeholder["endpoints"] is None
@@ -77,7 +76,7 @@ def test_a_service_without_endpoints_has_a_placeholder() -> None:
 
 
 def test_the_placeholder_becomes_the_first_real_slice() -> None:
-    """Teaches: a deletion and a creation are made one update, so that readers never see nothing."""
+    """A deletion and a creation are merged into one update, so there is always a slice."""
     placeholder = existing("web-a", {}, Group("IPv4", ()))
     plan = plan_slices(SERVICE, ["IPv4"], [placeholder], {HTTP: wanted(1)})
     assert (plan.create, plan.delete) == ([], [])
@@ -89,15 +88,13 @@ def test_the_placeholder_becomes_the_first_real_slice() -> None:
 
 
 def test_the_last_endpoint_leaves_a_placeholder_behind() -> None:
-    """Teaches: and back again."""
     plan = plan_slices(SERVICE, ["IPv4"], [existing("web-a", wanted(1))], {})
     (update,) = plan.update
     assert (update["metadata"]["name"], update["endpoints"], update["ports"]) == ("web-a", None, None)
     assert (plan.create, plan.delete) == ([], [])
 
 
-def test_endpoints_stay_where_they_are_and_keep_their_order() -> None:
-    """Teaches: a change of one endpoint is a change of one place."""
+def test_endpoints_keep_their_slice_and_their_order() -> None:
     slices = [existing("web-a", wanted(1, 2, 3))]
     plan = plan_slices(SERVICE, ["IPv4"], slices, {HTTP: wanted(3, 1) | wanted(2, ready=False)})
     (update,) = plan.update
@@ -107,26 +104,22 @@ def test_endpoints_stay_where_they_are_and_keep_their_order() -> None:
 
 
 def test_nothing_changed_means_nothing_is_written() -> None:
-    """Teaches: every write is sent to every node."""
     assert not any(plan_slices(SERVICE, ["IPv4"], [existing("web-a", wanted(1, 2))], {HTTP: wanted(2, 1)}))
 
 
-def test_a_full_slice_is_followed_by_another() -> None:
-    """Teaches: at most 100 endpoints in a slice."""
+def test_a_new_slice_is_created_when_one_is_full() -> None:
     plan = plan_slices(SERVICE, ["IPv4"], [], {HTTP: wanted(*range(250))})
     assert [len(obj["endpoints"]) for obj in plan.create] == [100, 100, 50]
 
 
 def test_new_endpoints_fill_a_slice_that_changes_anyway() -> None:
-    """Teaches: one write instead of two."""
     slices = [existing("web-a", wanted(*range(98))), existing("web-b", wanted(200, 201))]
     left = {HTTP: wanted(*range(98), 200, 300)}
     (update,) = plan_slices(SERVICE, ["IPv4"], slices, left).update
     assert names(update) == ["web-200", "web-300"]
 
 
-def test_else_they_go_where_they_just_fit() -> None:
-    """Teaches: the slice that becomes fullest is taken, and one only if it has room for all of them."""
+def test_other_new_endpoints_go_to_the_fullest_slice_with_room_for_all() -> None:
     slices = [existing("web-a", wanted(*range(99))), existing("web-b", wanted(*range(100, 150)))]
     more = {HTTP: wanted(*range(99), *range(100, 150), 300, 301)}
     (update,) = plan_slices(SERVICE, ["IPv4"], slices, more).update
@@ -136,30 +129,27 @@ def test_else_they_go_where_they_just_fit() -> None:
     assert update["metadata"]["name"] == "web-a"
 
 
-def test_endpoints_with_other_ports_have_other_slices() -> None:
-    """Teaches: ports are said once per slice."""
+def test_endpoints_with_different_ports_are_in_separate_slices() -> None:
     plan = plan_slices(SERVICE, ["IPv4"], [existing("web-a", wanted(1))], {HTTP: wanted(1), ALT: wanted(2)})
     assert [obj["ports"][0]["port"] for obj in plan.create] == [81]
     assert plan.update == []
 
 
-def test_slices_of_an_earlier_service_of_the_same_name_are_not_taken_over() -> None:
-    """Teaches: owners are told apart by uid."""
+def test_slices_of_an_earlier_service_of_the_same_name_are_replaced() -> None:
     old = existing("web-old", wanted(1), of=service(uid="older"))
     plan = plan_slices(SERVICE, ["IPv4"], [old], {HTTP: wanted(1)})
     assert [known.name for known in plan.delete] == ["web-old"]
     assert len(plan.create) == 1
 
 
-def test_slices_of_a_kind_of_address_that_is_no_more_are_deleted() -> None:
-    """Teaches: an addressType never changes."""
+def test_slices_of_an_address_type_that_is_no_longer_used_are_deleted() -> None:
+    """The addressType of a slice is immutable."""
     six = existing("web-6", {}, Group("IPv6", ()))
     plan = plan_slices(SERVICE, ["IPv4"], [existing("web-a", wanted(1)), six], {HTTP: wanted(1)})
     assert ([known.name for known in plan.delete], plan.create, plan.update) == (["web-6"], [], [])
 
 
 def test_slices_carry_the_labels_of_their_service() -> None:
-    """Teaches: they follow when those change; a headless Service has a mark."""
     changed = service(team="b", cluster_ip="None")
     (update,) = plan_slices(changed, ["IPv4"], [existing("web-a", wanted(1))], {HTTP: wanted(1)}).update
     labels = update["metadata"]["labels"]
@@ -168,7 +158,7 @@ def test_slices_carry_the_labels_of_their_service() -> None:
 
 
 def test_with_touched_only_those_endpoints_are_compared() -> None:
-    """Teaches: the cost of a Pod's change does not grow with its Service."""
+    """The cost of a Pod change must not grow with the size of its Service."""
     slices = [existing("web-a", wanted(1, 2)), existing("web-b", wanted(3))]
     now = {HTTP: wanted(1, 2, ready=False) | wanted(4)}
     (one, two) = wanted(1, 2)
@@ -188,8 +178,7 @@ SETS = st.sets(st.integers(0, 230), max_size=230)
 
 @settings(max_examples=60, deadline=None)
 @given(st.lists(SETS, min_size=1, max_size=4))
-def test_whatever_happens_the_slices_hold_exactly_what_is_wanted(steps: list[set[int]]) -> None:
-    """Teaches: each wanted endpoint in one slice, no slice too full, and a second look finds nothing to do."""
+def test_the_slices_always_hold_exactly_the_desired_endpoints(steps: list[set[int]]) -> None:
     slices: list[ExistingSlice] = []
     before: set[int] = set()
     for step in steps:

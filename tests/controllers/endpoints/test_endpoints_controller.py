@@ -34,8 +34,7 @@ def addresses(endpoints: Object) -> dict[str, list[str]]:
     return {name: pods for name, pods in found.items() if pods}
 
 
-async def test_endpoints_live_as_long_as_their_service(sim: Simulation, plane: Any) -> None:
-    """Teaches: labels, subsets, ready and unready addresses Pods; the end of the Service is theirs."""
+async def test_endpoints_are_created_updated_and_deleted_with_their_service(sim: Simulation, plane: Any) -> None:
     async with plane(sim, CONTROLLERS, WATCHED) as cluster:
         await service(cluster)
         await cluster.at(1)
@@ -54,8 +53,9 @@ async def test_endpoints_live_as_long_as_their_service(sim: Simulation, plane: A
         assert "web" not in await cluster.names(ENDPOINTS, "default")
 
 
-async def test_a_headless_service_says_so_and_may_publish_unready_pods(sim: Simulation, plane: Any) -> None:
-    """Teaches: the label service.kubernetes.io/headless; publishNotReadyAddresses; no ports are no obstacle."""
+async def test_endpoints_of_a_headless_service_are_labeled_and_can_publish_unready_pods(
+    sim: Simulation, plane: Any
+) -> None:
     async with plane(sim, CONTROLLERS, WATCHED) as cluster:
         await service(cluster, clusterIP="None", publishNotReadyAddresses=True, ports=None)
         await cluster.node("node-1")
@@ -68,7 +68,6 @@ async def test_a_headless_service_says_so_and_may_publish_unready_pods(sim: Simu
 
 
 async def test_endpoints_written_by_hand_are_mirrored(sim: Simulation, plane: Any) -> None:
-    """Teaches: a Service without a selector gets its slices from Endpoints, and loses them with these."""
     async with plane(sim, CONTROLLERS, WATCHED) as cluster:
         await service(cluster, "db", selector=None)
         subset = {
@@ -103,7 +102,7 @@ def address(ip: str, *, ready: bool = True) -> Address:
 
 
 def test_ports_of_the_same_addresses_share_a_subset() -> None:
-    """Teaches: the canonical form: addresses in order, ports in the order of their hashes."""
+    """In the canonical form, addresses are sorted, and ports are sorted by their hashes."""
     both = [address("10.0.0.2"), address("10.0.0.1", ready=False)]
     one = [address("10.0.0.1")]
     http, https, extra = ("http", 80, "TCP", ""), ("https", 443, "TCP", ""), ("x", 1, "TCP", "")
@@ -114,8 +113,8 @@ def test_ports_of_the_same_addresses_share_a_subset() -> None:
     assert repack_subsets({extra: one, https: list(reversed(both)), http: both}) == packed
 
 
-def test_a_thousand_addresses_are_the_most() -> None:
-    """Teaches: unready addresses make room for ready ones; every subset gives in proportion."""
+def test_endpoints_are_truncated_to_1000_addresses() -> None:
+    """Unready addresses are dropped first, and every subset is truncated proportionally."""
     many = [{"ip": str(number)} for number in range(900)]
     kept = truncate_endpoints([{"addresses": many, "notReadyAddresses": many}])
     assert [(len(subset["addresses"]), len(subset["notReadyAddresses"])) for subset in kept] == [(900, 100)]

@@ -39,8 +39,8 @@ def only(stored: Stored, of: Service, zone: str = "") -> dict[str, Any]:
     return placed.endpoint
 
 
-def test_an_endpoint_says_who_it_is_where_and_in_what_state() -> None:
-    """Teaches: the fields of an endpoint, in the order in which the real ones have them."""
+def test_an_endpoint_has_its_address_conditions_target_ref_node_and_zone() -> None:
+    """The fields are in the same order as on a real cluster."""
     entry = only(pod(), service(), zone="eu-1")
     assert list(entry.items()) == [
         ("addresses", ["10.0.0.1"]),
@@ -52,13 +52,11 @@ def test_an_endpoint_says_who_it_is_where_and_in_what_state() -> None:
 
 
 def test_a_terminating_pod_serves_but_is_not_ready() -> None:
-    """Teaches: load balancers let go of it while it finishes what it began."""
     leaving = pod(deletionTimestamp="2024-01-13T09:00:00Z")
     assert only(leaving, service())["conditions"] == {"ready": False, "serving": True, "terminating": True}
 
 
-def test_publish_not_ready_addresses_calls_every_pod_ready() -> None:
-    """Teaches: for peers that have to find each other before they are ready."""
+def test_publish_not_ready_addresses_marks_every_endpoint_as_ready() -> None:
     unready = pod(ready="False")
     assert only(unready, service())["conditions"]["ready"] is False
     published = only(unready, service(publishNotReadyAddresses=True))
@@ -66,21 +64,18 @@ def test_publish_not_ready_addresses_calls_every_pod_ready() -> None:
 
 
 def test_a_pod_of_the_services_subdomain_has_a_host_name() -> None:
-    """Teaches: how a StatefulSet's Pods get names in DNS."""
     member = pod(hostname="db-0", subdomain="web")
     assert only(member, service(clusterIP="None"))["hostname"] == "db-0"
     assert "hostname" not in only(pod(hostname="db-0", subdomain="other"), service())
 
 
-def test_a_pod_that_ended_or_has_no_address_has_no_endpoint() -> None:
-    """Teaches: terminated is not terminating."""
+def test_a_terminated_pod_or_one_without_an_ip_has_no_endpoint() -> None:
     assert should_pod_be_in_endpoints(pod().view(Pod))
     assert not should_pod_be_in_endpoints(pod(phase="Succeeded").view(Pod))
     assert not should_pod_be_in_endpoints(pod(ips=()).view(Pod))
 
 
-def test_each_kind_of_address_has_slices_of_its_own() -> None:
-    """Teaches: dual stack means two slices."""
+def test_each_address_type_has_separate_slices() -> None:
     dual = service(ipFamilies=["IPv4", "IPv6"])
     placed = pod_to_endpoints(pod(ips=("10.0.0.1", "fd00::1")).view(Pod), dual, "")
     assert [(p.group.address_type, p.key.addresses) for p in placed] == [
@@ -90,15 +85,14 @@ def test_each_kind_of_address_has_slices_of_its_own() -> None:
     assert pod_to_endpoints(pod().view(Pod), service(ipFamilies=["IPv6"]), "") == []
 
 
-def test_the_families_of_a_service_that_does_not_say_follow_from_its_address() -> None:
-    """Teaches: Services of old; a headless one may have both."""
+def test_without_ip_families_the_address_types_follow_from_the_cluster_ip() -> None:
+    """Old Services have no ipFamilies. A headless one gets both address types."""
     assert address_types(service(ipFamilies=[])) == ("IPv4",)
     assert address_types(service(ipFamilies=[], clusterIP="fd00::1")) == ("IPv6",)
     assert address_types(service(ipFamilies=[], clusterIP="None")) == ("IPv4", "IPv6")
 
 
-def test_a_target_port_is_a_number_or_a_name_that_the_pod_gives() -> None:
-    """Teaches: with a name, Pods of two versions may listen on two numbers, and land in two slices."""
+def test_a_target_port_is_a_number_or_a_named_port_of_the_pod() -> None:
     ports = [
         {"name": "http", "port": 80, "protocol": "TCP", "targetPort": 8080},
         {"name": "metrics", "port": 90, "protocol": "TCP", "targetPort": "metrics", "appProtocol": "http"},
@@ -114,16 +108,14 @@ def test_a_target_port_is_a_number_or_a_name_that_the_pod_gives() -> None:
     assert placed.group.ports[1][2] == 7
 
 
-def test_ports_written_and_read_are_the_same_key() -> None:
-    """Teaches: a slice is found again by its ports, whatever their order."""
+def test_the_port_key_survives_a_round_trip_in_any_order() -> None:
     ports = (("a", "TCP", 1, ""), ("b", "UDP", 2, "http"))
     assert port_key(msgspec.convert(port_objects(ports), list[EndpointPort])) == ports
     assert port_key(msgspec.convert(port_objects(ports)[::-1], list[EndpointPort])) == ports
     assert port_key(()) == ()
 
 
-def test_only_what_an_endpoint_shows_is_a_change() -> None:
-    """Teaches: most of what a kubelet writes about a Pod does not concern its Services."""
+def test_only_pod_changes_that_affect_the_endpoint_count() -> None:
     assert not pod_endpoints_changed(pod(), pod(restartPolicy="Always"))
     assert pod_endpoints_changed(pod(), pod(ready="False"))
     assert pod_endpoints_changed(pod(), pod(ips=("10.0.0.2",)))

@@ -65,8 +65,7 @@ class World:
         return {"node-1": "", "node-2": "eu-2"}.get(node)
 
 
-def test_the_first_look_takes_in_all_pods_that_the_service_selects() -> None:
-    """Teaches: afterwards only changes are looked at."""
+def test_the_first_update_processes_all_selected_pods() -> None:
     world = World(pod("a"), pod("b"), pod("c", app="other"))
     assert world.update().touched is None
     assert world.names() == ["a", "b"]
@@ -74,8 +73,8 @@ def test_the_first_look_takes_in_all_pods_that_the_service_selects() -> None:
     assert world.looked_at == []
 
 
-def test_a_changed_pod_is_the_only_one_looked_at() -> None:
-    """Teaches: what a Pod's change costs does not grow with the Service; its old and new endpoints are touched."""
+def test_only_the_changed_pod_is_processed() -> None:
+    """The cost of a Pod change must not grow with the size of its Service."""
     world = World(pod("a"), pod("b"))
     world.update()
     world.put(pod("b", ip="10.0.0.9"))
@@ -86,7 +85,6 @@ def test_a_changed_pod_is_the_only_one_looked_at() -> None:
 
 
 def test_a_pod_that_is_gone_or_lost_its_label_has_no_endpoint() -> None:
-    """Teaches: a label is all that ties a Pod to a Service."""
     world = World(pod("a"), pod("b"), pod("c"))
     world.update()
     world.remove("default/a")
@@ -98,8 +96,7 @@ def test_a_pod_that_is_gone_or_lost_its_label_has_no_endpoint() -> None:
     assert world.state.desired == {}
 
 
-def test_a_changed_service_looks_at_everything_again() -> None:
-    """Teaches: another selector, another set; those that left are taken out as well."""
+def test_a_changed_service_reprocesses_all_pods() -> None:
     world = World(pod("a"), pod("b", app="other"))
     world.update()
     world.service = service(selector={"app": "other"})
@@ -107,8 +104,7 @@ def test_a_changed_service_looks_at_everything_again() -> None:
     assert world.names() == ["b"]
 
 
-def test_a_pod_on_a_node_that_is_not_known_waits() -> None:
-    """Teaches: its zone is unknown, and the node may never come; unless the Service wants every address."""
+def test_a_pod_on_an_unknown_node_is_skipped_unless_unready_addresses_are_published() -> None:
     world = World(pod("a", node="node-9"), pod("b", node="node-2"))
     assert world.update().pods_without_node == ["default/a"]
     assert world.names() == ["b"]
@@ -119,8 +115,7 @@ def test_a_pod_on_a_node_that_is_not_known_waits() -> None:
     assert eager.names() == ["a"]
 
 
-def test_the_trigger_time_is_that_of_the_earliest_change_that_is_news() -> None:
-    """Teaches: it shows how long a change took to reach the nodes."""
+def test_the_trigger_time_is_that_of_the_earliest_new_change() -> None:
     world = World(pod("a", since=5), pod("b", since=3))
     assert world.update().trigger_time == CREATED  # The Service itself is news too.
     world.put(pod("a", since=9))
@@ -133,7 +128,7 @@ def test_the_trigger_time_is_that_of_the_earliest_change_that_is_news() -> None:
 
 
 def test_until_everything_is_written_all_slices_are_compared() -> None:
-    """Teaches: after a failed write it is unknown which part of it arrived."""
+    """After a failed write, it is unknown which changes were stored."""
     world = World(pod("a"))
     world.update()
     world.state.needs_full_comparison = True

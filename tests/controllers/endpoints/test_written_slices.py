@@ -42,8 +42,7 @@ class World:
             self.foreign.append(stored.revision)
 
 
-async def test_what_was_written_counts_before_the_cache_shows_it() -> None:
-    """Teaches: a sync right after a write must not work from what was before."""
+async def test_a_written_slice_is_used_before_the_cache_shows_it() -> None:
     world = World()
     world.written.record_write(SERVICE, endpoint_slice(5))
     assert world.revisions() == [5]
@@ -54,7 +53,6 @@ async def test_what_was_written_counts_before_the_cache_shows_it() -> None:
 
 
 async def test_a_late_event_of_an_earlier_write_does_not_bring_the_old_slice_back() -> None:
-    """Teaches: events of two writes may both be on their way."""
     world = World()
     world.written.record_write(SERVICE, endpoint_slice(5))
     world.written.record_write(SERVICE, endpoint_slice(6))
@@ -65,8 +63,7 @@ async def test_a_late_event_of_an_earlier_write_does_not_bring_the_old_slice_bac
     assert world.foreign == []
 
 
-async def test_an_event_may_be_faster_than_the_answer() -> None:
-    """Teaches: the event looks like another client's write until the answer arrives."""
+async def test_an_event_that_arrives_before_the_write_response_is_not_an_external_change() -> None:
     world = World()
     world.event(ADDED, endpoint_slice(5))
     assert world.foreign == [5]
@@ -74,8 +71,7 @@ async def test_an_event_may_be_faster_than_the_answer() -> None:
     assert not world.written.had_external_changes(SERVICE)
 
 
-async def test_a_write_of_somebody_else_disturbs() -> None:
-    """Teaches: a slice that is edited by hand is restored."""
+async def test_a_write_by_another_client_is_an_external_change() -> None:
     world = World()
     world.written.record_write(SERVICE, endpoint_slice(5))
     world.event(ADDED, endpoint_slice(5))
@@ -85,8 +81,8 @@ async def test_a_write_of_somebody_else_disturbs() -> None:
     assert not world.written.had_external_changes(SERVICE)  # Only the first call returns it.
 
 
-async def test_a_deleted_slice_is_gone_before_the_cache_knows() -> None:
-    """Teaches: a deletion by another client causes a sync, the controller's own does not."""
+async def test_a_deleted_slice_is_dropped_before_the_cache_shows_the_deletion() -> None:
+    """A deletion by another client causes a sync; the controller's own deletion does not."""
     world = World()
     world.written.record_write(SERVICE, endpoint_slice(5))
     world.event(ADDED, endpoint_slice(5))
@@ -100,8 +96,7 @@ async def test_a_deleted_slice_is_gone_before_the_cache_knows() -> None:
     assert world.written.had_external_changes(SERVICE)
 
 
-async def test_a_slice_on_its_way_out_is_not_counted() -> None:
-    """Teaches: what is being deleted cannot be filled."""
+async def test_a_terminating_slice_is_ignored() -> None:
     world = World()
     world.event(ADDED, endpoint_slice(5, deletionTimestamp="2024-01-13T09:00:00Z"))
     assert world.revisions() == []

@@ -35,8 +35,7 @@ def watching(cluster: Any) -> list[str]:
     return [stored.name for _, verb, stored in cluster.seen if verb == "DELETED"]
 
 
-async def test_in_the_background_the_owner_goes_first(sim: Simulation, plane: Any) -> None:
-    """Teaches: what `kubectl delete` does: dependants follow once their owner is gone."""
+async def test_background_deletion_deletes_the_owner_first(sim: Simulation, plane: Any) -> None:
     async with plane(sim, CONTROLLERS, [CONFIG_MAPS]) as cluster:
         await chain(cluster)
         await cluster.at(1)
@@ -45,8 +44,7 @@ async def test_in_the_background_the_owner_goes_first(sim: Simulation, plane: An
         assert watching(cluster) == ["grandmother", "mother", "child"]
 
 
-async def test_in_the_foreground_the_owner_goes_last(sim: Simulation, plane: Any) -> None:
-    """Teaches: `--cascade=foreground`: a finalizer holds each owner until what blocks it is gone."""
+async def test_foreground_deletion_deletes_the_owner_last(sim: Simulation, plane: Any) -> None:
     async with plane(sim, CONTROLLERS, [CONFIG_MAPS]) as cluster:
         await chain(cluster)
         await cluster.at(1)
@@ -57,8 +55,7 @@ async def test_in_the_foreground_the_owner_goes_last(sim: Simulation, plane: Any
         assert ["foregroundDeletion"] in held
 
 
-async def test_orphans_stay_without_a_reference(sim: Simulation, plane: Any) -> None:
-    """Teaches: `--cascade=orphan`: only the next generation is freed."""
+async def test_orphan_deletion_keeps_dependents_and_removes_their_owner_reference(sim: Simulation, plane: Any) -> None:
     async with plane(sim, CONTROLLERS, [CONFIG_MAPS]) as cluster:
         await chain(cluster)
         await cluster.at(1)
@@ -69,8 +66,7 @@ async def test_orphans_stay_without_a_reference(sim: Simulation, plane: Any) -> 
         assert "ownerReferences" in (await cluster.get(CONFIG_MAPS, "child"))["metadata"]
 
 
-async def test_what_names_an_owner_that_never_was_is_deleted(sim: Simulation, plane: Any) -> None:
-    """Teaches: an owner is known by its uid, not by its name."""
+async def test_an_object_whose_owner_uid_does_not_exist_is_deleted(sim: Simulation, plane: Any) -> None:
     async with plane(sim, CONTROLLERS) as cluster:
         await cluster.at(1)
         namesake = await config_map(cluster, "ghost")
@@ -80,8 +76,8 @@ async def test_what_names_an_owner_that_never_was_is_deleted(sim: Simulation, pl
         assert await family(cluster) == ["ghost", "loved"]
 
 
-async def test_one_living_owner_is_enough(sim: Simulation, plane: Any) -> None:
-    """Teaches: the reference that leads nowhere is taken out, and the object stays."""
+async def test_an_object_with_one_existing_owner_is_kept(sim: Simulation, plane: Any) -> None:
+    """The dangling owner reference is removed."""
     async with plane(sim, CONTROLLERS) as cluster:
         real = await config_map(cluster, "real")
         await config_map(cluster, "haunted", GHOST, owner_reference(real) | {"controller": False})
@@ -90,8 +86,7 @@ async def test_one_living_owner_is_enough(sim: Simulation, plane: Any) -> None:
         assert [owner["name"] for owner in haunted["metadata"]["ownerReferences"]] == ["real"]
 
 
-async def test_a_dependant_that_does_not_block_may_outlive_a_foreground_deletion(sim: Simulation, plane: Any) -> None:
-    """Teaches: blockOwnerDeletion; what is held by a finalizer of its own holds its owner only if it blocks."""
+async def test_a_non_blocking_dependent_can_outlive_a_foreground_deletion(sim: Simulation, plane: Any) -> None:
     async with plane(sim, CONTROLLERS) as cluster:
         for name, blocks in (("patient", True), ("hasty", False)):
             owner = await config_map(cluster, name)
@@ -105,8 +100,7 @@ async def test_a_dependant_that_does_not_block_may_outlive_a_foreground_deletion
         assert await family(cluster) == ["hasty-child"]
 
 
-async def test_a_cluster_scoped_owner_takes_namespaced_things_along(sim: Simulation, plane: Any) -> None:
-    """Teaches: a Node's Lease goes with the Node."""
+async def test_deleting_a_cluster_scoped_owner_deletes_its_namespaced_dependents(sim: Simulation, plane: Any) -> None:
     async with plane(sim, CONTROLLERS) as cluster:
         node = await cluster.node("node-1", beating=False)
         reference = {"apiVersion": "v1", "kind": "Node", "name": "node-1", "uid": node.uid}
@@ -120,8 +114,7 @@ async def test_a_cluster_scoped_owner_takes_namespaced_things_along(sim: Simulat
         assert await cluster.names(LEASES, "kube-node-lease") == []
 
 
-async def test_a_circle_of_owners_does_not_hang(sim: Simulation, plane: Any) -> None:
-    """Teaches: two that own each other, deleted in the foreground, would wait for each other forever."""
+async def test_foreground_deletion_of_an_ownership_cycle_completes(sim: Simulation, plane: Any) -> None:
     async with plane(sim, CONTROLLERS) as cluster:
         one = await config_map(cluster, "one")
         two = await config_map(cluster, "two", owner_reference(one))
@@ -132,8 +125,8 @@ async def test_a_circle_of_owners_does_not_hang(sim: Simulation, plane: Any) -> 
         assert await family(cluster) == []
 
 
-async def test_an_owner_of_a_kind_that_is_not_served_is_left_open(sim: Simulation, plane: Any) -> None:
-    """Teaches: better to keep something too long than to delete it because a kind is not known yet."""
+async def test_an_object_whose_owner_kind_is_not_served_is_kept(sim: Simulation, plane: Any) -> None:
+    """The kind might be registered later, so deleting the object would be unsafe."""
     async with plane(sim, CONTROLLERS) as cluster:
         stranger = {"apiVersion": "example.com/v1", "kind": "Widget", "name": "w", "uid": "w"}
         await config_map(cluster, "kept", stranger)
@@ -141,8 +134,8 @@ async def test_an_owner_of_a_kind_that_is_not_served_is_left_open(sim: Simulatio
         assert await family(cluster) == ["kept"]
 
 
-async def test_a_cluster_scoped_thing_cannot_have_a_namespaced_owner(sim: Simulation, plane: Any) -> None:
-    """Teaches: the owner's namespace is unknown, so the object is never collected."""
+async def test_a_cluster_scoped_object_with_a_namespaced_owner_is_never_collected(sim: Simulation, plane: Any) -> None:
+    """The namespace of the owner is unknown."""
     async with plane(sim, CONTROLLERS) as cluster:
         await cluster.node("node-1", beating=False)
         await cluster.client.merge_patch(NODES, "node-1", {"metadata": {"ownerReferences": [GHOST]}})
@@ -150,8 +143,7 @@ async def test_a_cluster_scoped_thing_cannot_have_a_namespaced_owner(sim: Simula
         assert await cluster.names(NODES) == ["node-1"]
 
 
-async def test_things_without_owners_are_never_touched(sim: Simulation, plane: Any) -> None:
-    """Teaches: no reference, no garbage."""
+async def test_objects_without_owners_are_never_collected(sim: Simulation, plane: Any) -> None:
     async with plane(sim, CONTROLLERS) as cluster:
         secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "s", "namespace": "default"}}
         await cluster.client.create(SECRETS, secret)

@@ -30,15 +30,14 @@ def graph_of(*things: Stored) -> OwnerGraph:
     return graph
 
 
-def test_when_an_owner_is_gone_its_dependants_are_looked_at() -> None:
-    """Teaches: background deletion is nothing but this."""
+def test_removing_an_owner_enqueues_its_dependents() -> None:
     graph = graph_of(thing("r"), thing("p1", "r"), thing("p2", "r"))
     assert list(graph.remove_object("r").to_delete) == ["p1", "p2"]
     assert "r" not in graph.nodes
 
 
-def test_an_unknown_owner_is_a_claim_to_be_checked() -> None:
-    """Teaches: events of two kinds come in any order; an owner that was not seen may yet come, or be long gone."""
+def test_an_unknown_owner_becomes_a_virtual_node_and_is_enqueued() -> None:
+    """Events of different kinds arrive in any order, so the owner may still appear or be long gone."""
     graph = OwnerGraph()
     assert list(graph.add_object(thing("p1", "r")).to_delete) == ["r"]
     assert graph.nodes["r"].is_virtual
@@ -47,20 +46,18 @@ def test_an_unknown_owner_is_a_claim_to_be_checked() -> None:
     assert list(graph.nodes["r"].dependents) == ["p1"]
 
 
-def test_an_owner_that_turns_out_not_to_exist_takes_its_dependants_along() -> None:
-    """Teaches: a reference to nothing is as good as a deleted owner."""
+def test_an_owner_that_turns_out_not_to_exist_enqueues_its_dependents() -> None:
     graph = graph_of(thing("p1", "r"))
     assert list(graph.remove_object("r").to_delete) == ["p1"]
 
 
-def test_an_ordinary_update_means_nothing_to_the_graph() -> None:
-    """Teaches: a Pod's status changes often; its owners hardly ever."""
+def test_an_ordinary_update_enqueues_nothing() -> None:
     graph = graph_of(thing("r"), thing("p1", "r"))
     assert graph.update_object(thing("p1", "r"), thing("p1", "r", phase="Running")) is NO_WORK
 
 
-def test_foreground_deletion_asks_for_the_dependants_and_waits_for_those_that_block() -> None:
-    """Teaches: the owner itself is looked at too, since it may have no dependants at all."""
+def test_foreground_deletion_enqueues_the_dependents_and_waits_for_blocking_ones() -> None:
+    """The owner is enqueued too, because it may have no dependents."""
     graph = graph_of(thing("r"), thing("p1", "r"), thing("p2", "r", blocks=False))
     asked = graph.update_object(thing("r"), thing("r", deleting=FOREGROUND))
     assert list(asked.to_delete) == ["p1", "p2", "r"]
@@ -68,29 +65,25 @@ def test_foreground_deletion_asks_for_the_dependants_and_waits_for_those_that_bl
     assert graph.update_object(thing("r", deleting=FOREGROUND), thing("r", deleting=FOREGROUND, phase="x")) is NO_WORK
 
 
-def test_a_waiting_owner_is_looked_at_when_a_dependant_is_gone() -> None:
-    """Teaches: how a foreground deletion ends."""
+def test_a_waiting_owner_is_enqueued_when_a_dependent_is_deleted() -> None:
     graph = graph_of(thing("r", deleting=FOREGROUND), thing("p1", "r"))
     assert list(graph.remove_object("p1").to_delete) == ["r"]
 
 
-def test_a_waiting_owner_is_looked_at_when_a_dependant_leaves_it() -> None:
-    """Teaches: adoption by another owner, or a reference that no longer blocks, ends the waiting as well."""
+def test_a_waiting_owner_is_enqueued_when_a_dependent_stops_blocking_it() -> None:
     graph = graph_of(thing("r", deleting=FOREGROUND), thing("p1", "r"), thing("p2", "r"))
     assert list(graph.update_object(thing("p1", "r"), thing("p1")).to_delete) == ["r"]
     assert list(graph.update_object(thing("p2", "r"), thing("p2", "r", blocks=False)).to_delete) == ["r"]
     assert list(graph.nodes["r"].dependents) == ["p2"]
 
 
-def test_orphaning_asks_for_the_owner_only() -> None:
-    """Teaches: with the finalizer `orphan`, the dependants are to be freed, not deleted."""
+def test_orphan_deletion_enqueues_only_the_owner() -> None:
     graph = graph_of(thing("d"), thing("r", "d"))
     asked = graph.update_object(thing("d"), thing("d", deleting=ORPHAN))
     assert (list(asked.to_delete), list(asked.to_orphan)) == ([], ["d"])
 
 
 def test_deletion_that_began_before_the_collector_started_is_not_missed() -> None:
-    """Teaches: the first sight of an object may find it half deleted."""
     graph = OwnerGraph()
     assert list(graph.add_object(thing("d", deleting=ORPHAN)).to_orphan) == ["d"]
     assert list(graph.add_object(thing("r", deleting=FOREGROUND)).to_delete) == ["r"]
@@ -98,14 +91,13 @@ def test_deletion_that_began_before_the_collector_started_is_not_missed() -> Non
 
 
 def test_an_object_with_two_owners_stays_in_the_graph_until_it_is_gone() -> None:
-    """Teaches: each owner knows it; whether it may live is decided against the live owners."""
     graph = graph_of(thing("r1"), thing("r2"), thing("p", "r1", "r2"))
     assert list(graph.remove_object("r1").to_delete) == ["p"]
     assert list(graph.nodes["r2"].dependents) == ["p"]
 
 
 def test_a_cluster_scoped_owner_of_a_namespaced_object_is_found_once_it_is_seen() -> None:
-    """Teaches: a Lease belongs to a Node; only the Node itself shows that it has no namespace."""
+    """The owner is assumed to be in the dependent's namespace until it is observed."""
     graph = graph_of(thing("p", "n"))
     assert graph.nodes["n"].identity.namespace == "default"
     metadata = {"name": "n", "uid": "n"}
@@ -113,6 +105,6 @@ def test_a_cluster_scoped_owner_of_a_namespaced_object_is_found_once_it_is_seen(
     assert graph.nodes["n"].identity.namespace == ""
 
 
-def test_nothing_follows_from_the_end_of_what_was_never_known() -> None:
-    """Teaches: events about deletions may come twice."""
+def test_removing_an_unknown_object_enqueues_nothing() -> None:
+    """A delete event can arrive twice."""
     assert OwnerGraph().remove_object("r") is NO_WORK

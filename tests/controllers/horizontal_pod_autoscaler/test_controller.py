@@ -1,4 +1,4 @@
-"""Autoscalers against a real apiserver, with and without a metrics API."""
+"""HPAs against a real API server, with and without a metrics API."""
 
 from __future__ import annotations
 
@@ -60,8 +60,7 @@ async def world_with_pods(world: Any, make_deployment: Any) -> None:
         await world.client.update_status(PODS, {**pod.object, "status": status})
 
 
-async def test_busy_pods_get_company(sim: Simulation, make_world: Any, make_deployment: Any) -> None:
-    """Teaches: every 15 s; conditions, metrics and event of a scale-up."""
+async def test_cpu_usage_above_the_target_scales_up(sim: Simulation, make_world: Any, make_deployment: Any) -> None:
     async with make_world(sim, CONTROLLERS) as world:
         with_metrics(world, "80m")
         await world_with_pods(world, make_deployment)
@@ -84,8 +83,7 @@ async def test_busy_pods_get_company(sim: Simulation, make_world: Any, make_depl
         assert world.events("SuccessfulRescale") == [words]
 
 
-async def test_a_target_that_is_not_there_is_said_to_be_missing(sim: Simulation, make_world: Any) -> None:
-    """Teaches: FailedGetScale, in the apiserver's words, and for unknown kinds."""
+async def test_a_missing_target_is_reported_as_failed_get_scale(sim: Simulation, make_world: Any) -> None:
     async with make_world(sim, (HorizontalPodAutoscalerController,)) as world:
         await world.client.create(HORIZONTAL_POD_AUTOSCALERS, autoscaler())
         unknown = {"apiVersion": "apps/v1", "kind": "Nothing", "name": "x"}

@@ -1,4 +1,4 @@
-"""How many replicas an autoscaler asks for, and how fast it may go."""
+"""How many replicas an HPA proposes, and how fast it may scale."""
 
 from __future__ import annotations
 
@@ -59,13 +59,12 @@ def wanted(pods: list[Stored], usage: dict[str, int], target: int = 50, current:
         ({"a": 10}, 2),
     ],
 )
-def test_usage_over_target_times_pods(usage: dict[str, int], replicas: int) -> None:
-    """Teaches: the ratio, its tolerance, and that a Pod without a metric never makes a change bigger."""
+def test_desired_replicas_are_the_usage_ratio_times_the_number_of_pods(usage: dict[str, int], replicas: int) -> None:
+    """A Pod without a metric never makes a change larger."""
     assert wanted([pod("a"), pod("b")], usage) == replicas
 
 
-def test_pods_that_cannot_tell_are_left_out() -> None:
-    """Teaches: failed, leaving and pending Pods, and those whose requests or metrics are missing."""
+def test_failed_terminating_and_pending_pods_are_ignored_and_missing_data_is_an_error() -> None:
     going = pod("x", deletionTimestamp=LONG_AGO)
     assert wanted([pod("a"), going, pod("f", phase="Failed")], {"a": 100, "x": 900, "f": 900}, current=1) == 2
     assert wanted([pod("a"), pod("p", phase="Pending")], {"a": 120}) == 3
@@ -78,8 +77,7 @@ def test_pods_that_cannot_tell_are_left_out() -> None:
         wanted([], {"a": 1})
 
 
-def test_an_average_needs_no_requests() -> None:
-    """Teaches: averageValue counts what is used, whatever was asked for."""
+def test_an_average_value_target_needs_no_resource_requests() -> None:
     found = calc_plain_metric_replicas([pod("a", cpu="")], {"a": PodMetric(250, NOW)}, 100, "cpu", 1, Tolerances(), NOW)
     assert (found.replicas, found.usage.average, found.usage.percent) == (3, 250, None)
 
@@ -94,8 +92,7 @@ DOWN = HPAScalingRules(
 RULED = replace(SPEC, behavior=Behavior(scale_up=UP, scale_down=DOWN))
 
 
-def test_without_rules_it_doubles_at_most_and_remembers_for_five_minutes() -> None:
-    """Teaches: up at once but not too fast, down only once nothing higher was recommended for 300 s."""
+def test_by_default_scale_up_at_most_doubles_and_scale_down_waits_five_minutes() -> None:
     history = ScalingHistory(5, 0.0)
     up = history.normalize_desired_replicas(SPEC, 5, 30, 0.0)
     assert (up.replicas, up.scaling_limited) == (10, ("True", *TOO_FAST_UP))
@@ -117,8 +114,7 @@ def test_without_rules_it_doubles_at_most_and_remembers_for_five_minutes() -> No
     )
 
 
-def test_rules_count_what_was_done_within_their_period() -> None:
-    """Teaches: two Pods a minute up, half of them a minute down."""
+def test_scaling_policies_count_the_changes_within_their_period() -> None:
     history = ScalingHistory(5, 0.0)
     assert history.normalize_desired_replicas(RULED, 5, 9, 10.0)[::2] == (7, ("True", *TOO_FAST_UP))
     history.store_scale_event(RULED.behavior, 5, 7, 10.0)
@@ -127,8 +123,7 @@ def test_rules_count_what_was_done_within_their_period() -> None:
     assert history.normalize_desired_replicas(RULED, 8, 1, 200.0)[::2] == (4, ("True", *TOO_FAST_DOWN))
 
 
-def test_rules_may_forbid_a_direction_and_hold_back() -> None:
-    """Teaches: selectPolicy Disabled, and a window that applies the lowest of the recent recommendations."""
+def test_behavior_can_disable_scale_down_and_stabilize_scale_up() -> None:
     slow, never = replace(UP, stabilization_window_seconds=60), replace(DOWN, select_policy="Disabled")
     spec = replace(SPEC, behavior=Behavior(scale_up=slow, scale_down=never))
     history = ScalingHistory(4, 0.0)
@@ -139,7 +134,7 @@ def test_rules_may_forbid_a_direction_and_hold_back() -> None:
 
 
 def test_a_pod_without_the_container_of_a_metric_has_no_usage_and_no_request() -> None:
-    """Teaches: an old Pod without the sidecar is only missing from an average, but stops a utilization."""
+    """A Pod without the container only counts as missing for averageValue, but fails a utilization target."""
     measured = Stored(1, {"metadata": {"name": "old"}, "containers": [{"name": "c", "usage": {"cpu": "1"}}]})
     assert usages_of(measured.view(PodMetrics), "cpu", "sidecar") == []
     with pytest.raises(MetricsError, match="container sidecar not found in Pod old"):

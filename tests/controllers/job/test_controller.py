@@ -1,4 +1,4 @@
-"""Jobs, CronJobs and their clearing up, against a real apiserver."""
+"""Jobs, CronJobs and their cleanup, against a real API server."""
 
 from __future__ import annotations
 
@@ -57,8 +57,7 @@ def types(status: Object) -> list[tuple[str, str]]:
     return [(each["type"], each["reason"]) for each in status.get("conditions") or ()]
 
 
-async def test_an_indexed_job_gives_every_pod_a_number(sim: Simulation, make_world: Any) -> None:
-    """Teaches: names, host names, label, annotation and variable; completedIndexes; the next index when one is done."""
+async def test_an_indexed_job_gives_every_pod_a_completion_index(sim: Simulation, make_world: Any) -> None:
     async with make_world(sim, CONTROLLERS) as world:
         await world.client.create(JOBS, job(completionMode="Indexed", completions=4, parallelism=3))
         await world.run_for(1.5)
@@ -82,8 +81,8 @@ async def test_an_indexed_job_gives_every_pod_a_number(sim: Simulation, make_wor
         assert world.events("Completed") == ["Job completed"]
 
 
-async def test_each_index_may_have_a_limit_of_its_own(sim: Simulation, make_world: Any) -> None:
-    """Teaches: failedIndexes; the others go on; a Job with a failed index fails once all others are done."""
+async def test_backoff_limit_per_index_applies_to_each_index_separately(sim: Simulation, make_world: Any) -> None:
+    """A Job with a failed index fails only after all other indexes have finished."""
     async with make_world(sim, CONTROLLERS) as world:
         limits = {"backoffLimitPerIndex": 0, "completionMode": "Indexed", "completions": 2, "parallelism": 2}
         await world.client.create(JOBS, job(**limits))
@@ -98,8 +97,7 @@ async def test_each_index_may_have_a_limit_of_its_own(sim: Simulation, make_worl
         assert types(await status_of(world)) == [("FailureTarget", "FailedIndexes"), ("Failed", "FailedIndexes")]
 
 
-async def test_a_failure_policy_ends_the_job_at_once(sim: Simulation, make_world: Any) -> None:
-    """Teaches: an exit code that no retry will mend, and the message that says which."""
+async def test_a_pod_failure_policy_fails_the_job_at_once(sim: Simulation, make_world: Any) -> None:
     rule = {"action": "FailJob", "onExitCodes": {"operator": "In", "values": [42]}}
     async with make_world(sim, CONTROLLERS) as world:
         await world.client.create(JOBS, job(podFailurePolicy={"rules": [rule]}))
@@ -114,8 +112,7 @@ async def test_a_failure_policy_ends_the_job_at_once(sim: Simulation, make_world
         assert status["failed"] == 1
 
 
-async def test_a_success_policy_needs_not_all(sim: Simulation, make_world: Any) -> None:
-    """Teaches: one index may be the leader whose success is the Job's; the others are deleted."""
+async def test_a_success_policy_completes_the_job_before_all_indexes_succeed(sim: Simulation, make_world: Any) -> None:
     rules = {"rules": [{"succeededIndexes": "0"}]}
     async with make_world(sim, CONTROLLERS) as world:
         await world.client.create(
@@ -131,8 +128,7 @@ async def test_a_success_policy_needs_not_all(sim: Simulation, make_world: Any) 
         assert len(world.events("SuccessfulDelete")) == 2
 
 
-async def test_finished_jobs_may_clear_up_after_themselves(sim: Simulation, make_world: Any) -> None:
-    """Teaches: ttlSecondsAfterFinished counts from the end."""
+async def test_a_finished_job_is_deleted_after_its_ttl(sim: Simulation, make_world: Any) -> None:
     async with make_world(sim, CONTROLLERS) as world:
         await world.client.create(JOBS, job(ttlSecondsAfterFinished=30))
         await world.run_for(1.5)
@@ -143,8 +139,7 @@ async def test_finished_jobs_may_clear_up_after_themselves(sim: Simulation, make
         assert "deletionTimestamp" in (await world.client.get(JOBS, "work", "default")).object["metadata"]
 
 
-async def test_pods_of_a_job_that_is_gone_are_let_go(sim: Simulation, make_world: Any) -> None:
-    """Teaches: the finalizer waits for the Job's books, and there are none any more."""
+async def test_pods_of_a_deleted_job_lose_the_tracking_finalizer(sim: Simulation, make_world: Any) -> None:
     async with make_world(sim, CONTROLLERS) as world:
         await world.client.create(JOBS, job())
         await world.run_for(1.5)
@@ -165,8 +160,7 @@ async def jobs_of(world: Any) -> list[str]:
     return [stored.name for stored in (await world.client.list(JOBS, "default")).items]
 
 
-async def test_a_job_is_named_after_its_minute(sim: Simulation, make_world: Any) -> None:
-    """Teaches: name, annotation, owner, status; Replace deletes the Job that still runs."""
+async def test_a_cron_job_names_its_job_after_the_scheduled_minute(sim: Simulation, make_world: Any) -> None:
     async with make_world(sim, CONTROLLERS) as world:
         await world.client.create(CRON_JOBS, cron_job(concurrencyPolicy="Replace", timeZone="Europe/Berlin"))
         await asyncio.sleep(60 - sim.clock.now() + 1)
@@ -182,8 +176,9 @@ async def test_a_job_is_named_after_its_minute(sim: Simulation, make_world: Any)
         assert world.events("SuccessfulDelete")[:1] == [f"Deleted job tick-{minute}"]
 
 
-async def test_what_was_missed_for_too_long_is_told(sim: Simulation, make_world: Any) -> None:
-    """Teaches: a suspended CronJob creates only the Job of the last missed time; an event reports many missed ones."""
+async def test_a_resumed_cron_job_creates_one_job_and_reports_too_many_missed_times(
+    sim: Simulation, make_world: Any
+) -> None:
     async with make_world(sim, CONTROLLERS) as world:
         await world.client.create(CRON_JOBS, cron_job(suspend=True))
         await world.run_for(3 * 3600 + 30)

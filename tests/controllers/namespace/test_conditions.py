@@ -14,8 +14,7 @@ def held() -> RemainingContent:
     return remains
 
 
-def test_all_five_conditions_say_false_when_all_is_well() -> None:
-    """Teaches: these conditions are complaints, so False is good."""
+def test_all_five_conditions_are_false_when_nothing_blocks_the_deletion() -> None:
     conditions = with_conditions(EMPTY, {}, NOW)["status"]["conditions"]
     assert [(c["type"], c["status"], c["reason"]) for c in conditions] == [
         ("NamespaceDeletionDiscoveryFailure", "False", "ResourcesDiscovered"),
@@ -27,8 +26,8 @@ def test_all_five_conditions_say_false_when_all_is_well() -> None:
     assert "conditions" not in EMPTY["status"]
 
 
-def test_what_is_left_is_told_by_kind_and_by_finalizer() -> None:
-    """Teaches: the words that explain a namespace that hangs, sorted; the core group's dot is upstream's."""
+def test_remaining_content_is_reported_by_resource_and_by_finalizer() -> None:
+    """Upstream also prints the trailing dot for the core group, as in `configmaps.`."""
     troubles = held().failures()
     assert troubles == {
         "NamespaceContentRemaining": (
@@ -44,7 +43,6 @@ def test_what_is_left_is_told_by_kind_and_by_finalizer() -> None:
 
 
 def test_errors_are_counted_and_sorted() -> None:
-    """Teaches: one kind that cannot be deleted does not keep the others."""
     remains = RemainingContent()
     remains.errors = ["b is down", "a is down"]
     assert remains.failures()["NamespaceDeletionContentFailure"] == (
@@ -54,7 +52,6 @@ def test_errors_are_counted_and_sorted() -> None:
 
 
 def test_only_a_changed_status_moves_the_transition_time() -> None:
-    """Teaches: lastTransitionTime is about the status, not about the words."""
     first = with_conditions(EMPTY, held().failures(), NOW)
     fewer = held()
     fewer.resources = {"configmaps.": 1}
@@ -64,7 +61,6 @@ def test_only_a_changed_status_moves_the_transition_time() -> None:
     assert dates == [[NOW, NOW], [NOW, NOW], [NOW, LATER]]
 
 
-def test_the_same_trouble_again_changes_nothing() -> None:
-    """Teaches: no write without news."""
+def test_an_unchanged_failure_does_not_change_the_conditions() -> None:
     first = with_conditions(EMPTY, held().failures(), NOW)
     assert with_conditions(first, held().failures(), LATER) is first

@@ -1,4 +1,4 @@
-"""What every namespace gets, and how one is emptied, against a real apiserver."""
+"""The default objects of a namespace, and namespace deletion, against a real API server."""
 
 from typing import Any
 
@@ -32,8 +32,9 @@ def is_deleting(obj: Object) -> bool:
     return "deletionTimestamp" in obj["metadata"]
 
 
-async def test_every_namespace_gets_its_account_and_its_certificate(sim: Simulation, plane: Any) -> None:
-    """Teaches: what a Pod needs to run exists before anybody asks for it, the four namespaces of old included."""
+async def test_every_namespace_gets_a_default_service_account_and_the_root_ca_config_map(
+    sim: Simulation, plane: Any
+) -> None:
     async with plane(sim, CONTROLLERS, WATCHED) as cluster:
         await namespace(cluster, "team")
         await cluster.at(1)
@@ -46,8 +47,7 @@ async def test_every_namespace_gets_its_account_and_its_certificate(sim: Simulat
         assert description.startswith("Contains a CA bundle that can be used to verify the kube-apiserver")
 
 
-async def test_what_somebody_deletes_or_changes_comes_back(sim: Simulation, plane: Any) -> None:
-    """Teaches: controllers restore what is theirs."""
+async def test_deleted_or_changed_default_objects_are_restored(sim: Simulation, plane: Any) -> None:
     async with plane(sim, CONTROLLERS, WATCHED) as cluster:
         await cluster.at(1)
         await cluster.client.delete(SERVICE_ACCOUNTS, "default", "default")
@@ -59,8 +59,8 @@ async def test_what_somebody_deletes_or_changes_comes_back(sim: Simulation, plan
         assert await cluster.names(CONFIG_MAPS, "kube-system") == ["kube-root-ca.crt"]
 
 
-async def test_an_empty_namespace_is_gone_after_five_seconds(sim: Simulation, plane: Any) -> None:
-    """Teaches: the wait lets every apiserver hear that nothing new may be made there."""
+async def test_an_empty_namespace_is_deleted_after_five_seconds(sim: Simulation, plane: Any) -> None:
+    """The delay lets every API server see that the namespace is terminating."""
     async with plane(sim, CONTROLLERS, WATCHED) as cluster:
         await namespace(cluster, "team")
         await cluster.at(10)
@@ -72,8 +72,8 @@ async def test_an_empty_namespace_is_gone_after_five_seconds(sim: Simulation, pl
         assert await cluster.names(SERVICE_ACCOUNTS, "team") == []
 
 
-async def test_pods_go_first_and_everything_else_after_them(sim: Simulation, plane: Any) -> None:
-    """Teaches: ordered deletion: what Pods may rely on, Secrets for instance, outlives them."""
+async def test_pods_are_deleted_before_all_other_objects(sim: Simulation, plane: Any) -> None:
+    """With ordered namespace deletion, the objects that Pods rely on, such as Secrets, outlive them."""
     async with plane(sim, CONTROLLERS, WATCHED) as cluster:
         await cluster.node("node-1")
         await namespace(cluster, "team")
@@ -95,8 +95,7 @@ async def test_pods_go_first_and_everything_else_after_them(sim: Simulation, pla
         assert await cluster.names(SECRETS, "team") == []
 
 
-async def test_a_finalizer_holds_the_namespace_and_the_conditions_say_so(sim: Simulation, plane: Any) -> None:
-    """Teaches: why a namespace hangs in Terminating, and how long it takes to notice that it need not any more."""
+async def test_a_finalizer_blocks_namespace_deletion_and_the_conditions_report_it(sim: Simulation, plane: Any) -> None:
     async with plane(sim, CONTROLLERS, WATCHED) as cluster:
         await namespace(cluster, "team")
         await held(cluster, "team")

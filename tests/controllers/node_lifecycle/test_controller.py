@@ -19,8 +19,10 @@ def taints(node: dict[str, Any]) -> list[str]:
     return [f"{taint['key'].removeprefix('node.kubernetes.io/')}:{taint['effect']}" for taint in taints]
 
 
-async def test_a_silent_node_is_unknown_at_the_first_look_after_fifty_seconds(sim: Simulation, plane: Any) -> None:
-    """Teaches: the whole chain of a crash, with its times: last renewal seen at 25 s, Unknown at 75 s, taints after."""
+async def test_a_node_becomes_unknown_at_the_first_check_after_50_seconds_without_heartbeats(
+    sim: Simulation, plane: Any
+) -> None:
+    """The last renewal is observed at 25 s, so the node becomes Unknown at 75 s and is then tainted."""
     async with plane(sim, CONTROLLERS) as cluster:
         await cluster.at(2)
         for name in NAMES:
@@ -42,8 +44,7 @@ async def test_a_silent_node_is_unknown_at_the_first_look_after_fifty_seconds(si
         ]
 
 
-async def test_the_first_event_of_a_node_is_its_registration(sim: Simulation, plane: Any) -> None:
-    """Teaches: nodes are taken in and let go at the periodic look, not when they appear."""
+async def test_node_registration_and_removal_are_reported_at_the_periodic_check(sim: Simulation, plane: Any) -> None:
     async with plane(sim, CONTROLLERS) as cluster:
         await cluster.at(2)
         await cluster.node("node-1")
@@ -60,10 +61,9 @@ async def test_the_first_event_of_a_node_is_its_registration(sim: Simulation, pl
         ]
 
 
-async def test_a_node_that_comes_back_loses_no_schedule_at_once_and_no_execute_at_the_next_look(
+async def test_a_recovered_node_loses_no_schedule_at_once_and_no_execute_at_the_next_check(
     sim: Simulation, plane: Any
 ) -> None:
-    """Teaches: two loops, two delays."""
     async with plane(sim, CONTROLLERS) as cluster:
         for name in NAMES:
             await cluster.node(name)
@@ -75,10 +75,8 @@ async def test_a_node_that_comes_back_loses_no_schedule_at_once_and_no_execute_a
         assert cluster.story("node-2", taints)[-2:] == [(100.5, ["unreachable:NoExecute"]), (105.0, [])]
 
 
-async def test_a_node_that_says_it_is_not_ready_is_tainted_but_its_pods_are_left_alone(
-    sim: Simulation, plane: Any
-) -> None:
-    """Teaches: its kubelet is alive and speaks for the Pods itself; when it falls silent the taint is swapped."""
+async def test_a_not_ready_node_is_tainted_but_its_pods_stay_ready(sim: Simulation, plane: Any) -> None:
+    """Its kubelet still reports Pod status. When heartbeats stop, the taints change to unreachable."""
     async with plane(sim, CONTROLLERS) as cluster:
         for name in NAMES:
             await cluster.node(name)
@@ -95,7 +93,6 @@ async def test_a_node_that_says_it_is_not_ready_is_tainted_but_its_pods_are_left
 
 
 async def test_pressure_and_cordon_become_taints_at_once(sim: Simulation, plane: Any) -> None:
-    """Teaches: what mirrors a condition does not wait for a periodic look."""
     async with plane(sim, CONTROLLERS) as cluster:
         await cluster.node("node-1")
         await cluster.at(1.5)
@@ -109,8 +106,8 @@ async def test_pressure_and_cordon_become_taints_at_once(sim: Simulation, plane:
         ]
 
 
-async def test_a_pod_bound_to_a_lost_node_is_marked_too(sim: Simulation, plane: Any) -> None:
-    """Teaches: the scheduler may not have heard yet."""
+async def test_a_pod_bound_to_an_unreachable_node_is_marked_not_ready(sim: Simulation, plane: Any) -> None:
+    """The scheduler may not have received the node update yet."""
     async with plane(sim, CONTROLLERS) as cluster:
         for name in NAMES:
             await cluster.node(name)
@@ -124,7 +121,7 @@ async def test_a_pod_bound_to_a_lost_node_is_marked_too(sim: Simulation, plane: 
 
 
 async def test_a_node_whose_kubelet_never_posted_is_unknown_after_a_minute(sim: Simulation, plane: Any) -> None:
-    """Teaches: the start-up grace period is longer, and the message another."""
+    """The startup grace period is longer than the normal one, and the message differs."""
     async with plane(sim, CONTROLLERS) as cluster:
         await cluster.node("node-2")
         await cluster.client.create(NODES, {"apiVersion": "v1", "kind": "Node", "metadata": {"name": "node-1"}})
@@ -135,8 +132,7 @@ async def test_a_node_whose_kubelet_never_posted_is_unknown_after_a_minute(sim: 
         assert len(conditions) == 4
 
 
-async def test_lost_nodes_are_tainted_one_every_ten_seconds(sim: Simulation, plane: Any) -> None:
-    """Teaches: NoSchedule taints come at once, evictions slowly."""
+async def test_unreachable_nodes_get_the_no_execute_taint_one_every_ten_seconds(sim: Simulation, plane: Any) -> None:
     async with plane(sim, CONTROLLERS) as cluster:
         names = [f"node-{number}" for number in range(1, 8)]
         for name in names:
@@ -152,8 +148,8 @@ async def test_lost_nodes_are_tainted_one_every_ten_seconds(sim: Simulation, pla
         assert tainted == [55.1, 65.1, 75.1]
 
 
-async def test_when_all_nodes_are_lost_none_is_evicted_from(sim: Simulation, plane: Any) -> None:
-    """Teaches: the control plane suspects itself; NoSchedule taints it keeps, since they do no harm."""
+async def test_no_pods_are_evicted_when_all_nodes_are_unreachable(sim: Simulation, plane: Any) -> None:
+    """The controller assumes that the control plane is at fault. The NoSchedule taints stay."""
     async with plane(sim, CONTROLLERS) as cluster:
         for name in NAMES:
             await cluster.node(name)

@@ -31,15 +31,14 @@ def watched(stored: Stored, at_seconds: int = 0) -> NodeHealth:
     return health
 
 
-def test_fifty_seconds_of_silence_are_too_long_and_one_nanosecond_less_is_not() -> None:
-    """Teaches: the grace period of v1.36 is 50 s, counted from when a sign of life was *seen*."""
+def test_the_grace_period_expires_after_exactly_50_seconds_without_a_heartbeat() -> None:
+    """The grace period of v1.36 is 50 s, counted from when the controller observed the last heartbeat."""
     health = watched(node(), at_seconds=5)
     assert plan_node_health(health, 55 * SECOND - 1, NOW) is None
     assert plan_node_health(health, 55 * SECOND, NOW) is not None
 
 
-def test_a_renewed_lease_is_a_sign_of_life_and_an_old_one_is_not() -> None:
-    """Teaches: heartbeats are Leases; the status is posted only every five minutes."""
+def test_only_a_renewed_lease_counts_as_a_heartbeat() -> None:
     health = watched(node())
     health.observe_lease(lease("2024-01-13T09:00:10.000000Z"), 12 * SECOND)
     assert health.deadline_ns == 62 * SECOND
@@ -50,22 +49,21 @@ def test_a_renewed_lease_is_a_sign_of_life_and_an_old_one_is_not() -> None:
 
 
 def test_the_kubelets_clock_does_not_matter() -> None:
-    """Teaches: dates are only compared with each other, so a kubelet that lives in the past is fine."""
+    """The kubelet's timestamps are only compared with each other."""
     health = watched(node(), at_seconds=100)
     health.observe_lease(lease("1999-12-31T23:59:00.000000Z"), 110 * SECOND)
     health.observe_lease(lease("1999-12-31T23:59:10.000000Z"), 120 * SECOND)
     assert health.deadline_ns == 170 * SECOND
 
 
-def test_a_new_heartbeat_in_the_status_is_a_sign_of_life_too() -> None:
-    """Teaches: without Leases it works as it did before they existed."""
+def test_a_new_heartbeat_time_in_the_status_counts_as_a_heartbeat() -> None:
     health = watched(node())
     health.observe_node(node(heartbeat="2024-01-13T09:00:40Z"), 41 * SECOND)
     assert health.deadline_ns == 91 * SECOND
 
 
-def test_all_that_the_kubelet_posts_becomes_unknown() -> None:
-    """Teaches: reason and message of a lost node, word for word; the kubelet does not write NetworkUnavailable."""
+def test_all_conditions_that_the_kubelet_posts_become_unknown() -> None:
+    """The kubelet does not write NetworkUnavailable, so that condition stays."""
     stored = node(MemoryPressure="False", NetworkUnavailable="False")
     update = plan_node_health(watched(stored), 50 * SECOND, NOW)
     assert update is not None
@@ -86,7 +84,6 @@ def test_all_that_the_kubelet_posts_becomes_unknown() -> None:
 
 
 def test_a_node_whose_kubelet_never_posted_gets_a_minute_from_its_creation() -> None:
-    """Teaches: the start-up grace period, counted from creationTimestamp."""
     health = watched(node(ready=None), at_seconds=20)
     assert plan_node_health(health, 60 * SECOND - 1, NOW) is None
     update = plan_node_health(health, 60 * SECOND, NOW)
@@ -94,8 +91,7 @@ def test_a_node_whose_kubelet_never_posted_gets_a_minute_from_its_creation() -> 
     assert {condition["reason"] for condition in update["status"]["conditions"]} == {"NodeStatusNeverUpdated"}
 
 
-def test_what_is_unknown_already_is_not_written_again() -> None:
-    """Teaches: a lost node costs one write, however long it stays away."""
+def test_conditions_that_are_already_unknown_are_not_written_again() -> None:
     health = watched(node("Unknown"))
     assert plan_node_health(health, 500 * SECOND, NOW) is None
 

@@ -27,7 +27,6 @@ async def poll(queue: RateLimitedQueue, log: Log, seconds: float) -> None:
 
 
 async def test_the_first_node_is_tainted_at_once_and_one_every_ten_seconds_after_it() -> None:
-    """Teaches: a burst of one, then 0.1 a second."""
     sim = Simulation()
     queue, log = RateLimitedQueue(sim.clock, 0.1), Log(sim)
     for name in ("a", "b", "c"):
@@ -37,8 +36,8 @@ async def test_the_first_node_is_tainted_at_once_and_one_every_ten_seconds_after
     assert len(queue) == 0
 
 
-async def test_a_node_that_was_tainted_is_taken_again_only_after_it_was_released() -> None:
-    """Teaches: the queue remembers what is done, so that every look at a lost node can ask anew."""
+async def test_a_processed_node_is_queued_again_only_after_it_was_removed() -> None:
+    """The queue remembers processed nodes, so every periodic check can safely add a node again."""
     sim = Simulation()
     queue, log = RateLimitedQueue(sim.clock, 100.0), Log(sim)
     assert queue.add("a")
@@ -50,8 +49,7 @@ async def test_a_node_that_was_tainted_is_taken_again_only_after_it_was_released
     assert [name for _, name in log.done] == ["a", "a"]
 
 
-async def test_a_released_node_is_not_tainted_even_if_it_was_next() -> None:
-    """Teaches: who comes back in time keeps its Pods."""
+async def test_a_removed_node_is_not_tainted_even_if_it_was_next() -> None:
     sim = Simulation()
     queue, log = RateLimitedQueue(sim.clock, 0.1), Log(sim)
     queue.add("a")
@@ -61,8 +59,7 @@ async def test_a_released_node_is_not_tainted_even_if_it_was_next() -> None:
     assert [name for _, name in log.done] == ["b"]
 
 
-async def test_what_failed_is_tried_again_with_the_next_token() -> None:
-    """Teaches: a failed write costs a token too."""
+async def test_a_failed_node_is_retried_with_the_next_token() -> None:
     sim = Simulation()
     queue, log = RateLimitedQueue(sim.clock, 1.0), Log(sim, succeeds=False)
     queue.add("a")
@@ -71,8 +68,7 @@ async def test_what_failed_is_tried_again_with_the_next_token() -> None:
     assert len(queue) == 1
 
 
-async def test_a_rate_of_zero_stops_it_and_a_new_rate_starts_with_an_empty_bucket() -> None:
-    """Teaches: after a disruption evictions begin slowly."""
+async def test_a_rate_of_zero_stops_the_queue_and_a_new_rate_starts_with_an_empty_bucket() -> None:
     sim = Simulation()
     queue, log = RateLimitedQueue(sim.clock, 0.1), Log(sim)
     queue.add("a")

@@ -22,9 +22,10 @@ def cut(sim: Simulation, source: str, *, off: bool = True) -> None:
     sim.network.tidy()
 
 
-async def test_a_controller_that_sees_nothing_takes_all_nodes_for_lost(sim: Simulation, plane: Any) -> None:
-    """Teaches: silence is in the eye of the beholder. Its writes work, first refused because its cache is old; and
-    since *all* nodes are lost nothing is evicted."""
+async def test_a_controller_with_a_stalled_watch_marks_all_nodes_unknown_and_evicts_nothing(
+    sim: Simulation, plane: Any
+) -> None:
+    """The first write conflicts because the cache is stale. Nothing is evicted when all nodes are not ready."""
     async with plane(sim, (NodeLifecycleController,)) as cluster:
         for name in ("node-1", "node-2"):
             await cluster.node(name)
@@ -38,8 +39,9 @@ async def test_a_controller_that_sees_nothing_takes_all_nodes_for_lost(sim: Simu
         assert "NoExecute" not in taints
 
 
-async def test_a_lost_node_is_written_once_the_apiserver_answers_again(sim: Simulation, plane: Any) -> None:
-    """Teaches: what could not be written is looked at again five seconds later."""
+async def test_a_failed_node_is_marked_unknown_once_the_apiserver_is_reachable_again(
+    sim: Simulation, plane: Any
+) -> None:
     async with plane(sim, (NodeLifecycleController,)) as cluster:
         for name in ("node-1", "node-2", "node-3"):
             await cluster.node(name)
@@ -53,8 +55,8 @@ async def test_a_lost_node_is_written_once_the_apiserver_answers_again(sim: Simu
         assert ready(await cluster.get(NODES, "node-1")) == "Unknown"
 
 
-async def test_an_eviction_is_tried_again_when_the_apiserver_was_not_reached(sim: Simulation, plane: Any) -> None:
-    """Teaches: a request that gets no answer is given up after 30 s; five of them, and the Pod is let be."""
+async def test_an_eviction_is_retried_when_the_apiserver_is_unreachable(sim: Simulation, plane: Any) -> None:
+    """A request without a response times out after 30 s. The controller makes at most five attempts."""
     async with plane(sim, (TaintEvictionController,)) as cluster:
         await cluster.node("node-1")
         await cluster.pod("web-1", "node-1", ready="True")
@@ -68,8 +70,9 @@ async def test_an_eviction_is_tried_again_when_the_apiserver_was_not_reached(sim
         assert story[-1] == (360.02, True)
 
 
-async def test_the_sweep_goes_on_after_a_failure(sim: Simulation, plane: Any) -> None:
-    """Teaches: a node is only believed to be gone when the apiserver says so."""
+async def test_pod_gc_deletes_orphaned_pods_only_after_the_apiserver_confirms_the_node_is_gone(
+    sim: Simulation, plane: Any
+) -> None:
     async with plane(sim, (PodGarbageCollector,)) as cluster:
         await cluster.node("node-1", beating=False)
         await cluster.pod("web-1", "node-1", ready="True")

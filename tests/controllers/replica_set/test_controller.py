@@ -20,8 +20,9 @@ from kubesim.sim import Simulation
 Make = Callable[..., Object]
 
 
-async def test_a_set_creates_its_pods_and_says_so(sim: Simulation, make_world: Any, make_replica_set: Make) -> None:
-    """Teaches: three Pods made from the template, owned, labelled, and an event each."""
+async def test_a_replica_set_creates_its_pods_and_records_events(
+    sim: Simulation, make_world: Any, make_replica_set: Make
+) -> None:
     async with make_world(sim) as world:
         await world.client.create(REPLICA_SETS, make_replica_set(3))
         await world.run_for(1)
@@ -41,10 +42,10 @@ async def test_a_set_creates_its_pods_and_says_so(sim: Simulation, make_world: A
         }  # fmt: skip
 
 
-async def test_the_first_status_is_of_before_the_pods_were_created(
+async def test_the_first_status_shows_the_state_before_the_pods_were_created(
     sim: Simulation, make_world: Any, make_replica_set: Make
 ) -> None:
-    """Teaches: a sync reports what it saw at its beginning, as the recordings show."""
+    """A sync reports the state at its start, as recordings of real clusters show."""
     async with make_world(sim) as world:
         await world.client.create(REPLICA_SETS, make_replica_set(2))
         await world.run_for(0.1)
@@ -59,7 +60,6 @@ async def test_the_first_status_is_of_before_the_pods_were_created(
 async def test_a_deleted_pod_is_replaced_while_it_still_terminates(
     sim: Simulation, make_world: Any, make_replica_set: Make
 ) -> None:
-    """Teaches: a Pod stops counting the moment it is deleted, not when it is gone."""
     async with make_world(sim) as world:
         await world.client.create(REPLICA_SETS, make_replica_set(2))
         await world.run_for(1)
@@ -73,7 +73,6 @@ async def test_a_deleted_pod_is_replaced_while_it_still_terminates(
 
 
 async def test_a_failed_pod_is_replaced_and_kept(sim: Simulation, make_world: Any, make_replica_set: Make) -> None:
-    """Teaches: a Pod that ended is no replica; deleting it is left to Pod garbage collection."""
     async with make_world(sim) as world:
         await world.client.create(REPLICA_SETS, make_replica_set(2))
         await world.run_for(1)
@@ -88,7 +87,6 @@ async def test_a_failed_pod_is_replaced_and_kept(sim: Simulation, make_world: An
 async def test_a_relabelled_pod_is_released_and_replaced(
     sim: Simulation, make_world: Any, make_replica_set: Make
 ) -> None:
-    """Teaches: how to take a Pod out of service and still look at it."""
     async with make_world(sim) as world:
         await world.client.create(REPLICA_SETS, make_replica_set(2))
         await world.run_for(1)
@@ -102,7 +100,6 @@ async def test_a_relabelled_pod_is_released_and_replaced(
 async def test_a_matching_orphan_is_adopted_and_counts(
     sim: Simulation, make_world: Any, make_replica_set: Make
 ) -> None:
-    """Teaches: a bare Pod with the right label becomes a replica; a surplus one goes at once."""
     async with make_world(sim) as world:
         template = make_replica_set(1)["spec"]["template"]
         for name in ("one", "two"):
@@ -116,10 +113,10 @@ async def test_a_matching_orphan_is_adopted_and_counts(
         assert len(world.events("SuccessfulDelete")) == 1
 
 
-async def test_refused_creations_are_told_noted_and_tried_again_ever_later(
+async def test_rejected_creations_set_a_condition_and_are_retried_with_backoff(
     sim: Simulation, make_world: Any, make_replica_set: Make
 ) -> None:
-    """Teaches: 5 ms doubling; the second batch is not tried when the first fails; success clears the condition."""
+    """The backoff starts at 5 ms and doubles. The second batch is skipped when the first fails."""
     async with make_world(sim) as world:
         world.refuse(ForbiddenError("exceeded quota: q"), "create", PODS)
         await world.client.create(REPLICA_SETS, make_replica_set(4))
@@ -139,10 +136,9 @@ async def test_refused_creations_are_told_noted_and_tried_again_ever_later(
         assert "conditions" not in world.one(REPLICA_SETS, "web")["status"]
 
 
-async def test_a_refused_deletion_is_told_and_tried_again(
+async def test_a_rejected_deletion_is_reported_and_retried(
     sim: Simulation, make_world: Any, make_replica_set: Make
 ) -> None:
-    """Teaches: the same condition for the other direction."""
     async with make_world(sim) as world:
         await world.client.create(REPLICA_SETS, make_replica_set(3))
         await world.run_for(1)
@@ -158,10 +154,10 @@ async def test_a_refused_deletion_is_told_and_tried_again(
         assert "conditions" not in world.one(REPLICA_SETS, "web")["status"]
 
 
-async def test_a_creation_whose_answer_was_lost_is_not_repeated_blindly(
+async def test_a_creation_whose_response_was_lost_is_not_repeated_blindly(
     sim: Simulation, make_world: Any, make_replica_set: Make
 ) -> None:
-    """Teaches: after a lost answer the Pod may exist; it is counted once the cache shows it."""
+    """The Pod may exist although the response was lost. It is counted once it appears in the cache."""
     async with make_world(sim) as world:
         world.refuse(TransportError("timed out", definite=False), "create", PODS, times=1)
         await world.client.create(REPLICA_SETS, make_replica_set(3))
@@ -170,10 +166,9 @@ async def test_a_creation_whose_answer_was_lost_is_not_repeated_blindly(
         assert world.events("FailedCreate") == ["Error creating: timed out"]
 
 
-async def test_a_status_that_met_a_conflict_is_written_upon_the_latest(
+async def test_a_status_update_is_retried_on_the_latest_version_after_a_conflict(
     sim: Simulation, make_world: Any, make_replica_set: Make
 ) -> None:
-    """Teaches: someone wrote meanwhile; read again, write again, without waiting for the back-off."""
     async with make_world(sim) as world:
         world.refuse(make_conflict(REPLICA_SETS, "web"), "update", REPLICA_SETS, times=1)
         await world.client.create(REPLICA_SETS, make_replica_set(1))
@@ -185,7 +180,6 @@ async def test_a_status_that_met_a_conflict_is_written_upon_the_latest(
 async def test_a_set_that_is_being_deleted_creates_nothing(
     sim: Simulation, make_world: Any, make_replica_set: Make
 ) -> None:
-    """Teaches: while a finalizer holds it, a set only watches its Pods go."""
     async with make_world(sim) as world:
         held = make_replica_set(2)
         held = {**held, "metadata": {**held["metadata"], "finalizers": ["example.com/hold"]}}
@@ -201,7 +195,6 @@ async def test_a_set_that_is_being_deleted_creates_nothing(
 async def test_a_pod_is_adopted_when_it_is_labelled_later(
     sim: Simulation, make_world: Any, make_replica_set: Make
 ) -> None:
-    """Teaches: the way back of a Pod that was taken out for a look."""
     async with make_world(sim) as world:
         await world.client.create(REPLICA_SETS, make_replica_set(1))
         await world.run_for(1)
@@ -217,7 +210,6 @@ async def test_a_pod_is_adopted_when_it_is_labelled_later(
 async def test_two_sets_with_one_selector_never_share_a_pod(
     sim: Simulation, make_world: Any, make_replica_set: Make
 ) -> None:
-    """Teaches: labels say what could be mine, the owner reference says what is."""
     async with make_world(sim) as world:
         for name in ("one", "two"):
             named = make_replica_set(2)
@@ -228,7 +220,6 @@ async def test_two_sets_with_one_selector_never_share_a_pod(
 
 
 async def test_min_ready_seconds_delay_availability(sim: Simulation, make_world: Any, make_replica_set: Make) -> None:
-    """Teaches: ready at once, available ten seconds later, without any event that would wake the controller."""
     async with make_world(sim) as world:
         await world.client.create(REPLICA_SETS, make_replica_set(1, minReadySeconds=10))
         await world.run_for(9.9)
@@ -238,8 +229,9 @@ async def test_min_ready_seconds_delay_availability(sim: Simulation, make_world:
         assert world.one(REPLICA_SETS, "web")["status"]["availableReplicas"] == 1
 
 
-async def test_a_big_set_is_created_exactly_once(sim: Simulation, make_world: Any, make_replica_set: Make) -> None:
-    """Teaches: bursts of 500, expectations in between, and not one Pod too many."""
+async def test_a_large_replica_set_creates_no_surplus_pods(
+    sim: Simulation, make_world: Any, make_replica_set: Make
+) -> None:
     async with make_world(sim) as world:
         await world.client.create(REPLICA_SETS, make_replica_set(620))
         await world.run_for(2)
@@ -248,10 +240,10 @@ async def test_a_big_set_is_created_exactly_once(sim: Simulation, make_world: An
         assert world.events("SuccessfulDelete") == []
 
 
-async def test_a_replication_controller_does_the_same_with_a_plain_selector(
+async def test_a_replication_controller_manages_pods_with_an_equality_selector(
     sim: Simulation, make_world: Any, make_replica_set: Make
 ) -> None:
-    """Teaches: the elder kind; its status has no terminatingReplicas."""
+    """The status of a ReplicationController has no terminatingReplicas."""
     async with make_world(sim) as world:
         elder = make_replica_set(2, selector={"app": "web"})
         await world.client.create(
@@ -268,8 +260,8 @@ async def test_a_replication_controller_does_the_same_with_a_plain_selector(
         }  # fmt: skip
 
 
-async def test_nobody_acts_on_a_cache_older_than_the_own_last_write() -> None:
-    """Teaches: the v1.36 check, in its words; once the cache has caught up it is silent."""
+async def test_a_sync_is_postponed_while_the_cache_is_older_than_its_last_write() -> None:
+    """The check and its message are those of Kubernetes v1.36."""
     informer = Informer(PODS)
     informer.revision = 7
     writes = ConsistencyStore()

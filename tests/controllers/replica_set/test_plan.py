@@ -28,8 +28,7 @@ def pods(count: int) -> list[Stored]:
     return [pod(f"p{number:04d}") for number in range(count)]
 
 
-def test_the_gap_is_closed_from_both_sides() -> None:
-    """Teaches: a controller compares what is with what should be; it does not care how it came to be."""
+def test_the_plan_creates_missing_pods_and_deletes_surplus_ones() -> None:
     three = pods(3)
     assert plan_replicas("ReplicaSet web", 3, three, list, NOW) == ReplicaPlan(IN_SYNC(desired=3, actual=3))
     assert plan_replicas("ReplicaSet web", 5, three, list, NOW) == ReplicaPlan(
@@ -42,14 +41,12 @@ def test_the_gap_is_closed_from_both_sides() -> None:
 
 
 def test_one_step_creates_or_deletes_at_most_500() -> None:
-    """Teaches: big changes happen in bursts, each waiting until the cache has seen the one before."""
     assert plan_replicas("ReplicaSet web", 5000, [], list, NOW).create == BURST_REPLICAS
     assert len(plan_replicas("ReplicaSet web", 0, pods(501), list, NOW).delete) == BURST_REPLICAS
 
 
 @given(st.integers(0, 50), st.integers(0, 50))
-def test_carrying_a_plan_out_leaves_what_was_wanted(desired: int, existing: int) -> None:
-    """Teaches: one step is enough below the burst."""
+def test_applying_a_plan_reaches_the_desired_replica_count(desired: int, existing: int) -> None:
     there = pods(existing)
     plan = plan_replicas("ReplicaSet web", desired, there, lambda: there, NOW)
     assert existing + plan.create - len(plan.delete) == desired
@@ -58,7 +55,6 @@ def test_carrying_a_plan_out_leaves_what_was_wanted(desired: int, existing: int)
 
 
 def test_a_pod_is_available_once_it_was_ready_for_long_enough() -> None:
-    """Teaches: minReadySeconds keeps a Pod that crashes after a second from counting."""
     active = [pod("a", "2024-01-13T09:59:50Z"), pod("b", "2024-01-13T09:59:57Z"), pod("c")]
     counts = count_replicas(active, 0, {}, 10, NOW)
     assert counts == ReplicaCounts(3, 3, 2, 1, 0, 7.0, active[2:])
@@ -66,13 +62,12 @@ def test_a_pod_is_available_once_it_was_ready_for_long_enough() -> None:
 
 
 def test_fully_labeled_pods_carry_all_labels_of_the_template() -> None:
-    """Teaches: the selector is often only a part of the template's labels."""
     active = [pod("a", labels={"app": "web", "tier": "x", "more": "y"}), pod("b", labels={"app": "web"})]
     assert count_replicas(active, 2, {"app": "web", "tier": "x"}, 0, NOW).fully_labeled == 1
 
 
-def test_a_status_leaves_zeros_out_but_says_how_many_replicas() -> None:
-    """Teaches: what is absent from a Go status is zero; a real cluster's first status looks like this."""
+def test_the_status_omits_zero_counts_but_always_has_replicas() -> None:
+    """This matches the first status that a real cluster writes."""
     empty = calculate_status(ReplicaCounts(), 1, (), terminating=True)
     assert empty == {"replicas": 0, "terminatingReplicas": 0, "observedGeneration": 1}
     full = calculate_status(ReplicaCounts(3, 3, 2, 1), 4, (), terminating=False)
@@ -81,8 +76,8 @@ def test_a_status_leaves_zeros_out_but_says_how_many_replicas() -> None:
     ]  # fmt: skip
 
 
-def test_a_failure_is_noted_once_and_cleared_by_success() -> None:
-    """Teaches: the condition keeps the first message; later tries fail with other Pod names and the same reason."""
+def test_the_failure_condition_is_set_once_and_cleared_by_success() -> None:
+    """The condition keeps the first message, although later attempts fail with other Pod names."""
     first = failure_conditions((), -2, ValueError("quota"), "2024-01-13T10:00:00Z")
     assert first == [
         {
@@ -95,6 +90,5 @@ def test_a_failure_is_noted_once_and_cleared_by_success() -> None:
 
 
 @pytest.mark.parametrize(("surplus", "reason"), [(-1, "FailedCreate"), (1, "FailedDelete")])
-def test_the_reason_says_which_way_it_failed(surplus: int, reason: str) -> None:
-    """Teaches: there is one condition for both."""
+def test_the_failure_reason_distinguishes_creation_from_deletion(surplus: int, reason: str) -> None:
     assert failure_conditions((), surplus, ValueError(), "")[0]["reason"] == reason

@@ -190,7 +190,7 @@ async def test_the_next_sync_is_when_the_first_pod_becomes_available(sim):
     assert test.requeues == set()
 
 
-async def test_a_new_pod_gets_its_identity_and_copies_of_the_claim_templates(sim):
+async def test_a_new_pod_gets_its_identity_and_copies_of_the_volume_claim_templates(sim):
     metadata = {"name": "data", "labels": {"a": "b", "app": "x"}, "annotations": {"c": "d"}, "finalizers": ["e/f"]}
     pod_template = template(volumes=[{"name": "data", "emptyDir": {}}, {"name": "tmp", "emptyDir": {}}])
     pod_template["metadata"] |= {"annotations": {"g": "h"}, "finalizers": ["i/j"]}
@@ -254,7 +254,7 @@ async def test_a_sync_waits_until_the_cache_has_the_objects_that_it_created(sim,
     assert (await test.sync(), type(test.error)) == ([], StaleCacheError)
 
 
-async def test_a_pending_pod_gets_a_deleted_claim_again(sim):
+async def test_the_deleted_pvc_of_a_pending_pod_is_recreated(sim):
     test = harness(sim, stateful_set(**CLAIMS), "P")
     assert await test.sync() == [f"create {PVC} data-web-0", "status"]
     test.put(make(PVC, "data-web-0", deleted=True))
@@ -312,7 +312,7 @@ def claim_harness(sim, replicas, when_deleted, when_scaled, references, *pods):
         (1, "Retain", "Retain", "earlier-pod", None),
     ],
 )
-async def test_the_retention_policy_sets_the_owner_of_a_claim(sim, replicas, when_deleted, when_scaled, before, after):
+async def test_the_retention_policy_sets_the_owner_of_a_pvc(sim, replicas, when_deleted, when_scaled, before, after):
     test = claim_harness(sim, replicas, when_deleted, when_scaled, before, OWN_POD)
     await test.sync()
     written = [claim["metadata"].get("ownerReferences", []) for claim in test.sent(f"update {PVC}")]
@@ -331,7 +331,7 @@ async def test_the_retention_policy_sets_the_owner_of_a_claim(sim, replicas, whe
         ("Retain", "Delete", "earlier-pod", []),
     ],
 )
-async def test_a_claim_with_another_owner_is_reported_or_awaited(sim, when_deleted, when_scaled, references, reasons):
+async def test_a_pvc_with_another_owner_is_reported_or_awaited(sim, when_deleted, when_scaled, references, reasons):
     surplus = member(1)  # It is not deleted before the desired Pod is available.
     test = claim_harness(sim, 1, when_deleted, when_scaled, references, surplus)
     await test.sync()
@@ -339,7 +339,7 @@ async def test_a_claim_with_another_owner_is_reported_or_awaited(sim, when_delet
     assert test.names("delete") == []
 
 
-async def test_a_failed_update_of_a_claim_is_reported_and_protects_the_pod(sim):
+async def test_a_failed_update_of_a_pvc_is_reported_and_protects_the_pod(sim):
     test = claim_harness(sim, 0, "Retain", "Delete", "", OWN_POD)
     test.errors["update"] = ConflictError("stale")
     assert await test.sync() == [f"update {PVC} data-web-0", "status"]
@@ -360,7 +360,7 @@ async def test_a_pod_must_match_by_name_too(sim, deleted, patched):
 
 
 @pytest.mark.parametrize(("name", "ordinal"), [("a-b-12", 12), ("12", -1), ("a-", -1), ("a-2147483648", -1)])
-def test_the_ordinal_ends_the_name(name, ordinal):
+def test_the_ordinal_is_the_suffix_of_the_pod_name(name, ordinal):
     assert get_ordinal(name) == ordinal
 
 
@@ -401,7 +401,7 @@ async def test_orphan_revisions_are_adopted_and_those_that_do_not_match_are_igno
 
 
 @pytest.mark.parametrize(("error", "owners"), [(ForbiddenError("quota"), ["set"]), (AlreadyExistsError("exists"), [])])
-async def test_the_retention_policy_applies_to_the_claim_of_a_rejected_pod(sim, error, owners):
+async def test_the_retention_policy_applies_to_the_pvc_of_a_rejected_pod(sim, error, owners):
     test = claim_harness(sim, 1, "Delete", "Retain", "")
     test.errors["create Pod"] = error
     await test.sync()

@@ -1,4 +1,4 @@
-"""Claims find volumes, and volumes outlive claims."""
+"""The PersistentVolume controller: binding PVCs to PVs, and reclaiming PVs."""
 
 from __future__ import annotations
 
@@ -49,7 +49,6 @@ async def phase(cluster: SimCluster, name: str) -> str:
 
 @pytest.mark.cluster(nodes=1)
 async def test_the_smallest_volume_that_is_large_enough_is_bound(cluster: SimCluster) -> None:
-    """Teaches: a binding is two references: the volume names the claim, the claim the volume."""
     for name, size in (("big", "10Gi"), ("small", "1Gi"), ("middle", "2Gi")):
         await cluster.apply(volume(name, size))
     await cluster.run_for(1)
@@ -69,8 +68,7 @@ async def test_the_smallest_volume_that_is_large_enough_is_bound(cluster: SimClu
 
 
 @pytest.mark.cluster(nodes=1)
-async def test_a_volume_whose_claim_is_gone_is_released_and_stays_so(cluster: SimCluster) -> None:
-    """Teaches: with Retain an administrator decides about the data before the volume is used again."""
+async def test_a_retained_pv_stays_released_after_its_pvc_is_deleted(cluster: SimCluster) -> None:
     await cluster.apply(volume("one", "1Gi"))
     await cluster.run_for(1)
     await cluster.apply(claim("data", "1Gi"))
@@ -85,7 +83,6 @@ async def test_a_volume_whose_claim_is_gone_is_released_and_stays_so(cluster: Si
 
 @pytest.mark.cluster(nodes=1)
 async def test_a_host_path_outside_tmp_is_never_deleted(cluster: SimCluster) -> None:
-    """Teaches: the policy Delete fails without a deleter for the kind of volume."""
     await cluster.apply(volume("one", "1Gi", persistentVolumeReclaimPolicy="Delete"))
     await cluster.run_for(1)
     await cluster.apply(claim("data", "1Gi"))
@@ -98,8 +95,7 @@ async def test_a_host_path_outside_tmp_is_never_deleted(cluster: SimCluster) -> 
 
 
 @pytest.mark.cluster(nodes=1)
-async def test_a_claim_that_waits_says_for_what(cluster: SimCluster) -> None:
-    """Teaches: no class and no volume, a class that does not exist, a provisioner outside, a first consumer."""
+async def test_a_pending_pvc_gets_an_event_with_the_reason(cluster: SimCluster) -> None:
     for name, mode in (("now", "Immediate"), ("later", "WaitForFirstConsumer")):
         class_ = {"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "metadata": {"name": name}}
         await cluster.apply({**class_, "provisioner": "example.com/p", "volumeBindingMode": mode})
@@ -122,8 +118,8 @@ async def test_a_claim_that_waits_says_for_what(cluster: SimCluster) -> None:
 
 
 @pytest.mark.cluster(nodes=1)
-async def test_a_volume_that_arrives_later_is_found_at_the_next_look(cluster: SimCluster) -> None:
-    """Teaches: pending claims are synced every 15 s; a new volume causes no sync."""
+async def test_a_pv_that_is_created_later_is_bound_at_the_next_resync(cluster: SimCluster) -> None:
+    """Pending PVCs are synced every 15 s. A new PV does not trigger their sync."""
     await cluster.apply(claim("data", "1Gi"))
     await cluster.run_for(1)
     await cluster.apply(volume("one", "1Gi"))
@@ -139,8 +135,7 @@ def message(cluster: SimCluster) -> str:
 
 
 @pytest.mark.cluster(nodes=1)
-async def test_a_pod_waits_for_its_claims(cluster: SimCluster) -> None:
-    """Teaches: no claim, an unbound claim, a bound one: three answers of the scheduler."""
+async def test_a_pod_is_unschedulable_until_its_pvc_exists_and_is_bound(cluster: SimCluster) -> None:
     await cluster.apply(pod("p", "data"))
     await cluster.run_for(1)
     assert message(cluster).startswith('0/1 nodes are available: persistentvolumeclaim "data" not found.')
@@ -153,8 +148,7 @@ async def test_a_pod_waits_for_its_claims(cluster: SimCluster) -> None:
 
 
 @pytest.mark.cluster(nodes=1)
-async def test_a_claim_stays_only_while_its_own_pods_run(cluster: SimCluster) -> None:
-    """Teaches: a claim that is being deleted waits for the Pods that mount it, and for no others."""
+async def test_a_deleted_pvc_is_kept_only_while_a_pod_uses_it(cluster: SimCluster) -> None:
     await cluster.apply(volume("one", "1Gi"), claim("data", "1Gi"), pod("user", "data"), pod("neighbour"))
     await cluster.run_for(30)
     assert cluster.count(PODS, phase="Running") == 2
@@ -167,8 +161,7 @@ async def test_a_claim_stays_only_while_its_own_pods_run(cluster: SimCluster) ->
 
 
 @pytest.mark.cluster(nodes=1)
-async def test_a_class_that_waits_for_a_consumer_is_bound_once_there_is_one(cluster: SimCluster) -> None:
-    """Teaches: with WaitForFirstConsumer the scheduler chooses the node first, then the volume is bound."""
+async def test_a_wait_for_first_consumer_pvc_is_bound_once_a_pod_uses_it(cluster: SimCluster) -> None:
     class_ = {"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "metadata": {"name": "later"}}
     later = {"provisioner": "kubernetes.io/no-provisioner", "volumeBindingMode": "WaitForFirstConsumer"}
     await cluster.apply({**class_, **later})
@@ -187,8 +180,7 @@ async def test_a_class_that_waits_for_a_consumer_is_bound_once_there_is_one(clus
 
 
 @pytest.mark.cluster(nodes=1)
-async def test_an_attributes_class_stays_while_a_claim_names_it(cluster: SimCluster) -> None:
-    """Teaches: a finalizer keeps the class; the protection controller takes it away after the last user."""
+async def test_a_deleted_attributes_class_is_kept_while_a_pvc_references_it(cluster: SimCluster) -> None:
     kind = {
         "apiVersion": "storage.k8s.io/v1",
         "kind": "VolumeAttributesClass",

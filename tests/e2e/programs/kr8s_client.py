@@ -1,4 +1,4 @@
-"""What a program with kr8s does; ends with code 0 if all of it worked."""
+"""A sample program that uses kr8s. It exits with code 0 if everything worked."""
 
 import kr8s
 from kr8s.objects import ConfigMap, Deployment, Pod

@@ -1,4 +1,4 @@
-"""Stands in for the HTTPS port of a real kubelet: `kubelet_port.py KUBELET.yaml`. It answers with what it was asked."""
+"""A fake of a real kubelet's HTTPS port: `kubelet_port.py KUBELET.yaml`. It echoes each request."""
 
 import json
 import ssl

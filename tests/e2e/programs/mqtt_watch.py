@@ -1,4 +1,4 @@
-"""Listens to everything below a topic, as a program of somebody else would, and prints a line for each message."""
+"""An external MQTT client that subscribes to everything below a topic and prints a line for each message."""
 
 from __future__ import annotations
 

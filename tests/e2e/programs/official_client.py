@@ -1,4 +1,4 @@
-"""What a program with the official `kubernetes` client does; ends with code 0 if all of it worked."""
+"""A sample program that uses the official `kubernetes` client. It exits with code 0 if everything worked."""
 
 from kubernetes import client, config, dynamic, watch
 from kubernetes.client.rest import ApiException

@@ -1,4 +1,4 @@
-"""Plays lessons and the starts of exercises; as a program, in Pyodide, all of them."""
+"""Runs lessons and the setup of exercises. As a program, in Pyodide, it runs all of them."""
 
 import json
 from hashlib import sha256

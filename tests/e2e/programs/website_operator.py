@@ -1,4 +1,4 @@
-"""A kopf operator: a Website becomes a Deployment that belongs to it, and says so in its status."""
+"""A kopf operator that creates a Deployment owned by each Website and reports it in the Website's status."""
 
 import kopf
 import kubernetes

@@ -1,8 +1,7 @@
-"""What clients of a cluster did and saw, and whether one etcd that never fails could have answered the same.
+"""Records the requests and responses of a cluster's clients, and checks that the history is linearizable.
 
-Revisions give away the order in which the cluster says that everything happened. So a history is linearizable if that
-order explains every answer, and if it never turns real time round: what had been answered before something was asked
-has the smaller revision.
+Revisions give the order in which the cluster applied the operations. A history is linearizable if that order explains
+every response and respects real time: an operation that completed before another one began has the smaller revision.
 """
 
 from __future__ import annotations

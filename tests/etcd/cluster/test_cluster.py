@@ -1,4 +1,4 @@
-"""What a cluster of three does when something of it fails, in exact times."""
+"""Failures in a three-member etcd cluster, with exact timings."""
 
 from __future__ import annotations
 
@@ -16,8 +16,7 @@ from tests.etcd.cluster.trouble import started
 A = RangeRequest(b"a")
 
 
-async def test_a_healthy_cluster_answers_in_no_time_and_then_rests(sim: Simulation) -> None:
-    """Teaches: on a perfect network agreement costs no time, and members that know all need no heartbeats."""
+async def test_a_healthy_cluster_commits_in_zero_virtual_time_and_then_quiesces(sim: Simulation) -> None:
     etcd = started(sim)
     await next_turn()
     assert (await etcd.put(PutRequest(b"a", b"1"))).revision == 2
@@ -29,7 +28,6 @@ async def test_a_healthy_cluster_answers_in_no_time_and_then_rests(sim: Simulati
 
 
 async def test_writes_stall_for_an_election_when_the_leader_dies(sim: Simulation) -> None:
-    """Teaches: a write that was on its way to the dead leader is not answered; those after it wait for a new one."""
     etcd = started(sim)
     await next_turn()
     await etcd.put(PutRequest(b"a", b"1"))
@@ -45,8 +43,7 @@ async def test_writes_stall_for_an_election_when_the_leader_dies(sim: Simulation
     assert etcd.cluster.leader not in ("", dead)
 
 
-async def test_without_a_majority_nothing_is_written_and_old_news_can_be_read(sim: Simulation) -> None:
-    """Teaches: one of three may not decide alone; it can only say what it last knew, to who asks for no more."""
+async def test_without_quorum_writes_time_out_and_only_serializable_reads_work(sim: Simulation) -> None:
     etcd = started(sim)
     await next_turn()
     await etcd.put(PutRequest(b"a", b"1"))
@@ -62,8 +59,7 @@ async def test_without_a_majority_nothing_is_written_and_old_news_can_be_read(si
     assert (await etcd.range(A)).kvs[0].value == b"3"
 
 
-async def test_a_leader_on_the_small_side_of_a_partition_steps_down(sim: Simulation) -> None:
-    """Teaches: it could otherwise answer reads with what has long been overwritten."""
+async def test_a_leader_on_the_minority_side_of_a_partition_steps_down(sim: Simulation) -> None:
     etcd = started(sim)
     await next_turn()
     await etcd.put(PutRequest(b"a", b"1"))
@@ -79,8 +75,7 @@ async def test_a_leader_on_the_small_side_of_a_partition_steps_down(sim: Simulat
     assert {replica.raft.leader for replica in etcd.cluster.replicas.values()} != {0}
 
 
-async def test_a_watch_goes_on_at_another_member(sim: Simulation) -> None:
-    """Teaches: it knows up to which revision it was told, so nothing is missed and nothing comes twice."""
+async def test_a_watch_resumes_on_another_member_without_gaps_or_duplicates(sim: Simulation) -> None:
     etcd = started(sim)
     await next_turn()
     watch = etcd.watch(WatchRequest(b"a"))
@@ -93,8 +88,8 @@ async def test_a_watch_goes_on_at_another_member(sim: Simulation) -> None:
     assert [event.kv.value for event in (await watch.next()).events] == [b"2"]
 
 
-async def test_a_lease_ends_once_whoever_leads(sim: Simulation) -> None:
-    """Teaches: all members count the time, and the leader alone has the keys deleted, through the log."""
+async def test_a_lease_expires_exactly_once_after_a_leader_change(sim: Simulation) -> None:
+    """All members track the TTL, but only the leader proposes the deletion of the keys."""
     etcd = started(sim)
     await next_turn()
     lease = await etcd.lease_grant(10)
@@ -110,7 +105,6 @@ async def test_a_lease_ends_once_whoever_leads(sim: Simulation) -> None:
 
 
 async def test_a_member_that_missed_much_gets_a_snapshot(sim: Simulation, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Teaches: a log cannot be kept for ever; the state stands for it, and old revisions are not in it."""
     etcd = started(sim)
     await next_turn()
     monkeypatch.setattr("kubesim.etcd.replica.ENTRIES_KEPT", 5)
@@ -130,10 +124,9 @@ async def test_a_member_that_missed_much_gets_a_snapshot(sim: Simulation, monkey
     assert late.store.current_kvs()[0].value == b"last"
 
 
-async def test_a_cluster_that_a_user_keeps_survives_the_process(
+async def test_a_persistent_cluster_survives_a_restart_and_rejects_writes_on_a_full_disk(
     sim: Simulation, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Teaches: what the members agree on is kept on a real disk before anybody hears of it; a full one stops them."""
     etcd = started(sim)
     await next_turn()
     etcd.attach_storage(Storage(tmp_path))
@@ -159,8 +152,7 @@ async def test_a_cluster_that_a_user_keeps_survives_the_process(
     assert found.kvs[0].value == b"3", "it had been agreed on, and took effect when there was room"
 
 
-async def test_a_slow_disk_slows_a_write_only_if_it_is_needed_for_a_majority(sim: Simulation) -> None:
-    """Teaches: two of three disks are enough, so the slowest one costs nothing."""
+async def test_a_slow_disk_slows_a_write_only_if_it_is_needed_for_quorum(sim: Simulation) -> None:
     etcd = started(sim)
     await next_turn()
     await etcd.put(PutRequest(b"a", b"1"))
@@ -174,8 +166,8 @@ async def test_a_slow_disk_slows_a_write_only_if_it_is_needed_for_a_majority(sim
     assert sim.clock.now() == began + 0.5
 
 
-async def test_a_member_with_a_damaged_log_stays_away_until_it_gets_a_new_disk(sim: Simulation) -> None:
-    """Teaches: what it once promised is gone with its disk, so it joins as another member and gets everything anew."""
+async def test_a_member_with_a_damaged_log_stays_down_until_it_gets_a_new_disk(sim: Simulation) -> None:
+    """Its votes and entries are lost with its disk, so it joins as a new member."""
     etcd = started(sim)
     await next_turn()
     await etcd.put(PutRequest(b"a", b"1"))
@@ -191,8 +183,7 @@ async def test_a_member_with_a_damaged_log_stays_away_until_it_gets_a_new_disk(s
     assert etcd.cluster.replicas["etcd-2"].store.current_kvs() == etcd.store.current_kvs()
 
 
-async def test_one_full_database_stops_whatever_needs_room(sim: Simulation) -> None:
-    """Teaches: reads and deletions go on, and the alarm ends when somebody disarms it."""
+async def test_one_full_member_blocks_puts_and_lease_grants_but_not_reads_or_deletes(sim: Simulation) -> None:
     etcd = started(sim)
     await next_turn()
     await etcd.put(PutRequest(b"a", b"1"))
@@ -207,7 +198,7 @@ async def test_one_full_database_stops_whatever_needs_room(sim: Simulation) -> N
 
 
 async def test_a_restored_snapshot_begins_with_its_old_revision(sim: Simulation) -> None:
-    """Teaches: who has seen a later revision waits for it, and misses what is written until then."""
+    """A watch from a later revision waits for that revision and misses the writes before it."""
     etcd = started(sim)
     await next_turn()
     await etcd.put(PutRequest(b"a", b"1"))
@@ -223,8 +214,8 @@ async def test_a_restored_snapshot_begins_with_its_old_revision(sim: Simulation)
     assert [event.kv.value for event in (await watch.next()).events] == [b"8"]
 
 
-async def test_a_restored_snapshot_with_higher_revisions_ends_every_watch(sim: Simulation) -> None:
-    """Teaches: a watch that hears that its revision is compacted makes its reader list again."""
+async def test_a_restore_with_a_revision_bump_ends_every_watch(sim: Simulation) -> None:
+    """A watch whose revision is compacted makes its client list again."""
     etcd = started(sim)
     await next_turn()
     await etcd.put(PutRequest(b"a", b"1"))

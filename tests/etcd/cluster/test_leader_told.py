@@ -1,4 +1,4 @@
-"""What the trace says of the leader, and whom a client talks to when several of its requests fail together."""
+"""Leader changes in the trace, and client failover when several requests fail together."""
 
 from __future__ import annotations
 
@@ -11,8 +11,7 @@ from kubesim.sim import Simulation, next_turn
 from tests.etcd.cluster.trouble import started
 
 
-async def test_the_trace_tells_elections_and_a_lost_majority(sim: Simulation) -> None:
-    """Teaches: two of three elect a leader, one of three cannot."""
+async def test_the_trace_records_elections_and_the_loss_of_quorum(sim: Simulation) -> None:
     etcd = started(sim)
     await asyncio.sleep(1)
     sim.faults.crash("etcd-2")
@@ -30,8 +29,8 @@ async def test_the_trace_tells_elections_and_a_lost_majority(sim: Simulation) ->
     ]
 
 
-async def test_a_member_that_comes_back_leaves_the_leader_alone(sim: Simulation) -> None:
-    """Teaches: it asks who leads before it asks for votes (--pre-vote)."""
+async def test_a_returning_member_does_not_disrupt_the_leader(sim: Simulation) -> None:
+    """This is the effect of --pre-vote."""
     started(sim)
     await asyncio.sleep(1)
     sim.faults.crash("etcd-1")
@@ -46,8 +45,7 @@ async def test_a_member_that_comes_back_leaves_the_leader_alone(sim: Simulation)
     ]
 
 
-async def test_a_write_that_was_lost_with_its_leader_is_told_so(sim: Simulation) -> None:
-    """Teaches: after a leader was lost the members elect another one within two election timeouts."""
+async def test_a_write_lost_with_its_leader_times_out_with_the_leader_failure_message(sim: Simulation) -> None:
     etcd = started(sim)
     await asyncio.sleep(1)
     sim.faults.crash("etcd-2")
@@ -58,8 +56,8 @@ async def test_a_write_that_was_lost_with_its_leader_is_told_so(sim: Simulation)
         await etcd.put(PutRequest(b"a", b"2"))
 
 
-async def test_requests_that_fail_together_leave_a_member_once(sim: Simulation) -> None:
-    """Teaches: if each of them went on by one member, they would meet again at one that is cut off."""
+async def test_requests_that_fail_together_cause_only_one_failover(sim: Simulation) -> None:
+    """If each request advanced by one member, the client could return to the partitioned member."""
     etcd = started(sim)
     await next_turn()
     for other in ("etcd-0", "etcd-1"):

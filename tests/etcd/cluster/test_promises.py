@@ -1,6 +1,6 @@
-"""What etcd promises its clients, whatever happens to its members.
+"""etcd's guarantees to its clients under member failures.
 
-`ETCD_SCHEDULES=10000 pytest tests/etcd/cluster/test_promises.py` runs as many as it says.
+`ETCD_SCHEDULES=10000 pytest tests/etcd/cluster/test_promises.py` sets the number of schedules.
 """
 
 from __future__ import annotations
@@ -24,8 +24,7 @@ PLANTED_SCHEDULES_MAX = 400
 @pytest.mark.slow
 @pytest.mark.timeout(60 + SCHEDULES)
 @pytest.mark.parametrize("members", [3, 5])
-def test_answers_are_linearizable_and_watches_miss_nothing(members: int) -> None:
-    """Teaches: three machines that fail look like one that does not, but for answers that never come."""
+def test_responses_are_linearizable_and_watches_miss_nothing(members: int) -> None:
     for seed in range(SCHEDULES // 2):
         try_one(seed, members)
 
@@ -64,7 +63,6 @@ def skips_one(monkeypatch: pytest.MonkeyPatch) -> None:
 
 @pytest.mark.parametrize("plant", [forgetful, reads_alone, skips_one])
 def test_a_planted_fault_is_found(plant, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Teaches: each of these rules is there because a client would notice."""
     plant(monkeypatch)
     with pytest.raises(AssertionError):
         try_many(PLANTED_SCHEDULES_MAX)

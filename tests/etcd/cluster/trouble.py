@@ -1,4 +1,4 @@
-"""One run: clients that write, read and watch, while members die, stall and lose each other."""
+"""One run in which clients write, read and watch while members crash, stall and are partitioned."""
 
 from __future__ import annotations
 

@@ -6,13 +6,12 @@ from kubesim.etcd import DeleteRangeRequest, MvccStore, PutRequest
 from kubesim.etcd.grpc.backend import crc32c, hash_of, records, size_of
 
 
-def test_the_checksum_is_castagnolis() -> None:
-    """Teaches: the check value of CRC-32C, and that it can be continued."""
+def test_the_checksum_is_crc32c() -> None:
     assert crc32c(b"123456789") == crc32c(b"6789", crc32c(b"12345")) == 0xE3069283
 
 
 def test_a_store_has_the_hash_of_a_real_member_with_the_same_history() -> None:
-    """Teaches: the numbers are what `etcdctl endpoint hashkv` of etcd 3.5.1 printed after each step."""
+    """The expected values are what `etcdctl endpoint hashkv` of etcd 3.5.1 printed after each step."""
     store, seen = MvccStore(), []
 
     def look() -> None:
@@ -36,8 +35,7 @@ def test_a_store_has_the_hash_of_a_real_member_with_the_same_history() -> None:
     assert seen == [1084519789, 2587454935, 1883912394, 4167487610, 2431461341, 2911711839, 3823762644]
 
 
-def test_what_was_overwritten_takes_room_until_it_is_compacted() -> None:
-    """Teaches: why a database grows although the cluster does not."""
+def test_overwritten_values_use_space_until_they_are_compacted() -> None:
     store = MvccStore()
     for value in (b"old", b"older", b"new"):
         store.put(PutRequest(b"a", value))

@@ -14,7 +14,7 @@ KEY = "YQ=="
 
 
 async def test_curl_reads_keys_and_sees_a_watch(serve, sim) -> None:
-    """Teaches: bytes are base64, 64-bit numbers are strings, and what is 0 is left out."""
+    """Bytes are base64, 64-bit numbers are strings, and zero values are omitted."""
     async with serve(sim) as client, ClientSession(f"http://{LOOPBACK}:{client.port}") as http:
         await client.put(PutRequest(b"a", b"1"))
         async with http.post("/v3/kv/range", data=json.dumps({"key": KEY})) as answer:
@@ -27,8 +27,7 @@ async def test_curl_reads_keys_and_sees_a_watch(serve, sim) -> None:
             assert json.loads(await stream.content.readline())["result"]["events"] == [{"kv": kv}]
 
 
-async def test_a_refusal_is_told_in_json(serve, sim) -> None:
-    """Teaches: gRPC's code stands in the body, HTTP's nearest one in front."""
+async def test_an_error_is_returned_as_json_with_grpc_and_http_codes(serve, sim) -> None:
     async with serve(sim) as client, ClientSession(f"http://{LOOPBACK}:{client.port}") as http:
         told = {}
         for path, body in (("kv/range", "{}"), ("kv/range", "no"), ("lease/revoke", '{"ID": 7}'), ("no", "")):
@@ -37,8 +36,8 @@ async def test_a_refusal_is_told_in_json(serve, sim) -> None:
         assert list(told.values()) == [(400, "3"), (400, "3"), (404, "5"), (404, "")]
 
 
-async def test_a_page_of_another_site_is_refused(serve, sim) -> None:
-    """Teaches: a browser on this machine reaches the port, too; its user has not asked for that."""
+async def test_a_cross_origin_request_is_rejected(serve, sim) -> None:
+    """Any web page in a browser on this machine could otherwise reach the port."""
     async with serve(sim) as client, ClientSession(f"http://{LOOPBACK}:{client.port}") as http:
         own = f"http://{LOOPBACK}:{client.port}"
         renamed = f"example.com:{client.port}"  # A site whose name has come to mean this machine.
@@ -52,8 +51,7 @@ async def test_a_page_of_another_site_is_refused(serve, sim) -> None:
                 assert answer.status == status, headers
 
 
-async def test_health_and_metrics_tell_how_it_is(serve, sim) -> None:
-    """Teaches: what a probe and a dashboard ask for."""
+async def test_health_and_metrics_report_the_member_status(serve, sim) -> None:
     async with serve(sim) as client, ClientSession(f"http://{LOOPBACK}:{client.port}") as http:
         await client.put(PutRequest(b"a", b"1"))
         async with http.get("/health") as answer:
@@ -71,7 +69,7 @@ async def test_health_and_metrics_tell_how_it_is(serve, sim) -> None:
 
 
 async def test_a_full_member_is_alive_and_ready_but_not_healthy(serve, sim) -> None:
-    """Teaches: a probe must not restart an etcd for want of room, so it excludes that alarm."""
+    """A probe must not restart etcd because it is out of space, so it excludes the NOSPACE alarm."""
     async with serve(sim) as client, ClientSession(f"http://{LOOPBACK}:{client.port}") as http:
         member = (await client.call("Status", pb.StatusRequest())).header.member_id
         await client.call("Alarm", pb.AlarmRequest(action=1, memberID=member, alarm=1))

@@ -1,4 +1,4 @@
-"""The services Lock and Election: who comes first has it, and who dies loses it."""
+"""The Lock and Election services: first come, first served, and released when the holder's lease expires."""
 
 from __future__ import annotations
 
@@ -11,7 +11,6 @@ from kubesim.etcd.grpc.messages import pb
 
 
 async def test_a_lock_has_one_holder_and_goes_to_the_next_in_line(serve, sim) -> None:
-    """Teaches: in the order of coming; also if a holder's lease ends without an unlock."""
     async with serve(sim) as client:
         leases = [await client.lease_grant(1000) for _ in range(3)]
         first = await client.call("Lock", pb.LockRequest(name=b"m", lease=leases[0]))
@@ -28,7 +27,6 @@ async def test_a_lock_has_one_holder_and_goes_to_the_next_in_line(serve, sim) ->
 
 
 async def test_a_leader_proclaims_and_resigns(serve, sim) -> None:
-    """Teaches: only who leads may speak, and after a resignation nobody does."""
     async with serve(sim) as client:
         lease = await client.lease_grant(1000)
         with pytest.raises(EtcdError, match="election: no leader"):

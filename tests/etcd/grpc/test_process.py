@@ -1,4 +1,4 @@
-"""What `kubesim etcd serve` does beside serving: TLS, and refusing what cannot work."""
+"""`kubesim etcd serve`: TLS and startup errors."""
 
 from __future__ import annotations
 
@@ -17,7 +17,6 @@ from kubesim.serve.profiles.certificates import ensure
 
 
 async def test_tls_serves_grpc_and_json_to_clients_with_a_certificate(serve, sim, tmp_path: Path) -> None:
-    """Teaches: the two are told apart under TLS, too."""
     files = ensure(tmp_path)
     tls = Tls(files.server, files.server_key, files.authority)
     context = ssl.create_default_context(cafile=str(files.authority))
@@ -33,14 +32,12 @@ async def test_tls_serves_grpc_and_json_to_clients_with_a_certificate(serve, sim
         stranger.close()
 
 
-def test_a_folder_has_one_etcd(tmp_path: Path) -> None:
-    """Teaches: two processes that write one log would both lose."""
+def test_a_second_etcd_cannot_use_the_same_data_directory(tmp_path: Path) -> None:
     with locked(tmp_path), pytest.raises(ServeError, match="another etcd uses"), locked(tmp_path):
         pass
 
 
-def test_files_that_are_no_certificate_are_named(tmp_path: Path) -> None:
-    """Teaches: it is said before anything is served."""
+def test_invalid_certificate_files_are_named_in_the_error(tmp_path: Path) -> None:
     file = tmp_path / "server.crt"
     file.write_text("no certificate")
     with pytest.raises(ServeError, match=r"server\.crt"):

@@ -1,4 +1,4 @@
-"""An apiserver's etcd that is elsewhere: here one of ours, over a real socket."""
+"""An external etcd for the API server. These tests use our etcd over a real socket."""
 
 from __future__ import annotations
 
@@ -38,8 +38,7 @@ async def remote(sim: Simulation, port: int) -> AsyncIterator[RemoteMember]:
         await member.end()
 
 
-async def test_a_watch_hears_of_every_change_whoever_made_it(serve, sim) -> None:
-    """Teaches: and a copy of all revisions is at hand."""
+async def test_a_watch_receives_the_changes_of_every_client(serve, sim) -> None:
     async with serve(sim) as client:
         await client.put(PutRequest(b"a", b"before"))
         async with remote(sim, client.port) as member:
@@ -55,8 +54,8 @@ async def test_a_watch_hears_of_every_change_whoever_made_it(serve, sim) -> None
             assert member.store.compacted_revision == 4
 
 
-async def test_progress_is_told_only_when_all_is_here_that_was_answered(serve, sim) -> None:
-    """Teaches: a cache that waits for a revision would else be told too little, and wait for ever."""
+async def test_a_progress_notification_covers_every_acknowledged_write(serve, sim) -> None:
+    """Otherwise a cache that waits for a revision would get an older one and wait forever."""
     async with serve(sim) as client, remote(sim, client.port) as member:
         watch = member.watch(WatchRequest(b"quiet", start_revision=1))
         revision = (await member.put(PutRequest(b"a", b"1"))).revision
@@ -64,8 +63,8 @@ async def test_progress_is_told_only_when_all_is_here_that_was_answered(serve, s
         assert (await watch.next()).revision == revision
 
 
-async def test_another_member_is_asked_when_one_is_gone(serve, sim, unused_ports: int) -> None:
-    """Teaches: a read succeeds all the same; whoever wrote is told, for his write may have taken effect."""
+async def test_the_client_fails_over_when_a_member_is_unreachable(serve, sim, unused_ports: int) -> None:
+    """A read is retried. A write returns an error, because it may have been applied."""
     async with serve(sim) as client:
         gone = GrpcClient(LOOPBACK, unused_ports)
         member = RemoteMember(sim, [gone, GrpcClient(LOOPBACK, client.port)])
@@ -77,8 +76,7 @@ async def test_another_member_is_asked_when_one_is_gone(serve, sim, unused_ports
         await member.end()
 
 
-async def test_a_start_looks_first_what_is_there(serve, sim, tmp_path: Path) -> None:
-    """Teaches: what a real apiserver has stored is never touched."""
+async def test_startup_detects_existing_data_and_refuses_that_of_a_real_apiserver(serve, sim, tmp_path: Path) -> None:
     files = ensure(tmp_path)
     settings = Settings(
         etcd_cafile=str(files.authority), etcd_certfile=str(files.admin), etcd_keyfile=str(files.admin_key)
@@ -106,8 +104,7 @@ def trusting(files: Files) -> ssl.SSLContext:
     return context
 
 
-async def test_a_cluster_lives_on_an_etcd_elsewhere(serve, sim) -> None:
-    """Teaches: it runs in virtual time, which waits for the answers; the next cluster takes over what is there."""
+async def test_a_cluster_runs_on_an_external_etcd(serve, sim) -> None:
     async with serve(sim) as client:
         for command in ("run web --image=nginx", "label pod web is=old"):
             async with cluster_on(sim, client.port) as cluster:

@@ -1,4 +1,4 @@
-"""An etcd over gRPC answers what the store in process would."""
+"""etcd over gRPC returns the same responses as the in-process store."""
 
 from __future__ import annotations
 
@@ -32,7 +32,6 @@ ALL = (b"\0", b"\0")
 
 
 async def test_keys_are_written_read_and_deleted(serve, sim) -> None:
-    """Teaches: the messages carry all that a request and its answer have."""
     async with serve(sim) as client:
         assert (await client.put(PutRequest(b"a", b"1"))).revision == 2
         assert (await client.put(PutRequest(b"a", b"2", prev_kv=True))).prev_kv == KeyValue(b"a", b"1", 2, 2, 1)
@@ -45,7 +44,6 @@ async def test_keys_are_written_read_and_deleted(serve, sim) -> None:
 
 
 async def test_a_transaction_nests(serve, sim) -> None:
-    """Teaches: conditions and operations of every kind cross the wire."""
     is_new = Compare(b"a", CompareTarget.CREATE, CompareResult.EQUAL, 0)
     has_value = Compare(b"a", CompareTarget.VALUE, CompareResult.EQUAL, b"1")
     inner = TxnRequest((has_value,), (), (DeleteRangeRequest(b"b"),))
@@ -57,8 +55,7 @@ async def test_a_transaction_nests(serve, sim) -> None:
         assert not (await client.txn(TxnRequest((is_new,)))).succeeded
 
 
-async def test_a_refusal_has_the_words_and_the_kind_that_it_has_in_process(serve, sim) -> None:
-    """Teaches: a client reacts to the kind of an error, whatever lies between."""
+async def test_an_error_has_the_same_message_and_type_as_in_process(serve, sim) -> None:
     async with serve(sim) as client:
         with pytest.raises(EmptyKeyError):
             await client.range(RangeRequest(b""))
@@ -68,8 +65,7 @@ async def test_a_refusal_has_the_words_and_the_kind_that_it_has_in_process(serve
             await client.call("MemberPromote", pb.MemberPromoteRequest(ID=7))
 
 
-async def test_a_watch_sees_what_was_and_what_comes(serve, sim) -> None:
-    """Teaches: events in order, with what they replaced; and progress when it is asked for."""
+async def test_a_watch_receives_past_and_new_events(serve, sim) -> None:
     async with serve(sim) as client:
         await client.put(PutRequest(b"/a", b"1"))
         watch = client.watch(WatchRequest(b"/", prefix_end(b"/"), start_revision=2, prev_kv=True))
@@ -83,8 +79,7 @@ async def test_a_watch_sees_what_was_and_what_comes(serve, sim) -> None:
         assert (await watch.next()).canceled
 
 
-async def test_a_watch_from_before_a_compaction_is_told_where_history_begins(serve, sim) -> None:
-    """Teaches: what makes an apiserver answer 410 Gone."""
+async def test_a_watch_from_before_a_compaction_gets_the_compacted_revision(serve, sim) -> None:
     async with serve(sim) as client:
         for value in (b"1", b"2", b"3"):
             await client.put(PutRequest(b"a", value))
@@ -94,7 +89,6 @@ async def test_a_watch_from_before_a_compaction_is_told_where_history_begins(ser
 
 
 async def test_a_lease_lives_as_long_as_it_is_kept_alive(serve, sim) -> None:
-    """Teaches: its end deletes its keys."""
     async with serve(sim) as client:
         lease = await client.lease_grant(10)
         await client.put(PutRequest(b"a", b"", lease=lease))
@@ -108,8 +102,7 @@ async def test_a_lease_lives_as_long_as_it_is_kept_alive(serve, sim) -> None:
             await client.lease_keep_alive(lease)
 
 
-async def test_an_alarm_forbids_what_needs_room_until_it_is_disarmed(serve, sim) -> None:
-    """Teaches: a full database can still be read, and emptied."""
+async def test_an_alarm_blocks_writes_that_need_space_until_it_is_disarmed(serve, sim) -> None:
     async with serve(sim) as client:
         await client.put(PutRequest(b"a", b"1"))
         member = (await client.call("Status", pb.StatusRequest())).header.member_id
@@ -124,8 +117,7 @@ async def test_an_alarm_forbids_what_needs_room_until_it_is_disarmed(serve, sim)
         await client.put(PutRequest(b"b", b"1"))
 
 
-def test_a_large_response_is_cut_between_events() -> None:
-    """Teaches: a client that asks for fragments gets no message larger than it can take."""
+def test_a_large_watch_response_is_fragmented_between_events() -> None:
     events = [pb.Event(kv=pb.KeyValue(key=b"%d" % number, value=b"x" * 100)) for number in range(5)]
     parts = fragments(pb.WatchResponse(watch_id=3, events=events), bytes_max=250)
     assert [len(part.events) for part in parts] == [2, 2, 1]

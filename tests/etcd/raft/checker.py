@@ -1,4 +1,4 @@
-"""The promises of Raft (figure 3 of the paper), checked over all members at every step of a run."""
+"""The safety properties of Raft (figure 3 of the paper), checked over all members at every step of a run."""
 
 from __future__ import annotations
 

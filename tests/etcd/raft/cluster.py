@@ -1,4 +1,4 @@
-"""A cluster without a clock or a network: members with disks that forget, and a list of messages on their way."""
+"""A Raft cluster without a clock or a network: members with lossy disks, and a list of messages in flight."""
 
 from __future__ import annotations
 

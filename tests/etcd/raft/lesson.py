@@ -1,7 +1,7 @@
-"""Plays a lesson: a text in which lines after `> ` are commands, and what follows them is what the cluster answered.
+"""Runs a lesson: a text in which lines after `> ` are commands, each followed by the cluster's output.
 
-A member's log is written as `term:data` per entry, `·` for the entry with which a leader begins, and `|` after the
-last that the member knows to be committed. In a message `3/2` is the entry with index 3 of term 2.
+A member's log is written as `term:data` per entry, with `·` for a leader's initial empty entry and `|` after the last
+entry that the member knows to be committed. In a message, `3/2` is the entry with index 3 of term 2.
 """
 
 from __future__ import annotations

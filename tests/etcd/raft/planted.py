@@ -1,4 +1,4 @@
-"""Faults that others have made in their Raft, to be planted in ours: the checker has to find each."""
+"""Known bugs of other Raft implementations, to be injected into ours. The checker must find each one."""
 
 from __future__ import annotations
 

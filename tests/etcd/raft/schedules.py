@@ -1,4 +1,4 @@
-"""Turns bytes into trouble: each pair is something that happens to a cluster, and what it happens to."""
+"""Turns bytes into a fault schedule: each pair selects an event and its target."""
 
 from __future__ import annotations
 

@@ -1,6 +1,7 @@
-"""Lessons in lessons/: a reader sees what members say to each other, and the test that they still say it.
+"""The lessons in lessons/ show the messages between members.
 
-`RAFT_LESSONS=write pytest tests/etcd/raft/test_lessons.py` writes the answers of the present code into them.
+This test checks that they are up to date. `RAFT_LESSONS=write pytest tests/etcd/raft/test_lessons.py` updates them with
+the current output.
 """
 
 from __future__ import annotations
@@ -16,8 +17,7 @@ LESSONS = sorted((Path(__file__).parent / "lessons").glob("*.txt"))
 
 
 @pytest.mark.parametrize("file", LESSONS, ids=lambda file: file.stem)
-def test_a_lesson_tells_what_happens(file: Path):
-    """Teaches: what its first line says."""
+def test_a_lesson_matches_the_output_of_the_cluster(file: Path):
     text = file.read_text(encoding="utf-8")
     played = Lesson().play(text)
     if os.environ.get("RAFT_LESSONS") == "write":

@@ -46,14 +46,12 @@ def led(size: int = 3, **config: int | bool) -> Cluster:
 
 
 def test_5_1_a_member_with_a_smaller_term_takes_the_larger_one():
-    """Teaches: terms are a logical clock."""
     raft = make(term=2)
     raft.step(Message(MessageType.HEARTBEAT, 1, 2, 5, context=0))
     assert (raft.term, raft.leader) == (5, 2)
 
 
-def test_5_1_a_leader_that_hears_of_a_later_term_becomes_a_follower():
-    """Teaches: a leader can be out of date and has to find out."""
+def test_5_1_a_leader_that_sees_a_later_term_becomes_a_follower():
     cluster = led()
     cluster[1].step(Message(MessageType.APP_RESP, 1, 2, 7))
     assert (cluster[1].role, cluster[1].term) == (Role.FOLLOWER, 7)
@@ -61,7 +59,6 @@ def test_5_1_a_leader_that_hears_of_a_later_term_becomes_a_follower():
 
 @pytest.mark.parametrize("kind", [MessageType.APP, MessageType.HEARTBEAT, MessageType.VOTE, MessageType.PRE_VOTE])
 def test_5_1_a_request_with_a_stale_term_is_refused(kind):
-    """Teaches: the answer carries the later term, so the sender learns it."""
     raft = make(term=4)
     raft.step(Message(kind, 1, 2, 3, entries=(Entry(3, 1),) if kind is MessageType.APP else ()))
     assert [answer.term for answer in answers(raft)] == [4]
@@ -69,20 +66,17 @@ def test_5_1_a_request_with_a_stale_term_is_refused(kind):
 
 
 def test_5_2_members_begin_as_followers():
-    """Teaches: leadership is earned anew after each start."""
     assert make(1, 1, term=3).role is Role.FOLLOWER
 
 
 def test_5_2_a_leader_sends_heartbeats_to_all_followers():
-    """Teaches: silence means that the leader is gone."""
     cluster = led()
     cluster[1].tick()
     heartbeats = [message.to for message in answers(cluster[1]) if message.type is MessageType.HEARTBEAT]
     assert heartbeats == [2, 3]
 
 
-def test_5_2_a_follower_that_hears_nothing_begins_an_election():
-    """Teaches: it increments its term, votes for itself and asks all others."""
+def test_5_2_a_follower_that_receives_no_heartbeat_begins_an_election():
     raft = make(term=1, pre_vote=False)
     for _ in range(raft.config.election_tick):
         raft.tick()
@@ -91,7 +85,6 @@ def test_5_2_a_follower_that_hears_nothing_begins_an_election():
 
 
 def test_5_2_a_member_votes_for_one_candidate_in_a_term_first_come_first_served():
-    """Teaches: so there is at most one leader in a term. A request that comes twice gets the same answer."""
     raft = make()
     for candidate in (2, 3, 2):
         raft.step(Message(MessageType.VOTE, 1, candidate, 1))
@@ -100,7 +93,6 @@ def test_5_2_a_member_votes_for_one_candidate_in_a_term_first_come_first_served(
 
 @pytest.mark.parametrize(("size", "needed"), [(1, 0), (2, 1), (3, 1), (4, 2), (5, 2)])
 def test_5_2_a_candidate_wins_with_the_votes_of_a_majority(size, needed):
-    """Teaches: its own vote counts, and half is not a majority."""
     voters = Snapshot(conf_state=ConfState(tuple(range(1, size + 1))))
     raft = Raft(Config(1, lambda _: 0, pre_vote=False), voters)
     raft.campaign()
@@ -112,7 +104,6 @@ def test_5_2_a_candidate_wins_with_the_votes_of_a_majority(size, needed):
 
 
 def test_5_2_a_candidate_returns_to_follower_when_another_leads_its_term():
-    """Teaches: an election can be lost without a single no."""
     raft = make(pre_vote=False)
     raft.campaign()
     raft.step(Message(MessageType.HEARTBEAT, 1, 3, 1, context=0))
@@ -120,7 +111,6 @@ def test_5_2_a_candidate_returns_to_follower_when_another_leads_its_term():
 
 
 def test_5_2_election_timeouts_are_drawn_from_a_fixed_interval():
-    """Teaches: chance spreads the members out, so that votes are seldom split."""
     raft = Raft(Config(1, Random(1).randrange, election_tick=10), THREE)
     drawn = set()
     for _ in range(500):
@@ -130,7 +120,6 @@ def test_5_2_election_timeouts_are_drawn_from_a_fixed_interval():
 
 
 def test_5_3_an_entry_is_committed_once_a_majority_has_it_with_all_before_it():
-    """Teaches: one answer for the last entry stands for the whole log."""
     cluster = led(5)
     for data in "abc":
         cluster[1].propose(data)
@@ -142,7 +131,6 @@ def test_5_3_an_entry_is_committed_once_a_majority_has_it_with_all_before_it():
 
 
 def test_5_3_followers_learn_the_commit_index_from_the_leader():
-    """Teaches: it is sent at once, so the last entry needs no later heartbeat."""
     cluster = led()
     cluster[1].propose("x")
     cluster.settle()
@@ -150,7 +138,6 @@ def test_5_3_followers_learn_the_commit_index_from_the_leader():
 
 
 def test_5_3_a_follower_refuses_entries_if_it_lacks_the_one_before_them():
-    """Teaches: this comparison alone keeps the logs equal."""
     raft = make(1, 1, term=2)
     raft.step(Message(MessageType.APP, 1, 2, 2, 2, 2, entries=(Entry(2, 3),)))
     raft.step(Message(MessageType.APP, 1, 2, 2, 5, 2, entries=(Entry(2, 6),)))
@@ -172,7 +159,6 @@ FIGURE_7 = {
 
 @pytest.mark.parametrize("terms", FIGURE_7.values(), ids=FIGURE_7)
 def test_5_3_a_leader_forces_followers_to_duplicate_its_log(terms):
-    """Teaches: whatever a crash left behind, the follower's log becomes the leader's. Each refusal skips a term."""
     cluster = Cluster(3, check_quorum=False, pre_vote=False)
     for member, log in ((1, LEADER), (2, terms), (3, LEADER[:1])):
         cluster.members[member].disk.entries = [Entry(term, index) for index, term in enumerate(log, 1)]
@@ -195,14 +181,13 @@ def test_5_3_a_leader_forces_followers_to_duplicate_its_log(terms):
     ids=["later-term", "same-log", "longer-log", "shorter-log", "earlier-term"],
 )
 def test_5_4_1_a_voter_refuses_a_candidate_whose_log_is_less_up_to_date(last, granted):
-    """Teaches: a majority has each committed entry, so a candidate without one finds no majority."""
     raft = make(1, 2, 2)
     raft.step(Message(MessageType.VOTE, 1, 2, 5, last[1], last[0]))
     assert [not answer.reject for answer in answers(raft)] == [granted]
 
 
 def test_5_4_2_only_entries_of_the_leaders_own_term_are_committed_by_counting():
-    """Teaches: an old entry on a majority can still be replaced (figure 8), until one of this term is on top of it."""
+    """An entry of an old term on a majority can still be replaced (figure 8) until a newer one is committed."""
     raft = make(1, 2, pre_vote=False)
     raft.campaign()
     answers(raft)
@@ -215,21 +200,19 @@ def test_5_4_2_only_entries_of_the_leaders_own_term_are_committed_by_counting():
 
 
 def test_5_5_a_follower_ignores_entries_that_it_has_already():
-    """Teaches: requests are idempotent. A late one does not delete what came after it."""
     raft = make(1, 1, 1)
     raft.step(Message(MessageType.APP, 1, 2, 1, 0, 0, entries=(Entry(1, 1),)))
     assert raft.log.last_index == 3
 
 
-def test_6_a_member_that_hears_its_leader_ignores_requests_for_votes():
-    """Teaches: a member that was removed and does not know it cannot depose the leader."""
+def test_6_a_member_with_an_active_leader_ignores_requests_for_votes():
+    """This keeps a removed member from deposing the leader."""
     cluster = led()
     cluster[2].step(Message(MessageType.VOTE, 2, 4, 9, 9, 9))
     assert (cluster[2].term, cluster[2].leader, answers(cluster[2])) == (1, 1, [])
 
 
 def test_6_in_a_joint_configuration_both_majorities_decide():
-    """Teaches: the new voters cannot decide without the old ones, nor the other way round."""
     joint = ConfState((1, 4, 5), voters_outgoing=(1, 2, 3))
     raft = Raft(Config(1, lambda _: 0, pre_vote=False), Snapshot(conf_state=joint))
     raft.campaign()
@@ -242,7 +225,6 @@ def test_6_in_a_joint_configuration_both_majorities_decide():
 
 
 def test_7_a_follower_keeps_the_entries_after_a_snapshot_that_it_already_has():
-    """Teaches: a snapshot of a part of the log replaces only that part."""
     raft = make(1, 1, 1)
     raft.step(Message(MessageType.SNAP, 1, 2, 1, snapshot=Snapshot(2, 1, THREE.conf_state)))
     ready = raft.ready()
@@ -251,7 +233,7 @@ def test_7_a_follower_keeps_the_entries_after_a_snapshot_that_it_already_has():
 
 
 def test_8_a_leader_begins_its_term_with_an_empty_entry():
-    """Teaches: with it the leader finds out what is committed, and reads wait for that."""
+    """Committing it establishes the leader's commit index. Reads wait for that."""
     cluster = Cluster()
     cluster[1].campaign()
     cluster.members[1].run()
@@ -263,8 +245,7 @@ def test_8_a_leader_begins_its_term_with_an_empty_entry():
     assert [read.index for read in cluster.members[1].reads] == [1]
 
 
-def test_figure_2_a_vote_leaves_after_it_is_persisted():
-    """Teaches: a member that forgot its vote in a crash would vote again."""
+def test_figure_2_a_vote_is_sent_only_after_it_is_persisted():
     raft = make()
     raft.step(Message(MessageType.VOTE, 1, 2, 1))
     ready = raft.ready()
@@ -274,7 +255,7 @@ def test_figure_2_a_vote_leaves_after_it_is_persisted():
 
 
 def test_t3_10_a_leader_stops_taking_proposals_while_it_hands_over():
-    """Teaches: else its successor would never catch up. After an election timeout it gives up."""
+    """Otherwise the successor might never catch up. The transfer is aborted after an election timeout."""
     cluster = led()
     cluster.isolate(2)
     cluster[1].transfer_leader(2)
@@ -287,7 +268,6 @@ def test_t3_10_a_leader_stops_taking_proposals_while_it_hands_over():
 
 
 def test_t4_2_1_a_learner_gets_the_log_and_does_not_count():
-    """Teaches: a new member can catch up without holding up the others."""
     learning = Snapshot(conf_state=ConfState((1,), learners=(2,)))
     raft = Raft(Config(1, lambda _: 0), learning)
     assert [message.to for message in answers(raft)] == [2]
@@ -295,15 +275,13 @@ def test_t4_2_1_a_learner_gets_the_log_and_does_not_count():
 
 
 def test_t6_2_a_leader_steps_down_if_no_majority_answers_within_an_election_timeout():
-    """Teaches: its clients can look for another one."""
     cluster = led()
     cluster.isolate(1)
     cluster.tick(1, times=20)
     assert cluster[1].role is Role.FOLLOWER
 
 
-def test_t6_4_a_leader_that_was_replaced_answers_no_reads():
-    """Teaches: it asks a majority first, and does not get one."""
+def test_t6_4_a_leader_that_was_replaced_serves_no_reads():
     cluster = led()
     cluster.isolate(1)
     cluster.tick(2, 3, times=11)
@@ -315,8 +293,7 @@ def test_t6_4_a_leader_that_was_replaced_answers_no_reads():
     assert (cluster.members[1].reads, cluster[1].leader) == ([], 2)
 
 
-def test_t9_6_a_member_that_was_cut_off_returns_without_an_election():
-    """Teaches: pre-vote. It asked again and again, and never began a new term."""
+def test_t9_6_with_pre_vote_a_partitioned_member_returns_without_an_election():
     cluster = led()
     cluster.isolate(3)
     cluster.tick(times=50)
@@ -327,7 +304,7 @@ def test_t9_6_a_member_that_was_cut_off_returns_without_an_election():
 
 
 def test_t10_2_1_a_leader_sends_entries_before_its_own_disk_has_them():
-    """Teaches: disks work at the same time. But an entry counts only where it is persisted."""
+    """The disks write in parallel, but an entry counts only for the members that have persisted it."""
     cluster = led()
     cluster[1].propose("x")
     ready = cluster[1].ready()

@@ -76,8 +76,7 @@ class HealthyCluster(Schedule):
 
 @settings(max_examples=100)
 @given(st.integers(0, 2**32))
-def test_a_healthy_cluster_finishes_everything_without_a_tick_too_many(seed):
-    """Teaches: the driver may stop ticking when the rule says so, and no entry, read or change is left undone."""
+def test_a_healthy_cluster_finishes_all_work_although_ticks_stop_when_it_quiesces(seed):
     cluster = HealthyCluster(seed)
     for _ in range(EVENTS):
         cluster.happen()

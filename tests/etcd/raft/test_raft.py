@@ -46,7 +46,6 @@ def cluster() -> Cluster:
 
 
 def test_a_cluster_of_one_needs_no_ticks():
-    """Teaches: the only voter elects itself, when it starts and when it starts again."""
     cluster = Cluster(1)
     cluster.settle()
     cluster[1].propose("x")
@@ -58,7 +57,6 @@ def test_a_cluster_of_one_needs_no_ticks():
 
 
 def test_without_a_leader_every_request_is_refused_and_changes_nothing():
-    """Teaches: the refusal is definite, so a client may safely ask another member."""
     raft = Cluster()[1]
     for request in (
         lambda: raft.propose("x"),
@@ -71,8 +69,7 @@ def test_without_a_leader_every_request_is_refused_and_changes_nothing():
     assert (raft.ready(), raft.log.last_index) == (None, 0)
 
 
-def test_a_follower_hands_requests_on_to_the_leader(cluster):
-    """Teaches: a client may talk to any member. Proposal, read, change of members and transfer go the same way."""
+def test_a_follower_forwards_requests_to_the_leader(cluster):
     cluster[2].propose("x")
     cluster[2].read_index(0)
     cluster[3].propose_conf_change(change((REMOVE, 2)))
@@ -85,7 +82,6 @@ def test_a_follower_hands_requests_on_to_the_leader(cluster):
 
 
 def test_a_read_does_not_wait_for_a_member_that_was_removed():
-    """Teaches: what a majority is may change while a read is on its way."""
     cluster = Cluster(2)
     cluster.elect(1)
     cluster[1].propose_conf_change(change((REMOVE, 2)))
@@ -99,8 +95,7 @@ def test_a_read_does_not_wait_for_a_member_that_was_removed():
     assert cluster.is_quiesced()
 
 
-def test_a_healthy_cluster_says_nothing_between_proposals(cluster):
-    """Teaches: eight messages for one proposal, then silence; the driver can stop its ticks."""
+def test_a_healthy_cluster_sends_no_messages_between_proposals(cluster):
     cluster[1].propose("x")
     cluster.members[1].run()
     count = 0
@@ -111,8 +106,7 @@ def test_a_healthy_cluster_says_nothing_between_proposals(cluster):
     assert (count, cluster.is_quiesced()) == (8, True)
 
 
-def test_a_message_stays_within_its_size_and_the_follower_within_its_limit():
-    """Teaches: flow control. A follower that is behind gets many small messages, and only so many at a time."""
+def test_message_size_and_in_flight_messages_are_limited():
     cluster = Cluster(max_size_per_message=100, max_inflight_messages=3)
     cluster.elect(1)
     for _ in range(20):
@@ -128,7 +122,6 @@ def test_a_message_stays_within_its_size_and_the_follower_within_its_limit():
 
 
 def test_a_lost_snapshot_is_sent_again(cluster):
-    """Teaches: no report of the transport is needed."""
     cluster.members[3].crash()
     cluster[1].propose("x")
     cluster.settle()
@@ -144,7 +137,6 @@ def test_a_lost_snapshot_is_sent_again(cluster):
 
 
 def test_a_restart_applies_only_what_a_persistent_state_machine_lacks():
-    """Teaches: members that were added in the part that is not applied again are still known."""
     conf = change((ADD, 2))
     entries = [Entry(1, 1), Entry(1, 2, conf, type=EntryType.CONF_CHANGE), Entry(1, 3, "old"), Entry(1, 4, "new")]
     first = Snapshot(conf_state=ConfState((1,)))
@@ -154,8 +146,7 @@ def test_a_restart_applies_only_what_a_persistent_state_machine_lacks():
     assert ([entry.data for entry in ready.committed_entries], raft.conf_state.voters) == (["new"], (1, 2))
 
 
-def test_one_ready_is_done_before_the_next(cluster):
-    """Teaches: `ready` and `advance` alternate. Messages may arrive in between."""
+def test_ready_and_advance_must_alternate(cluster):
     with pytest.raises(AssertionError, match="no Ready"):
         cluster[1].advance()
     cluster[1].propose("x")
@@ -166,7 +157,6 @@ def test_one_ready_is_done_before_the_next(cluster):
 
 
 def test_only_a_voter_can_lead(cluster):
-    """Teaches: the message names those that can."""
     with pytest.raises(NotVoterError, match=r"^member 9 cannot lead: the voters are 1, 2, 3$"):
         cluster[1].transfer_leader(9)
 
@@ -174,8 +164,7 @@ def test_only_a_voter_can_lead(cluster):
 @pytest.mark.parametrize(
     "config", [{"id": 0}, {"id": 1, "heartbeat_tick": 10}, {"id": 1, "max_inflight_messages": 0}], ids=str
 )
-def test_a_member_that_could_not_work_is_refused(config):
-    """Teaches: what a configuration must hold."""
+def test_an_invalid_config_is_rejected(config):
     with pytest.raises(ValueError):
         Config(randrange=lambda _: 0, **config)
 
@@ -190,27 +179,24 @@ def test_a_member_that_could_not_work_is_refused(config):
     ],
 )
 def test_an_impossible_change_of_members_is_refused_with_its_reason(conf, wanted, message):
-    """Teaches: it never gets into the log, where no member could apply it."""
     with pytest.raises(ConfChangeError, match=message):
         next_conf_state(conf, wanted)
 
 
 def test_a_second_change_of_members_waits_for_the_first(cluster):
-    """Teaches: only between neighbouring configurations majorities surely overlap."""
+    """Quorums are guaranteed to overlap only between consecutive configurations."""
     cluster[1].propose_conf_change(change((ADD, 4)))
     with pytest.raises(ConfChangeError, match="an earlier change may still be pending, up to entry 2"):
         cluster[1].propose_conf_change(change((ADD, 5)))
 
 
 def test_a_voter_that_becomes_a_learner_votes_until_the_joint_configuration_ends():
-    """Teaches: a member cannot be a voter and a learner at once."""
     joint = next_conf_state(ConfState((1, 2, 3)), change((LEARNER, 3), (ADD, 4)))
     assert joint == ConfState((1, 2, 4), (1, 2, 3), (), (3,), auto_leave=True)
     assert next_conf_state(joint, change()) == ConfState((1, 2, 4), learners=(3,))
 
 
 def test_an_explicit_joint_configuration_lasts_until_it_is_ended():
-    """Teaches: the new members can be looked at before the old ones go."""
     cluster = Cluster(4, (1, 2, 3))
     cluster.elect(1)
     wanted = change((ADD, 4), (REMOVE, 3), transition=ConfChangeTransition.JOINT_EXPLICIT)
@@ -222,8 +208,7 @@ def test_an_explicit_joint_configuration_lasts_until_it_is_ended():
     assert cluster[4].conf_state == ConfState((1, 2, 4))
 
 
-def test_a_leader_that_is_removed_hands_over():
-    """Teaches: the cluster is not without a leader for an election timeout."""
+def test_a_leader_that_is_removed_transfers_leadership():
     cluster = Cluster()
     cluster.elect(1)
     cluster[1].propose_conf_change(change((REMOVE, 1)))
@@ -232,14 +217,12 @@ def test_a_leader_that_is_removed_hands_over():
 
 
 @given(st.lists(st.integers(0, 9), min_size=1, max_size=7))
-def test_an_index_is_reached_by_a_majority_if_more_than_half_are_there(indexes):
-    """Teaches: the definition, counted out."""
+def test_the_committed_index_is_the_highest_one_that_a_majority_has_reached(indexes):
     reached = [index for index in range(10) if 2 * sum(other >= index for other in indexes) > len(indexes)]
     assert committed_index(indexes) == max(reached)
 
 
 def test_an_election_is_decided_when_the_missing_votes_cannot_change_it():
-    """Teaches: all outcomes for three voters."""
     for votes in product((True, False, None), repeat=3):
         cast = {voter: vote for voter, vote in enumerate(votes) if vote is not None}
         expected = VoteResult.WON if votes.count(True) > 1 else VoteResult.LOST if votes.count(False) > 1 else None

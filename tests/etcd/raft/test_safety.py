@@ -1,10 +1,9 @@
-"""Figure 3 of the paper, under all the trouble that can happen to a cluster.
+"""The safety properties in figure 3 of the Raft paper, under every kind of fault.
 
-A schedule is a few hundred events: messages that come late, twice, in another order or never, crashes with a restart
-from what was persisted, slow disks, cut links, elections, changes of members, reads. The checker looks at all members
-after each. In the end everything is repaired, and the cluster has to make progress and come to rest.
-
-`RAFT_SCHEDULES=10000 pytest tests/etcd/raft/test_safety.py` runs as many schedules as it says.
+A schedule is a few hundred events: delayed, duplicated, reordered or lost messages, crashes with a restart from the
+persisted state, slow disks, partitions, elections, membership changes and reads. The checker inspects all members after
+each event. At the end all faults are removed, and the cluster must make progress and quiesce. `RAFT_SCHEDULES=10000
+pytest tests/etcd/raft/test_safety.py` sets the number of schedules.
 """
 
 from __future__ import annotations
@@ -27,8 +26,7 @@ PLANTED_SCHEDULES_MAX = 1000
 @pytest.mark.timeout(60 + SCHEDULES)
 @settings(max_examples=SCHEDULES)
 @given(st.binary(min_size=2 * EVENTS, max_size=2 * EVENTS), st.integers(0, 2**16))
-def test_a_cluster_keeps_its_promises_whatever_happens_and_recovers(events, seed):
-    """Teaches: Raft is safe in any order of events, and live as soon as a majority can talk."""
+def test_a_cluster_is_safe_under_any_fault_schedule_and_recovers(events, seed):
     schedule = Schedule(seed=seed)
     schedule.run(events)
     schedule.recover()
@@ -36,7 +34,6 @@ def test_a_cluster_keeps_its_promises_whatever_happens_and_recovers(events, seed
 
 @pytest.mark.parametrize(("plant", "kinds"), PLANTED.items(), ids=lambda value: getattr(value, "__name__", ""))
 def test_the_checker_finds_a_planted_fault(plant: Plant, kinds: tuple[str, ...], monkeypatch):
-    """Teaches: each of these rules is there because a cluster breaks without it."""
     plant(monkeypatch)
     with pytest.raises(AssertionError):
         run_many(*kinds)

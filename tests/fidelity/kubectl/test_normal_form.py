@@ -1,4 +1,4 @@
-"""What counts as the same answer."""
+"""How kubectl output is normalized before it is compared."""
 
 from __future__ import annotations
 
@@ -27,25 +27,21 @@ def out(text: str, **command: object) -> str:
     ],
 )
 def test_ages_and_the_width_of_columns_do_not_count(line: str, normal: str) -> None:
-    """Teaches: two runs are never equally old."""
     assert normal_line(line) == normal
 
 
-def test_a_drawn_name_stands_for_itself_wherever_it_comes_again() -> None:
-    """Teaches: names may differ, who is who may not."""
+def test_a_generated_name_gets_the_same_placeholder_everywhere() -> None:
     text = out("web-7866ccff64-x7k2p on node-1\nweb-7866ccff64-zzzzz\npod-template-hash=7866ccff64")
     assert text == "web-<HASH1>-<GEN1> on <NODE>\nweb-<HASH1>-<GEN2>\npod-template-hash=<HASH1>"
 
 
-def test_uids_times_addresses_and_versions_are_the_clusters_own_affair() -> None:
-    """Teaches: what the server draws or counts says nothing about how it behaves."""
+def test_uids_times_addresses_and_versions_are_ignored() -> None:
     uid = "0a1b2c3d-0000-4000-8000-0123456789ab"
     text = out(f"{uid} 10.0.0.7 2024-01-13T09:00:00Z https://127.0.0.1:6443 resourceVersion: 712\n{uid}")
     assert text == "<UID1> <IP> <TIME> <SERVER> resourceVersion: <RV>\n<UID1>"
 
 
-def test_a_json_answer_is_compared_field_by_field() -> None:
-    """Teaches: the order of keys and of conditions means nothing in JSON."""
+def test_json_output_is_compared_field_by_field() -> None:
     ready, synced = {"type": "Ready", "status": "True"}, {"type": "Synced", "status": "True"}
     one = {"status": {"conditions": [ready, synced]}, "metadata": {"resourceVersion": "5", "managedFields": [{}]}}
     other = {"metadata": {"resourceVersion": "77"}, "status": {"conditions": [synced, ready]}}
@@ -54,13 +50,11 @@ def test_a_json_answer_is_compared_field_by_field() -> None:
 
 
 def test_lines_can_be_chosen_and_sorted() -> None:
-    """Teaches: a transcript says what of its output counts."""
     assert out("b\na\nc", sort=True) == "a\nb\nc"
     assert out("b\na\nc", drop="a") == "b\nc"
     assert out("b\na\nc", grep="a|c") == "a\nc"
 
 
-def test_a_command_may_count_by_its_exit_code_alone() -> None:
-    """Teaches: some outputs are nobody's promise."""
+def test_a_command_can_be_compared_by_its_exit_code_alone() -> None:
     command = Command("kubectl version", rc_only=True)
     assert NormalForm([]).answer(command, Answer(1, "text", "error")) == {"rc": 1}

@@ -1,4 +1,4 @@
-"""Playing transcripts: here with a kubectl that is a few lines of shell."""
+"""Replaying transcripts, with a short shell script as a fake kubectl."""
 
 from __future__ import annotations
 
@@ -41,8 +41,7 @@ def case_of(*commands: Command, **fields: object) -> Case:
     return Case(id="x", commands=commands, results=(Answer(0),) * len(commands), **fields)  # type: ignore[arg-type]
 
 
-def test_a_case_works_in_a_namespace_and_a_folder_of_its_own(kubectl: str, tmp_path: Path) -> None:
-    """Teaches: cases do not see each other, and leave nothing behind."""
+def test_a_case_runs_in_a_separate_namespace_and_directory(kubectl: str, tmp_path: Path) -> None:
     commands = (Command("kubectl apply {ID} {NS} {NODE1} {NODE9}"), Command("cat f"), Command("cat", stdin="{ID}"))
     answers = play(kubectl, case_of(*commands, files={"f": "in {NS}"}))
     assert [answer.stdout for answer in answers] == ["p-x: apply x p-x n-1 no-node\n", "in p-x", "x"]
@@ -50,26 +49,22 @@ def test_a_case_works_in_a_namespace_and_a_folder_of_its_own(kubectl: str, tmp_p
     assert told == ["create namespace p-x", "get serviceaccount default -o name", "delete namespace p-x --wait=false"]
 
 
-def test_a_command_is_repeated_until_its_output_is_as_it_says(kubectl: str) -> None:
-    """Teaches: a cluster is asked until it has come so far."""
+def test_a_command_is_repeated_until_it_prints_the_expected_output(kubectl: str) -> None:
     (answer,) = play(kubectl, case_of(Command("kubectl count", until="^3$"), no_namespace=True))
     assert answer.stdout == "3\n"
 
 
-def test_what_comes_after_the_end_of_a_case_is_told_as_a_timeout(kubectl: str) -> None:
-    """Teaches: a cluster that hangs costs one case, not the whole measurement."""
+def test_a_command_after_the_deadline_of_its_case_is_reported_as_a_timeout(kubectl: str) -> None:
     answers = play(kubectl, case_of(Command("true"), no_namespace=True, timeout=0))
     assert [answer.rc for answer in answers] == ["timeout"]
 
 
-def test_without_kubectl_there_is_one_sentence() -> None:
-    """Teaches: say what is missing."""
+def test_a_missing_kubectl_gives_a_one_line_error() -> None:
     with pytest.raises(PlayerError, match="no-such-kubectl was not found; install it"):
         Player(Path("config"), "no-such-kubectl")
 
 
-def test_a_cluster_that_cannot_be_reached_is_told(tmp_path: Path) -> None:
-    """Teaches: kubectl's own words say what the matter is."""
+def test_an_unreachable_cluster_is_reported_with_kubectls_message(tmp_path: Path) -> None:
     program = tmp_path / "kubectl"
     program.write_text("#!/bin/sh\necho refused >&2; exit 1\n")
     program.chmod(0o755)

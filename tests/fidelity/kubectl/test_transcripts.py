@@ -1,4 +1,4 @@
-"""Reading transcripts, and holding answers against them."""
+"""Reading transcripts, and comparing output with them."""
 
 from __future__ import annotations
 
@@ -24,7 +24,6 @@ def case(**fields: Any) -> dict[str, Any]:
 
 
 def test_the_recorded_transcripts_are_read_compressed() -> None:
-    """Teaches: 98 cases with 665 commands are what kubesim is measured against."""
     transcripts = read_transcripts(GOLDEN)
     assert len(transcripts.cases) == 98
     assert sum(command.compare for case in transcripts.cases for command in case.commands) == 665
@@ -42,20 +41,17 @@ def test_the_recorded_transcripts_are_read_compressed() -> None:
         ({"meta": {}, "cases": [case(results=[])]}, "", "case a has 1 commands and 0 results"),
     ],
 )
-def test_a_file_that_is_no_transcript_is_refused(tmp_path: Path, content: Any, only: str, sentence: str) -> None:
-    """Teaches: bad input gets one sentence."""
+def test_an_invalid_transcript_file_is_rejected(tmp_path: Path, content: Any, only: str, sentence: str) -> None:
     with pytest.raises(TranscriptError, match=sentence.replace("(", r"\(")):
         read_transcripts(write(tmp_path / "file.json", content), only)
 
 
-def test_a_file_that_is_not_there_is_refused(tmp_path: Path) -> None:
-    """Teaches: the sentence names the file and the reason."""
+def test_a_missing_transcript_file_is_rejected(tmp_path: Path) -> None:
     with pytest.raises(TranscriptError, match=r"nowhere\.json cannot be read: No such file"):
         read_transcripts(tmp_path / "nowhere.json")
 
 
-def test_an_answer_that_differs_is_told_line_by_line() -> None:
-    """Teaches: a measure of fidelity must say what differs, not only how much."""
+def test_differing_output_is_reported_line_by_line() -> None:
     recorded = Case(
         id="a",
         commands=(Command("kubectl get a"), Command("kubectl get b"), Command("date", compare=False)),

@@ -1,4 +1,4 @@
-"""Deciding recorded placements again: here on a cluster of two nodes."""
+"""Replaying recorded scheduling decisions on a two-node cluster."""
 
 from __future__ import annotations
 
@@ -22,8 +22,8 @@ def played(*steps: Step) -> list[StepResult]:
     return list(play(Recording(7, (node("a"), node("b", cpu="2")), steps)))
 
 
-def test_the_recorded_choice_is_made_true_before_the_next_step() -> None:
-    """Teaches: one difference must not cause the next."""
+def test_the_recorded_placement_is_applied_before_the_next_step() -> None:
+    """Otherwise one difference would cause more."""
     unlike_ours = Step(pod("first"), Expected(node="b", totals={"b": 1, "a": 0}))
     second = Step(pod("second", cpu="2"), Expected(node="a"))
     third = Step(pod("third", cpu="4"), Expected(message="as it was", node=None))
@@ -35,7 +35,7 @@ def test_the_recorded_choice_is_made_true_before_the_next_step() -> None:
 
 
 def test_every_score_is_counted_and_every_difference_named() -> None:
-    """Teaches: a sum can be right by accident, so its parts are compared too."""
+    """A total can be correct by accident, so each score is compared too."""
     (result,) = played(Step(pod("web"), Expected(node="a", totals={"a": 1, "b": 2}, scores={"Other": {"a": 5}})))
     named = {difference.what: (difference.real, difference.ours) for difference in result.differences}
     assert named["Other of a"] == ("5", "None")
@@ -44,8 +44,8 @@ def test_every_score_is_counted_and_every_difference_named() -> None:
     assert (agreed, compared) == (0, len([what for what in named if " of " in what]))
 
 
-def test_a_pod_that_took_the_place_of_others_was_nominated_where_it_is_bound() -> None:
-    """Teaches: a nomination is cleared by binding, so the node tells it."""
+def test_the_node_of_a_preempting_pod_is_taken_as_its_nominated_node() -> None:
+    """Binding clears the nomination, so it is inferred from the node."""
     expect = Expected(node="a", message="-", victims=("default/gone",))
     (result,) = played(Step(pod("web"), expect))
     assert result.compared["preemptions"] == 1

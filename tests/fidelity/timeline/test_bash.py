@@ -24,8 +24,7 @@ def program(folder: Path, minor: str) -> KubectlProgram:
     return KubectlProgram(str(file))
 
 
-async def test_a_line_is_bash_and_tells_how_it_ended(sim: Simulation, tmp_path: Path) -> None:
-    """Teaches: both outputs, the exit code, the folder of the scenario; afterwards time jumps again."""
+async def test_a_line_runs_in_bash_and_returns_its_output_and_exit_code(sim: Simulation, tmp_path: Path) -> None:
     async with Bash(sim.loop, tmp_path, {"PATH": "/usr/bin:/bin", "NS": "t-x"}) as bash:
         assert await bash.run("p=(a b); echo ${p[1]} $NS > f; cat f; echo e >&2; exit 3") == (3, "b t-x\ne\n")
         assert sim.loop.mode is Mode.VIRTUAL
@@ -33,14 +32,14 @@ async def test_a_line_is_bash_and_tells_how_it_ended(sim: Simulation, tmp_path: 
 
 
 async def test_time_passes_only_while_a_line_is_waited_for(sim: Simulation, tmp_path: Path) -> None:
-    """Teaches: a command lives in real time, so the cluster must not be an hour further when it asks again."""
+    """A command runs in real time, so virtual time must not jump between its requests."""
     async with Bash(sim.loop, tmp_path, {"PATH": "/usr/bin:/bin"}) as bash:
         await bash.run("sleep 0.2")
     assert 0.02 <= sim.clock.now() < 10
 
 
-async def test_an_old_kubectl_is_told_in_its_own_words(sim: Simulation, tmp_path: Path) -> None:
-    """Teaches: `autoscale --cpu` is from v1.34, and a YAML file may begin with a brace since v1.33."""
+async def test_commands_and_manifests_are_adapted_for_an_old_kubectl(sim: Simulation, tmp_path: Path) -> None:
+    """`autoscale --cpu` needs kubectl v1.34, and a YAML file that begins with a brace needs v1.33."""
     old = program(tmp_path, "32+")
     old.install(tmp_path / "bin")
     (tmp_path / "a.yaml").write_text("{a: 1}\n---\n{b: 2}\n")
@@ -53,8 +52,7 @@ async def test_an_old_kubectl_is_told_in_its_own_words(sim: Simulation, tmp_path
     assert said == (0, "autoscale|deployment|web|--min=3|--cpu-percent=50|get|a b|--cpu-percent=7|")
 
 
-async def test_a_new_kubectl_is_left_alone(sim: Simulation, tmp_path: Path) -> None:
-    """Teaches: the lines run as they are."""
+async def test_commands_are_unchanged_for_a_new_kubectl(sim: Simulation, tmp_path: Path) -> None:
     new = program(tmp_path, "36")
     new.install(tmp_path / "bin")
     (tmp_path / "a.yaml").write_text("{a: 1}\n")
@@ -64,7 +62,6 @@ async def test_a_new_kubectl_is_left_alone(sim: Simulation, tmp_path: Path) -> N
         assert (await bash.run("kubectl autoscale --cpu=50%"))[1] == "autoscale|--cpu=50%|"
 
 
-def test_a_kubectl_that_is_not_there_is_missed_before_anything_is_played() -> None:
-    """Teaches: one sentence that says what to do."""
+def test_a_missing_kubectl_is_reported_before_the_replay_starts() -> None:
     with pytest.raises(KubectlMissingError, match="no-such-kubectl was not found; install it"):
         KubectlProgram("no-such-kubectl")

@@ -1,4 +1,4 @@
-"""The little shell that plays recorded steps: what it knows, and that it says so when it does not know."""
+"""The emulated shell that replays recorded steps: what it supports, and its errors for everything else."""
 
 from __future__ import annotations
 
@@ -26,12 +26,10 @@ HOLLOW = pytest.mark.cluster(nodes=1, behavior="hollow")
     ],
 )
 def test_a_line_is_split_as_a_shell_would(line: str, expected: list[str]) -> None:
-    """Teaches: quotes and brackets hold a command together."""
     assert list(commands(line)) == expected
 
 
-def test_flags_come_in_two_forms() -> None:
-    """Teaches: --flag=value and --flag value are the same."""
+def test_a_flag_value_follows_an_equals_sign_or_a_space() -> None:
     assert flag(["get", "-l", "a=b", "--field-selector=c"], "-l") == "a=b"
     assert flag(["get", "--field-selector=c"], "--field-selector") == "c"
     assert flag(["get"], "-l") == ""
@@ -48,7 +46,6 @@ async def three_pods(cluster: SimCluster) -> Shell:
 
 @HOLLOW
 async def test_names_that_a_command_prints_can_be_used_in_another(cluster: SimCluster) -> None:
-    """Teaches: head and tail pick the first and the last by name."""
     shell = await three_pods(cluster)
     await shell.run("$KUBECTL delete $($KUBECTL get pods -l app=x -o name --sort-by=.metadata.name | head -1)")
     await shell.run("$KUBECTL label $($KUBECTL get pods -o name | tail -1) last=yes")
@@ -61,7 +58,6 @@ async def test_names_that_a_command_prints_can_be_used_in_another(cluster: SimCl
 
 @HOLLOW
 async def test_arrays_hold_names(cluster: SimCluster) -> None:
-    """Teaches: an array is made from what a command prints and lives from line to line."""
     shell = await three_pods(cluster)
     await shell.run("p=($($KUBECTL get pods -o name --sort-by=.metadata.name)); $KUBECTL annotate ${p[1]} cost=5")
     await shell.run("$KUBECTL annotate ${p[2]} cost=7")
@@ -72,7 +68,6 @@ async def test_arrays_hold_names(cluster: SimCluster) -> None:
 
 @HOLLOW
 async def test_a_script_is_a_loop_over_names(cluster: SimCluster, tmp_path: Path) -> None:
-    """Teaches: `bash gate.sh True NAMES` patches each of them."""
     script = 'for p in $2; do $KUBECTL patch $p -p \'{"metadata":{"labels":{"gate":"\'$1\'"}}}\'; done\n'
     (tmp_path / "gate.sh").write_text(script)
     cluster.kubectl.folder = tmp_path
@@ -83,8 +78,7 @@ async def test_a_script_is_a_loop_over_names(cluster: SimCluster, tmp_path: Path
 
 
 @HOLLOW
-async def test_what_only_looks_is_left_out_and_a_refusal_is_no_reason_to_stop(cluster: SimCluster) -> None:
-    """Teaches: a shell goes on with the next command."""
+async def test_read_only_commands_are_skipped_and_an_api_error_does_not_stop_the_line(cluster: SimCluster) -> None:
     shell = Shell(cluster.kubectl)
     line = "$KUBECTL get pods -o wide; $KUBECTL delete pod nobody; true; $KUBECTL rollout history deployment/x"
     await shell.run(f"{line}; $KUBECTL -n default create configmap late --from-literal=a=b")
@@ -94,7 +88,6 @@ async def test_what_only_looks_is_left_out_and_a_refusal_is_no_reason_to_stop(cl
 
 @HOLLOW
 async def test_set_resources_changes_the_template(cluster: SimCluster) -> None:
-    """Teaches: every container of the template asks for it."""
     shell = Shell(cluster.kubectl)
     await shell.run(
         "$KUBECTL create deployment web --image=nginx; $KUBECTL set resources deployment/web --requests=cpu=5"
@@ -112,22 +105,19 @@ async def test_set_resources_changes_the_template(cluster: SimCluster) -> None:
         ("$KUBECTL delete $($KUBECTL get pods -o name | wc)", "unsupported filter: wc"),
     ],
 )
-async def test_what_is_not_known_is_an_error(cluster: SimCluster, line: str, words: str) -> None:
-    """Teaches: a recording that cannot be played says why, instead of differing somewhere."""
+async def test_unsupported_shell_input_is_an_error(cluster: SimCluster, line: str, words: str) -> None:
     with pytest.raises(ShellError, match=words):
         await Shell(cluster.kubectl).run(line)
 
 
 @HOLLOW
-async def test_a_kubectl_command_that_is_not_known_is_an_error_too(cluster: SimCluster) -> None:
-    """Teaches: only what the apiserver refuses is passed over."""
+async def test_an_unsupported_kubectl_command_is_an_error(cluster: SimCluster) -> None:
     with pytest.raises(KubectlError):
         await Shell(cluster.kubectl).run("$KUBECTL dance")
 
 
 @HOLLOW
 async def test_a_file_keeps_a_name_for_later_commands(cluster: SimCluster, tmp_path: Path) -> None:
-    """Teaches: `> n` and `$(cat n)`, as the scenario of a drained node uses them."""
     cluster.kubectl.folder = tmp_path
     shell = Shell(cluster.kubectl)
     await shell.run("$KUBECTL get nodes -o jsonpath='{.items[0].metadata.name}' > n; $KUBECTL cordon $(cat n)")

@@ -1,4 +1,4 @@
-"""Playing scenarios that hold what nobody knows, and recordings that are none."""
+"""Replaying scenarios with unsupported steps, and invalid recordings."""
 
 from __future__ import annotations
 
@@ -25,8 +25,7 @@ def recording(**changes: Any) -> list[dict[str, Any]]:
     return [{"t": 0.0, "meta": {"scenario": scenario, "server": "v1.36.2"}}, {"t": 1.0, "step": STEPS[0], "n": 0}]
 
 
-def test_what_cannot_be_played_is_told_and_counts_as_differing() -> None:
-    """Teaches: the rest is played nevertheless."""
+def test_an_unsupported_step_is_reported_and_counts_as_a_difference() -> None:
     trial = attempt(recording(), 1)
     assert trial.unplayed == 3
     assert not trial.agrees
@@ -39,8 +38,7 @@ def test_what_cannot_be_played_is_told_and_counts_as_differing() -> None:
     assert "unknown kind of step: freeze_node" in trial.notes[2]
 
 
-def test_a_play_that_breaks_off_has_played_nothing() -> None:
-    """Teaches: whatever goes wrong with one recording, the counts stay the recording's own."""
+def test_a_replay_that_fails_counts_every_entry_as_missing() -> None:
     pod = {"metadata": {"name": "p", "namespace": "t-x", "uid": "u"}, "spec": {}, "status": {"phase": "Pending"}}
     created = {"t": 1.5, "verb": "ADDED", "kind": "Pod", "namespace": "t-x", "name": "p", "object": pod}
     trial = attempt([*recording(files={"../x": "y"}), created, {"t": 9.0, "end": True}], 1)
@@ -52,8 +50,7 @@ def test_a_play_that_breaks_off_has_played_nothing() -> None:
     )
 
 
-def test_of_several_seeds_the_nearest_counts() -> None:
-    """Teaches: the first that agrees ends the search; if none does, the best is told."""
+def test_the_closest_result_of_several_seeds_is_reported() -> None:
     trial = best_attempt(recording(steps=[]), (4, 5))
     assert (trial.seed, trial.comparison.entries) == (4, 0)
 
@@ -71,24 +68,22 @@ NO_TIMES = json.dumps({"meta": {"scenario": {"name": "x", "until": 3, "steps": [
         (NO_TIMES, "every step of the scenario needs a time"),
     ],
 )
-def test_a_file_that_is_no_recording_is_refused_in_a_sentence(tmp_path: Path, text: str, words: str) -> None:
-    """Teaches: bad input gets one clear sentence."""
+def test_an_invalid_recording_is_rejected_with_a_one_line_error(tmp_path: Path, text: str, words: str) -> None:
     path = tmp_path / "x.jsonl.gz"
     path.write_bytes(gzip.compress(text.encode()))
     with pytest.raises(TimelineError, match=words):
         read_timeline(path)
 
 
-def test_a_file_that_is_not_compressed_as_it_says_is_refused(tmp_path: Path) -> None:
-    """Teaches: the same for what no program has written."""
+def test_an_invalid_compressed_file_is_rejected(tmp_path: Path) -> None:
     path = tmp_path / "x.jsonl.gz"
     path.write_bytes(b"x")
     with pytest.raises(TimelineError, match="cannot be read as a recording"):
         read_timeline(path)
 
 
-def test_a_loop_that_showed_tells_when_it_ran() -> None:
-    """Teaches: when a loop began is chance; all of them begin with the controller manager."""
+def test_the_phase_of_a_periodic_loop_is_inferred_from_its_recorded_effects() -> None:
+    """The phase is random, but all loops start with the controller manager."""
     condition = {"type": "DisruptionTarget", "status": "True", "reason": "DeletionByPodGC"}
     collected = {"t": 59.4, "verb": "MODIFIED", "kind": "Pod", "object": {"status": {"conditions": [condition]}}}
     silent = {"t": 56.8, "lease_last": {"node": "node-2", "renewed_t": 5.0}}

@@ -1,4 +1,4 @@
-"""Chance that was recorded is drawn again."""
+"""A replay repeats the random choices of its recording."""
 
 from __future__ import annotations
 
@@ -23,7 +23,6 @@ def created(name: str, uid: str) -> Change:
 
 
 async def test_names_and_uids_come_in_the_recorded_order(sim: Simulation) -> None:
-    """Teaches: the n-th Pod of a ReplicaSet is the n-th again."""
     chance = RecordedChance(1, [line("web-aaaaa", "u1"), line("web-bbbbb", "u2")])
     chance.follow(sim.clock)
     assert chance.generated_name("Pod", "t", "web-") == "web-aaaaa"
@@ -34,7 +33,7 @@ async def test_names_and_uids_come_in_the_recorded_order(sim: Simulation) -> Non
 
 
 async def test_a_name_whose_creation_was_refused_is_free_again(sim: Simulation) -> None:
-    """Teaches: a quota refuses Pods; the recorded names belong to those that it let in."""
+    """When a quota rejects Pods, the recorded names belong to the Pods that it admitted."""
     chance = RecordedChance(1, [line("web-aaaaa", "u1"), line("web-bbbbb", "u2")])
     chance.follow(sim.clock)
     assert chance.generated_name("Pod", "t", "web-") == "web-aaaaa"
@@ -44,14 +43,13 @@ async def test_a_name_whose_creation_was_refused_is_free_again(sim: Simulation) 
     assert chance.generated_name("Pod", "t", "web-") == "web-aaaaa"
 
 
-async def test_a_pod_has_a_node_and_before_that_a_promise(sim: Simulation) -> None:
-    """Teaches: ties between equal nodes are broken as they were."""
+async def test_the_recorded_node_of_a_pod_is_its_bound_or_nominated_node(sim: Simulation) -> None:
+    """It is used to break ties between equal nodes as in the recording."""
     lines = [line("a", "u1"), line("a", "u1", nominated="n2"), line("b", "u2", node="n1")]
     chance = RecordedChance(1, lines)
     assert [chance.recorded_node(uid) for uid in ("u1", "u2", "u3")] == ["n2", "n1", ""]
 
 
-async def test_before_the_recording_began_nothing_is_known(sim: Simulation) -> None:
-    """Teaches: what boots a cluster is not what was recorded."""
+async def test_recorded_names_are_not_used_before_the_recording_starts(sim: Simulation) -> None:
     chance = RecordedChance(1, [line("web-aaaaa", "u1")])
     assert chance.generated_name("Pod", "t", "web-") != "web-aaaaa"

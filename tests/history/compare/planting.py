@@ -1,4 +1,4 @@
-"""Differences planted into a recording: one place is changed, and it is known what must be found."""
+"""Injects one known difference into a recording, so that a test knows what must be found."""
 
 from __future__ import annotations
 

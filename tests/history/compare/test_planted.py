@@ -43,8 +43,7 @@ def differences(found: Source, lines: Lines) -> list[Finding]:
 
 
 @pytest.mark.parametrize("name", NAMES)
-def test_a_run_compared_with_itself_differs_in_nothing(name: str) -> None:
-    """Teaches: not even where two real runs may differ."""
+def test_a_run_compared_with_itself_has_no_differences(name: str) -> None:
     run = source(name).run
     report = compare_runs([run], [run_of(source(name).lines, "again")], Rules(strict=True, exact_nodes=True))
     assert (report.differences, report.varying) == ((), ())
@@ -67,8 +66,7 @@ def taken(planted: tuple[str, int]) -> tuple[Source, int, Entry]:
 
 @settings(max_examples=20)
 @given(events(), st.sampled_from(["reason", "message"]))
-def test_other_words_of_an_event_are_found(planted: tuple[str, int], field: str) -> None:
-    """Teaches: the same event in other words is one difference, not a missing one and an extra one."""
+def test_a_changed_event_message_is_found_as_one_difference(planted: tuple[str, int], field: str) -> None:
     found, number, entry = taken(planted)
     about = [each for each in differences(found, with_other_words(found, number, field)) if each.aspect == "event"]
     assert about
@@ -80,7 +78,6 @@ def test_other_words_of_an_event_are_found(planted: tuple[str, int], field: str)
 @settings(max_examples=20)
 @given(events())
 def test_a_missing_event_is_found_and_so_is_an_extra_one(planted: tuple[str, int]) -> None:
-    """Teaches: a comparison has two directions."""
     found, number, entry = taken(planted)
     lines = without_event(found, number)
     missing = [each for each in differences(found, lines) if each.aspect == "event"]
@@ -93,7 +90,6 @@ def test_a_missing_event_is_found_and_so_is_an_extra_one(planted: tuple[str, int
 @settings(max_examples=20)
 @given(events())
 def test_an_event_that_comes_too_late_is_found(planted: tuple[str, int]) -> None:
-    """Teaches: also if it is one of many, and in either direction."""
     found, number, entry = taken(planted)
     end = next((at for at, _ in found.run.steps if at > entry.time), found.lines[-1]["t"])
     assume(found.lines[number]["t"] + FAR_SECONDS < end)
@@ -107,8 +103,8 @@ def test_an_event_that_comes_too_late_is_found(planted: tuple[str, int]) -> None
 
 @settings(max_examples=20)
 @given(st.sampled_from([name for name in NAMES if swappable(source(name))]), st.data())
-def test_two_events_that_change_places_are_found(name: str, data: st.DataObject) -> None:
-    """Teaches: the order of what one component tells of one object is certain, however close."""
+def test_two_swapped_events_are_found(name: str, data: st.DataObject) -> None:
+    """The events of one component about one object have a fixed order, however close in time they are."""
     found = source(name)
     first, second, early, late = data.draw(st.sampled_from(swappable(found)))
     orders = [each for each in differences(found, with_swap(found, early, late)) if each.aspect == "order"]
@@ -117,8 +113,7 @@ def test_two_events_that_change_places_are_found(name: str, data: st.DataObject)
 
 @settings(max_examples=20)
 @given(st.sampled_from(BUSY), st.data())
-def test_another_reason_of_a_condition_is_found(name: str, data: st.DataObject) -> None:
-    """Teaches: conditions count with their reasons, where they are part of the story."""
+def test_a_changed_condition_reason_is_found(name: str, data: st.DataObject) -> None:
     found = source(name)
     kinds = ("Deployment", "Job", "Node")
     places = [
@@ -134,8 +129,7 @@ def test_another_reason_of_a_condition_is_found(name: str, data: st.DataObject) 
     assert any(each.aspect == "change" and "/Planted" in each.found + each.what for each in planted)
 
 
-def test_another_reason_of_a_pod_is_found() -> None:
-    """Teaches: conditions of Pods count with their reasons, too."""
+def test_a_changed_pod_condition_reason_is_found() -> None:
     found = source("first-pod")
     ready = [
         number
@@ -158,7 +152,6 @@ def test_another_reason_of_a_pod_is_found() -> None:
     ],
 )
 def test_a_counter_that_is_off_is_found_by_its_name(name: str, kind: str, counter: str) -> None:
-    """Teaches: counters are compared where things have settled."""
     found = source(name)
     lines = [number for number, line in enumerate(found.lines) if line.get("kind") == kind and "initial" not in line]
     planted = differences(found, with_counter(found, lines[len(lines) // 2], counter))
@@ -167,7 +160,6 @@ def test_a_counter_that_is_off_is_found_by_its_name(name: str, kind: str, counte
 
 
 def test_a_missing_endpoint_is_found() -> None:
-    """Teaches: endpoints are counted by their state."""
     found = source("service-endpoints")
     lines = []
     for line in found.lines:
@@ -177,8 +169,7 @@ def test_a_missing_endpoint_is_found() -> None:
     assert {each.aspect for each in differences(found, lines)} == {"endpoints"}
 
 
-def test_another_placement_is_found_but_not_another_twin() -> None:
-    """Teaches: of equal nodes any will do, but two Pods on one node are not a Pod on each of two."""
+def test_a_changed_placement_is_found_but_equivalent_nodes_are_interchangeable() -> None:
     found = source("deployment-of-3")
     lines, _ = with_nodes_doubled(found)
     planted = differences(found, lines)

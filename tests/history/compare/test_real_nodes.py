@@ -1,4 +1,4 @@
-"""Our runs beside recordings of real kubelets with containerd: each difference under its true name."""
+"""Compares our runs with recordings of real kubelets with containerd, and checks the reason for each difference."""
 
 from __future__ import annotations
 
@@ -24,8 +24,8 @@ def beside_ours(file: str, rules: Rules) -> Report:
     return compare_runs([real], [run_of(record_scenario(real.meta["scenario"]["name"]), "ours")], rules)
 
 
-def test_nothing_is_blamed_on_hollow_nodes_where_there_are_none() -> None:
-    """Teaches: a reason holds only under its circumstances. That kubelet really restarted during the run."""
+def test_no_difference_is_attributed_to_hollow_nodes_when_there_are_none() -> None:
+    """The real kubelet did restart during this recording."""
     report = beside_ours("node-failure-1.34.3", Rules())
     why = {" ".join(item.finding.what.split()[:2]): item.known and item.known.why for item in report.differences}
     assert not any("hollow" in known.why for known in report.known)
@@ -50,7 +50,6 @@ RELEASE = "the Kubernetes versions"
     ],
 )
 def test_every_difference_to_a_real_run_has_its_reason(file: str, reasons: list[str]) -> None:
-    """Teaches: what differs is the machine, its past and its release; the same holds with the sides swapped."""
     report = beside_ours(file, Rules())
     for each in (report, compare_runs(report.b, report.a, Rules())):
         assert [item.finding for item in each.differences if item.known is None] == []
@@ -59,13 +58,12 @@ def test_every_difference_to_a_real_run_has_its_reason(file: str, reasons: list[
 
 @pytest.mark.parametrize(("rules", "counts"), [(Rules(), []), (Rules(strict=True), [("20 times", "4 times")])])
 def test_probes_of_a_terminating_pod_are_counted_only_if_strict(rules: Rules, counts: list[tuple[str, str]]) -> None:
-    """Teaches: both sides are Unhealthy first; how often is a matter of the teardown and the probe's phase."""
+    """The number of failed probes depends on the teardown time and on the phase of the probe."""
     found = [item.finding for item in beside_ours("rolling-update-1.36.2", rules).differences]
     assert [(each.expected, each.found) for each in found if "Unhealthy" in each.what] == counts
 
 
-def test_the_pace_of_a_machine_explains_nothing_between_two_simulations() -> None:
-    """Teaches: there a failed probe or another placement is a difference of the scenario."""
+def test_machine_speed_does_not_explain_differences_between_two_simulations() -> None:
     report = beside_ours("rolling-update-1.36.2", Rules())
     seeded = structs.replace(report.a[0], meta={**report.a[0].meta, "seed": 1})
     assert [known.why[:18] for known in compare_runs([seeded], report.b, Rules()).known] == [IMAGES]
@@ -91,7 +89,7 @@ def test_wording_and_speed_are_notes_only_beside_a_fitted_replay_and_unless_stri
 
 
 def test_the_tolerance_follows_a_slow_apiserver_unless_it_is_given() -> None:
-    """Teaches: that minikube took 0.27 s from a Pod's creation to its binding."""
+    """The recorded minikube took 0.27 s from a Pod's creation to its binding."""
     wide, given = (beside_ours("minikube-scale-up-and-down", Rules(follows_delay=each)) for each in (True, False))
     assert (wide.widened, given.widened) == (5.3, 0)
     assert wide.count("earlier") < given.count("earlier")
@@ -118,8 +116,7 @@ def recording(*created: float, steps: int = 2) -> list[Object]:
     return [{"t": 0, "meta": {}}, *sorted(rows, key=lambda row: row["t"])]
 
 
-def test_what_slips_into_the_next_step_is_later_and_not_different() -> None:
-    """Teaches: equal words are no difference of words."""
+def test_an_entry_that_slips_into_the_next_step_is_reported_as_later() -> None:
     runs = [run_of(recording(1, 9), "a")], [run_of(recording(1, 13), "b")]
     for sides, wanted in ((runs, ("later", 4)), (runs[::-1], ("earlier", -4))):
         found = [item.finding for item in compare_runs(*sides, Rules()).differences]
@@ -127,8 +124,6 @@ def test_what_slips_into_the_next_step_is_later_and_not_different() -> None:
 
 
 def test_in_a_long_recording_counters_are_compared_when_they_change() -> None:
-    """Teaches: ten times the steps are not ten times the findings about one quiet object."""
-
     def with_slice(ports: int) -> list[Object]:
         rows, about = recording(steps=200), {"verb": "MODIFIED", "kind": "EndpointSlice", "namespace": "", "name": "s"}
         rows.insert(150, {"t": 1485, **about, "object": {"metadata": {"name": "s"}, "ports": [{}] * ports}})
@@ -138,8 +133,8 @@ def test_in_a_long_recording_counters_are_compared_when_they_change() -> None:
     assert (item.finding.step, item.finding.expected, item.finding.found) == (148, "1", "2")
 
 
-def test_the_namespace_of_a_run_leaves_the_kubelets_texts() -> None:
-    """Teaches: there it is joined to the Pod's name. Recordings that still have it are read without."""
+def test_the_namespace_of_a_run_is_normalized_in_kubelet_messages() -> None:
+    """The kubelet joins the namespace to the Pod's name. Existing recordings are normalized when they are read."""
     text = "Back-off restarting failed container app in pod app_kubesim-crash-loop-0a1b2(x)"
     back = Renaming({"kubesim-crash-loop-0a1b2": "default"})
     assert back.text(text) == Names().text(text) == "Back-off restarting failed container app in pod app_default(x)"

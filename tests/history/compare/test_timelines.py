@@ -1,4 +1,4 @@
-"""A play held against its recording."""
+"""Comparing a replay with its recording."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ def whats(comparison: Comparison) -> list[str]:
 
 
 def test_the_counts_are_those_of_the_recording() -> None:
-    """Teaches: what was not played differs, and what is too much spoils the timeline but not the total."""
+    """An extra entry makes the timeline differ, but does not count towards the total."""
     found = compared(
         [entry("a", 1), entry("b", 1), entry("c", 1, count=3)], [entry("a", 1), entry("c", 1), entry("d", 1)]
     )
@@ -42,30 +42,26 @@ def test_the_counts_are_those_of_the_recording() -> None:
 
 @pytest.mark.parametrize(("late", "what"), [(12.3, []), (10.3, []), (7.9, ["time"]), (13.0, ["time"])])
 def test_a_time_agrees_within_two_seconds(late: float, what: list[str]) -> None:
-    """Teaches: from the step if nothing else is its cause."""
     assert whats(compared([entry("a", 10.4)], [entry("a", late)])) == what
 
 
 def test_long_delays_agree_within_five_percent() -> None:
-    """Teaches: who waits for long may be off by more."""
     assert whats(compared([entry("a", 90)], [entry("a", 94)])) == []
     assert whats(compared([entry("a", 90)], [entry("a", 95)])) == ["time"]
 
 
-def test_what_follows_something_that_agrees_counts_from_there() -> None:
-    """Teaches: a slow machine is no difference, as long as each delay is right."""
+def test_a_delay_is_measured_from_the_preceding_matching_entry() -> None:
     slow = [entry(str(number), 1.9 * number) for number in range(1, 9)]
     quick = [entry(str(number), 0.1 * number) for number in range(1, 9)]
     assert whats(compared(slow, quick)) == []
 
 
-def test_what_follows_something_that_disagrees_does_not() -> None:
-    """Teaches: a wrong time vouches for no other."""
+def test_a_delay_is_not_measured_from_an_entry_whose_time_differs() -> None:
     assert whats(compared([entry("a", 10), entry("b", 10.1)], [entry("a", 20), entry("b", 20.1)])) == ["time", "time"]
 
 
-def test_what_succeeds_after_failures_counts_from_the_last_of_them() -> None:
-    """Teaches: how often it failed before is chance, and with it how far the back-off had come."""
+def test_a_success_after_failures_is_timed_from_the_last_failure() -> None:
+    """The number of earlier failures is random, and so is the backoff that they have reached."""
 
     def tried(first: float, last: float, success: float) -> list[Entry]:
         failed = entry("set", first, kind="Event", count=2, reason="FailedCreate")
@@ -76,8 +72,8 @@ def test_what_succeeds_after_failures_counts_from_the_last_of_them() -> None:
     assert whats(compared(tried(16, 57, 139), tried(6, 67, 160))) == ["time"]
 
 
-def test_a_nodes_silence_counts_from_its_last_lease() -> None:
-    """Teaches: when a node was last heard of before it died is chance; the grace period is not."""
+def test_a_node_failure_is_timed_from_its_last_lease_renewal() -> None:
+    """The time of the last heartbeat is random, but the grace period is fixed."""
     lost = {"kind": "Node", "condition": "Ready", "to": "Unknown/NodeStatusUnknown"}
     theirs = outcome(entry("n", 52, **lost), silences=({"node": "n", "renewed_t": 1.0},))
     ours = outcome(entry("n", 63, **lost), silences=({"node": "n", "renewed_t": 9.0},))
@@ -86,8 +82,8 @@ def test_a_nodes_silence_counts_from_its_last_lease() -> None:
     assert whats(compare_timelines(theirs, late)) == ["time"]
 
 
-def test_a_loop_that_polls_has_one_period_more() -> None:
-    """Teaches: the autoscaler looks every 15 s, and when it began is chance."""
+def test_a_polling_loop_gets_one_extra_period_of_tolerance() -> None:
+    """The HPA controller syncs every 15 s, with a random phase."""
     assert (
         whats(
             compared([entry("a", 3, kind="HorizontalPodAutoscaler")], [entry("a", 19, kind="HorizontalPodAutoscaler")])
@@ -99,23 +95,21 @@ def test_a_loop_that_polls_has_one_period_more() -> None:
     ) == ["time"]
 
 
-def test_what_comes_at_the_edge_of_a_step_may_come_in_the_next_window() -> None:
-    """Teaches: 99.9 s and 100.1 s are the same, whatever began between them."""
+def test_an_entry_at_the_end_of_a_step_may_match_in_the_next_step() -> None:
     assert compared([entry("a", 99.9)], [entry("a", 100.1, step=1)]).agrees
     assert whats(compared([entry("a", 99.9)], [entry("a", 106, step=1)])) == ["time"]
     assert whats(compared([entry("a", 99.9)], [entry("a", 200.1, step=2)])) == ["missing", "extra"]
 
 
 def test_order_matters_beyond_two_seconds_and_for_one_object_always() -> None:
-    """Teaches: what happens to different objects at about the same time has no order."""
     assert whats(compared([entry("a", 1), entry("b", 2.5)], [entry("b", 1), entry("a", 2)])) == []
     ready, gone = {"podready": "True->False"}, {"life": "deleted"}
     turned = compared([entry("a", 1, **ready), entry("a", 2, **gone)], [entry("a", 1, **gone), entry("a", 2, **ready)])
     assert whats(turned) == ["order"]
 
 
-def test_which_of_two_taints_of_one_key_comes_first_is_chance() -> None:
-    """Teaches: NoSchedule follows at once, NoExecute at the next tick of 100 ms; either may be first."""
+def test_two_taints_with_the_same_key_may_come_in_either_order() -> None:
+    """NoSchedule is added at once and NoExecute at the next 100 ms tick, so either can be first."""
 
     def taint(text: str) -> Entry:
         return Entry(1, "Node", "node-1", {"taint": text}, 1, 0.0, 0.0, 0.0)

@@ -1,4 +1,4 @@
-"""The way of a packet, and why it ends where it ends."""
+"""Tracing the path of a packet, and the reason for its outcome."""
 
 from __future__ import annotations
 
@@ -27,8 +27,7 @@ def kinds(trace: PacketTrace) -> list[str]:
     return [hop.kind for hop in trace.hops]
 
 
-async def test_a_name_becomes_an_address_a_rule_an_endpoint_an_answer(cluster: SimCluster) -> None:
-    """Teaches: all stations between `curl http://web` and a page."""
+async def test_a_trace_shows_dns_the_service_rule_the_endpoint_and_the_response(cluster: SimCluster) -> None:
     await serve(cluster)
     pod = cluster.all(PODS)[0]
     trace = await trace_packet(cluster, pod.name, "web")
@@ -38,8 +37,7 @@ async def test_a_name_becomes_an_address_a_rule_an_endpoint_an_answer(cluster: S
     assert any("-j DNAT --to-destination" in line for line in trace.hops[2].details)
 
 
-async def test_a_trace_with_tls_says_whose_certificate_it_was_shown(cluster: SimCluster) -> None:
-    """Teaches: https means port 443 and TLS; a server that speaks none of it does not answer."""
+async def test_a_trace_with_tls_shows_the_server_certificate(cluster: SimCluster) -> None:
     await cluster.kubectl.run("run guard --image=example.com/guard --port=8443 --labels=app=guard")
     await serve(cluster)
     service = {**WEB, "metadata": {"name": "guard", "namespace": "default"},
@@ -51,16 +49,14 @@ async def test_a_trace_with_tls_says_whose_certificate_it_was_shown(cluster: Sim
     assert (plain.arrived, plain.verdict) == (False, "no response: port 80 does not serve TLS")
 
 
-async def test_a_trace_leaves_no_trace(cluster: SimCluster) -> None:
-    """Teaches: to look at a run must not change it."""
+async def test_a_trace_does_not_change_the_random_state_of_the_run(cluster: SimCluster) -> None:
     await serve(cluster)
     before = cluster.pod_network.kernels["node-1"]._random.getstate()
     await trace_packet(cluster, "node-1", "web")
     assert cluster.pod_network.kernels["node-1"]._random.getstate() == before
 
 
-async def test_from_outside_a_node_port_is_the_way_in(cluster: SimCluster) -> None:
-    """Teaches: outside, neither the names nor the addresses of the cluster are known."""
+async def test_an_external_client_reaches_a_service_through_its_node_port(cluster: SimCluster) -> None:
     await serve(cluster)
     service = cluster.get(SERVICES, "default/web")
     assert service is not None
@@ -71,8 +67,7 @@ async def test_from_outside_a_node_port_is_the_way_in(cluster: SimCluster) -> No
     assert inside.verdict.startswith("no response: no route leads from outside")
 
 
-async def test_a_stale_proxy_is_named_with_the_pod_that_it_still_knows(cluster: SimCluster) -> None:
-    """Teaches: the endpoint was right once; the trace says until when."""
+async def test_a_trace_names_a_stale_kube_proxy_and_its_outdated_endpoint(cluster: SimCluster) -> None:
     await serve(cluster, replicas=1)
     pod = cluster.all(PODS)[0]
     address = pod.object["status"]["podIP"]
@@ -88,8 +83,7 @@ async def test_a_stale_proxy_is_named_with_the_pod_that_it_still_knows(cluster: 
     )
 
 
-async def test_no_endpoints_and_dead_machines_are_named(cluster: SimCluster) -> None:
-    """Teaches: refused and silent are different troubles."""
+async def test_a_trace_distinguishes_a_refused_connection_from_a_node_that_is_down(cluster: SimCluster) -> None:
     await serve(cluster, replicas=1)
     pod = cluster.all(PODS)[0]
     node = pod.object["spec"]["nodeName"]
@@ -105,8 +99,9 @@ async def test_no_endpoints_and_dead_machines_are_named(cluster: SimCluster) -> 
     )
 
 
-async def test_the_apiserver_answers_as_to_anybody(cluster: SimCluster) -> None:
-    """Teaches: the Service default/kubernetes leads to the apiserver's own port."""
+async def test_a_trace_to_the_kubernetes_service_reaches_the_apiserver_as_an_anonymous_client(
+    cluster: SimCluster,
+) -> None:
     codes = [(await trace_packet(cluster, "node-1", target)).code for target in ("http://kubernetes", "kubernetes")]
     assert codes == [400, 403], "it wants TLS, and then to know who asks"
     cluster.faults.crash("apiserver")
@@ -123,14 +118,14 @@ async def test_the_apiserver_answers_as_to_anybody(cluster: SimCluster) -> None:
         ("node-1", "web:99999", '"web:99999" is not a Service, Pod, name or address'),
     ],
 )
-async def test_what_there_is_not_is_refused(cluster: SimCluster, source: str, target: str, words: str) -> None:
-    """Teaches: bad input gets one clear sentence."""
+async def test_an_unknown_source_or_target_is_rejected(
+    cluster: SimCluster, source: str, target: str, words: str
+) -> None:
     with pytest.raises(TraceError, match=words):
         await trace_packet(cluster, source, target)
 
 
-async def test_targets_are_read_as_people_write_them(cluster: SimCluster) -> None:
-    """Teaches: a Service, a node, an address, a URL."""
+async def test_a_target_can_be_a_service_a_node_an_address_or_a_url(cluster: SimCluster) -> None:
     await cluster.apply(WEB)
     await cluster.run_for(1)
     asked = ["web", "svc/web", "web.default.svc.cluster.local", "http://web/shop", "node-2:30000", "10.0.0.1:53"]

@@ -1,4 +1,4 @@
-"""Names that chance made become placeholders."""
+"""Generated names are replaced with placeholders."""
 
 from __future__ import annotations
 
@@ -14,7 +14,6 @@ def owned(kind: str, name: str, owner_kind: str, owner: str, generate: str = "")
 
 
 def test_a_pod_of_a_replica_set_is_numbered_within_it() -> None:
-    """Teaches: web-7887448d46-9b5gw is only the first Pod of the first ReplicaSet of web."""
     names = Names()
     assert names.see("ReplicaSet", owned("ReplicaSet", "web-7887448d46", "Deployment", "web")) == "web-<rs1>"
     pod = owned("Pod", "web-7887448d46-9b5gw", "ReplicaSet", "web-7887448d46", "web-7887448d46-")
@@ -24,15 +23,13 @@ def test_a_pod_of_a_replica_set_is_numbered_within_it() -> None:
     assert names.text("hash 7887448d46 again") == "hash <rs1> again"
 
 
-def test_a_name_that_somebody_chose_stays() -> None:
-    """Teaches: a StatefulSet's Pods have names that mean something."""
+def test_a_name_that_was_not_generated_is_kept() -> None:
     names = Names()
     assert names.see("Pod", owned("Pod", "db-0", "StatefulSet", "db", "db-")) == "db-0"
     assert names.see("Pod", {"metadata": {"name": "bare"}}) == "bare"
 
 
 def test_uids_addresses_and_dates_in_messages_are_replaced() -> None:
-    """Teaches: two runs differ in these and in nothing that matters."""
     names = Names()
     names.finish()
     text = "pod 0b1de3c4-0000-4000-8000-000000000000 at 10.244.1.5 since 2026-11-22T19:02:58Z"

@@ -16,8 +16,7 @@ def config(name: str, color: str = "blue") -> dict[str, object]:
 
 
 @pytest.mark.cluster(nodes=0)
-async def test_a_change_knows_before_and_after(cluster: SimCluster) -> None:
-    """Teaches: came, changed, went."""
+async def test_a_change_has_the_old_and_the_new_object(cluster: SimCluster) -> None:
     changes: list[Change] = []
     cluster.observer.listen(changes.append)
     await cluster.client.create(CONFIG_MAPS, config("a"), "default")
@@ -33,7 +32,6 @@ async def test_a_change_knows_before_and_after(cluster: SimCluster) -> None:
 
 
 async def test_changes_come_in_the_order_of_their_revisions_across_kinds(cluster: SimCluster) -> None:
-    """Teaches: each kind has a watch of its own, and a listener need not know."""
     revisions: list[int] = []
     cluster.observer.listen(lambda change: revisions.append(change.revision))
     await cluster.kubectl.run("create deployment web --image=nginx --replicas=5")
@@ -43,8 +41,7 @@ async def test_changes_come_in_the_order_of_their_revisions_across_kinds(cluster
 
 
 @pytest.mark.cluster(nodes=0)
-async def test_a_listener_may_leave(cluster: SimCluster) -> None:
-    """Teaches: what `listen` returns undoes it."""
+async def test_a_listener_can_unsubscribe(cluster: SimCluster) -> None:
     changes: list[Change] = []
     leave = cluster.observer.listen(changes.append)
     leave()
@@ -54,16 +51,14 @@ async def test_a_listener_may_leave(cluster: SimCluster) -> None:
 
 
 @pytest.mark.cluster(nodes=2)
-async def test_what_is_there_already_can_be_told_as_if_it_had_just_come(cluster: SimCluster) -> None:
-    """Teaches: a recording begins with the world as it is."""
+async def test_existing_objects_can_be_published_as_added(cluster: SimCluster) -> None:
     found = cluster.observer.initial()
     assert all(change.initial and change.verb == "ADDED" for change in found)
     assert {change.new.name for change in found if change.resource is NODES} == {"node-1", "node-2"}
     assert [change.revision for change in found] == sorted(change.revision for change in found)
 
 
-async def test_a_recording_names_writer_and_cause_and_sums_heartbeats_up(cluster: SimCluster) -> None:
-    """Teaches: `by`, `cause` and `rev` stand beside the object, which is as a real cluster's would be."""
+async def test_a_recording_names_writer_and_cause_and_summarizes_heartbeats(cluster: SimCluster) -> None:
     out = io.BytesIO()
     writer = RecordingWriter(out, cluster.sim.trace, {"scenario": {"name": "x"}})
     cluster.observer.listen(writer.change)

@@ -1,4 +1,4 @@
-"""Summing up a recording: our rules give the very outcomes that came with the recordings of real clusters."""
+"""Summarizing a recording gives exactly the outcomes that came with the recordings of real clusters."""
 
 from __future__ import annotations
 
@@ -27,8 +27,7 @@ def as_published(entry: Entry) -> dict[str, Any]:
 
 
 @pytest.mark.parametrize("name", NAMES)
-def test_a_recording_is_summed_up_as_its_own_tool_does(name: str) -> None:
-    """Teaches: an ordered outcome is what two runs of the same cluster have in common."""
+def test_the_summary_of_a_recording_matches_that_of_the_tool_that_recorded_it(name: str) -> None:
     published = json.loads(gzip.decompress((GOLDEN / f"{name}.outcome.json.gz").read_bytes()))
     outcome = ordered_outcome(read_recording(GOLDEN / f"{name}.jsonl.gz"))
     assert [as_published(entry) for entry in outcome.entries] == published["outcome"]

@@ -26,8 +26,7 @@ EXPLAINED = msgspec.structs.replace(LATER, known=KNOWN[0])
         ((LATER, EXPLAINED), "The two runs differ in 1 detail.", "First in step 2: Pod/web, is Running."),
     ],
 )
-def test_one_sentence_says_whether_they_differ(found: tuple[Item, ...], what: str, why: str) -> None:
-    """Teaches: what is explained is no news."""
+def test_one_sentence_says_whether_two_runs_differ(found: tuple[Item, ...], what: str, why: str) -> None:
     said = sentence(Report("lesson", (RUN,), (RUN,), found, (), (SAME,)))
     assert said[0].startswith(what)
     assert said[1].startswith(why)
@@ -37,8 +36,7 @@ def line(text: str, style: str = "change") -> dict[str, Any]:
     return {"seconds": 1.0, "style": style, "text": text}
 
 
-def test_names_that_chance_drew_make_no_difference() -> None:
-    """Teaches: the same thing happened to another Pod, on another node."""
+def test_generated_names_are_not_a_difference() -> None:
     ours = [line("Pod web-6bcd8b7b4c-krrfl is bound to node-1"), line("ok", "output"), line("Pod web is gone")]
     theirs = [
         line("Pod web-6bcd8b7b4c-5lffz is bound to node-12"),

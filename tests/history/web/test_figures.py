@@ -26,15 +26,14 @@ def texts(svg: str) -> list[str]:
     return [each.text or "" for each in ElementTree.fromstring(svg).iter(f"{SVG}text")]
 
 
-def test_a_moment_shows_what_the_control_plane_believes(data: Object) -> None:
-    """Teaches: at 1:35 the machine is dead, and its Pods still count."""
+def test_a_frame_shows_a_failed_node_and_its_pods_as_still_ready(data: Object) -> None:
+    """At 1:35 the node is down, but its grace period has not ended."""
     shown = texts(svg_of([frame_at(data, 95)], "A node dies"))
     assert "node-2 has sent no heartbeat for 41 s; in 10 s it is marked Ready=Unknown." in " ".join(shown)
     assert shown.count("shows Ready") == 3, "the node and its two Pods"
 
 
 def test_a_film_has_the_fault_both_waits_and_the_end(data: Object) -> None:
-    """Teaches: what takes longest in the run must not be left out of fifteen seconds."""
     frames = film_frames(data)
     told = " ".join(f"{frame.headline.what} {frame.headline.why}" for frame in frames)
     assert told.index("crash node-2") < told.index("has sent no heartbeat") < told.index("is unreachable")
@@ -45,7 +44,7 @@ def test_a_film_has_the_fault_both_waits_and_the_end(data: Object) -> None:
 
 @pytest.mark.parametrize(("nodes", "pods"), [(0, 0), (0, 500), (3, 60), (3, 330), (200, 1000)])
 def test_a_drawing_of_any_cluster_fits_on_a_page(nodes: int, pods: int) -> None:
-    """Teaches: many Pods become marks and then numbers, many nodes tiles."""
+    """Many Pods are drawn as marks and then as numbers, and many nodes as tiles."""
     entries: Object = {f"Node n{n}": node_of({"metadata": {}}, has_power=True, is_cut=False) for n in range(nodes)}
     for n in range(pods):
         entries[f"Pod default/p{n}"] = pod_of(
@@ -55,15 +54,13 @@ def test_a_drawing_of_any_cluster_fits_on_a_page(nodes: int, pods: int) -> None:
     assert float(ElementTree.fromstring(svg).attrib["height"]) < 720
 
 
-def test_a_users_text_stays_text(data: Object) -> None:
-    """Teaches: it is escaped for XML and for Markdown."""
+def test_user_text_is_escaped_for_xml_and_markdown(data: Object) -> None:
     title = "</text><b> & \x1b*a* | [b](c)"
     assert "0:30 · </text><b> & *a* | [b](c)" in texts(svg_of([frame_at(data, 30)], title))
     assert markdown_of(data, title, 30).startswith(r"# \</text\>\<b\> \& \*a\* \| \[b\](c)")
 
 
-def test_markdown_ends_at_its_moment(data: Object) -> None:
-    """Teaches: the story so far, then the nodes."""
+def test_markdown_ends_at_the_requested_time(data: Object) -> None:
     told = markdown_of(data, "", 95)
     assert "| 1:00.0 | fault | **crash node-2** |  |" in told
     assert "| node-2 | shows Ready, down, no heartbeat for 41 s | web-" in told

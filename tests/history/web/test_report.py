@@ -61,8 +61,7 @@ def data_in(page: str) -> Any:
     return orjson.loads(gzip.decompress(b64decode(found[1])))
 
 
-def test_the_page_holds_the_lines_that_the_run_told(rows: list[dict[str, Any]]) -> None:
-    """Teaches: terminal and page say the same, since both have the narrator's lines."""
+def test_the_page_contains_the_narration_of_the_run(rows: list[dict[str, Any]]) -> None:
     data = data_in(report_of(rows))
     told = [row["line"] for row in rows if "line" in row]
     assert [{key: shown[key] for key in line} for shown, line in zip(data["lines"], told, strict=True)] == told
@@ -74,16 +73,14 @@ def test_the_page_holds_the_lines_that_the_run_told(rows: list[dict[str, Any]]) 
     assert "✔ it runs" in texts
 
 
-def test_no_text_of_a_user_becomes_markup(rows: list[dict[str, Any]]) -> None:
-    """Teaches: what users write stays text, in the title and in the data."""
+def test_user_text_never_becomes_markup(rows: list[dict[str, Any]]) -> None:
     page = report_of(rows)
     assert "alert(1)" not in page
     assert "<b>evil" not in page
     assert "&lt;/script&gt;&lt;b&gt;evil&lt;/b&gt; · kubesim" in page
 
 
-def test_the_page_runs_its_own_script_and_asks_the_network_for_nothing(rows: list[dict[str, Any]]) -> None:
-    """Teaches: the content security policy names this script and this style by their hashes, and nothing else."""
+def test_the_content_security_policy_allows_only_the_pages_own_script_and_style(rows: list[dict[str, Any]]) -> None:
     page = report_of(rows)
     script = re.search(r'<script type="module">(.*?)</script>', page, re.DOTALL)
     style = re.search(r"<style>(.*?)</style>", page, re.DOTALL)
@@ -97,13 +94,11 @@ def test_the_page_runs_its_own_script_and_asks_the_network_for_nothing(rows: lis
     assert set(re.findall(r"https?://[\w./]+", page)) == {"http://www.w3.org/2000/svg"}  # A name, not an address.
 
 
-def test_the_same_run_is_the_same_page(rows: list[dict[str, Any]]) -> None:
-    """Teaches: a report can be compared and kept in a repository."""
+def test_the_same_run_produces_the_same_page(rows: list[dict[str, Any]]) -> None:
     assert report_of(rows) == report_of(rows)
 
 
 def test_a_recording_of_a_real_cluster_is_narrated_for_its_page() -> None:
-    """Teaches: such a recording holds no lines; the narrator hears it again."""
     data = data_of(read_recording(REAL))
     told = {line["text"]: line for line in data["lines"]}
     lost = next(line for text, line in told.items() if text.startswith("Node node-2 is now Ready=Unknown"))
@@ -111,8 +106,7 @@ def test_a_recording_of_a_real_cluster_is_narrated_for_its_page() -> None:
     assert (change["kind"], change["name"]) == ("Node", "node-2")
 
 
-def test_of_a_recording_in_which_nothing_happened_there_is_no_page() -> None:
-    """Teaches: an empty page would only puzzle."""
+def test_an_empty_recording_produces_no_page() -> None:
     with pytest.raises(ReportError, match="nothing happened"):
         report_of([{"t": 0.0, "meta": {}}, {"t": 1.0, "end": True}])
 
@@ -138,6 +132,6 @@ def merged(old: Any, patch: dict[str, Any]) -> dict[str, Any]:
 
 @given(objects, objects)
 def test_a_change_restores_the_object_from_the_one_before(old: dict[str, Any], new: dict[str, Any]) -> None:
-    """Teaches: what differs is enough, and a field that is null counts as absent."""
+    """A change stores only the difference. A null field counts as absent."""
     before = merged({}, old)
     assert merged(before, merge_patch(old, new)) == merged({}, new)

@@ -72,12 +72,11 @@ def data(tmp_path_factory: pytest.TempPathFactory) -> dict[str, Any]:
     ],
 )
 def test_each_actor_has_its_component(actor: str, component: str) -> None:
-    """Teaches: a user's controller does not run in the controller manager, whatever its name is."""
+    """A user's controller is not shown in the controller manager, whatever its name is."""
     assert component_of(actor) == component
 
 
 def test_the_layout_lasts_until_a_step_changes_it(data: dict[str, Any]) -> None:
-    """Teaches: without `open`, the component that the lesson unfolds is open."""
     assert [views_at(data, seconds)["layout"] for seconds in (5, 15, 25)] == [
         {"open": "scheduler", "hide": ["etcd"]},
         {"open": "controller-manager", "hide": ["etcd"]},
@@ -86,7 +85,6 @@ def test_the_layout_lasts_until_a_step_changes_it(data: dict[str, Any]) -> None:
 
 
 def test_an_unknown_component_is_refused(tmp_path: Path) -> None:
-    """Teaches: the error lists the components."""
     path = tmp_path / "scenario.yaml"
     path.write_text(SCENARIO.replace("open: controller-manager", "open: kubelet"))
     with pytest.raises(ScenarioError, match="controller-manager, scheduler, apiserver, etcd, node/NAME or none"):
@@ -94,7 +92,6 @@ def test_an_unknown_component_is_refused(tmp_path: Path) -> None:
 
 
 def test_a_rollback_gives_the_old_template_a_new_revision(data: dict[str, Any]) -> None:
-    """Teaches: revision 1 becomes revision 3, as in `kubectl rollout history`."""
     pictures = [Picture(data["shown"], rows_until(data, seconds)) for seconds in (9, 19, 30)]
     pods = [(pod.detail, pod.revision, pod.colour) for picture in pictures for pod in picture.pods.values()]
     assert pods == [("nginx:1.26", 1, 0), ("nginx:1.27", 2, 1), ("nginx:1.26", 3, 2)]
@@ -119,7 +116,6 @@ def assert_reconcile_between_cause_and_effect(data: dict[str, Any]) -> dict[str,
 
 
 def test_a_recorded_reconcile_has_its_caches_and_queues(data: dict[str, Any]) -> None:
-    """Teaches: a controller reads its cache, which has received the event that triggered it."""
     reconcile = assert_reconcile_between_cause_and_effect(data)
     revision = next(change["rev"] for change in data["changes"] if change["kind"] == "ReplicaSet")
     assert ("ReplicaSet", revision, 0) in reconcile["caches"]
@@ -128,7 +124,6 @@ def test_a_recorded_reconcile_has_its_caches_and_queues(data: dict[str, Any]) ->
 
 @pytest.mark.parametrize("is_watched", [True, False])
 async def test_caches_and_queues_are_traced_only_for_a_viewer(cluster: SimCluster, is_watched: bool) -> None:
-    """Teaches: a dashboard that opens later still gets the earlier decisions and the layout."""
     announce_layout(cluster.sim.trace, {"open": "etcd"})
     feed = Feed(cluster, lambda: None) if is_watched else None
     await cluster.kubectl.run("create deployment web --image=nginx")

@@ -1,7 +1,6 @@
-"""Random clusters under random trouble: every Pod has a reason, and the trace confirms it.
+"""Random clusters with random faults: every Pod has a reason, and the trace confirms it.
 
-`KUBESIM_WHY_EXAMPLES=200 pytest --timeout=900 tests/history/why/test_chains.py` tries more of them than an ordinary run
-does.
+`KUBESIM_WHY_EXAMPLES=200 pytest --timeout=900 tests/history/why/test_chains.py` tries more examples.
 """
 
 from __future__ import annotations
@@ -37,7 +36,6 @@ troubles = st.sampled_from([5.0, 60.0, 400.0]).flatmap(
 def test_every_pod_has_a_reason_that_the_trace_confirms(
     wanted: list[Object], faults: list[FaultAt], nodes: int, replicas: int, seconds: int
 ) -> None:
-    """Teaches: nothing in a cluster happens by itself; each write follows from a user's request, a fault or a clock."""
     run(lambda: live_and_ask(wanted, faults, nodes, replicas, seconds))
 
 

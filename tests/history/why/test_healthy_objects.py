@@ -60,7 +60,9 @@ CASES: dict[str, tuple[list[Any], str, str]] = {
 
 @pytest.mark.cluster(nodes=1)
 @pytest.mark.parametrize(("steps", "name", "expected"), CASES.values(), ids=CASES)
-async def test_the_first_reason(cluster: SimCluster, steps: list[Any], name: str, expected: str) -> None:
+async def test_the_first_reason_is_the_most_relevant_change(
+    cluster: SimCluster, steps: list[Any], name: str, expected: str
+) -> None:
     for step in [*steps, 15]:
         await run_step(cluster, step, [])
     assert expected in ask(cluster, name)["reasons"][0]

@@ -1,4 +1,4 @@
-"""An answer reads what it needs of a long past, and no more."""
+"""`kubesim why` reads only the part of a long history that it needs."""
 
 from __future__ import annotations
 
@@ -18,10 +18,9 @@ async def annotate(cluster: SimCluster, times: int) -> None:
         await cluster.client.merge_patch(NODES, "node-1", {"metadata": {"annotations": {"count": str(number)}}})
 
 
-async def test_an_old_turn_is_found_without_reading_all_that_came_after(
+async def test_an_old_change_is_found_by_bisection_without_reading_all_later_ones(
     cluster: SimCluster, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Teaches: bisection finds the cordon among a thousand changes."""
     await annotate(cluster, 300)
     await cluster.kubectl.run("cordon node-1")
     await annotate(cluster, 700)
@@ -32,8 +31,8 @@ async def test_an_old_turn_is_found_without_reading_all_that_came_after(
     assert len(read) < 200
 
 
-async def test_a_past_stays_as_it_was_while_the_cluster_goes_on(cluster: SimCluster) -> None:
-    """Teaches: it is read in a thread. What a compaction takes away meanwhile is unknown, and no error."""
+async def test_a_history_view_is_stable_while_the_cluster_keeps_running(cluster: SimCluster) -> None:
+    """It is read in a thread. Revisions that are compacted meanwhile are unknown, which is not an error."""
     await cluster.kubectl.run("cordon node-1")
     await cluster.run_for(1)
     first, second, third = (ClusterHistory(cluster) for _ in range(3))
@@ -45,8 +44,8 @@ async def test_a_past_stays_as_it_was_while_the_cluster_goes_on(cluster: SimClus
     assert why(third, NODES, "node-2").now == "Node node-2 is Ready, with 0 Pods."
 
 
-async def test_a_page_that_opens_late_knows_the_cut_link_and_the_running_clock(cluster: SimCluster) -> None:
-    """Teaches: one narrator tells the past and goes on with the present, so the silence is told once."""
+async def test_a_page_that_opens_late_shows_an_earlier_partition_and_its_running_timer(cluster: SimCluster) -> None:
+    """One narrator covers both history and live events, so the missed heartbeat is reported once."""
     cluster.faults.partition("node-2", "control-plane")
     await cluster.run_for(20)
     news = FeedUpdates(cluster, "")
@@ -59,8 +58,7 @@ async def test_a_page_that_opens_late_knows_the_cut_link_and_the_running_clock(c
     news.stop()
 
 
-async def test_a_custom_object_has_a_past_too(cluster: SimCluster) -> None:
-    """Teaches: its definition says under which keys it lies."""
+async def test_a_custom_resource_has_a_history(cluster: SimCluster) -> None:
     version = {"name": "v1", "served": True, "storage": True, "schema": {"openAPIV3Schema": {"type": "object"}}}
     spec = {"group": "a.dev", "scope": "Namespaced", "names": {"kind": "Pet", "plural": "pets"}, "versions": [version]}
     head = {"apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition"}

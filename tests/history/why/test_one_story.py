@@ -1,4 +1,4 @@
-"""One run, one story: terminal, recording, report, bus, `narrate` and `why` say the same."""
+"""The terminal, recording, report, MQTT bus, `narrate` and `why` agree about a run."""
 
 from __future__ import annotations
 
@@ -45,8 +45,7 @@ class Both:
         self._bus.write(line)
 
 
-def test_every_way_to_look_at_a_run_tells_the_same() -> None:
-    """Teaches: there is one trace, and one narrator who reads it."""
+def test_every_view_of_a_run_has_the_same_narration() -> None:
     out, told, again = Both(), list[Line](), list[Line]()
     loaded = load_scenario(find_scenario("node-failure"))
     run(lambda: run_scenario(loaded, told.append, trace_to=out, on_cluster=out.follow))

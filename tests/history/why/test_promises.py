@@ -1,4 +1,4 @@
-"""On random clusters with faults, `why` keeps its promises: after a named time or blocker, the decision changes."""
+"""On random clusters with faults, a decision changes after the time or blocker that `why` names."""
 
 import asyncio
 from contextlib import suppress

@@ -1,4 +1,4 @@
-"""A recording is narrated as its run was."""
+"""The narration of a recording matches that of its run."""
 
 from __future__ import annotations
 
@@ -23,8 +23,7 @@ def words(line: Line) -> tuple[float, str, str, str]:
 
 
 @pytest.mark.parametrize("name", ["node-failure", "crash-loop", "rolling-update"])
-def test_a_recording_is_told_as_its_run_was(name: str) -> None:
-    """Teaches: a recording holds what happened and why, so the story can be told again from it alone."""
+def test_a_recording_has_the_same_narration_as_its_run(name: str) -> None:
     recording, told, again = io.BytesIO(), list[Line](), list[Line]()
     run(lambda: run_scenario(load_scenario(find_scenario(name)), told.append, trace_to=recording))
     lines = list(decode_lines(recording.getvalue().splitlines()))
@@ -32,8 +31,7 @@ def test_a_recording_is_told_as_its_run_was(name: str) -> None:
     assert [words(line) for line in again] == [words(line) for line in told if line.style in TOLD or line.due]
 
 
-def test_a_recording_can_be_asked_why() -> None:
-    """Teaches: the same chain from a file as from a running cluster, at any of its moments."""
+def test_why_can_query_a_recording_at_any_point_in_time() -> None:
     recording = io.BytesIO()
     run(lambda: run_scenario(load_scenario(find_scenario("node-failure")), lambda _: None, trace_to=recording))
     lines = list(decode_lines(recording.getvalue().splitlines()))
@@ -49,8 +47,8 @@ def test_a_recording_can_be_asked_why() -> None:
     ]
 
 
-def test_a_recording_of_a_real_cluster_is_told_without_its_actors() -> None:
-    """Teaches: what happened is in the objects; who did it, and why, only our own trace knows."""
+def test_a_recording_of_a_real_cluster_is_narrated_without_actors() -> None:
+    """Only a kubesim trace records which component made a change, and why."""
     told: list[Line] = []
     narrate_recording(read_recording(RECORDINGS / "node-deleted.jsonl.gz"), told.append)
     texts = [line.text for line in told]
@@ -58,8 +56,8 @@ def test_a_recording_of_a_real_cluster_is_told_without_its_actors() -> None:
     assert not any("is marked Ready=Unknown" in text for text in texts), "a node that was deleted is not waited for"
 
 
-def test_a_silence_that_is_over_can_be_narrated_again() -> None:
-    """Teaches: the heartbeats around a silence are read back from its gap, and have no revision."""
+def test_resumed_heartbeats_are_narrated_from_a_recording() -> None:
+    """The heartbeats around a gap are reconstructed from the recorded gap, and have no revision."""
     recording, told, again = io.BytesIO(), list[Line](), list[Line]()
     run(lambda: run_scenario(load_scenario(find_scenario("apiserver-dies")), told.append, trace_to=recording))
     narrate_recording(decode_lines(recording.getvalue().splitlines()), again.append)

@@ -87,7 +87,7 @@ async def test_a_cron_job_skips_runs_while_an_image_cannot_be_pulled(cluster: Si
     ]
 
 
-async def test_an_autoscaler_rounds_up(cluster: SimCluster) -> None:
+async def test_an_hpa_rounds_up(cluster: SimCluster) -> None:
     await Addons(cluster).enable("metrics-server")
     await apply(cluster, "decisions_not_to_act.yaml", "steady")
     await cluster.run_for(400)

@@ -51,7 +51,9 @@ PROBED = {
         (pod(container={"envFrom": [{"configMapRef": {"name": "colours"}}]}), "kubelet.container.missing-config"),
     ],
 )
-async def test_the_rule_that_blocks_a_pod_leads(cluster: SimCluster, manifest: Object, rule: str) -> None:
+async def test_the_rule_that_blocks_a_pod_comes_first_in_the_answer(
+    cluster: SimCluster, manifest: Object, rule: str
+) -> None:
     cluster.registries.delete(NO_IMAGE)
     await cluster.apply(manifest)
     await cluster.run_for(40)
@@ -62,7 +64,6 @@ async def test_the_rule_that_blocks_a_pod_leads(cluster: SimCluster, manifest: O
 
 
 async def test_a_pod_that_tolerates_the_taint_is_not_evicted(cluster: SimCluster) -> None:
-    """Teaches: the 300 s are a toleration of the Pod's, and a DaemonSet's Pods have one without an end."""
     template = {"metadata": {"labels": {"app": "agent"}}, "spec": pod()["spec"]}
     spec = {"selector": {"matchLabels": {"app": "agent"}}, "template": template}
     await cluster.apply(obj("DaemonSet", "agent", "apps/v1", spec=spec))
@@ -73,8 +74,8 @@ async def test_a_pod_that_tolerates_the_taint_is_not_evicted(cluster: SimCluster
     assert rules_of(ask(cluster, f"pod/{lost}"))[0] == "taint-eviction.tolerates-node-failure"
 
 
-async def test_no_pod_is_evicted_when_all_nodes_are_silent(cluster: SimCluster) -> None:
-    """Teaches: if everybody is silent, the fault is more likely where one listens."""
+async def test_no_pod_is_evicted_when_all_nodes_stop_sending_heartbeats(cluster: SimCluster) -> None:
+    """If all nodes are unreachable, the node controller assumes a control plane problem."""
     await cluster.apply(pod())
     await cluster.run_for(20)
     for node in cluster.nodes:
@@ -83,8 +84,7 @@ async def test_no_pod_is_evicted_when_all_nodes_are_silent(cluster: SimCluster) 
     assert "node.no-execute.full-disruption" in rules_of(ask(cluster, "pod/web"))
 
 
-async def test_a_budget_refuses_an_eviction(cluster: SimCluster) -> None:
-    """Teaches: `kubectl drain` asks, and a disruption budget may say no."""
+async def test_a_pdb_rejects_an_eviction(cluster: SimCluster) -> None:
     await cluster.apply(pod())
     spec = {"minAvailable": 1, "selector": {"matchLabels": {"app": "web"}}}
     await cluster.apply(obj("PodDisruptionBudget", "web", "policy/v1", spec=spec))
@@ -98,7 +98,6 @@ async def test_a_budget_refuses_an_eviction(cluster: SimCluster) -> None:
 
 
 async def test_a_workload_is_not_scaled(cluster: SimCluster) -> None:
-    """Teaches: an autoscaler needs metrics, and a quota stops those who make Pods."""
     await cluster.apply(obj("ResourceQuota", "small", spec={"hard": {"pods": "2"}}))
     await cluster.run_for(5)
     await cluster.kubectl.run("create deployment web --image=nginx --replicas=5")
@@ -114,7 +113,6 @@ async def test_a_workload_is_not_scaled(cluster: SimCluster) -> None:
 
 
 async def test_a_rollout_is_stuck(cluster: SimCluster) -> None:
-    """Teaches: the old Pods serve on while the new ones cannot start."""
     cluster.registries.delete(NO_IMAGE)
     await cluster.kubectl.run("create deployment web --image=nginx --replicas=3")
     await cluster.run_for(20)
@@ -133,7 +131,6 @@ async def test_a_rollout_is_stuck(cluster: SimCluster) -> None:
 
 
 async def test_a_service_has_no_endpoints(cluster: SimCluster) -> None:
-    """Teaches: a Service finds Pods by labels, and sends requests to those that are ready."""
     for name, app in (("typo", "wbe"), ("unready", "web")):
         await cluster.apply(obj("Service", name, spec={"selector": {"app": app}, "ports": [{"port": 80}]}))
     await cluster.apply(pod(container=PROBED))
@@ -143,7 +140,6 @@ async def test_a_service_has_no_endpoints(cluster: SimCluster) -> None:
 
 
 async def test_a_node_gets_no_pods(cluster: SimCluster) -> None:
-    """Teaches: cordoned, tainted, full, or just never the best."""
     await cluster.kubectl.run("cordon node-1")
     await cluster.kubectl.run("taint nodes node-2 gpu=yes:NoSchedule")
     await cluster.apply(pod(container={"resources": {"requests": {"cpu": "1900m"}}}))
@@ -162,15 +158,13 @@ async def test_a_node_gets_no_pods(cluster: SimCluster) -> None:
         (job("true", suspend=True), "job.suspended"),
     ],
 )
-async def test_a_job_does_not_end(cluster: SimCluster, manifest: Object, rule: str) -> None:
-    """Teaches: a Job waits for the exit codes of its Pods."""
+async def test_a_job_does_not_complete(cluster: SimCluster, manifest: Object, rule: str) -> None:
     await cluster.apply(manifest)
     await cluster.run_for(60)
     assert rules_of(ask(cluster, "job/sums"))[0] == rule
 
 
-async def test_a_request_is_refused(cluster: SimCluster) -> None:
-    """Teaches: RBAC only allows; what no rule gives is forbidden."""
+async def test_a_request_is_forbidden_by_rbac(cluster: SimCluster) -> None:
     subject = {"kind": "User", "name": "ada", "apiGroup": "rbac.authorization.k8s.io"}
     role = {"kind": "ClusterRole", "name": "view", "apiGroup": "rbac.authorization.k8s.io"}
     binding = obj("RoleBinding", "ada", "rbac.authorization.k8s.io/v1", subjects=[subject], roleRef=role)
@@ -190,7 +184,6 @@ async def test_a_request_is_refused(cluster: SimCluster) -> None:
 
 
 async def test_a_new_scheduler_waits_for_the_lease_of_the_old_one(cluster: SimCluster) -> None:
-    """Teaches: only the holder of the Lease works, and a crashed one gives it back to nobody."""
     cluster.faults.crash("scheduler")
     await cluster.apply(pod())
     await cluster.run_for(2)
@@ -203,8 +196,7 @@ async def test_a_new_scheduler_waits_for_the_lease_of_the_old_one(cluster: SimCl
     assert "Lease" not in said(cluster, "pod/web")
 
 
-async def test_what_a_stopped_controller_manager_leaves_undone(cluster: SimCluster) -> None:
-    """Teaches: a Deployment is only a desired state."""
+async def test_a_stopped_controller_manager_explains_an_unreconciled_deployment(cluster: SimCluster) -> None:
     await cluster.faults.stop("controller-manager")
     await cluster.kubectl.run("create deployment web --image=nginx")
     await cluster.run_for(1)
@@ -213,8 +205,7 @@ async def test_what_a_stopped_controller_manager_leaves_undone(cluster: SimClust
     assert "kubesim component start controller-manager" in answer["remedies"][0]
 
 
-async def test_a_node_whose_kubelet_was_stopped_still_looks_well(cluster: SimCluster) -> None:
-    """Teaches: Ready is what was heard last."""
+async def test_a_node_whose_kubelet_was_stopped_still_shows_as_ready(cluster: SimCluster) -> None:
     await cluster.faults.stop("kubelet/node-2")
     await cluster.run_for(1)
     assert said(cluster, "node/node-2").startswith(
@@ -222,8 +213,8 @@ async def test_a_node_whose_kubelet_was_stopped_still_looks_well(cluster: SimClu
     )
 
 
-async def test_a_container_that_a_probe_has_ended_did_not_exit_by_itself(cluster: SimCluster) -> None:
-    """Teaches: exit code 137 is the consequence of the kill, and no sign of too little memory."""
+async def test_a_container_killed_by_a_probe_did_not_exit_by_itself(cluster: SimCluster) -> None:
+    """Exit code 137 comes from the kill here, and does not mean that memory ran out."""
     probe = {"exec": {"command": ["false"]}, "periodSeconds": 1, "failureThreshold": 1}
     await cluster.apply(pod(container={"livenessProbe": probe}, terminationGracePeriodSeconds=1))
     await cluster.run_for(60)

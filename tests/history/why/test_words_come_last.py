@@ -1,4 +1,4 @@
-"""No code reads a sentence: with all words shuffled, everything finds what it found before."""
+"""No code parses narration text: shuffling all wording changes no other result."""
 
 from __future__ import annotations
 
@@ -62,8 +62,8 @@ async def found_in(lesson: str) -> tuple[dict[str, Any], list[str]]:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("lesson", ["node-failure", "rolling-update", "eager-liveness-probe"])
-def test_other_words_change_nothing_else(lesson: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Teaches: the narrator can be reworded or translated in words.py alone."""
+def test_rewording_the_narration_changes_only_its_text(lesson: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The narration can be reworded or translated by changing only words.py."""
     found, texts = run(lambda: found_in(lesson))
     shuffle(monkeypatch)
     again, others = run(lambda: found_in(lesson))
@@ -72,7 +72,7 @@ def test_other_words_change_nothing_else(lesson: str, monkeypatch: pytest.Monkey
     assert again == found
 
 
-def test_every_type_has_words() -> None:
-    """Teaches: a new type needs a row in words.py, unless its text is a scenario's own."""
+def test_every_fact_type_and_reason_has_wording() -> None:
+    """A new type needs a row in words.py, unless its text comes from the scenario."""
     assert {*words.PREDICATES, *TYPE_OF_STYLE.values(), What.REMARK, What.QUESTION} == set(What)
     assert set(words.REASONS) == set(Why)

@@ -1,4 +1,4 @@
-"""Projects to convert, from texts or files."""
+"""Fixtures that convert Compose projects from strings or files."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Which files a project has, and what their variables become. tests/e2e/test_neighbours.py asks the real Compose."""
+"""File discovery and variable interpolation match Compose. tests/e2e/test_neighbours.py runs the real Compose."""
 
 from __future__ import annotations
 
@@ -42,6 +42,5 @@ def written(folder: Path, files: dict[str, str]) -> Path:
 def test_a_project_is_read_as_compose_reads_it(
     tmp_path: Path, files: dict[str, str], environment: dict[str, str], hostname: str
 ) -> None:
-    """Teaches: the same folder must mean the same project."""
     found = default_files(written(tmp_path, files), environment)
     assert load_project(found, environment).services["web"].hostname == hostname

@@ -20,8 +20,7 @@ FROM_OUTSIDE
 """
 
 
-def test_quotes_decide_what_a_value_means():
-    """Teaches: single quotes take everything literally, double quotes know variables and escapes."""
+def test_single_quotes_are_literal_and_double_quotes_expand():
     assert parse_env(FILE, "x.env", {"FROM_OUTSIDE": "yes"}) == {
         "PLAIN": "one two",
         "EXPORTED": "three",
@@ -42,8 +41,7 @@ def test_quotes_decide_what_a_value_means():
         ("\nA=${B:?no B}\n", "x.env, line 2: A: the variable B is required: no B"),
     ],
 )
-def test_a_mistake_has_its_line(text, words):
-    """Teaches: an env file is no shell script, but its mistakes are found like those of one."""
+def test_an_env_file_error_has_a_line_number(text, words):
     with pytest.raises(ComposeError) as refused:
         parse_env(text, "x.env", {})
     assert str(refused.value) == words

@@ -1,4 +1,4 @@
-"""The file of the first class runs: a frontend, a backend, and a database with a volume and a password."""
+"""The Compose file of the first class runs: a frontend, a backend, and a database with a volume and a password."""
 
 from pathlib import Path
 
@@ -13,7 +13,6 @@ FILE = Path(__file__).parents[3] / "examples" / "compose" / "docker-compose.yml"
 
 @pytest.mark.cluster(nodes=2)
 async def test_the_class_file_comes_up_and_answers(cluster):
-    """Teaches: the backend waits in an init container until the database is ready."""
     for name in ("dns", "default-storageclass", "storage-provisioner"):
         await Addons(cluster).enable(name)
     await cluster.run_for(20)

@@ -23,7 +23,7 @@ VARIABLES = {"NAME": "web", "EMPTY": ""}
     ],
 )
 def test_a_variable_has_a_value_a_default_or_a_replacement(text, value):
-    """Teaches: with a colon an empty variable counts as unset; `$$` is a dollar sign."""
+    """With a colon, an empty variable counts as unset. `$$` is a literal dollar sign."""
     assert interpolate(text, VARIABLES) == value
 
 
@@ -37,14 +37,12 @@ def test_a_variable_has_a_value_a_default_or_a_replacement(text, value):
         ("${NAME!x}", "is not a valid variable"),
     ],
 )
-def test_what_cannot_be_replaced_is_an_error(text, words):
-    """Teaches: `${NAME:?reason}` is for what has no sensible default, such as a password."""
+def test_an_interpolation_that_fails_is_an_error(text, words):
     with pytest.raises(InterpolationError, match=words.replace("?", r"\?")):
         interpolate(text, VARIABLES)
 
 
-def test_a_variable_that_nothing_sets_is_reported():
-    """Teaches: an unset variable is empty, which is seldom what its author meant."""
+def test_an_unset_variable_is_reported():
     unset = []
     interpolate("$NONE ${NAME} ${OTHER:-x}", VARIABLES, unset.append)
     assert unset == ["NONE"]

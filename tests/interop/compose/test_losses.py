@@ -42,13 +42,13 @@ def keys_in(part, prefix=""):
 
 
 def test_the_example_has_every_key_of_the_schema(project):
-    """Teaches: a key that is added to the schema has to be added to the next test, too."""
+    """A key that is added to the schema must also be covered by the next test."""
     missing = set(schema_keys(Project)) - {key for key, _, _ in keys_in(project.project)}
     assert [key for key in sorted(missing) if not re.fullmatch(f"{LOADER_KEYS}|{NOT_IN_THE_SPECIFICATION}", key)] == []
 
 
 def test_every_key_is_converted_or_reported(project):
-    """Teaches: a note names the key or its parent, or the result differs without the key, for each kind of workload."""
+    """For each workload kind, a note names the key or its parent, or the result differs without the key."""
     complete = convert(project)
     silent = []
     for owner, root in [("", project.project.model_copy(update={"services": {}})), *project.services.items()]:
@@ -95,13 +95,11 @@ def convert_with(project, part, name, value):
     ],
 )
 def test_a_value_that_cannot_be_converted_is_reported(converted, service, note):
-    """Teaches: for some keys it depends on the value."""
     _, notes = converted(f"services: {{web: {{image: a, {service}}}, db: {{image: a}}}}")
     assert note in "\n".join(notes["web"])
 
 
 def test_names_ports_and_build_options_are_kept(load, tmp_path):
-    """Teaches: the printed commands do what the file describes, and Docker's other DNS names resolve."""
     (tmp_path / "web").mkdir()
     (tmp_path / "web" / "Dev").write_text("FROM a AS base\nEXPOSE 81\nFROM base AS small\nFROM small\nEXPOSE 82\n")
     services = {

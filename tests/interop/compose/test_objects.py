@@ -22,7 +22,6 @@ def container(objects, name="Deployment/web"):
 
 
 def test_passwords_go_into_a_secret(converted):
-    """Teaches: who may read a Deployment need not know its passwords."""
     objects, _ = converted(
         web(environment={"DB_PASSWORD": "x", "URL": "amqp://me:y@mq", "KEY_FILE": "/k", "A": "$$$$1"})
     )
@@ -36,7 +35,7 @@ def test_passwords_go_into_a_secret(converted):
 
 
 def test_an_env_file_becomes_a_config_map_and_a_secret(converted, tmp_path):
-    """Teaches: `envFrom` is `env_file`, and `env` wins over it as `environment` does."""
+    """`env` overrides `envFrom`, as `environment` overrides `env_file` in Compose."""
     (tmp_path / "web.env").write_text("COLOUR=blue\nAPI_TOKEN=x\n")
     objects, _ = converted(web(env_file="web.env"))
     assert objects["ConfigMap/web-env"]["data"] == {"COLOUR": "blue"}
@@ -44,8 +43,8 @@ def test_an_env_file_becomes_a_config_map_and_a_secret(converted, tmp_path):
     assert container(objects)["envFrom"] == [{"configMapRef": {"name": "web-env"}}, {"secretRef": {"name": "web-env"}}]
 
 
-def test_a_service_keeps_the_port_at_which_others_know_it(converted):
-    """Teaches: others use the container's port; the published one is for the user's machine only."""
+def test_a_service_uses_the_container_port_and_not_the_published_port(converted):
+    """Other services use the container port. The published port is only for the user's machine."""
     objects, _ = converted(web(ports=["8080:80", "53:53/udp"]))
     assert objects["Service/web"]["spec"] == {
         "selector": {"app": "web"},
@@ -54,8 +53,8 @@ def test_a_service_keeps_the_port_at_which_others_know_it(converted):
     }
 
 
-def test_a_port_that_the_file_leaves_out_is_that_of_the_image(converted, tmp_path):
-    """Teaches: Compose lets services reach every port; a Service has to name them."""
+def test_a_missing_port_defaults_to_the_port_of_the_image(converted, tmp_path):
+    """Compose lets services reach every port, but a Service has to list its ports."""
     (tmp_path / "Dockerfile").write_text("FROM python:3.12\nEXPOSE 8000/tcp\n")
     objects, notes = converted(
         "services: {db: {image: 'postgres:16'}, api: {build: .}, other: {image: 'example.com/other'}}"
@@ -66,8 +65,8 @@ def test_a_port_that_the_file_leaves_out_is_that_of_the_image(converted, tmp_pat
     assert "no port is known" in notes["other"][0]
 
 
-def test_what_is_mounted_depends_on_where_it_comes_from(converted, tmp_path):
-    """Teaches: a node has none of your folders: files travel in a ConfigMap, data lives in a claim."""
+def test_the_source_of_a_mount_determines_the_volume_type(converted, tmp_path):
+    """Nodes do not have the user's directories, so files go into a ConfigMap and data into a PVC."""
     (tmp_path / "nginx.conf").write_text("events {}")
     (tmp_path / "app").mkdir()
     text = web(
@@ -98,8 +97,7 @@ def test_what_is_mounted_depends_on_where_it_comes_from(converted, tmp_path):
     assert "/code: app/ is not mounted; the code is expected to be in the image" in notes["web"]
 
 
-def test_a_secret_is_a_file_where_compose_puts_it(converted, tmp_path):
-    """Teaches: images read `…_PASSWORD_FILE`, so that no password stands in the environment."""
+def test_a_secret_is_mounted_at_the_same_path_as_in_compose(converted, tmp_path):
     (tmp_path / "pw.txt").write_text("secret")
     objects, _ = converted(web(secrets=["db_pw"], secrets_={"db_pw": {"file": "pw.txt"}}))
     assert objects["Secret/db-pw"]["stringData"] == {"db_pw": "secret"}
@@ -117,14 +115,13 @@ def test_a_secret_is_a_file_where_compose_puts_it(converted, tmp_path):
         ("a | b", {"exec": {"command": ["sh", "-c", "a | b"]}, "timeoutSeconds": 30}),
     ],
 )  # fmt: skip
-def test_a_health_check_says_when_a_pod_is_ready(converted, test, action):
-    """Teaches: Docker restarts nothing that is unhealthy, so it is a readiness and no liveness probe."""
+def test_a_health_check_becomes_a_readiness_probe(converted, test, action):
+    """Docker does not restart unhealthy containers, so a liveness probe would change the behavior."""
     objects, _ = converted(web(healthcheck={"test": test, "retries": 5}))
     assert container(objects)["readinessProbe"] == {**action, "failureThreshold": 5}
 
 
-def test_what_a_service_waits_for_becomes_init_containers(converted):
-    """Teaches: Kubernetes starts everything at once; who needs an order waits."""
+def test_service_dependencies_become_init_containers(converted):
     objects, notes = converted("""
 services:
   web:
@@ -146,7 +143,6 @@ services:
 
 
 def test_a_pre_start_hook_is_an_init_container_with_the_volumes_of_its_service(converted):
-    """Teaches: both run to their end before the service begins."""
     hook = {"image": "alpine", "command": "touch /data/ready"}
     objects, _ = converted(
         web(pre_start=[hook], volumes=["files:/data"], volumes_={"files": None}, stop_grace_period="0s")
@@ -162,15 +158,13 @@ def test_a_pre_start_hook_is_an_init_container_with_the_volumes_of_its_service(c
     ]
 
 
-def test_a_task_that_ends_becomes_a_job(converted):
-    """Teaches: a Deployment starts everything again, whatever its exit code."""
+def test_a_one_off_task_becomes_a_job(converted):
     objects, _ = converted("services: {a: {image: x, restart: 'no'}, b: {image: x, restart: 'on-failure:3'}}")
     assert (objects["Job/a"]["spec"]["backoffLimit"], pod(objects, "Job/a")["restartPolicy"]) == (0, "Never")
     assert (objects["Job/b"]["spec"]["backoffLimit"], pod(objects, "Job/b")["restartPolicy"]) == (3, "OnFailure")
 
 
-def test_deploy_says_how_many_where_and_how_much(converted):
-    """Teaches: Swarm's words for what a Deployment and its Pods say."""
+def test_deploy_sets_replicas_strategy_resources_and_placement(converted):
     deploy = {
         "replicas": 3,
         "resources": {"limits": {"cpus": "0.5", "memory": "50M"}, "reservations": {"memory": "20m"}},
@@ -190,8 +184,7 @@ def test_deploy_says_how_many_where_and_how_much(converted):
     assert notes["web"] == ['the constraint "engine.labels.x == y" is lost']
 
 
-def test_networks_that_keep_services_apart_become_policies(converted):
-    """Teaches: in Kubernetes every Pod reaches every other one until a policy says otherwise."""
+def test_isolated_networks_become_network_policies(converted):
     together = "services: {a: {image: x}, b: {image: x}}"
     assert not [name for name in converted(together)[0] if name.startswith("NetworkPolicy")]
     objects, _ = converted("""
@@ -213,8 +206,8 @@ networks: {front: , back: }
     }
 
 
-def test_a_name_that_kubernetes_does_not_take_changes_everywhere(converted):
-    """Teaches: a Service's name is a DNS label: no underscores."""
+def test_an_invalid_service_name_is_also_replaced_in_host_references(converted):
+    """A Service name is a DNS label, so it cannot contain underscores."""
     objects, notes = converted(
         "services: {web: {image: x, environment: {DB_HOST: my_db, DB: my_db, U: 'redis://my_db:1'}}, my_db: {image: x}}"
     )
@@ -222,8 +215,7 @@ def test_a_name_that_kubernetes_does_not_take_changes_everywhere(converted):
     assert 'DB_HOST: the host "my_db" is now called "my-db"' in notes["web"]
 
 
-def test_what_is_lost_is_reported(converted):
-    """Teaches: a conversion that keeps silent is believed to be complete."""
+def test_settings_lost_in_the_conversion_are_reported(converted):
     _, notes = converted(web(ulimits={"nofile": 1}, network_mode="service:x", user="app", stop_signal="SIGINT"))
     assert notes["web"] == [
         "stop_signal is lost",

@@ -5,8 +5,8 @@ import pytest
 from kubesim.interop.compose import ComposeError, default_files, load_project
 
 
-def test_a_later_file_changes_what_an_earlier_one_says(load):
-    """Teaches: mappings and lists are joined, a port or a volume of the same place and a command are replaced."""
+def test_a_later_file_overrides_an_earlier_one(load):
+    """Mappings and lists are merged. Commands, and ports or volumes with the same target, are replaced."""
     first = """
 services:
   web:
@@ -36,16 +36,15 @@ volumes: {logs: }
     ]
 
 
-def test_tags_remove_or_replace_a_field(load):
-    """Teaches: joining is the rule; `!reset` and `!override` are its exceptions."""
+def test_the_reset_and_override_tags_remove_or_replace_a_field(load):
     first = "services: {web: {image: nginx, ports: ['80:80'], expose: ['1', '2'], environment: {A: 1, B: 2}}}"
     second = "services: {web: {ports: !reset [], expose: !override ['3'], environment: {A: !reset null}}}"
     web = load(first, second).services["web"]
     assert (web.ports, [port.target for port in web.expose], web.environment) == ([], [3], {"B": "2"})
 
 
-def test_a_service_extends_another_one_of_any_file(load, tmp_path):
-    """Teaches: what services have in common is written once; paths belong to the file that they stand in."""
+def test_a_service_can_extend_a_service_in_any_file(load, tmp_path):
+    """Paths are relative to the file that contains them."""
     (tmp_path / "common").mkdir()
     (tmp_path / "common" / "base.yaml").write_text(
         "services:\n  base: {image: nginx, env_file: base.env, labels: {a: 1}}\n"
@@ -56,8 +55,7 @@ def test_a_service_extends_another_one_of_any_file(load, tmp_path):
     assert [file.path for file in web.env_file] == [str(tmp_path / "common" / "base.env")]
 
 
-def test_services_that_extend_each_other_are_refused(load, tmp_path):
-    """Teaches: also if they stand in files of different folders."""
+def test_services_that_extend_each_other_are_rejected(load, tmp_path):
     for name, other in (("a", "b"), ("b", "a")):
         (tmp_path / name).mkdir()
         (tmp_path / name / "x.yaml").write_text(
@@ -67,8 +65,7 @@ def test_services_that_extend_each_other_are_refused(load, tmp_path):
         load("services: {web: {extends: {file: a/x.yaml, service: s}}}")
 
 
-def test_an_included_file_has_variables_of_its_own(load, tmp_path):
-    """Teaches: `include` adds a whole project, with its folder and its .env."""
+def test_an_included_file_uses_its_own_env_file(load, tmp_path):
     (tmp_path / "db").mkdir()
     (tmp_path / "db" / ".env").write_text("TAG=16\n")
     (tmp_path / "db" / "compose.yaml").write_text("services: {db: {image: 'postgres:${TAG}'}}")
@@ -80,15 +77,13 @@ def test_an_included_file_has_variables_of_its_own(load, tmp_path):
 
 
 def test_only_services_of_chosen_profiles_run(load):
-    """Teaches: a service without a profile always runs."""
     text = "services: {web: {image: nginx}, debug: {image: busybox, profiles: [dev]}}"
     assert list(load(text).services) == ["web"]
     assert list(load(text, profiles=("dev",)).services) == ["web", "debug"]
     assert list(load(text, COMPOSE_PROFILES="dev").services) == ["web", "debug"]
 
 
-def test_the_environment_wins_over_the_env_file_of_the_folder(load, tmp_path):
-    """Teaches: `TAG=2 docker compose up` tries another value without changing a file."""
+def test_the_environment_overrides_the_env_file_of_the_project(load, tmp_path):
     (tmp_path / ".env").write_text("TAG=1\nNAME=web\n")
     text = "services: {web: {image: '$NAME:$TAG$NONE'}}"
     assert load(text).services["web"].image == "web:1"
@@ -124,15 +119,13 @@ def test_the_environment_wins_over_the_env_file_of_the_folder(load, tmp_path):
          "choose a profile: --compose-profile p"),
     ],
 )  # fmt: skip
-def test_a_mistake_is_one_sentence_with_its_line(load, text, told):
-    """Teaches: a typo is found before anything runs."""
+def test_an_error_is_one_sentence_with_a_line_number(load, text, told):
     with pytest.raises(ComposeError) as refused:
         load(text)
     assert str(refused.value).endswith(f"compose-0.yaml, {told}")
 
 
 def test_all_mistakes_are_reported_at_once(load):
-    """Teaches: a file is mended in one go."""
     with pytest.raises(ComposeError) as refused:
         load("services:\n  a:\n    image: x\n    scale: many\n    tty: 7\n  b:\n    port: 80")
     assert [line.partition("yaml, ")[2] for line in str(refused.value).splitlines()] == [
@@ -142,8 +135,7 @@ def test_all_mistakes_are_reported_at_once(load):
     ]
 
 
-def test_a_folder_has_a_compose_file_and_one_that_overrides_it(tmp_path):
-    """Teaches: `compose.override.yaml` is for what differs on one machine."""
+def test_the_compose_file_and_its_override_file_are_found_in_a_directory(tmp_path):
     with pytest.raises(ComposeError, match="there is no compose"):
         default_files(tmp_path)
     for name, text in (("docker-compose.yml", "image: nginx"), ("docker-compose.override.yml", "hostname: mine")):

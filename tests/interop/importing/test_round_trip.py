@@ -1,4 +1,4 @@
-"""A cluster is imported and comes out the same: nodes as they were, Pods where they ran, nothing of Secrets."""
+"""An imported cluster has the same nodes and Pod placements as the original, and no Secret values."""
 
 from __future__ import annotations
 
@@ -104,8 +104,8 @@ async def shop(folder: Path) -> tuple[dict[str, str], list[dict[str, Any]]]:
         return places(cluster), objects
 
 
-async def test_pods_come_out_where_they_were_under_their_owners(tmp_path: Path, sim: Any) -> None:
-    """Teaches: controllers adopt what their selectors match, so nobody makes a second set of Pods."""
+async def test_imported_pods_keep_their_nodes_and_owners(tmp_path: Path, sim: Any) -> None:
+    """Controllers adopt the Pods that their selectors match, so they create no duplicates."""
     before, objects = await shop(tmp_path)
     path = write_scenario(assemble(objects), tmp_path / "07-my-shop")
     loaded = load_scenario(path)
@@ -126,8 +126,7 @@ async def test_pods_come_out_where_they_were_under_their_owners(tmp_path: Path, 
         assert all(pod.object["status"]["phase"] == "Running" for pod in cluster.all(PODS))
 
 
-async def test_machines_come_out_as_they_were(tmp_path: Path, sim: Any) -> None:
-    """Teaches: what Pods may use, extended resources, labels, taints, cordons; also names with dots."""
+async def test_imported_nodes_keep_their_resources_labels_taints_and_cordons(tmp_path: Path, sim: Any) -> None:
     _, objects = await shop(tmp_path)
     path = write_scenario(assemble(objects), tmp_path / "again")
     loaded = load_scenario(path)
@@ -143,8 +142,8 @@ async def test_machines_come_out_as_they_were(tmp_path: Path, sim: Any) -> None:
     assert nodes["node-3"]["spec"]["unschedulable"] is True
 
 
-async def test_nothing_of_secrets_comes_over(tmp_path: Path, sim: Any) -> None:
-    """Teaches: they are not asked for; from a file only the name and the keys that somebody refers to."""
+async def test_secret_values_are_never_imported(tmp_path: Path, sim: Any) -> None:
+    """Secrets are not listed. Only the referenced names and keys are kept, with empty values."""
     _, objects = await shop(tmp_path)
     assert SECRETS not in listed_resources()
     in_file = yaml.safe_load(SHOP.rpartition("---")[2])
@@ -155,8 +154,8 @@ async def test_nothing_of_secrets_comes_over(tmp_path: Path, sim: Any) -> None:
         ]
 
 
-async def test_the_same_cluster_is_the_same_folder(tmp_path: Path, sim: Any) -> None:
-    """Teaches: in whatever order the objects come; no uid, no date, no status is in it."""
+async def test_the_same_cluster_always_produces_the_same_files(tmp_path: Path, sim: Any) -> None:
+    """The order of the objects does not matter, and the files have no UIDs, timestamps or status."""
     _, objects = await shop(tmp_path)
     for name, found in (("a", objects), ("b", objects[::-1])):
         write_scenario(assemble(found), tmp_path / name / "shop")
@@ -169,8 +168,8 @@ async def test_the_same_cluster_is_the_same_folder(tmp_path: Path, sim: Any) -> 
                 if word in everything]  # fmt: skip
 
 
-async def test_pods_whose_set_is_not_in_the_files_stay_with_their_deployment(tmp_path: Path, sim: Any) -> None:
-    """Teaches: `kubectl get nodes,deploy,pods` is enough."""
+async def test_pods_whose_replica_set_is_not_in_the_files_stay_with_their_deployment(tmp_path: Path, sim: Any) -> None:
+    """The output of `kubectl get nodes,deploy,pods` is enough for an import."""
     before, objects = await shop(tmp_path)
     few = [obj for obj in objects if obj["kind"] in ("Node", "Pod", "Deployment", "StatefulSet", "DaemonSet",
                                                      "PriorityClass")]  # fmt: skip
@@ -181,10 +180,8 @@ async def test_pods_whose_set_is_not_in_the_files_stay_with_their_deployment(tmp
         assert places(cluster) == before
 
 
-async def test_what_the_server_adds_to_an_object_does_not_keep_it_from_being_made_again(
-    tmp_path: Path, sim: Any
-) -> None:
-    """Teaches: `matchLabelKeys` became an expression, a Job has a selector, an ephemeral volume a claim."""
+async def test_server_generated_fields_do_not_prevent_recreating_an_object(tmp_path: Path, sim: Any) -> None:
+    """The cluster expands `matchLabelKeys`, adds a Job's selector and creates PVCs for ephemeral volumes."""
     async with SimCluster(3, seed=3, folder=Path(__file__).parent) as cluster:
         await cluster.kubectl.run("apply -f each_kind.yaml")
         await cluster.run_for(60)
@@ -225,8 +222,8 @@ items:
 """
 
 
-async def test_claims_stay_with_their_volumes(tmp_path: Path, sim: Any) -> None:
-    """Teaches: by name, since uids are new; what cannot be taken over is said."""
+async def test_pvcs_stay_bound_to_their_volumes(tmp_path: Path, sim: Any) -> None:
+    """They are bound by name, because the copy has new UIDs."""
     (tmp_path / "claims.yaml").write_text(CLAIMS)
     world = assemble(read_objects([tmp_path / "claims.yaml"]))
     assert world.notes == (
@@ -258,8 +255,8 @@ items:
 """
 
 
-async def test_what_pods_cannot_be_without_is_made(tmp_path: Path) -> None:
-    """Teaches: `kubectl get nodes,pods -A` names accounts and priorities, which a Pod must find when it is created."""
+async def test_missing_service_accounts_and_priority_classes_are_created(tmp_path: Path) -> None:
+    """Admission rejects a Pod whose ServiceAccount or PriorityClass does not exist."""
     (tmp_path / "pods.yaml").write_text(PODS_ALONE)
     path = write_scenario(assemble(read_objects([tmp_path / "pods.yaml"])), tmp_path / "copy")
     loaded = load_scenario(path)
@@ -289,8 +286,7 @@ async def test_what_pods_cannot_be_without_is_made(tmp_path: Path) -> None:
         ("{apiVersion: v1, kind: Namespace, metadata: {name: x}}", "there is no Node among these objects"),
     ],
 )
-def test_files_that_hold_no_cluster_are_refused(tmp_path: Path, text: str, words: str) -> None:
-    """Teaches: which file, which line."""
+def test_files_that_contain_no_cluster_are_rejected(tmp_path: Path, text: str, words: str) -> None:
     path = tmp_path / "cluster.yaml"
     path.write_text(text)
     with pytest.raises(ImportingError) as refused:
@@ -298,8 +294,8 @@ def test_files_that_hold_no_cluster_are_refused(tmp_path: Path, text: str, words
     assert words in str(refused.value)
 
 
-async def test_static_pods_lie_in_the_folders_of_their_nodes_again(tmp_path: Path, sim: Any) -> None:
-    """Teaches: the API shows only their mirrors; a copy of those would be Pods that a drain removes."""
+async def test_mirror_pods_are_imported_as_static_pods(tmp_path: Path, sim: Any) -> None:
+    """A copy of a mirror Pod would be an ordinary Pod, which a drain evicts."""
     manifest = {
         "apiVersion": "v1", "kind": "Pod", "metadata": {"name": "etcd", "namespace": "kube-system"},
         "spec": {"hostNetwork": True, "containers": [{"name": "etcd", "image": "registry.k8s.io/etcd:3.6.6-0"}]},

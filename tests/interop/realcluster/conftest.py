@@ -1,4 +1,4 @@
-"""Stand-ins for programs that drive nodes."""
+"""Fakes of the programs that control nodes."""
 
 from __future__ import annotations
 

@@ -49,7 +49,7 @@ async def lead(cluster: SimCluster) -> None:
 
 @pytest.mark.cluster(nodes=1, without=("scheduler",))
 async def test_a_scheduler_beside_a_live_leader_binds_no_pod(cluster: SimCluster) -> None:
-    """Teaches: what a leader states of its Lease counts; once it is silent for that long, the next one begins."""
+    """The duration in the leader's Lease applies. The standby takes over only after it has expired."""
     ours = components.scheduler(cluster.sim, AsAdmin(cluster.client.transport), None, leader_elect=True, host="laptop")
     async with Tasks("test") as tasks:
         leader = tasks.spawn(lead(cluster), "leader")

@@ -1,4 +1,4 @@
-"""Our components on an apiserver behind HTTP: composition, options, and what is told."""
+"""Our components against an API server over HTTP: composition, options and reporting."""
 
 from __future__ import annotations
 
@@ -69,7 +69,6 @@ def served() -> Callable[[Callable[[Simulation, HttpTransport], Coroutine[Any, A
 
 
 def test_scheduler_controllers_and_kubelet_make_a_deployment_run_over_http(served: Any) -> None:
-    """Teaches: the components know the cluster only through a client, so it may be anybody's cluster."""
     told: list[str] = []
 
     async def test(sim: Simulation, transport: HttpTransport) -> None:
@@ -107,7 +106,6 @@ def test_scheduler_controllers_and_kubelet_make_a_deployment_run_over_http(serve
 
 
 def test_kube_proxy_writes_its_rules_over_http(served: Any, tmp_path: Path) -> None:
-    """Teaches: from a Service and its endpoints kube-proxy makes rules, whoever serves them."""
     told: list[dict[str, Any]] = []
     about = {"name": "web", "namespace": "default", "labels": {"kubernetes.io/service-name": "web"}}
     port = {"name": "", "port": 80, "protocol": "TCP"}
@@ -141,8 +139,8 @@ def test_kube_proxy_writes_its_rules_over_http(served: Any, tmp_path: Path) -> N
     assert told[0]["node"] == "node-1"
 
 
-def test_controllers_are_chosen_as_kube_controller_manager_s_flag_says() -> None:
-    """Teaches: `*` is all, a name enables, a minus disables; old names still work."""
+def test_controllers_are_selected_as_by_the_kube_controller_manager_flag() -> None:
+    """`*` enables all, a name enables one and a minus disables one. Old names still work."""
     chosen = components.chosen_controllers
     assert [kind.name for kind in chosen("deployment,replicaset-controller", signs_tokens=True)] == [
         "deployment-controller", "replicaset-controller",
@@ -155,15 +153,15 @@ def test_controllers_are_chosen_as_kube_controller_manager_s_flag_says() -> None
         chosen("*,-nonsense", signs_tokens=True)
 
 
-def test_without_an_authority_nobody_publishes_one() -> None:
-    """Teaches: an empty ca.crt in every namespace would be worse than none."""
+def test_the_root_ca_publisher_is_disabled_without_a_ca() -> None:
+    """Otherwise it would publish an empty ca.crt in every namespace."""
     names = [kind.name for kind in components.chosen_controllers("*", signs_tokens=True, knows_authority=False)]
     assert "root-ca-certificate-publisher-controller" not in names
 
 
 @pytest.mark.parametrize(("kernel", "refused"), [("6.8.0-kubesim", False), ("6.1.0-18-amd64", True)])
-async def test_a_simulated_kubelet_does_not_speak_for_a_real_machine(kernel: str, refused: bool) -> None:
-    """Teaches: two kubelets of one name would fight, and the real one's Pods would lose."""
+async def test_a_simulated_kubelet_refuses_the_name_of_a_real_node(kernel: str, refused: bool) -> None:
+    """Two kubelets with the same node name would conflict and disrupt the real node's Pods."""
     node = {"metadata": {"name": "n"}, "status": {"nodeInfo": {"kernelVersion": kernel}}}
     client = Client(Answering(node), "t")
     if not refused:
@@ -175,14 +173,12 @@ async def test_a_simulated_kubelet_does_not_speak_for_a_real_machine(kernel: str
         await components.refuse_real_nodes(client, ["n"])
 
 
-def test_every_other_name_of_a_controller_means_one() -> None:
-    """Teaches: a table of names must not name what is not there."""
+def test_every_controller_alias_refers_to_an_existing_controller() -> None:
     names = {kind.name for kind in ALL_CONTROLLERS}
     assert set(components.ALIASES.values()) <= names
 
 
-def test_taints_are_read_as_a_kubelet_s_flag() -> None:
-    """Teaches: key=value:effect, the value may be missing."""
+def test_taints_are_parsed_in_the_format_of_the_kubelet_flag() -> None:
     assert components.taint_of("a/b=c:NoSchedule") == {"key": "a/b", "value": "c", "effect": "NoSchedule"}
     assert components.taint_of("a:NoExecute") == {"key": "a", "effect": "NoExecute"}
     with pytest.raises(RealClusterError, match=r'^"a=b" is not a valid taint; '):
@@ -224,8 +220,8 @@ class Refusing:
         raise AssertionError
 
 
-async def test_a_kind_that_is_not_served_has_no_objects() -> None:
-    """Teaches: on an older cluster nobody must wait for a list that never comes."""
+async def test_listing_a_kind_that_is_not_served_returns_no_objects() -> None:
+    """On an older cluster, a component must not wait forever for the list of a newer kind."""
     client = Client(
         ReportingTransport(Refusing(NotFoundError("the server could not find the requested resource")), print), "t"
     )
@@ -234,8 +230,7 @@ async def test_a_kind_that_is_not_served_has_no_objects() -> None:
         await client.get(PODS, "a", "b")
 
 
-async def test_what_is_forbidden_is_told() -> None:
-    """Teaches: a component without permissions says which it lacks."""
+async def test_a_forbidden_request_is_reported() -> None:
     told: list[tuple[str, str]] = []
 
     def tell(event: str, **fields: str) -> None:
@@ -248,8 +243,7 @@ async def test_what_is_forbidden_is_told() -> None:
     assert told == [("refused", "pods is forbidden: no")] * 2
 
 
-async def test_heartbeats_are_not_told() -> None:
-    """Teaches: what happens all the time is no news."""
+async def test_lease_writes_are_not_reported() -> None:
     told: list[str] = []
     client = Client(ReportingTransport(Refusing(), lambda _, **fields: told.append(fields["object"])), "t")
     await client.create(LEASES, {"metadata": {"name": "a"}}, "b")
@@ -270,15 +264,13 @@ async def test_heartbeats_are_not_told() -> None:
         ("v1.37.0-alpha.1", "^the cluster is v1.37.0-alpha.1, newer than the version that kubesim emulates "),
     ],
 )
-def test_a_neighbouring_release_is_warned_of(text: str, words: str) -> None:
-    """Teaches: version skew."""
+def test_a_small_version_skew_causes_a_warning(text: str, words: str) -> None:
     warning = skew_warning(version_of({"gitVersion": text}, "x"))
     assert re.search(words, warning) if words else not warning
 
 
 @pytest.mark.parametrize("text", ["v1.30.1", "v1.40.0", "v2.0.0"])
-def test_a_release_too_far_away_is_refused_unless_told_otherwise(text: str) -> None:
-    """Teaches: a cluster older or newer than the simulator."""
+def test_a_large_version_skew_is_rejected_unless_allowed(text: str) -> None:
     version = version_of({"gitVersion": text}, "x")
     with pytest.raises(
         RealClusterError, match=r"by more than one minor release; use --any-version to continue anyway$"
@@ -287,9 +279,7 @@ def test_a_release_too_far_away_is_refused_unless_told_otherwise(text: str) -> N
     assert skew_warning(version, any_version=True).endswith("some messages and behavior may differ")
 
 
-def test_what_answers_must_be_an_apiserver(served: Any) -> None:
-    """Teaches: the first words with a cluster."""
-
+def test_the_server_must_be_reachable_and_report_its_version(served: Any) -> None:
     async def test(sim: Simulation, transport: HttpTransport) -> None:
         assert await get_server_version(transport) == ServerVersion("v1.36.2", 1, 36)
 

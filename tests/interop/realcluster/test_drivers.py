@@ -1,4 +1,4 @@
-"""Faults as commands: what each driver can do, and that the programs would take what we say."""
+"""Faults as commands: what each driver supports, and that the real programs would accept the commands."""
 
 from __future__ import annotations
 
@@ -38,15 +38,14 @@ def access(context: str, **fields: str) -> Access:
         ({"slow": ("node-1", "control-plane"), "latency": "1s"}, None),
     ],
 )
-def test_a_fault_means_something_for_a_node_or_it_cannot_be_made(
+def test_a_fault_maps_to_node_operations_or_is_unsupported(
     fault: dict[str, object], expected: list[Operation] | None
 ) -> None:
-    """Teaches: a real machine can be switched off, frozen and cut off; its clock and its links are its own."""
+    """A real node can be powered off, paused or partitioned, but its clock cannot be changed."""
     assert operations(Fault.model_validate(fault)) == expected
 
 
-def test_what_was_broken_and_not_mended_is_undone_last_first() -> None:
-    """Teaches: a run that mends what it broke leaves nothing to do."""
+def test_unrepaired_faults_are_undone_in_reverse_order() -> None:
     crash, restart = Operation(NODE, "crash", "a"), Operation(NODE, "restart", "a")
     assert undo_of([crash, restart]) == []
     pause, partition = Operation(NODE, "pause", "b"), Operation(LINK, "partition", "c")
@@ -102,7 +101,7 @@ EXPECTED = {
 def test_every_command_of_a_driver_is_one_that_its_program_documents(
     context: str, stand_ins: Asked, minikube: Callable[[str], None]
 ) -> None:
-    """Teaches: the stand-ins refuse every verb and flag that is not in the documentation."""
+    """The fake programs reject every subcommand and flag that is not in the documentation."""
     minikube("docker")
     driver = choose("auto", access(context))
     expected = EXPECTED[context]
@@ -121,19 +120,17 @@ def test_every_command_of_a_driver_is_one_that_its_program_documents(
 @pytest.mark.parametrize(
     ("machines", "command"), [("docker", "docker pause m02"), ("podman", "sudo -n podman pause m02"), ("kvm2", "")]
 )
-def test_minikube_s_machines_are_frozen_by_what_makes_them(
+def test_a_minikube_node_is_paused_through_its_container_engine(
     machines: str, command: str, minikube: Callable[[str], None]
 ) -> None:
-    """Teaches: a VM has no command for it, so a dry run says that the step is impossible."""
+    """There is no such command for a VM, so a dry run reports the step as impossible."""
     freeze = Operation(NODE, "pause", "node-2")
     assert choose("auto", access("minikube")).commands(freeze, "m02") is None, "nobody knows its machines"
     minikube(machines)
     assert choose("auto", access("minikube")).commands(freeze, "m02") == ([command.split()] if command else None)
 
 
-def test_a_program_that_refuses_or_is_not_there_is_quoted(stand_ins: Asked) -> None:
-    """Teaches: the message holds the command, its code and its words."""
-
+def test_a_failing_or_missing_program_is_quoted_in_the_error(stand_ins: Asked) -> None:
     async def main(_: Simulation) -> None:
         with pytest.raises(CommandFailedError, match=r"^`docker kill m02` failed with exit code 64: unknown command"):
             await run_command(["docker", "kill", "m02"])
@@ -145,8 +142,8 @@ def test_a_program_that_refuses_or_is_not_there_is_quoted(stand_ins: Asked) -> N
     run_in_wall_time(main)
 
 
-def test_the_driver_goes_by_the_context_unless_told() -> None:
-    """Teaches: docker-desktop has one node, which nobody can switch off."""
+def test_the_driver_is_chosen_by_the_context_unless_specified() -> None:
+    """docker-desktop gets the driver none, because its only node cannot be powered off."""
     assert choose("auto", access("minikube")).name == "minikube"
     assert choose("kind", access("mine")).fields == {"network": "kind"}
     assert choose("auto", access("docker-desktop")).name == "none"
@@ -162,8 +159,8 @@ def test_the_driver_goes_by_the_context_unless_told() -> None:
         choose("vagrant", access("minikube"))
 
 
-def test_commands_from_a_file_drive_any_cluster(tmp_path: Path) -> None:
-    """Teaches: words with blanks stay words, whatever the node is called."""
+def test_commands_from_a_driver_file_work_for_any_cluster(tmp_path: Path) -> None:
+    """Arguments that contain spaces are not split, whatever the node's name."""
     file = tmp_path / "driver.yaml"
     file.write_text(
         "node:\n  crash: ssh root@{node} 'echo o > /proc/sysrq-trigger'\n"
@@ -193,8 +190,7 @@ def test_commands_from_a_file_drive_any_cluster(tmp_path: Path) -> None:
         ('node: {crash: "a \'b"}', "No closing quotation"),
     ],
 )
-def test_a_driver_file_that_is_no_good_is_refused(text: str, words: str, tmp_path: Path) -> None:
-    """Teaches: before a run, not in its middle."""
+def test_an_invalid_driver_file_is_rejected(text: str, words: str, tmp_path: Path) -> None:
     file = tmp_path / "driver.yaml"
     file.write_text(text + "\n")
     with pytest.raises(RealClusterError, match=words):

@@ -1,4 +1,4 @@
-"""What must be undone, and how a node becomes what it was."""
+"""The undo journal, and how a node is restored to its earlier state."""
 
 from __future__ import annotations
 
@@ -21,8 +21,7 @@ def node(**spec: Any) -> dict[str, Any]:
     return {"metadata": {"name": "n", "labels": spec.pop("labels", {})}, "spec": spec}
 
 
-def test_a_node_becomes_what_it_was_and_no_more() -> None:
-    """Teaches: taints of the control plane come and go by themselves, and are left to it."""
+def test_a_node_is_restored_except_for_taints_that_the_control_plane_manages() -> None:
     before = node_before(node(labels={"a": "1", "b": "2"}, taints=[THEIRS]))
     assert before == NodeBefore(labels={"a": "1", "b": "2"})
     assert repair_patch(node(labels={"a": "1", "b": "2"}), before) == {}
@@ -39,8 +38,7 @@ def namespace(**annotations: str) -> dict[str, Any]:
     return {"metadata": {"name": "kubesim-x", "annotations": annotations}}
 
 
-def test_a_journal_that_cannot_be_read_undoes_nothing() -> None:
-    """Teaches: somebody may have written over it; the namespace is still removed."""
+def test_an_unreadable_journal_undoes_nothing() -> None:
     assert read_undo(namespace()) == Undo()
     assert read_undo(namespace(**{"kubesim.dev/undo": "{"})) == Undo()
     assert read_undo(namespace(**{"kubesim.dev/undo": '{"operations":[["node","crash","m02"]]}'})).operations == [
@@ -48,8 +46,8 @@ def test_a_journal_that_cannot_be_read_undoes_nothing() -> None:
     ]
 
 
-def test_only_runs_whose_process_is_gone_from_this_machine_are_left_over() -> None:
-    """Teaches: a run on another machine may still be going."""
+def test_only_runs_whose_local_process_has_exited_are_leftovers() -> None:
+    """A run on another machine may still be in progress."""
 
     def left(owner: str) -> bool:
         return is_abandoned(Stored(1, namespace(**{"kubesim.dev/owner": owner})))
@@ -61,8 +59,7 @@ def test_only_runs_whose_process_is_gone_from_this_machine_are_left_over() -> No
     assert not left("")
 
 
-def test_the_commands_by_hand_are_the_exact_ones(minikube: Callable[[str], None]) -> None:
-    """Teaches: when the cluster is gone, a person does it later."""
+def test_the_manual_cleanup_commands_are_exact(minikube: Callable[[str], None]) -> None:
     minikube("docker")
     access = Access("minikube", "c", "u", "https://127.0.0.1:1")
     undo = Undo(

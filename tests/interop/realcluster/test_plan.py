@@ -1,4 +1,4 @@
-"""What a scenario would do to a real cluster, known before."""
+"""The plan of what a scenario would do to a real cluster."""
 
 from __future__ import annotations
 
@@ -24,33 +24,30 @@ def plan(name: str, context: str = "minikube", present: int = 3) -> Plan:
 
 
 @pytest.mark.parametrize("name", REPLAYABLE)
-def test_whatever_is_marked_replayable_can_be_played_on_minikube_and_kind(name: str) -> None:
-    """Teaches: replayable is a promise about every step."""
+def test_every_replayable_scenario_can_be_replayed_on_minikube_and_kind(name: str) -> None:
     count = len(node_names(load_scenario(library()[name]).scenario))
     for context in ("minikube", "kind-a"):
         assert plan(name, context, count).impossible == []
 
 
-def test_a_fault_is_shown_as_the_commands_that_make_it() -> None:
-    """Teaches: the plan has the cluster's own names."""
+def test_a_fault_is_shown_as_the_commands_that_inject_it() -> None:
     (step,) = [step for step in plan("node-failure").steps if step.acts]
     assert (step.number, step.when) == (1, "at 60s")
     assert step.acts[0].commands == [["minikube", "node", "stop", "m-node-2", "-p", "minikube"]]
     assert step.disrupts == ["crash node-2 (minikube node stop m-node-2 -p minikube)"]
 
 
-def test_too_few_nodes_are_told_of() -> None:
-    """Teaches: a warning if it can be played all the same, a refusal if a step is about a node that is not there."""
+def test_too_few_nodes_cause_a_warning_or_an_impossible_step() -> None:
     found = plan("node-failure", present=1)
     assert found.impossible == ["step 1 (at 60s): crash node-2: the cluster has no node to map to node-2"]
     assert found.warnings == ["the scenario is for 3 nodes, the cluster has 1: placements may differ"]
     assert plan("scale-up-and-down", present=2).impossible == []
 
 
-def test_what_minikube_cannot_do_with_the_driver_none_is_said_before_the_run(
+def test_the_limits_of_the_minikube_none_driver_are_reported_before_the_run(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Teaches: its node is the user's own machine."""
+    """With that driver, the node is the user's own machine."""
     (folder := tmp_path / ".minikube" / "profiles" / "minikube").mkdir(parents=True)
     (folder / "config.json").write_text('{"Driver": "none"}')
     monkeypatch.setenv("MINIKUBE_HOME", str(tmp_path))
@@ -59,8 +56,7 @@ def test_what_minikube_cannot_do_with_the_driver_none_is_said_before_the_run(
     assert plan("crash-loop", present=1).impossible == []
 
 
-def test_a_lesson_says_why_a_real_cluster_cannot_play_it() -> None:
-    """Teaches: the reason is read from the scenario."""
+def test_a_lesson_reports_why_it_cannot_be_replayed_on_a_real_cluster() -> None:
     why = [why_not_replayable(load_scenario(library()[name])) for name in ("crash-loop", "etcd-full", "zone-outage")]
     assert why == ["", "it needs a highly available control plane", "it needs specially configured nodes"]
 
@@ -78,8 +74,8 @@ def test_a_lesson_says_why_a_real_cluster_cannot_play_it() -> None:
         ("delete --raw /api/v1/nodes/a", False, True),
     ],
 )
-def test_every_verb_is_judged_by_what_it_writes(line: str, disrupts: bool, is_impossible: bool) -> None:
-    """Teaches: what cannot be known before a run is not done to a real cluster."""
+def test_every_verb_is_classified_by_what_it_writes(line: str, disrupts: bool, is_impossible: bool) -> None:
+    """A command whose effect is not known before the run is never sent to a real cluster."""
     planned = PlannedStep(0, "", [], [], [], [])
     check_command(load_scenario(library()["node-failure"]), parse_command(line), line, planned)
     assert (bool(planned.disrupts), bool(planned.impossible)) == (disrupts, is_impossible)

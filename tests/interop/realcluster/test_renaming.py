@@ -1,4 +1,4 @@
-"""A cluster of somebody else under the names of a scenario, and the guard in front of it."""
+"""Mapping a scenario's names to those of a real cluster, and the guard that restricts writes."""
 
 from __future__ import annotations
 
@@ -42,8 +42,8 @@ def client_of(echo: Echo, *, may_disrupt: bool = False, namespace: str = OURS) -
     return Client(RenamedTransport(echo, NODES_OF, namespace, "x-abc12", may_disrupt=may_disrupt), "tester")
 
 
-def test_whole_words_are_renamed_in_one_go() -> None:
-    """Teaches: minikube is also the beginning of minikube-m02, and node-1 that of node-10."""
+def test_whole_words_are_renamed_in_a_single_pass() -> None:
+    """minikube is a prefix of minikube-m02, and node-1 is a prefix of node-10."""
     there = Renaming({"node-1": "node-2", "node-2": "node-1"})
     assert there.text("node-1, node-2 and node-10 (kubelet/node-1).") == "node-2, node-1 and node-10 (kubelet/node-2)."
     back = Renaming({"minikube": "node-1", "minikube-m02": "node-2"})
@@ -58,7 +58,7 @@ def test_a_name_is_not_renamed_inside_a_domain_name() -> None:
     assert back.text("host.minikube.internal is on minikube.") == "host.minikube.internal is on node-2."
 
 
-async def test_stand_ins_namespaces_and_scaled_requests_exist_only_on_the_real_cluster() -> None:
+async def test_substituted_images_namespaces_and_requests_exist_only_on_the_real_cluster() -> None:
     stand_ins = {"example.com/app:1": StandIn(image="busybox:1.36", command=["sleep", "3"])}
     substitutions = Substitutions({"team": f"{OURS}-team"}, stand_ins, cpu_percent=50)
     images = ["busybox:1.36", "docker.io/library/busybox:1.36"]
@@ -86,8 +86,7 @@ async def test_stand_ins_namespaces_and_scaled_requests_exist_only_on_the_real_c
         await client.delete(NAMESPACES, "kube-system")
 
 
-async def test_the_scenario_s_default_is_the_run_s_own_namespace() -> None:
-    """Teaches: names are translated on the way out, in paths, selectors and bodies, and back in everything."""
+async def test_the_default_namespace_maps_to_the_namespace_of_the_run() -> None:
     about = {"name": "e", "namespace": OURS}
     echo = Echo({"metadata": about, "message": f"Successfully assigned {OURS}/web to minikube-m02"})
     client = client_of(echo)
@@ -103,7 +102,6 @@ async def test_the_scenario_s_default_is_the_run_s_own_namespace() -> None:
 
 
 async def test_a_scenario_sees_its_namespace_the_nodes_and_their_leases() -> None:
-    """Teaches: nothing of anybody else is looked at."""
     echo = Echo()
     client = client_of(echo)
     await client.list(PODS, options=Options(field_selector="spec.nodeName=node-2"))
@@ -120,8 +118,8 @@ async def test_a_scenario_sees_its_namespace_the_nodes_and_their_leases() -> Non
     ]
 
 
-async def test_nothing_is_written_elsewhere() -> None:
-    """Teaches: the guard stands in the transport, so it guards against every mistake above it."""
+async def test_writes_outside_the_namespace_of_the_run_are_rejected() -> None:
+    """The guard is in the transport, so it catches mistakes in every layer above it."""
     echo = Echo()
     client = client_of(echo)
     with pytest.raises(ForbiddenError, match='not to "kube-system"'):
@@ -133,8 +131,8 @@ async def test_nothing_is_written_elsewhere() -> None:
     assert not echo.asked
 
 
-async def test_what_lies_in_no_namespace_is_labelled_when_it_may_be_made() -> None:
-    """Teaches: by the label it is found again, and removed."""
+async def test_an_allowed_cluster_scoped_object_gets_the_label_of_the_run() -> None:
+    """Cleanup finds the object by this label."""
     echo = Echo()
     await client_of(echo, may_disrupt=True).create(PRIORITY_CLASSES, {"metadata": {"name": "high"}})
     assert echo.asked[0].body["metadata"] == {"name": "high", "labels": {"kubesim.dev/run": "x-abc12"}}
@@ -145,8 +143,8 @@ def node(name: str, *, control_plane: bool = False) -> dict[str, Any]:
     return {"metadata": {"name": name, "labels": labels}}
 
 
-def test_workers_play_the_scenario_s_nodes_first() -> None:
-    """Teaches: a scenario that kills node-1 had better not kill the control plane."""
+def test_scenario_nodes_are_mapped_to_workers_first() -> None:
+    """A scenario that crashes node-1 should not crash the control plane."""
     nodes = [node("kind-control-plane", control_plane=True), node("kind-worker2"), node("kind-worker")]
     assert node_map(["node-1", "node-2", "node-3"], nodes) == {
         "node-1": "kind-worker", "node-2": "kind-worker2", "node-3": "kind-control-plane",

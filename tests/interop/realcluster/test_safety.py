@@ -26,29 +26,26 @@ def access(context: str, server: str = NEAR, **fields: str) -> Access:
         (access("anything", profile="/home/me/.local/state/kubesim/anything"), "kubesim"),
     ],
 )
-def test_clusters_for_playing_may_be_used(given: Access, kind: str) -> None:
-    """Teaches: they are known by the context's name, or by the mark of the program that wrote it."""
+def test_local_development_clusters_are_allowed(given: Access, kind: str) -> None:
+    """They are recognized by the context name, or by the provider that wrote the context."""
     assert kind_of(given) == kind
     check_context(given, ())
 
 
 @pytest.mark.parametrize("context", ["prod", "gke_shop_europe", "minikube-of-the-boss", "kindergarten"])
 def test_every_other_context_must_be_allowed_by_name(context: str) -> None:
-    """Teaches: nobody breaks production by a typo."""
     with pytest.raises(RealClusterError, match=rf'^context "{context}" .* --allow-context {context}$'):
         check_context(access(context), ("another",))
     check_context(access(context), (context,))
 
 
-def test_a_name_for_playing_with_a_server_far_away_is_refused() -> None:
-    """Teaches: a name is no proof; an address in the open net says more."""
+def test_a_development_context_name_with_a_public_server_is_rejected() -> None:
     with pytest.raises(RealClusterError, match=r"is neither on this machine nor in a private network"):
         check_context(access("kind-prod", "https://34.90.1.2:443"), ())
     with pytest.raises(RealClusterError, match=r"is neither on this machine nor in a private network"):
         check_context(access("minikube", "https://api.shop.example"), ())
 
 
-def test_a_run_s_namespace_is_a_dns_label() -> None:
-    """Teaches: 63 characters at most, and nothing else contains it."""
+def test_the_namespace_of_a_run_is_a_dns_label() -> None:
     assert run_namespace("node-failure", "a1b2c") == "kubesim-node-failure-a1b2c"
     assert len(run_namespace("x" * 80, "a1b2c")) <= 63

@@ -1,4 +1,4 @@
-"""From what somebody did to a scenario that does it again."""
+"""Drafting a scenario from a recording of what a user did."""
 
 from __future__ import annotations
 
@@ -66,8 +66,7 @@ def line(time: float, obj: dict[str, Any], verb: str = "MODIFIED", **more: Any) 
             "object": obj, **more}  # fmt: skip
 
 
-def test_a_manifest_is_what_somebody_would_have_written() -> None:
-    """Teaches: most of an object's fields were filled in by the server."""
+def test_a_drafted_manifest_omits_fields_set_by_the_server() -> None:
     assert short_manifest_of(deployment()) == {
         "apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "web"},
         "spec": {"replicas": 2, "selector": {"matchLabels": {"app": "web"}},
@@ -77,16 +76,14 @@ def test_a_manifest_is_what_somebody_would_have_written() -> None:
     assert short_manifest_of(pod())["spec"] == {"containers": [{"name": "c", "image": "busybox"}]}
 
 
-def test_what_a_controller_owns_is_nobody_s_deed() -> None:
-    """Teaches: roots have no controller."""
+def test_objects_managed_by_controllers_are_not_user_actions() -> None:
     assert is_root(pod())
     assert not is_root(pod(ownerReferences=[OWNER]))
     assert not is_root({"kind": "ConfigMap", "metadata": {"name": "kube-root-ca.crt"}})
     assert not is_root({"kind": "EndpointSlice", "metadata": {"name": "web"}})
 
 
-def test_a_small_change_is_a_small_command() -> None:
-    """Teaches: scale and set image, or else a manifest."""
+def test_a_small_change_becomes_scale_or_set_image_instead_of_a_manifest() -> None:
     before = short_manifest_of(deployment())
     assert only_replicas(before, short_manifest_of(deployment(replicas=5)))
     assert not only_replicas(before, short_manifest_of(deployment(replicas=5, image="nginx:2")))
@@ -114,8 +111,8 @@ def story() -> list[dict[str, Any]]:
     ]
 
 
-def test_a_story_becomes_steps() -> None:
-    """Teaches: what was there is applied first and gets a minute; what was done follows at its distance."""
+def test_a_recording_becomes_steps() -> None:
+    """Existing objects are applied first and get one minute to start. Later actions keep their intervals."""
     drafted = draft("shop", story())
     spec = drafted.scenario["spec"]
     assert spec["steps"] == [
@@ -135,21 +132,18 @@ def test_a_story_becomes_steps() -> None:
 
 
 def test_a_draft_is_a_valid_scenario(tmp_path: Path) -> None:
-    """Teaches: it can be run as it is."""
     path = draft("shop", story()).write(tmp_path / "shop")
     loaded = load_scenario(path)
     assert loaded.scenario.metadata.name == "shop"
     assert yaml.safe_load((path.parent / "manifests" / "initial.yaml").read_text())["spec"]["replicas"] == 2
 
 
-def test_where_nothing_happened_there_is_little_to_draft(tmp_path: Path) -> None:
-    """Teaches: an empty namespace is a scenario, too."""
+def test_an_empty_namespace_can_be_drafted(tmp_path: Path) -> None:
     loaded = load_scenario(draft("quiet", [{"t": 0, "meta": {}}, {"t": 5, "end": True}]).write(tmp_path / "quiet"))
     assert [step.say for step in loaded.scenario.spec.steps] == ["The recording contains no objects and no actions."]
 
 
-def test_what_an_autoscaler_does_is_nobody_s_command() -> None:
-    """Teaches: somebody else turned the knob."""
+def test_scaling_by_an_hpa_does_not_become_a_step() -> None:
     scaler = {
         "apiVersion": "autoscaling/v2", "kind": "HorizontalPodAutoscaler", "metadata": {"name": "web"},
         "spec": {"scaleTargetRef": {"kind": "Deployment", "name": "web"}},

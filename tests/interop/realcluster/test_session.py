@@ -1,4 +1,4 @@
-"""Whole runs on a cluster behind HTTP, in this process: what is done, undone, refused and said."""
+"""Complete runs on a cluster over HTTP, in this process: actions, cleanup, rejections and messages."""
 
 from __future__ import annotations
 
@@ -142,8 +142,6 @@ def play(main: Callable[[], Coroutine[Any, Any, None]]) -> None:
 
 
 def test_a_run_leaves_nothing_behind(tmp_path: Path) -> None:
-    """Teaches: a namespace of its own, nodes as they were, machines on again, cluster-scoped objects gone."""
-
     async def main() -> None:
         async with playground(tmp_path) as here:
             lines = await here.play()
@@ -177,8 +175,8 @@ spec:
 """
 
 
-def test_a_machine_that_joins_as_a_new_node_gets_back_what_it_had(tmp_path: Path) -> None:
-    """Teaches: `minikube node start` deletes a VM's Node and joins it anew, without its labels and its cordon."""
+def test_a_node_that_rejoins_as_a_new_object_is_restored(tmp_path: Path) -> None:
+    """`minikube node start` deletes a VM's Node and joins it again, without its labels and its cordon."""
 
     async def join_anew(here: Playground) -> None:
         """What minikube does while its command runs."""
@@ -208,8 +206,6 @@ def test_a_machine_that_joins_as_a_new_node_gets_back_what_it_had(tmp_path: Path
 
 
 def test_an_interrupted_run_cleans_up_as_well(tmp_path: Path) -> None:
-    """Teaches: Ctrl-C in the middle of a run."""
-
     async def main() -> None:
         async with playground(tmp_path) as here:
             running = asyncio.ensure_future(here.play())
@@ -288,8 +284,8 @@ def test_a_batch_skips_aborts_and_records_each_scenario_separately(tmp_path: Pat
     play(main)
 
 
-def test_what_a_killed_run_has_left_is_found_and_removed_by_the_next(tmp_path: Path) -> None:
-    """Teaches: the journal lies in the cluster, so whoever comes next can read it."""
+def test_the_next_run_removes_the_leftovers_of_a_killed_run(tmp_path: Path) -> None:
+    """The journal is stored in the cluster, so any later run can read it."""
 
     async def main() -> None:
         async with playground(tmp_path) as here:
@@ -309,9 +305,7 @@ def test_what_a_killed_run_has_left_is_found_and_removed_by_the_next(tmp_path: P
     play(main)
 
 
-def test_what_must_not_be_is_refused_before_anything_is_done(tmp_path: Path) -> None:
-    """Teaches: disruption is allowed explicitly; what a driver cannot do is said with its step."""
-
+def test_disruptive_and_impossible_steps_are_rejected_before_the_run(tmp_path: Path) -> None:
     async def main() -> None:
         async with playground(tmp_path) as here:
             with pytest.raises(RealClusterError, match=r"--allow-disruption: step 0 \(at 1s\): kubectl apply"):
@@ -339,7 +333,6 @@ IMPOSSIBLE = """\
 
 
 def test_a_plan_names_every_step_that_cannot_be_taken(tmp_path: Path) -> None:
-    """Teaches: a run keeps to its namespace and to what can be done to real machines."""
     head, _, rest = SCENARIO.partition("    - {at: 1s")
     text = head + IMPOSSIBLE + "  expect" + rest.partition("  expect")[2]
     (tmp_path / "elsewhere.yaml").write_text("{apiVersion: v1, kind: ConfigMap, metadata: {name: a, namespace: b}}")
@@ -356,7 +349,6 @@ def test_a_plan_names_every_step_that_cannot_be_taken(tmp_path: Path) -> None:
 
 
 def test_missing_permissions_are_named_all_at_once(tmp_path: Path) -> None:
-    """Teaches: SelfSubjectAccessReview; nothing was done when the answer is no."""
     nobody = ClientCertificate("jane", ("developers",))
 
     async def main() -> None:
@@ -377,10 +369,9 @@ def test_missing_permissions_are_named_all_at_once(tmp_path: Path) -> None:
     play(main)
 
 
-def test_a_cluster_that_disappears_in_the_middle_is_given_up_and_the_commands_are_said(
+def test_losing_the_cluster_aborts_the_run_and_prints_the_cleanup_commands(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Teaches: what cannot be undone now is undone later, by hand or by the next run."""
     monkeypatch.setattr(session_module, "LOST_SECONDS_MAX", 0.2)
 
     async def main() -> None:
@@ -407,9 +398,7 @@ def test_a_cluster_that_disappears_in_the_middle_is_given_up_and_the_commands_ar
     play(main)
 
 
-def test_a_namespace_is_recorded_without_being_touched_and_becomes_a_draft(tmp_path: Path) -> None:
-    """Teaches: whatever somebody types is seen, as a scenario would say it."""
-
+def test_a_namespace_is_recorded_without_changes_and_becomes_a_draft(tmp_path: Path) -> None:
     async def main() -> None:
         async with playground(tmp_path) as here:
             kubectl = here.cluster.kubectl
@@ -435,9 +424,7 @@ def test_a_namespace_is_recorded_without_being_touched_and_becomes_a_draft(tmp_p
     play(main)
 
 
-def test_a_context_that_is_not_for_playing_never_gets_that_far(tmp_path: Path) -> None:
-    """Teaches: safety first."""
-
+def test_a_session_rejects_a_context_that_is_not_allowed(tmp_path: Path) -> None:
     async def main() -> None:
         access = Access("production", "c", "u", "https://127.0.0.1:1")
         with pytest.raises(RealClusterError, match="--allow-context production"):
@@ -447,8 +434,6 @@ def test_a_context_that_is_not_for_playing_never_gets_that_far(tmp_path: Path) -
 
 
 def test_logs_and_exec_reach_a_container_over_http(tmp_path: Path) -> None:
-    """Teaches: a log is a stream of bytes, exec is a WebSocket with a byte for the channel."""
-
     async def main() -> None:
         async with playground(tmp_path) as here:
             await here.cluster.kubectl.run("run web --image=nginx")

@@ -1,4 +1,4 @@
-"""Disk and processes: what a node removes first, who goes, and limits of a Pod's own."""
+"""Disk and PID pressure: what a node reclaims first, which Pods it evicts, and per-Pod limits."""
 
 from __future__ import annotations
 
@@ -29,8 +29,7 @@ def pressures(world: Any) -> list[str]:
     return [each["type"] for each in world.node_object()["status"]["conditions"] if each["status"] == "True"]
 
 
-async def test_images_that_nobody_uses_go_before_pods(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: DiskPressure first removes what can be fetched again."""
+async def test_unused_images_are_removed_before_pods_are_evicted(sim: Simulation, new_world: NewWorld) -> None:
     world = new_world(sim, node=msgspec.structs.replace(SMALL, images=("nginx:1.27", "mysql:8.4")))
     before = world.runtime.disk.available_bytes()
     await world.run_until(125)  # Images that have just come stay.
@@ -43,8 +42,9 @@ async def test_images_that_nobody_uses_go_before_pods(sim: Simulation, new_world
     assert told in world.events("node-1")
 
 
-async def test_who_fills_the_disk_is_evicted(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: a log that nobody rotates ends like a leak; a node with DiskPressure takes nobody."""
+async def test_disk_pressure_evicts_the_pod_that_fills_the_disk_and_rejects_new_pods(
+    sim: Simulation, new_world: NewWorld
+) -> None:
     world = new_world(sim, node=SMALL)
     world.bind("logger", annotations=writing(diskBytesPerSecond=GI // 5))
     world.bind("calm", annotations=writing(diskBytes=1000))
@@ -61,8 +61,10 @@ async def test_who_fills_the_disk_is_evicted(sim: Simulation, new_world: NewWorl
     assert "NodeHasDiskPressure" in world.reasons("node-1")
 
 
-async def test_a_pod_above_its_own_limit_goes_though_the_node_has_room(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: limits.ephemeral-storage is kept by eviction, not by an error of write()."""
+async def test_a_pod_above_its_ephemeral_storage_limit_is_evicted_without_disk_pressure(
+    sim: Simulation, new_world: NewWorld
+) -> None:
+    """The limit is enforced by eviction, not by an error from write()."""
     world = new_world(sim, node=SMALL)
     world.bind(containers=limited(disk="1Gi"), annotations=writing(diskBytesPerSecond=GI // 10))
     await world.run_until(25)
@@ -74,7 +76,6 @@ async def test_a_pod_above_its_own_limit_goes_though_the_node_has_room(sim: Simu
 
 
 async def test_an_empty_dir_has_a_size_limit(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: sizeLimit of an emptyDir."""
     world = new_world(sim, node=SMALL)
     world.bind(
         containers=[
@@ -88,8 +89,7 @@ async def test_an_empty_dir_has_a_size_limit(sim: Simulation, new_world: NewWorl
     assert (world.status()["reason"], world.status()["message"]) == ("Evicted", message)
 
 
-async def test_a_fork_bomb_takes_the_nodes_processes(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: PIDPressure, for kubelets that have a threshold for it."""
+async def test_a_fork_bomb_causes_pid_pressure_and_is_evicted(sim: Simulation, new_world: NewWorld) -> None:
     configuration = KubeletConfiguration(eviction_hard={"pid.available": "1000"}, pid_max=10_000)
     world = new_world(sim, node=msgspec.structs.replace(SMALL, configuration=configuration))
     world.bind("bomb", annotations=writing(processesPerSecond=500))
@@ -102,8 +102,8 @@ async def test_a_fork_bomb_takes_the_nodes_processes(sim: Simulation, new_world:
     assert world.status("calm")["phase"] == "Running"
 
 
-async def test_a_threshold_of_zero_is_none(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: minikube's setting, under which a full disk evicts nobody."""
+async def test_a_threshold_of_zero_disables_eviction(sim: Simulation, new_world: NewWorld) -> None:
+    """This is minikube's setting."""
     hard = {"nodefs.available": "0%", "nodefs.inodesFree": "0%", "imagefs.available": "0%"}
     node = msgspec.structs.replace(SMALL, configuration=KubeletConfiguration(eviction_hard=hard))
     world = new_world(sim, node=node)

@@ -1,4 +1,4 @@
-"""A node that runs out of memory: the condition, who goes, what is told, and what is not let in."""
+"""Memory pressure on a node: the condition, eviction order, messages and admission."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ def node_condition(world: Any, kind: str) -> dict[str, Any]:
 
 
 async def test_a_pod_that_leaks_is_evicted_when_less_than_100_mi_are_left(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: the kubelet looks every ten seconds, and ends a Pod before the kernel must."""
+    """The kubelet checks every ten seconds."""
     world = new_world(sim, node=SMALL)
     world.bind(annotations=leaking(41))
     await world.run_until(10.5)
@@ -62,8 +62,8 @@ async def test_a_pod_that_leaks_is_evicted_when_less_than_100_mi_are_left(sim: S
     assert failed == 20.1  # When nothing of it runs any more.
 
 
-async def test_the_condition_comes_at_once_and_stays_for_five_minutes(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: MemoryPressure outlasts its cause, so that a node does not flap."""
+async def test_memory_pressure_is_set_at_once_and_stays_for_five_minutes(sim: Simulation, new_world: NewWorld) -> None:
+    """The transition period keeps the condition from flapping."""
     world = new_world(sim, node=SMALL)
     world.bind(annotations=leaking(41))
     await world.run_until(31)
@@ -78,10 +78,10 @@ async def test_the_condition_comes_at_once_and_stays_for_five_minutes(sim: Simul
     assert world.reasons("node-1").count("NodeHasSufficientMemory") == 2
 
 
-async def test_those_above_their_requests_go_first_then_the_less_important_then_the_larger(
+async def test_eviction_ranks_pods_by_exceeded_requests_then_priority_then_usage(
     sim: Simulation, new_world: NewWorld
 ) -> None:
-    """Teaches: it is not the QoS class that decides, but use above the request, then priority, then how much."""
+    """The QoS class is not a criterion."""
     world = new_world(sim, node=SMALL)
     world.bind("within", asking("400Mi"), annotations=using(350))
     world.bind("important", annotations=using(250), priority=1000)
@@ -92,8 +92,7 @@ async def test_those_above_their_requests_go_first_then_the_less_important_then_
     assert {world.status(name)["phase"] for name in ("within", "important", "small")} == {"Running"}
 
 
-async def test_a_critical_pod_is_spared(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: what the cluster needs stays, even if it is the one that uses the memory."""
+async def test_a_critical_pod_is_not_evicted(sim: Simulation, new_world: NewWorld) -> None:
     world = new_world(sim, node=SMALL)
     world.bind("dns", annotations=using(700), priority=2_000_000_000)
     world.bind("web", annotations=using(120))
@@ -102,8 +101,7 @@ async def test_a_critical_pod_is_spared(sim: Simulation, new_world: NewWorld) ->
     assert world.status("dns")["phase"] == "Running"
 
 
-async def test_a_node_under_memory_pressure_takes_no_best_effort_pods(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: who asks for nothing gets nothing when there is little."""
+async def test_a_node_under_memory_pressure_rejects_best_effort_pods(sim: Simulation, new_world: NewWorld) -> None:
     world = new_world(sim, node=SMALL)
     world.bind(annotations=leaking(41))
     await world.run_until(25)
@@ -119,8 +117,8 @@ async def test_a_node_under_memory_pressure_takes_no_best_effort_pods(sim: Simul
     assert {world.status(name)["phase"] for name in ("asks", "tolerates")} == {"Running"}
 
 
-async def test_a_soft_threshold_waits_and_then_lets_the_pod_end_in_peace(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: a soft threshold has a grace period; the condition is there from its beginning."""
+async def test_a_soft_threshold_evicts_gracefully_after_its_grace_period(sim: Simulation, new_world: NewWorld) -> None:
+    """The condition is set when the grace period begins."""
     node = configured(
         eviction_soft={"memory.available": "300Mi"},
         eviction_soft_grace_period={"memory.available": 30.0},
@@ -139,8 +137,7 @@ async def test_a_soft_threshold_waits_and_then_lets_the_pod_end_in_peace(sim: Si
     assert "Threshold quantity: 300Mi, available: 246Mi. " in world.status()["message"]
 
 
-async def test_a_minimum_to_reclaim_takes_more_pods_than_one(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: eviction-minimum-reclaim, so that the next leak does not begin at the edge."""
+async def test_eviction_minimum_reclaim_evicts_more_than_one_pod(sim: Simulation, new_world: NewWorld) -> None:
     node = configured(eviction_minimum_reclaim={"memory.available": "200Mi"})
     world = new_world(sim, node=node)
     for name, used in (("a", 300), ("b", 260), ("c", 250)):
@@ -155,8 +152,7 @@ async def test_a_minimum_to_reclaim_takes_more_pods_than_one(sim: Simulation, ne
     assert [name for name in "abc" if other.status(name).get("reason") == "Evicted"] == ["a", "b"]
 
 
-async def test_a_burst_between_two_looks_is_the_kernels_business(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: faster than the kubelet looks, the kernel kills; BestEffort first, and the container runs again."""
+async def test_a_burst_between_two_eviction_checks_is_oom_killed(sim: Simulation, new_world: NewWorld) -> None:
     world = new_world(sim, node=SMALL)
     world.bind("calm", asking("500Mi"), annotations=using(400))
     world.bind("burst", annotations=leaking(200))
@@ -167,16 +163,15 @@ async def test_a_burst_between_two_looks_is_the_kernels_business(sim: Simulation
     assert "SystemOOM" in world.reasons("node-1")
 
 
-async def test_a_node_with_room_has_no_timer(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: eviction costs nothing as long as nothing can run out."""
+async def test_a_node_with_enough_resources_has_no_eviction_timer(sim: Simulation, new_world: NewWorld) -> None:
     world = new_world(sim, node=SMALL)
     world.bind(annotations=using(100))
     await world.run_until(15)
     assert world.kubelet._eviction._timer is None
 
 
-async def test_reserved_memory_is_not_for_pods(sim: Simulation, new_world: NewWorld) -> None:
-    """Teaches: allocatable is capacity without reservations and without the hard threshold; Pods stay below it."""
+async def test_reserved_memory_is_not_allocatable(sim: Simulation, new_world: NewWorld) -> None:
+    """Allocatable is capacity minus the reservations and the hard eviction threshold."""
     node = configured(kube_reserved={"memory": "100Mi", "cpu": "250m"}, system_reserved={"memory": "124Mi"})
     world = new_world(sim, node=node)
     await world.run_until(1)
@@ -187,8 +182,8 @@ async def test_reserved_memory_is_not_for_pods(sim: Simulation, new_world: NewWo
     assert "Threshold quantity: 100Mi, available: 50Mi. " in world.status()["message"]
 
 
-def test_a_default_kubelet_keeps_its_thresholds_back() -> None:
-    """Teaches: 100Mi of memory and a tenth of the disk are not for Pods; the last bytes are Go's float32."""
+def test_default_eviction_thresholds_are_subtracted_from_allocatable() -> None:
+    """The defaults are 100Mi of memory and 10% of the disk. The last digits come from Go's float32."""
     capacity = {"cpu": "2", "ephemeral-storage": "61255492Ki", "memory": "4Gi", "pods": "110"}
     left = {"cpu": "2", "ephemeral-storage": "56453061334", "memory": f"{(4096 - 100) * 1024}Ki", "pods": "110"}
     assert allocatable(capacity, KubeletConfiguration()) == left

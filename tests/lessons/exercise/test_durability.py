@@ -64,7 +64,7 @@ def copies(monkeypatch: pytest.MonkeyPatch) -> list[ClusterSnapshot]:
 
 
 async def test_a_change_inside_a_container_does_not_count(tmp_path: Path, copies: list[ClusterSnapshot]) -> None:
-    """Teaches: the check names the goal, leaves the cluster alone, and runs again only after a user's change."""
+    """The check does not change the cluster, and runs again only after a user's change."""
     async with repaired(tmp_path, [IS_AVAILABLE, HAS_NOTE], WEB, WRITE_BY_HAND, checkDurability=True) as attempt:
         cluster = attempt.cluster
         before = (cluster.sim.clock.now_ns(), cluster.etcd.store.current_kvs())
@@ -87,13 +87,12 @@ async def test_a_change_inside_a_container_does_not_count(tmp_path: Path, copies
 async def test_it_is_off_by_default_and_a_goal_can_opt_out(
     tmp_path: Path, copies: list[ClusterSnapshot], goal: dict[str, Any], fields: dict[str, bool]
 ) -> None:
-    """Teaches: an exercise that does not ask for the check grades as it always did."""
     async with repaired(tmp_path, [goal], WEB, WRITE_BY_HAND, **fields) as attempt:
         assert (await attempt.missed(), copies) == ([], [])
 
 
 async def test_a_goal_must_hold_at_every_moment(tmp_path: Path) -> None:
-    """Teaches: a container that exits every 200 seconds is available at almost every check."""
+    """A container that exits every 200 seconds would pass almost every single check."""
     command = "kubectl create deployment web --image=busybox -- sleep 200"
     async with repaired(tmp_path, [IS_AVAILABLE], command, checkDurability=True) as attempt:
         assert [each.temporary for each in await attempt.missed()] == [True]
@@ -101,7 +100,6 @@ async def test_a_goal_must_hold_at_every_moment(tmp_path: Path) -> None:
 
 
 async def test_history_and_stored_data_still_count(tmp_path: Path, copies: list[ClusterSnapshot]) -> None:
-    """Teaches: replacing Pods does not undo a Job, an Event, a file, a bare Pod or the content of a volume."""
     mount = (
         "kubectl patch deployment web -p 'spec: {template: {spec: {volumes: [{name: d, hostPath: {path: /data}}], "
         "containers: [{name: nginx, volumeMounts: [{name: d, mountPath: /tmp}]}]}}}'"
@@ -125,12 +123,11 @@ async def test_history_and_stored_data_still_count(tmp_path: Path, copies: list[
 
 
 async def test_a_stopped_kubelet_stays_stopped_in_the_copy(tmp_path: Path) -> None:
-    """Teaches: the copy does not fix what the student left broken."""
     stop = "kubesim ssh node-1 systemctl stop kubelet"
     async with repaired(tmp_path, [IS_AVAILABLE], WEB, stop, checkDurability=True) as attempt:
         assert [each.temporary for each in await attempt.missed()] == [True]
 
 
 def test_every_exercise_of_the_library_has_the_check() -> None:
-    """Teaches: the field is off by default, so a new exercise of the library must set it."""
+    """The check is off by default, so each new exercise in the library must enable it."""
     assert [name for name, path in exercises().items() if "\n  checkDurability: true" not in path.read_text()] == []

@@ -1,4 +1,4 @@
-"""Every exercise that comes with kubesim judges rightly: its solution, unusual repairs, wrong ones, and none at all."""
+"""Every built-in exercise correctly grades its solution, alternative fixes, wrong fixes and no fix."""
 
 from __future__ import annotations
 
@@ -18,8 +18,7 @@ BY_THEMSELVES = [name for name, path in exercises().items() if "\n  needs:" not 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", exercises())
-def test_the_start_is_broken_and_the_solution_repairs_it(name: str) -> None:
-    """Teaches: an exercise that was never solved is a riddle, and doing nothing earns nothing."""
+def test_the_initial_state_fails_and_the_solution_passes(name: str) -> None:
     exercise, untouched = load_exercise(find_exercise(name)), list[Result]()
     assert run_on_virtual_time(lambda: trial(exercise, untouched=untouched)) == []
     assert (len(untouched), points_of(untouched)) == (len(exercise.spec.expect), 0)
@@ -29,8 +28,7 @@ def test_the_start_is_broken_and_the_solution_repairs_it(name: str) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", BY_THEMSELVES)
-def test_other_ways_count_and_short_cuts_do_not(name: str) -> None:
-    """Teaches: goals are about what a cluster is, and what the colleague asked to keep is part of them."""
+def test_alternative_solutions_pass_and_known_mistakes_fail(name: str) -> None:
     exercise = load_exercise(find_exercise(name))
     for repair in (*exercise.spec.other_solutions, *exercise.spec.mistakes):
         assert run_on_virtual_time(partial(try_repair, exercise, repair)) == [], repair.say
@@ -39,6 +37,6 @@ def test_other_ways_count_and_short_cuts_do_not(name: str) -> None:
 @pytest.mark.parametrize(
     "step", [step for name in ("ckad", "cka") for step in read_course(name).steps if "practice/" in step]
 )
-def test_the_commands_of_a_practice_reach_its_goals(step: str) -> None:
-    """Teaches: what is shown is what is tried. Those of the first class need a served cluster: tests/e2e."""
+def test_the_commands_of_a_practice_exercise_reach_its_goals(step: str) -> None:
+    """The exercises of the first class need a served cluster, so tests/e2e covers them."""
     assert run_on_virtual_time(partial(trial, load_exercise(file_of(step)))) == []

@@ -1,4 +1,4 @@
-"""Exercises in the formats of others are read as they are."""
+"""Exercises in third-party formats are read without changes."""
 
 from __future__ import annotations
 
@@ -21,7 +21,6 @@ def task(name: str) -> Task:
 
 
 def test_a_task_has_a_prompt_scripts_and_patterns_for_the_answer() -> None:
-    """Teaches: who asks for an answer gets it in a file."""
     found = task("bakery")
     (step,) = found.steps
     assert found.title.startswith("Nobody in the namespace bakery has had bread")
@@ -32,7 +31,6 @@ def test_a_task_has_a_prompt_scripts_and_patterns_for_the_answer() -> None:
 
 
 def test_an_exam_has_weighted_checks_and_a_solution_for_each_question() -> None:
-    """Teaches: all questions of an exam are open from the beginning."""
     found = task("small-exam")
     assert (found.name, found.nodes) == ("small-exam", ("k3d-cluster-agent-0", "k3d-cluster-server-0"))
     assert [[check.points for check in step.checks] for step in found.open_steps(0)] == [[1], [3, 1]]
@@ -40,8 +38,8 @@ def test_an_exam_has_weighted_checks_and_a_solution_for_each_question() -> None:
     assert [script.name for script in found.steps[1].setup] == ["q2_setup.sh"]
 
 
-def test_the_steps_of_killercoda_follow_each_other() -> None:
-    """Teaches: what is folded away there is a hint or the solution here."""
+def test_killercoda_steps_are_read_in_order_with_hints_and_solutions() -> None:
+    """A collapsed section in Killercoda becomes a hint or the solution."""
     found = task("night-watch")
     assert [step.title for step in found.steps] == ["The watch begins", "The watch ends", "The end"]
     first = found.open_steps(0)[0]
@@ -69,10 +67,9 @@ def test_the_steps_of_killercoda_follow_each_other() -> None:
         ("bakery", {"script": [{"prompt": "?"}], "expect": [{"contains": "("}]}, "is not a valid regular expression"),
     ],
 )
-def test_what_is_wrong_with_a_file_is_one_sentence(
+def test_an_invalid_file_is_reported_in_one_sentence(
     tmp_path: Path, name: str, change: dict[str, object], told: str
 ) -> None:
-    """Teaches: the field and what is expected there."""
     folder = shutil.copytree(FOREIGN / name, tmp_path / name)
     find_exercise(str(folder)).write_text(json.dumps(change))
     with pytest.raises(ScenarioError) as error:
@@ -81,8 +78,7 @@ def test_what_is_wrong_with_a_file_is_one_sentence(
     assert "\n" not in str(error.value)
 
 
-def test_a_file_that_is_no_json_has_a_line(tmp_path: Path) -> None:
-    """Teaches: a forgotten comma is found."""
+def test_invalid_json_is_reported_with_a_line_number(tmp_path: Path) -> None:
     (tmp_path / "index.json").write_text('{\n"title": "x"\n"details": {}}')
     with pytest.raises(ScenarioError, match=r"index\.json, line 3: invalid JSON"):
         read_task(tmp_path / "index.json")
@@ -91,8 +87,8 @@ def test_a_file_that_is_no_json_has_a_line(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("file", "target"), [("link.txt", "~/"), ("plain.txt", "/root/../../elsewhere"), ("plain.txt", "~//elsewhere")]
 )
-def test_an_asset_is_neither_read_nor_written_outside(tmp_path: Path, file: str, target: str) -> None:
-    """Teaches: assets are copied without a prompt, so both ends must stay inside."""
+def test_asset_paths_cannot_escape_their_directories(tmp_path: Path, file: str, target: str) -> None:
+    """Assets are copied without a prompt, so both the source and the target are checked."""
     assets = tmp_path / "task" / "assets"
     assets.mkdir(parents=True)
     (tmp_path / "private.txt").write_text("secret")
@@ -105,8 +101,8 @@ def test_an_asset_is_neither_read_nor_written_outside(tmp_path: Path, file: str,
         read_task(assets.parent / "index.json")
 
 
-def test_what_their_own_tools_put_up_with_is_read(tmp_path: Path) -> None:
-    """Teaches: a playground has no steps, an asset gets its mode, and a lost script costs only its points."""
+def test_files_that_the_original_tools_tolerate_are_accepted(tmp_path: Path) -> None:
+    """A playground has no steps, an asset keeps its mode, and a missing script loses only its own points."""
     (tmp_path / "assets").mkdir()
     (tmp_path / "assets" / "go.sh").write_text("true")
     (tmp_path / "intro.md").write_text("Play.")

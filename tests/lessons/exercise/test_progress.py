@@ -1,4 +1,4 @@
-"""What an exercise says of a student's work, and of a mistake in its own file."""
+"""How an exercise reports a student's progress, and errors in the exercise file."""
 
 from __future__ import annotations
 
@@ -66,8 +66,7 @@ async def begun(exercise: Exercise, files: Path = Path()) -> tuple[SimCluster, P
     return cluster, progress
 
 
-async def test_what_happened_in_between_counts_and_cannot_be_undone(write: Write) -> None:
-    """Teaches: a service that was down for a moment was down."""
+async def test_intermediate_states_count_and_cannot_be_undone(write: Write) -> None:
     cluster, progress = await begun(write())
     results = await progress.results()
     assert [result.holds for result in results] == [False, True, True, False]
@@ -86,8 +85,7 @@ async def test_what_happened_in_between_counts_and_cannot_be_undone(write: Write
     await cluster.stop()
 
 
-async def test_a_trial_finds_a_start_that_is_solved_and_a_solution_that_does_not_help(write: Write) -> None:
-    """Teaches: whoever writes an exercise learns both before the class does."""
+async def test_a_trial_detects_a_solved_initial_state_and_a_failing_solution(write: Write) -> None:
     assert await trial(write()) == []
     assert await trial(write(("replicas=4, create", "replicas=3, create"))) == ["not solved: Four are available"]
     solved = write(("--replicas=2\n", "--replicas=4\n"), ("eventually: {get: configmap/note}", "now: {get: nodes}"))
@@ -109,8 +107,7 @@ ANSWERED = """\
 """
 
 
-def test_a_name_counts_as_a_whole_word_in_a_file_of_the_students_own(tmp_path: Path) -> None:
-    """Teaches: node-10 is another machine, a link is no answer, and what a student wrote is never overwritten."""
+def test_answers_match_whole_words_and_student_files_are_not_symlinks_or_overwritten(tmp_path: Path) -> None:
     assert [contains_text(text, "node-1", is_word=True) for text in ("It is node-1.", "node-10")] == [True, False]
     assert write_given_files({"mine/a.txt": "first", "teacher.txt": "all answers"}, tmp_path) == []
     assert write_given_files({"a.txt": "second"}, tmp_path / "mine") == ["a.txt"]
@@ -118,8 +115,8 @@ def test_a_name_counts_as_a_whole_word_in_a_file_of_the_students_own(tmp_path: P
     assert [read(tmp_path / "mine", name) for name in ("a.txt", "b.txt")] == ["first", None]
 
 
-async def test_files_of_the_student_count(write: Write, tmp_path: Path) -> None:
-    """Teaches: the right answer is another one in every cluster, and a manifest need not be applied."""
+async def test_goals_can_check_the_files_of_the_student(write: Write, tmp_path: Path) -> None:
+    """The correct answer differs between clusters, and a manifest does not have to be applied."""
     first = ("create deployment web --image=nginx --replicas=2", "run first --image=nginx")
     exercise = write(("  hints: [Look.]\n", ANSWERED), first)
     cluster, progress = await begun(exercise, tmp_path)
@@ -159,8 +156,7 @@ async def test_files_of_the_student_count(write: Write, tmp_path: Path) -> None:
         ("kind: Exercise", "kind: Scenario", "line 2: kind: expected 'Exercise'"),
     ],
 )
-def test_a_mistake_has_a_line_and_a_sentence(write: Write, old: str, new: str, told: str) -> None:
-    """Teaches: a teacher who mistypes a word finds it."""
+def test_an_error_in_an_exercise_file_has_a_line_and_a_message(write: Write, old: str, new: str, told: str) -> None:
     with pytest.raises(ScenarioError) as error:
         write((old, new))
     assert told in str(error.value)

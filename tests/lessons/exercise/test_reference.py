@@ -14,12 +14,11 @@ PAGE = Path(__file__).parents[3] / "docs" / "exercises.md"
 
 
 def test_the_tables_are_up_to_date() -> None:
-    """Teaches: python -m kubesim.lessons.exercise.reference prints them."""
+    """`python -m kubesim.lessons.exercise.reference` prints the tables."""
     assert (PAGE.parent / "reference" / PAGE.name).read_text(encoding="utf-8") == reference()
 
 
 async def test_the_example_on_the_page_works(tmp_path: Path) -> None:
-    """Teaches: what is printed is copied."""
     example = EXAMPLE.search(PAGE.read_text(encoding="utf-8"))
     assert example is not None
     (tmp_path / "exercise.yaml").write_text(example[1])

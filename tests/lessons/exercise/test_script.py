@@ -1,4 +1,4 @@
-"""What the scripts of others find around them."""
+"""The environment in which third-party scripts run."""
 
 from __future__ import annotations
 
@@ -24,10 +24,10 @@ def script(folder: Path, text: str) -> Path:
     return path
 
 
-def test_a_script_sees_the_exercise_and_nothing_of_its_user(
+def test_a_script_sees_the_exercise_but_not_the_environment_of_the_user(
     place: ScriptEnvironment, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Teaches: secrets stand in variables and in the home folder."""
+    """Environment variables and the home directory may contain secrets."""
     monkeypatch.setenv("AWS_SECRET_ACCESS_KEY", "secret")
     ended = place.run(script(tmp_path, "env; pwd; kubectl get pods"), tmp_path, 60)
     assert ended.code == 0
@@ -38,10 +38,9 @@ def test_a_script_sees_the_exercise_and_nothing_of_its_user(
 
 
 @pytest.mark.parametrize(("text", "seconds", "code"), [("cat /dev/zero > /dev/null", 0.5, None), ("exit 3", 60, 3)])
-def test_all_that_a_script_has_started_ends_with_it(
+def test_all_processes_that_a_script_started_end_with_it(
     place: ScriptEnvironment, tmp_path: Path, text: str, seconds: float, code: int | None
 ) -> None:
-    """Teaches: a script that never ends is stopped, and a forgotten port-forward does not live on."""
     os.mkfifo(tmp_path / "held")
     reader = os.open(tmp_path / "held", os.O_RDONLY | os.O_NONBLOCK)
     held = "exec 3<> held; cat /dev/zero > /dev/null &"
@@ -51,8 +50,8 @@ def test_all_that_a_script_has_started_ends_with_it(
     os.close(reader)
 
 
-def test_the_first_line_of_a_script_says_what_runs_it(place: ScriptEnvironment, tmp_path: Path) -> None:
-    """Teaches: a file from an archive is often not executable."""
+def test_the_shebang_selects_the_interpreter(place: ScriptEnvironment, tmp_path: Path) -> None:
+    """A file from an archive is often not executable."""
     assert place.run(script(tmp_path, "#!/usr/bin/env python3\nprint(6 * 7)"), tmp_path, 60).last_line == "42"
 
 
@@ -69,12 +68,11 @@ def test_the_first_line_of_a_script_says_what_runs_it(place: ScriptEnvironment, 
         ("exec a -- app --timeout=60s", "exec a -- app --timeout=60s"),
     ],
 )
-def test_kubectl_waits_in_the_time_of_the_cluster(given: str, real: str) -> None:
-    """Teaches: a minute of the cluster passes in a second while scripts run."""
+def test_kubectl_waits_in_cluster_time(given: str, real: str) -> None:
+    """While scripts run, a minute of cluster time passes in one second."""
     assert " ".join(scale_timeout(given.split())) == real
 
 
-def test_durations_are_those_of_go_and_of_sleep() -> None:
-    """Teaches: `sleep 5` counts seconds."""
+def test_durations_use_the_formats_of_go_and_sleep() -> None:
     texts = ["5", "1m30s", "1.5h", "250ms", "soon", ""]
     assert [seconds_of(text) for text in texts] == [5, 90, 5400, 0.25, None, None]

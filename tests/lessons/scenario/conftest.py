@@ -1,4 +1,4 @@
-"""Playing scenarios of the library with every invariant watched."""
+"""Runs scenarios from the library with all invariants checked."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Checks select objects, look at their fields, and count."""
+"""Checks select objects, test their fields, and count them."""
 
 from __future__ import annotations
 
@@ -41,7 +41,6 @@ def world(*objects: dict[str, Any], kind: str = "Node") -> dict[str, dict[str, S
     ],
 )
 def test_a_path_picks_list_elements_by_type_name_key_or_number(path: str, value: Any) -> None:
-    """Teaches: how conditions, taints and annotations are named."""
     assert value_at(NODE, path) == value
 
 
@@ -58,20 +57,18 @@ def test_a_path_picks_list_elements_by_type_name_key_or_number(path: str, value:
         ({"metadata.name": {"matches": "pod"}}, False),
     ],
 )
-def test_a_value_is_equal_or_passes_a_test(where: dict[str, Any], holds: bool) -> None:
-    """Teaches: the tests that `where` knows; a number that is absent counts as 0."""
+def test_where_matches_by_equality_or_with_an_operator(where: dict[str, Any], holds: bool) -> None:
+    """A missing number counts as 0."""
     assert parse_check(Check(get="node/node-1", where=where)).holds(world(NODE)) is holds
 
 
 def test_without_a_count_one_object_is_enough() -> None:
-    """Teaches: `get: node/node-1` says that it exists."""
     assert parse_check(Check(get="node/node-1")).holds(world(NODE))
     assert not parse_check(Check(get="node/node-2")).holds(world(NODE))
     assert not parse_check(Check(get="nodes")).holds({})
 
 
 def test_a_count_is_exact_or_a_range() -> None:
-    """Teaches: `count: 0` says that there is none."""
     other = {**NODE, "metadata": {"name": "node-2"}}
     both = world(NODE, other)
     assert parse_check(Check(get="nodes", count=2)).holds(both)
@@ -81,8 +78,8 @@ def test_a_count_is_exact_or_a_range() -> None:
     assert parse_check(Check(get="nodes", count=Count(max=2))).holds(both)
 
 
-def test_namespaced_objects_are_looked_for_in_one_namespace() -> None:
-    """Teaches: default, unless said otherwise; `*` means all."""
+def test_a_check_searches_one_namespace_by_default() -> None:
+    """The default is the namespace `default`, and `*` means all namespaces."""
     pod = {"metadata": {"name": "a", "namespace": "team"}}
     pods = world(pod, kind="Pod")
     assert not parse_check(Check(get="pods")).holds(pods)
@@ -90,8 +87,7 @@ def test_namespaced_objects_are_looked_for_in_one_namespace() -> None:
     assert parse_check(Check(get="pods", namespace="*")).holds(pods)
 
 
-def test_a_report_says_what_is_there_instead() -> None:
-    """Teaches: a failed expectation shows the fields in question."""
+def test_a_failed_check_reports_the_actual_values() -> None:
     check = parse_check(Check(get="node/node-1", where={"status.replicas": 4, "status.absent": 1}))
     assert check.seen(world(NODE)) == "0 of 1 match; node-1 has status.replicas=3, status.absent=nothing"
     assert parse_check(Check(get="node/x")).seen({}) == "there is no Node x"
@@ -114,8 +110,7 @@ def test_a_report_says_what_is_there_instead() -> None:
         (Check(get="pods", where={"anyOf": {"a": 1}}), "expected a list"),
     ],
 )
-def test_a_check_that_makes_no_sense_is_refused(check: Check, words: str) -> None:
-    """Teaches: checks are read once, before the run."""
+def test_an_invalid_check_is_rejected(check: Check, words: str) -> None:
     with pytest.raises(CheckError, match=words):
         parse_check(check)
 
@@ -148,14 +143,13 @@ def test_a_check_that_makes_no_sense_is_refused(check: Check, words: str) -> Non
         ("2024-01-13T08:00:00Z", {"olderThan": {"field": "born"}}, True),
     ],
 )
-def test_values_are_compared_by_what_they_mean(value: Any, wanted: Any, *, holds: bool) -> None:
-    """Teaches: 64Mi has many spellings, and a limit that is left out is no small one."""
+def test_values_are_compared_semantically(value: Any, wanted: Any, *, holds: bool) -> None:
+    """64Mi can be written in many ways, and a missing limit does not count as a small one."""
     obj = {"value": value, "other": 3, "born": "2024-01-13T09:00:00Z"}
     assert Where({"value": wanted}).holds(obj, world(NODE)) is holds
 
 
-async def test_an_age_comes_with_time_alone(sim: Simulation) -> None:
-    """Teaches: nothing is written when an object gets old."""
+async def test_older_than_becomes_true_without_a_write(sim: Simulation) -> None:
     where, obj = Where({"born": {"olderThan": "1m"}}, clock=sim.clock), {"born": sim.clock.timestamp()}
     await asyncio.sleep(60)
     assert not where.holds(obj, {})
@@ -171,6 +165,6 @@ async def test_an_age_comes_with_time_alone(sim: Simulation) -> None:
         ("spec.nodeName", {"get": "node/a", "field": "metadata.nam"}),
     ],
 )
-def test_paths_inside_of_tests_are_held_against_the_schema(path: str, wanted: Any) -> None:
-    """Teaches: a misspelt field never matches, so it is refused before the run."""
+def test_paths_inside_operators_are_validated_against_the_schema(path: str, wanted: Any) -> None:
+    """A misspelled field would never match."""
     assert "did you mean" in problem_with(path, wanted, PODS, Schema.load())

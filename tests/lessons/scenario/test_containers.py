@@ -1,4 +1,4 @@
-"""What containers and registries do, as a scenario file says it."""
+"""Container behavior and registry actions in a scenario file."""
 
 from __future__ import annotations
 
@@ -14,8 +14,7 @@ from kubesim.lessons.scenario.registries import RegistryAction, act
 from kubesim.runtime.registry import Refusal
 
 
-def test_every_field_of_a_behaviour_arrives() -> None:
-    """Teaches: what a container does is data, with quantities and durations as Kubernetes writes them."""
+def test_every_field_of_a_behavior_is_converted() -> None:
     fields = {
         "startDelay": "1s", "startJitter": "500ms", "runsFor": "2m", "exitAfterRequests": 9, "exitCode": 3, "fails": 2,
         "readyAfter": "5s", "readyFor": "1m", "healthyFor": "2m", "answerTime": "100ms", "stopTime": "3s",
@@ -33,14 +32,12 @@ def test_every_field_of_a_behaviour_arrives() -> None:
     assert behaviour(ContainerBehavior.model_validate({"ignoresSigterm": True})).stop_seconds is None
 
 
-def test_points_of_usage_stand_in_order() -> None:
-    """Teaches: a curve is drawn from left to right."""
+def test_usage_points_must_be_in_time_order() -> None:
     with pytest.raises(ValidationError, match="increasing time order"):
         ContainerBehavior.model_validate({"usage": [{"after": "10s"}, {"after": "5s"}]})
 
 
-def test_a_curve_can_ramp() -> None:
-    """Teaches: with ramp it grows evenly, without it steps."""
+def test_a_usage_curve_ramps_or_steps() -> None:
     curve = Behaviour(cpu_milli=100, memory_bytes=0, usage=(Usage(10, 300, 1000, True), Usage(20, 50, 0)))
     assert [curve.usage_at(second) for second in (0, 5, 10, 19, 20)] == [
         (100, 0), (200, 500), (300, 1000), (300, 1000), (50, 0),
@@ -57,8 +54,7 @@ def test_a_curve_can_ramp() -> None:
         ({"private": "example.com", "username": "me", "password": "x"}, "denied"),
     ],
 )
-def test_a_trouble_of_a_registry_is_what_nodes_meet(fields: dict[str, Any], kind: str) -> None:
-    """Teaches: one change at a time, and it is told."""
+def test_registry_actions_make_image_pulls_fail_or_slow(fields: dict[str, Any], kind: str) -> None:
     registries = Registries()
     assert act(registries, RegistryAction.model_validate(fields)).strip()
     with pytest.raises(Refusal, match=kind):

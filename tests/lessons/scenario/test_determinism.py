@@ -1,4 +1,4 @@
-"""The same seed is the same run, to the byte, in any process."""
+"""The same seed produces a byte-identical run in any process."""
 
 from __future__ import annotations
 
@@ -35,8 +35,7 @@ for name in sys.argv[1:]:
 @pytest.mark.slow
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize("part", range(6))
-def test_two_processes_with_different_hashes_write_the_same_trace(part: int, tmp_path: Path) -> None:
-    """Teaches: nothing depends on the order of a set, the machine's clock, an address, or on what ran before."""
+def test_processes_with_different_hash_seeds_write_the_same_trace(part: int, tmp_path: Path) -> None:
     names, traces = list(library())[part::6], []
     for hash_seed, order in (("1", names), ("2", names[::-1])):
         folder = tmp_path / hash_seed
@@ -52,13 +51,12 @@ def test_two_processes_with_different_hashes_write_the_same_trace(part: int, tmp
     assert [name for name in names if traces[0][name] != traces[1][name]] == []
 
 
-def test_a_compressed_trace_is_the_same_file_again(tmp_path: Path) -> None:
-    """Teaches: gzip keeps a date and a name, unless told not to."""
+def test_a_compressed_trace_is_byte_identical_across_runs(tmp_path: Path) -> None:
+    """By default, gzip stores a timestamp and a file name."""
     first = trace_of("scale-up-and-down", tmp_path / "a.jsonl.gz", 1)
     assert trace_of("scale-up-and-down", tmp_path / "b.jsonl.gz", 2) == first
 
 
-def test_the_trace_does_not_depend_on_who_looks_on(tmp_path: Path, played: object) -> None:
-    """Teaches: observers never write, so a run is the same with the narrator, the checks and without."""
+def test_the_trace_does_not_depend_on_observers(tmp_path: Path, played: object) -> None:
     assert callable(played)
     assert trace_of("scale-up-and-down", tmp_path / "a.jsonl", 3) == played("scale-up-and-down").trace

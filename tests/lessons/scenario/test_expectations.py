@@ -1,4 +1,4 @@
-"""When an expectation is met, and when it has failed for good."""
+"""When an expectation is met, and when it has failed permanently."""
 
 from __future__ import annotations
 
@@ -35,8 +35,10 @@ def expectation(kind: str, **fields: Any) -> TrackedExpectation:
         ("stays", [(1, False), (20, False), (50, True)], Verdict.FAILED, 20),
     ],
 )
-def test_the_four_kinds(kind: str, story: list[tuple[float, bool]], verdict: Verdict, at: float) -> None:
-    """Teaches: eventually and always look at a window that ends at `by`, stays at everything after."""
+def test_each_kind_of_expectation_gets_its_verdict_at_the_right_time(
+    kind: str, story: list[tuple[float, bool]], verdict: Verdict, at: float
+) -> None:
+    """`eventually` and `always` check a window that ends at `by`. `stays` checks everything after it."""
     entry = expectation(kind, by=20)
     for now, holds in story:
         entry.judge(now, WORLD if holds else EMPTY)
@@ -44,8 +46,7 @@ def test_the_four_kinds(kind: str, story: list[tuple[float, bool]], verdict: Ver
     assert entry.at_seconds == at
 
 
-def test_nothing_counts_before_from() -> None:
-    """Teaches: `from` opens the window."""
+def test_states_before_the_from_time_are_ignored() -> None:
     entry = expectation("eventually", **{"from": 10, "by": 20})
     entry.judge(5, WORLD)
     assert entry.verdict is Verdict.OPEN

@@ -1,4 +1,4 @@
-"""The library of scenarios: every expectation holds, whatever the seed and the order of what is ready at once."""
+"""The scenario library: every expectation holds for any seed and any order of simultaneous tasks."""
 
 from __future__ import annotations
 
@@ -16,21 +16,18 @@ SEEDS = (1, 2, 3)
 
 
 def test_the_library_is_read_in_the_order_of_its_numbers() -> None:
-    """Teaches: lessons have an order."""
     assert NAMES[0] == "node-failure"
     assert len(NAMES) >= 5
     assert [name for name, _ in load_library()] == NAMES
 
 
 def test_every_scenario_has_a_lesson() -> None:
-    """Teaches: a scenario without a lesson is a test."""
     for name, path in library().items():
         lesson = (path.parent / "lesson.md").read_text()
         assert f"kubesim run {name}" in lesson
 
 
 def test_every_question_has_an_answer() -> None:
-    """Teaches: who has thought about it wants to know."""
     numbered = re.compile(r"^(\d+)\. ", re.MULTILINE)
     for name, path in library().items():
         questions = (path.parent / "lesson.md").read_text().partition("\n## Questions\n")[2].partition("\n## ")[0]
@@ -40,8 +37,7 @@ def test_every_question_has_an_answer() -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", NAMES)
-def test_another_seed_is_another_run_with_the_same_outcome(played: Any, name: str) -> None:
-    """Teaches: names and heartbeats are chance; what happens to whom, and in which step, is not luck."""
+def test_different_seeds_give_different_traces_with_the_same_outcome(played: Any, name: str) -> None:
     runs = [played(name, seed) for seed in SEEDS]
     for run in runs:
         assert run.result.ok, run.failures
@@ -56,7 +52,6 @@ def test_another_seed_is_another_run_with_the_same_outcome(played: Any, name: st
 @pytest.mark.slow
 @pytest.mark.parametrize("name", NAMES)
 def test_a_lesson_stops_for_two_or_three_questions(played: Any, name: str) -> None:
-    """Teaches: each is asked before the run ends, and has an answer that counts as right."""
     asked = [Question.model_validate(line.ask) for line in played(name, None, 1).lines if line.ask]
     assert len(asked) == library()[name].read_text().count("question:") >= 2
     for question in asked:
@@ -66,8 +61,8 @@ def test_a_lesson_stops_for_two_or_three_questions(played: Any, name: str) -> No
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", NAMES)
-def test_the_order_of_what_is_ready_at_once_does_not_matter(played: Any, name: str) -> None:
-    """Teaches: what depends on the order of two tasks in one instant is a race, and this finds it."""
+def test_the_order_of_simultaneous_tasks_does_not_matter(played: Any, name: str) -> None:
+    """This finds races between tasks that are ready at the same instant."""
     run = played(name, None, 1)
     assert run.result.ok, run.failures
     assert not run.violations

@@ -1,4 +1,4 @@
-"""Every mistake in a scenario file has a line, a field and a sentence."""
+"""Every error in a scenario file is reported with its line, its field and a message."""
 
 from __future__ import annotations
 
@@ -49,15 +49,13 @@ def refused(folder: Path, old: str, new: str) -> str:
     return message.replace(str(folder) + "/", "")
 
 
-def test_a_good_scenario_loads(tmp_path: Path) -> None:
-    """Teaches: the smallest useful scenario."""
+def test_a_minimal_scenario_loads(tmp_path: Path) -> None:
     loaded = load_scenario(written(tmp_path, GOOD))
     assert loaded.scenario.spec.until == 120
     assert node_names(loaded.scenario) == ["node-1", "node-2"]
 
 
-def test_set_changes_a_field_before_anything_is_checked(tmp_path: Path) -> None:
-    """Teaches: --set cluster.nodes=5."""
+def test_the_set_option_changes_a_field_before_validation(tmp_path: Path) -> None:
     path = written(tmp_path, GOOD)
     assert node_names(load_scenario(path, ["cluster.nodes=5"]).scenario)[-1] == "node-5"
     with pytest.raises(ScenarioError, match=r"cluster\.nodes"):
@@ -67,43 +65,37 @@ def test_set_changes_a_field_before_anything_is_checked(tmp_path: Path) -> None:
 
 
 def test_an_unknown_field_is_named_with_its_line(tmp_path: Path) -> None:
-    """Teaches: a typo is found before the run."""
     message = refused(tmp_path, "  title: Mine", "  title: Mine\n  titel: Mine")
     assert message == 'scenario.yaml, line 7: spec.titel: there is no such field; did you mean "title"?'
 
 
 def test_a_wrong_type_is_named_with_what_was_expected(tmp_path: Path) -> None:
-    """Teaches: the sentence says what to write instead."""
     message = refused(tmp_path, "until: 2m", "until: later")
     assert message == "scenario.yaml, line 7: spec.until: expected a duration such as 90s, 1m30s or 250ms"
 
 
 def test_a_missing_field_is_named(tmp_path: Path) -> None:
-    """Teaches: every run has an end."""
     assert refused(tmp_path, "  until: 2m\n", "") == "scenario.yaml, line 5: spec.until: this field is required"
 
 
-def test_a_fault_on_a_node_that_does_not_exist_lists_the_nearest(tmp_path: Path) -> None:
-    """Teaches: names are checked against the cluster of this scenario."""
+def test_a_fault_on_an_unknown_node_suggests_similar_names(tmp_path: Path) -> None:
     message = refused(tmp_path, "crash: node-2", "crash: node-3")
     assert message.startswith("scenario.yaml, line 15: steps.1.fault.crash: unknown node or component 'node-3'")
     assert "did you mean" in message
 
 
-def test_yaml_that_does_not_parse_says_where(tmp_path: Path) -> None:
-    """Teaches: the line comes from the YAML parser."""
+def test_invalid_yaml_is_reported_with_its_line(tmp_path: Path) -> None:
     message = refused(tmp_path, "    nodes: 2", "    nodes: [2")
     assert message.startswith("scenario.yaml, line 1")
     assert "not valid YAML" in message
 
 
-def test_a_key_given_twice_is_no_valid_yaml(tmp_path: Path) -> None:
-    """Teaches: one of the two would be lost silently."""
+def test_a_duplicate_key_is_rejected(tmp_path: Path) -> None:
+    """Otherwise one of the two values would be lost silently."""
     assert 'key "until" already set in map' in refused(tmp_path, "  until: 2m", "  until: 2m\n  until: 3m")
 
 
 def test_a_missing_manifest_is_found_before_the_run(tmp_path: Path) -> None:
-    """Teaches: a run does not end in its middle for a typo."""
     message = refused(tmp_path, "create deployment web --image=nginx", "apply -f nowhere.yaml")
     assert message == (
         "scenario.yaml, line 12: steps.0.kubectl: nowhere.yaml: cannot read this file (No such file or directory)"
@@ -111,18 +103,15 @@ def test_a_missing_manifest_is_found_before_the_run(tmp_path: Path) -> None:
 
 
 def test_an_unknown_kubectl_verb_is_found_before_the_run(tmp_path: Path) -> None:
-    """Teaches: only commands that change something are steps."""
     message = refused(tmp_path, "create deployment web", "scael deployment web")
     assert 'unknown kubectl verb "scael"; did you mean "scale"? (available: annotate, api-' in message
 
 
-def test_steps_stand_in_order_of_time(tmp_path: Path) -> None:
-    """Teaches: a scenario reads from top to bottom."""
+def test_steps_must_be_in_time_order(tmp_path: Path) -> None:
     assert "time order" in refused(tmp_path, "at: 1m\n", "at: 0s\n")
 
 
-def test_a_step_and_a_fault_and_an_expectation_do_exactly_one_thing(tmp_path: Path) -> None:
-    """Teaches: the three places where exactly one key is wanted."""
+def test_steps_faults_and_expectations_need_exactly_one_of_their_alternative_keys(tmp_path: Path) -> None:
     assert "a fault must have exactly one of" in refused(
         tmp_path, "crash: node-2", "crash: node-2\n        stop: node-1"
     )
@@ -130,8 +119,7 @@ def test_a_step_and_a_fault_and_an_expectation_do_exactly_one_thing(tmp_path: Pa
     assert "exactly one of eventually" in refused(tmp_path, "    - eventually:", "    - by: 1s\n    - eventually:")
 
 
-def test_a_check_of_an_unknown_kind_or_test_is_refused(tmp_path: Path) -> None:
-    """Teaches: checks are read before the run, too."""
+def test_a_check_with_an_unknown_kind_or_operator_is_rejected(tmp_path: Path) -> None:
     message = refused(tmp_path, "get: deployment/web", "get: deploymint/web")
     assert 'unknown resource type "deploymint"; did you mean "deployment"?' in message
     message = refused(tmp_path, "status.readyReplicas: 1", "status.readyReplicas: {atleast: 1}")
@@ -139,12 +127,10 @@ def test_a_check_of_an_unknown_kind_or_test_is_refused(tmp_path: Path) -> None:
 
 
 def test_an_expectation_cannot_be_later_than_the_end(tmp_path: Path) -> None:
-    """Teaches: what cannot come true is an error."""
     assert "this is after the end of the run" in refused(tmp_path, "      by: 1m\n", "      by: 3m\n")
 
 
-def test_a_file_that_is_no_scenario_is_refused(tmp_path: Path) -> None:
-    """Teaches: the first thing anybody gets wrong."""
+def test_a_file_that_is_not_a_scenario_is_rejected(tmp_path: Path) -> None:
     with pytest.raises(ScenarioError, match="one YAML document"):
         load_scenario(written(tmp_path, "- a\n- b\n"))
     with pytest.raises(ScenarioError, match="cannot read this file"):
@@ -152,7 +138,6 @@ def test_a_file_that_is_no_scenario_is_refused(tmp_path: Path) -> None:
 
 
 def test_a_step_cannot_be_later_than_the_end(tmp_path: Path) -> None:
-    """Teaches: until is when the run ends, not a wish."""
     assert "steps.1.at: this is after the end of the run (until)" in refused(tmp_path, "at: 1m\n", "at: 5m\n")
 
 
@@ -165,15 +150,14 @@ def test_a_step_cannot_be_later_than_the_end(tmp_path: Path) -> None:
         ("status.readyReplicas.deeper", "a value of type int32 has no fields"),
     ],
 )
-def test_a_path_that_names_no_field_is_refused(tmp_path: Path, path: str, words: str) -> None:
-    """Teaches: a `never` about a misspelt field would always hold."""
+def test_a_path_to_an_unknown_field_is_rejected(tmp_path: Path, path: str, words: str) -> None:
+    """A `never` expectation on a misspelled field would always hold."""
     message = refused(tmp_path, "status.readyReplicas: 1", f'"{path}": 1')
     assert message.startswith(f"scenario.yaml, line 20: expect.0.eventually.where: {path}: ")
     assert words in message
 
 
 def test_a_manifest_without_objects_is_found_before_the_run(tmp_path: Path) -> None:
-    """Teaches: an empty file is a mistake, as for kubectl."""
     (tmp_path / "empty.yaml").write_text("# nothing\n")
     message = refused(tmp_path, "create deployment web --image=nginx", "apply -f empty.yaml")
     assert message.endswith("steps.0.kubectl: empty.yaml: the file contains no Kubernetes objects")
@@ -186,7 +170,6 @@ def test_a_manifest_without_objects_is_found_before_the_run(tmp_path: Path) -> N
         ("3", "there is no snapshot to restore; save one in an earlier step"),
     ],
 )
-def test_only_a_saved_snapshot_of_several_members_is_restored(tmp_path: Path, members: str, words: str) -> None:
-    """Teaches: what cannot work is said before the run."""
+def test_an_etcd_restore_needs_several_members_and_a_saved_snapshot(tmp_path: Path, members: str, words: str) -> None:
     wrong = f"nodes: 2\n    etcdMembers: {members}\n  steps:\n    - at: 0s\n      etcd: restore"
     assert words in refused(tmp_path, "nodes: 2\n  steps:", wrong)

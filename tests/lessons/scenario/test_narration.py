@@ -1,7 +1,7 @@
-"""What a student reads: the narration of every lesson is pinned beside it, in narration.txt.
+"""The narration of every lesson is pinned in the narration.txt next to it.
 
-After a change of what components do or say: `pytest tests/lessons/scenario/test_narration.py --write-narrations`, then
-read the diff. Every difference must be one that the change explains.
+After changing the behavior or the messages of a component, run `pytest tests/lessons/scenario/test_narration.py
+--write-narrations` and read the diff. The change must explain every difference.
 """
 
 from __future__ import annotations
@@ -35,10 +35,9 @@ def narration(name: str, lines: list[Any]) -> str:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", list(LESSONS))
-def test_a_lesson_is_narrated_as_it_is_pinned(
+def test_the_narration_of_a_lesson_matches_the_pinned_text(
     name: str, played: Any, request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Teaches: a change of behaviour shows where students read."""
     monkeypatch.delenv("COLUMNS", raising=False)
     path, told = LESSONS[name].parent / "narration.txt", narration(name, played(name).lines)
     if request.config.getoption("--write-narrations"):
@@ -51,7 +50,6 @@ def test_a_lesson_is_narrated_as_it_is_pinned(
 def test_the_readme_shows_how_the_first_lesson_detects_the_crash(
     request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Teaches: what `make demo` shows."""
     monkeypatch.delenv("COLUMNS", raising=False)
     told = CliRunner().invoke(run, ["node-failure"]).output
     told = told[told.index("  1:00.000") : told.index("  1:45.001")]

@@ -54,8 +54,8 @@ def replacements(rows: list[Row]) -> dict[str, float]:
     return {row["name"]: row["t"] for row in of(rows, "Pod") if row["verb"] == "ADDED" and row["t"] > CRASHED_AT}
 
 
-def test_the_node_is_given_up_once_its_lease_is_fifty_seconds_old(rows: list[Row]) -> None:
-    """Teaches: the grace period counts from the last heartbeat, not from the crash; the monitor looks every 5 s."""
+def test_the_node_is_marked_unknown_once_its_lease_is_fifty_seconds_old(rows: list[Row]) -> None:
+    """The grace period counts from the last heartbeat, not from the crash. The monitor runs every 5 s."""
     last = next(row["lease_last"] for row in rows if "lease_last" in row)
     assert last["node"] == "node-2"
     assert CRASHED_AT - 10 <= last["renewed_t"] <= CRASHED_AT, "a kubelet renews every 10 s"
@@ -63,19 +63,17 @@ def test_the_node_is_given_up_once_its_lease_is_fifty_seconds_old(rows: list[Row
 
 
 def test_nothing_is_written_about_the_node_between_crash_and_unknown(rows: list[Row]) -> None:
-    """Teaches: nobody reports that a machine has lost its power."""
     written = [row["t"] for row in of(rows, "Node", "node-2") if row["t"] > CRASHED_AT]
     assert written[0] == became_unknown(rows)
 
 
-def test_both_taints_follow_at_once(rows: list[Row]) -> None:
-    """Teaches: NoSchedule keeps new Pods away, NoExecute sends the old ones off."""
+def test_the_no_schedule_and_no_execute_taints_follow_at_once(rows: list[Row]) -> None:
     unknown = became_unknown(rows)
     assert unknown <= tainted(rows, "NoSchedule") <= tainted(rows, "NoExecute") <= unknown + 2
 
 
-def test_its_pods_are_not_ready_any_more_and_leave_the_service(rows: list[Row]) -> None:
-    """Teaches: traffic stops when the node is given up, not when its Pods are."""
+def test_the_pods_of_the_node_become_unready_and_leave_the_service(rows: list[Row]) -> None:
+    """Traffic stops when the node is marked Ready=Unknown, before its Pods are evicted."""
     unknown = became_unknown(rows)
     lost = {row["name"] for row in of(rows, "Pod") if unknown <= row["t"] < unknown + 1 and ready(row) == "False"}
     assert len(lost) == 2
@@ -85,7 +83,7 @@ def test_its_pods_are_not_ready_any_more_and_leave_the_service(rows: list[Row]) 
 
 
 def test_pods_are_deleted_exactly_300_seconds_after_the_taint(rows: list[Row]) -> None:
-    """Teaches: every Pod tolerates the taint for 300 s, since admission gave it a toleration."""
+    """Admission adds a default toleration of 300 s to every Pod."""
     deleted = deletions(rows)
     assert len(deleted) == 2
     for when in deleted.values():
@@ -94,13 +92,11 @@ def test_pods_are_deleted_exactly_300_seconds_after_the_taint(rows: list[Row]) -
     assert {on_node[name] for name in deleted} == {"node-2"}
 
 
-def test_the_dead_pods_stay_since_nobody_confirms_their_end(rows: list[Row]) -> None:
-    """Teaches: only their kubelet could say that the containers have ended."""
+def test_evicted_pods_stay_terminating_while_their_kubelet_is_down(rows: list[Row]) -> None:
     assert not [row for row in of(rows, "Pod") if row["verb"] == "DELETED"]
 
 
-def test_each_replacement_goes_its_way_in_order(rows: list[Row]) -> None:
-    """Teaches: created, bound, pulled, Running, ready, and then in the Service: each waits for the one before."""
+def test_each_replacement_is_created_bound_started_and_added_to_the_service_in_order(rows: list[Row]) -> None:
     made = replacements(rows)
     assert len(made) == 2
     for name, created in made.items():
@@ -114,13 +110,11 @@ def test_each_replacement_goes_its_way_in_order(rows: list[Row]) -> None:
 
 
 def test_in_the_end_the_service_has_six_ready_endpoints_again(rows: list[Row]) -> None:
-    """Teaches: the wanted state is reached without anybody's help."""
     *_, last = of(rows, "EndpointSlice")
     assert ready_endpoints(last) == 6
 
 
-def test_the_timeline_tells_it_in_this_order(played: Any) -> None:
-    """Teaches: what `make demo` shows."""
+def test_the_timeline_narrates_the_failure_in_order(played: Any) -> None:
     texts = [f"{line.actor} {line.text} {line.because}" for line in played("node-failure").lines]
     parts = [
         "fault crash node-2",
@@ -141,7 +135,7 @@ def test_the_timeline_tells_it_in_this_order(played: Any) -> None:
     assert told == sorted(told)
 
 
-def test_a_line_has_the_rule_of_its_decision_and_words_a_trigger_as_an_earlier_event(played: Any) -> None:
+def test_a_line_names_the_rule_of_its_decision_or_an_earlier_event_as_its_trigger(played: Any) -> None:
     lines = played("node-failure").lines
     created = [line for line in lines if line.actor == "replicaset-controller"][-1]
     assert (created.rule, len(created.objects)) == ("replicaset.scale-up", 2)

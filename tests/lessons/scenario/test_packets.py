@@ -1,4 +1,4 @@
-"""Steps that send packets: what becomes of connections is part of the story, and can be expected."""
+"""Steps that send packets: their results are narrated and can be checked."""
 
 from __future__ import annotations
 
@@ -46,8 +46,7 @@ async def lines_of(path: Path) -> list[str]:
     return [line.text for line in told if line.actor == "packet"]
 
 
-async def test_a_step_says_who_answered(tmp_path: Path) -> None:
-    """Teaches: which Pod answers, and where it runs."""
+async def test_a_step_reports_which_pod_responded(tmp_path: Path) -> None:
     (said,) = await lines_of(scenario(tmp_path, "{from: node-1, to: web, answered: 1}"))
     assert said.startswith("node-1 → web: answered by default/web-")
 
@@ -55,22 +54,21 @@ async def test_a_step_says_who_answered(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     "nodes", ["12", "[{name: node-1}, {name: far}, {name: away}]", "[{name: node-1}, {name: a-1}]"]
 )
-async def test_pods_are_reached_whatever_their_nodes_are_called(tmp_path: Path, nodes: str) -> None:
-    """Teaches: which Pod network a node has is decided by a controller, not by the number in its name."""
+async def test_pods_are_reachable_regardless_of_node_names(tmp_path: Path, nodes: str) -> None:
+    """A controller assigns the Pod CIDR of a node. It does not follow from the number in the node's name."""
     path = scenario(tmp_path, "{from: node-1, to: web, times: 20, answered: 20}")
     text = path.read_text().replace("--image=nginx", "--image=nginx --replicas=12")
     path.write_text(text.replace("  until: 1m\n", f"  until: 1m\n  cluster: {{nodes: {nodes}}}\n"))
     assert await lines_of(path)
 
 
-async def test_refused_connections_are_counted(tmp_path: Path) -> None:
-    """Teaches: a wrong port is refused by nobody: mode iptables lets such packets get lost."""
+async def test_connections_without_a_response_are_counted(tmp_path: Path) -> None:
+    """In iptables mode, packets to a port that the Service does not have are lost, not rejected."""
     (said,) = await lines_of(scenario(tmp_path, "{from: node-1, to: 'web:81', times: 3, answered: 0}"))
     assert said.startswith("node-1 → web:81: 3 times no response: no route leads to 10.")
 
 
 async def test_a_run_fails_if_the_answers_are_not_as_expected(tmp_path: Path) -> None:
-    """Teaches: a lesson that has become wrong is noticed."""
     with pytest.raises(NotReachedError, match="0 of 2 should have been answered, not 2"):
         await lines_of(scenario(tmp_path, "{from: node-1, to: web, times: 2, answered: 0}"))
 
@@ -83,13 +81,11 @@ async def test_a_run_fails_if_the_answers_are_not_as_expected(tmp_path: Path) ->
         ("{from: node-1, to: web, times: 0}", "steps.1.packet.times: expected at least 1, found 0"),
     ],
 )
-def test_a_packet_that_makes_no_sense_is_refused(tmp_path: Path, packet: str, words: str) -> None:
-    """Teaches: mistakes are found before the run."""
+def test_an_invalid_packet_is_rejected(tmp_path: Path, packet: str, words: str) -> None:
     with pytest.raises(ScenarioError, match=words):
         load_scenario(scenario(tmp_path, packet))
 
 
 async def test_a_sender_that_does_not_exist_is_named_with_its_line(tmp_path: Path) -> None:
-    """Teaches: which Pods there are is known only in the run; the sentence is as clear."""
     with pytest.raises(ScenarioError, match=r'steps.1.packet: there is no Pod "default/nobody" and no node "nobody"'):
         await lines_of(scenario(tmp_path, "{from: nobody, to: web}"))

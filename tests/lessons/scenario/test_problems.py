@@ -1,4 +1,4 @@
-"""What a teacher reads who has written a wrong value."""
+"""The error messages for invalid values in a scenario."""
 
 from __future__ import annotations
 
@@ -38,8 +38,9 @@ spec:
         ("{}", "{at: 1s, sya: a}", 'line 8: spec.steps.0.sya: there is no such field; did you mean "say"?'),
     ],
 )
-def test_a_wrong_value_is_told_in_our_words(tmp_path: Path, cluster: str, step: str, told: str) -> None:
-    """Teaches: line, field, what is expected there, and what was found."""
+def test_an_invalid_value_is_reported_with_line_field_expected_and_actual_value(
+    tmp_path: Path, cluster: str, step: str, told: str
+) -> None:
     file = tmp_path / "scenario.yaml"
     file.write_text(SCENARIO.format(cluster=cluster, step=step))
     with pytest.raises(ScenarioError) as refused:
@@ -48,7 +49,6 @@ def test_a_wrong_value_is_told_in_our_words(tmp_path: Path, cluster: str, step: 
 
 
 def test_all_mistakes_are_reported_at_once(tmp_path: Path) -> None:
-    """Teaches: a file is mended in one go."""
     file = tmp_path / "scenario.yaml"
     file.write_text(SCENARIO.format(cluster="{nodes: x, colour: red}", step="{at: 1s, sya: a}, 7"))
     with pytest.raises(ScenarioError) as refused:
@@ -62,7 +62,7 @@ def test_all_mistakes_are_reported_at_once(tmp_path: Path) -> None:
 
 
 def test_mistakes_in_commands_and_checks_are_reported_at_once(tmp_path: Path) -> None:
-    """Teaches: a condition's status is text, and YAML makes a boolean of a bare False."""
+    """A condition's status is a string, but YAML parses an unquoted False as a boolean."""
     file = tmp_path / "scenario.yaml"
     step = """{at: 40s, kubectl: delte pod a, fault: {crash: node-7}}]
   expect:

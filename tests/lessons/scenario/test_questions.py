@@ -1,4 +1,4 @@
-"""Lessons that wait: replies to answers, chapters, and a run on a real terminal."""
+"""Interactive lessons: replies to answers, chapters, and a run on a real terminal."""
 
 from __future__ import annotations
 
@@ -32,12 +32,10 @@ FREE = {"question": "?", "accept": [4, "four"], "answer": "Four."}
     ],
 )
 def test_each_answer_has_its_reply(question: dict[str, Any], given: str, reply: tuple[bool | None, str]) -> None:
-    """Teaches: a wrong answer gets its reason, and then the right one."""
     assert Question.model_validate(question).reply(given) == reply
 
 
-def test_chapters_fold_the_routine_and_nothing_else(played: Any) -> None:
-    """Teaches: every warning and every verdict stays, in its order."""
+def test_chapters_fold_only_routine_lines(played: Any) -> None:
     lines: list[Line] = played("stuck-rollout").lines
     kept: list[Line] = []
     chapters = Chapters(kept.append)
@@ -52,7 +50,6 @@ def test_chapters_fold_the_routine_and_nothing_else(played: Any) -> None:
 
 
 def test_on_a_terminal_the_run_waits_for_each_answer() -> None:
-    """Teaches: the bug is named only after the student has looked for it."""
     ours, theirs = pty.openpty()
     command = [sys.executable, "-m", "kubesim.cli.main", "run", "find-the-bug"]
     with subprocess.Popen(command, stdin=theirs, stdout=theirs) as process:

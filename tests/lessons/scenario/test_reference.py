@@ -1,4 +1,4 @@
-"""The field reference is made from the models."""
+"""The field reference is generated from the models."""
 
 from __future__ import annotations
 
@@ -11,12 +11,11 @@ PAGE = Path(__file__).parents[3] / "docs" / "reference" / "scenarios.md"
 
 
 def test_the_page_is_up_to_date() -> None:
-    """Teaches: python -m kubesim.lessons.scenario.reference > docs/reference/scenarios.md."""
+    """Regenerate it: python -m kubesim.lessons.scenario.reference > docs/reference/scenarios.md"""
     assert PAGE.read_text(encoding="utf-8") == reference()
 
 
-def test_every_field_says_what_it_is() -> None:
-    """Teaches: a field without a sentence is a riddle."""
+def test_every_field_has_a_description() -> None:
     silent = [
         f"{model.__name__}.{name}"
         for model in reachable(Scenario)
@@ -26,8 +25,7 @@ def test_every_field_says_what_it_is() -> None:
     assert not silent
 
 
-def test_types_are_told_in_words() -> None:
-    """Teaches: a reader of the page need not know Python."""
+def test_types_are_described_without_python_syntax() -> None:
     page = reference()
     assert "| `nodes` | whole number or list of [NodeSpec](#nodespec) | `3` |" in page
     assert "| `effect` | `NoSchedule` or `PreferNoSchedule` or `NoExecute` | required |" in page

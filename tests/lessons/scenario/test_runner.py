@@ -1,4 +1,4 @@
-"""Running a scenario: times, conditions, refusals, and what is told."""
+"""Running a scenario: timing, conditions, rejected commands and narration."""
 
 from __future__ import annotations
 
@@ -33,14 +33,13 @@ def times(lines: list[Line], style: str) -> list[tuple[float, str]]:
     return [(line.seconds, line.text) for line in lines if line.style == style]
 
 
-def test_steps_are_taken_at_their_times(tmp_path: Path) -> None:
-    """Teaches: `at` counts from the start, `after` from the step before."""
+def test_steps_run_at_their_times(tmp_path: Path) -> None:
+    """`at` counts from the start, and `after` from the previous step."""
     _, lines = played(tmp_path, "  steps: [{at: 10s, say: one}, {after: 5s, say: two}, {at: 20s, say: three}]\n")
     assert times(lines, "say") == [(10.0, "one"), (15.0, "two"), (20.0, "three")]
 
 
-def test_a_step_may_wait_until_something_holds(tmp_path: Path) -> None:
-    """Teaches: `when` is as soon as it holds, whenever that is."""
+def test_a_step_can_wait_for_a_condition(tmp_path: Path) -> None:
     when = "{when: {get: pod/a, where: {status.phase: Running}}, say: it runs}"
     result, lines = played(
         tmp_path, f"  steps: [{{at: 1s, kubectl: run a --image=nginx}}, {when}, {{after: 1s, say: b}}]\n"
@@ -51,8 +50,7 @@ def test_a_step_may_wait_until_something_holds(tmp_path: Path) -> None:
     assert (result.ok, result.seconds) == (True, 60.0)
 
 
-def test_a_command_may_be_expected_to_be_refused(tmp_path: Path) -> None:
-    """Teaches: what admission refuses is a lesson, too."""
+def test_a_step_can_expect_its_command_to_be_rejected(tmp_path: Path) -> None:
     _, lines = played(tmp_path, "  steps: [{kubectl: scale deployment/x --replicas=1, refused: not found}]\n")
     assert times(lines, "output") == [(0.0, 'refused, as expected: deployments.apps "x" not found')]
     with pytest.raises(ScenarioError, match=r'line 8: steps\.0\.kubectl: "kubectl delete pod a" was refused'):
@@ -70,24 +68,22 @@ def test_a_command_may_be_expected_to_be_refused(tmp_path: Path) -> None:
         ("{drop: [node-1, control-plane], probability: 0.5}", "drop"),
     ],
 )
-def test_a_fault_is_told(tmp_path: Path, fault: str, told: str) -> None:
-    """Teaches: fate acts at the times of the scenario, as a user does."""
+def test_a_fault_is_narrated(tmp_path: Path, fault: str, told: str) -> None:
     _, lines = played(tmp_path, f"  steps: [{{at: 3s, fault: {fault}}}]\n")
     (found,) = times(lines, "fault")
     assert found[0] == 3.0
     assert found[1].startswith(told)
 
 
-def test_a_silent_node_that_speaks_again_is_told(tmp_path: Path) -> None:
-    """Teaches: a heartbeat is overdue after 12 s."""
+def test_stopped_and_resumed_heartbeats_are_narrated(tmp_path: Path) -> None:
+    """A heartbeat is overdue after 12 s."""
     steps = "  steps: [{at: 3s, fault: {crash: node-1}}, {at: 40s, fault: {restart: node-1}}]\n"
     _, lines = played(tmp_path, steps)
     assert any("has stopped sending heartbeats; the last one was at" in line.text for line in lines)
     assert any(line.text.startswith("sends heartbeats again after") for line in lines)
 
 
-def test_what_happened_last_before_a_failure_is_kept(tmp_path: Path) -> None:
-    """Teaches: the result of a run can be reported without its whole story."""
+def test_the_result_keeps_the_last_lines_before_a_failure(tmp_path: Path) -> None:
     spec = "  steps: [{at: 1s, kubectl: run a --image=nginx}, {at: 50s, say: later}]\n"
     spec += "  expect: [{eventually: {get: pod/b}, by: 20s, say: b is there}]\n"
     result, lines = played(tmp_path, spec)
@@ -99,7 +95,6 @@ def test_what_happened_last_before_a_failure_is_kept(tmp_path: Path) -> None:
 
 
 def test_lines_come_in_the_order_of_their_times(tmp_path: Path) -> None:
-    """Teaches: held back for a moment to be told together, and never out of order."""
     spec = "  steps: [{at: 1s, kubectl: create deployment web --image=nginx --replicas=4}]\n"
     spec += "  expect: [{eventually: {get: pods, where: {status.phase: Running}, count: 4}, say: four run}]\n"
     for everything in (False, True):
@@ -109,29 +104,25 @@ def test_lines_come_in_the_order_of_their_times(tmp_path: Path) -> None:
     assert sum(text.endswith("is Running and ready") for text in texts) == 4, "whoever wants everything gets each"
 
 
-def test_a_question_comes_after_the_words_and_before_the_deed_or_later(tmp_path: Path) -> None:
-    """Teaches: first guess, then see."""
+def test_a_question_comes_between_the_text_and_the_action_unless_delayed(tmp_path: Path) -> None:
     ask = "[Guess, {question: Explain, after: 2s}]"
     _, lines = played(tmp_path, f"  steps: [{{at: 3s, say: Look, ask: {ask}, fault: {{crash: node-1}}}}]\n")
     assert [(line.seconds, line.style) for line in lines[:4]] == [(3, "say"), (3, "ask"), (3, "fault"), (5, "ask")]
 
 
-def test_a_step_with_a_timeout_is_taken_all_the_same(tmp_path: Path) -> None:
-    """Teaches: as soon as it holds, or after that long."""
+def test_a_waiting_step_runs_anyway_after_its_timeout(tmp_path: Path) -> None:
     _, lines = played(tmp_path, "  steps: [{when: {get: pod/a}, timeout: 20s, say: onwards}]\n")
     assert times(lines, "warning") == [(20, "continuing after waiting 20 s for pod/a (there is no Pod a)")]
     assert times(lines, "say") == [(20, "onwards")]
 
 
-def test_a_step_may_wait_for_an_age(tmp_path: Path) -> None:
-    """Teaches: what nothing changes can come to hold, too."""
+def test_a_step_can_wait_for_the_age_of_an_object(tmp_path: Path) -> None:
     when = "{get: pod/a, where: {metadata.creationTimestamp: {olderThan: 20s}}}"
     _, lines = played(tmp_path, f"  steps: [{{kubectl: run a --image=nginx}}, {{when: {when}, say: old}}]\n")
     assert 19 <= times(lines, "say")[0][0] <= 21
 
 
-def test_in_the_end_is_not_met_by_what_was_before(tmp_path: Path) -> None:
-    """Teaches: one verdict, at the end."""
+def test_in_the_end_checks_only_the_final_state(tmp_path: Path) -> None:
     spec = "  steps: [{kubectl: run a --image=nginx}, {at: 9s, kubectl: delete pod a}]\n"
     spec += "  expect: [{inTheEnd: {get: pod/a}, say: there}, {inTheEnd: {get: pods, count: 0}, say: gone}]\n"
     _, lines = played(tmp_path, spec)
@@ -151,8 +142,8 @@ LOOP = """\
 """
 
 
-def test_loops_parameters_and_lists_of_faults_are_written_out(tmp_path: Path) -> None:
-    """Teaches: short forms mean plain steps; a name that is not declared is left for a shell."""
+def test_loops_parameters_and_fault_lists_are_expanded(tmp_path: Path) -> None:
+    """An undeclared variable is left unchanged for the shell."""
     _, lines = played(tmp_path, LOOP)
     assert times(lines, "say") == [(5, "node-1 of ${HOME}"), (10, "node-2 of ${HOME}")]
     assert times(lines, "fault")[2:] == [(10, "crash kubelet/node-2"), (10, "crash kube-proxy/node-2")]
@@ -172,7 +163,8 @@ def test_loops_parameters_and_lists_of_faults_are_written_out(tmp_path: Path) ->
         ("{PAUSE: 5s}", "{a[Ready].status: 5s}", "line 8: .*needs quotes"),
     ],
 )
-def test_a_mistake_in_a_loop_is_told_once_with_its_own_line(tmp_path: Path, right: str, wrong: str, told: str) -> None:
-    """Teaches: errors speak of the file as it is written."""
+def test_an_error_in_a_loop_is_reported_once_with_its_source_line(
+    tmp_path: Path, right: str, wrong: str, told: str
+) -> None:
     with pytest.raises(ScenarioError, match=f"^.*{told}$"):
         played(tmp_path, LOOP.replace(right, wrong))

@@ -1,4 +1,4 @@
-"""Loads in scenarios: what is sent, what comes back, and what is made of it."""
+"""Traffic in scenarios: the requests, their responses, and how they are reported."""
 
 from __future__ import annotations
 
@@ -45,15 +45,13 @@ def folder(tmp_path: Path) -> Path:
     return made
 
 
-def test_an_open_loop_sends_at_its_rate_whatever_comes_back(folder: Path) -> None:
-    """Teaches: 29 seconds at 10 a second are 290 requests, and both Pods have their share."""
+def test_an_open_loop_sends_at_its_rate_regardless_of_responses(folder: Path) -> None:
     result, told = play(folder, {"rate": 10, "failed": {"max": 0}, "answered": {"min": 290}})
     assert told == ["290 of 290 requests were answered by 2 Pods"]
     assert result.ok
 
 
-def test_requests_that_find_nobody_are_counted_by_what_went_wrong(folder: Path) -> None:
-    """Teaches: a Service without endpoints refuses at once; when Pods come back, so does the answer."""
+def test_failed_requests_are_counted_by_cause(folder: Path) -> None:
     down = {"at": "20s", "kubectl": "scale deployment web --replicas=0"}
     up = {"at": "25s", "kubectl": "scale deployment web --replicas=1"}
     result, told = play(folder, {"rate": 2, "failed": {"max": 0}}, down, up)
@@ -64,28 +62,24 @@ def test_requests_that_find_nobody_are_counted_by_what_went_wrong(folder: Path) 
     assert "refused" in told[-1]
 
 
-def test_from_outside_a_node_port_is_the_way_in(folder: Path) -> None:
-    """Teaches: any node's address leads to any Pod."""
+def test_external_traffic_reaches_all_pods_through_a_node_port(folder: Path) -> None:
     _, told = play(folder, {"from": "outside", "to": "node-2:30080", "rate": 1})
     assert told == ["29 of 29 requests were answered by 2 Pods"]
 
 
-def test_a_closed_loop_asks_again_when_it_has_its_answer(folder: Path) -> None:
-    """Teaches: three clients that think for a second send three requests a second, never more."""
+def test_a_closed_loop_sends_the_next_request_after_the_response(folder: Path) -> None:
     _, told = play(folder, {"clients": 3, "think": "1s"})
     assert told == ["87 of 87 requests were answered by 2 Pods"]
 
 
-def test_a_name_that_does_not_exist_and_a_sender_that_is_not_there_fail(folder: Path) -> None:
-    """Teaches: a request may fail before its first packet."""
+def test_requests_to_an_unknown_name_or_from_a_missing_sender_fail(folder: Path) -> None:
     _, told = play(folder, {"to": "http://shop/", "rate": 1})
     assert told[-1].startswith("0 of 29 requests were answered; 29 failed: 29 name not found; from 10.0 s")
     _, told = play(folder, {"from": "pod/nobody", "rate": 1})
     assert "timed out" in told[-1]
 
 
-def test_a_curve_goes_straight_from_point_to_point() -> None:
-    """Teaches: a wave of load is a few points."""
+def test_the_rate_is_interpolated_linearly_between_points() -> None:
     points = [{"after": 0, "rate": 2}, {"after": 10, "rate": 12}, {"after": 20, "rate": 0}]
     traffic = Traffic.model_validate({"name": "x", "to": "y", "rate": points})
     assert [traffic.rate_at(seconds) for seconds in (0, 5, 10, 15, 20, 99)] == [2, 7, 12, 6, 0, 0]
@@ -100,7 +94,6 @@ def test_a_curve_goes_straight_from_point_to_point() -> None:
         ({"rate": 1, "until": "5s"}, "until is before at"),
     ],
 )
-def test_a_load_that_makes_no_sense_is_refused(folder: Path, traffic: dict[str, object], sentence: str) -> None:
-    """Teaches: found before the run, with file, line and field."""
+def test_invalid_traffic_is_rejected(folder: Path, traffic: dict[str, object], sentence: str) -> None:
     with pytest.raises(ScenarioError, match=sentence):
         play(folder, traffic)

@@ -1,4 +1,4 @@
-"""The values in a scenario file that have a form of their own."""
+"""Durations and quantities in a scenario file."""
 
 from __future__ import annotations
 
@@ -20,26 +20,22 @@ from kubesim.lessons.scenario.values import checked_quantity, parse_duration
         (0, 0.0),
     ],
 )
-def test_durations_are_written_like_kubectls(text: object, seconds: float) -> None:
-    """Teaches: 1m30s, 90s and 90 are the same."""
+def test_durations_use_the_format_of_kubectl(text: object, seconds: float) -> None:
     assert parse_duration("90s" if text == "90" else text) == seconds
 
 
 @pytest.mark.parametrize("text", ["", "soon", "1x", "5 m", -1, True, "s"])
-def test_anything_else_is_refused(text: object) -> None:
-    """Teaches: a typo in a duration is an error, not zero."""
+def test_an_invalid_duration_is_rejected(text: object) -> None:
     with pytest.raises(ValueError, match="duration"):
         parse_duration(text)
 
 
 @pytest.mark.parametrize("text", ["2", "500m", "4Gi", 2, 0.5])
-def test_quantities_are_kubernetes_own(text: object) -> None:
-    """Teaches: what a Node's capacity may say."""
+def test_quantities_use_the_kubernetes_format(text: object) -> None:
     assert checked_quantity(text) == text
 
 
 @pytest.mark.parametrize("text", ["lots", "", "-1", None, "4 Gi"])
-def test_what_is_no_quantity_is_refused(text: object) -> None:
-    """Teaches: found when the scenario is read, not when its node registers."""
+def test_an_invalid_quantity_is_rejected(text: object) -> None:
     with pytest.raises(ValueError, match="expected a quantity such as 2, 500m or 4Gi"):
         checked_quantity(text)

@@ -1,4 +1,4 @@
-"""Arguments of plugins: what is refused at start, and that what is said has an effect."""
+"""Plugin arguments: invalid ones are rejected at startup, and valid ones take effect."""
 
 from __future__ import annotations
 
@@ -113,21 +113,18 @@ NO_VALUES = {"key": "a", "operator": "In"}
          ["ARGS.anything: Invalid value: 1: the plugin NodeName does not take this argument"]),
     ],
 )  # fmt: skip
-def test_wrong_arguments_are_refused_in_the_words_of_kube_scheduler(
+def test_invalid_arguments_are_rejected_with_the_messages_of_kube_scheduler(
     plugin: str, args: dict[str, Any], expected: list[str]
 ) -> None:
-    """Teaches: a scheduler with wrong arguments does not start, and says which."""
     assert refusals(plugin, **args) == expected
 
 
-def test_a_shape_for_volumes_needs_a_gate_that_is_off() -> None:
-    """Teaches: what has no effect is an error, lest it have one after an upgrade."""
+def test_a_volume_binding_shape_is_rejected_without_its_feature_gate() -> None:
     (told,) = refusals("VolumeBinding", **points((0, 1)))
     assert told.endswith("unexpected field `shape`, remove it or turn on the feature gate StorageCapacityScoring")
 
 
 def test_arguments_reach_their_plugins(world: Any, node: Any, pod: Any) -> None:
-    """Teaches: pluginConfig changes where Pods go."""
     expression = {"key": "disk", "operator": "In", "values": ["ssd"]}
     added = {
         REQUIRED: {"nodeSelectorTerms": [{"matchExpressions": [{"key": "old", "operator": "DoesNotExist"}]}]},

@@ -40,7 +40,6 @@ def refusals(text: str) -> tuple[str, ...]:
 
 
 def test_an_empty_configuration_is_the_default_one() -> None:
-    """Teaches: whoever says nothing gets kube-scheduler's defaults."""
     assert parse("") == SchedulerConfiguration()
     of_file, default = framework(profile()), framework(Profile())
     assert [plugin.name for plugin in of_file.filters] == [plugin.name for plugin in default.filters]
@@ -48,8 +47,8 @@ def test_an_empty_configuration_is_the_default_one() -> None:
     assert not of_file.has_custom_points
 
 
-def test_a_file_as_kubeadm_users_write_it(tmp_path: Path) -> None:
-    """Teaches: a file for the real scheduler is read unchanged; what concerns the process has no effect."""
+def test_a_typical_kubeadm_configuration_file_is_accepted(tmp_path: Path) -> None:
+    """Settings that only concern the real scheduler's process are ignored."""
     (tmp_path / "scheduler.yaml").write_text(
         HEAD
         + """
@@ -84,21 +83,19 @@ profiles:
     assert packer.post_filters[-1].calculate_num_candidates(50) == 7  # type: ignore[attr-defined]
 
 
-def test_a_profile_may_ask_for_the_share_that_fits_the_size() -> None:
-    """Teaches: an explicit 0 is not the same as nothing said."""
+def test_a_profile_can_override_percentage_of_nodes_to_score_with_zero() -> None:
+    """An explicit 0 selects the adaptive default, and differs from an unset field."""
     (only,) = parse("percentageOfNodesToScore: 80\nprofiles: [{percentageOfNodesToScore: 0}]").profiles
     assert only.percentage_of_nodes_to_score == 0
 
 
-def test_a_star_disables_what_multi_point_would_enable() -> None:
-    """Teaches: one point can be written anew from nothing."""
+def test_a_wildcard_disables_multi_point_plugins_at_one_extension_point() -> None:
     scores = framework(profile("{score: {disabled: [{name: '*'}], enabled: [{name: NodeAffinity}]}}")).scores
     assert [(each.plugin.name, each.weight) for each in scores] == [("NodeAffinity", 1)]
     assert framework(profile("{score: {disabled: [{name: NodeAffinity}]}}")).has_custom_points  # Columns stand aside.
 
 
-def test_multi_point_weighs_and_disables_at_all_points() -> None:
-    """Teaches: a plugin that serves several points goes as a whole."""
+def test_multi_point_sets_weights_and_disables_plugins_at_all_extension_points() -> None:
     chosen = "{multiPoint: {enabled: [{name: TaintToleration, weight: 9}], disabled: [{name: NodePorts}]}}"
     made = framework(profile(chosen))
     assert {each.plugin.name: each.weight for each in made.scores}["TaintToleration"] == 9
@@ -136,19 +133,16 @@ def test_multi_point_weighs_and_disables_at_all_points() -> None:
         ("profiles: 3", "profiles: Invalid value: 3: must be a list"),
     ],
 )  # fmt: skip
-def test_what_is_wrong_is_said_with_its_path(text: str, problem: str) -> None:
-    """Teaches: a scheduler with a wrong configuration does not start."""
+def test_an_invalid_field_is_reported_with_its_path(text: str, problem: str) -> None:
     assert refusals(text) == (problem,)
 
 
-def test_all_problems_are_told_at_once() -> None:
-    """Teaches: nobody likes to mend a file one line a try."""
+def test_all_problems_are_reported_at_once() -> None:
     assert len(refusals("parallelism: 0\npercentageOfNodesToScore: -1\nprofiles: [{schedulerName: 1}]")) >= 3
 
 
 @pytest.mark.parametrize("content", ["[]", "a: [", "apiVersion: v1\nkind: Pod", "\x00"])
-def test_what_is_no_configuration_at_all_gets_one_sentence(tmp_path: Path, content: str) -> None:
-    """Teaches: bad input is no bug."""
+def test_input_that_is_not_a_configuration_gets_a_one_sentence_error(tmp_path: Path, content: str) -> None:
     file = tmp_path / "x.yaml"
     file.write_text(content)
     with pytest.raises(ConfigurationError) as refused:
@@ -175,8 +169,7 @@ class Nameless(ScorePlugin):
 """
 
 
-def test_a_plugin_of_ones_own_is_named_by_its_place(tmp_path: Path) -> None:
-    """Teaches: one method is a plugin; the path counts from the configuration's folder."""
+def test_a_custom_plugin_is_loaded_from_a_path_relative_to_the_configuration(tmp_path: Path) -> None:
     (tmp_path / "own.py").write_text(OWN)
     document: Any = yaml.safe_load(
         HEAD + "profiles: [{plugins: {multiPoint: {enabled: [{name: 'own.py:FewestPods'}]}}}]"
@@ -195,8 +188,7 @@ def test_a_plugin_of_ones_own_is_named_by_its_place(tmp_path: Path) -> None:
         ("os:getcwd", "is not a plugin"),
     ],
 )
-def test_a_plugin_that_is_none_is_refused(tmp_path: Path, name: str, why: str) -> None:
-    """Teaches: what cannot be loaded is told at the start, not at the first Pod."""
+def test_an_invalid_custom_plugin_is_rejected_at_startup(tmp_path: Path, name: str, why: str) -> None:
     (tmp_path / "own.py").write_text(OWN)
     document: Any = yaml.safe_load(HEAD + f"profiles: [{{plugins: {{score: {{enabled: [{{name: '{name}'}}]}}}}}}]")
     with pytest.raises(ConfigurationError, match=why):

@@ -1,4 +1,4 @@
-"""Plugins of one's own on a whole cluster: the worked example, and one that fails."""
+"""Custom plugins on a whole cluster: the worked example, and a plugin that fails."""
 
 from __future__ import annotations
 
@@ -48,8 +48,7 @@ def node_of(cluster: SimCluster, key: str) -> str:
 
 
 @pytest.mark.cluster(nodes=2, seed=1, scheduler=EXAMPLE)
-async def test_the_example_keeps_a_node_for_a_namespace(cluster: SimCluster) -> None:
-    """Teaches: a plugin's text is counted over the nodes like everybody's."""
+async def test_the_example_reserves_a_node_for_a_namespace(cluster: SimCluster) -> None:
     await cluster.client.merge_patch(NODES, "node-1", {"metadata": {"labels": {"example.com/reserved-for": "lab"}}})
     await cluster.client.merge_patch(NODES, "node-2", {"metadata": {"labels": {"example.com/reserved-for": "lab"}}})
     await cluster.apply(pod("web"))
@@ -62,8 +61,8 @@ async def test_the_example_keeps_a_node_for_a_namespace(cluster: SimCluster) -> 
 
 
 @pytest.mark.cluster(nodes=1, seed=1, scheduler=FAILING)
-async def test_a_plugin_that_raises_is_named_and_harms_nobody_else(cluster: SimCluster) -> None:
-    """Teaches: an error is not a verdict: the Pod is tried again, after a back-off."""
+async def test_a_plugin_that_raises_is_named_and_does_not_affect_other_pods(cluster: SimCluster) -> None:
+    """An error is not an Unschedulable result, so the Pod is retried after a back-off."""
     await cluster.apply(pod("unlucky"))
     await cluster.apply(pod("lucky"))
     await cluster.run_for(10)

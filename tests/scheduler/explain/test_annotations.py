@@ -1,4 +1,4 @@
-"""What kube-scheduler-simulator's users find on their Pods."""
+"""The Pod annotations with scheduling results, in the format of kube-scheduler-simulator."""
 
 from __future__ import annotations
 
@@ -23,8 +23,9 @@ NAMES = (
 )  # fmt: skip
 
 
-def test_every_point_has_its_annotation(world: Any, node: Callable[..., Stored], pod: Callable[..., Stored]) -> None:
-    """Teaches: node → plugin → "passed" or the reason; scores are texts; what was not asked is an empty object."""
+def test_every_extension_point_has_an_annotation(
+    world: Any, node: Callable[..., Stored], pod: Callable[..., Stored]
+) -> None:
     one = world([node("a"), node("b"), node("c", cpu="100m")])
     asked = one.place_nowhere(pod(requests={"cpu": "1"}))
     found = annotations_of(one.framework, explain(one.framework, one.snapshot, asked), "a")
@@ -45,7 +46,6 @@ def test_every_point_has_its_annotation(world: Any, node: Callable[..., Stored],
 def test_the_victims_of_preemption_are_marked_at_their_node(
     world: Any, node: Callable[..., Stored], pod: Callable[..., Stored]
 ) -> None:
-    """Teaches: PostFilter looks at all nodes and nominates one."""
     one = world([node("a", cpu="1"), node("b", cpu="1")])
     seen = explain(one.framework, one.snapshot, one.place_nowhere(pod(requests={"cpu": "2"})))
     found = annotations_of(one.framework, seen, nominated="b")
@@ -53,8 +53,8 @@ def test_the_victims_of_preemption_are_marked_at_their_node(
     assert found[f"{PREFIX}selected-node"] == ""
 
 
-def test_history_keeps_every_attempt_until_it_is_too_long() -> None:
-    """Teaches: an object may have 256 KiB of annotations; the oldest attempts make way."""
+def test_the_history_drops_the_oldest_attempts_when_it_is_too_long() -> None:
+    """The annotations of an object are limited to 256 KiB."""
     first = with_history({"a": "<1>"}, {})
     assert first[HISTORY] == '[{"a":"\\u003c1\\u003e"}]'
     second = with_history({"a": "2"}, first)
@@ -67,8 +67,7 @@ ANNOTATES = msgspec.structs.replace(SchedulerConfiguration(), annotates=True)
 
 
 @pytest.mark.cluster(nodes=2, seed=1, scheduler=ANNOTATES)
-async def test_a_pod_carries_its_attempts(cluster: SimCluster) -> None:
-    """Teaches: written after every attempt, by the scheduler; a try that failed first is in the history."""
+async def test_a_pod_is_annotated_with_its_scheduling_attempts(cluster: SimCluster) -> None:
     await cluster.kubectl.run("cordon node-1")
     await cluster.kubectl.run("cordon node-2")
     await cluster.kubectl.run("run web --image=nginx")
@@ -89,8 +88,7 @@ async def test_a_pod_carries_its_attempts(cluster: SimCluster) -> None:
 
 
 @pytest.mark.cluster(nodes=2, seed=1)
-async def test_without_the_wish_nothing_is_written(cluster: SimCluster) -> None:
-    """Teaches: annotations are for who asks for them."""
+async def test_no_annotations_are_written_by_default(cluster: SimCluster) -> None:
     await cluster.kubectl.run("run web --image=nginx")
     await cluster.run_for(5)
     assert annotations(cluster, "web") == {}

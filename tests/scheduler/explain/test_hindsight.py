@@ -1,4 +1,4 @@
-"""An attempt of the past, explained from the history of the store."""
+"""Explaining an earlier scheduling attempt from the history of the store."""
 
 from __future__ import annotations
 
@@ -30,8 +30,7 @@ def attempts(cluster: SimCluster) -> list[Record]:
 
 
 @pytest.mark.cluster(nodes=3, seed=4)
-async def test_hindsight_is_as_good_as_having_looked(cluster: SimCluster) -> None:
-    """Teaches: what was seen, what was assumed and what was promised is all it takes, attempt by attempt."""
+async def test_a_reconstructed_attempt_matches_the_recorded_one(cluster: SimCluster) -> None:
     cluster.sim.trace.details.add(ATTEMPT)
     for name, value in (("low", 10), ("high", 1000)):
         await cluster.apply(priority_class(name, value))
@@ -63,8 +62,7 @@ async def test_hindsight_is_as_good_as_having_looked(cluster: SimCluster) -> Non
 
 
 @pytest.mark.cluster(nodes=2, seed=1)
-async def test_preemption_says_who_leaves_who_stays_and_why_there(cluster: SimCluster) -> None:
-    """Teaches: the fewer and the less important the victims, the better the node."""
+async def test_preemption_explains_the_victims_and_the_choice_of_the_node(cluster: SimCluster) -> None:
     for name, value in (("low", 10), ("mid", 100), ("high", 1000)):
         await cluster.apply(priority_class(name, value))
     for name, cpu, class_ in (("a", "1500m", "mid"), ("b", "1200m", "low"), ("c", "300m", "low")):
@@ -88,8 +86,7 @@ async def test_preemption_says_who_leaves_who_stays_and_why_there(cluster: SimCl
 
 
 @pytest.mark.cluster(nodes=1, seed=1)
-async def test_what_cannot_be_explained_is_said(cluster: SimCluster) -> None:
-    """Teaches: no such Pod, no such attempt, and a Pod that was never tried are three things."""
+async def test_an_unknown_pod_an_unknown_attempt_and_an_untried_pod_are_distinguished(cluster: SimCluster) -> None:
     with pytest.raises(
         NotFoundError, match='there is no Pod "x" in the namespace "default", and no scheduling attempt'
     ):
@@ -109,8 +106,7 @@ async def test_what_cannot_be_explained_is_said(cluster: SimCluster) -> None:
 
 
 @pytest.mark.cluster(nodes=1, seed=1)
-async def test_a_deleted_pod_can_still_be_asked_about(cluster: SimCluster) -> None:
-    """Teaches: history is kept; of two Pods of one name the later is meant."""
+async def test_a_deleted_pod_can_still_be_explained(cluster: SimCluster) -> None:
     for _ in range(2):
         await cluster.apply(pod("web", "1500m"))
         await cluster.run_for(5)
@@ -122,8 +118,7 @@ async def test_a_deleted_pod_can_still_be_asked_about(cluster: SimCluster) -> No
 
 
 @pytest.mark.cluster(nodes=1, seed=1)
-async def test_a_forgotten_past_leaves_the_summary(cluster: SimCluster) -> None:
-    """Teaches: after a compaction the record still says what was chosen and how many points it had."""
+async def test_the_summary_of_an_attempt_survives_compaction(cluster: SimCluster) -> None:
     await cluster.apply(pod("web"))
     await cluster.run_for(5)
     await cluster.etcd.compact(cluster.etcd.store.revision)

@@ -1,4 +1,4 @@
-"""The whole table behind a decision."""
+"""The table of Filter and Score results behind a scheduling decision."""
 
 from __future__ import annotations
 
@@ -11,7 +11,6 @@ from kubesim.scheduler.pod_info import PodInfo
 
 
 def test_every_node_has_its_row(world: Any, node: Callable[..., Stored], info: Callable[..., PodInfo]) -> None:
-    """Teaches: who is out and why; what every plugin thinks of the others; who wins."""
     one = world([node("full", cpu="100m"), node("small", cpu="1"), node("big", cpu="8")])
     table = explain(one.framework, one.snapshot, info(requests={"cpu": "500m", "memory": "1Gi"}))
     rows = {row.node: row for row in table.rows}
@@ -23,10 +22,9 @@ def test_every_node_has_its_row(world: Any, node: Callable[..., Stored], info: C
     assert table.best == ("big",)
 
 
-def test_nodes_that_were_never_asked_are_in_the_table_too(
+def test_nodes_excluded_by_name_are_in_the_table_too(
     world: Any, node: Callable[..., Stored], info: Callable[..., PodInfo]
 ) -> None:
-    """Teaches: a Pod that names its node rules the others out by name."""
     terms = [{"matchFields": [{"key": "metadata.name", "operator": "In", "values": ["b"]}]}]
     affinity = {"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": terms}}}
     one = world([node("a"), node("b")])
@@ -35,8 +33,9 @@ def test_nodes_that_were_never_asked_are_in_the_table_too(
     assert table.best == ("b",)
 
 
-def test_explaining_changes_nothing(world: Any, node: Callable[..., Stored], pod: Callable[..., Stored]) -> None:
-    """Teaches: asking why must not change what happens next."""
+def test_explaining_does_not_affect_later_scheduling(
+    world: Any, node: Callable[..., Stored], pod: Callable[..., Stored]
+) -> None:
     one, other = (world([node(name) for name in "abc"]) for _ in range(2))
     explain(one.framework, one.snapshot, one.place_nowhere(pod()))
     assert one.schedule(pod()).node == other.schedule(pod()).node

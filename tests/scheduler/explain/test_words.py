@@ -1,4 +1,4 @@
-"""Why a node is out, word for word."""
+"""The exact text that explains why a node was rejected."""
 
 from __future__ import annotations
 
@@ -28,8 +28,7 @@ def near(selector: str, key: str = HOSTNAME) -> dict[str, Any]:
     return {"requiredDuringSchedulingIgnoredDuringExecution": terms}
 
 
-def test_resources_are_told_in_numbers(world: Any, node: Make, pod: Make) -> None:
-    """Teaches: what counts is what is left, and that even an empty node may be too small."""
+def test_insufficient_resources_are_explained_with_amounts(world: Any, node: Make, pod: Make) -> None:
     one = world(
         [node("full", cpu="2"), node("tiny", cpu="250m"), node("plain", pods="1", cpu="1", memory="1Gi")],
         [pod("a", node="full", requests={"cpu": "1700m"}), pod("b", node="plain", requests={"memory": "700Mi"})],
@@ -45,7 +44,6 @@ def test_resources_are_told_in_numbers(world: Any, node: Make, pod: Make) -> Non
 
 
 def test_amounts_are_rounded_unless_they_would_look_alike() -> None:
-    """Teaches: 7.6Gi reads well, but not where the other one is 7.6Gi, too."""
     assert format_amount("memory", 8013316 * 1024) == "7.6Gi"
     assert format_amount_pair("memory", 8013316 * 1024, 8013320 * 1024) == ("8013316Ki", "8013320Ki")
     assert (format_amount("cpu", 2000), format_amount("memory", 1000), format_amount("hugepages-2Mi", 4 << 20)) == (
@@ -56,7 +54,6 @@ def test_amounts_are_rounded_unless_they_would_look_alike() -> None:
 
 
 def test_taints_cordons_names_and_ports_are_named(world: Any, node: Make, pod: Make) -> None:
-    """Teaches: which taint, whose port."""
     gpu, spot = ({"key": "gpu", "value": "a100", "effect": "NoSchedule"}, {"key": "spot", "effect": "NoExecute"})
     port = [{"containerPort": 80, "hostPort": 8080, "protocol": "TCP"}]
     one = world(
@@ -72,8 +69,7 @@ def test_taints_cordons_names_and_ports_are_named(world: Any, node: Make, pod: M
     assert words(one, pod("named", nodeName="dear"))["busy"] == "the Pod requires the node dear (spec.nodeName)"
 
 
-def test_node_affinity_says_what_is_wanted_and_what_is_there(world: Any, node: Make, pod: Make) -> None:
-    """Teaches: nodeSelector, and every term of an affinity, with the node's own labels."""
+def test_node_affinity_shows_the_required_and_the_actual_labels(world: Any, node: Make, pod: Make) -> None:
     one = world([node("hdd", labels={"disk": "hdd", "size": "3"})])
     assert words(one, pod("a", nodeSelector={"disk": "ssd"})) == {
         "hdd": "the Pod's nodeSelector requires disk=ssd, it has disk=hdd"
@@ -91,7 +87,6 @@ def test_node_affinity_says_what_is_wanted_and_what_is_there(world: Any, node: M
 
 
 def test_a_pod_that_names_its_nodes_rules_out_the_others(world: Any, node: Make, pod: Make) -> None:
-    """Teaches: metadata.name in a required term means no other node is even asked."""
     terms = [{"matchFields": [{"key": "metadata.name", "operator": "In", "values": ["b"]}]}]
     required = {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": terms}}
     one = world([node("a"), node("b")])
@@ -100,8 +95,7 @@ def test_a_pod_that_names_its_nodes_rules_out_the_others(world: Any, node: Make,
     }
 
 
-def test_spread_tells_the_counts_of_the_domains(world: Any, node: Make, pod: Make) -> None:
-    """Teaches: skew is this domain, the Pod included, less the emptiest one."""
+def test_topology_spread_shows_the_pod_counts_of_the_domains(world: Any, node: Make, pod: Make) -> None:
     nodes = [node("a", labels={ZONE: "east"}), node("b", labels={ZONE: "west"}), node("c")]
     one = world(nodes, [pod(f"web-{number}", node="a", labels={"app": "web"}) for number in range(2)])
     constraint = {
@@ -120,8 +114,7 @@ def test_spread_tells_the_counts_of_the_domains(world: Any, node: Make, pod: Mak
     )
 
 
-def test_affinity_between_pods_names_who_is_missing_or_in_the_way(world: Any, node: Make, pod: Make) -> None:
-    """Teaches: the Pod's own wishes, and those of Pods that are there."""
+def test_inter_pod_affinity_names_the_missing_or_conflicting_pods(world: Any, node: Make, pod: Make) -> None:
     nodes = [node("a", labels={ZONE: "east"}), node("b", labels={ZONE: "west"})]
     shy = pod("shy", node="b", labels={"app": "shy"}, affinity={"podAntiAffinity": near("app=web", ZONE)})
     one = world(nodes, [pod("db", node="a", labels={"app": "db"}), shy])
@@ -136,8 +129,7 @@ def test_affinity_between_pods_names_who_is_missing_or_in_the_way(world: Any, no
     }
 
 
-def test_a_place_that_is_promised_is_counted(world: Any, node: Make, pod: Make) -> None:
-    """Teaches: a Pod that preempted others has a claim on their room before it is bound."""
+def test_the_requests_of_a_nominated_pod_are_counted(world: Any, node: Make, pod: Make) -> None:
     one = world([node("a", cpu="2")])
     rival = one.place_nowhere(pod("first", priority=5, requests={"cpu": "1500m"}))
     one.framework.nominator.nominate(rival, "a")
@@ -170,8 +162,7 @@ def mounting(*claims: str) -> list[dict[str, Any]]:
     return [{"name": name, "persistentVolumeClaim": {"claimName": name}} for name in claims]
 
 
-def test_volumes_say_where_they_are_and_who_has_them(world: Any, node: Make, pod: Make) -> None:
-    """Teaches: a Pod can run only where its volumes are."""
+def test_volume_rejections_say_where_the_volume_is_and_what_uses_it(world: Any, node: Make, pod: Make) -> None:
     one = world([node("a", labels={ZONE: "east"}), node("b", labels={ZONE: "west"})])
     one.know(claim("local", "here"), volume("here", host="b"), claim("zonal", "there"), volume("there", zone="west"))
     assert words(one, pod(volumes=mounting("local"))) == {
@@ -180,8 +171,7 @@ def test_volumes_say_where_they_are_and_who_has_them(world: Any, node: Make, pod
     assert words(one, pod(volumes=mounting("zonal"))) == {"a": "the Pod's volume is in zone west, it is in zone east"}
 
 
-def test_a_claim_that_waits_finds_no_volume(world: Any, node: Make, pod: Make) -> None:
-    """Teaches: WaitForFirstConsumer without a provisioner needs a free volume within reach."""
+def test_a_wait_for_first_consumer_pvc_without_a_matching_pv_is_explained(world: Any, node: Make, pod: Make) -> None:
     one = world([node("a")])
     class_ = {
         "apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "metadata": {"name": "fast"},
@@ -193,8 +183,7 @@ def test_a_claim_that_waits_finds_no_volume(world: Any, node: Make, pod: Make) -
     }
 
 
-def test_disks_claims_and_limits(world: Any, node: Make, pod: Make) -> None:
-    """Teaches: what two Pods cannot share, and how much one node can attach."""
+def test_disk_conflicts_read_write_once_pod_and_attach_limits_are_explained(world: Any, node: Make, pod: Make) -> None:
     disk = [{"name": "d", "gcePersistentDisk": {"pdName": "disk-1"}}]
     one = world([node("a")], [pod("first", node="a", volumes=disk), pod("owner", node="a", volumes=mounting("mine"))])
     one.know(
@@ -214,16 +203,14 @@ def test_disks_claims_and_limits(world: Any, node: Make, pod: Make) -> None:
     }
 
 
-def test_what_prefilter_says_is_said_of_every_node(world: Any, node: Make, pod: Make) -> None:
-    """Teaches: a claim that is not there keeps the Pod from all nodes."""
+def test_a_pre_filter_rejection_is_shown_for_every_node(world: Any, node: Make, pod: Make) -> None:
     one = world([node("a"), node("b")])
     said = 'persistentvolumeclaim "gone" not found'
     assert words(one, pod(volumes=mounting("gone"))) == {"a": said, "b": said}
 
 
 @pytest.mark.parametrize(("count", "text"), [(1, "a"), (2, "a and b"), (4, "a, b, c and d"), (6, "a, b, c and 3 more")])
-def test_lists_stay_short(count: int, text: str) -> None:
-    """Teaches: three names say enough."""
+def test_long_lists_of_names_are_shortened(count: int, text: str) -> None:
     from kubesim.scheduler.explain.text import join_names
 
     assert join_names("abcdef"[:count]) == text

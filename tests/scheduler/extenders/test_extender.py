@@ -64,8 +64,8 @@ def keep(*names: str) -> Any:
     return answer
 
 
-async def test_an_extender_turns_nodes_down_and_adds_points() -> None:
-    """Teaches: it has its say after the filters and beside the scores; 10 of its points are 100 of a plugin's."""
+async def test_an_extender_filters_and_scores_nodes() -> None:
+    """An extender's score of 10 equals a plugin's score of 100."""
     answers = Answers(filter=keep("node-2", "node-3"), prioritize=[{"Host": "node-3", "Score": 10}])
     async with SimCluster(3, scheduler=config(answers)) as cluster:
         await cluster.apply(pod())
@@ -76,8 +76,7 @@ async def test_an_extender_turns_nodes_down_and_adds_points() -> None:
         assert [len(args["Nodes"]["items"]) for _, args in of_web] == [3, 2]
 
 
-async def test_nodes_may_be_given_by_name_and_the_last_word_is_the_extenders() -> None:
-    """Teaches: an extender with a cache of its own needs no objects; its reasons stand in the message."""
+async def test_a_node_cache_capable_extender_gets_node_names_and_its_reasons_are_reported() -> None:
     answers = Answers(filter={"NodeNames": [], "FailedNodes": {"node-1": "no licence", "node-2": "no licence"}})
     async with SimCluster(2, scheduler=config(answers, node_cache_capable=True, prioritize_verb="")) as cluster:
         await cluster.apply(pod())
@@ -90,8 +89,7 @@ async def test_nodes_may_be_given_by_name_and_the_last_word_is_the_extenders() -
         assert node_of(cluster) == "node-2"  # Any event wakes a Pod that an extender turned down.
 
 
-async def test_an_extender_looks_only_at_pods_that_want_its_resources() -> None:
-    """Teaches: managedResources spares it all other Pods."""
+async def test_an_extender_is_called_only_for_pods_that_request_its_managed_resources() -> None:
     answers = Answers(filter=keep("node-1"))
     scheduler = config(answers, managed_resources=("example.com/gpu",))
     async with SimCluster(2, scheduler=scheduler) as cluster:
@@ -112,8 +110,7 @@ async def test_an_extender_looks_only_at_pods_that_want_its_resources() -> None:
         (lambda _: [][1], f"extender \"{URL}\" failed to filter: IndexError('list index out of range')"),
     ],
 )  # fmt: skip
-async def test_an_extender_that_fails_sends_the_pod_back(answer: Any, message: str) -> None:
-    """Teaches: a malformed answer is no verdict; the Pod is tried again, the scheduler lives on."""
+async def test_an_extender_failure_requeues_the_pod(answer: Any, message: str) -> None:
     answers = Answers(filter=answer)
     async with SimCluster(1, scheduler=config(answers, node_cache_capable=True)) as cluster:
         await cluster.apply(pod())
@@ -125,16 +122,14 @@ async def test_an_extender_that_fails_sends_the_pod_back(answer: Any, message: s
         assert node_of(cluster) == "node-1"
 
 
-async def test_an_ignorable_extender_is_passed_over() -> None:
-    """Teaches: ignorable means that scheduling goes on without it."""
+async def test_scheduling_continues_when_an_ignorable_extender_fails() -> None:
     async with SimCluster(1, scheduler=config(Answers(filter="nonsense"), ignorable=True)) as cluster:
         await cluster.apply(pod())
         await cluster.run_for(2)
         assert node_of(cluster) == "node-1"
 
 
-async def test_an_extender_may_bind() -> None:
-    """Teaches: then the plugins are not asked to; a refusal puts the Pod back."""
+async def test_an_extender_can_bind_instead_of_the_bind_plugins() -> None:
     answers = Answers(bind={"error": "not now"})
     scheduler = config(answers, filter_verb="", prioritize_verb="", bind_verb="bind")
     async with SimCluster(1, scheduler=scheduler) as cluster:
@@ -155,9 +150,7 @@ async def test_an_extender_may_bind() -> None:
         assert node_of(cluster) == "node-1"
 
 
-async def test_an_extender_may_veto_victims() -> None:
-    """Teaches: preemption asks it which nodes may be cleared."""
-
+async def test_an_extender_can_veto_preemption_victims() -> None:
     def spare_node_1(arguments: dict[str, Any]) -> dict[str, Any]:
         victims = arguments["NodeNameToVictims"]
         return {"NodeNameToMetaVictims": {
@@ -201,8 +194,7 @@ HEAD = {"apiVersion": "kubescheduler.config.k8s.io/v1", "kind": "KubeSchedulerCo
         ([{"urlPrefix": "http://x", "verb": "f"}], 'strict decoding error: unknown field "extenders[0].verb"'),
     ],
 )  # fmt: skip
-def test_wrong_extenders_are_refused(extenders: list[dict[str, Any]], problem: str) -> None:
-    """Teaches: what is wrong is said at start, with its path."""
+def test_an_invalid_extender_configuration_is_rejected(extenders: list[dict[str, Any]], problem: str) -> None:
     with pytest.raises(ConfigurationError) as refused:
         parse_configuration({**HEAD, "extenders": extenders})
     assert len(refused.value.problems) == 1
@@ -210,7 +202,6 @@ def test_wrong_extenders_are_refused(extenders: list[dict[str, Any]], problem: s
 
 
 def test_an_extender_is_read_with_its_defaults(tmp_path: Path) -> None:
-    """Teaches: a resource that the extender looks after alone is not counted by NodeResourcesFit."""
     (tmp_path / "own.py").write_text("def call(verb, arguments):\n    return {}\n")
     managed = [{"name": "example.com/gpu", "ignoredByScheduler": True}]
     read = parse_configuration(
@@ -226,16 +217,14 @@ def test_an_extender_is_read_with_its_defaults(tmp_path: Path) -> None:
     assert fit.make.keywords == {"ignored_resources": ("example.com/gpu",)}  # type: ignore[attr-defined]
 
 
-async def test_http_needs_time_that_passes_in_the_world(sim: Simulation) -> None:
-    """Teaches: a virtual run waits for no socket."""
+async def test_an_http_extender_cannot_be_called_in_virtual_time(sim: Simulation) -> None:
     with pytest.raises(
         ExtenderError, match=r'Post "http://127.0.0.1:1/filter": HTTP extenders cannot be called in virtual time'
     ):
         await send(ExtenderConfig("http://127.0.0.1:1/"), "filter", {})
 
 
-async def test_real_http(sim: Simulation) -> None:
-    """Teaches: what is asked, and how failures of the network are told; time-outs are real seconds."""
+async def test_http_requests_and_network_errors_of_a_real_extender(sim: Simulation) -> None:
     loop = asyncio.get_running_loop()
     assert isinstance(loop, SimLoop)
 

@@ -1,4 +1,4 @@
-"""Plugins of a test's own, put together by the runtime."""
+"""The framework runtime, with plugins that the tests define."""
 
 from __future__ import annotations
 
@@ -62,7 +62,6 @@ def asynchronous(kind: type, name: str, method: str, answer: Status) -> Any:
 
 
 def test_pre_filter_results_are_intersected(info: Callable[..., PodInfo]) -> None:
-    """Teaches: each plugin may rule out nodes by name; what is left must suit all."""
     one = plugin(PreFilterPlugin, "One", pre_filter=(PreFilterResult(frozenset("abc")), SUCCESS))
     two = plugin(PreFilterPlugin, "Two", pre_filter=(PreFilterResult(frozenset("cd")), SUCCESS))
     bored = plugin(PreFilterPlugin, "Bored", pre_filter=(ALL_NODES, SKIP))
@@ -77,10 +76,9 @@ def test_pre_filter_results_are_intersected(info: Callable[..., PodInfo]) -> Non
     [(("", ), "node(s) didn't satisfy plugin P0"),
      (("a", "b"), "node(s) didn't satisfy plugin(s) [P0 P1] simultaneously")],
 )  # fmt: skip
-def test_no_node_left_by_name_is_unresolvable(
+def test_an_empty_pre_filter_result_is_unresolvable_and_names_the_plugins(
     info: Callable[..., PodInfo], names: tuple[str, ...], message: str
 ) -> None:
-    """Teaches: the reason names who is to blame."""
     plugins = [
         plugin(PreFilterPlugin, f"P{number}", pre_filter=(PreFilterResult(frozenset(name)), SUCCESS))
         for number, name in enumerate(names)
@@ -89,8 +87,9 @@ def test_no_node_left_by_name_is_unresolvable(
     assert (result.status.code, result.status.message) == (Code.UNSCHEDULABLE_AND_UNRESOLVABLE, message)
 
 
-def test_the_first_filter_that_says_no_is_the_last_asked(world: Any, node: Callable[..., Stored], info: Any) -> None:
-    """Teaches: a node that is out is out; its status says by whom."""
+def test_filtering_stops_at_the_first_plugin_that_rejects_the_node(
+    world: Any, node: Callable[..., Stored], info: Any
+) -> None:
     yes = plugin(FilterPlugin, "Yes", filter=SUCCESS)
     no = plugin(FilterPlugin, "No", filter=unschedulable("not today"))
     never = plugin(FilterPlugin, "Never", filter=unresolvable("never"))
@@ -117,10 +116,9 @@ def broken(*_: Any) -> Any:
          lambda f, pod: f.run_score_plugins(CycleState(), pod, (None,))),
     ],
 )  # fmt: skip
-def test_an_exception_names_plugin_and_point(
+def test_an_exception_names_the_plugin_and_the_extension_point(
     info: Callable[..., PodInfo], kind: type, method: str, told: str, run: Any
 ) -> None:
-    """Teaches: a plugin of a user's may break; the scheduler must say which."""
     bad = type("Bad", (kind,), {"name": "Bad", method: broken})(HANDLE)
     with pytest.raises(PluginError) as raised:
         run(framework(bad), info())
@@ -128,7 +126,6 @@ def test_an_exception_names_plugin_and_point(
 
 
 def test_scores_must_be_whole_numbers_from_0_to_100(info: Callable[..., PodInfo]) -> None:
-    """Teaches: a plugin with another scale would drown all others."""
     for score in (101, -1, 0.5, None):
         with pytest.raises(PluginError) as raised:
             framework(plugin(ScorePlugin, "Loud", score=score)).run_score_plugins(CycleState(), info(), (None,))  # type: ignore[arg-type]
@@ -138,23 +135,21 @@ def test_scores_must_be_whole_numbers_from_0_to_100(info: Callable[..., PodInfo]
         )
 
 
-def test_nothing_to_say_is_a_yes_and_nonsense_an_error(info: Callable[..., PodInfo]) -> None:
-    """Teaches: in Go nil is success; what is no answer at all must not pass for one."""
+def test_none_is_success_and_any_other_non_status_is_an_error(info: Callable[..., PodInfo]) -> None:
+    """In Go, a nil status means success."""
     silent, odd = plugin(FilterPlugin, "Silent", filter=None), plugin(FilterPlugin, "Odd", filter="no")
     assert framework(silent).run_filter_plugins(CycleState(), info(), None) is SUCCESS  # type: ignore[arg-type]
     with pytest.raises(PluginError, match="running \"Odd\" filter plugin: 'no' is not a Status"):
         framework(odd).run_filter_plugins(CycleState(), info(), None)  # type: ignore[arg-type]
 
 
-def test_a_post_filter_that_fails_has_its_say_in_the_message(info: Callable[..., PodInfo]) -> None:
-    """Teaches: that no room could be made does not change that the Pod found none."""
+def test_a_post_filter_error_appears_in_the_message(info: Callable[..., PodInfo]) -> None:
     bad = type("Bad", (PostFilterPlugin,), {"name": "Bad", "post_filter": broken})(HANDLE)
     nominated, status = framework(bad).run_post_filter_plugins(STATE, info(), HANDLE.snapshot, Diagnosis())
     assert (nominated, status.message) == (None, 'running PostFilter plugin "Bad": RuntimeError("boom")')
 
 
-def test_post_filters_speak_together_until_one_makes_room(info: Callable[..., PodInfo]) -> None:
-    """Teaches: the closing part of a FailedScheduling message has several authors."""
+def test_post_filter_messages_are_joined_until_a_plugin_nominates_a_node(info: Callable[..., PodInfo]) -> None:
     one = plugin(PostFilterPlugin, "One", post_filter=("", unschedulable("no claims")))
     two = plugin(PostFilterPlugin, "Two", post_filter=("", unschedulable("no victims")))
     room = plugin(PostFilterPlugin, "Room", post_filter=("n1", SUCCESS))
@@ -165,8 +160,7 @@ def test_post_filters_speak_together_until_one_makes_room(info: Callable[..., Po
     assert run(final, room)[1].message == "hopeless"
 
 
-def test_scores_are_normalised_then_weighed(world: Any, node: Callable[..., Stored], info: Any) -> None:
-    """Teaches: raw scores mean nothing across plugins; 0 to 100 times the weight does."""
+def test_scores_are_normalized_then_weighted(world: Any, node: Callable[..., Stored], info: Any) -> None:
     nodes = world([node(name) for name in "ab"]).snapshot.nodes
     longest = type("Longest", (ScorePlugin,), {
         "name": "Longest", "scale": Scale.BY_MAXIMUM,
@@ -184,12 +178,11 @@ def test_scores_are_normalised_then_weighed(world: Any, node: Callable[..., Stor
      ([0, 0], True, [100, 100]), ([1, 3], False, [33, 100]), ([1, 3], True, [67, 0]), ([], True, [])],
 )  # fmt: skip
 def test_normalising_rounds_down_before_it_reverses(scores: list[int], reverse: bool, normalized: list[int]) -> None:
-    """Teaches: 100 - 33 is 67, not 66."""
+    """A reversed third is 100 - 33 = 67, not 66."""
     assert normalize_by_maximum(scores, reverse=reverse) == normalized
 
 
-def test_reservations_are_given_back_in_the_opposite_order(info: Callable[..., PodInfo]) -> None:
-    """Teaches: Reserve is the only point with an undo."""
+def test_unreserve_runs_in_reverse_order(info: Callable[..., PodInfo]) -> None:
     told: list[str] = []
 
     def make(name: str, answer: Status) -> Any:
@@ -204,8 +197,7 @@ def test_reservations_are_given_back_in_the_opposite_order(info: Callable[..., P
     assert told == ["+A", "+B", "-B", "-A"]
 
 
-async def test_binding_prepares_and_then_asks_binders_in_turn(info: Callable[..., PodInfo]) -> None:
-    """Teaches: a binder may leave the Pod to the next one."""
+async def test_binding_runs_pre_bind_and_then_tries_the_bind_plugins_in_order(info: Callable[..., PodInfo]) -> None:
     ready = asynchronous(PreBindPlugin, "Ready", "pre_bind", SUCCESS)
     broken = asynchronous(PreBindPlugin, "Broken", "pre_bind", failed("no volume"))
     shy = asynchronous(BindPlugin, "Shy", "bind", SKIP)
@@ -217,8 +209,7 @@ async def test_binding_prepares_and_then_asks_binders_in_turn(info: Callable[...
     assert (await framework(shy).run_bind(STATE, info(), "n1")).code is Code.ERROR
 
 
-def test_the_state_of_a_cycle_is_a_notebook() -> None:
-    """Teaches: what PreFilter computes, Filter reads."""
+def test_cycle_state_returns_what_a_plugin_wrote() -> None:
     state = CycleState()
     state.write("Plugin", [1])
     assert (state.read("Plugin"), state.read("Other")) == ([1], None)

@@ -8,10 +8,9 @@ from typing import Any
 from kubesim.api.stored import Stored
 
 
-def test_both_kinds_of_hopeless_nodes_are_told_apart(
+def test_the_message_distinguishes_no_victims_from_preemption_is_not_helpful(
     world: Any, node: Callable[..., Stored], pod: Callable[..., Stored]
 ) -> None:
-    """Teaches: a full node might be helped if somebody less important were there, a cordoned one never."""
     one = world([node("full", cpu="1"), node("shut", unschedulable=True), node("tiny", cpu="100m")],
                 [pod("old", node="full", requests={"cpu": "1"})])  # fmt: skip
     assert one.message(pod(requests={"cpu": "500m"})) == (
@@ -21,8 +20,9 @@ def test_both_kinds_of_hopeless_nodes_are_told_apart(
     )
 
 
-def test_a_pod_that_never_preempts_says_so(world: Any, node: Callable[..., Stored], pod: Callable[..., Stored]) -> None:
-    """Teaches: preemptionPolicy."""
+def test_preemption_policy_never_appears_in_the_message(
+    world: Any, node: Callable[..., Stored], pod: Callable[..., Stored]
+) -> None:
     one = world([node("n", cpu="1")])
     assert one.message(pod(requests={"cpu": "2"}, preemptionPolicy="Never")) == (
         "0/1 nodes are available: 1 Insufficient cpu. no new claims to deallocate, "

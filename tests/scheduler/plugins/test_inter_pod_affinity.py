@@ -1,4 +1,4 @@
-"""Pods that want to be near to other Pods, or away from them."""
+"""InterPodAffinity: affinity and anti-affinity between Pods."""
 
 from __future__ import annotations
 
@@ -40,8 +40,7 @@ def nodes(node: Make) -> list[Stored]:
     return [node(name, labels={ZONE: zone}) for name, zone in (("n1", "a"), ("n2", "a"), ("n3", "b"))]
 
 
-def test_company_is_looked_for_in_the_whole_domain(world: Any, nodes: list[Stored], pod: Make) -> None:
-    """Teaches: near means in the same zone, if the term's key is the zone."""
+def test_affinity_matches_pods_in_the_whole_topology_domain(world: Any, nodes: list[Stored], pod: Make) -> None:
     one = world(nodes, [pod("web", labels=WEB, node="n1")])
     new = pod("new", affinity=near(term(ZONE)))
     assert one.verdict(new, "n2") is SUCCESS
@@ -49,18 +48,15 @@ def test_company_is_looked_for_in_the_whole_domain(world: Any, nodes: list[Store
     assert one.verdict(new, "n3").code is Code.UNSCHEDULABLE_AND_UNRESOLVABLE
 
 
-def test_the_first_of_pods_that_want_company_of_their_own_kind_may_go_anywhere(
-    world: Any, nodes: list[Stored], pod: Make
-) -> None:
-    """Teaches: else such a set could never start. It needs the label all the same."""
+def test_the_first_pod_with_self_affinity_can_be_scheduled(world: Any, nodes: list[Stored], pod: Make) -> None:
+    """Otherwise such a set of Pods could never start. The node still needs the topology label."""
     one = world(nodes)
     assert one.verdict(pod("new", labels=WEB, affinity=near(term())), "n1") is SUCCESS
     assert one.verdict(pod("other", affinity=near(term())), "n1") is not SUCCESS
     assert one.verdict(pod("rack", labels=WEB, affinity=near(term("rack"))), "n1") is not SUCCESS
 
 
-def test_company_must_meet_all_terms_in_one_pod(world: Any, nodes: list[Stored], pod: Make) -> None:
-    """Teaches: two Pods that meet one term each are no company."""
+def test_a_single_pod_must_match_all_affinity_terms(world: Any, nodes: list[Stored], pod: Make) -> None:
     db = {"topologyKey": ZONE, "labelSelector": {"matchLabels": {"tier": "db"}}}
     new = pod("new", affinity=near(term(), db))
     apart = [pod("web", labels=WEB, node="n1"), pod("db", labels={"tier": "db"}, node="n1")]
@@ -69,7 +65,6 @@ def test_company_must_meet_all_terms_in_one_pod(world: Any, nodes: list[Stored],
 
 
 def test_anti_affinity_works_both_ways(world: Any, nodes: list[Stored], pod: Make) -> None:
-    """Teaches: a Pod that wants to be alone keeps others away that know nothing of it."""
     shy = pod("shy", labels={"app": "shy"}, affinity=away(term()), node="n1")
     one = world(nodes, [shy, pod("web", labels=WEB, node="n2")])
     newcomer = one.verdict(pod("new", labels=WEB), "n1")
@@ -85,17 +80,18 @@ def test_anti_affinity_works_both_ways(world: Any, nodes: list[Stored], pod: Mak
     ("more", "is_meant"),
     [({}, False), ({"namespaces": ["other"]}, True), ({"namespaceSelector": {}}, True)],
 )
-def test_a_term_means_the_pods_own_namespace_unless_it_says_otherwise(
+def test_a_term_defaults_to_the_namespace_of_the_pod(
     world: Any, nodes: list[Stored], pod: Make, more: dict[str, Any], is_meant: bool
 ) -> None:
-    """Teaches: an empty namespaceSelector is every namespace."""
     elsewhere = pod("web", labels=WEB, node="n1", metadata={"namespace": "other"})
     status = world(nodes, [elsewhere]).verdict(pod("new", affinity=away(term(**more))), "n1")
     assert (status is not SUCCESS) == is_meant
 
 
-def test_wishes_of_both_sides_count_and_may_be_negative(world: Any, nodes: list[Stored], pod: Make) -> None:
-    """Teaches: the worst node gets 0, the best 100, times the plugin's weight of 2."""
+def test_preferred_terms_of_new_and_existing_pods_count_and_can_be_negative(
+    world: Any, nodes: list[Stored], pod: Make
+) -> None:
+    """The worst node gets 0 and the best 100, multiplied by the plugin's weight of 2."""
     there = [
         pod("web", labels=WEB, node="n1"),
         pod("fan", node="n2", affinity=prefer("podAffinity", 50)),
@@ -108,14 +104,13 @@ def test_wishes_of_both_sides_count_and_may_be_negative(world: Any, nodes: list[
     assert one.weighted(pod("stranger"), "InterPodAffinity") is None
 
 
-def test_a_pod_that_requires_company_is_glad_of_more(world: Any, nodes: list[Stored], pod: Make) -> None:
-    """Teaches: symmetry of required affinity is a wish of weight 1."""
+def test_required_affinity_of_an_existing_pod_raises_the_score(world: Any, nodes: list[Stored], pod: Make) -> None:
+    """It counts as a preferred term with weight 1 (hardPodAffinityWeight)."""
     one = world(nodes, [pod("web", labels=WEB, node="n1", affinity=near(term(ZONE)))])
     assert one.weighted(pod("new", labels=WEB), "InterPodAffinity") == {"n1": 200, "n2": 200, "n3": 0}
 
 
-def test_only_what_could_help_wakes_a_pod(world: Any, node: Make, info: Any) -> None:
-    """Teaches: a hint looks closer than the event: whose Pod, which label, whose anti-affinity."""
+def test_queueing_hints_requeue_a_pod_only_for_relevant_changes(world: Any, node: Make, info: Any) -> None:
     plugin = world([]).plugin("InterPodAffinity")
     lonely, shy = info("lonely", affinity=near(term())), info("shy", affinity=away(term()))
     web, other = info("web", labels=WEB, node="n1"), info("other", node="n1")

@@ -42,13 +42,13 @@ def named(*names: str, operator: str = "In") -> dict[str, Any]:
         ("Gt", ("1",), None, False), ("Near", ("a",), "a", False),
     ],
 )  # fmt: skip
-def test_a_requirement_holds(operator: str, values: tuple[str, ...], label: str | None, expected: bool) -> None:
-    """Teaches: NotIn also holds for a node without the label; Gt and Lt want whole numbers."""
+def test_node_selector_operators_match_label_values(
+    operator: str, values: tuple[str, ...], label: str | None, expected: bool
+) -> None:
     assert holds(NodeSelectorRequirement(key="k", operator=operator, values=values), label) is expected
 
 
 def test_a_term_without_conditions_selects_nothing(node: Callable[..., Stored]) -> None:
-    """Teaches: empty means nothing here, not everything."""
     assert not compile_term(None)(node("n").view(Node))
 
 
@@ -65,10 +65,9 @@ def test_a_term_without_conditions_selects_nothing(node: Callable[..., Stored]) 
         ({"affinity": required()}, []),
     ],
 )  # fmt: skip
-def test_what_is_required(
+def test_a_node_must_match_the_node_selector_and_one_required_term(
     world: Any, node: Callable[..., Stored], pod: Callable[..., Stored], fields: dict[str, Any], fits: list[str]
 ) -> None:
-    """Teaches: one term must hold, and every condition of it, and the nodeSelector too."""
     one = world([node("a", labels={"disk": "ssd"}), node("b", labels={"rank": "2"}), node("c")])
     verdicts = {name: one.verdict(pod(**fields), name) for name in "abc"}
     assert [name for name, status in verdicts.items() if status is SUCCESS] == fits
@@ -82,19 +81,17 @@ def test_what_is_required(
     ("terms", "names"),
     [([named("a"), named("b")], {"a", "b"}), ([named("a"), DISK_SSD], None), ([DISK_SSD | named("a")], {"a"})],
 )
-def test_terms_that_all_name_nodes_rule_out_the_rest(
+def test_nodes_are_excluded_by_name_only_if_every_term_names_nodes(
     world: Any, info: Callable[..., Any], terms: list[dict[str, Any]], names: set[str] | None
 ) -> None:
-    """Teaches: only when every term names nodes can the others be left out unasked."""
     one = world([])
     result, status = one.plugin("NodeAffinity").pre_filter(CycleState(), info(affinity=required(*terms)), one.snapshot)
     assert (result.node_names, status) == (names, SUCCESS)
 
 
-def test_a_term_that_contradicts_itself_ends_the_cycle(
+def test_a_contradictory_term_is_rejected_in_pre_filter(
     world: Any, node: Callable[..., Stored], pod: Callable[..., Stored]
 ) -> None:
-    """Teaches: PreFilter can say no for all nodes at once."""
     both = {"matchFields": named("a")["matchFields"] + named("b")["matchFields"]}
     assert world([node("a"), node("b")]).message(pod(affinity=required(both))) == (
         "0/2 nodes are available: pod affinity terms conflict. not found"
@@ -102,14 +99,12 @@ def test_a_term_that_contradicts_itself_ends_the_cycle(
 
 
 def test_preferences_add_up_and_are_scaled(world: Any, node: Callable[..., Stored], pod: Callable[..., Stored]) -> None:
-    """Teaches: the best node gets 100 times the weight of the plugin, the others their share."""
     one = world([node("both", labels={"x": "", "y": ""}), node("y", labels={"y": ""}), node("none")])
     assert one.weighted(pod(affinity=preferred(x=20, y=60)), "NodeAffinity") == {"both": 200, "y": 150, "none": 0}
     assert one.weighted(pod(), "NodeAffinity") is None
 
 
-def test_hints_look_whether_the_node_matches_now(world: Any, node: Callable[..., Stored], info: Any) -> None:
-    """Teaches: a label that matched before cannot be what the Pod waited for."""
+def test_the_hint_requeues_only_if_the_node_newly_matches(world: Any, node: Callable[..., Stored], info: Any) -> None:
     hint = world([]).plugin("NodeAffinity").is_schedulable_after_node_change
     plain, labelled = node("n").view(Node), node("n", labels={"disk": "ssd"}).view(Node)
     waiting = info(nodeSelector={"disk": "ssd"})
@@ -122,7 +117,6 @@ def test_hints_look_whether_the_node_matches_now(world: Any, node: Callable[...,
 def test_a_pod_that_names_its_node_fits_nowhere_else(
     world: Any, node: Callable[..., Stored], pod: Callable[..., Stored]
 ) -> None:
-    """Teaches: NodeName."""
     one = world([node("a"), node("b")])
     one.algorithm.columns_min_nodes = 0
     assert one.verdict(pod(node="a"), "a") is SUCCESS

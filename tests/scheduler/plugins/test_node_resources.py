@@ -28,28 +28,28 @@ MEGABYTE = 1024 * 1024
         ({"ephemeral-storage": "1Gi"}, ("Insufficient ephemeral-storage",), Code.UNSCHEDULABLE_AND_UNRESOLVABLE),
     ],
 )  # fmt: skip
-def test_what_is_short_is_named(
+def test_insufficient_resources_are_named(
     world: Any, node: Callable[..., Stored], pod: Callable[..., Stored], requests: dict[str, str],
     reasons: tuple[str, ...], code: Code | None,
 ) -> None:  # fmt: skip
-    """Teaches: more than the whole node has cannot be helped by deleting Pods."""
     one = world([node("n")], [pod("old", node="n", requests={"cpu": "1", "memory": "1Gi"})])
     status = one.verdict(pod(requests=requests), "n")
     assert status.reasons == reasons
     assert status is SUCCESS if code is None else status.code is code
 
 
-def test_a_node_takes_only_so_many_pods(world: Any, node: Callable[..., Stored], pod: Callable[..., Stored]) -> None:
-    """Teaches: even a Pod that asks for nothing needs a place."""
+def test_the_pod_limit_of_a_node_also_applies_to_pods_without_requests(
+    world: Any, node: Callable[..., Stored], pod: Callable[..., Stored]
+) -> None:
     one = world([node("n", pods="1")], [pod("old", node="n")])
     status = one.verdict(pod(), "n")
     assert (status.code, status.reasons) == (Code.UNSCHEDULABLE, ("Too many pods",))
 
 
-def test_the_node_with_the_most_left_is_liked_best(
+def test_least_allocated_prefers_the_node_with_the_most_free_resources(
     world: Any, node: Callable[..., Stored], pod: Callable[..., Stored]
 ) -> None:
-    """Teaches: LeastAllocated spreads; a Pod that asks for nothing counts as 100m and 200Mi."""
+    """A Pod without requests counts as 100m and 200Mi."""
     one = world([node("busy"), node("idle"), node("odd", cpu="0", memory="0")],
                 [pod("old", node="busy", requests={"cpu": "2", "memory": "4Gi"})])  # fmt: skip
     asking = pod(requests={"cpu": "1", "memory": "2Gi"})
@@ -57,29 +57,27 @@ def test_the_node_with_the_most_left_is_liked_best(
     assert one.weighted(pod(), "NodeResourcesFit") == {"busy": (47 + 47) // 2, "idle": (97 + 97) // 2, "odd": 0}
 
 
-def test_balance_counts_by_what_the_pod_changes(
+def test_balanced_allocation_scores_the_change_in_balance(
     world: Any, node: Callable[..., Stored], pod: Callable[..., Stored]
 ) -> None:
-    """Teaches: 75 is "no change"; a Pod that evens out cpu and memory is welcome."""
+    """A score of 75 means that the Pod does not change the balance."""
     one = world([node("cpu-heavy"), node("idle")], [pod("old", node="cpu-heavy", requests={"cpu": "2"})])
     memory = pod(requests={"memory": "4Gi"})
     assert one.weighted(memory, "NodeResourcesBalancedAllocation") == {"cpu-heavy": 87, "idle": 62}
     assert one.weighted(pod(), "NodeResourcesBalancedAllocation") is None
 
 
-def test_a_node_that_lacks_one_of_the_two_is_always_balanced(
+def test_a_node_without_memory_is_always_balanced(
     world: Any, node: Callable[..., Stored], pod: Callable[..., Stored]
 ) -> None:
-    """Teaches: one number alone cannot be out of balance."""
     assert world([node("n", memory="0")]).weighted(
         pod(requests={"cpu": "1"}), "NodeResourcesBalancedAllocation"
     ) == {"n": 75}  # fmt: skip
 
 
-def test_a_node_that_grew_may_help_if_the_pod_would_fit_it_empty(
+def test_a_node_that_grows_requeues_a_pod_that_fits_its_allocatable(
     world: Any, node: Callable[..., Stored], info: Callable[..., Any]
 ) -> None:
-    """Teaches: queueing hints of NodeResourcesFit."""
     hint = world([]).plugin("NodeResourcesFit").is_schedulable_after_node_change
     small, big, roomy = (made.view(Node) for made in (node("n", cpu="1"), node("n", cpu="8"), node("n", memory="64Gi")))
     waiting = info(requests={"cpu": "2"})
@@ -91,8 +89,7 @@ def test_a_node_that_grew_may_help_if_the_pod_would_fit_it_empty(
     assert hint(waiting, node("n", pods="1").view(Node), node("n").view(Node))
 
 
-def test_a_pod_that_asks_for_less_may_help(world: Any, info: Callable[..., Any]) -> None:
-    """Teaches: in-place resize is an event for itself and for its neighbours."""
+def test_an_in_place_scale_down_requeues_pods_that_request_the_resource(world: Any, info: Callable[..., Any]) -> None:
     hint = world([]).plugin("NodeResourcesFit").is_schedulable_after_scale_down
     waiting = info("waiting", requests={"cpu": "2"})
     large, small = (info("other", requests={"cpu": cpu}) for cpu in ("2", "1"))
@@ -101,8 +98,9 @@ def test_a_pod_that_asks_for_less_may_help(world: Any, info: Callable[..., Any])
     assert not hint(info("waiting", requests={"memory": "1Gi"}), large, small)
 
 
-def test_a_host_port_can_be_taken_once(world: Any, node: Callable[..., Stored], pod: Callable[..., Stored]) -> None:
-    """Teaches: NodePorts; preemption might free the port."""
+def test_a_host_port_can_be_used_only_once_per_node(
+    world: Any, node: Callable[..., Stored], pod: Callable[..., Stored]
+) -> None:
     one = world([node("n")], [pod("old", node="n", ports=[{"hostPort": 80}])])
     status = one.verdict(pod(ports=[{"hostPort": 80, "hostIP": "10.0.0.1"}]), "n")
     assert (status.code, status.plugin) == (Code.UNSCHEDULABLE, "NodePorts")
@@ -111,7 +109,6 @@ def test_a_host_port_can_be_taken_once(world: Any, node: Callable[..., Stored], 
 
 
 def test_only_a_pod_that_held_the_port_frees_it(world: Any, info: Callable[..., Any]) -> None:
-    """Teaches: queueing hints of NodePorts."""
     hint = world([]).plugin("NodePorts").is_schedulable_after_pod_deleted
     waiting = info(ports=[{"hostPort": 80, "hostIP": "10.0.0.1"}])
     assert hint(waiting, info("a", ports=[{"hostPort": 80}]), None)
@@ -119,10 +116,10 @@ def test_only_a_pod_that_held_the_port_frees_it(world: Any, info: Callable[..., 
     assert not hint(waiting, info("c", ports=[{"hostPort": 81}]), None)
 
 
-def test_an_image_that_is_there_counts_by_its_size_and_spread(
+def test_image_locality_scores_by_image_size_and_spread(
     world: Any, node: Callable[..., Stored], pod: Callable[..., Stored]
 ) -> None:
-    """Teaches: 23 MB are nothing, 1000 MB everything; a rare image counts less, lest all Pods crowd there."""
+    """Scores range from 23 MB to 1000 MB. A rare image counts less, so that Pods do not pile up on one node."""
     half = {"db:1": 1000 * MEGABYTE}
     one = world([node("a", images=half), node("b", images=half), node("c"), node("d", images={"nginx:latest": 1})])
     assert one.weighted(pod(image="db:1"), "ImageLocality") == {
@@ -134,7 +131,6 @@ def test_an_image_that_is_there_counts_by_its_size_and_spread(
 def test_a_node_that_pulls_an_image_changes_the_score_of_all(
     world: Any, node: Callable[..., Stored], pod: Callable[..., Stored]
 ) -> None:
-    """Teaches: what depends on all nodes is asked of all nodes again."""
     images = {"db:1": 1000 * MEGABYTE}
     one = world([node("a", images=images), node("b"), node("c")])
     one.algorithm.columns_min_nodes = 0

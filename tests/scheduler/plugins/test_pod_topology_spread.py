@@ -38,10 +38,8 @@ def verdicts(world: Any, pod: Stored) -> dict[str, str]:
     return {name: world.verdict(pod, name).message for name in ("n1", "n2", "n3", "n4")}
 
 
-def test_a_domain_may_not_be_ahead_of_the_emptiest_by_more_than_max_skew(
-    world: Any, nodes: list[Stored], pod: Make
-) -> None:
-    """Teaches: the Pod counts itself; a node without the label is out for good."""
+def test_the_skew_may_not_exceed_max_skew(world: Any, nodes: list[Stored], pod: Make) -> None:
+    """The new Pod is included in the count. A node without the topology label is unresolvable."""
     one = world(nodes, [pod("old", labels=WEB, node="n1")])
     new = pod("new", labels=WEB, topologySpreadConstraints=[constraint()])
     ahead = "node(s) didn't match pod topology spread constraints"
@@ -51,8 +49,9 @@ def test_a_domain_may_not_be_ahead_of_the_emptiest_by_more_than_max_skew(
     assert one.verdict(stranger, "n1") is SUCCESS  # It would not be counted.
 
 
-def test_with_fewer_domains_than_asked_for_the_fewest_count_as_none(world: Any, nodes: list[Stored], pod: Make) -> None:
-    """Teaches: minDomains makes Pods wait for a zone that is not there yet."""
+def test_the_global_minimum_is_zero_with_fewer_domains_than_min_domains(
+    world: Any, nodes: list[Stored], pod: Make
+) -> None:
     one = world(nodes, [pod("o1", labels=WEB, node="n1"), pod("o2", labels=WEB, node="n3")])
     assert one.verdict(pod("new", labels=WEB, topologySpreadConstraints=[constraint(minDomains=2)]), "n3") is SUCCESS
     asking = pod("asking", labels=WEB, topologySpreadConstraints=[constraint(minDomains=3)])
@@ -60,24 +59,23 @@ def test_with_fewer_domains_than_asked_for_the_fewest_count_as_none(world: Any, 
 
 
 @pytest.mark.parametrize(("policy", "fits"), [("Ignore", False), ("Honor", True)])
-def test_policies_say_which_nodes_make_a_domain(world: Any, node: Make, pod: Make, policy: str, fits: bool) -> None:
-    """Teaches: an empty zone that the Pod cannot go to would keep it out of all others."""
+def test_node_taints_policy_decides_which_nodes_form_a_domain(
+    world: Any, node: Make, pod: Make, policy: str, fits: bool
+) -> None:
     nodes = [node("n1", labels={ZONE: "a"}), node("n2", labels={ZONE: "b"}, taints=[TAINT])]
     one = world(nodes, [pod("old", labels=WEB, node="n1")])
     new = pod("new", labels=WEB, topologySpreadConstraints=[constraint(nodeTaintsPolicy=policy)])
     assert (one.verdict(new, "n1") is SUCCESS) == fits
 
 
-def test_pods_that_are_about_to_go_do_not_count(world: Any, nodes: list[Stored], pod: Make) -> None:
-    """Teaches: nor do those of other namespaces."""
+def test_terminating_pods_and_pods_of_other_namespaces_do_not_count(world: Any, nodes: list[Stored], pod: Make) -> None:
     going = pod("going", labels=WEB, node="n1", metadata={"deletionTimestamp": "2026-01-01T00:00:00Z"})
     elsewhere = pod("elsewhere", labels=WEB, node="n1", metadata={"namespace": "other"})
     one = world(nodes, [going, elsewhere])
     assert one.verdict(pod("new", labels=WEB, topologySpreadConstraints=[constraint()]), "n1") is SUCCESS
 
 
-def test_a_soft_constraint_gives_points(world: Any, nodes: list[Stored], pod: Make) -> None:
-    """Teaches: the fewest Pods are best; a node without the label gets nothing."""
+def test_a_soft_constraint_prefers_the_domain_with_the_fewest_pods(world: Any, nodes: list[Stored], pod: Make) -> None:
     one = world(nodes, [pod("o1", labels=WEB, node="n1"), pod("o2", labels=WEB, node="n2")])
     soft = [constraint(action="ScheduleAnyway")]
     assert one.weighted(pod("new", labels=WEB, topologySpreadConstraints=soft), "PodTopologySpread") == {
@@ -87,7 +85,6 @@ def test_a_soft_constraint_gives_points(world: Any, nodes: list[Stored], pod: Ma
 
 
 def test_pods_of_a_service_or_controller_are_spread_by_default(info: Any) -> None:
-    """Teaches: over nodes and zones, softly; a Pod that belongs to nothing is not."""
     informers = {SERVICES: Informer(SERVICES), REPLICA_SETS: Informer(REPLICA_SETS)}
     service = {"metadata": {"name": "web", "namespace": "default"}, "spec": {"selector": WEB}}
     owner = {"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "web-1", "uid": "u", "controller": True}
@@ -110,8 +107,7 @@ def test_pods_of_a_service_or_controller_are_spread_by_default(info: Any) -> Non
     assert defaults.of(info("alone")) == ()
 
 
-def test_only_what_could_help_wakes_a_pod(world: Any, node: Make, info: Any) -> None:
-    """Teaches: Pods that are counted, and nodes that count."""
+def test_queueing_hints_requeue_a_pod_only_for_relevant_changes(world: Any, node: Make, info: Any) -> None:
     plugin = world([]).plugin("PodTopologySpread")
     waiting = info("waiting", labels=WEB, topologySpreadConstraints=[constraint(nodeTaintsPolicy="Honor")])
     web, other = info("web", labels=WEB, node="n1"), info("other", node="n1")

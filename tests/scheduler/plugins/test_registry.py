@@ -1,4 +1,4 @@
-"""Which plugins there are."""
+"""The registry of default plugins."""
 
 from __future__ import annotations
 
@@ -9,8 +9,7 @@ from kubesim.scheduler.plugins.registry import DEFAULT_PLUGINS
 from kubesim.scheduler.wide_columns import columns_of
 
 
-def test_names_and_weights_are_upstreams(world: Any) -> None:
-    """Teaches: taints weigh three times as much as the room that is left."""
+def test_names_and_weights_match_upstream(world: Any) -> None:
     framework = world([]).framework
     assert [plugin.name for plugin in framework.plugins] == [row.name for row in DEFAULT_PLUGINS]
     assert {scorer.plugin.name: scorer.weight for scorer in framework.scores} == {
@@ -20,8 +19,8 @@ def test_names_and_weights_are_upstreams(world: Any) -> None:
     }  # fmt: skip
 
 
-def test_every_plugin_that_decides_has_a_quick_form(world: Any) -> None:
-    """Teaches: one plugin that is asked node by node sends every Pod the slow way."""
+def test_every_filter_and_score_plugin_supports_the_fast_path(world: Any) -> None:
+    """A single plugin without it would force every Pod onto the normal path."""
     deciding = (FilterPlugin, ScorePlugin, PreFilterPlugin, PreScorePlugin)
     plugins = [plugin for plugin in world([]).framework.plugins if isinstance(plugin, deciding)]
     assert all(plugin.node_local or columns_of(plugin) for plugin in plugins)

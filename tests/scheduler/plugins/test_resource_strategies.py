@@ -1,4 +1,4 @@
-"""Strategies of NodeResourcesFit, and resources that are left to somebody else."""
+"""The scoring strategies of NodeResourcesFit, and ignored resources."""
 
 from __future__ import annotations
 
@@ -24,8 +24,7 @@ def fit(**arguments: Any) -> list[Registration]:
     return with_plugin("NodeResourcesFit", partial(NodeResourcesFit, **arguments))
 
 
-def test_most_allocated_packs(world: Any, node: Make, pod: Make) -> None:
-    """Teaches: one number turned round, and Pods are packed instead of spread."""
+def test_most_allocated_packs_pods(world: Any, node: Make, pod: Make) -> None:
     packing = fit(scoring_strategy=ScoringStrategy("MostAllocated"))
     one = world([node("full"), node("empty")], [pod("there", requests={"cpu": "2"}, node="full")], plugins=packing)
     asks = pod(requests={"cpu": "1", "memory": "2Gi"})
@@ -34,8 +33,9 @@ def test_most_allocated_packs(world: Any, node: Make, pod: Make) -> None:
     assert one.schedule(asks).node == "full"
 
 
-def test_resources_are_weighted_and_extended_ones_count_only_for_who_asks(world: Any, node: Make, pod: Make) -> None:
-    """Teaches: a node without the resource is judged by the rest."""
+def test_resources_are_weighted_and_extended_resources_count_only_if_requested(
+    world: Any, node: Make, pod: Make
+) -> None:
     resources = (("cpu", 1), ("example.com/gpu", 5))
     most = fit(scoring_strategy=ScoringStrategy("MostAllocated", resources))
     one = world([node("with", **{"example.com/gpu": "4"}), node("without")], plugins=most)
@@ -46,8 +46,8 @@ def test_resources_are_weighted_and_extended_ones_count_only_for_who_asks(world:
     assert world([node("n")], plugins=least).weighted(pod(), "NodeResourcesFit") == {"n": 0}
 
 
-def test_a_line_of_ones_own(world: Any, node: Make, pod: Make) -> None:
-    """Teaches: a resource that scores 0 has no say; the mean is rounded, not cut."""
+def test_requested_to_capacity_ratio_uses_a_custom_shape(world: Any, node: Make, pod: Make) -> None:
+    """A resource that scores 0 is left out. The mean is rounded, not truncated."""
     line = ((0, 0), (50, 10), (100, 3))
     strategy = ScoringStrategy("RequestedToCapacityRatio", (("cpu", 2), ("memory", 1)), line)
     one = world([node("n", memory="400Mi")], plugins=fit(scoring_strategy=strategy))
@@ -57,15 +57,14 @@ def test_a_line_of_ones_own(world: Any, node: Make, pod: Make) -> None:
     assert one.weighted(pod(requests={"memory": "500Mi"}), "NodeResourcesFit") == {"n": round((2 * 4 + 30) / 3)}
 
 
-def test_the_line_is_level_outside_its_points() -> None:
-    """Teaches: between two points Go rounds towards the lower point's score, rising or falling."""
+def test_the_shape_is_interpolated_between_its_points_and_flat_outside() -> None:
+    """Go's integer division rounds towards the score of the left point, on rising and falling segments."""
     shape = ((10, 2), (40, 10), (60, 3))
     found = [interpolate_score(shape, utilization) for utilization in (0, 10, 15, 20, 40, 47, 60, 99)]
     assert found == [20, 20, 20 + 80 * 5 // 30, 20 + 80 * 10 // 30, 100, 100 - 70 * 7 // 20, 30, 30]
 
 
-def test_ignored_resources_are_left_to_somebody_else(world: Any, node: Make, pod: Make) -> None:
-    """Teaches: an extender may keep books of its own; what Kubernetes itself counts cannot be left out."""
+def test_only_extended_resources_can_be_ignored(world: Any, node: Make, pod: Make) -> None:
     ignoring = fit(ignored_resources=("example.com/gpu", "cpu"), ignored_resource_groups=("vendor.io",))
     one = world([node("n")], plugins=ignoring)
     assert one.verdict(pod(requests={"example.com/gpu": "1", "vendor.io/fpga": "2"}), "n") is SUCCESS
@@ -74,8 +73,7 @@ def test_ignored_resources_are_left_to_somebody_else(world: Any, node: Make, pod
     assert refused.code is Code.UNSCHEDULABLE_AND_UNRESOLVABLE
 
 
-def test_balance_of_more_than_two_resources(world: Any, node: Make, pod: Make) -> None:
-    """Teaches: with three resources it is the standard deviation."""
+def test_balance_of_more_than_two_resources_uses_the_standard_deviation(world: Any, node: Make, pod: Make) -> None:
     assert balance_of([0.5]) == 100
     assert balance_of([0.2, 0.6]) == 80
     assert balance_of([0.0, 0.5, 1.0]) == int((1 - (0.5 / 3) ** 0.5) * 100)

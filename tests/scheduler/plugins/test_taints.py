@@ -1,4 +1,4 @@
-"""TaintToleration, NodeUnschedulable and what bears what."""
+"""TaintToleration, NodeUnschedulable, and how tolerations match taints."""
 
 from __future__ import annotations
 
@@ -29,16 +29,14 @@ CORDON = {"key": "node.kubernetes.io/unschedulable", "operator": "Exists", "effe
         (Toleration(key="dedicated", operator="Surely", value="db"), False),
     ],
 )
-def test_a_toleration_bears_a_taint(toleration: Toleration, bears: bool) -> None:
-    """Teaches: an empty effect means every effect; an empty key with Exists means every taint."""
+def test_a_toleration_matches_a_taint(toleration: Toleration, bears: bool) -> None:
     assert tolerates(toleration, Taint(key="dedicated", value="db", effect="NoSchedule")) is bears
 
 
 @pytest.mark.parametrize("effect", ["NoSchedule", "NoExecute"])
-def test_a_taint_keeps_out_whoever_does_not_bear_it(
+def test_a_taint_rejects_pods_that_do_not_tolerate_it(
     world: Any, node: Callable[..., Stored], pod: Callable[..., Stored], effect: str
 ) -> None:
-    """Teaches: no preemption helps against a taint."""
     one = world([node("n", taints=[DB | {"effect": effect}])])
     status = one.verdict(pod(), "n")
     assert (status.code, status.plugin) == (Code.UNSCHEDULABLE_AND_UNRESOLVABLE, "TaintToleration")
@@ -46,8 +44,9 @@ def test_a_taint_keeps_out_whoever_does_not_bear_it(
     assert one.verdict(pod(tolerations=[{"key": "dedicated", "operator": "Exists"}]), "n") is SUCCESS
 
 
-def test_soft_taints_cost_score(world: Any, node: Callable[..., Stored], pod: Callable[..., Stored]) -> None:
-    """Teaches: the node with the most of them gets nothing, one without all of it."""
+def test_prefer_no_schedule_taints_lower_the_score(
+    world: Any, node: Callable[..., Stored], pod: Callable[..., Stored]
+) -> None:
     spot, slow = ({"key": key, "effect": "PreferNoSchedule"} for key in ("spot", "slow"))
     one = world([node("none"), node("one", taints=[spot]), node("two", taints=[spot, slow])])
     assert one.weighted(pod(), "TaintToleration") == {"none": 300, "one": 150, "two": 0}
@@ -57,8 +56,8 @@ def test_soft_taints_cost_score(world: Any, node: Callable[..., Stored], pod: Ca
     assert one.weighted(bearing, "TaintToleration") == {"none": 300, "one": 300, "two": 0}
 
 
-def test_a_cordoned_node_takes_nobody_new(world: Any, node: Callable[..., Stored], pod: Callable[..., Stored]) -> None:
-    """Teaches: spec.unschedulable works before the taint is there; who bears the taint gets in."""
+def test_a_cordoned_node_rejects_new_pods(world: Any, node: Callable[..., Stored], pod: Callable[..., Stored]) -> None:
+    """spec.unschedulable applies before the taint is added. A Pod that tolerates the taint is accepted."""
     one = world([node("n", unschedulable=True)])
     status = one.verdict(pod(), "n")
     assert (status.plugin, status.reasons) == ("NodeUnschedulable", ("node(s) were unschedulable",))
@@ -66,10 +65,9 @@ def test_a_cordoned_node_takes_nobody_new(world: Any, node: Callable[..., Stored
 
 
 @pytest.mark.parametrize("name", ["TaintToleration", "NodeUnschedulable"])
-def test_hints_look_whether_the_node_opened(
+def test_hints_requeue_only_if_the_node_became_schedulable(
     world: Any, node: Callable[..., Stored], info: Callable[..., Any], name: str
 ) -> None:
-    """Teaches: a node that was open before cannot be what the Pod waited for."""
     plugin = world([]).plugin(name)
     shut = node("n", taints=[DB]) if name == "TaintToleration" else node("n", unschedulable=True)
     shut, still_shut, open_ = (made.view(Node) for made in (shut, shut, node("n")))
@@ -80,8 +78,7 @@ def test_hints_look_whether_the_node_opened(
     assert not hint(info(), shut, still_shut)
 
 
-def test_a_toleration_helps_only_its_own_pod(world: Any, info: Callable[..., Any]) -> None:
-    """Teaches: updates of other Pods' specs are none of a Pod's business."""
+def test_a_new_toleration_requeues_only_the_updated_pod(world: Any, info: Callable[..., Any]) -> None:
     one = world([])
     taint, cordon = (
         one.plugin(name).is_schedulable_after_toleration for name in ("TaintToleration", "NodeUnschedulable")

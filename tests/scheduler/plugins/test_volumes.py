@@ -1,4 +1,4 @@
-"""Volumes keep Pods to certain nodes: bindings, zones, limits, disks that cannot be shared."""
+"""Volumes restrict Pods to certain nodes: bindings, zones, limits, and disks that cannot be shared."""
 
 from __future__ import annotations
 
@@ -52,16 +52,14 @@ def two(world: Any, node: Make) -> Any:
     return world([node("n1", labels={ZONE: "a"}), node("n2", labels={ZONE: "b"})])
 
 
-def test_a_bound_volume_is_used_where_it_can_be_reached(two: Any, pod: Make) -> None:
-    """Teaches: a local volume ties its Pod to a node for good."""
+def test_a_bound_pv_restricts_the_pod_to_nodes_that_can_access_it(two: Any, pod: Make) -> None:
     two.know(claim("data", volume="local"), volume("local", node="n1"))
     new = pod(**mounting("data"))
     assert two.verdict(new, "n1") is SUCCESS
     assert two.verdict(new, "n2").reasons == ("node(s) didn't match PersistentVolume's node affinity",)
 
 
-def test_a_claim_that_waits_needs_a_volume_that_the_node_reaches(two: Any, pod: Make) -> None:
-    """Teaches: two claims of one Pod cannot share a volume; without a provisioner there is no other."""
+def test_a_wait_for_first_consumer_pvc_needs_a_pv_that_the_node_can_access(two: Any, pod: Make) -> None:
     two.know(storage_class("local"), volume("v1", node="n1", storageClassName="local"))
     two.know(claim("data", storageClassName="local"), claim("more", storageClassName="local"))
     no_volume = ("node(s) didn't find available persistent volumes to bind",)
@@ -70,8 +68,7 @@ def test_a_claim_that_waits_needs_a_volume_that_the_node_reaches(two: Any, pod: 
     assert two.verdict(pod(**mounting("data", "more")), "n1").reasons == no_volume
 
 
-def test_a_volume_that_names_the_claim_is_its_only_choice(two: Any, pod: Make) -> None:
-    """Teaches: else the claim would get a second volume on another node."""
+def test_a_pv_that_is_pre_bound_to_the_pvc_is_the_only_candidate(two: Any, pod: Make) -> None:
     kept = volume("kept", node="n1", storageClassName="local", claimRef={"namespace": "default", "name": "data"})
     two.know(storage_class("local"), kept, volume("free", node="n2", storageClassName="local"))
     two.know(claim("data", storageClassName="local"), claim("other", storageClassName="local"))
@@ -79,8 +76,7 @@ def test_a_volume_that_names_the_claim_is_its_only_choice(two: Any, pod: Make) -
     assert [two.verdict(pod(**mounting("other")), node) is SUCCESS for node in ("n1", "n2")] == [False, True]
 
 
-def test_a_provisioner_makes_volumes_where_its_class_allows(two: Any, pod: Make) -> None:
-    """Teaches: allowedTopologies are part of the decision."""
+def test_provisioning_respects_the_allowed_topologies_of_the_storage_class(two: Any, pod: Make) -> None:
     allowed = [{"matchLabelExpressions": [{"key": ZONE, "values": ["b"]}]}]
     two.know(storage_class("cloud", "csi.example.com", allowedTopologies=allowed))
     two.know(claim("data", storageClassName="cloud"))
@@ -96,8 +92,8 @@ def capacity(name: str, zone: str, size: str, most: str = "") -> dict[str, Any]:
     return head | {"metadata": metadata, "storageClassName": "cloud", "nodeTopology": topology} | told
 
 
-def test_a_driver_that_tells_its_capacity_is_not_asked_for_more(two: Any, pod: Make) -> None:
-    """Teaches: CSIStorageCapacity counts only if the CSIDriver says so; the largest volume counts before the sum."""
+def test_a_node_without_enough_csi_storage_capacity_is_rejected(two: Any, pod: Make) -> None:
+    """This applies only if the CSIDriver sets storageCapacity. maximumVolumeSize overrides capacity."""
     driver = {"apiVersion": "storage.k8s.io/v1", "kind": "CSIDriver", "metadata": {"name": "csi.example.com"}}
     two.know(storage_class("cloud", "csi.example.com"), claim("data", storageClassName="cloud"))
     two.know(capacity("a", "a", "100Gi", "512Mi"), capacity("b", "b", "1Gi"))
@@ -110,23 +106,21 @@ def test_a_driver_that_tells_its_capacity_is_not_asked_for_more(two: Any, pod: M
     assert [hint(None, *pair) for pair in ((None, small), (small, large), (large, small))] == [True, True, False]
 
 
-def test_a_claim_that_names_its_volume_is_the_volume_controllers_business(two: Any, pod: Make) -> None:
-    """Teaches: a claim bound by half is waited for, whatever its class."""
+def test_a_pvc_with_a_volume_name_counts_as_unbound_immediate_until_it_is_bound(two: Any, pod: Make) -> None:
     half = claim("data", storageClassName="local", volumeName="v1")
     two.know(storage_class("local"), volume("v1", node="n1", storageClassName="local"), half)
     decision = two.schedule(pod(**mounting("data")))
     assert decision.diagnosis.pre_filter_message == "pod has unbound immediate PersistentVolumeClaims"
 
 
-def test_old_volumes_say_their_zone_in_a_label(two: Any, pod: Make) -> None:
-    """Teaches: "a__c" is two zones; the beta name of the label means the same."""
+def test_zone_labels_of_a_pv_restrict_the_nodes(two: Any, pod: Make) -> None:
+    """The value "a__c" means two zones. The beta label has the same meaning."""
     two.know(claim("data", volume="v"), volume("v", {"failure-domain.beta.kubernetes.io/zone": "a__c"}))
     assert two.verdict(pod(**mounting("data")), "n1") is SUCCESS
     assert two.verdict(pod(**mounting("data")), "n2").reasons == ("node(s) had no available volume zone",)
 
 
-def test_a_driver_attaches_so_many_volumes_to_a_node(two: Any, pod: Make) -> None:
-    """Teaches: a volume counts once, however many Pods of the node use it."""
+def test_the_attach_limit_of_a_csi_driver_is_enforced(two: Any, pod: Make) -> None:
     driver = {"name": "csi.example.com", "nodeID": "n1", "allocatable": {"count": 1}}
     csi_node = {"apiVersion": "storage.k8s.io/v1", "kind": "CSINode", "metadata": {"name": "n1"}}
     two.know({**csi_node, "spec": {"drivers": [driver]}})
@@ -140,8 +134,9 @@ def test_a_driver_attaches_so_many_volumes_to_a_node(two: Any, pod: Make) -> Non
     assert two.verdict(pod(**mounting("two")), "n2") is SUCCESS
 
 
-def test_a_volume_that_is_still_attached_takes_its_place(two: Any, pod: Make, info: Callable[..., Any]) -> None:
-    """Teaches: when the last Pod is gone the volume is not yet; its detachment is news for who waits for room."""
+def test_a_volume_that_is_still_attached_counts_against_the_limit(
+    two: Any, pod: Make, info: Callable[..., Any]
+) -> None:
     driver = {"name": "csi.example.com", "nodeID": "n1", "allocatable": {"count": 1}}
     csi_node = {"apiVersion": "storage.k8s.io/v1", "kind": "CSINode", "metadata": {"name": "n1"}}
     attachment = {"apiVersion": "storage.k8s.io/v1", "kind": "VolumeAttachment", "metadata": {"name": "a"}}
@@ -159,16 +154,15 @@ def test_a_volume_that_is_still_attached_takes_its_place(two: Any, pod: Make, in
     assert [detached(each, None, None) for each in (info(**mounting("new")), info())] == [True, False]
 
 
-def test_nobody_asks_about_preemption_where_a_claim_is_unbound(two: Any, pod: Make) -> None:
-    """Teaches: a plugin that rejects the Pod for good ends the cycle; a later one then misses its own notes."""
+def test_preemption_is_not_tried_for_a_pod_with_an_unbound_pvc(two: Any, pod: Make) -> None:
+    """As upstream, the message ends with "not found": the PreFilter of DynamicResources did not run."""
     two.know(claim("data"))
     assert two.message(pod(**mounting("data"))) == (
         "0/2 nodes are available: pod has unbound immediate PersistentVolumeClaims. not found"
     )
 
 
-def test_a_claim_of_one_pod_keeps_all_others_out_everywhere(two: Any, pod: Make) -> None:
-    """Teaches: ReadWriteOncePod is not about nodes."""
+def test_a_read_write_once_pod_pvc_in_use_blocks_other_pods_on_all_nodes(two: Any, pod: Make) -> None:
     two.know(claim("data", volume="v", accessModes=["ReadWriteOncePod"]), volume("v"))
     two.place(pod("old", node="n1", **mounting("data")))
     two.refresh()
@@ -188,8 +182,8 @@ def test_a_claim_of_one_pod_keeps_all_others_out_everywhere(two: Any, pod: Make)
         ({"rbd": {"monitors": ["a", "b"], "image": "i"}}, {"rbd": {"monitors": ["b"], "image": "i"}}, False),
     ],
 )
-def test_a_disk_is_on_a_node_once(two: Any, pod: Make, one: Any, other: Any, fits: bool) -> None:
-    """Teaches: unless all who use it only read, where its sort allows that."""
+def test_two_pods_on_a_node_cannot_share_a_disk(two: Any, pod: Make, one: Any, other: Any, fits: bool) -> None:
+    """Some volume types allow sharing if all mounts are read-only."""
     two.place(pod("old", node="n1", volumes=[{"name": "d", **one}]))
     two.refresh()
     status = two.verdict(pod(volumes=[{"name": "d", **other}]), "n1")
@@ -198,8 +192,7 @@ def test_a_disk_is_on_a_node_once(two: Any, pod: Make, one: Any, other: Any, fit
         assert status.reasons == ("node(s) had no available disk",)
 
 
-def test_a_claim_of_an_ephemeral_volume_must_be_there_and_belong_to_the_pod(two: Any, pod: Make) -> None:
-    """Teaches: its name is that of the Pod and the volume; another claim of that name will not do."""
+def test_the_pvc_of_an_ephemeral_volume_must_exist_and_be_owned_by_the_pod(two: Any, pod: Make) -> None:
     new = pod("web", volumes=[{"name": "tmp", "ephemeral": {"volumeClaimTemplate": {}}}])
     assert "waiting for ephemeral volume controller to create the persistentvolumeclaim" in two.message(new)
     two.know(claim("web-tmp", volume="v"))
@@ -208,7 +201,6 @@ def test_a_claim_of_an_ephemeral_volume_must_be_there_and_belong_to_the_pod(two:
 
 @pytest.mark.cluster(nodes=2)
 async def test_the_scheduler_binds_the_volume_of_the_node_that_it_chose(cluster: SimCluster) -> None:
-    """Teaches: with local volumes it is the volume that decides on the node."""
     await cluster.apply(storage_class("local"))
     for name, place in (("v1", "node-1"), ("v2", "node-2")):
         await cluster.apply(volume(name, node=place, storageClassName="local", hostPath={"path": "/data"}))
@@ -227,8 +219,8 @@ async def test_the_scheduler_binds_the_volume_of_the_node_that_it_chose(cluster:
     assert phases == {"v1": "Available", "v2": "Bound"}
 
 
-async def test_a_provisioner_that_gives_up_sends_the_pod_back() -> None:
-    """Teaches: the node is told in an annotation; a provisioner takes it away to say that it cannot."""
+async def test_a_provisioning_failure_requeues_the_pod() -> None:
+    """The provisioner reports the failure by removing the selected-node annotation."""
     async with SimCluster(1) as cluster:
         await cluster.apply(storage_class("cloud", "csi.nobody.example"))
         wanted = claim("data", storageClassName="cloud")

@@ -1,4 +1,4 @@
-"""Disruption budgets in preemption."""
+"""PodDisruptionBudgets in preemption."""
 
 from __future__ import annotations
 
@@ -26,20 +26,19 @@ def violating(pods: list[PodInfo], *budgets: Stored) -> list[str]:
     return [pod.name for pod in filter_pods_with_pdb_violation(pods, read_budgets(budgets))[0]]
 
 
-def test_so_many_pods_as_the_budget_allows_may_go(info: Make) -> None:
-    """Teaches: a budget counts Pods in the order in which they would leave."""
+def test_victims_beyond_the_allowed_disruptions_violate_the_pdb(info: Make) -> None:
     pods = [info(name, labels={"app": "web"}) for name in ("a", "b", "c")] + [info("other", labels={"app": "db"})]
     assert violating(pods, budget(WEB, 1)) == ["b", "c"]
 
 
-def test_a_pod_that_is_charged_already_costs_nothing(info: Make) -> None:
-    """Teaches: disruptedPods lists evictions that the budget's controller has not seen through yet."""
+def test_a_pod_in_disrupted_pods_is_not_counted_again(info: Make) -> None:
+    """disruptedPods lists evictions that the disruption controller has not observed yet."""
     pods = [info(name, labels={"app": "web"}) for name in ("a", "b")]
     assert violating(pods, budget(WEB, 1, {"a": "2026-01-01T00:00:00Z"})) == []
 
 
-def test_a_budget_that_selects_nothing_or_everything_or_nonsense_protects_nobody(info: Make) -> None:
-    """Teaches: to preemption, unlike to eviction, an empty selector matches nothing."""
+def test_a_pdb_with_a_missing_empty_or_invalid_selector_protects_no_pod(info: Make) -> None:
+    """Unlike eviction, preemption treats an empty selector as matching nothing."""
     pods = [info("a", labels={"app": "web"})]
     nonsense = {"matchExpressions": [{"key": "app", "operator": "Like", "values": ["w"]}]}
     assert violating(pods, budget(None, 0), budget({}, 0), budget(nonsense, 0)) == []

@@ -1,4 +1,4 @@
-"""Who has to leave, and of which node."""
+"""How preemption selects the victims and the node."""
 
 from __future__ import annotations
 
@@ -38,8 +38,7 @@ def cpu(name: str, amount: str, priority: int = 0, **kwargs: Any) -> Stored:
     return make_pod(name, requests={"cpu": amount}, priority=priority, **kwargs)
 
 
-def test_no_more_pods_leave_than_must() -> None:
-    """Teaches: all of lower priority are taken off first, and put back as long as the Pod still fits."""
+def test_only_as_many_victims_as_necessary_are_selected() -> None:
     pods = [cpu("small", "1", node="n"), cpu("big", "2", node="n"), cpu("mid", "1", 5, node="n")]
     world = World([make_node("n", cpu="4")], pods)
     found = on_node(world, cpu("new", "2", 10))
@@ -48,38 +47,33 @@ def test_no_more_pods_leave_than_must() -> None:
     assert "mid" in [pod.name for pod in found.spared]
 
 
-def test_nobody_of_equal_priority_is_a_victim() -> None:
-    """Teaches: preemption goes strictly downwards, or two Pods would chase each other for ever."""
+def test_a_pod_of_equal_priority_is_never_a_victim() -> None:
     world = World([make_node("n", cpu="1")], [cpu("peer", "1", 10, node="n")])
     assert on_node(world, cpu("new", "1", 10)) is NO_VICTIMS
 
 
-def test_a_node_that_would_still_not_do_says_why() -> None:
-    """Teaches: the text after "preemption:" is that of the filters with everybody of lower priority gone."""
+def test_a_node_that_does_not_fit_after_preemption_reports_the_filter_reason() -> None:
     world = World([make_node("n", cpu="2")], [cpu("peer", "1", 10, node="n"), cpu("low", "1", node="n")])
     status = on_node(world, cpu("new", "2", 10))
     assert isinstance(status, Status)
     assert (status.code, status.reasons) == (Code.UNSCHEDULABLE, ("Insufficient cpu",))
 
 
-def test_room_that_another_pod_is_promised_does_not_count() -> None:
-    """Teaches: who preempted first gets the place, though it is not bound yet."""
+def test_resources_reserved_for_a_nominated_pod_are_not_available() -> None:
     world = World([make_node("n", cpu="2")], [cpu("low", "2", node="n")])
     world.framework.nominator.nominate(world.place_nowhere(cpu("first", "2", 10)), "n")
     assert isinstance(on_node(world, cpu("second", "1", 10)), Status)
     assert victims(on_node(world, cpu("higher", "1", 11))) == ["low"]
 
 
-def test_the_search_stops_at_so_many_candidates() -> None:
-    """Teaches: in a big cluster a good enough node soon is better than the best one late."""
+def test_the_search_stops_at_the_candidate_limit() -> None:
     nodes = [make_node(f"n{number}", cpu="1") for number in range(9)]
     world = World(nodes, [cpu(f"low{number}", "1", node=f"n{number}") for number in range(9)])
     found = search(world, cpu("new", "1", 10)).run(world.snapshot.nodes, offset=7, wanted=3)
     assert [candidate.node for candidate in found.candidates] == ["n7", "n8", "n0"]
 
 
-def test_what_is_remembered_of_a_node_holds_until_it_or_its_pods_change() -> None:
-    """Teaches: the next Pod of the same shape gets the same answer without another dry run."""
+def test_a_cached_dry_run_is_valid_until_the_node_or_its_pods_change() -> None:
     world, new = World([make_node("n", cpu="2")], [cpu("low", "2", node="n")]), cpu("new", "1", 10)
     memo: Memo = {}
 
@@ -98,8 +92,7 @@ def test_what_is_remembered_of_a_node_holds_until_it_or_its_pods_change() -> Non
     assert victim().name == "other"
 
 
-def test_what_is_remembered_of_a_node_holds_until_others_are_promised_it() -> None:
-    """Teaches: whoever preempted first keeps the place, also from those who asked before and ask again."""
+def test_a_cached_dry_run_is_invalid_after_another_pod_is_nominated() -> None:
     world, new = World([make_node("n", cpu="2")], [cpu("low", "2", node="n")]), cpu("new", "1", 10)
     memo: Memo = {}
 
@@ -126,8 +119,8 @@ def best(*candidates: Candidate) -> list[str]:
     return [each.node for each in best_candidates(candidates)]
 
 
-def test_the_node_is_chosen_by_what_it_costs() -> None:
-    """Teaches: budgets first, then the most important victim, the sum, the number, and only then the age."""
+def test_the_node_with_the_least_costly_victims_is_chosen() -> None:
+    """The criteria, in order: PDB violations, highest priority, sum of priorities, victim count, start time."""
     low, mid, minus = cpu("low", "1", 1), cpu("mid", "1", 2), cpu("minus", "1", -5)
     assert best(candidate("a", low, violations=1), candidate("b", mid)) == ["b"]
     assert best(candidate("a", mid), candidate("b", low, low)) == ["b"]
@@ -142,10 +135,9 @@ PODS = st.lists(st.tuples(st.integers(1, 4), st.integers(0, 3)), max_size=8)
 
 @settings(max_examples=60, deadline=None)
 @given(pods=PODS, asks=st.integers(1, 8), priority=st.integers(0, 4))
-def test_whoever_is_evicted_was_lower_and_the_pod_fits_then(
+def test_victims_have_lower_priority_and_the_pod_fits_without_them(
     pods: list[tuple[int, int]], asks: int, priority: int
 ) -> None:
-    """Teaches: two promises of preemption, on any node: never an equal or higher Pod, never in vain."""
     placed = [cpu(f"p{n}", str(size), level, node="n") for n, (size, level) in enumerate(pods)]
     world, new = World([make_node("n", cpu="8")], placed), cpu("new", str(asks), priority)
     found = on_node(world, new)

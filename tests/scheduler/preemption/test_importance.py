@@ -21,25 +21,22 @@ def names(pods: list[PodInfo]) -> list[str]:
     return [pod.name for pod in pods]
 
 
-def test_priority_counts_first_and_then_who_runs_longer(pod: MakePod) -> None:
-    """Teaches: the Pod that was started last has the least to lose."""
+def test_pods_are_sorted_by_priority_and_then_by_start_time(pod: MakePod) -> None:
     pods = [started(pod, "late", NOON), started(pod, "early", MORNING), started(pod, "high", NOON, priority=5)]
     assert names(sort_by_importance(pods)) == ["high", "early", "late"]
 
 
 def test_pods_that_have_not_started_come_in_reverse_order(pod: MakePod) -> None:
-    """Teaches: "not started" is read as "starts now", and now is later at every look; recordings show the effect."""
+    """Upstream uses the current time for them, which is later at each call. Recordings show this order."""
     pods = [started(pod, name, "") for name in ("a", "b", "c")]
     assert names(sort_by_importance([*pods, started(pod, "running", NOON)])) == ["running", "c", "b", "a"]
 
 
-def test_many_equals_come_out_in_the_same_order_as_few(pod: MakePod) -> None:
-    """Teaches: a sort may not depend on how much there is to sort."""
+def test_ties_are_ordered_the_same_in_short_and_long_lists(pod: MakePod) -> None:
     pods = [started(pod, f"p{number:02}", "") for number in range(20)]
     assert names(sort_by_importance(pods)) == [f"p{number:02}" for number in reversed(range(20))]
 
 
-def test_the_start_that_counts_is_that_of_the_highest_victims(pod: MakePod) -> None:
-    """Teaches: between nodes, young Pods of the highest priority are taken rather than old ones."""
+def test_the_earliest_start_time_considers_only_the_highest_priority_victims(pod: MakePod) -> None:
     victims = [started(pod, "a", NOON, priority=3), started(pod, "b", MORNING, priority=1)]
     assert get_earliest_pod_start_time(victims) == NOON

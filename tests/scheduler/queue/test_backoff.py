@@ -40,17 +40,16 @@ def waiting() -> Waiting:
 def test_backoff_doubles_up_to_ten_seconds(
     waiting: Waiting, info: Callable[..., PodInfo], failures: int, seconds: int
 ) -> None:
-    """Teaches: who fails often is asked less often, but never forgotten."""
     assert waiting.ends(waiting.fail(info(), at=100, rejections=failures)) == 100 + seconds
 
 
-def test_errors_in_a_row_count_instead_of_rejections(waiting: Waiting, info: Callable[..., PodInfo]) -> None:
-    """Teaches: a broken apiserver is not the Pod's fault, yet it must not be hammered."""
+def test_consecutive_errors_determine_the_backoff_instead_of_rejections(
+    waiting: Waiting, info: Callable[..., PodInfo]
+) -> None:
     assert waiting.ends(waiting.fail(info(), at=0, rejections=4, errors=1)) == 1
 
 
 def test_backoff_ends_on_whole_seconds(waiting: Waiting, info: Callable[..., PodInfo]) -> None:
-    """Teaches: Pods that failed within one second come back together, the important ones first."""
     low = waiting.fail(info("low"), at=5.1, rejections=1)
     high = waiting.fail(info("high", priority=7), at=5.9, rejections=1)
     waiting.now_ns = round(6.999 * NANOSECONDS_PER_SECOND)
@@ -61,8 +60,9 @@ def test_backoff_ends_on_whole_seconds(waiting: Waiting, info: Callable[..., Pod
     assert waiting.queue.next_ns() is None
 
 
-def test_only_rejected_pods_may_be_taken_early(waiting: Waiting, info: Callable[..., PodInfo]) -> None:
-    """Teaches: an idle scheduler need not let a Pod wait, unless the trouble is its own."""
+def test_only_rejected_pods_can_be_popped_before_their_backoff_ends(
+    waiting: Waiting, info: Callable[..., PodInfo]
+) -> None:
     rejected = waiting.fail(info("rejected"), at=0, rejections=3)
     failed = waiting.fail(info("failed"), at=0, errors=1)
     assert (rejected.place, failed.place) == (Place.BACKOFF, Place.ERROR_BACKOFF)
@@ -71,8 +71,7 @@ def test_only_rejected_pods_may_be_taken_early(waiting: Waiting, info: Callable[
     assert len(waiting.queue) == 1
 
 
-def test_a_pod_can_be_taken_out(waiting: Waiting, info: Callable[..., PodInfo]) -> None:
-    """Teaches: a deleted Pod leaves no trace in the queue."""
+def test_a_pod_can_be_removed_from_the_backoff_queue(waiting: Waiting, info: Callable[..., PodInfo]) -> None:
     for queued in (waiting.fail(info("a"), at=0, rejections=1), waiting.fail(info("b"), at=0, errors=1)):
         waiting.queue.remove(queued)
     waiting.now_ns = 100 * NANOSECONDS_PER_SECOND

@@ -8,8 +8,7 @@ from kubesim.scheduler.queue.in_flight import InFlight
 ADD, LABEL, TAINT = ClusterEvent.NODE_ADD, ClusterEvent.NODE_LABEL, ClusterEvent.NODE_TAINT
 
 
-def test_a_pod_misses_what_happens_after_it_left() -> None:
-    """Teaches: the event that helps may come while the decision against the Pod is being made."""
+def test_events_are_recorded_for_a_pod_while_it_is_in_flight() -> None:
     in_flight = InFlight()
     in_flight.record(ADD, None, 1)  # Nobody is under way: nobody misses it.
     in_flight.start("a")
@@ -21,8 +20,7 @@ def test_a_pod_misses_what_happens_after_it_left() -> None:
     assert list(in_flight.missed("stranger")) == []
 
 
-def test_events_are_forgotten_once_everybody_who_missed_them_is_back() -> None:
-    """Teaches: a log needs an end, or it grows for ever."""
+def test_events_are_dropped_when_no_in_flight_pod_needs_them() -> None:
     in_flight = InFlight()
     in_flight.start("a")
     in_flight.record(ADD, None, 1)

@@ -1,4 +1,4 @@
-"""Promises of nodes."""
+"""Nominated nodes."""
 
 from __future__ import annotations
 
@@ -17,8 +17,7 @@ def promised(info: Make, name: str, node: str, **kwargs: Any) -> PodInfo:
     return pod.renewed(stored)
 
 
-def test_a_pod_makes_way_for_its_equals_and_betters_but_not_for_itself(info: Make) -> None:
-    """Teaches: the place of a Pod that waits for its victims is not given to the next one of the same priority."""
+def test_a_nominated_pod_counts_against_other_pods_of_equal_or_lower_priority(info: Make) -> None:
     nominator, waiting = Nominator(), info("waiting", priority=10)
     nominator.nominate(waiting, "node-1")
     assert nominator.competing_pods(info("low", priority=0), "node-1") == [waiting]
@@ -28,8 +27,8 @@ def test_a_pod_makes_way_for_its_equals_and_betters_but_not_for_itself(info: Mak
     assert nominator.competing_pods(info("low"), "node-2") == []
 
 
-def test_a_promise_survives_an_update_that_does_not_know_of_it_yet(info: Make) -> None:
-    """Teaches: between the decision and its way back through the watch another update may arrive."""
+def test_a_nomination_survives_a_pod_update_that_does_not_include_it_yet(info: Make) -> None:
+    """Another update can arrive between the nomination and its watch event."""
     nominator, pod = Nominator(), info("web")
     nominator.nominate(pod, "node-1")
     nominator.update(pod, info("web", labels={"a": "b"}))
@@ -39,8 +38,7 @@ def test_a_promise_survives_an_update_that_does_not_know_of_it_yet(info: Make) -
     assert len(nominator) == 0
 
 
-def test_a_new_scheduler_reads_promises_from_status(info: Make) -> None:
-    """Teaches: what must survive a restart is in the API, not in memory."""
+def test_a_new_scheduler_reads_nominations_from_the_pod_status(info: Make) -> None:
     nominator = Nominator()
     nominator.add_from_status(promised(info, "web", "node-2"))
     assert [pod.name for pod in nominator.nominated_pods_for_node("node-2")] == ["web"]

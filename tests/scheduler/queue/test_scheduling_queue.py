@@ -1,4 +1,4 @@
-"""Who waits where, and what brings whom back. All times are virtual."""
+"""The scheduling queue: where Pods wait, and which events requeue them. All times are virtual."""
 
 from __future__ import annotations
 
@@ -35,8 +35,9 @@ async def reject(queue: SchedulingQueue, *plugins: str) -> QueuedPod:
     return queued
 
 
-async def test_priority_goes_before_age(sim: Simulation, make_queue: Any, info: Callable[..., PodInfo]) -> None:
-    """Teaches: PrioritySort is the order of the active queue; equals go by age, then by arrival."""
+async def test_pods_are_ordered_by_priority_then_age_then_arrival(
+    sim: Simulation, make_queue: Any, info: Callable[..., PodInfo]
+) -> None:
     queue = make_queue(sim)
     queue.add(info("first"))
     queue.add(info("second"))
@@ -47,17 +48,15 @@ async def test_priority_goes_before_age(sim: Simulation, make_queue: Any, info: 
 
 
 async def test_pop_waits_for_a_pod(sim: Simulation, make_queue: Any, info: Callable[..., PodInfo]) -> None:
-    """Teaches: an idle scheduler costs nothing."""
     queue = make_queue(sim)
     sim.loop.call_later(5, queue.add, info("late"))
     queued = await queue.pop()
     assert (queued.info.name, queued.attempts, sim.clock.now()) == ("late", 1, 5.0)
 
 
-async def test_an_event_that_helps_nobody_wakes_nobody(
+async def test_an_irrelevant_event_requeues_no_pod(
     sim: Simulation, make_queue: Any, info: Callable[..., PodInfo], node: Callable[..., Stored]
 ) -> None:
-    """Teaches: queueing hints; a Pod without room does not care for a node's labels."""
     queue = make_queue(sim)
     queue.add(info("big", requests={"cpu": "8"}))
     big = await reject(queue, FIT)
@@ -72,7 +71,6 @@ async def test_an_event_that_helps_nobody_wakes_nobody(
 async def test_an_idle_scheduler_does_not_wait_for_the_end_of_a_backoff(
     sim: Simulation, make_queue: Any, info: Callable[..., PodInfo], node: Callable[..., Stored]
 ) -> None:
-    """Teaches: back-off protects the others; without others there is nothing to protect."""
     queue = make_queue(sim)
     queue.add(info("a"))
     await reject(queue, FIT)
@@ -81,8 +79,10 @@ async def test_an_idle_scheduler_does_not_wait_for_the_end_of_a_backoff(
     assert (queued.info.name, queued.attempts, sim.clock.now()) == ("a", 2, 0.0)
 
 
-async def test_an_error_waits_out_its_backoff(sim: Simulation, make_queue: Any, info: Callable[..., PodInfo]) -> None:
-    """Teaches: 1 s, 2 s, 4 s, 8 s, then 10 s; and the second in which a back-off ends still belongs to it."""
+async def test_a_pod_waits_for_its_full_backoff_after_an_error(
+    sim: Simulation, make_queue: Any, info: Callable[..., PodInfo]
+) -> None:
+    """The backoff is 1, 2, 4, 8, then 10 s. It also includes the whole second in which it ends."""
     queue = make_queue(sim)
     queue.add(info("a"))
     times = []
@@ -93,10 +93,10 @@ async def test_an_error_waits_out_its_backoff(sim: Simulation, make_queue: Any, 
     assert times == [0.0, 2.0, 5.0, 10.0, 19.0, 30.0, 41.0]
 
 
-async def test_nobody_is_forgotten_for_more_than_five_minutes(
+async def test_unschedulable_pods_are_retried_after_five_minutes(
     sim: Simulation, make_queue: Any, info: Callable[..., PodInfo]
 ) -> None:
-    """Teaches: hints may be wrong, so every 30 s those who waited for over 5 minutes are tried again."""
+    """Queueing hints can be wrong, so a flush every 30 s retries Pods that have waited over 5 minutes."""
     queue = make_queue(sim)
     await asyncio.sleep(10)
     queue.add(info("a"))
@@ -107,10 +107,10 @@ async def test_nobody_is_forgotten_for_more_than_five_minutes(
 
 
 @pytest.mark.parametrize(("rejected_at", "tried_at"), [(0, 330), (29.5, 330), (30, 360), (31, 360)])
-async def test_the_flush_comes_every_thirty_seconds(
+async def test_the_flush_runs_every_thirty_seconds(
     sim: Simulation, make_queue: Any, info: Callable[..., PodInfo], rejected_at: float, tried_at: float
 ) -> None:
-    """Teaches: five minutes must be over, not just full, when somebody looks."""
+    """A Pod must have waited more than five minutes. Exactly five minutes is not enough."""
     queue = make_queue(sim)
     await asyncio.sleep(rejected_at)
     queue.add(info("a"))
@@ -119,10 +119,9 @@ async def test_the_flush_comes_every_thirty_seconds(
     assert sim.clock.now() == tried_at
 
 
-async def test_rejections_add_up_while_others_are_served(
+async def test_the_backoff_grows_with_each_rejection(
     sim: Simulation, make_queue: Any, info: Callable[..., PodInfo], node: Callable[..., Stored]
 ) -> None:
-    """Teaches: the back-off of a rejected Pod is 1, 2, 4, 8, 10 s, whatever woke it; the flush is an attempt too."""
     queue, waits = make_queue(sim), []
     queue.add(info("a"))
     for _ in range(6):
@@ -133,8 +132,9 @@ async def test_rejections_add_up_while_others_are_served(
     assert waits == [1, 2, 4, 8, 10, 10]
 
 
-async def test_the_flush_opens_no_gate(sim: Simulation, make_queue: Any, info: Callable[..., PodInfo]) -> None:
-    """Teaches: one gate of two is still a gate, and patience does not open it."""
+async def test_the_flush_does_not_activate_a_gated_pod(
+    sim: Simulation, make_queue: Any, info: Callable[..., PodInfo]
+) -> None:
     queue = make_queue(sim)
     both, one = (info("a", schedulingGates=[{"name": name} for name in names]) for names in ("ab", "b"))
     queue.add(both)
@@ -148,7 +148,6 @@ async def test_the_flush_opens_no_gate(sim: Simulation, make_queue: Any, info: C
 async def test_a_gated_pod_is_not_tried_until_its_last_gate_is_gone(
     sim: Simulation, make_queue: Any, info: Callable[..., PodInfo], node: Callable[..., Stored]
 ) -> None:
-    """Teaches: scheduling gates keep a Pod out of the queue, whatever else happens."""
     queue = make_queue(sim)
     gated = info("a", schedulingGates=[{"name": "quota"}])
     queue.add(gated)
@@ -164,7 +163,6 @@ async def test_a_gated_pod_is_not_tried_until_its_last_gate_is_gone(
 async def test_an_event_during_the_attempt_is_not_missed(
     sim: Simulation, make_queue: Any, info: Callable[..., PodInfo], node: Callable[..., Stored]
 ) -> None:
-    """Teaches: the node may come while the Pod is being turned down for the lack of it."""
     queue = make_queue(sim)
     queue.add(info("a"))
     queued = await queue.pop()
@@ -174,10 +172,9 @@ async def test_an_event_during_the_attempt_is_not_missed(
     assert queued.place is Place.BACKOFF
 
 
-async def test_an_update_may_help_the_pod_itself(
+async def test_an_added_toleration_requeues_the_pod_but_an_annotation_does_not(
     sim: Simulation, make_queue: Any, info: Callable[..., PodInfo]
 ) -> None:
-    """Teaches: a toleration added to a waiting Pod is an event, too; a new annotation is none."""
     queue = make_queue(sim)
     before = info("a")
     after = info("a", tolerations=[{"key": "dedicated", "operator": "Exists"}])
@@ -189,10 +186,9 @@ async def test_an_update_may_help_the_pod_itself(
     assert (queued.place, queued.info) == (Place.BACKOFF, after)
 
 
-async def test_a_deleted_pod_is_gone_wherever_it_waited(
+async def test_a_deleted_pod_is_removed_from_every_queue(
     sim: Simulation, make_queue: Any, info: Callable[..., PodInfo]
 ) -> None:
-    """Teaches: nothing is scheduled that is not there."""
     queue = make_queue(sim)
     for name in ("unschedulable", "error", "active"):
         queue.add(info(name))
@@ -208,10 +204,9 @@ async def test_a_deleted_pod_is_gone_wherever_it_waited(
             await queue.pop()
 
 
-async def test_the_queue_remembers_why_a_pod_is_tried(
+async def test_the_queue_records_the_causes_of_an_attempt(
     sim: Simulation, make_queue: Any, info: Callable[..., PodInfo], node: Callable[..., Stored]
 ) -> None:
-    """Teaches: the cause of a placement is the Pod's creation and the event that made it possible."""
     queue = make_queue(sim)
     with because(7):
         queue.add(info("a"))
@@ -223,7 +218,6 @@ async def test_the_queue_remembers_why_a_pod_is_tried(
 
 
 async def test_done_forgets_the_pod(sim: Simulation, make_queue: Any, info: Callable[..., PodInfo]) -> None:
-    """Teaches: a Pod on its way to a node is the cache's business, not the queue's."""
     queue = make_queue(sim)
     queue.add(info("a"))
     queued = await queue.pop()

@@ -6,14 +6,12 @@ from kubesim.serve.bridge.address import AddressError, parse_address
 
 
 def test_a_url_names_broker_prefix_and_user() -> None:
-    """Teaches: one URL, handed to a whole class, says everything."""
     address = parse_address("mqtt://ada:secret@broker.example:1884/school/room-3/", {})
     assert (address.host, address.port, address.prefix) == ("broker.example", 1884, "school/room-3/")
     assert (address.username, address.password, address.tls) == ("ada", "secret", False)
 
 
 def test_the_password_may_come_from_the_environment_and_is_never_shown() -> None:
-    """Teaches: a process list is no place for a password."""
     address = parse_address("mqtts://ada@broker/room", {"KUBESIM_MQTT_PASSWORD": "secret"})
     assert (address.password, address.port) == ("secret", 8883)
     assert "secret" not in f"{address} {address!r}"
@@ -35,13 +33,11 @@ def test_the_password_may_come_from_the_environment_and_is_never_shown() -> None
     ],
 )
 def test_a_url_that_names_no_broker_is_refused(url: str, sentence: str) -> None:
-    """Teaches: an error says what is wrong and what to write, and never shows the password."""
     with pytest.raises(AddressError) as refused:
         parse_address(url, {})
     assert str(refused.value) == sentence
 
 
-def test_certificates_that_cannot_be_read_are_told_at_once() -> None:
-    """Teaches: what would fail later is found before anything starts."""
+def test_unreadable_certificates_are_reported_immediately() -> None:
     with pytest.raises(AddressError, match=r"the certificates of mqtts://host:8883 \(/nowhere\.crt\) cannot be read"):
         parse_address("mqtts://host?cafile=/nowhere.crt", {}).tls_context()

@@ -1,4 +1,4 @@
-"""The connection against a real broker (amqtt), in wall time: sockets know no other."""
+"""The connection to a real broker (amqtt). The tests run in wall time because they use sockets."""
 
 from __future__ import annotations
 
@@ -91,9 +91,7 @@ async def closed(connection: Connection) -> int:
     return await asyncio.get_running_loop().run_in_executor(None, connection.close, SECONDS)
 
 
-def test_every_line_arrives_in_its_order_and_goodbye_is_said() -> None:
-    """Teaches: what is told over the bus is the recording, line by line."""
-
+def test_all_lines_arrive_in_order_and_the_bridge_goes_offline_on_close() -> None:
     async def main(port: int) -> None:
         async with broker(port), heard(port) as found:
 
@@ -120,9 +118,7 @@ def test_every_line_arrives_in_its_order_and_goodbye_is_said() -> None:
     in_wall_time(main)
 
 
-def test_a_broker_that_is_started_again_loses_no_line_that_waited() -> None:
-    """Teaches: lines wait for a broker that is away, and every state is said again to one that forgot it."""
-
+def test_a_broker_restart_loses_no_queued_line() -> None:
     async def main(port: int) -> None:
         log = []
         address = BrokerAddress("127.0.0.1", port, "room/")
@@ -147,9 +143,7 @@ def test_a_broker_that_is_started_again_loses_no_line_that_waited() -> None:
     in_wall_time(main)
 
 
-def test_a_command_comes_in_and_a_second_cluster_of_one_name_stays_out() -> None:
-    """Teaches: two clusters that wrote over each other's states would help nobody."""
-
+def test_commands_are_received_and_a_second_cluster_with_the_same_name_is_refused() -> None:
     async def main(port: int) -> None:
         commands: list[tuple[str, bytes]] = []
         failures: list[str] = []
@@ -170,9 +164,7 @@ def test_a_command_comes_in_and_a_second_cluster_of_one_name_stays_out() -> None
     in_wall_time(main)
 
 
-def test_a_screen_that_comes_late_sees_what_is() -> None:
-    """Teaches: retained messages are why a screen may be switched on at any time."""
-
+def test_a_late_subscriber_receives_the_retained_state() -> None:
     async def main(port: int) -> None:
         address, roster = BrokerAddress("127.0.0.1", port, "room/"), Roster("room/")
         connection = Connection(address, TOPICS)
@@ -190,8 +182,7 @@ def test_a_screen_that_comes_late_sees_what_is() -> None:
     in_wall_time(main)
 
 
-def test_a_connection_that_never_was_ends_when_it_is_asked_to() -> None:
-    """Teaches: the cluster never waits for a broker, not even at its end."""
+def test_a_connection_that_never_succeeded_can_be_closed() -> None:
     connection = Connection(BrokerAddress("127.0.0.1", free_port(), "room/"), TOPICS)
     connection.outbox.put(line(1))
     connection.start()
@@ -203,6 +194,6 @@ pytestmark = pytest.mark.filterwarnings("ignore::DeprecationWarning:amqtt", "ign
 
 
 def test_every_broker_must_accept_our_client_identifier() -> None:
-    """Teaches: MQTT promises that only of 1 to 23 letters and digits."""
+    """MQTT guarantees this only for identifiers of 1 to 23 letters and digits."""
     first, second = (client_identifier(f"4194304-2024011309000000000{digit}") for digit in "12")
     assert (first.isalnum(), len(first), first != second) == (True, 23, True)

@@ -16,8 +16,7 @@ def payloads(messages: list[Message]) -> list[bytes]:
     return [message.payload for message in messages]
 
 
-def test_of_a_state_only_the_latest_waits() -> None:
-    """Teaches: who comes late wants to know what is, not all that was."""
+def test_only_the_latest_value_of_a_state_is_queued() -> None:
     outbox = Outbox()
     for payload in (b"1", b"2", b"3"):
         outbox.put(state("nodes/a", payload))
@@ -25,7 +24,6 @@ def test_of_a_state_only_the_latest_waits() -> None:
 
 
 def test_beyond_its_bound_the_oldest_lines_are_dropped_and_counted() -> None:
-    """Teaches: a broker that is away costs lines, never memory, and how many is known."""
     outbox = Outbox(records_max=3)
     for number in range(5):
         outbox.put(line(number))
@@ -33,8 +31,7 @@ def test_beyond_its_bound_the_oldest_lines_are_dropped_and_counted() -> None:
     assert outbox.dropped == 2
 
 
-def test_what_was_not_acknowledged_goes_out_again_in_its_order() -> None:
-    """Teaches: at least once means that order must survive a repeat."""
+def test_unacknowledged_messages_are_resent_in_order() -> None:
     outbox = Outbox()
     for number in range(4):
         outbox.put(line(number))
@@ -43,8 +40,7 @@ def test_what_was_not_acknowledged_goes_out_again_in_its_order() -> None:
     assert payloads(outbox.take(10)) == [b"1", b"2", b"3"]
 
 
-def test_a_newer_state_is_not_overwritten_by_one_that_comes_back() -> None:
-    """Teaches: a retry must not undo what happened meanwhile."""
+def test_a_retry_does_not_overwrite_a_newer_state() -> None:
     outbox = Outbox()
     outbox.put(state("nodes/a", b"old"))
     taken = outbox.take(1)
@@ -53,8 +49,7 @@ def test_a_newer_state_is_not_overwritten_by_one_that_comes_back() -> None:
     assert payloads(outbox.take(10)) == [b"new"]
 
 
-def test_a_broker_that_forgot_is_told_every_state_that_still_is() -> None:
-    """Teaches: retained messages may die with a broker; the cluster knows them."""
+def test_only_states_that_still_exist_are_republished() -> None:
     outbox = Outbox()
     outbox.put(state("pods/a", b"1"))
     outbox.put(state("pods/b", b"1"))
@@ -65,8 +60,7 @@ def test_a_broker_that_forgot_is_told_every_state_that_still_is() -> None:
     assert (outbox.knows("pods/a"), outbox.knows("pods/b")) == (False, True)
 
 
-def test_only_news_for_an_empty_outbox_wakes_the_connection() -> None:
-    """Teaches: a thread is woken once, not once a message."""
+def test_only_a_message_for_an_empty_outbox_wakes_the_connection() -> None:
     woken = []
     outbox = Outbox(lambda: woken.append(1))
     for number in range(5):
@@ -74,8 +68,7 @@ def test_only_news_for_an_empty_outbox_wakes_the_connection() -> None:
     assert woken == [1]
 
 
-def test_a_state_that_no_broker_takes_is_not_said_again() -> None:
-    """Teaches: it is counted among what was lost."""
+def test_a_dropped_state_is_counted_and_not_republished() -> None:
     outbox = Outbox()
     outbox.put(state("pods/a", b"1"))
     (large,) = outbox.take(1)

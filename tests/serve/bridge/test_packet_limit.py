@@ -1,4 +1,4 @@
-"""A message that the broker never takes."""
+"""Messages that are too large for the broker."""
 
 from __future__ import annotations
 
@@ -13,8 +13,8 @@ def message(size: int, topic: str = "trace/ConfigMap") -> Message:
 SMALL, LARGE, LARGER = message(100), message(120_000), message(130_000)
 
 
-def test_what_ends_three_connections_is_not_sent_again() -> None:
-    """Teaches: a broker cannot say in MQTT 3.1.1 what is too large for it; what is larger still need not be tried."""
+def test_a_message_that_causes_three_disconnects_is_not_sent_again() -> None:
+    """In MQTT 3.1.1 a broker cannot report its size limit. Larger messages are not sent either."""
     limit = PacketLimit()
     for _ in range(3):
         assert limit.allows(LARGE)
@@ -22,8 +22,7 @@ def test_what_ends_three_connections_is_not_sent_again() -> None:
     assert [limit.allows(each) for each in (SMALL, LARGE, LARGER)] == [True, False, False]
 
 
-def test_a_message_that_got_through_later_was_not_the_reason() -> None:
-    """Teaches: a network that breaks now and then costs no message."""
+def test_a_message_that_is_delivered_later_does_not_count_as_too_large() -> None:
     limit = PacketLimit()
     for _ in range(5):
         limit.note_hung_up([LARGE])
@@ -32,7 +31,6 @@ def test_a_message_that_got_through_later_was_not_the_reason() -> None:
 
 
 def test_small_messages_are_never_too_large() -> None:
-    """Teaches: a broker that always hangs up has another reason, and nothing is lost by waiting."""
     limit = PacketLimit()
     for _ in range(5):
         limit.note_hung_up([SMALL])

@@ -17,8 +17,8 @@ from kubesim.serve.bridge.roster import Roster
     ("host", "status"),
     [("127.0.0.1:8088", 200), ("localhost:9000", 200), ("localhost", 200), ("example.com:8088", 403)],
 )
-def test_the_page_answers_only_to_the_names_of_this_machine(host: str, status: int) -> None:
-    """Teaches: a strange site may give its name this machine's address, and a browser would let it read."""
+def test_the_page_accepts_only_local_host_names(host: str, status: int) -> None:
+    """This protects against DNS rebinding."""
 
     async def main() -> None:
         roster = Roster("")
@@ -35,9 +35,7 @@ def test_the_page_answers_only_to_the_names_of_this_machine(host: str, status: i
         runner.run(main())
 
 
-def test_the_students_port_takes_posts_for_its_room_and_shows_nothing() -> None:
-    """Teaches: students see neither the page nor each other."""
-
+def test_the_student_port_accepts_posts_for_its_room_and_exposes_no_data() -> None:
     async def main() -> None:
         roster, post = Roster("room/"), {"cluster": "ada", "states": {"student": {"schema": 1, "goals": "odd"}}}
         async with TestClient(TestServer(post_handler("room/", roster))) as client:

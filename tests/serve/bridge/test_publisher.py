@@ -29,7 +29,6 @@ def states(outbox: Outbox) -> dict[str, dict[str, object]]:
 
 @pytest.mark.cluster(nodes=1)
 async def test_every_node_pod_and_component_has_a_retained_topic(cluster: SimCluster) -> None:
-    """Teaches: a lamp that is switched on late shines rightly at once."""
     _, outbox = publishing(cluster)
     await cluster.apply(POD)
     await cluster.run_for(5)
@@ -42,8 +41,7 @@ async def test_every_node_pod_and_component_has_a_retained_topic(cluster: SimClu
 
 
 @pytest.mark.cluster(nodes=1)
-async def test_what_is_gone_is_cleared_with_an_empty_message(cluster: SimCluster) -> None:
-    """Teaches: that is how MQTT forgets a retained message."""
+async def test_the_topic_of_a_deleted_object_is_cleared_with_an_empty_message(cluster: SimCluster) -> None:
     publisher, outbox = publishing(cluster)
     await cluster.apply(POD)
     await cluster.run_for(5)
@@ -56,8 +54,7 @@ async def test_what_is_gone_is_cleared_with_an_empty_message(cluster: SimCluster
 
 
 @pytest.mark.cluster(nodes=1)
-async def test_a_fault_is_a_line_of_the_trace_and_its_components_change(cluster: SimCluster) -> None:
-    """Teaches: the fault and what it did come in this order."""
+async def test_a_fault_publishes_a_trace_record_and_the_new_component_state(cluster: SimCluster) -> None:
     _, outbox = publishing(cluster)
     outbox.take(1000)
     cluster.faults.crash("node-1")

@@ -14,7 +14,6 @@ def heard(*messages: tuple[str, object]) -> Roster:
 
 
 def test_a_row_counts_what_is_ready_and_names_what_is_not() -> None:
-    """Teaches: thirty clusters fit on a screen if each is one line."""
     roster = heard(
         ("ada/bridge", {"schema": 1, "state": "online", "dropped": 0}),
         ("ada/nodes/node-1/status", {"schema": 1, "ready": "True"}),
@@ -31,8 +30,7 @@ def test_a_row_counts_what_is_ready_and_names_what_is_not() -> None:
     assert row["lastFault"] == "crash node-2"
 
 
-def test_what_is_no_message_of_ours_is_passed_over() -> None:
-    """Teaches: a bus is open to everybody."""
+def test_unrelated_messages_are_ignored() -> None:
     roster = Roster("room/")
     for payload in (b"{", b"[]", b"\xff", b'"x"'):
         roster.ingest("room/kubesim/ada/bridge", payload)
@@ -41,13 +39,11 @@ def test_what_is_no_message_of_ours_is_passed_over() -> None:
 
 
 def test_another_version_of_the_schema_is_counted_not_misread() -> None:
-    """Teaches: a format that may change says its version."""
     (row,) = heard(("ada/bridge", {"schema": 2, "state": "online"})).rows()
     assert (row["online"], row["otherSchema"]) == (False, 1)
 
 
-def test_fields_of_a_wrong_type_count_as_none() -> None:
-    """Teaches: one odd message must not end what thirty others are seen on."""
+def test_fields_of_the_wrong_type_do_not_break_the_roster() -> None:
     (row,) = heard(
         ("ada/bridge", {"schema": 1, "state": "online", "dropped": "many"}),
         ("ada/clock", {"schema": 1, "speed": "fast", "date": ["today"], "mode": None}),
@@ -56,8 +52,7 @@ def test_fields_of_a_wrong_type_count_as_none() -> None:
     assert (row["online"], row["dropped"], row["speed"], row["date"], row["mode"]) == (True, 0, 0, "['today']", "None")
 
 
-def test_pods_in_trouble_have_their_reason_and_a_machine_that_is_off_counts_once() -> None:
-    """Teaches: a teacher walks over for a typo in an image."""
+def test_failing_pods_show_their_reason_and_a_powered_off_node_is_listed_once() -> None:
     pod = {"schema": 1, "reason": "ImagePullBackOff", "owner": "ReplicaSet/web-5d9c"}
     dead = {"schema": 1, "host": "node-2", "state": "crashed"}
     roster = heard(
@@ -70,8 +65,8 @@ def test_pods_in_trouble_have_their_reason_and_a_machine_that_is_off_counts_once
     assert [row["troubles"] for row in roster.by_need()] == [["node-2 is off", "web (2): ImagePullBackOff"], []]
 
 
-def test_a_name_is_free_again_when_its_cluster_has_fallen_silent() -> None:
-    """Teaches: without a broker there is no last will."""
+def test_a_name_is_free_again_after_its_cluster_stops_reporting() -> None:
+    """Without a broker there is no MQTT last will."""
     roster = Roster("room/")
     first, second = ({"bridge": {"schema": 1, "state": "online", "instance": number}} for number in "12")
     assert roster.ingest_all("ada", first, 0) == ""

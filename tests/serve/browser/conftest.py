@@ -1,4 +1,4 @@
-"""Tabs without a browser."""
+"""Fixtures that run the browser version without a browser."""
 
 from __future__ import annotations
 

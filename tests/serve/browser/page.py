@@ -1,4 +1,4 @@
-"""Stands for the page and its worker, so that a tab is tested without a browser."""
+"""A fake of the page and its worker, for testing the browser version without a browser."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What a student sees first in the browser version, and that the tabs of an earlier release still open."""
+"""What a student sees first in the browser version, and that sessions saved by an earlier release still open."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ def test_the_lists_of_an_exercise_reach_the_page(visit: Visit, tmp_path: Path) -
     assert (prose["hints"], prose["because"]) == ([], [])
 
 
-def test_a_tab_of_the_first_class_that_5b634c66_saved_is_the_same_step(visit: Visit) -> None:
+def test_a_first_class_session_saved_by_5b634c66_opens_at_the_same_step(visit: Visit) -> None:
     kept = gzip.decompress((Path(__file__).parent / "stored" / "practice-pod.kept.gz").read_bytes())
     page = visit("practice/pod", kept)
     assert page.type("cat note") == "hi"

@@ -1,4 +1,4 @@
-"""Downloads and saved tabs of another build of kubesim. The files in stored/ were saved by commit 5b634c66."""
+"""Downloads and saved browser sessions of another build of kubesim. Commit 5b634c66 saved the files in stored/."""
 
 from __future__ import annotations
 
@@ -36,15 +36,13 @@ def edited_exercise(tmp_path: Path, old: str, new: str) -> Path:
     return file
 
 
-def test_a_download_of_an_older_build_is_solved_and_not_called_edited(tmp_path: Path) -> None:
-    """Teaches: the result comes from the replay, under any file name."""
+def test_a_download_of_an_older_build_is_solved_and_not_reported_as_edited(tmp_path: Path) -> None:
     renamed = shutil.copy(DOWNLOAD, tmp_path / "ana.json")
     code, said = call("run", renamed, "--shared", EXERCISE, "--quiet")
     assert (code, "Solved" in said, "edited" in said) == (0, True, False)
 
 
-def test_a_saved_tab_of_an_older_build_reopens_and_its_download_is_graded(visit: Visit) -> None:
-    """Teaches: one journal may have parts from two builds."""
+def test_a_saved_session_of_an_older_build_reopens_and_its_download_is_graded(visit: Visit) -> None:
     page = visit(kept=gzip.decompress((STORED / "wrong-port.kept.gz").read_bytes()))
     assert page.type("kubectl get configmap mine -o name; cat note") == "configmap/mine\nhi"
     page.type("kubectl delete service api; kubectl expose deployment api --port=80")
@@ -54,7 +52,7 @@ def test_a_saved_tab_of_an_older_build_reopens_and_its_download_is_graded(visit:
 
 
 def test_pod_names_and_edited_manifests_are_adapted_to_the_replay(visit: Visit, tmp_path: Path) -> None:
-    """Teaches: another seed stands for another build, which generates other names, UIDs and cluster IPs."""
+    """A different seed simulates another build, which generates different names, UIDs and cluster IPs."""
     page = visit(shared=pack_directory(EXERCISE))
     first, second = page.type("kubectl get pods -l app=api -o name").split()
     page.type(f"kubectl label {first}x\x7f tier=back")
@@ -72,17 +70,14 @@ def test_pod_names_and_edited_manifests_are_adapted_to_the_replay(visit: Visit, 
 
 
 def test_a_mistyped_pod_name_is_not_corrected(visit: Visit) -> None:
-    """Teaches: a replay that is exact without replacing names is the one that counts."""
     page = visit(shared=pack_directory(EXERCISE))
     page.type("kubectl delete pod api-bbbbbbbbbb-bbbbb --wait=false")
     replayed = replay(decode_journal(page.ask("journal").encode(), ""))
     assert (replayed.is_same, replayed.replaced_names) == (True, {})
 
 
-def test_a_restart_from_a_snapshot_keeps_what_was_lost_and_what_was_reached(
-    visit: Visit, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """Teaches: a reload neither undoes downtime nor turns a repair into a goal that held at the start."""
+def test_a_restart_from_a_snapshot_keeps_lost_and_reached_goals(visit: Visit, monkeypatch: pytest.MonkeyPatch) -> None:
+    """A reload must not undo downtime, or turn a fix into a goal that held from the start."""
     monkeypatch.setattr("kubesim.serve.browser.tab.REPLAYED_REVISIONS_MAX", 0)
     first = visit(shared=pack_directory(EXERCISE))
     first.type("kubectl scale deployment api --replicas=0; sleep 5; kubectl scale deployment api --replicas=2")
@@ -97,7 +92,6 @@ def test_a_restart_from_a_snapshot_keeps_what_was_lost_and_what_was_reached(
 
 @pytest.mark.slow
 def test_a_class_of_downloads_is_graded_by_the_teachers_goals(tmp_path: Path) -> None:
-    """Teaches: the goals in a download do not count, and a damaged file costs only its own grade."""
     exercise = edited_exercise(tmp_path, 'to: "http://api"', 'to: "http://api:81"')
     (students := tmp_path / "class").mkdir()
     (students / "ana_12_3456_wrong-port.tab-1.json").write_text(DOWNLOAD.read_text(), "utf-16")
@@ -109,7 +103,6 @@ def test_a_class_of_downloads_is_graded_by_the_teachers_goals(tmp_path: Path) ->
 
 
 def test_a_download_must_pass_the_durability_check(visit: Visit, tmp_path: Path) -> None:
-    """Teaches: labels on the Pods themselves are gone when the Pods are replaced."""
     page = visit(shared=pack_directory(EXERCISE))
     page.type("kubectl label pods -l app=api tier=back; kubectl delete service api")
     page.type("kubectl expose deployment api --port=80 --selector=tier=back")
@@ -119,8 +112,7 @@ def test_a_download_must_pass_the_durability_check(visit: Visit, tmp_path: Path)
     assert replay(journal, durable).sheet["goals"][0]["temporary"]
 
 
-def test_a_course_stands_for_its_exercises_and_practices(visit: Visit, tmp_path: Path) -> None:
-    """Teaches: a class that has worked through a course in the browser gets one table."""
+def test_grading_a_course_covers_its_exercises_and_practices(visit: Visit, tmp_path: Path) -> None:
     steps = [step for step in read_course("first-class").steps if not step.startswith("lesson/")]
     practice = next(step for step in steps if step.startswith("practice/"))
     (students := tmp_path / "class").mkdir()

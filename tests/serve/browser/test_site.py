@@ -50,8 +50,8 @@ def link_of(files: object) -> str:
 
 
 @pytest.mark.timeout(300)
-def test_a_tab_imports_nothing_that_a_browser_lacks() -> None:
-    """Teaches: no aiohttp, cryptography or libyaml. Import such a package in the function that needs it."""
+def test_the_browser_version_imports_nothing_that_a_browser_lacks() -> None:
+    """A browser has no aiohttp, cryptography or libyaml. Import such a package in the function that needs it."""
     done = subprocess.run([sys.executable, "-c", IMPORTS], capture_output=True, text=True, check=False)
     assert (done.returncode, done.stderr) == (0, "")
     there = {*sys.stdlib_module_names, *(name.replace("-", "_") for name in WHEELS), "yaml", "orjson", "kubesim"}
@@ -62,8 +62,8 @@ def test_a_tab_imports_nothing_that_a_browser_lacks() -> None:
     assert [name for name in imported if LEFT_OUT.fullmatch(f"{name.replace('.', '/')}.py")] == []
 
 
-def test_the_stand_in_has_all_of_orjson_that_is_used() -> None:
-    """Teaches: a new use of orjson needs a line there."""
+def test_the_orjson_replacement_has_everything_that_is_used() -> None:
+    """Any new use of orjson must be added to the replacement."""
     sources = b"".join(content for name, content in own_files().items() if name.endswith(".py"))
     assert set(re.findall(r"\borjson\.(?!py\b)(\w+)", sources.decode())) <= set(dir(orjson_on_msgspec))
 
@@ -74,15 +74,14 @@ def test_the_stand_in_has_all_of_orjson_that_is_used() -> None:
         SCALARS, lambda inner: st.lists(inner, max_size=3) | st.dictionaries(st.text(), inner, max_size=3), max_leaves=8
     )
 )
-def test_the_stand_in_writes_the_bytes_of_orjson(value: object) -> None:
-    """Teaches: hashes of templates, and so the names of Pods, depend on them."""
+def test_the_orjson_replacement_writes_the_same_bytes_as_orjson(value: object) -> None:
+    """Template hashes, and therefore Pod names, depend on these bytes."""
     for option in (0, orjson.OPT_SORT_KEYS, orjson.OPT_INDENT_2 | orjson.OPT_APPEND_NEWLINE):
         assert orjson_on_msgspec.dumps(value, option=option) == orjson.dumps(value, option=option)
     assert orjson_on_msgspec.loads(orjson.dumps(value)) == value
 
 
-def test_a_link_carries_a_folder_without_its_secrets_and_never_python(tmp_path: Path) -> None:
-    """Teaches: what a tab would refuse, `share` refuses before a class gets it."""
+def test_a_shared_link_omits_secrets_and_refuses_python_files(tmp_path: Path) -> None:
     folder = shutil.copytree(find_scenario("node-failure").parent, tmp_path / "node-failure")
     (folder / ".env").write_text("TOKEN=1")
     address, text = CliRunner().invoke(kubesim, ["share", str(folder), "--site", "https://a.test/k"]).stdout.split("=")
@@ -105,15 +104,15 @@ def test_a_link_carries_a_folder_without_its_secrets_and_never_python(tmp_path: 
     ],
     ids=range(5),
 )
-def test_a_bad_link_gets_a_sentence(tmp_path: Path, link: str, words: str) -> None:
-    """Teaches: nothing of it is written beside its place."""
+def test_an_invalid_link_is_an_error_and_writes_nothing_outside_its_directory(
+    tmp_path: Path, link: str, words: str
+) -> None:
     with pytest.raises(OpeningError, match=words):
         unpack(link, tmp_path / "place")
     assert {path.name for path in tmp_path.iterdir()} <= {"place"}
 
 
-def test_a_package_is_fetched_once_and_only_with_its_hash(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Teaches: after the first build no network is needed."""
+def test_a_package_is_fetched_once_and_verified_by_its_hash(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
     digest = sha256(b"right\n").hexdigest()
     with pytest.raises(SiteError, match="the downloaded a 1 does not have the expected SHA-256"):
@@ -124,7 +123,6 @@ def test_a_package_is_fetched_once_and_only_with_its_hash(tmp_path: Path, monkey
 
 
 def test_a_site_is_not_written_over_another_page(tmp_path: Path) -> None:
-    """Teaches: a wrong folder loses nothing."""
     (tmp_path / "index.html").write_text("mine")
     assert "is not a kubesim site" in CliRunner().invoke(kubesim, ["site", str(tmp_path)]).stderr
     assert [path.read_text() for path in tmp_path.iterdir()] == ["mine"]

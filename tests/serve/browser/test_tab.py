@@ -1,4 +1,4 @@
-"""A tab, natively: its terminal, its editor, what it keeps, and what a teacher makes of its download."""
+"""The browser version, run natively: its terminal, its editor, its saved state, and the grading of its download."""
 
 from __future__ import annotations
 
@@ -38,8 +38,7 @@ def graded(folder: Path, journal: str, *options: str) -> tuple[int, str]:
     return (2, str(result.exception)) if result.exception else (result.return_value, result.output)
 
 
-def test_a_lesson_is_taken_over_with_the_very_objects_of_its_film(visit: Visit) -> None:
-    """Teaches: nothing is carried from the film to the cluster but a number of seconds."""
+def test_taking_over_a_lesson_gives_the_same_objects_as_its_recording(visit: Visit) -> None:
     filmed = []
 
     def look_later(cluster: SimCluster) -> None:
@@ -52,8 +51,7 @@ def test_a_lesson_is_taken_over_with_the_very_objects_of_its_film(visit: Visit) 
     assert page.ask("do/lesson")["lines"]
 
 
-def test_after_a_reload_even_a_running_command_goes_on(visit: Visit) -> None:
-    """Teaches: inputs with their times are the whole state, whatever the page has looked at meanwhile."""
+def test_a_running_command_continues_after_a_reload(visit: Visit) -> None:
     page = visit()
     page.ask("follow", place=page.ask("cluster")["place"])
     page.type("kubectl create deployment web --image=nginx --replicas=2; export A=kept")
@@ -69,10 +67,10 @@ def test_after_a_reload_even_a_running_command_goes_on(visit: Visit) -> None:
     assert any("node-2" in line["text"] for news in page.all("news") for line in news["lines"])
 
 
-def test_a_teacher_replays_what_was_done_and_a_forged_file_proves_nothing(
+def test_a_download_is_graded_by_replay_so_forged_results_do_not_count(
     visit: Visit, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Teaches: a download holds keys, no results; also across a restart from the snapshot of a long run."""
+    """A download contains keystrokes, not results. This also holds across a restart from a snapshot."""
     monkeypatch.setattr("kubesim.serve.browser.tab.REPLAYED_REVISIONS_MAX", 0)
     first = visit(EXERCISE)
     assert not first.ask("do/exercise/hint")["solved"]
@@ -90,7 +88,6 @@ def test_a_teacher_replays_what_was_done_and_a_forged_file_proves_nothing(
 
 
 def test_a_shared_exercise_is_graded_on_the_teachers_own_files(visit: Visit, tmp_path: Path) -> None:
-    """Teaches: else a student could bring easier goals."""
     folder = file_of(EXERCISE).parent
     page = visit(shared=pack_directory(folder))
     page.type(f"{REPAIR}; sleep 60")
@@ -100,8 +97,7 @@ def test_a_shared_exercise_is_graded_on_the_teachers_own_files(visit: Visit, tmp
     assert 'is not a file saved by "Download"' in graded(tmp_path, "[1]")[1]
 
 
-def test_a_newer_kubesim_that_ends_otherwise_goes_on_from_the_snapshot(visit: Visit) -> None:
-    """Teaches: an update of the site loses no objects, machines or files."""
+def test_a_session_resumes_from_the_snapshot_if_its_replay_differs(visit: Visit) -> None:
     page = visit()
     page.type(
         "kubectl create configmap mine; echo hi > note; kubesim node add; kubesim node stop node-2; kubesim pause"
@@ -117,8 +113,8 @@ def test_a_newer_kubesim_that_ends_otherwise_goes_on_from_the_snapshot(visit: Vi
         visit(kept=b"damaged")
 
 
-def test_a_hidden_tab_has_slow_time_and_loses_no_node(visit: Visit) -> None:
-    """Teaches: an hour without a turn is two seconds to the cluster."""
+def test_time_slows_down_in_a_hidden_browser_tab_and_nodes_stay_ready(visit: Visit) -> None:
+    """An hour without a turn counts as two seconds for the cluster."""
     page = visit()
     began = page.tab.running.loop.time()
     for _ in range(60):
@@ -127,8 +123,7 @@ def test_a_hidden_tab_has_slow_time_and_loses_no_node(visit: Visit) -> None:
     assert page.type("kubectl get nodes | grep -c ' Ready'; kubectl get events | grep -c NodeNotReady") == "3\n0"
 
 
-def test_the_terminal_has_the_commands_of_kubesim_that_ask_a_cluster(visit: Visit) -> None:
-    """Teaches: they are the command line's own, with its words and exit codes."""
+def test_the_terminal_supports_the_kubesim_commands_for_a_running_cluster(visit: Visit) -> None:
     page = visit()
     assert page.type("kubesim speed 60").endswith("(60 virtual seconds per second)")
     assert page.type("kubesim node stop node-9; echo $?").endswith("\n2")
@@ -144,8 +139,7 @@ def test_the_terminal_has_the_commands_of_kubesim_that_ask_a_cluster(visit: Visi
 
 
 @pytest.mark.parametrize("body", [":", "kubectl get namespace default", "yes"])
-def test_an_endless_command_lets_the_turn_end_and_takes_ctrl_c(visit: Visit, body: str) -> None:
-    """Teaches: a turn ends with an instant, so nothing may be endless within one."""
+def test_an_infinite_loop_does_not_block_the_page_and_ctrl_c_ends_it(visit: Visit, body: str) -> None:
     page = visit()
     page.ask("keys", text=f"while true; do {body}; done\r")
     page.ask("keys", text="\x03")
@@ -153,8 +147,7 @@ def test_an_endless_command_lets_the_turn_end_and_takes_ctrl_c(visit: Visit, bod
     assert page.type("echo back") == "back"
 
 
-def test_kubectl_edit_waits_for_the_page_and_requests_are_told_with_both_ends(visit: Visit) -> None:
-    """Teaches: the editor and the travelling dots are messages."""
+def test_kubectl_edit_waits_for_the_page_and_requests_report_source_and_destination(visit: Visit) -> None:
     page = visit()
     page.ask("write", path="a.yaml", text=POD)
     page.type("kubectl apply -f a.yaml; kubectl run b --image=nginx --port=80 --expose; sleep 30")
@@ -177,18 +170,15 @@ def test_kubectl_edit_waits_for_the_page_and_requests_are_told_with_both_ends(vi
     ],
 )
 def test_the_editor_names_the_line_of_a_mistake(text: str, line: int, words: str) -> None:
-    """Teaches: the apiserver's own schema judges."""
     assert [(each["line"], words in each["text"]) for each in problems_in(text)] == [(line, True)]
 
 
 @pytest.mark.parametrize("text", ["", POD, "services: {}", "kind: Kustomization", POD.replace("v1", "example.com/v1")])
-def test_the_editor_leaves_alone_what_may_be_right(text: str) -> None:
-    """Teaches: not all YAML is a built-in object."""
+def test_the_editor_reports_no_problem_for_yaml_that_may_be_valid(text: str) -> None:
     assert problems_in(text) == []
 
 
 def test_a_temporary_repair_is_rejected_in_the_browser_and_in_its_replay(visit: Visit, tmp_path: Path) -> None:
-    """Teaches: the durability check needs no thread, and is not part of the run that a download replays."""
     page = visit("exercise/page-that-gets-lost")
     mount = "{name: web, volumeMounts: [{name: pages, mountPath: /pages}]}"
     page.type(
@@ -204,7 +194,7 @@ def test_a_temporary_repair_is_rejected_in_the_browser_and_in_its_replay(visit: 
 
 
 def test_a_skipped_week_is_replayed_exactly_after_a_reload_and_by_a_teacher(visit: Visit, tmp_path: Path) -> None:
-    """Teaches: the journal has the skipped intervals, because the page's views influence where they begin."""
+    """The journal stores the skipped intervals, because the page's views influence where they begin."""
     page = visit()
     page.ask("follow", place=page.ask("cluster")["place"])
     page.type("kubectl create deployment web --image=nginx --replicas=2")

@@ -1,4 +1,4 @@
-"""Parts of a cluster are stopped and started one by one, and mean what they mean on a real one."""
+"""Stopping and starting individual components has the same effects as in a real cluster."""
 
 from __future__ import annotations
 
@@ -26,7 +26,6 @@ async def switch(cluster: SimCluster, name: str, verb: str, **body: str) -> dict
 
 
 async def test_without_a_scheduler_new_pods_stay_pending(cluster: SimCluster) -> None:
-    """Teaches: the scheduler only chooses nodes; Pods that have one run on."""
     await cluster.kubectl.run("create deployment web --image=nginx --replicas=2")
     await cluster.settle()
     assert await switch(cluster, "scheduler", "stop") == {"component": "scheduler", "node": "", "state": "stopped"}
@@ -39,7 +38,6 @@ async def test_without_a_scheduler_new_pods_stay_pending(cluster: SimCluster) ->
 
 
 async def test_without_a_controller_manager_no_pod_is_replaced(cluster: SimCluster) -> None:
-    """Teaches: "two replicas" is the wish of a Deployment, and only a controller acts upon it."""
     await cluster.kubectl.run("create deployment web --image=nginx --replicas=2")
     await cluster.settle()
     await switch(cluster, "controller-manager", "stop")
@@ -51,8 +49,7 @@ async def test_without_a_controller_manager_no_pod_is_replaced(cluster: SimClust
     assert len(cluster.pods("web")) == 2
 
 
-async def test_without_an_apiserver_containers_run_on(cluster: SimCluster) -> None:
-    """Teaches: the apiserver is the door of the control plane; containers need none."""
+async def test_without_an_apiserver_containers_keep_running(cluster: SimCluster) -> None:
     await cluster.kubectl.run("create deployment web --image=nginx --replicas=1")
     await cluster.settle()
     [pod] = cluster.pods("web")
@@ -67,8 +64,7 @@ async def test_without_an_apiserver_containers_run_on(cluster: SimCluster) -> No
     assert (await cluster.client.list(PODS, options=Options())).items
 
 
-async def test_without_etcd_the_apiserver_answers_too_late(cluster: SimCluster) -> None:
-    """Teaches: the apiserver keeps nothing itself."""
+async def test_without_etcd_api_requests_time_out(cluster: SimCluster) -> None:
     await switch(cluster, "etcd", "stop")
     with pytest.raises(ServerTimeoutError, match="etcdserver: request timed out"):
         await cluster.client.list(PODS)
@@ -76,8 +72,7 @@ async def test_without_etcd_the_apiserver_answers_too_late(cluster: SimCluster) 
     assert (await cluster.client.list(NODES)).items
 
 
-async def test_a_node_without_its_kubelet_counts_as_lost(cluster: SimCluster) -> None:
-    """Teaches: a silent kubelet looks like a dead machine, though its containers run."""
+async def test_a_node_without_its_kubelet_is_marked_ready_unknown(cluster: SimCluster) -> None:
     await switch(cluster, "kubelet", "stop", node="node-2")
     await cluster.run_for(60)
     node = cluster.get(NODES, "node-2")
@@ -96,17 +91,15 @@ async def test_a_node_without_its_kubelet_counts_as_lost(cluster: SimCluster) ->
         ("brain", {}, 'unknown component "brain"; available: apiserver, '),
     ],
 )
-async def test_a_part_that_is_not_there_is_named(
+async def test_an_invalid_component_or_node_is_rejected_with_a_hint(
     cluster: SimCluster, name: str, body: dict[str, str], told: str
 ) -> None:
-    """Teaches: a message says what there is."""
     with pytest.raises(ApiError) as refused:
         await switch(cluster, name, "stop", **body)
     assert refused.value.message.startswith(told)
 
 
-async def test_kube_system_shows_the_parts_with_their_logs() -> None:
-    """Teaches: a control plane made by kubeadm runs as static Pods, and `kubectl logs` says what it does."""
+async def test_kube_system_shows_the_components_with_their_logs() -> None:
     first, second = default_nodes(2)
     pods = ControlPlanePods(first)
     async with SimCluster((pods.node, second), seed=1) as own:

@@ -1,4 +1,4 @@
-"""What was reported about an object, through the control endpoint."""
+"""The events of an object, read through the control endpoint."""
 
 from __future__ import annotations
 
@@ -10,7 +10,6 @@ ADMIN = User("kubernetes-admin", (MASTERS,))
 
 
 async def test_the_events_of_one_object_come_in_order(cluster: SimCluster) -> None:
-    """Teaches: an event names what it is about, and nothing else finds it."""
     control = Control(cluster)
     await cluster.kubectl.run("run one --image=nginx")
     await cluster.kubectl.run("run other --image=nginx")

@@ -1,4 +1,4 @@
-"""What a user does to the registries and runtimes of a cluster that is served."""
+"""Changing the registries and container runtimes of a served cluster."""
 
 from __future__ import annotations
 
@@ -21,8 +21,7 @@ async def ask(cluster: SimCluster, path: str, **body: Any) -> dict[str, Any]:
 
 
 @pytest.mark.cluster(nodes=1, behavior="plausible")
-async def test_a_published_image_does_what_was_built_into_it(cluster: SimCluster) -> None:
-    """Teaches: docker build, docker push, and a Pod that runs what was built."""
+async def test_a_published_image_has_the_behavior_that_it_was_built_with(cluster: SimCluster) -> None:
     behaviour = {"runsFor": "5s", "exitCode": 4}
     done = await ask(cluster, "registry", publish="example.com/job:2", behavior=behaviour)
     assert done["done"].startswith("docker push example.com/job:2: sha256:")
@@ -34,8 +33,7 @@ async def test_a_published_image_does_what_was_built_into_it(cluster: SimCluster
 
 
 @pytest.mark.cluster(nodes=1, behavior="plausible")
-async def test_a_registry_can_be_down_and_up(cluster: SimCluster) -> None:
-    """Teaches: an outage of a registry hurts whoever starts something new."""
+async def test_a_registry_outage_can_be_started_and_ended(cluster: SimCluster) -> None:
     await ask(cluster, "registry", down="docker.io", how="no-such-host")
     await cluster.kubectl.run("run web --image=nginx:1.29")
     await cluster.run_for(5)
@@ -62,15 +60,13 @@ async def test_a_registry_can_be_down_and_up(cluster: SimCluster) -> None:
         ({"nonsense": 1}, "nonsense: there is no such field"),
     ],
 )
-async def test_a_change_that_is_none_is_refused(cluster: SimCluster, body: dict[str, Any], words: str) -> None:
-    """Teaches: one clear sentence, and nothing has happened."""
+async def test_an_invalid_registry_change_is_rejected(cluster: SimCluster, body: dict[str, Any], words: str) -> None:
     with pytest.raises(BadRequestError, match=words):
         await ask(cluster, "registry", **body)
 
 
 @pytest.mark.cluster(nodes=1)
-async def test_a_runtime_dies_and_comes_back(cluster: SimCluster) -> None:
-    """Teaches: the node is not ready while its machine is on."""
+async def test_a_runtime_crash_makes_the_node_not_ready_until_it_restarts(cluster: SimCluster) -> None:
     await ask(cluster, "nodes/node-1/crash-runtime")
     await cluster.run_for(60)
     node = cluster.get(NODES, "node-1")
@@ -85,7 +81,6 @@ async def test_a_runtime_dies_and_comes_back(cluster: SimCluster) -> None:
 
 @pytest.mark.cluster(nodes=2, behavior="plausible")
 async def test_a_loaded_image_is_on_every_node_and_needs_no_registry(cluster: SimCluster) -> None:
-    """Teaches: `imagePullPolicy: Never` starts what is there; what was built before keeps its behaviour."""
     await ask(cluster, "registry", publish="shop:dev", behavior={"runsFor": "5s", "exitCode": 4})
     loaded = await ask(cluster, "images", name="shop:dev")
     assert loaded == {"name": "docker.io/library/shop:dev", "nodes": ["node-1", "node-2"]}

@@ -1,4 +1,4 @@
-"""The network through the control endpoint: rules as a node has them, and the way of a packet."""
+"""The network through the control endpoint: the kube-proxy rules of a node, and packet traces."""
 
 from __future__ import annotations
 
@@ -25,8 +25,7 @@ async def ask(cluster: SimCluster, path: str, **body: Any) -> dict[str, Any]:
     return await Control(cluster).handle(ADMIN, "POST", PREFIX + path, body)
 
 
-async def test_rules_come_in_every_mode(cluster: SimCluster) -> None:
-    """Teaches: the same Services, written three ways."""
+async def test_rules_are_available_in_every_kube_proxy_mode(cluster: SimCluster) -> None:
     await cluster.apply(WEB)
     await cluster.run_for(2)
     for mode, line in (
@@ -38,8 +37,7 @@ async def test_rules_come_in_every_mode(cluster: SimCluster) -> None:
         assert (answer["kubeProxy"], answer["staleSeconds"]) == ("running", None)
 
 
-async def test_stale_rules_say_how_old_they_are(cluster: SimCluster) -> None:
-    """Teaches: rules without a kube-proxy are as old as its end."""
+async def test_the_rules_of_a_crashed_kube_proxy_report_how_stale_they_are(cluster: SimCluster) -> None:
     cluster.faults.crash("kube-proxy/node-1")
     await cluster.run_for(30)
     answer = await ask(cluster, "proxy/rules", node="node-1")
@@ -56,9 +54,8 @@ async def test_stale_rules_say_how_old_they_are(cluster: SimCluster) -> None:
         ("trace-packet", {"from": "nobody", "to": "web"}, NotFoundError, 'there is no Pod "default/nobody"'),
     ],
 )  # fmt: skip
-async def test_what_there_is_not_is_refused(
+async def test_invalid_requests_for_rules_and_packet_traces_are_rejected(
     cluster: SimCluster, path: str, body: dict[str, Any], error: type[ApiError], words: str
 ) -> None:
-    """Teaches: bad input is one sentence."""
     with pytest.raises(error, match=words):
         await ask(cluster, path, **body)

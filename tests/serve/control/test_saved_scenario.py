@@ -1,4 +1,4 @@
-"""What was done to a cluster, saved as a scenario and done again."""
+"""Saving the actions on a cluster as a scenario, and running it again."""
 
 from __future__ import annotations
 
@@ -35,9 +35,7 @@ def pods(cluster: SimCluster) -> dict[str, tuple[str, str]]:
     return {key: (pod.object["spec"]["nodeName"], pod.object["status"]["phase"]) for key, pod in found.items()}
 
 
-def test_a_node_failure_is_done_again_to_the_same_pods_on_the_same_nodes(tmp_path: Path) -> None:
-    """Teaches: with the seed and the times of the steps, chance decides the same."""
-
+def test_a_saved_node_failure_affects_the_same_pods_on_the_same_nodes(tmp_path: Path) -> None:
     async def first() -> tuple[dict[str, str], dict[str, tuple[str, str]]]:
         async with SimCluster(3, seed=7) as cluster:
             await cluster.run_for(12.3)
@@ -67,7 +65,6 @@ def test_a_node_failure_is_done_again_to_the_same_pods_on_the_same_nodes(tmp_pat
 
 
 async def test_everything_that_kubectl_and_the_control_endpoint_can_do_becomes_a_step(cluster: SimCluster) -> None:
-    """Teaches: each change has its own command; the rest is applied as a manifest."""
     control = Control(cluster, name="lesson")
 
     async def asked(path: str, body: Any = None) -> dict[str, Any]:
@@ -100,16 +97,14 @@ async def test_everything_that_kubectl_and_the_control_endpoint_can_do_becomes_a
     assert yaml.safe_load(files["steps/02-colours.yaml"])["metadata"] == {"name": "colours", "namespace": "shop"}
 
 
-async def test_a_cluster_to_which_nothing_was_done_is_a_scenario_too(cluster: SimCluster, tmp_path: Path) -> None:
-    """Teaches: a scenario has at least one step."""
+async def test_a_cluster_without_actions_is_saved_as_a_valid_scenario(cluster: SimCluster, tmp_path: Path) -> None:
     files = await saved_scenario(cluster, "lesson", {}, {})
     assert load_scenario(write(files, tmp_path)).scenario.spec.steps[0].say == "There are no actions yet."
     with ZipFile(BytesIO(zipped(files, "lesson"))) as archive:
         assert archive.namelist() == ["lesson/scenario.yaml"]
 
 
-def test_what_the_cluster_is_made_of_goes_with_it(tmp_path: Path) -> None:
-    """Teaches: only what differs from the defaults is written."""
+def test_non_default_cluster_settings_are_saved_with_the_scenario(tmp_path: Path) -> None:
     (tmp_path / "mine.yaml").write_text("kind: KubeSchedulerConfiguration\n")
     assert section_of(Settings(), None) == ({}, {})
     settings = Settings(
@@ -126,8 +121,7 @@ def test_what_the_cluster_is_made_of_goes_with_it(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("name", ["memory-pressure", "node-failure"])
-def test_a_cluster_made_for_a_scenario_keeps_what_that_says_of_it(name: str) -> None:
-    """Teaches: images behave as the scenario has them."""
+def test_a_cluster_created_from_a_scenario_keeps_its_image_settings(name: str) -> None:
     from kubesim.lessons.scenario import find_scenario
 
     loaded = load_scenario(find_scenario(name))

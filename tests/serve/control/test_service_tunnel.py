@@ -55,7 +55,6 @@ def pods(cluster: SimCluster, node: str = "") -> set[str]:
 
 @pytest.mark.parametrize("options", ["--type=NodePort", "--type=ClusterIP", "--cluster-ip=None"])
 async def test_connections_follow_the_endpoints(cluster: SimCluster, options: str) -> None:
-    """Teaches: all Pods respond, also after a rollout, after scaling to zero and back, and after a node failure."""
     await deploy(cluster, options)
     first = pods(cluster)
     assert await responders(cluster) == first
@@ -73,7 +72,6 @@ async def test_connections_follow_the_endpoints(cluster: SimCluster, options: st
 
 
 async def test_session_affinity_keeps_one_pod(cluster: SimCluster) -> None:
-    """Teaches: with `sessionAffinity: ClientIP` all connections of a client reach the same Pod."""
     await deploy(cluster, "--type=NodePort --session-affinity=ClientIP")
     (responder,) = await responders(cluster)
     assert responder in pods(cluster)
@@ -83,7 +81,6 @@ async def test_session_affinity_keeps_one_pod(cluster: SimCluster) -> None:
     ("kind", "policy"), [("NodePort", "externalTrafficPolicy"), ("ClusterIP", "internalTrafficPolicy")]
 )
 async def test_a_local_traffic_policy_stays_on_one_node(cluster: SimCluster, kind: str, policy: str) -> None:
-    """Teaches: connections enter at a node that has an endpoint, and only the Pods of that node respond."""
     await cluster.kubectl.run("cordon node-1")
     await deploy(cluster, f"--type={kind}")
     await change(cluster, f"""patch service hello -p '{{"spec": {{"{policy}": "Local"}}}}'""")
@@ -93,7 +90,6 @@ async def test_a_local_traffic_policy_stays_on_one_node(cluster: SimCluster, kin
 async def test_the_local_port_survives_a_failed_connection(
     cluster: SimCluster, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """Teaches: a failure closes only that connection, and the command prints the reason."""
     await deploy(cluster)
     profile = Profile(tmp_path, "lesson")
     profile.folder.mkdir(parents=True)

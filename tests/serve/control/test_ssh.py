@@ -34,8 +34,7 @@ async def run_pod(cluster: SimCluster, script: str) -> None:
     await cluster.run_for(125)
 
 
-async def test_crictl_shows_what_the_runtime_has(cluster: SimCluster) -> None:
-    """Teaches: below the API there are sandboxes and containers; those that have ended are listed with -a."""
+async def test_crictl_lists_the_sandboxes_and_containers_of_the_runtime(cluster: SimCluster) -> None:
     await run_pod(cluster, "echo hello")
     head = "CONTAINER IMAGE CREATED STATE NAME ATTEMPT POD ID POD NAMESPACE"
     assert " ".join((await ssh(cluster, "crictl ps")).split()) == head
@@ -47,8 +46,7 @@ async def test_crictl_shows_what_the_runtime_has(cluster: SimCluster) -> None:
     assert await ssh(cluster, "crictl logs $(crictl ps -aq)") == "hello\n"
 
 
-async def test_the_journal_says_what_the_kubelet_did(cluster: SimCluster) -> None:
-    """Teaches: a kubelet that was stopped says nothing to the apiserver, but its machine knows."""
+async def test_the_journal_has_the_log_of_the_kubelet(cluster: SimCluster) -> None:
     assert "Active: active (running)" in await ssh(cluster, "systemctl status kubelet")
     await run_pod(cluster, "true")
     assert 'reason="Started" message="Container started"' in await ssh(cluster, "journalctl -u kubelet -n 1")
@@ -61,8 +59,7 @@ async def test_the_journal_says_what_the_kubelet_did(cluster: SimCluster) -> Non
     assert await ssh(cluster, "systemctl is-active kubelet") == "inactive\n3"
 
 
-async def test_a_machine_has_files(cluster: SimCluster) -> None:
-    """Teaches: a container's log is a file of its node, with a time and a stream in every line."""
+async def test_container_logs_are_files_on_the_node(cluster: SimCluster) -> None:
     assert await ssh(cluster, "hostname; grep ^ID /etc/os-release; ls /usr/bin/kubelet /etc/kubernetes") == (
         "node-1\nID=debian\n/usr/bin/kubelet\n\n/etc/kubernetes:\nmanifests\n"
     )
@@ -71,8 +68,7 @@ async def test_a_machine_has_files(cluster: SimCluster) -> None:
     assert [line.partition(" ")[2] for line in lines] == ["stdout F hello", "stderr F no"]
 
 
-async def test_a_debugging_pod_sees_the_same_machine(cluster: SimCluster) -> None:
-    """Teaches: `kubectl debug node/NODE` mounts the root of the machine at /host; chroot makes it one's own."""
+async def test_a_debug_pod_sees_the_same_node_filesystem(cluster: SimCluster) -> None:
     assert await ssh(cluster, "echo written > /tmp/note") == ""
     script = "chroot /host cat /etc/hostname /tmp/note; chroot /host crictl pods | tail -1; chroot /nowhere"
     container = {"name": "debugger", "image": "busybox", "command": ["sh", "-c", script],
@@ -97,13 +93,13 @@ async def test_a_debugging_pod_sees_the_same_machine(cluster: SimCluster) -> Non
         ("systemctl status nothing", "Unit nothing.service could not be found.\n4"),
     ],
 )
-async def test_what_cannot_be_done_is_said(cluster: SimCluster, script: str, printed: str) -> None:
-    """Teaches: exit codes are those of the programs."""
+async def test_invalid_commands_print_an_error_and_return_their_exit_code(
+    cluster: SimCluster, script: str, printed: str
+) -> None:
     assert await ssh(cluster, script) == printed
 
 
-async def test_nobody_logs_in_to_a_machine_that_is_off(cluster: SimCluster) -> None:
-    """Teaches: a shell ends with its machine."""
+async def test_ssh_to_a_powered_off_node_fails(cluster: SimCluster) -> None:
     theirs, ours = session_pair()
     shell = cluster.sim.loop.create_task(
         run_shell(cluster, machine_named(cluster, "node-2"), ["sleep", "1000"], ours, tty=False)
@@ -118,15 +114,13 @@ async def test_nobody_logs_in_to_a_machine_that_is_off(cluster: SimCluster) -> N
         machine_named(cluster, "node-3")
 
 
-async def test_systemctl_switches_the_kubelet(cluster: SimCluster) -> None:
-    """Teaches: enabled is about the next boot, active about now."""
+async def test_systemctl_controls_the_kubelet(cluster: SimCluster) -> None:
     verbs = ("stop", "enable", "start", "restart")
     script = "; ".join(f"sudo systemctl {verb} kubelet; systemctl is-active kubelet" for verb in verbs)
     assert (await ssh(cluster, script)).split() == ["inactive", "inactive", "active", "active"]
 
 
 async def test_systemctl_takes_no_virtual_time(cluster: SimCluster) -> None:
-    """Teaches: the kubelet can be stopped and started while the clock is paused."""
     before_ns = cluster.sim.clock.now_ns()
     script = "systemctl restart kubelet; systemctl stop kubelet; systemctl is-active kubelet"
     assert await ssh(cluster, script) == "inactive\n3"
@@ -134,8 +128,7 @@ async def test_systemctl_takes_no_virtual_time(cluster: SimCluster) -> None:
     await ssh(cluster, "systemctl start kubelet")
 
 
-async def test_the_kubelet_runs_what_lies_in_its_folder(cluster: SimCluster) -> None:
-    """Teaches: a static Pod is changed in its file, and a file that is no Pod is only logged."""
+async def test_the_kubelet_runs_the_static_pods_in_its_manifest_directory(cluster: SimCluster) -> None:
     file = "/etc/kubernetes/manifests/a.yaml"
     pod = "{apiVersion: v1, kind: Pod, metadata: {name: a}, spec: {containers: [{name: c, image: 'nginx:1.27'}]}}"
 

@@ -1,4 +1,4 @@
-"""Whoever runs a cluster owns its time."""
+"""Pausing, stepping and skipping time through the control endpoint."""
 
 from __future__ import annotations
 
@@ -38,7 +38,6 @@ async def counts(cluster: SimCluster) -> list[int]:
 
 
 async def test_paused_time_moves_by_steps_only(cluster: SimCluster) -> None:
-    """Teaches: a step runs as fast as it goes and ends exactly where it should."""
     ask = asking(cluster)
     assert (await ask("pause"))["mode"] == "paused"
     assert (await ask("step", seconds=2.5))["seconds"] == 12.5
@@ -48,7 +47,6 @@ async def test_paused_time_moves_by_steps_only(cluster: SimCluster) -> None:
 
 
 async def test_a_pause_ends_the_wait_for_a_step(cluster: SimCluster) -> None:
-    """Teaches: whoever waits for a moment that will not come is told."""
     ask = asking(cluster)
     await ask("pause")
     step = asyncio.get_running_loop().create_task(ask("step", seconds=1000))
@@ -58,8 +56,7 @@ async def test_a_pause_ends_the_wait_for_a_step(cluster: SimCluster) -> None:
     cluster.sim.loop.virtual()
 
 
-async def test_a_skip_is_over_at_once_and_time_goes_on_as_before(cluster: SimCluster) -> None:
-    """Teaches: two who wait at the same time wait for the same moment, not one after the other."""
+async def test_a_skip_completes_immediately_and_keeps_the_clock_mode(cluster: SimCluster) -> None:
     ask, loop = asking(cluster), cluster.sim.loop
     assert isinstance(loop, SimLoop)
     loop.pace(1000)
@@ -76,14 +73,12 @@ async def test_a_skip_is_over_at_once_and_time_goes_on_as_before(cluster: SimClu
 
 
 async def test_a_running_clock_cannot_be_stepped(cluster: SimCluster) -> None:
-    """Teaches: an error says what to do first."""
     ask = asking(cluster)
     with pytest.raises(ConflictError, match="run `kubesim pause` before you step"):
         await ask("step", seconds=1)
 
 
 async def test_a_speed_set_while_paused_counts_from_resume_on(cluster: SimCluster) -> None:
-    """Teaches: standing still and going fast are two things."""
     ask = asking(cluster)
     await ask("pause")
     assert await ask("speed", speed=60) == {
@@ -98,15 +93,13 @@ async def test_a_speed_set_while_paused_counts_from_resume_on(cluster: SimCluste
 
 
 @pytest.mark.parametrize("speed", [0, -1, "fast", None, True, 1e9, float("nan")])
-async def test_a_speed_that_is_none_is_refused(cluster: SimCluster, speed: object) -> None:
-    """Teaches: input is checked where it comes in."""
+async def test_an_invalid_speed_is_rejected(cluster: SimCluster, speed: object) -> None:
     ask = asking(cluster)
     with pytest.raises(BadRequestError, match=r"speed must be a number from 0\.001 to 100000"):
         await ask("speed", speed=speed)
 
 
-async def test_while_time_stands_still_only_the_api_works(cluster: SimCluster) -> None:
-    """Teaches: a Deployment is an entry in a store; controllers, scheduler and kubelets make something of it."""
+async def test_while_time_is_paused_only_the_api_works(cluster: SimCluster) -> None:
     ask = asking(cluster)
     await ask("pause")
     await cluster.kubectl.run("create deployment web --image=nginx --replicas=2")
@@ -122,8 +115,7 @@ async def test_while_time_stands_still_only_the_api_works(cluster: SimCluster) -
     assert len(cluster.all(PODS)) == 3
 
 
-async def test_a_class_walks_from_a_deployment_to_a_running_pod(cluster: SimCluster) -> None:
-    """Teaches: who writes what, in which order; and that time passes only where something takes time."""
+async def test_stepping_shows_each_write_from_a_deployment_to_a_running_pod(cluster: SimCluster) -> None:
     ask = asking(cluster)
     await ask("pause")
     await cluster.kubectl.run("create deployment web --image=nginx")
@@ -146,8 +138,8 @@ async def test_a_class_walks_from_a_deployment_to_a_running_pod(cluster: SimClus
     cluster.sim.loop.virtual()
 
 
-async def test_a_namespace_that_is_new_takes_a_pod_at_once(cluster: SimCluster) -> None:
-    """Teaches: no Pod is admitted without the ServiceAccount of its namespace, so its controller does not wait."""
+async def test_a_new_namespace_accepts_a_pod_while_time_is_paused(cluster: SimCluster) -> None:
+    """Admission needs the ServiceAccount of the namespace, so its controller runs even while paused."""
     ask = asking(cluster)
     await ask("pause")
     await cluster.kubectl.run("create namespace shop")
@@ -156,8 +148,8 @@ async def test_a_namespace_that_is_new_takes_a_pod_at_once(cluster: SimCluster) 
     cluster.sim.loop.virtual()
 
 
-async def test_a_write_that_is_refused_is_no_step(cluster: SimCluster) -> None:
-    """Teaches: a kubelet that starts again wants to create its Node, which is there already."""
+async def test_a_rejected_write_does_not_count_as_a_step(cluster: SimCluster) -> None:
+    """A restarted kubelet tries to create its Node, which already exists."""
     ask = asking(cluster)
     await ask("pause")
     cluster.faults.crash("kubelet/node-1")
@@ -172,7 +164,6 @@ async def test_a_write_that_is_refused_is_no_step(cluster: SimCluster) -> None:
 
 
 async def test_a_step_to_the_next_write_ends_if_there_is_none(cluster: SimCluster) -> None:
-    """Teaches: a cluster without anybody who writes is told apart from one that is slow."""
     ask = asking(cluster)
     for name in ("controller-manager", "scheduler", "node-1", "node-2", "node-3"):
         cluster.faults.crash(name)

@@ -1,4 +1,4 @@
-"""A running cluster is narrated as it goes."""
+"""The live narration of a running cluster."""
 
 from __future__ import annotations
 
@@ -19,8 +19,7 @@ async def ask(control: Control, **body: Any) -> dict[str, Any]:
     return await control.handle(ADMIN, "POST", f"{PREFIX}watch", body)
 
 
-async def test_lines_come_once_and_say_what_is_due(cluster: SimCluster) -> None:
-    """Teaches: what a silent node will come to is known before it happens."""
+async def test_each_line_is_returned_once_and_upcoming_deadlines_are_narrated(cluster: SimCluster) -> None:
     control = Control(cluster)
     begin = await ask(control)
     assert begin == {"lines": [], "next": 0, "missed": 0}
@@ -41,8 +40,7 @@ async def test_lines_come_once_and_say_what_is_due(cluster: SimCluster) -> None:
     assert any(re.fullmatch("in 300 s Pod web-.* is evicted if the taint remains", text) for text in told)
 
 
-async def test_more_can_be_told(cluster: SimCluster) -> None:
-    """Teaches: components write much that a story leaves out."""
+async def test_higher_levels_of_detail_return_more_lines(cluster: SimCluster) -> None:
     control = Control(cluster)
     for how_much in ("story", "components", "everything"):
         await ask(control, tell=how_much)
@@ -56,7 +54,8 @@ async def test_more_can_be_told(cluster: SimCluster) -> None:
     ("body", "words"),
     [({"tell": "lies"}, 'unknown level of detail "lies"'), ({"after": -1}, "after must be a line number")],
 )
-async def test_what_cannot_be_told_is_refused(cluster: SimCluster, body: dict[str, Any], words: str) -> None:
-    """Teaches: bad input is one sentence."""
+async def test_an_invalid_level_of_detail_or_line_number_is_rejected(
+    cluster: SimCluster, body: dict[str, Any], words: str
+) -> None:
     with pytest.raises(BadRequestError, match=words):
         await ask(Control(cluster), **body)

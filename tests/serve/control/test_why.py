@@ -25,8 +25,7 @@ def pods_on(cluster: SimCluster, node: str) -> list[str]:
     return [pod.name for pod in cluster.all(PODS) if pod.object["spec"].get("nodeName") == node]
 
 
-async def test_a_replacement_is_explained_back_to_the_machine_that_was_stopped(cluster: SimCluster) -> None:
-    """Teaches: why a Pod of a dead node is replaced only after 50 s and another 300 s."""
+async def test_a_replacement_pod_is_traced_back_to_the_stopped_node(cluster: SimCluster) -> None:
     await cluster.kubectl.run("create deployment web --image=nginx --replicas=3")
     await cluster.run_for(30)
     before = {pod.name for pod in cluster.all(PODS)}
@@ -50,8 +49,7 @@ async def test_a_replacement_is_explained_back_to_the_machine_that_was_stopped(c
     assert rules_of(old)[:3] == ["pod-gc.kubelet-unreachable", "deletion.awaits-kubelet", "node.heartbeat.unreachable"]
 
 
-async def test_a_past_moment_can_be_asked_about(cluster: SimCluster) -> None:
-    """Teaches: an answer about the past knows nothing of what came later."""
+async def test_an_object_can_be_explained_as_of_an_earlier_time(cluster: SimCluster) -> None:
     await cluster.kubectl.run("create deployment web --image=nginx --replicas=3")
     await cluster.run_for(30)
     await cluster.faults.stop("node-2")
@@ -63,8 +61,7 @@ async def test_a_past_moment_can_be_asked_about(cluster: SimCluster) -> None:
     assert (await ask(cluster, "node/node-2", at="2024-01-13T09:02:00Z"))["now"].startswith("Node node-2 is not Ready")
 
 
-async def test_where_the_known_past_begins_is_said(cluster: SimCluster) -> None:
-    """Teaches: a compacted history is not guessed at."""
+async def test_the_answer_says_where_the_compacted_history_begins(cluster: SimCluster) -> None:
     await cluster.kubectl.run("create deployment web --image=nginx --replicas=1")
     await cluster.run_for(30)
     revision = cluster.etcd.store.revision
@@ -88,16 +85,14 @@ async def test_where_the_known_past_begins_is_said(cluster: SimCluster) -> None:
         ("node/node-1", {"at": "5h"}, BadRequestError, "outside the lifetime of this cluster"),
     ],
 )  # fmt: skip
-async def test_what_cannot_be_answered_is_one_sentence(
+async def test_an_invalid_question_gets_a_one_sentence_error(
     cluster: SimCluster, wanted: str, more: dict[str, Any], error: type[ApiError], words: str
 ) -> None:
-    """Teaches: bad input names what there is."""
     with pytest.raises(error, match=words):
         await ask(cluster, wanted, **more)
 
 
-async def test_what_is_due_is_data(cluster: SimCluster) -> None:
-    """Teaches: the control plane waits by clocks that anybody can read."""
+async def test_upcoming_deadlines_are_returned_as_data(cluster: SimCluster) -> None:
     await cluster.kubectl.run("create deployment web --image=nginx --replicas=3")
     await cluster.run_for(20)
     cluster.faults.crash("node-2")

@@ -1,4 +1,4 @@
-"""What kubectl is sent so that its own clock makes the right ages of it."""
+"""Timestamps are shifted for kubectl, so that it computes correct ages with the local clock."""
 
 from __future__ import annotations
 
@@ -26,8 +26,7 @@ def sent(command: str, body: bytes, *, ahead: timedelta, media: str = JSON_TYPE)
     return b"".join((answer.body, *answer.more))
 
 
-def test_dates_are_moved_and_nothing_else() -> None:
-    """Teaches: a text in which a date occurs is no date."""
+def test_timestamps_are_shifted_but_dates_inside_of_text_are_not() -> None:
     body = b'{"a":"2024-03-01T00:00:05Z","b":"2024-03-01T00:00:05.123456Z","c":"on 2024-03-01T00:00:05Z"}'
     assert shift_timestamps(ANY_DATE, body, 10) == (
         b'{"a":"2024-02-29T23:59:55Z","b":"2024-02-29T23:59:55.123456Z","c":"on 2024-03-01T00:00:05Z"}'
@@ -38,8 +37,7 @@ def test_dates_are_moved_and_nothing_else() -> None:
 
 @pytest.mark.parametrize("hours", [5, -5])
 @pytest.mark.parametrize("media", [JSON_TYPE, PROTOBUF_TYPE])
-def test_an_event_of_now_is_of_now_on_the_users_clock(hours: int, media: str) -> None:
-    """Teaches: an age is a difference, so both dates must come from one clock."""
+def test_a_new_event_has_the_current_time_of_the_users_clock(hours: int, media: str) -> None:
     ahead = timedelta(hours=hours)
     now = (wall_now() + ahead).strftime("%Y-%m-%dT%H:%M:%SZ").encode()
     body = EVENTS % now
@@ -50,8 +48,8 @@ def test_an_event_of_now_is_of_now_on_the_users_clock(hours: int, media: str) ->
     assert event["message"] == "at 2024-01-01T00:00:00Z"
 
 
-def test_who_may_write_back_gets_the_dates_that_are_stored() -> None:
-    """Teaches: `kubectl edit` sends what it was sent; and a single object is shown with the cluster's own dates."""
+def test_kubectl_edit_and_single_objects_get_the_stored_timestamps() -> None:
+    """`kubectl edit` writes back what it received."""
     body = EVENTS % b"2024-03-01T00:00:05Z"
     one = b'{"kind":"Pod","status":{"startTime":"2024-03-01T00:00:05Z"}}'
     ahead = timedelta(hours=1)

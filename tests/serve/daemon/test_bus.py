@@ -11,6 +11,5 @@ from kubesim.serve.daemon.bus import is_same
     ("given", "token", "is_right"),
     [("sesame", "sesame", True), ("", "sesame", False), ("sésame", "sesame", False), ("sésame", "sésame", True)],
 )
-def test_a_token_may_have_any_letters(given: str, token: str, is_right: bool) -> None:
-    """Teaches: a wrong token is answered like any other mistake, also one in another alphabet."""
+def test_tokens_with_non_ascii_characters_can_be_compared(given: str, token: str, is_right: bool) -> None:
     assert is_same(given, token) is is_right

@@ -1,4 +1,4 @@
-"""Whoever runs a cluster owns its time and its machines."""
+"""The control endpoint: its authorization, the cluster status, and adding and stopping nodes."""
 
 from __future__ import annotations
 
@@ -29,8 +29,7 @@ def loop_of(cluster: SimCluster) -> SimLoop:
     return loop
 
 
-async def test_only_masters_may(cluster: SimCluster) -> None:
-    """Teaches: time is not for everybody who may list Pods."""
+async def test_the_control_endpoint_is_forbidden_to_ordinary_users(cluster: SimCluster) -> None:
     control = Control(cluster)
     with pytest.raises(ForbiddenError, match='User "jane" cannot post path "/kubesim/v1/pause"'):
         await control.handle(User("jane", ("system:authenticated",)), "POST", PREFIX + "pause", None)
@@ -38,7 +37,6 @@ async def test_only_masters_may(cluster: SimCluster) -> None:
 
 
 async def test_the_status_names_every_component_and_node(cluster: SimCluster) -> None:
-    """Teaches: what a control plane consists of."""
     state = await ask(Control(cluster), "GET", "status")
     assert [component["name"] for component in state["components"]] == [
         "etcd-0",
@@ -57,15 +55,13 @@ async def test_the_status_names_every_component_and_node(cluster: SimCluster) ->
 
 
 async def test_a_crashed_component_shows_in_the_status(cluster: SimCluster) -> None:
-    """Teaches: status is about processes, not about objects."""
     cluster.faults.crash("scheduler")
     state = await ask(Control(cluster), "GET", "status")
     assert {"name": "scheduler", "state": "crashed"} in state["components"]
     cluster.faults.restart("scheduler")
 
 
-async def test_an_added_node_joins_and_a_deleted_one_is_gone_for_good(cluster: SimCluster) -> None:
-    """Teaches: the kubelet registers its Node; so the machine goes first, the object after it."""
+async def test_an_added_node_joins_and_a_deleted_node_does_not_return(cluster: SimCluster) -> None:
     control = Control(cluster)
     added = await ask(control, "POST", "nodes")
     assert added == {"name": "node-4", "machine": "running", "ready": "Unknown", "address": "192.168.49.5"}
@@ -81,8 +77,7 @@ async def test_an_added_node_joins_and_a_deleted_one_is_gone_for_good(cluster: S
     assert len(cluster.all(NODES)) == 4
 
 
-async def test_a_stopped_node_is_noticed_by_its_silence(cluster: SimCluster) -> None:
-    """Teaches: the machine is off at once; the control plane believes it after 50 seconds."""
+async def test_a_stopped_node_is_detected_by_its_missing_heartbeats(cluster: SimCluster) -> None:
     control = Control(cluster)
     assert (await ask(control, "POST", "nodes/node-2/stop"))["machine"] == "stopped"
     assert (await ask(control, "GET", "nodes"))["nodes"][1]["ready"] == "True"
@@ -103,10 +98,9 @@ async def test_a_stopped_node_is_noticed_by_its_silence(cluster: SimCluster) -> 
         ("POST", "nonsense", NotFoundError, "there is no POST /kubesim/v1/nonsense"),
     ],
 )
-async def test_what_is_not_there_is_told(
+async def test_an_unknown_node_or_path_is_an_error(
     cluster: SimCluster, method: str, path: str, error: type[ApiError], words: str
 ) -> None:
-    """Teaches: an error names what there is."""
     with pytest.raises(error, match=words):
         await ask(Control(cluster), method, path)
 
@@ -114,14 +108,12 @@ async def test_what_is_not_there_is_told(
 @pytest.mark.parametrize(
     ("name", "error"), [("node-1", ConflictError), ("apiserver", ConflictError), ("No_Name", BadRequestError)]
 )
-async def test_a_node_needs_a_name_of_its_own(cluster: SimCluster, name: str, error: type[ApiError]) -> None:
-    """Teaches: a machine and the processes of a cluster share one space of names."""
+async def test_a_node_name_must_be_valid_and_unique(cluster: SimCluster, name: str, error: type[ApiError]) -> None:
     with pytest.raises(error):
         await ask(Control(cluster), "POST", "nodes", name=name)
 
 
-def test_a_node_without_a_number_gets_addresses_that_nobody_has() -> None:
-    """Teaches: two machines of one address are one machine."""
+def test_a_new_node_gets_unused_addresses() -> None:
     others = (NodeConfig(name="node-1"), NodeConfig(name="node-2"))
     gpu = new_node("gpu", others)
     assert (gpu.internal_ip(), gpu.pod_network()) == ("192.168.49.4", "10.244.3.0/24")
@@ -129,15 +121,13 @@ def test_a_node_without_a_number_gets_addresses_that_nobody_has() -> None:
     assert new_node("node-7", others).internal_ip() == "192.168.49.8"
 
 
-def test_a_node_is_as_large_as_the_first_one() -> None:
-    """Teaches: `start --cpus 4` is said once, and counts for `node add` as well."""
+def test_an_added_node_has_the_size_of_the_first_node() -> None:
     first = new_node("node-1", (), size=Settings(cpus=4, memory="8Gi").size())
     assert new_node("node-2", (first,)).capacity == {**NodeConfig(name="x").capacity, "cpu": "4", "memory": "8Gi"}
     assert new_node("node-1", (), size=Settings().size()).capacity == NodeConfig(name="x").capacity
 
 
-async def test_a_dead_runtime_is_no_dead_machine(cluster: SimCluster) -> None:
-    """Teaches: only the runtime is gone; the machine runs, and its kubelet tells."""
+async def test_a_runtime_crash_leaves_the_machine_running(cluster: SimCluster) -> None:
     control = Control(cluster)
     assert (await ask(control, "POST", "nodes/node-2/crash-runtime"))["machine"] == "running"
     assert (await ask(control, "POST", "nodes/node-2/stop"))["machine"] == "stopped"

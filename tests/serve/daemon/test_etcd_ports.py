@@ -1,4 +1,4 @@
-"""The etcd of a served cluster can be looked at: over gRPC, a port a member, and through the control endpoint."""
+"""Inspecting the etcd of a served cluster: over gRPC, with one port per member, and through the control endpoint."""
 
 from __future__ import annotations
 
@@ -20,7 +20,6 @@ NAMESPACE = "/registry/namespaces/default"
 
 
 async def test_the_control_endpoint_shows_what_is_stored(cluster: SimCluster) -> None:
-    """Teaches: an object is one value, and its past is there, too."""
     found = stored_keys(cluster, {"key": NAMESPACE})
     assert json.loads(found["kvs"][0]["value"])["kind"] == "Namespace"
     names = stored_keys(cluster, {"key": "/registry/minions/", "prefix": True, "keys_only": True, "limit": 2})
@@ -34,8 +33,7 @@ async def test_the_control_endpoint_shows_what_is_stored(cluster: SimCluster) ->
 
 
 @pytest.mark.cluster(nodes=1, etcd_members=3)
-async def test_each_member_is_served_at_a_port_of_its_own(cluster: SimCluster, unused_ports: int) -> None:
-    """Teaches: what one member was told every other one knows; one whose process has died answers nothing."""
+async def test_each_member_is_served_on_a_separate_port(cluster: SimCluster, unused_ports: int) -> None:
     cluster.sim.loop.pace(1.0)
     ports = EtcdPorts(cluster.etcd)
     await ports.start(unused_ports)

@@ -1,4 +1,4 @@
-"""A long-lived cluster forgets."""
+"""The history of a long-running cluster is compacted."""
 
 from __future__ import annotations
 
@@ -21,8 +21,7 @@ LIMIT = 2_000_000  # Five minutes with all heartbeats, and some hours without.
 
 
 @pytest.mark.slow
-async def test_the_past_beyond_the_limit_is_forgotten(cluster: SimCluster) -> None:
-    """Teaches: whoever asks for a revision that is gone is told so, and nobody else notices."""
+async def test_history_beyond_the_limit_is_compacted(cluster: SimCluster) -> None:
     cluster.sim.loop.skips_idle_time = False
     began = cluster.etcd.store.revision
     async with Tasks("test") as tasks:
@@ -41,8 +40,7 @@ async def test_the_past_beyond_the_limit_is_forgotten(cluster: SimCluster) -> No
     assert min(cluster.observer.seen) >= store.compacted_revision
 
 
-async def test_of_old_heartbeats_only_their_times_are_kept(cluster: SimCluster) -> None:
-    """Teaches: the past reaches further back, and still knows when a node was heard last."""
+async def test_only_the_times_of_old_heartbeats_are_kept(cluster: SimCluster) -> None:
     cluster.sim.loop.skips_idle_time = False
     async with Tasks("test") as tasks:
         tasks.spawn(enforce_history_limit(cluster, 256_000_000), "history")
@@ -63,8 +61,7 @@ async def test_of_old_heartbeats_only_their_times_are_kept(cluster: SimCluster) 
     assert 95 < resumed.seconds - (missed.seconds - 12) < 115
 
 
-async def test_the_size_of_the_past_counts_values_and_what_is_around_them(cluster: SimCluster) -> None:
-    """Teaches: a revision costs memory even if its value is small."""
+async def test_the_history_size_includes_values_and_the_overhead_per_revision(cluster: SimCluster) -> None:
     history = History(cluster)
     history.look()
     before = cluster.etcd.store.revision
@@ -98,14 +95,12 @@ async def test_compaction_keeps_only_the_latest_decisions_about_existing_objects
 @pytest.mark.parametrize(
     ("text", "size"), [("256MB", 256_000_000), ("1Gi", 2**30), ("1.5kB", 1500), ("1000000", 1_000_000)]
 )
-def test_a_size_is_written_as_people_write_it(text: str, size: int) -> None:
-    """Teaches: units may be decimal or binary."""
+def test_sizes_accept_decimal_and_binary_units(text: str, size: int) -> None:
     assert parse_size(text) == size
 
 
 @pytest.mark.parametrize("text", ["", "much", "-1MB", "10 apples"])
-def test_what_is_no_size_is_refused(text: str) -> None:
-    """Teaches: better no answer than a wrong one."""
+def test_an_invalid_size_is_rejected(text: str) -> None:
     with pytest.raises(ValueError, match="^" + text.strip()):
         parse_size(text)
 
@@ -115,10 +110,10 @@ async def names_at(cluster: SimCluster, revision: int) -> list[str]:
 
 
 @pytest.mark.parametrize("members", [1, 3])
-async def test_the_limits_hold_while_time_stands_still(
+async def test_the_limits_are_enforced_while_time_is_paused(
     members: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Teaches: a limit that is looked at by the clock is none for a paused cluster; writes have to wake it."""
+    """Timers do not fire in a paused cluster, so writes have to trigger the check."""
     limit = 10_000_000
     monkeypatch.setattr(storage, "LOG_BYTES_MAX", 1_000_000)
     cluster, disk = SimCluster(1, etcd_members=members), storage.Storage(tmp_path)
@@ -139,8 +134,7 @@ async def test_the_limits_hold_while_time_stands_still(
     assert sum(file.stat().st_size for file in tmp_path.iterdir()) < 3_000_000  # noqa: ASYNC240
 
 
-async def test_of_old_records_the_faults_stay_and_the_attempts_for_living_pods(cluster: SimCluster) -> None:
-    """Teaches: the trace is part of the past, and is forgotten with it."""
+async def test_compaction_keeps_faults_and_the_scheduling_attempts_of_existing_pods(cluster: SimCluster) -> None:
     for command in ("run stays --image=nginx", "run goes --image=nginx", "delete pod goes"):
         await cluster.kubectl.run(command)
         await cluster.run_for(40)

@@ -94,7 +94,7 @@ async def is_called(operator: Access) -> bool:
 
 
 async def test_only_a_webhook_that_an_operator_wrote_is_called(cluster: SimCluster, profile: Profile) -> None:
-    """Teaches: the writer of the webhook counts, not the sender of the request that it reviews."""
+    """What counts is the user who wrote the webhook, not the sender of the request that it reviews."""
     async with served(cluster, profile) as operator:
         shell = replace(operator, is_sandboxed=True)
         await kubectl(operator, "create -f -", webhook())
@@ -110,8 +110,10 @@ async def test_only_a_webhook_that_an_operator_wrote_is_called(cluster: SimClust
         assert not await is_called(operator)
 
 
-async def test_an_operators_update_keeps_an_approval_and_gives_none(cluster: SimCluster, profile: Profile) -> None:
-    """Teaches: a controller that injects a caBundle writes back URLs that it did not choose."""
+async def test_an_operators_update_keeps_an_approval_but_does_not_grant_one(
+    cluster: SimCluster, profile: Profile
+) -> None:
+    """A controller that injects a caBundle writes back URLs that it did not choose."""
     timeout = f"""{PATCH} '[{{"op": "add", "path": "/webhooks/0/timeoutSeconds", "value": 5}}]'"""
     async with served(cluster, profile) as operator:
         await cluster.kubectl("create -f -", stdin=json.dumps(webhook()))  # As the dashboard or a scenario does.
@@ -124,7 +126,6 @@ async def test_an_operators_update_keeps_an_approval_and_gives_none(cluster: Sim
 
 @pytest.mark.parametrize("is_sandboxed", [False, True])
 async def test_a_restart_changes_no_approval(cluster: SimCluster, profile: Profile, *, is_sandboxed: bool) -> None:
-    """Teaches: approvals are stored with the profile."""
     async with served(cluster, profile) as operator:
         await kubectl(replace(operator, is_sandboxed=is_sandboxed), "create -f -", webhook())
     async with served(cluster, profile) as operator:
@@ -132,7 +133,6 @@ async def test_a_restart_changes_no_approval(cluster: SimCluster, profile: Profi
 
 
 async def test_the_webhooks_of_an_earlier_release_are_still_called(cluster: SimCluster, profile: Profile) -> None:
-    """Teaches: a stored cluster without a file of approvals keeps working."""
     await cluster.kubectl("create -f -", stdin=json.dumps(webhook()))
     async with served(cluster, profile) as operator:
         assert await is_called(operator)
@@ -142,7 +142,6 @@ async def test_the_webhooks_of_an_earlier_release_are_still_called(cluster: SimC
 async def test_a_conversion_webhook_needs_approval_too(
     cluster: SimCluster, profile: Profile, *, is_sandboxed: bool
 ) -> None:
-    """Teaches: a CustomResourceDefinition can name a URL."""
     schema = {"openAPIV3Schema": {"type": "object"}}
     spec = {
         "group": "example.com",
@@ -166,8 +165,8 @@ async def test_a_conversion_webhook_needs_approval_too(
 
 
 @pytest.mark.parametrize("path", ["clock", "faults", "nodes/node-1/ssh"])
-async def test_only_the_owner_opens_the_control_endpoint(cluster: SimCluster, profile: Profile, path: str) -> None:
-    """Teaches: an agent is an administrator of the cluster, so no user name or group can keep it out."""
+async def test_only_the_owner_can_use_the_control_endpoint(cluster: SimCluster, profile: Profile, path: str) -> None:
+    """An agent is a cluster administrator, so a check of the user name or group cannot exclude it."""
     certificate, key = certificates.issue_admin(profile.folder)
     async with served(cluster, profile, admin_digest(profile.folder)) as owner:
         agent = replace(owner, certificate=certificate, key=key)

@@ -1,4 +1,4 @@
-"""Whatever becomes of its apiservers, a served cluster has one port."""
+"""A served cluster has one port, whichever of its API servers are running."""
 
 from __future__ import annotations
 
@@ -16,8 +16,7 @@ from kubesim.serve.profiles import certificates
 
 
 @pytest.mark.cluster(nodes=1, apiservers=2)
-async def test_the_port_is_that_of_any_apiserver_that_runs(cluster: SimCluster, tmp_path: Path) -> None:
-    """Teaches: to kubectl several apiservers are one, as behind a load balancer."""
+async def test_the_port_forwards_to_any_running_apiserver(cluster: SimCluster, tmp_path: Path) -> None:
     authority = certificates.ensure(tmp_path).authority
     cluster.sim.loop.pace(1.0)
     server = HttpsServer(cluster, Control(cluster), certificates.server_context(tmp_path))
@@ -39,10 +38,9 @@ async def test_the_port_is_that_of_any_apiserver_that_runs(cluster: SimCluster, 
 
 
 @pytest.mark.cluster(nodes=1)
-async def test_without_an_apiserver_its_port_refuses_and_the_control_answers(
+async def test_without_an_apiserver_connections_are_refused_but_the_control_endpoint_works(
     cluster: SimCluster, tmp_path: Path
 ) -> None:
-    """Teaches: kubectl hears "connection refused", and `kubesim component start apiserver` still works."""
     certificates.ensure(tmp_path)
     cluster.sim.loop.pace(1.0)
     server = HttpsServer(cluster, Control(cluster), certificates.server_context(tmp_path))

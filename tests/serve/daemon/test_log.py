@@ -1,4 +1,4 @@
-"""What a service says of itself."""
+"""The log of the service."""
 
 from __future__ import annotations
 
@@ -11,8 +11,7 @@ from kubesim.serve.daemon.log import Log
 from kubesim.sim import Simulation
 
 
-async def test_faults_are_told_and_scheduling_attempts_are_not(sim: Simulation, tmp_path: Path) -> None:
-    """Teaches: a log that tells everything tells nothing."""
+async def test_faults_are_logged_and_scheduling_attempts_are_not(sim: Simulation, tmp_path: Path) -> None:
     path = tmp_path / "log"
     with path.open("a") as out:
         sim.trace.subscribe(Log(out).record(sim.clock))
@@ -26,8 +25,7 @@ async def test_faults_are_told_and_scheduling_attempts_are_not(sim: Simulation, 
     ]
 
 
-def test_a_log_that_became_too_long_begins_anew(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Teaches: what grows has a limit."""
+def test_a_log_that_grows_too_long_starts_over(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(service_log, "BYTES_MAX", 1000)
     path = tmp_path / "log"
     with path.open("a") as out:

@@ -1,4 +1,4 @@
-"""A cluster is up when a client from outside is answered."""
+"""A cluster is ready when it responds to an external client."""
 
 from __future__ import annotations
 
@@ -51,7 +51,6 @@ class Answering(asyncio.Protocol):
 
 
 def test_a_cluster_that_answers_is_ready(profile: Profile) -> None:
-    """Teaches: it is asked as kubectl asks it, and its certificate is checked."""
     ask_one_that_says(b"HTTP/1.1 200 OK\r\n\r\nok", profile)
 
 
@@ -59,7 +58,8 @@ def test_a_cluster_that_answers_is_ready(profile: Profile) -> None:
     ("answer", "told"),
     [(b"", "no response for 0.5 s"), (b"HTTP/1.1 500 Internal Server Error\r\n\r\n", "500 Internal Server Error")],
 )
-def test_who_listens_and_does_not_answer_is_not_up(answer: bytes, told: str, profile: Profile) -> None:
-    """Teaches: an open port proves nothing."""
+def test_a_server_that_listens_but_does_not_report_ready_is_not_ready(
+    answer: bytes, told: str, profile: Profile
+) -> None:
     with pytest.raises(ServiceError, match=f"/readyz does not report ready .*{told}"):
         ask_one_that_says(answer, profile, 30.0 if answer else 0.5)

@@ -1,4 +1,4 @@
-"""The service of an exercise begins anew in its own process."""
+"""The service of an exercise is reset without starting a new process."""
 
 from __future__ import annotations
 
@@ -12,8 +12,7 @@ from kubesim.serve.profiles import daemon
 from kubesim.serve.profiles.profile import Profile
 
 
-def test_another_exercise_takes_the_place_of_the_first_in_the_same_process(tmp_path: Path) -> None:
-    """Teaches: what takes time is to start a Python, not to make a cluster."""
+def test_another_exercise_replaces_the_first_in_the_same_process(tmp_path: Path) -> None:
     profile = Profile(tmp_path, "exercise")
     assert not daemon.reset_exercise_cluster(profile)
     try:

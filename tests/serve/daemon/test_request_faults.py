@@ -1,4 +1,4 @@
-"""Faults that a program asks for over HTTP, met by the real Python client."""
+"""Faults that a program requests over HTTP, tested with the official Python client."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ def refusal(call, *arguments):
 
 
 def test_the_next_matching_requests_are_refused_and_then_an_answer_is_lost(core):
-    """Teaches: a refused write has no effect, one without an answer has."""
+    """A refused write has no effect, but a write whose response is lost does."""
     meant = {"verb": "create", "resource": "configmaps"}
     ask(core, "POST", {"do": "refuse", "code": 409, "times": 2, **meant}, {"do": "lose-answer", **meant})
     core.create_namespaced_secret("default", NOTE)
@@ -47,7 +47,6 @@ def test_the_next_matching_requests_are_refused_and_then_an_answer_is_lost(core)
 
 
 def test_a_watch_breaks_a_request_waits_and_a_node_crashes(core, kubesim_server):
-    """Teaches: a delay is in the cluster's seconds."""
     watch, cluster = core.list_node(watch=True, _preload_content=False), kubesim_server.cluster
     ask(core, "POST", {"do": "break-watches"}, {"do": "crash", "name": "node-2"}, {"do": "delay", "seconds": 3})
     with pytest.raises(urllib3.exceptions.HTTPError):
@@ -58,8 +57,8 @@ def test_a_watch_breaks_a_request_waits_and_a_node_crashes(core, kubesim_server)
     assert not cluster.faults.hosts["node-2"].is_on
 
 
-def test_a_wrong_fault_or_a_stranger_changes_nothing(core):
-    """Teaches: all faults of a request are taken, or none."""
+def test_an_invalid_fault_or_an_unauthenticated_request_changes_nothing(core):
+    """Either all faults of a request are accepted, or none."""
     said = ask(core, "POST", {"do": "refuse"}, {"do": "crash", "name": "node-9"})["message"]
     assert said.startswith('the body is not a valid list of faults: unknown fault target "node-9"')
     settings = core.api_client.configuration
@@ -68,8 +67,7 @@ def test_a_wrong_fault_or_a_stranger_changes_nothing(core):
     assert ask(core, "GET") == {"faults": []}
 
 
-async def test_faults_can_stand_in_the_environment(cluster, monkeypatch):
-    """Teaches: for a suite that is not to be changed."""
+async def test_faults_can_be_set_in_the_environment(cluster, monkeypatch):
     monkeypatch.setenv(VARIABLE, '{"do": "crash", "name": "node-3"}')
     RequestFaults(cluster)
     assert not cluster.faults.hosts["node-3"].is_on

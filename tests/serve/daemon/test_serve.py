@@ -1,4 +1,4 @@
-"""The moment in which virtual and real time agree, and what a cluster begins with."""
+"""Booting a served cluster: its initial state, and the alignment of virtual and real time."""
 
 from __future__ import annotations
 
@@ -12,8 +12,8 @@ import pytest
 from kubesim.api.resources import LEASES, NODES
 from kubesim.cluster import SimCluster
 from kubesim.etcd.storage import Storage
-from kubesim.serve.daemon.serve import Tell, boot
 from kubesim.serve.daemon import serve
+from kubesim.serve.daemon.serve import Tell, boot
 from kubesim.serve.errors import ServiceError
 from kubesim.sim.clock import UNIX_EPOCH, wall_now
 
@@ -27,8 +27,8 @@ async def booted(cluster: SimCluster, tell: Tell = lambda _: None, *, goes_on: b
         await cluster.stop()
 
 
-async def test_after_the_boot_the_cluster_has_the_date_of_the_machine(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Teaches: kubectl works out ages on its own clock, so the two must agree."""
+async def test_after_the_boot_the_cluster_has_the_date_of_the_host(monkeypatch: pytest.MonkeyPatch) -> None:
+    """kubectl computes ages with the local clock, so the two clocks must agree."""
     start = wall_now()
     cluster = SimCluster(1, epoch=start - timedelta(seconds=serve.BOOT_SECONDS))
     later = start + timedelta(seconds=3)  # So long did the boot take in real time.
@@ -38,16 +38,15 @@ async def test_after_the_boot_the_cluster_has_the_date_of_the_machine(monkeypatc
         assert 0 <= late_ns <= 1000
 
 
-async def test_progress_is_told_at_every_tenth_of_the_nodes() -> None:
-    """Teaches: what takes long says how far it is, and not more often than one can read."""
+async def test_progress_is_reported_after_every_tenth_of_the_nodes() -> None:
     heard: list[str] = []
     cluster = SimCluster(20, epoch=wall_now())
     async with booted(cluster, lambda message: heard.append(message["progress"])):
         assert heard == [f"{count} of 20 nodes are Ready" for count in range(2, 21, 2)]
 
 
-async def test_a_restored_cluster_is_led_again_when_it_serves(tmp_path: Path) -> None:
-    """Teaches: a leader that is gone holds its Lease for 15 seconds; a restart waits that long in virtual time."""
+async def test_a_restored_cluster_has_new_leaders_before_it_is_served(tmp_path: Path) -> None:
+    """The previous leader's Lease lasts 15 seconds. A restart waits for that in virtual time."""
     first = SimCluster(2, seed=7, epoch=wall_now())
     first.etcd.attach_storage(Storage(tmp_path))
     async with booted(first):
@@ -61,8 +60,7 @@ async def test_a_restored_cluster_is_led_again_when_it_serves(tmp_path: Path) ->
         assert cluster.etcd.store.revision > revision, leases
 
 
-async def test_a_boot_has_an_end_and_a_cluster_that_lived_before_is_served_as_it_is() -> None:
-    """Teaches: a cluster that cannot become Ready is a mistake when it is new, and something to look at later."""
+async def test_a_new_cluster_that_is_not_ready_times_out_but_a_restored_one_is_served() -> None:
     without_kubelets = SimCluster(1, epoch=wall_now())
     without_kubelets.sim.faults.hosts["node-1"].processes.clear()
     with pytest.raises(ServiceError, match="failed to start: timed out after 120 virtual seconds"):

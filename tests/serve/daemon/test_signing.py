@@ -13,8 +13,7 @@ from kubesim.serve.daemon.signing import PURPOSES, Authority
 from kubesim.serve.profiles.certificates import ensure
 
 
-def test_a_request_is_signed_for_the_purposes_that_were_asked_for(tmp_path: Path) -> None:
-    """Teaches: the usages of a CertificateSigningRequest become the extended key usages of its certificate."""
+def test_a_csr_is_signed_with_the_requested_usages(tmp_path: Path) -> None:
     authority = x509.load_pem_x509_certificate(ensure(tmp_path).authority.read_bytes())
     builder = x509.CertificateSigningRequestBuilder().subject_name(x509.Name.from_rfc4514_string("CN=ada"))
     request = builder.sign(ec.generate_private_key(ec.SECP256R1()), hashes.SHA256())

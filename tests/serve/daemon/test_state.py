@@ -1,4 +1,4 @@
-"""What a profile's cluster finds at its next start, whatever ended the last one."""
+"""The state that a profile's cluster restores at its next start, however the last run ended."""
 
 from __future__ import annotations
 
@@ -40,8 +40,8 @@ async def started(profile: Profile, settings: Settings, **options: Any) -> tuple
     return cluster, state
 
 
-async def test_a_profile_of_the_first_release_opens_whole(profile: Profile) -> None:
-    """Teaches: what a user stored stays his. The old file goes when this version has stopped in good order."""
+async def test_a_profile_of_the_first_release_is_restored_completely(profile: Profile) -> None:
+    """The old state file is deleted only after this version has shut down cleanly."""
     profile.make_folder()
     shutil.copy(STORED / "profile.json", profile.settings_file)
     profile.state_file.write_bytes(gzip.decompress((STORED / "state.gz").read_bytes()))
@@ -60,8 +60,7 @@ async def test_a_profile_of_the_first_release_opens_whole(profile: Profile) -> N
     assert profile.has_state()
 
 
-async def test_a_node_without_a_machine_and_a_machine_that_is_off_hold_no_start_up(profile: Profile) -> None:
-    """Teaches: a Node is an object that anybody can make; a boot waits only for machines that are there and on."""
+async def test_a_node_without_a_machine_or_a_powered_off_node_does_not_block_the_start(profile: Profile) -> None:
     settings = Settings(nodes=("node-1", "node-2"))
     cluster, _ = await started(profile, settings)
     await cluster.client.create(NODES, {"apiVersion": "v1", "kind": "Node", "metadata": {"name": "by-hand"}})
@@ -75,8 +74,7 @@ async def test_a_node_without_a_machine_and_a_machine_that_is_off_hold_no_start_
     await cluster.stop()
 
 
-async def test_settings_know_every_machine_and_whether_it_is_on() -> None:
-    """Teaches: machines come and go in many ways (a command, an autoscaler, a fault); the next start has them all."""
+async def test_the_settings_record_every_machine_and_its_power_state() -> None:
     kept = Settings(nodes=("node-1", "node-2"))
 
     def keep(**changes: Any) -> None:
@@ -97,8 +95,7 @@ async def test_settings_know_every_machine_and_whether_it_is_on() -> None:
         assert (kept.nodes, kept.off, kept.machines) == (("node-1", "node-2"), (), {})
 
 
-async def test_a_crash_is_told_at_the_next_start(profile: Profile) -> None:
-    """Teaches: the user hears what came back, and that a stop leaves nothing to come back."""
+async def test_a_crash_is_reported_at_the_next_start(profile: Profile) -> None:
     cluster, state = await started(profile, Settings(nodes=()))
     assert state.found == []
     await cluster.stop()
@@ -109,8 +106,7 @@ async def test_a_crash_is_told_at_the_next_start(profile: Profile) -> None:
     assert state_of(profile).found == []
 
 
-def test_a_damaged_state_is_told_with_its_place_and_a_way_on(profile: Profile) -> None:
-    """Teaches: beginning anew in silence would lose somebody's work."""
+def test_a_damaged_state_is_reported_with_its_location_and_how_to_continue(profile: Profile) -> None:
     assert state_of(profile).is_new
     (log,) = profile.etcd_folder.glob("*.wal")
     content = bytearray(log.read_bytes())
@@ -124,8 +120,7 @@ def test_a_damaged_state_is_told_with_its_place_and_a_way_on(profile: Profile) -
         state_of(profile)
 
 
-async def test_half_a_snapshot_of_a_killed_run_is_removed(profile: Profile) -> None:
-    """Teaches: a process that is killed cleans nothing up; the next one has to."""
+async def test_a_partial_snapshot_of_a_killed_run_is_removed(profile: Profile) -> None:
     profile.etcd_folder.mkdir(parents=True)
     half = profile.etcd_folder / "00000000000004d2.tmp"
     half.write_bytes(b"half")

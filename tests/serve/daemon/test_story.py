@@ -1,4 +1,4 @@
-"""What happened before a cluster was stopped is told after it has started again."""
+"""The narration of a run is still available after the cluster is stopped and started again."""
 
 from __future__ import annotations
 
@@ -12,8 +12,8 @@ from kubesim.serve.profiles.profile import Profile
 from kubesim.sim import SimLoop
 
 
-async def test_the_story_of_a_run_is_kept_with_its_faults(cluster: SimCluster, tmp_path: Path) -> None:
-    """Teaches: lines have dates, since the next run counts its seconds anew."""
+async def test_the_narration_of_a_run_is_saved_with_its_faults(cluster: SimCluster, tmp_path: Path) -> None:
+    """The lines have dates, because each run counts its seconds from zero."""
     profile = Profile(tmp_path)
     profile.make_folder()
     assert earlier_story(profile) == []
@@ -37,8 +37,7 @@ async def test_the_story_of_a_run_is_kept_with_its_faults(cluster: SimCluster, t
     assert earlier_story(profile) == told[:1] * (LINES_MAX - len(told)) + told
 
 
-def test_a_damaged_story_is_none(tmp_path: Path) -> None:
-    """Teaches: nothing depends on it."""
+def test_a_damaged_narration_file_is_ignored(tmp_path: Path) -> None:
     profile = Profile(tmp_path)
     profile.make_folder()
     for content in (b"{", b"7", b'[{"text": 1}]'):

@@ -1,4 +1,4 @@
-"""A component that fails is started again, later and later."""
+"""A component that fails is restarted with exponential backoff."""
 
 from __future__ import annotations
 
@@ -47,7 +47,6 @@ async def starts_of(cluster: SimCluster, runs_for_seconds: float, until: float) 
 
 @pytest.mark.cluster(nodes=1)
 async def test_a_component_that_fails_is_restarted_after_ten_seconds_then_twenty(cluster: SimCluster) -> None:
-    """Teaches: the back-off of a crashing static Pod doubles up to five minutes."""
     starts, log = await starts_of(cluster, 1, until=1300)
     assert starts == [0, 11, 32, 73, 154, 315, 616, 917, 1218]
     assert "component_failed component=operator" in log
@@ -56,23 +55,20 @@ async def test_a_component_that_fails_is_restarted_after_ten_seconds_then_twenty
 
 
 @pytest.mark.cluster(nodes=1)
-async def test_one_that_ran_for_ten_minutes_begins_with_ten_seconds_again(cluster: SimCluster) -> None:
-    """Teaches: a rare failure is no crash loop."""
+async def test_the_backoff_resets_after_a_component_has_run_for_ten_minutes(cluster: SimCluster) -> None:
     starts, _ = await starts_of(cluster, 600, until=1900)
     assert starts == [0, 610, 1220, 1830]
 
 
 @pytest.mark.cluster(nodes=1)
-async def test_the_others_go_on(cluster: SimCluster) -> None:
-    """Teaches: a control plane is made of processes, not of one."""
+async def test_other_components_keep_running_when_one_fails(cluster: SimCluster) -> None:
     await starts_of(cluster, 1, until=30)
     (node,) = cluster.all(NODES)
     assert node.object["status"]["conditions"][-1]["status"] == "True"
 
 
 @pytest.mark.cluster(nodes=0)
-async def test_what_belongs_to_no_component_is_only_told(cluster: SimCluster) -> None:
-    """Teaches: a connection that breaks concerns nobody else."""
+async def test_a_failure_outside_of_any_component_is_only_logged(cluster: SimCluster) -> None:
     out = io.StringIO()
     Supervisor(cluster.sim, Log(out)).note(asyncio.get_running_loop(), {"message": "a client left"})
     assert 'failure message="a client left"' in out.getvalue()

@@ -1,4 +1,4 @@
-"""What the pages of the dashboard are told."""
+"""The feed of changes and narration for the pages of the dashboard."""
 
 from __future__ import annotations
 
@@ -35,8 +35,7 @@ def merged(old: Any, patch: dict[str, Any]) -> dict[str, Any]:
     return result
 
 
-async def test_a_page_hears_each_change_and_each_line_once(cluster: SimCluster) -> None:
-    """Teaches: it says how far it has read, and goes on from there after a lost connection."""
+async def test_a_page_receives_each_change_and_each_line_once(cluster: SimCluster) -> None:
     woken: list[None] = []
     feed = Feed(cluster, lambda: woken.append(None))
     await feed.remember()
@@ -62,10 +61,9 @@ async def test_a_page_hears_each_change_and_each_line_once(cluster: SimCluster) 
     feed.stop()
 
 
-async def test_what_is_forgotten_is_in_what_was_there_before(
+async def test_dropped_changes_are_merged_into_the_initial_state(
     cluster: SimCluster, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Teaches: memory has an end; a page that has fallen behind begins anew and sees the same."""
     monkeypatch.setattr(dashboard_feed, "CHANGES_MAX", 10)
     feed = Feed(cluster, lambda: None)
     await feed.remember()
@@ -86,8 +84,7 @@ async def test_what_is_forgotten_is_in_what_was_there_before(
     feed.stop()
 
 
-async def test_nobody_listens_for_pages_that_are_gone(cluster: SimCluster, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Teaches: a closed browser costs the cluster nothing."""
+async def test_the_feed_stops_when_no_page_reads_it(cluster: SimCluster, monkeypatch: pytest.MonkeyPatch) -> None:
     feed = Feed(cluster, lambda: None)
     await feed.remember()
     feed.everything()
@@ -104,13 +101,11 @@ async def test_nobody_listens_for_pages_that_are_gone(cluster: SimCluster, monke
 
 
 @pytest.mark.parametrize("text", ["", "1", "1-", "1-2-3-4", "-1-2", "x-y", "१-२", "1-" + "9" * 20])
-def test_a_place_that_is_none_is_refused(text: str) -> None:
-    """Teaches: the id of an event comes back from outside."""
+def test_an_invalid_feed_position_is_rejected(text: str) -> None:
     assert FeedPosition.of(text) is None
 
 
-def test_the_machines_that_were_off_follow_from_those_that_are() -> None:
-    """Teaches: the picture of the past has the power of the past."""
+def test_the_nodes_that_were_powered_off_earlier_are_derived_from_the_faults() -> None:
     faults = (("stop", "node-1"), ("restart", "node-2"), ("restart", "node-1"), ("slow", "node-3"))
     records = [Record(0, "fault", {"verb": verb, "name": name}) for verb, name in faults]
     assert off_before(records, ["node-3"]) == ["node-2", "node-3"]

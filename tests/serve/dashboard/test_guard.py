@@ -16,8 +16,7 @@ def cookie_of(header: str) -> dict[str, str]:
     return {"Cookie": header.partition(";")[0]}
 
 
-def test_a_token_opens_once_and_the_cookie_from_then_on() -> None:
-    """Teaches: an address in a shell's history or a log opens nothing."""
+def test_a_token_works_once_and_the_cookie_works_afterwards() -> None:
     guard = Guard(4000)
     token = guard.token()
     header = guard.redeem(token)
@@ -32,7 +31,7 @@ def test_a_token_opens_once_and_the_cookie_from_then_on() -> None:
     "other", ['prefs={"theme":"dark"}', "theme=dark mode", "version=1", 'a="', "kubesim-4000=x", ""]
 )
 def test_cookies_of_other_programs_are_ignored(other: str) -> None:
-    """Teaches: cookies belong to a host, not to a port."""
+    """Cookies belong to a host, not to a port."""
     guard = Guard(4000)
     ours = cookie_of(guard.redeem(guard.token()) or "")["Cookie"]
     assert guard.is_known({"Cookie": f"{other}; {ours}"})
@@ -40,8 +39,7 @@ def test_cookies_of_other_programs_are_ignored(other: str) -> None:
     assert not guard.is_known({"Cookie": other})
 
 
-def test_a_token_that_nobody_used_is_forgotten(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Teaches: it is good for some minutes of real time."""
+def test_an_unused_token_expires(monkeypatch: pytest.MonkeyPatch) -> None:
     guard = Guard(4000)
     token = guard.token()
     later = dashboard_guard.wall_time() + TOKEN_SECONDS + 1
@@ -49,8 +47,7 @@ def test_a_token_that_nobody_used_is_forgotten(monkeypatch: pytest.MonkeyPatch) 
     assert guard.redeem(token) is None
 
 
-def test_only_so_many_browsers_are_remembered() -> None:
-    """Teaches: every table has an end."""
+def test_the_number_of_remembered_browsers_is_limited() -> None:
     guard = Guard(4000)
     cookies = [guard.redeem(guard.token()) or "" for _ in range(SESSIONS_MAX + 1)]
     assert [guard.is_known(cookie_of(cookie)) for cookie in (cookies[0], cookies[1], cookies[-1])] == [
@@ -61,8 +58,7 @@ def test_only_so_many_browsers_are_remembered() -> None:
 
 
 @pytest.mark.parametrize("cookie", ["", "kubesim-4000=", "kubesim-4000=x", "kubesim-5000=x", '="', "a=b; a"])
-def test_other_cookies_are_nobody(cookie: str) -> None:
-    """Teaches: a browser sends the cookies of all ports of a host."""
+def test_other_cookies_do_not_authenticate(cookie: str) -> None:
     assert not Guard(4000).is_known({"Cookie": cookie})
 
 
@@ -81,6 +77,8 @@ def test_other_cookies_are_nobody(cookie: str) -> None:
         ("POST", HOME | {"Origin": "null"}, False),
     ],
 )
-def test_only_its_own_page_may_ask(method: str, headers: dict[str, str], is_own: bool) -> None:
-    """Teaches: a name that suddenly means this machine, and pages of other origins, are refused."""
+def test_requests_with_a_foreign_host_or_origin_are_rejected(
+    method: str, headers: dict[str, str], is_own: bool
+) -> None:
+    """This protects against DNS rebinding and cross-site requests."""
     assert Guard(4000).is_own(method, headers) is is_own

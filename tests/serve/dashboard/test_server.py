@@ -73,8 +73,7 @@ async def event(response: aiohttp.ClientResponse) -> tuple[str, Any]:
     raise AssertionError("the stream has ended")
 
 
-async def test_who_brings_no_cookie_is_told_how_to_come_in(cluster: SimCluster) -> None:
-    """Teaches: the port alone opens nothing."""
+async def test_a_request_without_a_cookie_gets_401_and_instructions(cluster: SimCluster) -> None:
     async with opened(cluster) as browser:
         async with aiohttp.ClientSession(timeout=aiohttp.ClientTimeout(None)) as stranger:
             for path in ("", "cluster", "events", "live.js"):
@@ -87,7 +86,6 @@ async def test_who_brings_no_cookie_is_told_how_to_come_in(cluster: SimCluster) 
 
 
 async def test_the_page_and_its_modules_are_served_and_nothing_else(cluster: SimCluster) -> None:
-    """Teaches: what the browser runs comes from here."""
     async with opened(cluster) as browser:
         code, page = await browser.get("")
         assert code == 200
@@ -98,8 +96,7 @@ async def test_the_page_and_its_modules_are_served_and_nothing_else(cluster: Sim
             assert (await browser.get(path))[0] == 404
 
 
-async def test_what_happens_is_streamed_and_goes_on_after_a_lost_connection(cluster: SimCluster) -> None:
-    """Teaches: the browser says which event it had last."""
+async def test_the_event_stream_resumes_after_a_lost_connection(cluster: SimCluster) -> None:
     async with opened(cluster) as browser:
         place = json.loads((await browser.get("cluster"))[1])["place"]
         await cluster.kubectl.run("create deployment web --image=nginx")
@@ -114,8 +111,7 @@ async def test_what_happens_is_streamed_and_goes_on_after_a_lost_connection(clus
         assert len(lines) == len(set(lines))
 
 
-async def test_the_page_knows_what_happened_before_it_was_opened(cluster: SimCluster) -> None:
-    """Teaches: the store keeps the past, and the narrator tells it again."""
+async def test_the_page_shows_the_history_from_before_it_was_opened(cluster: SimCluster) -> None:
     await cluster.kubectl.run("create deployment web --image=nginx")
     cluster.faults.crash("node-3")
     await cluster.run_for(60)
@@ -132,16 +128,14 @@ async def test_the_page_knows_what_happened_before_it_was_opened(cluster: SimClu
         assert begin["off"] == []
 
 
-async def test_a_page_that_has_fallen_behind_begins_anew(cluster: SimCluster) -> None:
-    """Teaches: nothing is kept for slow browsers."""
+async def test_a_page_that_has_fallen_behind_gets_a_reset_event(cluster: SimCluster) -> None:
     async with opened(cluster) as browser:
         for place in ("9-9", "nonsense"):
             async with browser.session.get(f"{browser.base}events?after={place}") as response:
                 assert await response.text() == "event: reset\ndata: {}\n\n"
 
 
-async def test_its_buttons_act_and_nothing_else_can_be_asked(cluster: SimCluster) -> None:
-    """Teaches: time and faults, through the control endpoint."""
+async def test_only_the_actions_of_the_dashboard_buttons_are_allowed(cluster: SimCluster) -> None:
     async with opened(cluster) as browser:
         assert (await browser.post("do/speed", {"speed": 50}))[1]["speed"] == 50
         code, node = await browser.post("do/nodes/node-2/stop")
@@ -157,8 +151,6 @@ async def test_its_buttons_act_and_nothing_else_can_be_asked(cluster: SimCluster
 
 
 async def test_a_request_may_arrive_in_pieces(cluster: SimCluster) -> None:
-    """Teaches: a network cuts where it likes, not where a sentence ends."""
-
     async def pieces() -> AsyncIterator[bytes]:
         yield b'{"spe'
         await asyncio.sleep(0.1)
@@ -170,8 +162,7 @@ async def test_a_request_may_arrive_in_pieces(cluster: SimCluster) -> None:
             assert (response.status, (await response.json())["speed"]) == (200, 50)
 
 
-async def test_a_part_of_the_control_plane_is_crashed_and_started_again(cluster: SimCluster) -> None:
-    """Teaches: a fault is written as in a scenario's step."""
+async def test_a_control_plane_component_can_be_crashed_and_restarted(cluster: SimCluster) -> None:
     async with opened(cluster) as browser:
         assert (await browser.post("do/fault", {"crash": "scheduler"}))[0] == 200
         assert await browser.faults() == ["crash scheduler"]
@@ -183,8 +174,7 @@ async def test_a_part_of_the_control_plane_is_crashed_and_started_again(cluster:
         assert 'a fault has no field "explode"' in refusal["message"]
 
 
-async def test_a_terminal_gets_the_same_over_the_control_endpoint(cluster: SimCluster) -> None:
-    """Teaches: `kubesim top` asks now and then, and says how far it has read; who says nothing sensible begins anew."""
+async def test_the_control_endpoint_serves_the_same_feed(cluster: SimCluster) -> None:
     async with opened(cluster) as browser:
 
         async def news(after: str) -> dict[str, Any]:
@@ -203,11 +193,9 @@ async def test_a_terminal_gets_the_same_over_the_control_endpoint(cluster: SimCl
 
 
 @pytest.mark.parametrize(("has_left", "logged"), [(True, []), (False, [KeyError])])
-async def test_a_page_that_leaves_during_its_news_is_no_failure(
+async def test_a_client_that_disconnects_during_the_stream_logs_no_traceback(
     sim: Simulation, caplog: pytest.LogCaptureFixture, has_left: bool, logged: list[type]
 ) -> None:
-    """Teaches: the log keeps tracebacks for faults of the server."""
-
     async def stream(request: web.BaseRequest) -> web.StreamResponse:
         response = web.StreamResponse()
         await response.prepare(request)

@@ -21,8 +21,9 @@ async def typed(terminal: PageTerminal, line: str) -> str:
     return (await terminal.exchange({"shell": before["shell"], "after": before["next"]}))["text"]
 
 
-async def test_a_page_gets_what_is_new_and_another_shell_after_exit(cluster: SimCluster, tmp_path: Path) -> None:
-    """Teaches: files outlive a shell."""
+async def test_a_page_gets_new_output_and_a_new_shell_with_the_same_files_after_exit(
+    cluster: SimCluster, tmp_path: Path
+) -> None:
     terminal = PageTerminal(cluster, Profile(tmp_path))
     assert "node-1" in await typed(terminal, "kubectl get nodes | tee nodes")
     assert "node-1" not in await typed(terminal, "exit")
@@ -39,13 +40,13 @@ async def test_a_page_gets_what_is_new_and_another_shell_after_exit(cluster: Sim
         "echo 'services: {a: {image: b, env_file: mine.env}}' > c.yml; kubesim compose convert c.yml",
     ],
 )
-async def test_what_needs_the_real_machine_is_sent_there(cluster: SimCluster, tmp_path: Path, line: str) -> None:
-    """Teaches: a page gets the cluster, and no more."""
+async def test_commands_that_need_the_host_refer_to_a_local_terminal(
+    cluster: SimCluster, tmp_path: Path, line: str
+) -> None:
     assert "a terminal on your machine" in await typed(PageTerminal(cluster, Profile(tmp_path)), line)
 
 
-async def test_an_answer_that_is_written_on_the_page_is_judged(cluster: SimCluster, tmp_path: Path) -> None:
-    """Teaches: as one in the student's folder is."""
+async def test_an_answer_file_written_in_the_dashboard_terminal_is_graded(cluster: SimCluster, tmp_path: Path) -> None:
     profile = Profile(tmp_path)
     profile.save(Settings(exercise_files=str(tmp_path)))
     path = exercises()["disk-that-must-be-changed"]

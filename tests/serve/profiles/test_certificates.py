@@ -1,4 +1,4 @@
-"""The authority and what it signs."""
+"""The certificate authority (CA) and the certificates that it signs."""
 
 from __future__ import annotations
 
@@ -14,8 +14,7 @@ from kubesim.serve.profiles.profile import Profile
 from kubesim.sim.clock import wall_now
 
 
-def test_the_administrator_is_a_master_and_the_server_has_its_names(profile: Profile) -> None:
-    """Teaches: in a certificate the common name is the user and the organisations are the groups."""
+def test_the_admin_is_in_system_masters_and_the_server_certificate_has_its_names(profile: Profile) -> None:
     profile.make_folder()
     files = certificates.ensure(profile.folder)
     admin = x509.load_pem_x509_certificate(files.admin.read_bytes())
@@ -30,8 +29,7 @@ def test_the_administrator_is_a_master_and_the_server_has_its_names(profile: Pro
     assert all(path.stat().st_mode & 0o777 == 0o600 for path in files)
 
 
-def test_client_and_server_believe_each_other(profile: Profile) -> None:
-    """Teaches: a handshake proves both sides, by one authority. No socket is needed to play one."""
+def test_client_and_server_complete_a_mutual_tls_handshake(profile: Profile) -> None:
     profile.make_folder()
     files = certificates.ensure(profile.folder)
     client_context = ssl.create_default_context(cafile=str(files.authority))
@@ -51,8 +49,9 @@ def test_client_and_server_believe_each_other(profile: Profile) -> None:
     assert (("commonName", "kubernetes-admin"),) in certificate["subject"]
 
 
-def test_certificates_are_kept_until_their_end_is_near(profile: Profile, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Teaches: a kubeconfig written yesterday is right today."""
+def test_certificates_are_reused_until_they_are_about_to_expire(
+    profile: Profile, monkeypatch: pytest.MonkeyPatch
+) -> None:
     profile.make_folder()
     files = certificates.ensure(profile.folder)
     before = [path.read_bytes() for path in files]
@@ -64,8 +63,7 @@ def test_certificates_are_kept_until_their_end_is_near(profile: Profile, monkeyp
     assert all(new != old for new, old in zip(after[2:], before[2:], strict=True))
 
 
-def test_a_damaged_authority_is_replaced_with_all_it_signed(profile: Profile) -> None:
-    """Teaches: a certificate is worth what its authority is."""
+def test_a_damaged_ca_is_replaced_together_with_its_certificates(profile: Profile) -> None:
     profile.make_folder()
     files = certificates.ensure(profile.folder)
     before = [path.read_bytes() for path in files]
@@ -73,8 +71,7 @@ def test_a_damaged_authority_is_replaced_with_all_it_signed(profile: Profile) ->
     assert all(new.read_bytes() != old for new, old in zip(certificates.ensure(profile.folder), before, strict=True))
 
 
-def test_certificates_from_the_future_are_made_anew(profile: Profile, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Teaches: a machine whose clock was years ahead once must not be locked out for years."""
+def test_certificates_that_are_not_valid_yet_are_reissued(profile: Profile, monkeypatch: pytest.MonkeyPatch) -> None:
     profile.make_folder()
     with monkeypatch.context() as ahead:
         ahead.setattr(certificates, "wall_now", lambda: wall_now() + timedelta(days=4000))

@@ -19,8 +19,7 @@ print(status.read_text().partition("VmRSS:")[2].split()[0] if status.exists() el
 """
 
 
-def test_what_large_answers_took_is_given_back() -> None:
-    """Teaches: the memory of a service says what it needs now, not what it once needed."""
+def test_the_memory_of_large_responses_is_released() -> None:
     command = [sys.executable, "-c", ANSWERS]
     done = subprocess.run(command, env=environment(os.environ), capture_output=True, text=True, check=True)
     assert int(done.stdout) < 60_000

@@ -1,4 +1,4 @@
-"""A guest in somebody else's file."""
+"""Editing the user's kubeconfig without changing its other entries."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ def raw(path: Path) -> dict[str, object]:
 
 
 def test_the_file_is_the_one_that_kubectl_would_change(home: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Teaches: --kubeconfig, else the first of $KUBECONFIG, else ~/.kube/config."""
+    """The order is --kubeconfig, the first file in $KUBECONFIG, then ~/.kube/config."""
     assert kubeconfig.target(None) == home / ".kube" / "config"
     monkeypatch.setenv("KUBECONFIG", ":/a/first:/b/second")
     assert kubeconfig.target(None) == Path("/a/first")
@@ -56,7 +56,6 @@ def test_the_file_is_the_one_that_kubectl_would_change(home: Path, monkeypatch: 
 
 
 def test_a_new_file_holds_our_context_and_only_its_owner_reads_it(home: Path) -> None:
-    """Teaches: a kubeconfig holds a key."""
     path = home / ".kube" / "config"
     kubeconfig.merge(path, access())
     written = raw(path)
@@ -66,8 +65,8 @@ def test_a_new_file_holds_our_context_and_only_its_owner_reads_it(home: Path) ->
     assert sorted(os.listdir(path.parent)) == ["config"]  # Neither a lock nor a half-written file is left.
 
 
-def test_what_others_wrote_keeps_its_letters(tmp_path: Path) -> None:
-    """Teaches: a password 0123 is no number, `yes` is no boolean, a date is no date."""
+def test_the_values_of_other_entries_are_preserved_literally(tmp_path: Path) -> None:
+    """The password 0123 must not become a number, `yes` a boolean, or a string a date."""
     path = tmp_path / "config"
     path.write_text(THEIRS)
     before = raw(path)
@@ -84,7 +83,6 @@ def test_what_others_wrote_keeps_its_letters(tmp_path: Path) -> None:
 
 
 def test_starting_again_replaces_our_entries(tmp_path: Path) -> None:
-    """Teaches: merging is done by name, so it can be done twice."""
     path = tmp_path / "config"
     kubeconfig.merge(path, access(port=1))
     kubeconfig.merge(path, access(port=2))
@@ -93,8 +91,8 @@ def test_starting_again_replaces_our_entries(tmp_path: Path) -> None:
     assert servers == ["https://127.0.0.1:2", "https://127.0.0.1:3"]
 
 
-def test_an_entry_of_our_name_that_is_not_ours_is_left_alone(tmp_path: Path) -> None:
-    """Teaches: a name proves nothing; our entries carry a mark."""
+def test_a_foreign_entry_with_the_same_name_is_left_unchanged(tmp_path: Path) -> None:
+    """kubesim recognizes its entries by a marker, not by their name."""
     path = tmp_path / "config"
     path.write_text(THEIRS)
     with pytest.raises(
@@ -107,7 +105,6 @@ def test_an_entry_of_our_name_that_is_not_ours_is_left_alone(tmp_path: Path) -> 
 
 
 def test_only_the_profile_that_wrote_an_entry_removes_it(tmp_path: Path) -> None:
-    """Teaches: two homes may have profiles of one name."""
     path = tmp_path / "config"
     kubeconfig.merge(path, access(owner="/other-home/lesson"))
     assert not kubeconfig.remove(path, "lesson", "/profiles/lesson")
@@ -115,7 +112,6 @@ def test_only_the_profile_that_wrote_an_entry_removes_it(tmp_path: Path) -> None
 
 
 def test_a_current_context_that_is_not_ours_stays(tmp_path: Path) -> None:
-    """Teaches: removing takes back only what is ours."""
     path = tmp_path / "config"
     path.write_text(THEIRS)
     kubeconfig.merge(path, access())
@@ -133,8 +129,7 @@ def test_a_current_context_that_is_not_ours_stays(tmp_path: Path) -> None:
         ("\x00", "is not valid YAML"),
     ],
 )
-def test_a_file_that_cannot_be_read_is_told_and_kept(tmp_path: Path, content: str, words: str) -> None:
-    """Teaches: what one does not understand one does not overwrite."""
+def test_an_invalid_file_is_reported_and_not_overwritten(tmp_path: Path, content: str, words: str) -> None:
     path = tmp_path / "config"
     path.write_text(content)
     with pytest.raises(ServiceError, match=words):
@@ -145,16 +140,15 @@ def test_a_file_that_cannot_be_read_is_told_and_kept(tmp_path: Path, content: st
 @pytest.mark.parametrize(
     "content", ["", "# nothing\n", "clusters: null\nusers: []\ncontexts: ~\n", '{"kind": "Config"}']
 )
-def test_an_empty_file_is_as_good_as_none(tmp_path: Path, content: str) -> None:
-    """Teaches: kubectl writes `clusters: null` into an empty kubeconfig."""
+def test_an_empty_file_is_treated_like_a_missing_one(tmp_path: Path, content: str) -> None:
+    """kubectl writes `clusters: null` into an empty kubeconfig."""
     path = tmp_path / "config"
     path.write_text(content)
     kubeconfig.merge(path, access())
     assert [entry["name"] for entry in raw(path)["contexts"]] == ["lesson"]  # type: ignore[attr-defined]
 
 
-def test_a_link_stays_a_link(tmp_path: Path) -> None:
-    """Teaches: a file that is replaced is replaced where it is."""
+def test_a_symlink_is_preserved(tmp_path: Path) -> None:
     real, link = tmp_path / "real", tmp_path / "link"
     real.write_text(THEIRS)
     link.symlink_to(real)
@@ -163,8 +157,7 @@ def test_a_link_stays_a_link(tmp_path: Path) -> None:
     assert raw(real)["current-context"] == "lesson"
 
 
-def test_a_folder_in_its_place_is_told(tmp_path: Path) -> None:
-    """Teaches: whether a file can be written is asked before a cluster is started."""
+def test_a_directory_at_the_kubeconfig_path_is_reported(tmp_path: Path) -> None:
     with pytest.raises(ServiceError, match="cannot be"):
         kubeconfig.check(tmp_path, "lesson")
     (tmp_path / "file").write_text("")
@@ -173,7 +166,6 @@ def test_a_folder_in_its_place_is_told(tmp_path: Path) -> None:
 
 
 def test_a_lock_of_another_program_is_respected(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Teaches: kubectl and we agree on who may write."""
     monkeypatch.setattr(kubeconfig, "LOCK_TRIES", 1)
     monkeypatch.setattr(kubeconfig, "LOCK_RETRY_SECONDS", 0)
     path = tmp_path / "config"
@@ -184,8 +176,8 @@ def test_a_lock_of_another_program_is_respected(tmp_path: Path, monkeypatch: pyt
     assert not path.exists()
 
 
-def test_only_a_running_kubesim_cluster_replaces_a_deleted_one(tmp_path: Path) -> None:
-    """Teaches: a repeated command of a lesson must not reach the cluster at work."""
+def test_the_current_context_falls_back_only_to_a_running_kubesim_cluster(tmp_path: Path) -> None:
+    """A repeated command from a lesson must not reach the user's real cluster."""
     path = tmp_path / "config"
     path.write_text(THEIRS)
     for name in ("first", "second", "third"):
@@ -200,7 +192,7 @@ def test_only_a_running_kubesim_cluster_replaces_a_deleted_one(tmp_path: Path) -
 def test_kubectl_does_not_fall_back_to_the_context_of_another_file(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Teaches: kubectl takes the first current-context of all files in $KUBECONFIG."""
+    """kubectl uses the first current-context among all files in $KUBECONFIG."""
     path, work = tmp_path / "config", tmp_path / "work"
     work.write_text(THEIRS)
     monkeypatch.setenv("KUBECONFIG", f"{path}{os.pathsep}{work}")
@@ -225,8 +217,8 @@ NOTATIONS = {
 
 @pytest.mark.parametrize("order", ["ab", "ba"])
 @pytest.mark.parametrize("notation", NOTATIONS)
-def test_after_our_clusters_the_file_is_what_it_was(tmp_path: Path, notation: str, order: str) -> None:
-    """Teaches: comments, notation and mode are the user's; only the current context is cleared."""
+def test_removing_our_clusters_restores_the_original_file(tmp_path: Path, notation: str, order: str) -> None:
+    """Comments, formatting and file mode are preserved. Only the current context is cleared."""
     path, content = tmp_path / "config", NOTATIONS[notation].encode()
     path.write_bytes(content)
     path.chmod(0o640)
@@ -243,7 +235,7 @@ def test_after_our_clusters_the_file_is_what_it_was(tmp_path: Path, notation: st
 
 
 def test_a_file_that_cannot_be_edited_in_place_keeps_its_meaning(tmp_path: Path) -> None:
-    """Teaches: an alias stands in one place and is written in another, so every edit is read back."""
+    """A YAML alias refers to a value elsewhere in the file, so every edit is verified by reading it back."""
     path = tmp_path / "config"
     path.write_text("x: &x {token: '01'}\nusers:\n- name: work\n  user: *x\n")
     kubeconfig.merge(path, access())

@@ -1,4 +1,4 @@
-"""Profiles: a folder, a lock, settings."""
+"""Profiles: their directory, lock and settings."""
 
 from __future__ import annotations
 
@@ -12,8 +12,7 @@ from kubesim.serve.profiles.home import home_folder
 from kubesim.serve.profiles.profile import Profile, Settings, all_profiles, existing_profile
 
 
-def test_profiles_live_where_the_xdg_specification_says(home: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Teaches: state has a place of its own, and the user may choose another."""
+def test_profile_directories_follow_the_xdg_specification(home: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     assert home_folder(None) == home / ".local" / "state" / "kubesim"
     monkeypatch.setenv("XDG_STATE_HOME", "/var/state")
     assert home_folder(None) == Path("/var/state/kubesim")
@@ -23,14 +22,12 @@ def test_profiles_live_where_the_xdg_specification_says(home: Path, monkeypatch:
 
 
 @pytest.mark.parametrize("name", ["", "UPPER", "a/b", "..", "-a", "a" * 64, "a\n"])
-def test_a_name_that_could_not_be_a_folder_or_a_host_is_refused(home: Path, name: str) -> None:
-    """Teaches: a name becomes a path, so it is checked before it is one."""
+def test_a_name_that_is_not_a_valid_directory_or_host_name_is_rejected(home: Path, name: str) -> None:
     with pytest.raises(ServiceError, match="is not a valid profile name"):
         Profile(home, name)
 
 
-def test_settings_survive(profile: Profile) -> None:
-    """Teaches: a later start begins with what the profile was."""
+def test_settings_are_saved_and_loaded(profile: Profile) -> None:
     assert not profile.exists()
     assert profile.settings() == Settings()
     settings = Settings(nodes=("node-1", "gpu"), port=4321, speed=10.0, without=("scheduler",))
@@ -40,8 +37,7 @@ def test_settings_survive(profile: Profile) -> None:
     assert profile.folder.stat().st_mode & 0o777 == 0o700
 
 
-def test_broken_settings_are_told_and_can_still_be_deleted(profile: Profile) -> None:
-    """Teaches: an error says what to do, and what it says works."""
+def test_broken_settings_are_reported_and_can_still_be_deleted(profile: Profile) -> None:
     profile.save(Settings())
     profile.settings_file.write_text("{")
     with pytest.raises(ServiceError, match="kubesim delete -p lesson"):
@@ -49,8 +45,7 @@ def test_broken_settings_are_told_and_can_still_be_deleted(profile: Profile) -> 
     assert profile.readable_settings() == Settings()
 
 
-def test_a_running_service_is_known_by_its_lock(profile: Profile) -> None:
-    """Teaches: only the operating system knows for certain who lives."""
+def test_a_running_service_is_detected_by_its_lock(profile: Profile) -> None:
     assert profile.pid() is None
     lock = profile.lock()
     assert lock is not None
@@ -62,15 +57,13 @@ def test_a_running_service_is_known_by_its_lock(profile: Profile) -> None:
 
 
 def test_a_stale_pid_is_cleaned_up_silently(profile: Profile) -> None:
-    """Teaches: a number in a file proves nothing; this one belongs to a living process, which is not ours."""
     profile.make_folder()
     profile.pid_file.write_text(f"{os.getpid()}\n")
     assert profile.pid() is None
     assert not profile.pid_file.exists()
 
 
-def test_an_unknown_profile_is_told_with_those_there_are(home: Path) -> None:
-    """Teaches: an error names the alternatives."""
+def test_the_error_for_an_unknown_profile_lists_the_existing_ones(home: Path) -> None:
     with pytest.raises(ServiceError, match='there is no profile "lesson"; `kubesim start` creates one'):
         existing_profile(home, "lesson")
     Profile(home, "other").save(Settings())

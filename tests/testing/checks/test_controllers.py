@@ -1,4 +1,4 @@
-"""Every invariant about controllers complains when it is broken on purpose, and only then."""
+"""Every controller invariant reports a violation when it is broken on purpose, and only then."""
 
 from __future__ import annotations
 
@@ -49,7 +49,6 @@ def complaints(changes: Iterable[Change], **knowledge: Any) -> list[str]:
 
 
 def test_a_job_that_counts_a_pod_twice_is_found() -> None:
-    """Teaches: one Pod ended, so one may be counted, wherever it stands."""
     ended = change(PODS, pod(1, "a", owner=JOB, phase="Succeeded"))
     once = change(JOBS, job(2, uncountedTerminatedPods={"succeeded": ["a"]}))
     assert complaints([ended, once, change(JOBS, job(3, succeeded=1), once.new)]) == []
@@ -61,8 +60,7 @@ def test_a_job_that_counts_a_pod_twice_is_found() -> None:
     assert complaints([ended, doubled]) == ["a Pod is in uncountedTerminatedPods twice"]
 
 
-def test_a_job_whose_counts_fall_is_found() -> None:
-    """Teaches: what is counted stays counted; a deleted Job takes its counts with it."""
+def test_a_job_whose_counts_decrease_is_found() -> None:
     ended = change(PODS, pod(1, "a", owner=JOB, phase="Failed"))
     counted, lost = job(2, failed=1), job(3)
     assert complaints([ended, change(JOBS, counted), change(JOBS, lost, counted)]) == [
@@ -78,8 +76,7 @@ def budget(revision: int, desired: int) -> Change:
     return change(POD_DISRUPTION_BUDGETS, made)
 
 
-def test_an_eviction_below_the_budget_is_found() -> None:
-    """Teaches: what counts are the healthy Pods that are left; a Pod that was not healthy is no loss."""
+def test_an_eviction_that_violates_a_pdb_is_found() -> None:
     first, second = pod(1, "a", conditions=[READY]), pod(2, "b", conditions=[READY])
     begin = [change(PODS, first), change(PODS, second)]
     evicted = change(PODS, pod(4, "a", conditions=[READY, EVICTED]), first)
@@ -94,8 +91,7 @@ def claim(revision: int, name: str, volume: str, phase: str = "Bound") -> Stored
     return stored("PersistentVolumeClaim", name, revision, name, spec={"volumeName": volume}, status={"phase": phase})
 
 
-def test_a_volume_with_two_claims_is_found() -> None:
-    """Teaches: the second one may have it when the first is gone."""
+def test_a_pv_that_is_bound_to_two_pvcs_is_found() -> None:
     one, two = claim(1, "one", "pv"), claim(2, "two", "pv")
     both = [change(PERSISTENT_VOLUME_CLAIMS, one), change(PERSISTENT_VOLUME_CLAIMS, two)]
     assert complaints(both) == ["pv is bound to default/one and default/two"]
@@ -105,8 +101,8 @@ def test_a_volume_with_two_claims_is_found() -> None:
     assert complaints([both[0], lost, change(PERSISTENT_VOLUME_CLAIMS, claim(3, "two", "pv"))]) == []
 
 
-def test_a_name_that_runs_on_two_nodes_is_found() -> None:
-    """Teaches: a kubelet lets a Pod go when it has ended; who forces a deletion answers for that himself."""
+def test_a_stateful_set_pod_that_runs_on_two_nodes_is_found() -> None:
+    """It is not a violation if a user force-deleted the old Pod."""
     old = pod(1, "old", name="db-0", owner=SET, node="node-1", phase="Running")
     new = pod(3, "new", name="db-0", owner=SET, node="node-2", phase="Running")
     pending = pod(2, "new", name="db-0", owner=SET, node="node-2", phase="Pending")

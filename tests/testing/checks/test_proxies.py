@@ -1,4 +1,4 @@
-"""The invariants of kube-proxies find what they are there to find."""
+"""The kube-proxy invariants detect outdated rules."""
 
 from __future__ import annotations
 
@@ -14,16 +14,14 @@ WEB: Object = {
 }
 
 
-async def test_connected_proxies_know_what_there_is(cluster: SimCluster) -> None:
-    """Teaches: watch, table, rules: every node ends with the same."""
+async def test_connected_proxies_violate_no_invariant(cluster: SimCluster) -> None:
     await cluster.kubectl.run("create deployment web --image=nginx --replicas=3")
     await cluster.apply(WEB)
     await cluster.run_for(30)
     assert list(check_proxies(cluster)) == []
 
 
-async def test_a_proxy_that_lags_is_found_once_it_could_know_better(cluster: SimCluster) -> None:
-    """Teaches: while a node is cut off its old rules are nobody's fault."""
+async def test_an_outdated_proxy_is_found_only_after_its_partition_is_repaired(cluster: SimCluster) -> None:
     await cluster.kubectl.run("create deployment web --image=nginx --replicas=3")
     await cluster.apply(WEB)
     await cluster.run_for(30)

@@ -1,4 +1,4 @@
-"""The invariants of a cluster in which nothing moves: each holds on a healthy cluster, and is found when broken."""
+"""The invariants of a settled cluster: each holds on a healthy cluster, and each violation is detected."""
 
 from __future__ import annotations
 
@@ -41,8 +41,7 @@ def doctor(cluster: SimCluster, resource: Resource, key: str, stored: Stored | N
 
 
 @HOLLOW
-async def test_a_healthy_cluster_breaks_nothing(cluster: SimCluster) -> None:
-    """Teaches: the invariants hold of every cluster in which nothing moves."""
+async def test_a_healthy_cluster_violates_no_invariant(cluster: SimCluster) -> None:
     await settled(cluster)
     assert await findings(cluster) == []
     assert len(cluster.live_informers()) > 20, "the caches of every component were compared"
@@ -50,7 +49,6 @@ async def test_a_healthy_cluster_breaks_nothing(cluster: SimCluster) -> None:
 
 @HOLLOW
 async def test_a_cache_that_missed_a_change_is_found(cluster: SimCluster) -> None:
-    """Teaches: an informer's cache equals the store when nothing moves."""
     await settled(cluster)
     owner, _, informer = next(
         found for found in cluster.live_informers() if found[0] == "scheduler" and found[1].resource is PODS
@@ -70,7 +68,6 @@ async def test_a_cache_that_missed_a_change_is_found(cluster: SimCluster) -> Non
 
 @HOLLOW
 async def test_an_event_that_never_arrived_is_found(cluster: SimCluster) -> None:
-    """Teaches: no event is lost between list and watch; etcd's own history says what there was."""
     await settled(cluster)
     pod = cluster.all(PODS)[0]
     del cluster.observer.seen[pod.revision]
@@ -83,7 +80,6 @@ async def test_an_event_that_never_arrived_is_found(cluster: SimCluster) -> None
 
 @HOLLOW
 async def test_an_event_that_arrived_twice_is_found(cluster: SimCluster) -> None:
-    """Teaches: no event is repeated either."""
     await settled(cluster)
     pod = cluster.all(PODS)[0]
     cluster.observer.seen[pod.revision] = 2
@@ -95,8 +91,7 @@ async def test_an_event_that_arrived_twice_is_found(cluster: SimCluster) -> None
 
 
 @HOLLOW
-async def test_what_a_new_list_summed_up_is_not_lost(cluster: SimCluster) -> None:
-    """Teaches: after a broken watch the list tells the outcome; the steps on the way nobody needs."""
+async def test_events_that_a_relist_covers_do_not_count_as_lost(cluster: SimCluster) -> None:
     await settled(cluster)
     informer = cluster.observer.informers.of(PODS)
     pod = cluster.all(PODS)[0]
@@ -109,8 +104,7 @@ async def test_what_a_new_list_summed_up_is_not_lost(cluster: SimCluster) -> Non
 
 
 @HOLLOW
-async def test_a_dependant_that_outlives_its_owner_is_found(cluster: SimCluster) -> None:
-    """Teaches: dependants end with their owner."""
+async def test_a_dependent_that_outlives_its_owner_is_found(cluster: SimCluster) -> None:
     await settled(cluster)
     replica_set = cluster.all(REPLICA_SETS)[0]
     doctor(cluster, REPLICA_SETS, replica_set.key, None)
@@ -124,7 +118,6 @@ async def test_a_dependant_that_outlives_its_owner_is_found(cluster: SimCluster)
 
 @HOLLOW
 async def test_orphans_have_no_owner_any_more(cluster: SimCluster) -> None:
-    """Teaches: with --cascade=orphan the references go, so that nobody is left behind by mistake."""
     await settled(cluster)
     await cluster.kubectl.run("delete deployment web --cascade=orphan")
     await cluster.settle()
@@ -134,8 +127,7 @@ async def test_orphans_have_no_owner_any_more(cluster: SimCluster) -> None:
 
 
 @HOLLOW
-async def test_one_pod_too_many_is_found(cluster: SimCluster) -> None:
-    """Teaches: a settled ReplicaSet may lack Pods, but it keeps none too many."""
+async def test_an_extra_pod_of_a_replica_set_is_found(cluster: SimCluster) -> None:
     await settled(cluster)
     replica_set = cluster.all(REPLICA_SETS)[0]
     doctor(cluster, REPLICA_SETS, replica_set.key, with_spec(replica_set, {"replicas": 1}))
@@ -147,7 +139,6 @@ async def test_one_pod_too_many_is_found(cluster: SimCluster) -> None:
 
 @HOLLOW
 async def test_an_endpoint_that_is_missing_is_found(cluster: SimCluster) -> None:
-    """Teaches: the endpoints of a Service are its ready Pods."""
     await settled(cluster)
     slice_ = cluster.all(ENDPOINT_SLICES)[-1]
     assert slice_.name.startswith("web-")
@@ -162,8 +153,7 @@ async def test_an_endpoint_that_is_missing_is_found(cluster: SimCluster) -> None
 
 
 @HOLLOW
-async def test_without_its_controller_nobody_keeps_endpoints(cluster: SimCluster) -> None:
-    """Teaches: an invariant holds only while those work who keep it."""
+async def test_endpoints_are_not_checked_while_their_controller_is_down(cluster: SimCluster) -> None:
     await settled(cluster)
     cluster.faults.crash("controller-manager")
     await cluster.kubectl.run("delete pod -l app=web")
@@ -172,8 +162,7 @@ async def test_without_its_controller_nobody_keeps_endpoints(cluster: SimCluster
     assert await findings(cluster) == []
 
 
-async def test_a_cluster_in_which_nobody_writes_is_checked_as_well(sim: Simulation) -> None:
-    """Teaches: nothing is waited for that never comes."""
+async def test_a_cluster_without_any_writers_can_be_checked(sim: Simulation) -> None:
     cluster = SimCluster(0, without=("scheduler", "controller-manager"))
     async with cluster:
         assert await findings(cluster) == []

@@ -1,4 +1,4 @@
-"""Every invariant that is watched while a cluster runs complains when it is broken on purpose, and only then."""
+"""Every invariant that is checked during a run reports a violation when it is broken on purpose, and only then."""
 
 from __future__ import annotations
 
@@ -52,7 +52,6 @@ def complaints(changes: Iterable[Change], by: Origin = KUBECTL) -> list[str]:
 
 
 def test_a_pod_that_moves_to_another_node_is_found() -> None:
-    """Teaches: a Pod is bound once; what seems to move is another Pod."""
     before, after = pod(2, "node-1"), pod(3, "node-2")
     assert complaints([change(before), change(after, before)]) == [
         "Pod default/web-1: it was on node-1 and is now on node-2"
@@ -60,7 +59,6 @@ def test_a_pod_that_moves_to_another_node_is_found() -> None:
 
 
 def test_a_pod_that_loses_its_node_is_found() -> None:
-    """Teaches: nobody unbinds a Pod."""
     before, after = pod(2, "node-1"), pod(3)
     assert complaints([change(before), change(after, before)]) == [
         "Pod default/web-1: it was on node-1 and is now on no node"
@@ -68,38 +66,33 @@ def test_a_pod_that_loses_its_node_is_found() -> None:
 
 
 def test_another_pod_of_the_same_name_may_run_elsewhere() -> None:
-    """Teaches: identity is the uid, not the name."""
     first, second = pod(2, "node-1"), pod(4, "node-2", uid="2")
     gone = pod(3, "node-1")
     assert complaints([change(first), change(gone, first, DELETED), change(second)]) == []
 
 
 @pytest.mark.parametrize("later", [4, 5])
-def test_a_revision_that_does_not_rise_is_found(later: int) -> None:
-    """Teaches: a watcher never travels back in time, nor hears of a revision twice."""
+def test_a_revision_that_does_not_increase_is_found(later: int) -> None:
     first, second = pod(5), pod(later)
     assert complaints([change(first), change(second, first)]) == [f"Pod default/web-1: revision {later} came after 5"]
 
 
 def test_an_older_revision_that_arrived_later_in_one_instant_is_found() -> None:
-    """Teaches: changes are published in order of revision, so what came before tells more than what was shown."""
     newer, older = pod(9), pod(7)
     assert complaints([change(older, newer)]) == ["Pod default/web-1: revision 7 came after 9"]
 
 
-def test_a_deletion_that_only_a_list_told_of_is_no_step_back() -> None:
-    """Teaches: what was deleted while a watch was broken is reported with its last known state."""
+def test_a_deletion_detected_by_a_relist_may_repeat_a_revision() -> None:
+    """An object that was deleted while the watch was broken is reported with its last known state."""
     known = pod(5)
     assert complaints([change(known), change(known, known, DELETED)]) == []
 
 
-def test_different_objects_have_revisions_of_their_own() -> None:
-    """Teaches: order is promised for each object, not for lists of them."""
+def test_revision_order_is_checked_per_object() -> None:
     assert complaints([change(pod(9, name="a")), change(pod(7, name="b"))]) == []
 
 
-def test_a_generation_that_falls_is_found() -> None:
-    """Teaches: controllers compare observedGeneration with generation, so it must never go back."""
+def test_a_generation_that_decreases_is_found() -> None:
     before = stored("Deployment", "web", 2, generation=3)
     after = stored("Deployment", "web", 3, generation=2)
     assert complaints([change(before, resource=DEPLOYMENTS), change(after, before, resource=DEPLOYMENTS)]) == [
@@ -108,12 +101,10 @@ def test_a_generation_that_falls_is_found() -> None:
 
 
 def test_a_uid_that_changes_without_a_deletion_is_found() -> None:
-    """Teaches: a name changes hands only after DELETED."""
     assert complaints([change(pod(2)), change(pod(3, uid="2"))]) == ["Pod default/web-1: uid 2 took the place of 1"]
 
 
 def test_a_binding_beyond_the_cpu_of_a_node_is_found() -> None:
-    """Teaches: the third Pod of 1 CPU does not fit on a node of 2."""
     changes = [change(node(1), resource=NODES), *bound(2, "a"), *bound(4, "b"), *bound(6, "c")]
     assert complaints(changes, by=SCHEDULER) == [
         "Pod default/c: node-1 has 2000 milli-units of cpu, but 3000 are requested"
@@ -121,22 +112,20 @@ def test_a_binding_beyond_the_cpu_of_a_node_is_found() -> None:
 
 
 def test_a_binding_beyond_the_number_of_pods_is_found() -> None:
-    """Teaches: places for Pods are a resource as well."""
     changes = [change(node(1, pods="1"), resource=NODES), *bound(2, "a", cpu="0"), *bound(4, "b", cpu="0")]
     assert complaints(changes, by=SCHEDULER) == [
         "Pod default/b: node-1 has 1000 milli-units of pods, but 2000 are requested"
     ]
 
 
-def test_only_the_scheduler_must_look_at_capacity() -> None:
-    """Teaches: whoever writes spec.nodeName himself goes past the scheduler; the kubelet has the last word then."""
+def test_only_bindings_by_the_scheduler_are_checked_against_capacity() -> None:
+    """Setting spec.nodeName bypasses the scheduler. The kubelet then admits or rejects the Pod."""
     changes = [change(node(1), resource=NODES), *bound(2, "a", cpu="3")]
     assert complaints(changes, by=KUBECTL) == []
 
 
 @pytest.mark.parametrize("verb", ["ended", "deleted"])
-def test_what_ended_gives_its_place_back(verb: str) -> None:
-    """Teaches: a Pod in a terminal phase holds no capacity, even before it is deleted."""
+def test_a_terminal_pod_uses_no_capacity(verb: str) -> None:
     held = pod(3, "node-1", name="a", cpu="2")
     ended = pod(4, "node-1", name="a", cpu="2", phase="Succeeded")
     gone = change(ended, held) if verb == "ended" else change(pod(4, "node-1", name="a", cpu="2"), held, DELETED)
@@ -144,8 +133,7 @@ def test_what_ended_gives_its_place_back(verb: str) -> None:
     assert complaints(changes, by=SCHEDULER) == []
 
 
-def test_a_violation_says_when_which_rule_was_broken_by_whom() -> None:
-    """Teaches: a finding is a sentence that one can act on."""
+def test_a_violation_names_the_time_the_rule_and_the_writer() -> None:
     watching = Watching(lambda _: None)
     before = pod(2, "node-1")
     watching.see(change(pod(3, "node-2"), before))

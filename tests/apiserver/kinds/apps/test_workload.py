@@ -39,7 +39,6 @@ async def refusal_of(api: Any, resource: Resource, obj: Object) -> str:
 
 
 async def test_a_selector_must_select_the_template(sim: Simulation, boot: Any) -> None:
-    """Teaches: else a controller would make Pods that it does not see, for ever."""
     async with boot(sim) as api:
         spec = {"selector": {"matchLabels": {"a": "b"}}, "template": template({"a": "c"})}
         assert await refusal_of(api, DEPLOYMENTS, {"metadata": {"name": "x"}, "spec": spec}) == (
@@ -54,8 +53,7 @@ async def test_a_selector_must_select_the_template(sim: Simulation, boot: Any) -
         )
 
 
-async def test_recreate_and_rolling_update_do_not_mix(sim: Simulation, boot: Any) -> None:
-    """Teaches: a Deployment restarts its Pods always; its strategy has parameters only for rolling."""
+async def test_an_invalid_deployment_strategy_is_rejected(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         spec = {
             "strategy": {"type": "Recreate", "rollingUpdate": {"maxSurge": 1}},
@@ -77,8 +75,7 @@ async def test_recreate_and_rolling_update_do_not_mix(sim: Simulation, boot: Any
         )
 
 
-async def test_a_selector_is_for_life(sim: Simulation, boot: Any) -> None:
-    """Teaches: changing it would orphan the Pods of before."""
+async def test_a_selector_is_immutable(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         spec = {"selector": {"matchLabels": {"a": "rs"}}, "template": template({"a": "rs"})}
         await api.create(REPLICA_SETS, {"metadata": {"name": "r"}, "spec": spec})
@@ -91,8 +88,8 @@ async def test_a_selector_is_for_life(sim: Simulation, boot: Any) -> None:
         )
 
 
-async def test_a_new_replica_set_says_that_it_has_none_yet(sim: Simulation, boot: Any) -> None:
-    """Teaches: status.replicas is there from the beginning; a Deployment's status is empty."""
+async def test_a_new_replica_set_has_zero_status_replicas(sim: Simulation, boot: Any) -> None:
+    """A new ReplicaSet has `status.replicas: 0`, but the status of a new Deployment is empty."""
     async with boot(sim) as api:
         spec = {"selector": {"matchLabels": {"a": "b"}}, "template": template({"a": "b"})}
         body = {"metadata": {"name": "x"}, "spec": spec, "status": {"replicas": 9}}
@@ -100,8 +97,7 @@ async def test_a_new_replica_set_says_that_it_has_none_yet(sim: Simulation, boot
         assert (await api.create(DEPLOYMENTS, body)).object["status"] == {}
 
 
-async def test_the_status_of_a_workload_changes_no_labels(sim: Simulation, boot: Any) -> None:
-    """Teaches: what a controller saw may be old; its word on the status must not undo a user's labels."""
+async def test_a_status_update_does_not_change_labels(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         made = await api.deployment()
         stale = with_fields({**made.object, "status": {"replicas": 1}}, {"labels": {"a": "b"}}, "metadata")
@@ -110,7 +106,6 @@ async def test_the_status_of_a_workload_changes_no_labels(sim: Simulation, boot:
 
 
 async def test_a_replication_controller_selects_by_a_plain_map(sim: Simulation, boot: Any) -> None:
-    """Teaches: the ReplicaSet's ancestor knows no expressions, and takes its selector from the template."""
     async with boot(sim) as api:
         spec = {"template": template({"a": "b"})}
         made = await api.create(REPLICATION_CONTROLLERS, {"metadata": {"name": "r"}, "spec": spec})
@@ -121,8 +116,7 @@ async def test_a_replication_controller_selects_by_a_plain_map(sim: Simulation, 
         )
 
 
-async def test_an_empty_or_wrong_selector_is_refused(sim: Simulation, boot: Any) -> None:
-    """Teaches: a selector of everything would adopt the whole namespace."""
+async def test_an_empty_or_invalid_selector_is_rejected(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         wrong = {"matchExpressions": [{"key": "a", "operator": "Near", "values": ["b"]}]}
         spec = {"selector": wrong, "template": template({"a": "b"})}
@@ -131,8 +125,7 @@ async def test_an_empty_or_wrong_selector_is_refused(sim: Simulation, boot: Any)
         )
 
 
-async def test_a_namespace_is_a_label_and_carries_its_name(sim: Simulation, boot: Any) -> None:
-    """Teaches: names of namespaces become parts of host names."""
+async def test_a_namespace_name_is_a_dns_label_and_is_copied_to_a_label(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         made = (await api.create(NAMESPACES, {"metadata": {"name": "dev"}})).object
         assert made["metadata"]["labels"] == {"kubernetes.io/metadata.name": "dev"}
@@ -149,8 +142,7 @@ async def test_a_namespace_is_a_label_and_carries_its_name(sim: Simulation, boot
         assert kept.object["metadata"]["labels"] == {"kubernetes.io/metadata.name": "dev"}
 
 
-async def test_a_lease_lasts_some_time(sim: Simulation, boot: Any) -> None:
-    """Teaches: upstream's words."""
+async def test_a_lease_duration_must_be_positive(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await api.create(LEASES, {"metadata": {"name": "l"}, "spec": {"leaseDurationSeconds": 10}})
         with pytest.raises(InvalidError) as refusal:
@@ -161,8 +153,7 @@ async def test_a_lease_lasts_some_time(sim: Simulation, boot: Any) -> None:
         )
 
 
-async def test_an_endpoint_slice_has_one_kind_of_address(sim: Simulation, boot: Any) -> None:
-    """Teaches: IPv4, IPv6 or names."""
+async def test_an_endpoint_slice_has_one_address_type(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         body = {"metadata": {"name": "bad"}, "addressType": "IPv9", "endpoints": []}
         assert await refusal_of(api, ENDPOINT_SLICES, body) == (
@@ -171,8 +162,7 @@ async def test_an_endpoint_slice_has_one_kind_of_address(sim: Simulation, boot: 
         )
 
 
-async def test_configuration_can_be_declared_unchangeable(sim: Simulation, boot: Any) -> None:
-    """Teaches: immutable ConfigMaps and Secrets; a Secret's type is always for life."""
+async def test_config_maps_and_secrets_can_be_immutable(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await api.create(CONFIG_MAPS, {"metadata": {"name": "a"}, "data": {"k": "1"}, "immutable": True})
         with pytest.raises(InvalidError) as refusal:
@@ -187,8 +177,7 @@ async def test_configuration_can_be_declared_unchangeable(sim: Simulation, boot:
             await api.patch(SECRETS, "s", {"type": "other"})
 
 
-async def test_the_highest_priorities_are_the_systems(sim: Simulation, boot: Any) -> None:
-    """Teaches: names and values that users cannot take, and a value that never changes."""
+async def test_system_priorities_are_reserved_and_a_priority_value_is_immutable(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         assert await refusal_of(api, PRIORITY_CLASSES, {"metadata": {"name": "big"}, "value": 2000000000}) == (
             'PriorityClass.scheduling.k8s.io "big" is invalid: value: Forbidden: maximum allowed value of a user '
@@ -204,8 +193,7 @@ async def test_the_highest_priorities_are_the_systems(sim: Simulation, boot: Any
             await api.patch(PRIORITY_CLASSES, "hi", {"value": 5})
 
 
-async def test_a_nodes_pod_range_is_for_life(sim: Simulation, boot: Any) -> None:
-    """Teaches: addresses of Pods come from it."""
+async def test_the_pod_cidr_of_a_node_is_immutable(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await api.node()
         await api.patch(NODES, "n1", {"spec": {"podCIDR": "10.244.0.0/24", "podCIDRs": ["10.244.0.0/24"]}})

@@ -1,4 +1,4 @@
-"""What is wrong with a Job, and with changing one."""
+"""Validation of Jobs and of Job updates."""
 
 from __future__ import annotations
 
@@ -45,13 +45,11 @@ def problems(pod: dict[str, Any] = POD, **spec: Any) -> list[str]:
          'requires the backoffLimitPerIndex to be set'),
     ],
 )  # fmt: skip
-def test_a_mistake_is_named(spec: dict[str, Any], words: str) -> None:
-    """Teaches: what belongs together in a Job, in the real server's words."""
+def test_an_invalid_job_is_rejected_with_the_upstream_message(spec: dict[str, Any], words: str) -> None:
     assert problems(**spec) == [words]
 
 
-def test_a_good_job_has_no_problems() -> None:
-    """Teaches: a Job with everything."""
+def test_a_valid_job_has_no_errors() -> None:
     policy = {
         "rules": [RULE, {"action": "Ignore", "onPodConditions": [{"type": "DisruptionTarget", "status": "True"}]}]
     }
@@ -72,14 +70,14 @@ def test_a_good_job_has_no_problems() -> None:
         ({"active": 1}, False),
     ],
 )
-def test_a_suspended_job_is_halted_once_its_pods_are_gone(status: dict[str, Any], halted: bool) -> None:
-    """Teaches: since v1.36 also a Job that ran before may get other resources while it is suspended."""
+def test_a_suspended_job_is_inactive_once_its_pods_are_gone(status: dict[str, Any], halted: bool) -> None:
+    """Since v1.36, the resources of a suspended Job can be changed even if it has run before."""
     assert is_suspended_and_inactive({"spec": {"suspend": True}, "status": status}) is halted
     assert not is_suspended_and_inactive({"spec": {}, "status": status})
 
 
-def test_what_may_change_and_what_may_not() -> None:
-    """Teaches: a halted Job may be sent elsewhere; an Indexed one may grow; everything else is for life."""
+def test_most_fields_of_a_job_are_immutable() -> None:
+    """A suspended Job may change its scheduling directives, and an Indexed Job may be scaled."""
     old: dict[str, Any] = {"template": {"spec": POD}, "completions": 2, "parallelism": 2, "completionMode": "Indexed"}
     moved = {**old, "template": {"spec": {**POD, "nodeSelector": {"a": "b"}}}}
     fields = [each.field for each in validate_job_spec_update(moved, old)]

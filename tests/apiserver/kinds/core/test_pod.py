@@ -1,4 +1,4 @@
-"""Pods: what they begin with, what may change, what is wrong with them."""
+"""Pods: initial status, mutable fields and validation."""
 
 from __future__ import annotations
 
@@ -46,7 +46,6 @@ def problems(**spec: Any) -> list[str]:
     ],
 )
 def test_quality_of_service_follows_from_the_resources(resources: list[Object], quality: str) -> None:
-    """Teaches: Guaranteed, Burstable, BestEffort: who is evicted last, and who first."""
     assert compute_pod_qos({"containers": [container(resources=entry) for entry in resources]}) == quality
 
 
@@ -58,10 +57,9 @@ def test_quality_of_service_follows_from_the_resources(resources: list[Object], 
         ({"requests": {"cpu": "1"}}, "Burstable"),
     ],
 )
-async def test_the_resources_of_the_whole_pod_decide_its_quality(
+async def test_pod_level_resources_determine_the_qos_class(
     whole: Object, quality: str, sim: Simulation, boot: Any
 ) -> None:
-    """Teaches: pod-level resources go before those of containers, and take their defaults from them."""
     async with boot(sim) as api:
         pod = await api.pod(resources=whole, containers=[container(resources={"requests": {"cpu": "50m"}})])
     assert pod.object["status"]["qosClass"] == quality
@@ -69,8 +67,7 @@ async def test_the_resources_of_the_whole_pod_decide_its_quality(
         assert pod.object["spec"]["resources"]["requests"] == {"cpu": "50m", "memory": "64Mi"}
 
 
-async def test_a_pod_is_spread_among_those_of_its_own_revision(sim: Simulation, boot: Any) -> None:
-    """Teaches: matchLabelKeys joins the selector; only a key that the user names twice is a mistake."""
+async def test_match_label_keys_are_merged_into_the_topology_spread_selector(sim: Simulation, boot: Any) -> None:
     spread = {"maxSkew": 1, "topologyKey": "zone", "whenUnsatisfiable": "DoNotSchedule", "matchLabelKeys": ["ver"]}
     labels = {"app": "web", "ver": "a"}
     async with boot(sim) as api:
@@ -84,13 +81,12 @@ async def test_a_pod_is_spread_among_those_of_its_own_revision(sim: Simulation, 
 
 
 async def test_a_new_pod_is_pending(sim: Simulation, boot: Any) -> None:
-    """Teaches: phase and quality of service are there from the first moment."""
     async with boot(sim) as api:
         assert (await api.pod()).object["status"] == {"phase": "Pending", "qosClass": "BestEffort"}
 
 
-async def test_a_pod_behind_gates_says_so_from_the_beginning(sim: Simulation, boot: Any) -> None:
-    """Teaches: it is the apiserver that says so: the scheduler does not even look at such a Pod."""
+async def test_a_pod_with_scheduling_gates_is_created_as_scheduling_gated(sim: Simulation, boot: Any) -> None:
+    """The API server sets the condition, because the scheduler does not try to schedule a gated Pod."""
     async with boot(sim) as api:
         created = await api.pod(schedulingGates=[{"name": "example.com/wait"}])
     (condition,) = created.object["status"]["conditions"]
@@ -98,8 +94,7 @@ async def test_a_pod_behind_gates_says_so_from_the_beginning(sim: Simulation, bo
     assert condition["message"] == "Scheduling is blocked due to non-empty scheduling gates"
 
 
-async def test_a_running_pod_is_nearly_fixed(sim: Simulation, boot: Any) -> None:
-    """Teaches: image, deadline and more tolerations: all else needs a new Pod."""
+async def test_most_fields_of_a_pod_spec_are_immutable(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         made = await api.pod(node="n1")
         image = [{"op": "replace", "path": "/spec/containers/0/image", "value": "nginx:2"}]
@@ -121,8 +116,7 @@ async def test_a_running_pod_is_nearly_fixed(sim: Simulation, boot: Any) -> None
             await api.patch(PODS, "web", {"spec": {"tolerations": [{"operator": "Exists"}]}})
 
 
-async def test_the_status_of_a_pod_does_not_touch_its_owners_or_quality(sim: Simulation, boot: Any) -> None:
-    """Teaches: a kubelet reports what it sees and nothing else."""
+async def test_a_status_update_does_not_change_the_owners_or_qos_class(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         made = await api.pod(node="n1")
         owner = {"apiVersion": "v1", "kind": "Node", "name": "n", "uid": "u"}
@@ -136,7 +130,6 @@ async def test_the_status_of_a_pod_does_not_touch_its_owners_or_quality(sim: Sim
 
 
 def test_a_pod_has_containers_with_names_and_images() -> None:
-    """Teaches: what every Pod needs."""
     assert problems() == []
     assert problems(containers=[]) == ["spec.containers: Required value"]
     assert problems(containers=[container("")]) == ["spec.containers[0].name: Required value"]
@@ -152,8 +145,7 @@ def test_a_pod_has_containers_with_names_and_images() -> None:
     assert message.startswith('spec.containers[0].name: Invalid value: "Bad_": a lowercase RFC 1123 label must consist')
 
 
-def test_words_with_few_values_are_checked() -> None:
-    """Teaches: an unsupported value is answered with the supported ones."""
+def test_enum_fields_are_validated() -> None:
     assert problems(restartPolicy="Sometimes") == [
         'spec.restartPolicy: Unsupported value: "Sometimes": supported values: "Always", "OnFailure", "Never"'
     ]
@@ -167,8 +159,7 @@ def test_words_with_few_values_are_checked() -> None:
     ]
 
 
-def test_ports_are_numbers_of_sixteen_bits() -> None:
-    """Teaches: 1 to 65535."""
+def test_ports_must_be_between_1_and_65535() -> None:
     ports = [{"containerPort": 99999}, {}, {"containerPort": 80, "hostPort": 70000, "protocol": "ICMP"}]
     assert problems(containers=[container(ports=ports)]) == [
         "spec.containers[0].ports[0].containerPort: Invalid value: 99999: must be between 1 and 65535, inclusive",
@@ -178,8 +169,7 @@ def test_ports_are_numbers_of_sixteen_bits() -> None:
     ]
 
 
-def test_what_is_mounted_must_be_a_volume() -> None:
-    """Teaches: volumes are declared by the Pod and mounted by containers."""
+def test_a_volume_mount_must_name_a_volume() -> None:
     mounts = [{"name": "v", "mountPath": "/x"}, {"name": "nov", "mountPath": "/x"}, {}]
     assert problems(volumes=[{"name": "v", "emptyDir": {}}], containers=[container(volumeMounts=mounts)]) == [
         'spec.containers[0].volumeMounts[1].name: Not found: "nov"',
@@ -196,8 +186,7 @@ def test_what_is_mounted_must_be_a_volume() -> None:
     ]
 
 
-def test_a_container_asks_for_no_more_than_it_may_use() -> None:
-    """Teaches: requests at most as large as limits, and nothing negative."""
+def test_requests_must_not_exceed_limits_or_be_negative() -> None:
     resources = {"requests": {"cpu": "2", "memory": "-1"}, "limits": {"cpu": "1"}}
     assert problems(containers=[container(resources=resources)]) == [
         'spec.containers[0].resources.requests: Invalid value: "2": must be less than or equal to cpu limit of 1',
@@ -206,7 +195,6 @@ def test_a_container_asks_for_no_more_than_it_may_use() -> None:
 
 
 def test_environment_variables_have_a_name_and_one_source() -> None:
-    """Teaches: a value, or where it comes from."""
     variables = [{"value": "x"}, {"name": "A", "value": "x", "valueFrom": {"fieldRef": {"fieldPath": "metadata.name"}}}]
     assert problems(containers=[container(env=variables)]) == [
         "spec.containers[0].env[0].name: Required value",
@@ -214,8 +202,7 @@ def test_environment_variables_have_a_name_and_one_source() -> None:
     ]
 
 
-def test_tolerations_and_numbers_make_sense() -> None:
-    """Teaches: seconds only where there is an eviction to wait for."""
+def test_invalid_tolerations_and_deadlines_are_rejected() -> None:
     tolerations = [{"key": "", "operator": "Equal"}, {"key": "a", "effect": "Never"},
                    {"key": "a", "effect": "NoSchedule", "tolerationSeconds": 3}]  # fmt: skip
     assert problems(tolerations=tolerations, terminationGracePeriodSeconds=-1, activeDeadlineSeconds=0) == [

@@ -1,4 +1,4 @@
-"""What is remembered of Pods of one template, and that it changes nothing but the work."""
+"""Caching for Pods of one template saves work and does not change any result."""
 
 from __future__ import annotations
 
@@ -85,9 +85,7 @@ class Way:
 
 @settings(deadline=None, max_examples=60)
 @given(made=PODS_MADE)
-def test_what_is_remembered_is_what_would_be_found(made: list[tuple[Object, str, Object | None]]) -> None:
-    """Teaches: a memory may save work, and nothing else may come of it."""
-
+def test_cached_results_equal_uncached_results(made: list[tuple[Object, str, Object | None]]) -> None:
     async def main() -> None:
         sim, remembering = Simulation(), Way()
         for spec, name, notes in made:
@@ -99,7 +97,6 @@ def test_what_is_remembered_is_what_would_be_found(made: list[tuple[Object, str,
 
 
 async def test_pods_of_one_template_share_their_spec(sim: Simulation, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Teaches: a thousand Pods of a Deployment differ in their names; their spec is read and checked once."""
     way = Way()
     looked: list[str] = []
     problems = way.strategy._validate_new_spec
@@ -112,8 +109,8 @@ async def test_pods_of_one_template_share_their_spec(sim: Simulation, monkeypatc
     assert looked == ["web-0"]
 
 
-async def test_a_wrong_spec_is_looked_at_every_time(sim: Simulation) -> None:
-    """Teaches: only what is in order is remembered, for a refusal names the object."""
+async def test_an_invalid_spec_is_validated_every_time(sim: Simulation) -> None:
+    """Only valid specs are cached, because an error names the object."""
     way = Way()
     body = {"metadata": {"name": "web"}, "spec": {"containers": [container(name="Wrong")]}}
     first, second = (way.go(sim, body)[3] for _ in range(2))
@@ -121,8 +118,7 @@ async def test_a_wrong_spec_is_looked_at_every_time(sim: Simulation) -> None:
     assert first
 
 
-def test_a_memo_forgets_the_oldest() -> None:
-    """Teaches: what may grow for ever has to have an end."""
+def test_a_memo_evicts_its_oldest_entry() -> None:
     memo: Memo[str, int] = Memo(2)
     for number, key in enumerate("abca"):
         memo.put(key, number)

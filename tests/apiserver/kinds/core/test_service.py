@@ -26,8 +26,8 @@ async def refusal_of(api: Any, name: str = "x", **spec: Any) -> str:
     return str(refusal.value)
 
 
-async def test_a_service_gets_an_address_of_the_range(sim: Simulation, boot: Any) -> None:
-    """Teaches: clusterIP from 10.96.0.0/12, not from the part that is kept for fixed ones."""
+async def test_a_service_gets_a_cluster_ip_from_the_service_cidr(sim: Simulation, boot: Any) -> None:
+    """The range is 10.96.0.0/12, without the band that is reserved for static addresses."""
     async with boot(sim) as api:
         made = (await api.create(SERVICES, service())).object
         spec = made["spec"]
@@ -49,7 +49,6 @@ async def test_a_service_gets_an_address_of_the_range(sim: Simulation, boot: Any
 
 
 async def test_addresses_are_the_same_for_the_same_seed(sim: Simulation, boot: Any) -> None:
-    """Teaches: random, but the simulation's random."""
     async with boot(sim) as one:
         first = (await one.create(SERVICES, service())).object["spec"]["clusterIP"]
     async with boot(Simulation(7)) as two:
@@ -58,8 +57,7 @@ async def test_addresses_are_the_same_for_the_same_seed(sim: Simulation, boot: A
         assert (await three.create(SERVICES, service())).object["spec"]["clusterIP"] != first
 
 
-async def test_a_certain_address_can_be_asked_for(sim: Simulation, boot: Any) -> None:
-    """Teaches: once, and only one of the range; it is free again when the Service is gone."""
+async def test_a_specific_cluster_ip_can_be_requested(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await api.create(SERVICES, service(clusterIP="10.96.0.10"))
         assert await refusal_of(api, clusterIP="10.96.0.10") == (
@@ -74,8 +72,7 @@ async def test_a_certain_address_can_be_asked_for(sim: Simulation, boot: Any) ->
         await api.create(SERVICES, service("other", clusterIP="10.96.0.10"))
 
 
-async def test_a_refused_service_keeps_no_address(sim: Simulation, boot: Any) -> None:
-    """Teaches: what is taken before the write is given back when the write fails, or was only tried."""
+async def test_a_rejected_service_releases_its_cluster_ip(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await api.create(SERVICES, service())
         with pytest.raises(Exception, match='services "web" already exists'):
@@ -84,16 +81,14 @@ async def test_a_refused_service_keeps_no_address(sim: Simulation, boot: Any) ->
         await api.create(SERVICES, service("real", clusterIP="10.96.0.11"))
 
 
-async def test_a_headless_service_has_none(sim: Simulation, boot: Any) -> None:
-    """Teaches: clusterIP None: DNS answers with the Pods themselves."""
+async def test_a_headless_service_has_no_cluster_ip(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         spec = (await api.create(SERVICES, service(clusterIP="None"))).object["spec"]
         assert (spec["clusterIP"], spec["clusterIPs"]) == ("None", ["None"])
         await api.create(SERVICES, service("b", clusterIP="None"))
 
 
-async def test_an_address_is_for_life(sim: Simulation, boot: Any) -> None:
-    """Teaches: left out it is kept; another one is refused."""
+async def test_a_cluster_ip_is_immutable(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         made = await api.create(SERVICES, service())
         changed = await api.update(SERVICES, service(ports=[{"port": 81}]))
@@ -103,7 +98,6 @@ async def test_an_address_is_for_life(sim: Simulation, boot: Any) -> None:
 
 
 async def test_node_ports_come_from_30000_to_32767(sim: Simulation, boot: Any) -> None:
-    """Teaches: drawn, or asked for, and each given once."""
     async with boot(sim) as api:
         made = (await api.create(SERVICES, service(type="NodePort"))).object["spec"]["ports"][0]["nodePort"]
         assert 30000 <= made <= 32767
@@ -120,8 +114,7 @@ async def test_node_ports_come_from_30000_to_32767(sim: Simulation, boot: Any) -
         await api.create(SERVICES, service("c", type="NodePort", ports=[{"port": 80, "nodePort": 30001}]))
 
 
-async def test_pools_are_learnt_anew_at_start(sim: Simulation, boot: Any) -> None:
-    """Teaches: the pools are memory; the Services are the truth."""
+async def test_allocations_are_rebuilt_from_services_after_a_restart(sim: Simulation, boot: Any) -> None:
     etcd = Member(sim)
     async with boot(sim, etcd) as api:
         await api.create(SERVICES, service(clusterIP="10.96.0.10"))
@@ -129,8 +122,7 @@ async def test_pools_are_learnt_anew_at_start(sim: Simulation, boot: Any) -> Non
         assert "provided IP is already allocated" in await refusal_of(api, clusterIP="10.96.0.10")
 
 
-async def test_the_rules_of_ports(sim: Simulation, boot: Any) -> None:
-    """Teaches: needed, named when there are several, and of a known protocol."""
+async def test_service_ports_are_validated(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         assert await refusal_of(api, ports=[]) == 'Service "x" is invalid: spec.ports: Required value'
         assert await refusal_of(api, ports=[{"port": 80}, {"port": 81}]) == (
@@ -161,7 +153,6 @@ async def test_the_rules_of_ports(sim: Simulation, boot: Any) -> None:
 
 
 def test_a_nearly_full_pool_finds_the_last_free_number() -> None:
-    """Teaches: draws are tried first, then every number; a full pool says so."""
     pool = Pool(1, 5, 3, Random(1))
     assert sorted(pool.allocate_next() for _ in range(5)) == [1, 2, 3, 4, 5]
     with pytest.raises(PoolError, match=r"^range is full$"):
@@ -170,8 +161,7 @@ def test_a_nearly_full_pool_finds_the_last_free_number() -> None:
     assert pool.allocate_next() == 2
 
 
-def test_an_address_must_be_one() -> None:
-    """Teaches: text that is no address is refused."""
+def test_an_invalid_cluster_ip_is_rejected() -> None:
     pool = AddressPool(IPv4Network("10.0.0.0/28"), Random(1))
     with pytest.raises(PoolError, match="is not valid"):
         pool.allocate("web")
@@ -185,8 +175,7 @@ async def patched(api: Any, **spec: Any) -> Object:
     return spec_made
 
 
-async def test_a_service_that_stops_being_a_node_port_gives_its_ports_back(sim: Simulation, boot: Any) -> None:
-    """Teaches: fields depend on the type; what the client did not touch and the new type has not goes by itself."""
+async def test_changing_the_type_from_node_port_releases_the_node_ports(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await api.create(SERVICES, service(type="LoadBalancer", loadBalancerClass="x.io/y"))
         spec = await patched(api, type="ClusterIP")
@@ -194,8 +183,7 @@ async def test_a_service_that_stops_being_a_node_port_gives_its_ports_back(sim: 
         assert not {"externalTrafficPolicy", "allocateLoadBalancerNodePorts", "loadBalancerClass"} & set(spec)
 
 
-async def test_an_external_name_has_no_address(sim: Simulation, boot: Any) -> None:
-    """Teaches: the address is given back when the type needs none, and a new one is drawn when it does again."""
+async def test_an_external_name_service_has_no_cluster_ip(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await api.create(SERVICES, service())
         spec = await patched(api, type="ExternalName", externalName="a.example.com")
@@ -203,8 +191,7 @@ async def test_an_external_name_has_no_address(sim: Simulation, boot: Any) -> No
         assert (await patched(api, type="ClusterIP", externalName=None))["clusterIP"].startswith("10.")
 
 
-async def test_a_port_keeps_its_node_port(sim: Simulation, boot: Any) -> None:
-    """Teaches: a PUT that leaves out what the server had allocated does not lose it."""
+async def test_an_update_that_omits_the_node_port_keeps_it(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         made = (await api.create(SERVICES, service(type="NodePort"))).object
         spec = await patched(api, ports=[{"port": 81}])
@@ -226,21 +213,18 @@ async def test_a_port_keeps_its_node_port(sim: Simulation, boot: Any) -> None:
     ],
 )
 async def test_a_type_allows_only_its_own_fields(sim: Simulation, boot: Any, spec: Object, words: str) -> None:
-    """Teaches: what a Service may say depends on its type."""
     async with boot(sim) as api:
         assert words in await refusal_of(api, **spec)
 
 
-async def test_a_load_balancer_keeps_its_class(sim: Simulation, boot: Any) -> None:
-    """Teaches: who balances is decided once."""
+async def test_the_load_balancer_class_is_immutable(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await api.create(SERVICES, service(type="LoadBalancer"))
         with pytest.raises(InvalidError, match="may not change once set"):
             await patched(api, loadBalancerClass="x.io/y")
 
 
-async def test_only_load_balancers_have_addresses_outside(sim: Simulation, boot: Any) -> None:
-    """Teaches: whoever balances writes the address into the status; packets arrive for the Service (VIP)."""
+async def test_only_a_load_balancer_service_can_have_an_ingress_status(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         made = (await api.create(SERVICES, service(type="LoadBalancer"))).object
         status = {"loadBalancer": {"ingress": [{"ip": "1.2.3.4"}]}}
@@ -251,8 +235,7 @@ async def test_only_load_balancers_have_addresses_outside(sim: Simulation, boot:
             await api.update(SERVICES, {**other, "status": status}, subresource="status")
 
 
-async def test_a_service_that_is_no_load_balancer_any_more_loses_its_address(sim: Simulation, boot: Any) -> None:
-    """Teaches: the address outside is gone in the answer to the change of type, not when the balancer is."""
+async def test_changing_the_type_from_load_balancer_clears_the_ingress_status(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         made = (await api.create(SERVICES, service(type="LoadBalancer"))).object
         status = {"loadBalancer": {"ingress": [{"ip": "1.2.3.4"}]}}

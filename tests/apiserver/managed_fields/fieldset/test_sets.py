@@ -1,4 +1,4 @@
-"""The algebra of field sets, held against plain Python sets of paths."""
+"""Field set operations, compared with plain Python sets of paths."""
 
 from __future__ import annotations
 
@@ -43,10 +43,9 @@ def model(fields: FieldSet) -> frozenset[tuple[str, ...]]:
 
 
 @given(PATH_SETS, PATH_SETS)
-def test_the_operations_are_those_of_sets_of_paths(
+def test_field_set_operations_match_sets_of_paths(
     one: frozenset[tuple[str, ...]], other: frozenset[tuple[str, ...]]
 ) -> None:
-    """Teaches: a tree of path elements is a set, and whether parent or child is in it are two questions."""
     a, b = made(one), made(other)
     assert model(a) == one
     assert model(union(a, b)) == one | other
@@ -58,10 +57,10 @@ def test_the_operations_are_those_of_sets_of_paths(
 
 
 @given(PATH_SETS, PATH_SETS)
-def test_what_changes_nothing_returns_the_very_same_set(
+def test_an_operation_without_effect_returns_the_same_object(
     one: frozenset[tuple[str, ...]], other: frozenset[tuple[str, ...]]
 ) -> None:
-    """Teaches: sets that stay as they are are shared by all revisions."""
+    """This lets all revisions of an object share an unchanged set."""
     a = made(one | other)
     assert union(a, made(other)) is a or not a
     assert difference(a, made(frozenset(other - one - other))) is a
@@ -69,13 +68,13 @@ def test_what_changes_nothing_returns_the_very_same_set(
 
 
 @given(PATH_SETS)
-def test_a_set_goes_over_the_wire_and_back(one: frozenset[tuple[str, ...]]) -> None:
-    """Teaches: the tree is what is written, "." marks a member with others below it."""
+def test_a_field_set_survives_an_encoding_round_trip(one: frozenset[tuple[str, ...]]) -> None:
+    """The key "." marks a member that also has children."""
     assert model(decode(sorted_set(made(one)))) == one
 
 
 def test_elements_are_written_and_shown_as_upstream_does() -> None:
-    """Teaches: keys are sorted by name, escaped as Go escapes JSON, and come after fields and before values."""
+    """Keys are sorted by name and escaped as in Go's JSON. They sort after fields and before values."""
     port = keys_element({"protocol": "TCP", "containerPort": 80})
     assert port == 'k:{"containerPort":80,"protocol":"TCP"}'
     assert key_element("name", "a<b") == 'k:{"name":"a\\u003cb"}'
@@ -85,15 +84,14 @@ def test_elements_are_written_and_shown_as_upstream_does() -> None:
     assert sorted(elements, key=sort_key) == ["f:a", "f:z", port, 'k:{"name":"c"}', 'v:"a"', "i:2", "i:10"]
 
 
-def test_unknown_kinds_of_elements_are_left_out_and_nonsense_is_refused() -> None:
-    """Teaches: a future kind of element must not break an older server."""
+def test_unknown_element_types_are_ignored_and_malformed_ones_rejected() -> None:
+    """An element type from a future version must not break an older server."""
     assert decode({"f:a": {}, "x:b": {}}) == {"f:a": {}}
     for wrong in ({"nonsense": {}}, {"k:{": {}}, {"i:x": {}}, {"f:a": 1}, []):
         with pytest.raises(FieldSetError):
             decode(wrong)
 
 
-def test_dotted_paths_make_sets() -> None:
-    """Teaches: a parent is a member only if it is named."""
+def test_a_field_set_can_be_built_from_dotted_paths() -> None:
     assert field_set_of("metadata", "metadata.name") == {"f:metadata": {".": {}, "f:name": {}}}
     assert field_set_of("metadata.name") == {"f:metadata": {"f:name": {}}}

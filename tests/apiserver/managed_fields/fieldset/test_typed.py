@@ -39,8 +39,7 @@ def with_containers(*containers: dict[str, Any]) -> dict[str, Any]:
     return {"spec": {"containers": list(containers)}}
 
 
-def test_a_struct_that_is_always_there_has_no_owner_and_what_is_added_has(pod: Node) -> None:
-    """Teaches: `f:spec` and `f:containers` have no dot, `f:ports` and a container have."""
+def test_added_fields_are_owned_but_structs_that_always_exist_are_not(pod: Node) -> None:
     port = {"containerPort": 80, "protocol": "TCP"}
     found = compare(pod, {}, with_containers({"name": "c", "image": "i", "ports": [port]}))
     assert found.taken == {
@@ -62,8 +61,7 @@ def test_a_struct_that_is_always_there_has_no_owner_and_what_is_added_has(pod: N
     assert found.removed == EMPTY
 
 
-def test_only_what_differs_is_taken(pod: Node) -> None:
-    """Teaches: an item is found by its key wherever it stands, and the default protocol belongs to the key."""
+def test_only_changed_fields_change_their_owner(pod: Node) -> None:
     old = with_containers({"name": "a", "image": "1"}, {"name": "b", "image": "1"})
     new = with_containers({"name": "b", "image": "2"}, {"name": "a", "image": "1"})
     assert compare(pod, old, new).taken == {"f:spec": {"f:containers": {'k:{"name":"b"}': {"f:image": {}}}}}
@@ -72,7 +70,6 @@ def test_only_what_differs_is_taken(pod: Node) -> None:
 
 
 def test_atomic_parts_are_owned_as_a_whole(pod: Node) -> None:
-    """Teaches: a node selector or a reference has one owner, whatever is changed in it."""
     old, new = {"spec": {"nodeSelector": {"a": "1"}}}, {"spec": {"nodeSelector": {"a": "1", "b": "2"}}}
     assert compare(pod, old, new).taken == {"f:spec": {"f:nodeSelector": {}}}
 
@@ -102,15 +99,13 @@ def test_atomic_parts_are_owned_as_a_whole(pod: Node) -> None:
         ),
     ],
 )
-def test_what_does_not_fit_its_type_is_said_in_upstreams_words(pod: Node, config: dict[str, Any], words: str) -> None:
-    """Teaches: server-side apply checks types itself, and speaks Go."""
+def test_a_type_mismatch_is_reported_with_the_upstream_message(pod: Node, config: dict[str, Any], words: str) -> None:
     with pytest.raises(TypedError) as caught:
         validate(pod, config)
     assert str(caught.value) == words
 
 
-def test_a_configuration_owns_its_leaves_and_items(pod: Node) -> None:
-    """Teaches: who applies owns no struct and no list, only what is in them."""
+def test_an_applied_configuration_owns_its_leaves_and_list_items(pod: Node) -> None:
     config = {"metadata": {"labels": {"a": "1"}}, **with_containers({"name": "c", "resources": {}, "env": []})}
     assert to_field_set(pod, config) == {
         "f:metadata": {"f:labels": {"f:a": {}}},
@@ -119,7 +114,6 @@ def test_a_configuration_owns_its_leaves_and_items(pod: Node) -> None:
 
 
 def test_merged_items_come_in_the_order_of_the_configuration(pod: Node) -> None:
-    """Teaches: items of others stay where they are."""
     live = with_containers({"name": "a"}, {"name": "x"}, {"name": "b", "image": "1"})
     made = merge(pod, live, with_containers({"name": "b", "tty": True}, {"name": "a"}, {"name": "c"}))
     assert made == with_containers(
@@ -129,8 +123,9 @@ def test_merged_items_come_in_the_order_of_the_configuration(pod: Node) -> None:
 
 
 @given(OBJECTS, OBJECTS)
-def test_without_a_type_a_merge_holds_all_that_was_said(live: dict[str, Any], config: dict[str, Any]) -> None:
-    """Teaches: applying the same twice changes nothing, and what was merged in can be taken out again."""
+def test_an_untyped_merge_contains_the_whole_configuration_and_is_idempotent(
+    live: dict[str, Any], config: dict[str, Any]
+) -> None:
     made = merge(None, live, config) if live else config
     assert merge(None, made, config) == made or not made
     assert compare(None, made, made).is_same

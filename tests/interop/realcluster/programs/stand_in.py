@@ -1,7 +1,7 @@
-"""Stands in for `minikube` and `docker`: accepts exactly what their documentation says of the verbs that we use.
+"""A fake `minikube` and `docker` that accepts only the documented forms of the commands that we use.
 
-The first word says for which. What it accepts is added to $STAND_IN_LOG, a line each; anything else ends with
-code 64, as their own parsers refuse it. With $STAND_IN_PROFILE it acts upon the nodes of that simulated cluster.
+The first argument selects the program. Each accepted command is appended to $STAND_IN_LOG as one line. Anything else
+exits with code 64, as the real parsers reject it. With $STAND_IN_PROFILE it acts on that simulated cluster's nodes.
 """
 
 from __future__ import annotations

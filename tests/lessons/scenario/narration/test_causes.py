@@ -1,4 +1,4 @@
-"""Of all that a component was reacting to, the reason is told."""
+"""The narration picks the reason for a change from everything that the component reacted to."""
 
 from __future__ import annotations
 
@@ -33,19 +33,18 @@ SLICE = Fact(What.ENDPOINTS_COUNTED, kind="EndpointSlice", name="web")
 
 
 def test_the_last_cause_need_not_be_the_reason() -> None:
-    """Teaches: an endpoint goes because its Pod is deleted, even if another Pod was bound since."""
     memory = memory_of(Fact(What.DELETED, kind="Pod", name="a"), Fact(What.POD_BOUND, kind="Pod", name="b"))
     assert reason(memory, SLICE, 1, 2) == "a is deleted"
 
 
 def test_all_objects_that_were_the_reason_are_named() -> None:
-    """Teaches: a controller reacts once to all that has changed since it last looked."""
+    """A controller reconciles once for all changes since its last sync."""
     memory = memory_of(Fact(What.DELETED, kind="Pod", name="a"), Fact(What.DELETED, kind="Pod", name="b"))
     assert reason(memory, SLICE, 1, 2) == "a is deleted + b is deleted"
 
 
 def test_the_reason_may_be_the_cause_of_a_cause() -> None:
-    """Teaches: the second taint follows from the node's condition, not from the first taint."""
+    """The second taint is caused by the node's condition, not by the first taint."""
     memory = memory_of(
         Fact(What.CONDITION_CHANGED, values(type="Ready", status="Unknown"), kind="Node", name="n"),
         Fact(What.NODE_TAINTED, values(key="a", effect="NoSchedule"), kind="Node", name="n"),
@@ -56,8 +55,8 @@ def test_the_reason_may_be_the_cause_of_a_cause() -> None:
     )
 
 
-def test_what_was_long_ago_is_no_reason_unless_it_is_known_to_be_one() -> None:
-    """Teaches: a timer keeps the context in which it was set."""
+def test_an_old_cause_is_ignored_unless_it_is_a_known_delayed_reason() -> None:
+    """A timer keeps the context in which it was set, which may be unrelated when it fires."""
     memory = memory_of(
         Fact(What.POD_BOUND, kind="Pod", name="a"),
         Fact(What.NODE_TAINTED, values(key="a", effect="NoExecute"), kind="Node", name="n"),
@@ -66,8 +65,7 @@ def test_what_was_long_ago_is_no_reason_unless_it_is_known_to_be_one() -> None:
     assert reason(memory, Fact(What.DELETED, kind="Pod", name="a"), 2, seconds=300) == "n gets the taint a:NoExecute"
 
 
-def test_the_object_itself_knows_better_than_the_timer_that_woke_its_kubelet() -> None:
-    """Teaches: a status says why a container waits."""
+def test_the_reason_in_the_status_takes_precedence_over_the_pod_sync_timer() -> None:
     effect = Fact(What.POD_WAITS, why=quoted("no such Secret"), kind="Pod", name="a")
     assert reason(RecentChanges(), effect, "timer kubelet/pod default/a") == "no such Secret"
     assert (
@@ -76,21 +74,20 @@ def test_the_object_itself_knows_better_than_the_timer_that_woke_its_kubelet() -
     )
 
 
-def test_a_command_has_been_told_already() -> None:
-    """Teaches: the line above says it."""
+def test_a_kubectl_command_is_not_repeated_as_a_reason() -> None:
     assert reason(RecentChanges(), Fact(What.DELETED, kind="Pod", name="a"), "kubectl delete pod a") == ""
 
 
-def test_a_revision_that_comes_again_has_no_past_that_is_newer() -> None:
-    """Teaches: after an old snapshot of etcd was restored, its revisions begin again."""
+def test_a_repeated_revision_does_not_change_the_reason_of_a_later_one() -> None:
+    """Revisions repeat after an old etcd snapshot is restored."""
     memory = memory_of(*[Fact(What.POD_READY, kind="Pod", name="a")] * 5)
     memory.remember(meant(2, 0, [Fact(What.DELETED, kind="Pod", name="a")], ()))
     assert reason(memory, SLICE, 5) == "a is ready"
 
 
 @given(st.lists(st.tuples(st.integers(0, 6), st.sampled_from("ab"), st.lists(st.integers(0, 6), max_size=3))))
-def test_no_search_for_a_reason_is_endless(written: list[tuple[int, str, list[int]]]) -> None:
-    """Teaches: revisions may repeat (a restored etcd) or be unknown (0, a heartbeat read back from its gap)."""
+def test_the_search_for_a_reason_always_terminates(written: list[tuple[int, str, list[int]]]) -> None:
+    """Revisions can repeat after an etcd restore, or be 0 for a heartbeat reconstructed from a gap."""
     memory = RecentChanges()
     for revision, pod, causes in written:
         fact = Fact(What.POD_UNREADY, kind="Pod", name=pod)
@@ -98,8 +95,7 @@ def test_no_search_for_a_reason_is_endless(written: list[tuple[int, str, list[in
         memory.event(fact, meant(revision, 0, [fact], tuple(causes)))
 
 
-def test_timers_are_told_in_words() -> None:
-    """Teaches: a cause that is no object has a name."""
+def test_timers_and_faults_are_described_as_causes() -> None:
     assert reason(RecentChanges(), SLICE, "timer kubelet/readiness-probe default/web-1") == "after a readiness probe"
     assert reason(RecentChanges(), SLICE, "timer some/other") == "after the timer some/other has expired"
     assert reason(RecentChanges(), SLICE, "fault crash node-2") == "trigger: fault crash node-2"

@@ -1,4 +1,4 @@
-"""Equal things become one line only where order and cause stay true."""
+"""Similar events are merged into one line only if order and causality are preserved."""
 
 from __future__ import annotations
 
@@ -28,24 +28,21 @@ def lines(*entries: Event | Line) -> list[str]:
     ]
 
 
-def test_equal_things_become_one_line() -> None:
-    """Teaches: nobody reads six lines that say the same."""
+def test_similar_events_are_merged_into_one_line() -> None:
     assert lines(event("a", "is made", 1), event("b", "is made", 2), event("a", "is bound", 3, 1)) == [
         "a b is made",
         "a is bound",
     ]
 
 
-def test_nothing_is_told_before_what_caused_it() -> None:
-    """Teaches: a Pod is not bound before it is created, whoever else was bound before."""
+def test_an_event_is_never_narrated_before_its_cause() -> None:
     told = [event("a", "is bound", 1), event("b", "is made", 2), event("b", "is bound", 3, 2)]
     assert lines(*told) == ["a is bound", "b is made", "b is bound"]
     told[1] = event("c", "makes b", 2)
     assert lines(*told) == ["a is bound", "c makes b", "b is bound"], "a cause may be another object"
 
 
-def test_what_others_have_reacted_to_is_closed() -> None:
-    """Teaches: the first Pod that is ready lets an old one go, before the second is ready."""
+def test_a_group_is_closed_once_a_later_event_has_reacted_to_it() -> None:
     ready, goes = event("new-1", "is ready", 1), event("old-1", "goes", 2, 1, ms=1)
     assert lines(ready, goes, event("new-2", "is ready", 3, ms=9)) == [
         "new-1 is ready",
@@ -56,8 +53,7 @@ def test_what_others_have_reacted_to_is_closed() -> None:
     assert lines(ready, at_once, event("new-2", "is ready", 3)) == ["new-1 new-2 is ready", "old-1 goes"]
 
 
-def test_a_verdict_stays_where_it_was_given() -> None:
-    """Teaches: what comes after it is no reason for it."""
+def test_events_are_not_merged_across_a_verdict() -> None:
     verdict = Line(0, "", "all is well", objects=("Pod",))
     assert lines(event("a", "is made", 1), verdict, event("b", "is made", 2)) == [
         "a is made",
@@ -66,12 +62,10 @@ def test_a_verdict_stays_where_it_was_given() -> None:
     ]
 
 
-def test_a_count_stands_where_it_was_reached() -> None:
-    """Teaches: six updates are one growth, told when the last has happened."""
+def test_merged_counts_appear_at_the_position_of_the_last_one() -> None:
     counts = [event("a", "has", n, ms=n, type_=What.PODS_COUNTED) for n in (1, 3)]
     assert lines(counts[0], event("b", "is made", 2), counts[1]) == ["b is made", "a a has"]
 
 
-def test_a_moment_is_half_a_second() -> None:
-    """Teaches: what comes later is news."""
+def test_events_half_a_second_apart_are_not_merged() -> None:
     assert lines(event("a", "ends", 1), event("b", "ends", 2, ms=500)) == ["a ends", "b ends"]

@@ -1,4 +1,4 @@
-"""What one change of one object means to a reader."""
+"""How a single change to an object is narrated."""
 
 from __future__ import annotations
 
@@ -62,13 +62,13 @@ def told(found: Change) -> list[str]:
         ("EndpointSlice", {}, {"endpoints": [{"conditions": {"ready": True}}]}, "now has 1 ready endpoint"),
     ],
 )
-def test_a_change_in_words(kind: str, old: dict[str, Any], new: dict[str, Any], text: str) -> None:
-    """Teaches: the facts of an object are its story, in Kubernetes' own terms."""
+def test_a_change_is_narrated_in_kubernetes_terms(
+    kind: str, old: dict[str, Any], new: dict[str, Any], text: str
+) -> None:
     assert told(change(kind, old, new)) == [text]
 
 
-def test_a_deletion_says_how_long_there_is_to_end_gracefully() -> None:
-    """Teaches: deleted is not gone."""
+def test_a_deletion_reports_its_grace_period() -> None:
     marked = {
         "metadata": {"name": "a", "namespace": "default", "deletionTimestamp": "t", "deletionGracePeriodSeconds": 30}
     }
@@ -84,8 +84,7 @@ def app(**status: Any) -> dict[str, Any]:
     return {"status": {"containerStatuses": [{"name": "app", **status}]}}
 
 
-def test_a_restart_says_how_the_container_ended() -> None:
-    """Teaches: the exit code is the first thing to look for."""
+def test_a_restart_reports_how_the_container_exited() -> None:
     end = {"terminated": {"exitCode": 1}}
     why = "its container app exited with code 1"
     assert whys(change("Pod", {}, app(restartCount=1, lastState=end))) == [("has restarted 1 time", why)]
@@ -96,8 +95,8 @@ def test_a_restart_says_how_the_container_ended() -> None:
     assert whys(change("Pod", waiting, again)) == [("has restarted 2 times", "its back-off of 2 m 40 s has expired")]
 
 
-def test_a_kill_for_lack_of_memory_is_called_so() -> None:
-    """Teaches: exit code 137 alone could be any SIGKILL."""
+def test_an_oom_kill_is_named_as_such() -> None:
+    """Exit code 137 alone could be any SIGKILL."""
     killed = app(state={"terminated": {"exitCode": 137, "reason": "OOMKilled"}})
     old = {"status": {"conditions": READY, **app(state={"running": {}})["status"]}}
     why = "its container app was killed: OOMKilled, exit code 137"
@@ -105,7 +104,6 @@ def test_a_kill_for_lack_of_memory_is_called_so() -> None:
 
 
 def test_a_new_template_names_its_new_images() -> None:
-    """Teaches: a new template is what starts a roll-out."""
     old, new = ({"spec": {"template": {"spec": {"containers": [{"image": image}]}}}} for image in ("a:1", "a:2"))
     assert told(change("Deployment", old, new)) == ["has a new Pod template with a:2"]
 
@@ -121,8 +119,7 @@ def event(reason: str, message: str, count: int = 1, type_: str = "Normal") -> l
     return facts_of_change(change("Event", None, obj))
 
 
-def test_an_event_is_about_its_object_and_told_once() -> None:
-    """Teaches: repetitions are counted in the event, not told again."""
+def test_an_event_is_attributed_to_its_object_and_narrated_once() -> None:
     (fact,) = event("BackOff", "Back-off restarting", type_="Warning")
     assert (fact.kind, fact.name, text_of(fact)) == ("Pod", "web-1", "BackOff: Back-off restarting")
     assert fact.warning
@@ -130,30 +127,27 @@ def test_an_event_is_about_its_object_and_told_once() -> None:
     assert text_of(event("BackOff", "Back-off restarting", 2, "Warning")[0]).endswith("(2 times)")
 
 
-def test_events_that_repeat_what_the_object_says_are_quiet() -> None:
-    """Teaches: one thing, one line; --all tells them all."""
+def test_events_that_duplicate_an_object_change_are_hidden_by_default() -> None:
     assert event("NodeNotReady", "Node is not ready", type_="Warning")[0].quiet
     assert event("Scheduled", "Successfully assigned default/web-1 to node-1")[0].quiet
 
 
-def test_pulls_are_told_short() -> None:
-    """Teaches: what was pulled and how long it took."""
+def test_image_pulls_are_narrated_briefly() -> None:
     long = 'Successfully pulled image "nginx:1.27" in 1.05s (1.05s including waiting). Image size: 72000000 bytes.'
     assert text_of(event("Pulled", long)[0]) == "pulled the image nginx:1.27 in 1.05s"
     present = 'Container image "nginx:1.27" already present on machine and can be accessed by the pod'
     assert text_of(event("Pulled", present)[0]) == "uses the cached image nginx:1.27"
 
 
-def test_bookkeeping_is_quiet() -> None:
-    """Teaches: leases, service accounts and the kube- namespaces are there for the machinery."""
+def test_leases_service_accounts_and_system_namespaces_are_hidden_by_default() -> None:
     assert told(change("Lease", None, {})) == []
     assert told(change("Pod", None, {"metadata": {"name": "a", "namespace": "kube-system"}})) == []
     assert told(change("Pod", None, {})) == ["is created"]
     assert told(change("Deployment", None, {"spec": {"replicas": 1}})) == ["is created with 1 replica"]
 
 
-def test_conditions_are_told_when_they_turn() -> None:
-    """Teaches: of a node that falls silent every condition becomes Unknown, and one of them will do."""
+def test_a_condition_is_narrated_when_it_becomes_true_but_not_unknown() -> None:
+    """All conditions of an unreachable node become Unknown, and narrating Ready is enough."""
 
     def node(status: str) -> dict[str, Any]:
         return {"status": {"conditions": [{"type": "MemoryPressure", "status": status, "reason": status}]}}
@@ -171,13 +165,13 @@ def test_conditions_are_told_when_they_turn() -> None:
         ({}, "has a new status"),
     ],
 )
-def test_what_is_worth_no_line_is_called_by_what_changed(new: dict[str, Any], text: str) -> None:
-    """Teaches: the cause of another change must say something, too."""
+def test_a_change_without_a_line_is_described_by_the_changed_field(new: dict[str, Any], text: str) -> None:
+    """Such a change still needs a description when it is the cause of another one."""
     assert text_of(fallback_fact(change("Service", {}, new))) == text
 
 
 @pytest.mark.parametrize(("length", "told_times"), [(40, 2), (400, 1)])
-def test_a_long_warning_is_the_same_news_for_another_generated_name(length: int, told_times: int) -> None:
-    """Teaches: a ReplicaSet tries again and again, each time with a new name."""
+def test_long_warnings_that_differ_only_in_a_generated_name_are_narrated_once(length: int, told_times: int) -> None:
+    """A ReplicaSet retries with a new Pod name each time."""
     messages = [f'pods "web-{suffix}" is forbidden: {"x" * length}' for suffix in ("hz9q5", "vldp9")]
     assert len({event("FailedCreate", message, type_="Warning")[0].once for message in messages}) == told_times

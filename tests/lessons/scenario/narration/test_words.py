@@ -1,4 +1,4 @@
-"""Equal things that happen to several objects become one line."""
+"""The wording of a line that merges similar events for several objects."""
 
 from __future__ import annotations
 
@@ -24,12 +24,10 @@ def bound(name: str, node: str, because: Because = Because()) -> Event:  # noqa:
     ],
 )
 def test_a_subject_is_named_or_counted(names: list[str], text: str) -> None:
-    """Teaches: nobody reads eight hashes."""
     assert subject("Pod", names) == text
 
 
-def test_predicates_have_a_plural_and_a_past() -> None:
-    """Teaches: is, are, was, were."""
+def test_predicates_have_plural_and_past_forms() -> None:
     facts = [bound(name, "n").fact for name in "ab"]
     assert (describe_in_past_tense(facts[:1]), describe_in_past_tense(facts)) == (
         "Pod a was bound to n",
@@ -37,14 +35,12 @@ def test_predicates_have_a_plural_and_a_past() -> None:
     )
 
 
-def test_a_message_is_no_template() -> None:
-    """Teaches: values are put in last."""
+def test_a_message_is_not_expanded_as_a_template() -> None:
     message = "[a|b] <{count}> {reason}"
     assert text_of(Fact(What.REPORTED, values(reason="Odd"), values(message=message))) == f"Odd: {message}"
 
 
-def test_details_are_counted() -> None:
-    """Teaches: how many went where."""
+def test_merged_bindings_are_counted_per_node() -> None:
     events = [bound("a", "node-1"), bound("b", "node-2"), bound("c", "node-1")]
     assert len({event.shape for event in events}) == 1
     assert describe_events(events)[1] == "Pods a, b and c are bound to node-1 (2) and node-2 (1)"
@@ -52,8 +48,7 @@ def test_details_are_counted() -> None:
     assert describe_events(events[:1])[1] == "Pod a is bound to node-1"
 
 
-def test_the_last_of_several_counts_is_the_one_that_counts() -> None:
-    """Teaches: six updates of an EndpointSlice are one growth."""
+def test_only_the_last_of_several_counts_is_narrated() -> None:
     slices = [
         Event(Fact(What.ENDPOINTS_COUNTED, details=values(ready=n), kind="EndpointSlice", name=name), "c", Because())
         for name, n in (("web", 1), ("web", 2), ("db", 1))
@@ -62,8 +57,7 @@ def test_the_last_of_several_counts_is_the_one_that_counts() -> None:
     assert slices[2].shape != slices[0].shape, "of another object: another line"
 
 
-def test_several_actors_of_one_sort_are_counted() -> None:
-    """Teaches: each node has a kubelet of its own."""
+def test_several_actors_of_one_kind_are_counted() -> None:
     pods = [
         Event(
             Fact(What.PHASE_CHANGED, values(phase="Running"), kind="Pod", name=name),
@@ -77,15 +71,13 @@ def test_several_actors_of_one_sort_are_counted() -> None:
 
 
 def test_a_cause_about_the_same_object_is_a_pronoun() -> None:
-    """Teaches: because it is created."""
     created = [Because(facts=(Fact(What.CREATED, details=values(replicas=1), kind="Pod", name=name),)) for name in "ab"]
     assert describe_events([bound("a", "n", created[0])])[2] == "after it is created"
     assert describe_events([bound("a", "n", created[0]), bound("b", "n", created[1])])[2] == "after they are created"
     assert describe_events([bound("c", "n", created[0])])[2] == "after Pod a is created"
 
 
-def test_a_cause_of_long_ago_says_how_long_ago() -> None:
-    """Teaches: 300 s after the taint."""
+def test_an_old_cause_is_narrated_with_the_elapsed_time() -> None:
     because = Because(
         facts=(Fact(What.NODE_TAINTED, values(key="k", effect="NoExecute"), kind="Node", name="node-2"),), seconds=300.0
     )
