@@ -25,8 +25,8 @@ from kubesim.cluster import SimCluster
 from kubesim.sim import run
 
 SELECTOR = {"matchLabels": {"app": "web"}}
-WISH = {"weight": 1, "podAffinityTerm": {"labelSelector": SELECTOR, "topologyKey": "kubernetes.io/hostname"}}
-APART = {"affinity": {"podAntiAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": [WISH]}}}
+PREFERRED_TERM = {"weight": 1, "podAffinityTerm": {"labelSelector": SELECTOR, "topologyKey": "kubernetes.io/hostname"}}
+APART = {"affinity": {"podAntiAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": [PREFERRED_TERM]}}}
 TEMPLATE = {"metadata": {"labels": {"app": "web"}}, "spec": {"containers": [{"name": "c", "image": "nginx"}]}}
 SERVICE = {SERVICES: {"selector": {"app": "web"}, "ports": [{"port": 80}]}}
 BUDGET = {POD_DISRUPTION_BUDGETS: {"selector": SELECTOR, "minAvailable": 1}}

@@ -16,6 +16,7 @@ from typing import Any
 # Old path -> new path, both below `kubesim.`. The submodules of a package move with it; the longest match applies.
 # A module that left a renamed package is listed below the package's new name, so `from old import module` finds it.
 MOVED = {
+    "api.front": "api.connection",
     "apiserver.cel.regexp": "api.regexp",
     "apiserver.http.answers": "apiserver.http.encoding",
     "apiserver.http.bulk": "apiserver.http.response_pacer",
@@ -95,6 +96,7 @@ MOVED = {
     "testing.exploration": "testing.search",
     "testing.kopf_process": "testing.programs",
     "testing.operator_transport": "testing.operator_process",
+    "testing.paired_front": "testing.socket_pair_server",
     "testing.sweep_plan": "testing.sweep_runs",
     "testing.sweep_plot": "testing.sweep_results",
     "testing.sweep_settings": "testing.sweep_runs",

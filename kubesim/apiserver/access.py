@@ -37,7 +37,7 @@ from kubesim.apiserver.auth.attributes import (
 from kubesim.apiserver.auth.node import LookupLatest, NodeAuthorizer
 from kubesim.apiserver.auth.node_pods import NodePods
 from kubesim.apiserver.auth.policy import bootstrap_objects
-from kubesim.apiserver.auth.policy_rule import Rule, rules_of
+from kubesim.apiserver.auth.policy_rule import PolicyRule, rules_of
 from kubesim.apiserver.auth.rbac import Grants, RbacIndex
 from kubesim.apiserver.auth.users import ANONYMOUS, CREDENTIAL_ID, MASTERS, User, node_name, with_standard_groups
 from kubesim.apiserver.explanation import Rejection
@@ -151,7 +151,7 @@ class Authorizer:
             return decision
         return Decision(False, "\n".join(reason for reason in (node_reason, decision.reason) if reason))
 
-    def rules(self, user: User, namespace: str) -> tuple[list[Rule], list[str]]:
+    def rules(self, user: User, namespace: str) -> tuple[list[PolicyRule], list[str]]:
         """Returns the rules that apply to a user in a namespace, and any errors from resolving them."""
         grants = self.grants(user)
         return grants.rules(namespace), grants.errors(namespace)
@@ -225,7 +225,7 @@ class RequestContext:
         return self.request.user_agent or self.user.name
 
 
-def system_node_rules() -> tuple[Rule, ...]:
+def system_node_rules() -> tuple[PolicyRule, ...]:
     """The rules of the ClusterRole system:node in the bootstrap policy, even if the object has been changed."""
     role = next(obj for _, obj in bootstrap_objects() if obj["metadata"]["name"] == "system:node")
     return rules_of(role)

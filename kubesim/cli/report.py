@@ -41,7 +41,7 @@ def report(recording: Path, page: Path | None, seconds: float | None, output: st
       kubesim run node-failure --trace run.jsonl.gz
       kubesim report run.jsonl.gz node-failure.html
       kubesim report run.jsonl.gz --at 95 moment.svg
-      kubesim report node-failure film.svg --theme dark
+      kubesim report node-failure animation.svg --theme dark
       kubesim report run.jsonl.gz --output markdown
     """
     form = output or (FORMS.get(page.suffix.lower(), "html") if page else "html")
@@ -78,7 +78,7 @@ def rows_of(run: Path) -> list[dict[str, Any]]:
 def figure_of(rows: list[dict[str, Any]], form: str, seconds: float | None, theme: str) -> tuple[str, str]:
     """The description of the export, and the contents of its file."""
     from kubesim.history.web import data_of
-    from kubesim.history.web.figures import FILM_SECONDS, film_frames, frame_at, markdown_of, minutes, svg_of
+    from kubesim.history.web.figures import ANIMATION_SECONDS, animation_frames, frame_at, markdown_of, minutes, svg_of
 
     data = data_of(rows)
     title = data["title"] or data["name"] or "A recorded run"
@@ -87,7 +87,7 @@ def figure_of(rows: list[dict[str, Any]], form: str, seconds: float | None, them
     if form == "markdown":
         return "The narration as Markdown", markdown_of(data, title, data["end"] if seconds is None else seconds)
     if seconds is None:
-        return f"The run as an animation of {FILM_SECONDS} s", svg_of(film_frames(data), title, theme)
+        return f"The run as an animation of {ANIMATION_SECONDS} s", svg_of(animation_frames(data), title, theme)
     return f"The cluster at {minutes(seconds)}", svg_of([frame_at(data, seconds)], title, theme)
 
 

@@ -60,8 +60,8 @@ async def run_shell(profile: Profile, script: str | None, folder: Path | None) -
     is_terminal = sys.stdin.isatty() and sys.stdout.isatty()
     path = profile.folder / SAVED
     editor = partial(edit, current_mode()) if is_terminal else None
-    desk = ProfileShell(profile, ["ssh", "exercise check", "exercise hint", *COMMANDS], editor)
-    student = desk.shell
+    profile_shell = ProfileShell(profile, ["ssh", "exercise check", "exercise hint", *COMMANDS], editor)
+    student = profile_shell.shell
     try:
         student.restore(before := load_saved_home(path))
     except ValueError:
@@ -82,7 +82,7 @@ async def run_shell(profile: Profile, script: str | None, folder: Path | None) -
         if profile.exists():
             write_atomically(path, json.dumps(merge_homes(before, student.save(), load_saved_home(path))).encode())
         with suppress(ServiceError):  # The cluster may have stopped.
-            desk.hand_in()
+            profile_shell.hand_in()
 
 
 async def relay_terminal(student: StudentShell, script: str | None, *, is_terminal: bool) -> int:

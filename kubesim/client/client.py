@@ -14,7 +14,7 @@ from typing import Any, NamedTuple
 import msgspec
 import orjson
 
-from kubesim.api.front import Login, MakeFront
+from kubesim.api.connection import ConnectionFactory, Login
 from kubesim.api.resources import PODS, Resource
 from kubesim.api.session import ERROR, STDERR, STDIN, STDOUT, Session
 from kubesim.api.stored import Object, Stored
@@ -47,8 +47,8 @@ class Client:
     the components of a simulated cluster, whose watches have no timeout and do not keep idle time from being skipped.
     """
 
-    make_front: MakeFront | None = None  # Gives kubectl access to tables, discovery and impersonation.
-    make_transport: Callable[[Login], Transport] | None = None  # Gives it only impersonation, if there is no front.
+    make_connection: ConnectionFactory | None = None  # Gives kubectl access to tables, discovery and impersonation.
+    make_transport: Callable[[Login], Transport] | None = None  # Otherwise, gives it only impersonation.
 
     def __init__(
         self,

@@ -13,8 +13,8 @@ from collections.abc import Callable, Coroutine
 from functools import partial
 from typing import Any
 
+from kubesim.api.connection import ApiConnection, Login
 from kubesim.api.errors import TransportError
-from kubesim.api.front import Front, Login
 from kubesim.api.session import Session
 from kubesim.api.wire import ClientCertificate, Request, Response, Transport, WatchStream
 from kubesim.apiserver import ApiServer
@@ -89,11 +89,11 @@ class ApiServers(ApiServerEndpoint):
         )
         return self.between[source](transport) if is_operator else transport
 
-    def front(self, transport: Transport, credential: ClientCertificate, login: Login) -> Front:
+    def connection(self, transport: Transport, credential: ClientCertificate, login: Login) -> ApiConnection:
         """The HTTP-level interface that kubectl uses."""
-        from kubesim.apiserver.http.local import LocalFront  # A plain run needs none.
+        from kubesim.apiserver.http.local import LocalConnection  # A plain run needs none.
 
-        return LocalFront(self._sim, self.running, transport, credential, login)
+        return LocalConnection(self._sim, self.running, transport, credential, login)
 
     def _connect_from(self, source: str) -> Transport:
         sim = self._sim

@@ -318,7 +318,7 @@ class SimCluster(ClusterReader):
         limit = SCHEDULER_RATE_LIMIT if self._rate_limits and name == "scheduler" else None
         transport = self._apiservers.transport(name, limit)
         client = Client(transport, name, credential, field_manager=field_manager, is_built_in=is_built_in)
-        client.make_front = partial(self._apiservers.front, client.transport, credential)
+        client.make_connection = partial(self._apiservers.connection, client.transport, credential)
         return client
 
     def add(self, name: str, make: Callable[[Client], Component], *, host: str = CONTROL_PLANE) -> None:

@@ -19,7 +19,7 @@ from kubesim.lessons.exercise.files import decode_text
 from kubesim.lessons.exercise.schema import Goal
 from kubesim.serve.browser.build import build_id
 from kubesim.serve.browser.generated_values import GeneratedValues
-from kubesim.serve.browser.journal import Journal, Leg, OpeningError
+from kubesim.serve.browser.journal import Journal, OpeningError, Segment
 from kubesim.serve.browser.links import pack_directory
 from kubesim.serve.browser.tab_cluster import TabCluster
 from kubesim.sim import NANOSECONDS_PER_SECOND
@@ -75,62 +75,62 @@ def decode_journal(content: bytes, name: str) -> Journal:
         journal = msgspec.json.decode(decode_text(content), type=Journal)
     except msgspec.MsgspecError as error:
         raise OpeningError(f'{name} is not a file saved by "Download" in the browser version ({error})') from None
-    last_ns = sum(map(last_time_ns, journal.legs))
-    if not journal.legs or last_ns > DAYS_MAX * 86400 * NANOSECONDS_PER_SECOND:
+    last_ns = sum(map(last_time_ns, journal.segments))
+    if not journal.segments or last_ns > DAYS_MAX * 86400 * NANOSECONDS_PER_SECOND:
         raise OpeningError(f"{name} contains no run, or one longer than {DAYS_MAX} days")
     return journal
 
 
-def last_time_ns(leg: Leg) -> int:
-    """The latest virtual time that a replay of the leg reaches."""
-    return max(0, leg.end_ns, *(each.time_ns for each in leg.inputs), *map(max, leg.skips))
+def last_time_ns(segment: Segment) -> int:
+    """The latest virtual time that a replay of the segment reaches."""
+    return max(0, segment.end_ns, *(each.time_ns for each in segment.inputs), *map(max, segment.skips))
 
 
 def replay(journal: Journal, exercise_file: Path | None = None) -> ReplayResult:
     """Replays a journal. `exercise_file` overrides the journal's `start`."""
     values = GeneratedValues()
-    adapted = replay_legs(journal, exercise_file, values)
+    adapted = replay_segments(journal, exercise_file, values)
     if adapted.is_same or not values.has_replaced:
         return adapted
     # If the replay generates the same names as the browser, a name that does not exist was a typing error.
-    literal = replay_legs(journal, exercise_file, None)
+    literal = replay_segments(journal, exercise_file, None)
     return literal if literal.is_same else adapted
 
 
-def replay_legs(journal: Journal, exercise_file: Path | None, values: GeneratedValues | None) -> ReplayResult:
-    """Replays every leg, each from the final snapshot of the previous one."""
+def replay_segments(journal: Journal, exercise_file: Path | None, values: GeneratedValues | None) -> ReplayResult:
+    """Replays every segment, each from the final snapshot of the previous one."""
     shown: list[Object] = []
     snapshot = None
     sheet: Object = {}
     differing = []
-    for leg in journal.legs:
+    for segment in journal.segments:
         with TemporaryDirectory() as folder, collecting_rarely():
             running = TabCluster(
-                journal.start, Path(folder), shown.append, leg, snapshot, file=exercise_file, values=values
+                journal.start, Path(folder), shown.append, segment, snapshot, file=exercise_file, values=values
             )
             snapshot = running.snapshot()
             digest = running.digest()
-            if digest != leg.digest:
-                differing.append(leg)
+            if digest != segment.digest:
+                differing.append(segment)
             terminal = "".join(each.get("out", "") for each in shown)
-            sheet = judge_leg(running, sheet, is_last=leg is journal.legs[-1])
+            sheet = judge_segment(running, sheet, is_last=segment is journal.segments[-1])
             running.close()
             shown[:] = [{"out": terminal}]
     return ReplayResult(
         step=journal.start.step,
         terminal=terminal,
         sheet=sheet,
-        seconds=sum(leg.end_ns for leg in journal.legs) / NANOSECONDS_PER_SECOND,
+        seconds=sum(segment.end_ns for segment in journal.segments) / NANOSECONDS_PER_SECOND,
         digest=digest,
         is_same=not differing,
-        # A leg that differs also changes the snapshot of all later ones.
+        # A segment that differs also changes the snapshot of all later ones.
         is_other_build=bool(differing) and differing[0].build != build_id(),
         replaced_names=values.names if values is not None else {},
     )
 
 
-def judge_leg(running: TabCluster, earlier: Object, *, is_last: bool) -> Object:
-    """The exercise's status. After the last leg, the cluster gets as much time to reach the goals as after a script."""
+def judge_segment(running: TabCluster, earlier: Object, *, is_last: bool) -> Object:
+    """The exercise's status. After the last segment, the goals get as much time as after a script."""
     exercise = running.described.exercise
     if exercise is None:
         return {}
@@ -145,7 +145,7 @@ def judge_leg(running: TabCluster, earlier: Object, *, is_last: bool) -> Object:
 
 
 def merge_goals(goals: Sequence[Goal], earlier: Sequence[Object] | None, later: list[Object]) -> list[Object]:
-    """Merges the goal results of two legs: a restart from a snapshot does not reset goals that were already decided."""
+    """Merges the goal results of two segments: a restart from a snapshot does not reset decided goals."""
     if earlier is None:
         return later
     merged = []

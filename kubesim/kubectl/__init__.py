@@ -2,7 +2,7 @@
 
 verbs.txt is the table of verbs and flags. `command` parses a command line with it, and `kubectl` calls the verb with a
 `Session`. In a verb, `builder` resolves the objects and `printing` prints them. A `Terminal` provides local I/O, and a
-`Front` the connection to the API server.
+`ApiConnection` the access to the API server.
 """
 
 from kubesim.kubectl.command import Command, parse_command

@@ -350,7 +350,7 @@ async def _defined(session: Session) -> list[Resource]:
 
 async def discover(session: Session) -> list[Resource]:
     """Every resource of the server in every version, in the order of its preference."""
-    if session.program.make_front is None:
+    if session.program.make_connection is None:
         return [*SERVED, *await _defined(session)]
     if session.discovered is None:
         groups = [group for path in ("/api", "/apis") for group in (await session.page(path, AGGREGATED))["items"]]

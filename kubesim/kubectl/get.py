@@ -15,9 +15,9 @@ from typing import Any
 import orjson
 from msgspec.structs import replace
 
+from kubesim.api.connection import Reply
 from kubesim.api.durations import duration
 from kubesim.api.errors import NotFoundError
-from kubesim.api.front import Reply
 from kubesim.api.go_text import go_text
 from kubesim.api.http_answers import decode, error_of_status
 from kubesim.api.http_requests import JSON_TYPE, http_request
@@ -204,7 +204,7 @@ async def _watch(session: Session, info: Info, show: Callable[[Object], None] | 
 
 async def _fetch(session: Session, info: Info, *, as_table: bool) -> Object:
     """Fetches an object, a list or a Table, and joins the pages of a paginated list."""
-    if session.program.make_front is None:
+    if session.program.make_connection is None:
         if info.is_collection:
             return list_of([each.object for each in await builder.list_objects(session, info)])
         return (await builder.read(session, info)).object

@@ -13,8 +13,8 @@ from collections.abc import Callable, Sequence
 from functools import partial
 from pathlib import Path
 
+from kubesim.api.connection import ApiConnection, ConnectionFactory, Login
 from kubesim.api.consent import TRUSTED, Consent
-from kubesim.api.front import Front, Login, MakeFront
 from kubesim.api.resources import Resource
 from kubesim.api.session import STDERR, STDOUT
 from kubesim.api.stored import Object
@@ -70,9 +70,9 @@ class Kubectl:
         self.client = client
         self.folder = folder or Path()
         self.config = own_config(namespace)
-        self.make_front: MakeFront | None = client.make_front
-        if self.make_front is None and hasattr(client.transport, "access"):
-            self.make_front = partial(_remote_front, client)
+        self.make_connection: ConnectionFactory | None = client.make_connection
+        if self.make_connection is None and hasattr(client.transport, "access"):
+            self.make_connection = partial(_remote_connection, client)
 
     @property
     def namespace(self) -> str:
@@ -194,7 +194,7 @@ async def _carry_out(session: Session) -> int:
     return code or 0
 
 
-def _remote_front(client: Client, login: Login) -> Front:
-    from kubesim.kubectl.remote import RemoteFront
+def _remote_connection(client: Client, login: Login) -> ApiConnection:
+    from kubesim.kubectl.remote import RemoteConnection
 
-    return RemoteFront(login, getattr(client.transport, "access", None))
+    return RemoteConnection(login, getattr(client.transport, "access", None))

@@ -11,7 +11,7 @@ from base64 import b64encode
 import yaml
 
 from kubesim.api import go_yaml
-from kubesim.api.front import OWN_CERTIFICATE, Login
+from kubesim.api.connection import OWN_CERTIFICATE, Login
 from kubesim.api.stored import Object
 from kubesim.kubectl.command import Command
 from kubesim.kubectl.errors import KubectlError, PlainError

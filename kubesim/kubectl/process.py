@@ -16,7 +16,7 @@ from kubesim.api.wire import Transport
 from kubesim.client.client import Client
 from kubesim.kubectl.errors import KubectlError, quoted
 from kubesim.kubectl.kubectl import Kubectl
-from kubesim.kubectl.remote import RemoteFront
+from kubesim.kubectl.remote import RemoteConnection
 from kubesim.kubectl.terminal import Serve, Terminal
 from kubesim.sim import Tasks
 from kubesim.system import IS_WINDOWS
@@ -34,9 +34,9 @@ PIECE_BYTES = 1 << 16
 
 def main(words: Sequence[str], environment: Mapping[str, str]) -> int:
     """Runs one command on the cluster of the environment's KUBECONFIG."""
-    # Never used directly: every request goes through a `Front`.
+    # Never used directly: every request goes through an `ApiConnection`.
     kubectl = Kubectl(Client(cast("Transport", None), "kubectl"))
-    kubectl.make_front = RemoteFront
+    kubectl.make_connection = RemoteConnection
     try:
         with asyncio.Runner(loop_factory=EventLoop) as runner:
             return runner.run(kubectl.main(words, ProcessTerminal(environment)))

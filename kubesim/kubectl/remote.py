@@ -1,4 +1,4 @@
-"""A `Front` for an API server in another process.
+"""An `ApiConnection` for an API server in another process.
 
 Importing aiohttp would dominate the run time of `kubectl get pods`. So plain requests are written directly to a socket
 as HTTP/1.0, where closing the connection ends the response. WebSockets and proxies use `HttpTransport`.
@@ -15,8 +15,8 @@ from urllib.parse import urlencode, urlsplit
 
 from msgspec.structs import replace
 
+from kubesim.api.connection import OWN_CERTIFICATE, Login, Reply
 from kubesim.api.errors import ApiError, InternalError, TransportError
-from kubesim.api.front import OWN_CERTIFICATE, Login, Reply
 from kubesim.api.http_answers import BY_CODE, error_of, event_of, response_of, warnings_of
 from kubesim.api.http_requests import HttpRequest, http_request
 from kubesim.api.resources import Resource
@@ -40,7 +40,7 @@ PIECE_BYTES = 1 << 18
 CONNECT_SECONDS = 30
 
 
-class RemoteFront:
+class RemoteConnection:
     """Connects to the server of `login`, or uses the settings in `own` if the credential is OWN_CERTIFICATE."""
 
     def __init__(self, login: Login, own: Access | None = None) -> None:

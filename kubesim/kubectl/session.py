@@ -19,8 +19,8 @@ from urllib.parse import parse_qsl, quote, urlencode
 import orjson
 
 from kubesim.api import session as streams
+from kubesim.api.connection import OWN_CERTIFICATE, ApiConnection, ConnectionFactory, Login, Reply
 from kubesim.api.errors import ApiError, TransportError
-from kubesim.api.front import OWN_CERTIFICATE, Front, Login, MakeFront, Reply
 from kubesim.api.http_requests import JSON_TYPE, HttpRequest, http_request
 from kubesim.api.resources import Resource
 from kubesim.api.stored import Object
@@ -43,7 +43,7 @@ class Program(Protocol):
 
     client: Client
     config: Object
-    make_front: MakeFront | None
+    make_connection: ConnectionFactory | None
 
 
 class Session:
@@ -146,7 +146,7 @@ class Session:
 
     def now_ns(self) -> int:
         """The current time for computing ages, as Unix time in nanoseconds."""
-        return self.way.front().now_ns() if self.program.make_front else int(wall_now().timestamp() * 1e9)
+        return self.way.connection().now_ns() if self.program.make_connection else int(wall_now().timestamp() * 1e9)
 
     async def open(self, url: str, accept: str = JSON_TYPE, method: str = "GET", body: bytes | None = None) -> Reply:
         """Sends a request for a path, which may include a query."""
@@ -203,7 +203,7 @@ class SessionTransport:
 
     def __init__(self, session: Session) -> None:
         self._session = session
-        self._front: Front | None = None
+        self._connection: ApiConnection | None = None
         timeout = session.command.flag("request-timeout", "0")
         try:
             self.timeout_seconds = int(timeout) if timeout.isdecimal() else seconds_of(timeout)
@@ -213,18 +213,18 @@ class SessionTransport:
                 "corresponding time unit (e.g. 1s | 2m | 3h)"
             ) from None
 
-    def front(self) -> Front:
+    def connection(self) -> ApiConnection:
         """The connection to the API server, created on first use."""
-        if self._front is None:
-            if self._session.program.make_front is None:
+        if self._connection is None:
+            if self._session.program.make_connection is None:
                 raise KubectlError("this client supports only resource requests, and no impersonation")
-            self._front = self._session.program.make_front(self._session.login)
-        return self._front
+            self._connection = self._session.program.make_connection(self._session.login)
+        return self._connection
 
     async def close(self) -> None:
         """Closes the connection."""
-        if self._front is not None:
-            await self._front.close()
+        if self._connection is not None:
+            await self._connection.close()
 
     async def request(self, request: Request) -> Response:
         """Sends any request except a watch."""
@@ -242,20 +242,20 @@ class SessionTransport:
 
     async def open(self, http: HttpRequest) -> Reply:
         """Sends a request for any path, in any format."""
-        reply = await self._answer(http, self.front().open(http))
+        reply = await self._answer(http, self.connection().open(http))
         self._warn(reply.warnings)
         return reply
 
     def _transport(self, request: Request) -> Transport:
-        """Selects the transport. A step bypasses the `Front` if it can, so that a simple run need not import it."""
+        """Selects the transport. A step avoids the `ApiConnection` if it can, to save a simple run its imports."""
         session = self._session
         resource = request.resource
         is_plain = session.is_step and "watch" in resource.verbs and not resource.stored_as
-        if (is_plain or session.program.make_front is None) and session.login.user == OWN_USER:
+        if (is_plain or session.program.make_connection is None) and session.login.user == OWN_USER:
             return session.program.client.transport
         if session.program.client.make_transport is not None:
             return session.program.client.make_transport(session.login)
-        return self.front()
+        return self.connection()
 
     async def _answer(self, request: Request | HttpRequest, asking: Awaitable[Answer]) -> Answer:
         try:

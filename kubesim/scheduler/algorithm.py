@@ -37,7 +37,7 @@ COLUMNS_MIN_NODES = 65  # With fewer nodes, the normal path is faster than impor
 NEVER = sys.maxsize
 
 
-class Decision(msgspec.Struct):
+class ScheduleResult(msgspec.Struct):
     """The result of scheduling one Pod: the selected node, or "" and a diagnosis."""
 
     node: str
@@ -67,8 +67,8 @@ class SchedulingAlgorithm:
         self._percentage = percentage_of_nodes_to_score
         self._columns: dict[str, ColumnStore] = {}
 
-    def schedule_pod(self, framework: Framework, pod: PodInfo) -> Decision:
-        """Selects a node for `pod` from the current snapshot. If none fits, the decision has a diagnosis."""
+    def schedule_pod(self, framework: Framework, pod: PodInfo) -> ScheduleResult:
+        """Selects a node for `pod` from the current snapshot. If none fits, the result has a diagnosis."""
         state = CycleState()
         # In large clusters, cached per-node results give the same evaluation faster. Skip this on a first reading.
         evaluation = self._try_fast_path(framework, state, pod)
@@ -79,13 +79,13 @@ class SchedulingAlgorithm:
             # A Pod that preempted others tries the node of its victims first.
             nominated = pod.nominated_node_name
             if nominated and (on_nominated := self.evaluate_nominated_node(framework, state, pod, nominated)):
-                return Decision(nominated, on_nominated, state)
+                return ScheduleResult(nominated, on_nominated, state)
             evaluation = self._filter_and_score(framework, state, pod, narrowed)
         self.advance_start_index(evaluation.evaluated)
         if not len(evaluation.feasible):
-            return Decision("", evaluation, state, evaluation.diagnose())
+            return ScheduleResult("", evaluation, state, evaluation.diagnose())
         host = self.snapshot.nodes[self.select_host(evaluation, pod.uid)]
-        return Decision(host.name, evaluation, state)
+        return ScheduleResult(host.name, evaluation, state)
 
     def num_feasible_nodes_to_find(self, nodes: int, percentage: int | None = None) -> int:
         """The number of feasible nodes at which the search stops. A profile may override `percentage`."""
@@ -103,8 +103,8 @@ class SchedulingAlgorithm:
 
     def pre_filter(
         self, framework: Framework, state: CycleState, pod: PodInfo
-    ) -> tuple[PreFilterOutcome, Decision | None]:
-        """Runs the PreFilter plugins. The second result is the final decision if one of them rejects the Pod."""
+    ) -> tuple[PreFilterOutcome, ScheduleResult | None]:
+        """Runs the PreFilter plugins. Also returns the final result if one of them rejects the Pod."""
         narrowed = framework.run_pre_filter_plugins(state, pod, self.snapshot)
         if narrowed.status is SUCCESS:
             return narrowed, None
@@ -114,7 +114,7 @@ class SchedulingAlgorithm:
             unschedulable_plugins=dict.fromkeys(narrowed.narrowed_by),
         )
         diagnosis.add_plugin_status(narrowed.status)
-        return narrowed, Decision("", None, state, diagnosis)
+        return narrowed, ScheduleResult("", None, state, diagnosis)
 
     def find_nodes_that_fit_pod(
         self, framework: Framework, state: CycleState, pod: PodInfo, narrowed: PreFilterOutcome

@@ -16,7 +16,7 @@ from kubesim.api.errors import ApiError, TransportError
 from kubesim.api.resources import PODS
 from kubesim.client.client import Client
 from kubesim.client.informer import Informer
-from kubesim.scheduler.algorithm import Decision, SchedulingAlgorithm
+from kubesim.scheduler.algorithm import ScheduleResult, SchedulingAlgorithm
 from kubesim.scheduler.evaluation import Evaluation
 from kubesim.scheduler.framework.runtime import Framework
 from kubesim.scheduler.framework.status import Status
@@ -87,26 +87,26 @@ class AttemptRecorder:
         self._sampled_nodes += len(self._algorithm.snapshot)
         return True
 
-    def explain(self, framework: Framework, pod: PodInfo, decision: Decision, nominated: str) -> ExplainedAttempt:
-        """Explains the decision that was just made."""
+    def explain(self, framework: Framework, pod: PodInfo, result: ScheduleResult, nominated: str) -> ExplainedAttempt:
+        """Explains the result of the latest attempt."""
         from kubesim.scheduler.explain import explain, table_with_preemption
 
         snapshot = self._algorithm.snapshot
         evaluated_nodes = None
-        if decision.evaluation is not None:
-            start = self._algorithm.next_start_index - decision.evaluation.evaluated
-            evaluated_nodes = evaluated_indices(start, decision.evaluation.evaluated, len(snapshot))
-        if decision.node and pod.pod.status.nominated_node_name == decision.node:
-            evaluated_nodes = [snapshot.index[decision.node]]  # Only the nominated node was evaluated.
+        if result.evaluation is not None:
+            start = self._algorithm.next_start_index - result.evaluation.evaluated
+            evaluated_nodes = evaluated_indices(start, result.evaluation.evaluated, len(snapshot))
+        if result.node and pod.pod.status.nominated_node_name == result.node:
+            evaluated_nodes = [snapshot.index[result.node]]  # Only the nominated node was evaluated.
         explanation = explain(
             framework,
             snapshot,
             pod,
             evaluated_nodes,
-            outside=_extender_statuses(decision) if self._has_extenders else None,
+            outside=_extender_statuses(result) if self._has_extenders else None,
         )
         return ExplainedAttempt(
-            table_with_preemption(explanation, decision.state.read(DryRun.KEY), nominated), explanation, nominated
+            table_with_preemption(explanation, result.state.read(DryRun.KEY), nominated), explanation, nominated
         )
 
     async def annotate(self, framework: Framework, pod: PodInfo, explained: ExplainedAttempt, node: str = "") -> None:
@@ -127,11 +127,11 @@ class AttemptRecorder:
             self._trace.emit("attempt_not_annotated", pod=pod.key, error=str(error))
 
 
-def _extender_statuses(decision: Decision) -> dict[str, Status]:
+def _extender_statuses(result: ScheduleResult) -> dict[str, Status]:
     """The extenders' rejections by node. They are the statuses without a plugin name."""
-    if decision.evaluation is None:
+    if result.evaluation is None:
         return {}
-    verdicts = decision.evaluation.diagnose().node_to_status
+    verdicts = result.evaluation.diagnose().node_to_status
     return {node: status for node, status in verdicts.items() if not status.plugin}
 
 
@@ -143,7 +143,7 @@ def evaluated_indices(start: int, evaluated: int, count: int) -> list[int]:
 def record_attempt(
     trace: Trace,
     queued: QueuedPod,
-    decision: Decision,
+    result: ScheduleResult,
     snapshot: Snapshot,
     message: str = "",
     *,
@@ -159,16 +159,16 @@ def record_attempt(
     fields: dict[str, Any] = {"pod": queued.info.key, "uid": queued.uid, "attempt": queued.attempts}
     fields["nodes"] = len(snapshot)
     fields["seen"] = seen
-    if decision.evaluation is not None:
-        fields |= _search_fields(decision.evaluation, snapshot)
-        fields["start"] = (next_start - decision.evaluation.evaluated) % len(snapshot)
-    elif decision.diagnosis is not None and decision.diagnosis.pre_filter_message:
-        fields["rejected"] = {decision.diagnosis.pre_filter_message: len(snapshot)}
-    if decision.node:
-        fields["chosen"] = decision.node
+    if result.evaluation is not None:
+        fields |= _search_fields(result.evaluation, snapshot)
+        fields["start"] = (next_start - result.evaluation.evaluated) % len(snapshot)
+    elif result.diagnosis is not None and result.diagnosis.pre_filter_message:
+        fields["rejected"] = {result.diagnosis.pre_filter_message: len(snapshot)}
+    if result.node:
+        fields["chosen"] = result.node
     if message:
         fields["message"] = message
-        dry_run = decision.state.read(DryRun.KEY)
+        dry_run = result.state.read(DryRun.KEY)
         if dry_run is not None:
             fields["offset"] = dry_run.offset
     if nominated:

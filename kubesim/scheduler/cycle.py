@@ -20,7 +20,7 @@ from kubesim.api.views import Pod
 from kubesim.client.client import Client
 from kubesim.client.events import EventRecorder
 from kubesim.client.informer import Informer
-from kubesim.scheduler.algorithm import Decision, SchedulingAlgorithm
+from kubesim.scheduler.algorithm import ScheduleResult, SchedulingAlgorithm
 from kubesim.scheduler.api_dispatcher import ApiDispatcher
 from kubesim.scheduler.attempt_recorder import AttemptRecorder, ExplainedAttempt, record_attempt, record_error
 from kubesim.scheduler.cache import SchedulerCache
@@ -87,12 +87,12 @@ class Cycle:
         if framework is None:
             return
         try:
-            decision = self._algorithm.schedule_pod(framework, queued.info)
-            if decision.node:
-                self._assume_and_reserve(framework, queued, decision)
+            result = self._algorithm.schedule_pod(framework, queued.info)
+            if result.node:
+                self._assume_and_reserve(framework, queued, result)
             else:
-                nominated, status = self._run_post_filters(framework, queued, decision)
-                self._handle_fit_error(queued, decision, nominated, status)
+                nominated, status = self._run_post_filters(framework, queued, result)
+                self._handle_fit_error(queued, result, nominated, status)
         except PluginError as error:
             self._handle_error(queued, REASON_SCHEDULER_ERROR, str(error))
 
@@ -104,13 +104,13 @@ class Cycle:
         snapshot = self._algorithm.snapshot
         nodes = {node.name: node for node in snapshot.nodes}
         try:
-            decision = await self._extenders.schedule(self._algorithm, framework, queued.info)
-            if decision.node:
-                self._assume_and_reserve(framework, queued, decision)
+            result = await self._extenders.schedule(self._algorithm, framework, queued.info)
+            if result.node:
+                self._assume_and_reserve(framework, queued, result)
                 return
-            nominated, status = self._run_post_filters(framework, queued, decision)
-            nominated, status = await self._extenders.preempt(decision.state, queued.info, nodes, nominated, status)
-            self._handle_fit_error(queued, decision, nominated, status)
+            nominated, status = self._run_post_filters(framework, queued, result)
+            nominated, status = await self._extenders.preempt(result.state, queued.info, nodes, nominated, status)
+            self._handle_fit_error(queued, result, nominated, status)
         except (PluginError, ExtenderError) as error:
             self._handle_error(queued, REASON_SCHEDULER_ERROR, str(error))
 
@@ -139,27 +139,27 @@ class Cycle:
 
     # -- success --------------------------------------------------------------------------------------
 
-    def _assume_and_reserve(self, framework: Framework, queued: QueuedPod, decision: Decision) -> None:
+    def _assume_and_reserve(self, framework: Framework, queued: QueuedPod, result: ScheduleResult) -> None:
         """Assumes the Pod on its node, runs the Reserve and Permit plugins, and starts the binding cycle."""
         pod = queued.info
-        node = decision.node
-        attempt, explained = self._record_attempt(framework, queued, decision)
+        node = result.node
+        attempt, explained = self._record_attempt(framework, queued, result)
         placed = self._decisions.placed(pod, attempt)
         # The next cycle starts before the API server has stored the binding, and must see these resources as used.
         self._cache.assume_pod(pod, node)
         self._queue.nominator.forget(pod.uid)
-        status = framework.run_reserve_plugins_reserve(decision.state, pod, node)
+        status = framework.run_reserve_plugins_reserve(result.state, pod, node)
         if status is SUCCESS:
-            status = framework.run_permit_plugins(decision.state, pod, node)
+            status = framework.run_permit_plugins(result.state, pod, node)
         if status.code not in (Code.SUCCESS, Code.WAIT):
-            framework.run_reserve_plugins_unreserve(decision.state, pod, node)
+            framework.run_reserve_plugins_unreserve(result.state, pod, node)
             self._cache.forget_pod(pod.uid)
             self._handle_rejection(queued, node, status)
             return
 
         async def bind() -> None:
             with placed:
-                await self._binding_cycle(framework, queued, decision, attempt, explained)
+                await self._binding_cycle(framework, queued, result, attempt, explained)
 
         # A Pod that waits for a Permit plugin stays in flight, and must not occupy one of the API workers.
         if status.code is Code.WAIT:
@@ -172,30 +172,30 @@ class Cycle:
         self,
         framework: Framework,
         queued: QueuedPod,
-        decision: Decision,
+        result: ScheduleResult,
         attempt: Mapping[str, Any],
         explained: ExplainedAttempt | None,
     ) -> None:
         """Waits for the Permit plugins if necessary, then runs PreBind, Bind and PostBind."""
         pod = queued.info
-        node = decision.node
+        node = result.node
         waiting = framework.waiting.get(pod.uid)
         if waiting is not None:
             if waiting.pending_plugins:
                 self._decisions.waits_for_permit(pod, node, waiting.pending_plugins)
             status = await framework.wait_on_permit(pod)
             if status is not SUCCESS:
-                self._unreserve_and_forget(framework, queued, decision)
+                self._unreserve_and_forget(framework, queued, result)
                 self._handle_rejection(queued, node, status)
                 return
             self._queue.done(pod.uid)
         if (patch := self._patches.get(pod.uid)) is not None:
             await patch  # Otherwise an earlier PodScheduled=False could be written after the binding.
         extender_bind = self._extenders.bind if len(self._extenders) else None
-        waits_for_volumes = self._decisions.waits_for_volumes(pod, node, decision.state)
-        status = await framework.run_bind(decision.state, pod, node, extender_bind)
+        waits_for_volumes = self._decisions.waits_for_volumes(pod, node, result.state)
+        status = await framework.run_bind(result.state, pod, node, extender_bind)
         if status.code is not Code.SUCCESS:
-            self._unreserve_and_forget(framework, queued, decision)
+            self._unreserve_and_forget(framework, queued, result)
             reason = REASON_UNSCHEDULABLE if status.is_rejection else REASON_SCHEDULER_ERROR
             # No plugin is recorded as the cause, so the Pod is retried after backoff.
             self._handle_error(queued, reason, status.message)
@@ -203,14 +203,14 @@ class Cycle:
         if waiting is not None or waits_for_volumes:
             self._decisions.placed(pod, attempt)  # Replaces the decision to wait.
         self._record_event(queued, "Normal", "Scheduled", "Binding", f"Successfully assigned {pod.key} to {node}")
-        for problem in framework.run_post_bind_plugins(decision.state, pod, node):
+        for problem in framework.run_post_bind_plugins(result.state, pod, node):
             self._record_event(queued, "Warning", "FailedPostBind", "Binding", truncate_message(str(problem)))
         if explained is not None:
             await self._attempt_recorder.annotate(framework, pod, explained, node)
 
-    def _unreserve_and_forget(self, framework: Framework, queued: QueuedPod, decision: Decision) -> None:
+    def _unreserve_and_forget(self, framework: Framework, queued: QueuedPod, result: ScheduleResult) -> None:
         """Runs Unreserve and removes the assumed Pod from the cache after a failed binding."""
-        framework.run_reserve_plugins_unreserve(decision.state, queued.info, decision.node)
+        framework.run_reserve_plugins_unreserve(result.state, queued.info, result.node)
         self._cache.forget_pod(queued.uid)
         # The assumed resources are free again, so other Pods may fit.
         self._queue.move_all_to_active_or_backoff_queue(ClusterEvent.ASSIGNED_POD_DELETE, queued.info, None)
@@ -218,31 +218,31 @@ class Cycle:
     # -- failure --------------------------------------------------------------------------------------
 
     def _run_post_filters(
-        self, framework: Framework, queued: QueuedPod, decision: Decision
+        self, framework: Framework, queued: QueuedPod, result: ScheduleResult
     ) -> tuple[str | None, Status]:
         """Runs the PostFilter plugins (by default, preemption) when no node is feasible."""
-        assert decision.diagnosis is not None, "a decision without a node carries a diagnosis"
-        return framework.run_post_filter_plugins(
-            decision.state, queued.info, self._algorithm.snapshot, decision.diagnosis
-        )
+        assert result.diagnosis is not None, "a result without a node carries a diagnosis"
+        return framework.run_post_filter_plugins(result.state, queued.info, self._algorithm.snapshot, result.diagnosis)
 
-    def _handle_fit_error(self, queued: QueuedPod, decision: Decision, nominated: str | None, status: Status) -> None:
+    def _handle_fit_error(
+        self, queued: QueuedPod, result: ScheduleResult, nominated: str | None, status: Status
+    ) -> None:
         """Reports why no node is feasible, and starts evicting victims if preemption found any."""
-        diagnosis = decision.diagnosis
+        diagnosis = result.diagnosis
         snapshot = self._algorithm.snapshot
-        assert diagnosis is not None, "a decision without a node carries a diagnosis"
+        assert diagnosis is not None, "a result without a node carries a diagnosis"
         diagnosis.post_filter_message = status.message
         queued.unschedulable_plugins = dict(diagnosis.unschedulable_plugins)
         queued.pending_plugins = dict(diagnosis.pending_plugins)
         message = fit_error(len(snapshot), diagnosis)
         framework = self._frameworks[profile_of(queued.info.pod)]
-        _, explained = self._record_attempt(framework, queued, decision, message, nominated)
-        preemption = decision.state.read(Preemption.KEY) if status.code is Code.SUCCESS else None
-        dry_run = decision.state.read(DryRun.KEY)
+        _, explained = self._record_attempt(framework, queued, result, message, nominated)
+        preemption = result.state.read(Preemption.KEY) if status.code is Code.SUCCESS else None
+        dry_run = result.state.read(DryRun.KEY)
         if preemption is not None and (work := self._executor.begin(queued.info, preemption, dry_run)) is not None:
             self._writes.start(work, queued.causes)
         events = self._queue.requeueing_events(queued)
-        failed = FailedAttempt(framework, snapshot, decision.state, queued.info, diagnosis, events)
+        failed = FailedAttempt(framework, snapshot, result.state, queued.info, diagnosis, events)
         self._handle_scheduling_failure(
             queued, REASON_UNSCHEDULABLE, message, nominated, lambda: self._decisions.unschedulable(failed, preemption)
         )
@@ -255,7 +255,7 @@ class Cycle:
         self,
         framework: Framework,
         queued: QueuedPod,
-        decision: Decision,
+        result: ScheduleResult,
         message: str = "",
         nominated: str | None = None,
     ) -> tuple[Mapping[str, Any], ExplainedAttempt | None]:
@@ -264,11 +264,11 @@ class Cycle:
         trace = self._sim.trace
         explained = None
         if self._attempt_recorder.wants_table(framework, self._sim.clock.now_ns()):
-            explained = self._attempt_recorder.explain(framework, queued.info, decision, nominated or "")
+            explained = self._attempt_recorder.explain(framework, queued.info, result, nominated or "")
         fields = record_attempt(
             trace,
             queued,
-            decision,
+            result,
             algorithm.snapshot,
             message,
             seen=(self._pods.revision, self._nodes.revision),

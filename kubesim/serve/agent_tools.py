@@ -56,7 +56,7 @@ class AgentTools:
         from kubesim.serve.host_shell import ProfileShell
 
         self._profile = profile
-        self._desk = ProfileShell(profile, ["ssh"])
+        self._profile_shell = ProfileShell(profile, ["ssh"])
 
     async def kubectl(self, command: str, timeout_seconds: float = SECONDS_DEFAULT) -> dict[str, Any]:
         """Run kubectl on the cluster, for instance `kubectl get pods -A`. Pipes and here-documents work."""
@@ -79,8 +79,8 @@ class AgentTools:
         ours.end_channel(STDIN)
         with suppress(TimeoutError):
             async with asyncio.timeout(min(timeout_seconds, SECONDS_MAX)):
-                code = await self._desk.shell.attach(theirs, command, tty=False)
-        self._desk.hand_in()
+                code = await self._profile_shell.shell.attach(theirs, command, tty=False)
+        self._profile_shell.hand_in()
         out, err = (
             data[:OUTPUT_BYTES_MAX].decode(errors="replace") + "\n[output truncated]" * (len(data) > OUTPUT_BYTES_MAX)
             for data in printed.values()

@@ -41,7 +41,7 @@ from kubesim.system.sockets import pair_socket
 from kubesim.testing.errors import ExitError, ThreadCrashError
 
 if TYPE_CHECKING:
-    from kubesim.testing.paired_front import SocketPairServer
+    from kubesim.testing.socket_pair_server import SocketPairServer
 
 # No server listens at these ports, so a child process, which is outside of the container, is refused.
 HOST = "127.0.0.1"
@@ -70,7 +70,7 @@ class Container(Threads):
         self.arguments: Sequence[str] = sys.argv
         self.streams: dict[str, object] = {}  # Replacements for the standard streams, by their names in `sys`.
         self.on_send: Callable[[bytes], None] | None = None  # Called in the thread that sends to the API server.
-        self.front: SocketPairServer | None = None  # From the first connection on.
+        self.http_server: SocketPairServer | None = None  # From the first connection on.
         self.ended: asyncio.Future[Exception | None] = self.loop.create_future()
         self.at_end = ExitStack()
         self._cluster = cluster
@@ -106,8 +106,8 @@ class Container(Threads):
             while Container._real and not Container._count:
                 name, real = Container._real.popitem()
                 setattr(*place_of(name), real)
-            if self.front is not None:
-                await self.front.stop()
+            if self.http_server is not None:
+                await self.http_server.stop()
 
     def end(self, error: Exception | None) -> None:
         """Reports that the program has exited."""
@@ -129,12 +129,13 @@ class Container(Threads):
 
     def accept(self, end: socket.socket, *, has_tls: bool) -> None:
         """Serves the API on one end of a socket pair."""
-        if self.front is None:
-            self.front = self._context.run(self._new_front)
-        self.loop.call_soon(self.front.accept, end, account_folder() if has_tls else None, context=self._context)
+        if self.http_server is None:
+            self.http_server = self._context.run(self._new_http_server)
+        self.loop.call_soon(self.http_server.accept, end, account_folder() if has_tls else None, context=self._context)
 
-    def _new_front(self) -> SocketPairServer:
-        from kubesim.testing.paired_front import SocketPairServer  # An operator that speaks no HTTP needs no aiohttp.
+    def _new_http_server(self) -> SocketPairServer:
+        # An operator that speaks no HTTP needs no aiohttp.
+        from kubesim.testing.socket_pair_server import SocketPairServer
 
         warnings.filterwarnings("ignore", "System time is way off")  # urllib3 warns about the virtual date.
         return SocketPairServer(self._cluster, self._client)

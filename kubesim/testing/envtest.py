@@ -85,12 +85,12 @@ async def serve_cluster(flags: Mapping[str, str]) -> None:
     async with SimCluster(int(nodes), without=without, writes_policy=True, epoch=epoch) as cluster:
         assert cluster.apiserver is not None, "it has booted"
         pace()
-        front = HttpServer(
+        http_server = HttpServer(
             cluster.apiserver, host=flags.get("bind-address") or "127.0.0.1", wrap=RequestFaults(cluster).wrap
         )
-        await front.start(int(flags.get("secure-port") or 6443), tls_of(flags))
+        await http_server.start(int(flags.get("secure-port") or 6443), tls_of(flags))
         await ended()
-        await front.stop()
+        await http_server.stop()
 
 
 def tls_of(flags: Mapping[str, str]) -> ssl.SSLContext:

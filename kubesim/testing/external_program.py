@@ -30,9 +30,9 @@ from kubesim.testing.conditions import present
 from kubesim.testing.container import HOST, KUBECONFIG
 from kubesim.testing.errors import BrokenInvariantError, MistakeError
 from kubesim.testing.lockstep import Gate, Lockstep
-from kubesim.testing.paired_front import SocketPairServer
 from kubesim.testing.program_output import LINE_LENGTH_MAX, LINES_MAX
 from kubesim.testing.programs import RESTART_SECONDS, SHORT_LIVES_MAX, SHORT_SECONDS
+from kubesim.testing.socket_pair_server import SocketPairServer
 from kubesim.testing.story import OUTPUT_LINES_MAX
 
 CONNECT_SECONDS = 30.0

@@ -166,7 +166,7 @@ class Program:
             if self.on_exit is not None:
                 self.on_exit(error)
             short_lives = short_lives + 1 if error is not None and clock.now() - began < SHORT_SECONDS else 0
-            if container.front is None or short_lives >= SHORT_LIVES_MAX:
+            if container.http_server is None or short_lives >= SHORT_LIVES_MAX:
                 raise error or MistakeError(f"{self._client.name} exited without a request; is its main code missing?")
             await asyncio.sleep(RESTART_SECONDS)
             self._record("is restarted", "change")

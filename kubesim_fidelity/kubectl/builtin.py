@@ -9,7 +9,7 @@ import sys
 from collections.abc import Sequence
 from functools import partial
 
-from kubesim.api.front import Reply
+from kubesim.api.connection import Reply
 from kubesim.api.session import STDERR, STDOUT
 from kubesim.cluster import SimCluster
 from kubesim.kubectl.shell import StudentShell

@@ -34,16 +34,16 @@ def play(recording: Recording, *, columns: bool = False) -> Iterator[StepResult]
 
 def place(world: World, pod: PodInfo) -> Placement:
     """The scheduler's decision for one Pod, with its scores and messages."""
-    decision = world.decide(pod)
-    if decision.node:
-        assert decision.evaluation is not None, "a node was chosen from an evaluation"
-        return _placed(world, pod, decision.evaluation)
-    diagnosis = decision.diagnosis
-    assert diagnosis is not None, "a decision without a node carries a diagnosis"
-    nominated, status = world.framework.run_post_filter_plugins(decision.state, pod, world.snapshot, diagnosis)
+    result = world.decide(pod)
+    if result.node:
+        assert result.evaluation is not None, "a node was chosen from an evaluation"
+        return _placed(world, pod, result.evaluation)
+    diagnosis = result.diagnosis
+    assert diagnosis is not None, "a result without a node carries a diagnosis"
+    nominated, status = world.framework.run_post_filter_plugins(result.state, pod, world.snapshot, diagnosis)
     diagnosis.post_filter_message = status.message
     message = fit_error(len(world.snapshot), diagnosis)
-    preemption = decision.state.read(Preemption.KEY)
+    preemption = result.state.read(Preemption.KEY)
     if not isinstance(preemption, Preemption):
         return Placement(message=message, nominated=nominated or None)
     as_good = tuple((node, _keys(victims)) for node, victims in preemption.as_good)

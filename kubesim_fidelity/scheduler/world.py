@@ -18,7 +18,7 @@ from kubesim.apiserver.kinds.builtin import kind_of
 from kubesim.apiserver.kinds.core.pod import merge_label_keys
 from kubesim.client.client import Client
 from kubesim.client.informer import Informer
-from kubesim.scheduler.algorithm import Decision, SchedulingAlgorithm
+from kubesim.scheduler.algorithm import ScheduleResult, SchedulingAlgorithm
 from kubesim.scheduler.cache import SchedulerCache
 from kubesim.scheduler.config.configuration import Profile
 from kubesim.scheduler.framework.interface import Handle
@@ -69,7 +69,7 @@ class World:
             served = with_fields(served, {"nodeName": node}, "spec")
         return self._shapes.pod_info(Stored(1, served))
 
-    def decide(self, pod: PodInfo) -> Decision:
+    def decide(self, pod: PodInfo) -> ScheduleResult:
         """The scheduler's decision for a Pod, without side effects."""
         self.cache.update_snapshot(self.snapshot)
         self.algorithm.next_start_index = 0

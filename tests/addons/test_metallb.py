@@ -36,10 +36,10 @@ async def test_without_metallb_a_load_balancer_is_pending(cluster: SimCluster) -
 async def test_services_get_addresses_of_the_pool(cluster: SimCluster) -> None:
     await Addons(cluster).enable("metallb")
     await cluster.apply(service("web"))
-    await cluster.apply(service("wish", loadBalancerIP="192.168.49.110"))
+    await cluster.apply(service("fixed", loadBalancerIP="192.168.49.110"))
     await cluster.apply(service("other", loadBalancerClass="example.com/other"))
     await cluster.run_for(5)
-    assert [address(cluster, name) for name in ("web", "wish", "other")] == ["192.168.49.100", "192.168.49.110", ""]
+    assert [address(cluster, name) for name in ("web", "fixed", "other")] == ["192.168.49.100", "192.168.49.110", ""]
     events = [event.object for event in cluster.all(EVENTS) if event.object["reason"] == "IPAllocated"]
     assert events[0]["message"] == 'Assigned IP "192.168.49.100"'
 

@@ -24,7 +24,7 @@ import pytest
 from kubesim.addons.catalogue import Addons
 from kubesim.api.resources import SERVICE_ACCOUNTS
 from kubesim.kubectl import Kubectl
-from kubesim.kubectl.remote import RemoteFront
+from kubesim.kubectl.remote import RemoteConnection
 from kubesim.kubectl.terminal import Terminal
 from kubesim.sim.clock import wall_now
 from kubesim.testing.server import Server
@@ -65,7 +65,7 @@ class Both:
 
     def ours(self, line: str) -> str:
         kubectl, terminal = Kubectl(self.server.cluster.client), Terminal(self.folder, b"typed\n")
-        kubectl.make_front, terminal.environment = RemoteFront, self._environment
+        kubectl.make_connection, terminal.environment = RemoteConnection, self._environment
         code = self.runner.run(asyncio.wait_for(kubectl.main(shlex.split(line), terminal), 40))
         return self._outcome(*map(bytes, terminal.printed.values()), code)
 

@@ -47,12 +47,12 @@ def with_kubectl(folder: Path, test: Any) -> None:
     async def main() -> None:
         async with SimCluster(nodes=3, behavior="hollow") as cluster:
             cluster.sim.loop.pace(1.0)
-            front = HttpServer(cluster.apiserver, credentials=lambda _request: ADMIN)
-            (folder / "config").write_text(KUBECONFIG.format(port=await front.start()))
+            http_server = HttpServer(cluster.apiserver, credentials=lambda _request: ADMIN)
+            (folder / "config").write_text(KUBECONFIG.format(port=await http_server.start()))
             try:
                 await test(Kubectl(folder))
             finally:
-                await front.stop()
+                await http_server.stop()
                 cluster.sim.loop.virtual()
 
     run(main)

@@ -22,7 +22,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from kubesim.api.front import Reply
+from kubesim.api.connection import Reply
 from kubesim.api.session import STDERR, STDOUT
 from kubesim.cluster import SimCluster
 from kubesim.kubectl import Command

@@ -48,14 +48,14 @@ def test_two_runs_are_drawn_on_one_scale(browser: Any, tmp_path: Path) -> None:
 
 
 @pytest.fixture(scope="module")
-def film(tmp_path_factory: pytest.TempPathFactory) -> str:
-    page = tmp_path_factory.mktemp("film") / "run.html"
+def report_url(tmp_path_factory: pytest.TempPathFactory) -> str:
+    page = tmp_path_factory.mktemp("report") / "run.html"
     kubesim("run", "node-failure", "--report", str(page))
     return page.as_uri()
 
 
-def test_playback_pauses_at_a_question(browser: Any, film: str) -> None:
-    browser.open(f"{film}#t=55&play")
+def test_playback_pauses_at_a_question(browser: Any, report_url: str) -> None:
+    browser.open(f"{report_url}#t=55&play")
     browser.reads("#question", "When will its two Pods be replaced on other nodes?")
     assert browser.run("document.querySelectorAll('.has-no-power').length") == 0
     browser.push("Within a few seconds")
@@ -69,9 +69,9 @@ def test_playback_pauses_at_a_question(browser: Any, film: str) -> None:
     assert browser.complaints == []
 
 
-def test_headlines_are_plain_language_and_waits_are_drawn_to_scale(browser: Any, film: str) -> None:
+def test_headlines_are_plain_language_and_waits_are_drawn_to_scale(browser: Any, report_url: str) -> None:
     """The node is Ready=Unknown for five of the run's eight minutes."""
-    browser.open(f"{film}#at=0&ask=0")
+    browser.open(f"{report_url}#at=0&ask=0")
     browser.reads("#headline", "A Deployment runs six replicas")
     said = "[...document.querySelectorAll('.line button')].map((each) => (each.click(), headline.textContent))"
     assert [text for text in browser.run(said) if "=" in text or "kubernetes.io" in text] == []
@@ -81,9 +81,9 @@ def test_headlines_are_plain_language_and_waits_are_drawn_to_scale(browser: Any,
     )
 
 
-@pytest.mark.parametrize("wish", ["t=95", "t=95&embed"])
-def test_in_a_frame_nothing_covers_the_controls(browser: Any, film: str, wish: str) -> None:
-    browser.open(f"{film}#{wish}")
+@pytest.mark.parametrize("fragment", ["t=95", "t=95&embed"])
+def test_in_a_frame_nothing_covers_the_controls(browser: Any, report_url: str, fragment: str) -> None:
+    browser.open(f"{report_url}#{fragment}")
     for size in ((720, 480), (720, 600), (640, 360), (375, 500)):
         browser.resize(*size)
         browser.until(
@@ -104,9 +104,9 @@ def test_a_long_word_does_not_widen_the_page(browser: Any, tmp_path: Path) -> No
         f"cluster.nodes=[name: {name}]",
     )
     kubesim("run", "node-failure", "--report", str(page), *(f"--set={field}" for field in fields))
-    for wish in ("", "#play", f"#show=Pod default/{name}"):
+    for fragment in ("", "#play", f"#show=Pod default/{name}"):
         browser.open("about:blank")
-        browser.open(page.as_uri() + wish)
+        browser.open(page.as_uri() + fragment)
         for size in ((1400, 900), (640, 360), (390, 844)):
             browser.resize(*size)
             browser.until(

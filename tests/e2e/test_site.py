@@ -42,8 +42,8 @@ WATCH_WORKERS = """window.workers = [];
 window.Worker = class extends Worker {
   constructor(...parameters) {
     super(...parameters);
-    const film = document.querySelector("iframe")?.contentDocument;
-    workers.push(this.notes = { afterPicture: Boolean(film?.querySelector("#cluster .node")), hasEnded: false });
+    const player = document.querySelector("iframe")?.contentDocument;
+    workers.push(this.notes = { afterPicture: Boolean(player?.querySelector("#cluster .node")), hasEnded: false });
   }
   terminate() { this.notes.hasEnded = true; super.terminate(); }
 };"""

@@ -46,12 +46,12 @@ def test_kubectl_streaming_commands_work(tmp_path: Path) -> None:
 
         async with SimCluster(nodes=1) as cluster:
             cluster.sim.loop.pace(1.0)
-            front = HttpServer(cluster.apiserver, credentials=lambda _request: ADMIN)
-            (tmp_path / "config").write_text(KUBECONFIG.format(port=await front.start()))
+            http_server = HttpServer(cluster.apiserver, credentials=lambda _request: ADMIN)
+            (tmp_path / "config").write_text(KUBECONFIG.format(port=await http_server.start()))
             try:
                 await look(Shell(tmp_path))
             finally:
-                await front.stop()
+                await http_server.stop()
                 cluster.sim.loop.virtual()
 
     async def look(shell: Any) -> None:

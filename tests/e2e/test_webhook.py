@@ -147,12 +147,12 @@ def test_an_external_webhook_admits_and_denies_requests(tmp_path: Path) -> None:
     async def main() -> None:
         async with SimCluster(nodes=1, behavior="hollow") as cluster:
             cluster.sim.loop.pause()
-            front = HttpServer(cluster.apiserver, credentials=lambda _request: ADMIN)
-            (tmp_path / "config").write_text(KUBECONFIG.format(port=await front.start()))
+            http_server = HttpServer(cluster.apiserver, credentials=lambda _request: ADMIN)
+            (tmp_path / "config").write_text(KUBECONFIG.format(port=await http_server.start()))
             try:
                 await test(port, authority)
             finally:
-                await front.stop()
+                await http_server.stop()
                 cluster.sim.loop.virtual()
 
     try:

@@ -12,7 +12,7 @@ from kubesim.api.resources import BY_KIND, Resource
 from kubesim.api.stored import Stored
 from kubesim.api.views import Node
 from kubesim.client.informer import Informer
-from kubesim.scheduler.algorithm import Decision, SchedulingAlgorithm
+from kubesim.scheduler.algorithm import ScheduleResult, SchedulingAlgorithm
 from kubesim.scheduler.cache import SchedulerCache
 from kubesim.scheduler.fit_error import fit_error
 from kubesim.scheduler.framework.cycle_state import CycleState
@@ -136,19 +136,19 @@ class World:
         column = self.framework.run_score_plugins(state, info, nodes).weighted.get(plugin)
         return None if column is None else dict(zip((node.name for node in nodes), column, strict=True))
 
-    def schedule(self, pod: Stored) -> Decision:
+    def schedule(self, pod: Stored) -> ScheduleResult:
         """Decides, without acting upon it."""
         self.refresh()
         return self.algorithm.schedule_pod(self.framework, SHAPES.pod_info(pod))
 
     def message(self, pod: Stored) -> str:
         """The FailedScheduling text."""
-        decision = self.schedule(pod)
-        assert decision.diagnosis is not None, f"scheduled to {decision.node}"
+        result = self.schedule(pod)
+        assert result.diagnosis is not None, f"scheduled to {result.node}"
         info = SHAPES.pod_info(pod)
-        _, status = self.framework.run_post_filter_plugins(decision.state, info, self.snapshot, decision.diagnosis)
-        decision.diagnosis.post_filter_message = status.message
-        return fit_error(len(self.snapshot), decision.diagnosis)
+        _, status = self.framework.run_post_filter_plugins(result.state, info, self.snapshot, result.diagnosis)
+        result.diagnosis.post_filter_message = status.message
+        return fit_error(len(self.snapshot), result.diagnosis)
 
 
 @pytest.fixture(scope="session")

@@ -20,26 +20,26 @@ PROCESSES = ("scheduler", "controller-manager", "apiserver", "kubelet/node-1")
 RECOVERY_SECONDS = 900  # An eviction that was begun takes 300 s, and back-offs a few minutes more.
 AS_WANTED = ("replicas", "readyReplicas", "updatedReplicas", "availableReplicas")
 # Two Deployments of at most five Pods of at most 0.5 CPU fit on three nodes of 2 CPU, whatever lies where.
-wishes = st.lists(
+workloads = st.lists(
     st.builds(
-        lambda wish, cpu: with_requests(wish, cpu),
+        lambda workload, cpu: with_requests(workload, cpu),
         deployments(replicas_max=5),
         st.sampled_from(["10m", "100m", "500m"]),
     ),
     min_size=1,
     max_size=2,
-    unique_by=lambda wish: wish["metadata"]["name"],
+    unique_by=lambda workload: workload["metadata"]["name"],
 )
 troubles = st.sampled_from([5.0, 60.0, 400.0]).flatmap(
     lambda seconds: fault_schedules(until_seconds=seconds, processes=PROCESSES)
 )
 
 
-def with_requests(wish: Object, cpu: str) -> Object:
+def with_requests(workload: Object, cpu: str) -> Object:
     """The Deployment with one small container."""
     containers = [{"name": "c0", "image": "nginx", "resources": {"requests": {"cpu": cpu}}}]
-    template = {**wish["spec"]["template"], "spec": {"containers": containers}}
-    return {**wish, "spec": {**wish["spec"], "template": template}}
+    template = {**workload["spec"]["template"], "spec": {"containers": containers}}
+    return {**workload, "spec": {**workload["spec"], "template": template}}
 
 
 def is_as_wanted(cluster: SimCluster) -> bool:
@@ -79,7 +79,7 @@ async def live_through(wanted: list[Object], faults: list[FaultAt], seed: int) -
 
 @pytest.mark.slow
 @settings(max_examples=25, derandomize=True, deadline=None, database=None, suppress_health_check=[HealthCheck.too_slow])
-@given(wishes, troubles, st.integers(0, 3), st.one_of(st.none(), st.integers(0, 7)))
+@given(workloads, troubles, st.integers(0, 3), st.one_of(st.none(), st.integers(0, 7)))
 def test_a_cluster_recovers_from_every_fault_schedule(
     wanted: list[Object], faults: list[FaultAt], seed: int, permute_seed: int | None
 ) -> None:

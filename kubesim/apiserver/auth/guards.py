@@ -18,11 +18,11 @@ from kubesim.apiserver.access import Authorizer
 from kubesim.apiserver.admission.plugin import AdmissionPlugin, PluginContext, Target
 from kubesim.apiserver.admission.plugin import Attributes as Admitted
 from kubesim.apiserver.auth.attributes import Attributes
-from kubesim.apiserver.auth.policy_rule import Rule, compact_rules, quote_slice, rules_of, uncovered_rules
+from kubesim.apiserver.auth.policy_rule import PolicyRule, compact_rules, quote_slice, rules_of, uncovered_rules
 from kubesim.apiserver.auth.rbac import GROUP_SUFFIX, RBAC_KINDS
 from kubesim.apiserver.auth.users import MASTERS, User
 
-FULL_AUTHORITY = (Rule(("*",), ("*",), ("*",)), Rule(("*",), urls=("*",)))
+FULL_AUTHORITY = (PolicyRule(("*",), ("*",), ("*",)), PolicyRule(("*",), urls=("*",)))
 CLIENT_SIGNER = "kubernetes.io/kube-apiserver-client"
 CERTIFICATES = "certificates.k8s.io"
 
@@ -83,7 +83,7 @@ class EscalationGuard(AdmissionPlugin):
             )
         self._confirm_no_escalation(attributes, user, rules)
 
-    def _confirm_no_escalation(self, attributes: Admitted, user: User, wanted: tuple[Rule, ...]) -> None:
+    def _confirm_no_escalation(self, attributes: Admitted, user: User, wanted: tuple[PolicyRule, ...]) -> None:
         request = attributes.context.request
         held, errors = self._authorizer.rules(user, request.namespace)
         missing = uncovered_rules(held, wanted)

@@ -18,7 +18,7 @@ from kubesim.api.stored import Stored
 from kubesim.api.wire import Request
 from kubesim.apiserver.auth.attributes import name_of
 from kubesim.apiserver.auth.node_pods import NodePods
-from kubesim.apiserver.auth.policy_rule import Rule
+from kubesim.apiserver.auth.policy_rule import PolicyRule
 from kubesim.apiserver.auth.rbac import Grant, Grants
 
 READS = ("get", "list", "watch")
@@ -28,7 +28,7 @@ LookupLatest = Callable[[Resource, str, str], Stored | None]
 class NodeAuthorizer:
     """Authorizes requests from kubelets. `rules` are those of system:node."""
 
-    def __init__(self, rules: tuple[Rule, ...], latest: LookupLatest, pods: NodePods) -> None:
+    def __init__(self, rules: tuple[PolicyRule, ...], latest: LookupLatest, pods: NodePods) -> None:
         self._rules = Grants([Grant("", rules, "")])
         self._latest = latest
         self._pods = pods

@@ -15,7 +15,7 @@ from kubesim.api.stored import Object
 ALL = "*"
 
 
-class Rule(msgspec.Struct, frozen=True):
+class PolicyRule(msgspec.Struct, frozen=True):
     """A PolicyRule. Empty `names` means every name."""
 
     verbs: tuple[str, ...] = ()
@@ -39,7 +39,7 @@ class Rule(msgspec.Struct, frozen=True):
         """Whether the rule allows a non-resource URL. A trailing `*` matches any suffix."""
         return (ALL in self.verbs or verb in self.verbs) and any(url_covers(url, path) for url in self.urls)
 
-    def covers(self, other: Rule) -> bool:
+    def covers(self, other: PolicyRule) -> bool:
         """Whether this rule allows all that the other one allows."""
         return (
             (ALL in self.verbs or has_all(self.verbs, other.verbs))
@@ -57,18 +57,18 @@ class Rule(msgspec.Struct, frozen=True):
         return "{" + ", ".join(f"{name}:{quote_slice(values)}" for name, values in parts if values) + "}"
 
 
-def rules_of(role: Object) -> tuple[Rule, ...]:
+def rules_of(role: Object) -> tuple[PolicyRule, ...]:
     """The rules of a Role or ClusterRole."""
     return tuple(rule_of(rule) for rule in role.get("rules") or ())
 
 
-def rule_of(rule: Object) -> Rule:
+def rule_of(rule: Object) -> PolicyRule:
     """Parses a PolicyRule."""
     names = ("verbs", "apiGroups", "resources", "resourceNames", "nonResourceURLs")
-    return Rule(*(tuple(rule.get(name) or ()) for name in names))
+    return PolicyRule(*(tuple(rule.get(name) or ()) for name in names))
 
 
-def object_of(rule: Rule) -> Object:
+def object_of(rule: PolicyRule) -> Object:
     """A rule as an object of the authorization API."""
     names = ("verbs", "apiGroups", "resources", "resourceNames", "nonResourceURLs")
     values = (rule.verbs, rule.groups, rule.resources, rule.names, rule.urls)
@@ -98,32 +98,32 @@ def resource_covered(holder: Sequence[str], resource: str) -> bool:
     return bool(slash) and f"{ALL}/{subresource}" in holder
 
 
-def uncovered_rules(held: Sequence[Rule], wanted: Iterable[Rule]) -> list[Rule]:
+def uncovered_rules(held: Sequence[PolicyRule], wanted: Iterable[PolicyRule]) -> list[PolicyRule]:
     """Returns the permissions in `wanted` that `held` does not cover, as one rule per verb and resource."""
     atoms = [atom for rule in wanted for atom in breakdown_rule(rule)]
     return [atom for atom in atoms if not any(rule.covers(atom) for rule in held)]
 
 
-def breakdown_rule(rule: Rule) -> list[Rule]:
+def breakdown_rule(rule: PolicyRule) -> list[PolicyRule]:
     """Splits a rule into rules that each have one verb and one resource or URL."""
     atoms = [
-        Rule((verb,), (group,), (resource,), names)
+        PolicyRule((verb,), (group,), (resource,), names)
         for group in rule.groups
         for resource in rule.resources
         for verb in rule.verbs
         for names in each_name(rule)
     ]
-    return atoms + [Rule((verb,), urls=(url,)) for url in rule.urls for verb in rule.verbs]
+    return atoms + [PolicyRule((verb,), urls=(url,)) for url in rule.urls for verb in rule.verbs]
 
 
-def each_name(rule: Rule) -> list[tuple[str, ...]]:
+def each_name(rule: PolicyRule) -> list[tuple[str, ...]]:
     """Returns each resourceName as a tuple of one, or one empty tuple if the rule applies to all names."""
     return [(name,) for name in rule.names] or [()]
 
 
-def compact_rules(rules: Iterable[Rule]) -> list[Rule]:
+def compact_rules(rules: Iterable[PolicyRule]) -> list[PolicyRule]:
     """Merges rules that differ only in their verbs."""
-    simple: dict[tuple[tuple[str, ...], tuple[str, ...], tuple[str, ...]], Rule] = {}
+    simple: dict[tuple[tuple[str, ...], tuple[str, ...], tuple[str, ...]], PolicyRule] = {}
     others = []
     for rule in rules:
         if rule.urls:

@@ -15,7 +15,7 @@ from kubesim.api.resources import CLUSTER_ROLE_BINDINGS, CLUSTER_ROLES, ROLE_BIN
 from kubesim.api.stored import Object
 from kubesim.apiserver.auth.attributes import Attributes, Decision
 from kubesim.apiserver.auth.policy_rule import (
-    Rule,
+    PolicyRule,
     rules_of,
 )
 from kubesim.apiserver.auth.users import SERVICE_ACCOUNT_PREFIX, User
@@ -32,7 +32,7 @@ class Grant(msgspec.Struct, frozen=True):
     """What one binding grants to a user: rules in a namespace ("" everywhere), or the error of a missing role."""
 
     namespace: str
-    rules: tuple[Rule, ...]
+    rules: tuple[PolicyRule, ...]
     source: str
     error: str = ""
 
@@ -44,7 +44,7 @@ class RbacIndex:
         self.generation = 0
         self._defaults: dict[Key, Object] = {(resource.plural, key_of(obj)): obj for resource, obj in defaults}
         self._objects: dict[Key, Object] = {}
-        self._rules: dict[Key, tuple[Rule, ...]] = {}  # Parsed on first use.
+        self._rules: dict[Key, tuple[PolicyRule, ...]] = {}  # Parsed on first use.
         self._bindings: dict[Subject, dict[Key, Object]] = {}
         for key, obj in self._defaults.items():
             self._put(key, obj)
@@ -66,7 +66,7 @@ class RbacIndex:
                 found.setdefault(key, (binding, subject))
         return [self._grant(*found[key]) for key in sorted(found)]
 
-    def role_rules(self, role_ref: Object, namespace: str) -> tuple[Rule, ...] | None:
+    def role_rules(self, role_ref: Object, namespace: str) -> tuple[PolicyRule, ...] | None:
         """The rules of the role that a binding in a namespace refers to; None if there is no such role."""
         name = role_ref.get("name", "")
         if role_ref.get("kind") == "ClusterRole":
@@ -89,7 +89,7 @@ class RbacIndex:
         if obj is not None:
             self._objects[key] = obj
 
-    def _rules_of(self, key: Key) -> tuple[Rule, ...] | None:
+    def _rules_of(self, key: Key) -> tuple[PolicyRule, ...] | None:
         rules = self._rules.get(key)
         if rules is None and (role := self._objects.get(key)) is not None:
             rules = self._rules[key] = rules_of(role)
@@ -159,7 +159,7 @@ class Grants:
         found = [grant.error for grant in self._grants if grant.error and grant.namespace in ("", namespace)]
         return list(dict.fromkeys(found))
 
-    def rules(self, namespace: str) -> list[Rule]:
+    def rules(self, namespace: str) -> list[PolicyRule]:
         """All rules that apply in a namespace."""
         return [rule for grant in self._grants if grant.namespace in ("", namespace) for rule in grant.rules]
 

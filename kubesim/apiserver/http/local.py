@@ -14,8 +14,8 @@ from urllib.parse import unquote
 from msgspec.structs import replace
 
 from kubesim.api import certificates
+from kubesim.api.connection import OWN_CERTIFICATE, Login, Reply
 from kubesim.api.errors import ApiError, NotFoundError, TransportError, UnauthorizedError
-from kubesim.api.front import OWN_CERTIFICATE, Login, Reply
 from kubesim.api.http_answers import error_of
 from kubesim.api.http_requests import HttpRequest
 from kubesim.api.session import Session
@@ -42,8 +42,8 @@ from kubesim.sim import CAUSES, Simulation
 from kubesim.sim.clock import date_of
 
 
-class LocalFront:
-    """An in-process `Front`. `running` returns the API server; `own` is the credential for OWN_CERTIFICATE."""
+class LocalConnection:
+    """An in-process `ApiConnection`. `running` returns the API server; `own` is the credential for OWN_CERTIFICATE."""
 
     def __init__(
         self, sim: Simulation, running: Callable[[], ApiServer], transport: Transport, own: Credential, login: Login

@@ -34,7 +34,7 @@ from kubesim.history.picture import (
 )
 
 # Fewer frames would skip steps, and more would be too fast to read.
-FILM_SECONDS = 15
+ANIMATION_SECONDS = 15
 FRAMES_MAX = 9
 NEWS_SECONDS = 4  # How long a line stays the headline.
 # The priority of lines in an animation that cannot show all of them.
@@ -105,7 +105,7 @@ def frame_of(data: Object, place: int) -> Frame:
     return Frame(time_of(line), Picture(data["shown"], [*lines[:end], *changes]), headline)
 
 
-def film_frames(data: Object) -> list[Frame]:
+def animation_frames(data: Object) -> list[Frame]:
     """Selects the key frames of a run: the actions, the waits and the final state."""
     lines = data["lines"]
     beats = [place for place, line in enumerate(lines) if is_news(line)]
@@ -171,7 +171,7 @@ def timing(place: int, count: int) -> str:
     begin = 100 * place / count
     end = 100 * (place + 1) / count
     steps = f"0%{{visibility:hidden}}{begin:.2f}%{{visibility:visible}}{end:.2f}%,100%{{visibility:hidden}}"
-    moves = f".{name}{{animation:{name} {FILM_SECONDS}s step-end infinite}}"
+    moves = f".{name}{{animation:{name} {ANIMATION_SECONDS}s step-end infinite}}"
     return f"@keyframes {name}{{{steps}}}@media screen and (prefers-reduced-motion:no-preference){{{moves}}}"
 
 

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from kubesim.api.resources import CLUSTER_ROLES
 from kubesim.apiserver.auth.attributes import Attributes, forbidden_message
 from kubesim.apiserver.auth.policy import bootstrap_objects
-from kubesim.apiserver.auth.policy_rule import ALL, Rule, rules_of
+from kubesim.apiserver.auth.policy_rule import ALL, PolicyRule, rules_of
 from kubesim.apiserver.auth.rbac import RBAC_KINDS, Grant, Grants, RbacIndex
 from kubesim.apiserver.auth.users import SERVICE_ACCOUNT_PREFIX, User
 from kubesim.history.narration.events import Line, What
@@ -86,7 +86,7 @@ def reasons(past: History, index: RbacIndex, user: User, attributes: Attributes)
         )
 
 
-def describe_near_miss(grant: Grant, rule: Rule, wanted: Attributes) -> str:
+def describe_near_miss(grant: Grant, rule: PolicyRule, wanted: Attributes) -> str:
     """Describes how one of the user's rules differs from the required rule, if it differs in only one respect."""
     verb = wanted.verb
     namespace = wanted.namespace

@@ -17,8 +17,8 @@ from typing import Self, TypeVar
 
 import msgspec
 
+from kubesim.api.connection import Login
 from kubesim.api.errors import ApiError, NotFoundError, TransportError
-from kubesim.api.front import Login
 from kubesim.api.resources import NAMESPACES, NODES, PODS, SERVICE_ACCOUNTS
 from kubesim.api.stored import Object
 from kubesim.client.client import Client

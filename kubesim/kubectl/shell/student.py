@@ -12,7 +12,7 @@ from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
 from copy import copy
 from functools import partial
 
-from kubesim.api.front import Front, Login, MakeFront
+from kubesim.api.connection import ApiConnection, ConnectionFactory, Login
 from kubesim.api.session import STDIN, Frame, Pipe, Session
 from kubesim.api.stored import Object
 from kubesim.client.client import Ended
@@ -54,8 +54,8 @@ class StudentShell:
     ) -> None:  # fmt: skip
         self.history: list[str] = []
         self._kubectl = copy(kubectl)
-        if kubectl.make_front is not None:
-            self._kubectl.make_front = partial(_enclosed, kubectl.make_front)
+        if kubectl.make_connection is not None:
+            self._kubectl.make_connection = partial(_enclosed, kubectl.make_connection)
         self._editor = editor
         self._programs: dict[str, Main] = {"kubectl": self._kubectl.main, **dict.fromkeys(EDITORS, self._edit)}
         self._programs |= programs or {}
@@ -264,12 +264,12 @@ async def _to_its_end(runner: Runner, program: Program) -> int:
         program.close()  # Cancelling the shell also ends its kubectl commands.
 
 
-def _enclosed(make_front: MakeFront, login: Login) -> Front:
+def _enclosed(make_connection: ConnectionFactory, login: Login) -> ApiConnection:
     """Prevents a kubeconfig in the shell from running programs or reading files on the real machine."""
     for field in OF_THE_MACHINE:
         if login.user.get(field):
             raise KubectlError(f'in this shell a user cannot have "{field}"; give it a token or a certificate')
-    return make_front(login)
+    return make_connection(login)
 
 
 def _virtual_now_ns() -> int:

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from kubesim.scheduler.algorithm import Decision, SchedulingAlgorithm, prioritize_nodes
+from kubesim.scheduler.algorithm import ScheduleResult, SchedulingAlgorithm, prioritize_nodes
 from kubesim.scheduler.evaluation import Evaluation
 from kubesim.scheduler.extenders.config import ExtenderError
 from kubesim.scheduler.extenders.extender import NAME, Extender
@@ -32,7 +32,7 @@ class Extenders:
     def __len__(self) -> int:
         return len(self._all)
 
-    async def schedule(self, algorithm: SchedulingAlgorithm, framework: Framework, pod: PodInfo) -> Decision:
+    async def schedule(self, algorithm: SchedulingAlgorithm, framework: Framework, pod: PodInfo) -> ScheduleResult:
         """Selects a node for `pod`. Raises ExtenderError if the filter call of a non-ignorable extender fails."""
         state = CycleState()
         diagnosis = Diagnosis()
@@ -43,7 +43,7 @@ class Extenders:
         if nominated and algorithm.evaluate_nominated_node(framework, state, pod, nominated) is not None:
             node = algorithm.snapshot.nodes[algorithm.snapshot.index[nominated]]
             if await self._find_nodes_that_pass_extenders(pod, [node], diagnosis):
-                return Decision(
+                return ScheduleResult(
                     nominated, Evaluation([algorithm.snapshot.index[nominated]], [], 1, Diagnosis, dict), state
                 )
         indices, diagnosis = algorithm.find_nodes_that_fit_pod(framework, state, pod, narrowed)
@@ -65,8 +65,10 @@ class Extenders:
             dict,
         )
         if not left:
-            return Decision("", evaluation, state, diagnosis)
-        return Decision(algorithm.snapshot.nodes[algorithm.select_host(evaluation, pod.uid)].name, evaluation, state)
+            return ScheduleResult("", evaluation, state, diagnosis)
+        return ScheduleResult(
+            algorithm.snapshot.nodes[algorithm.select_host(evaluation, pod.uid)].name, evaluation, state
+        )
 
     async def preempt(
         self, state: CycleState, pod: PodInfo, nodes: dict[str, NodeInfo], nominated: str | None, status: Status

@@ -2,7 +2,7 @@
 
 A run depends on nothing else (`kubesim.sim.turns`). A reload replays the journal and gets the same cluster, including
 logs, history and running commands; so does a teacher's `kubesim run`. If the replay would take too long, or a newer
-kubesim reaches a different state, the cluster restarts from a snapshot and the journal begins a new leg.
+kubesim reaches a different state, the cluster restarts from a snapshot and the journal begins a new segment.
 """
 
 from __future__ import annotations
@@ -46,7 +46,7 @@ class Attempt(msgspec.Struct, frozen=True, omit_defaults=True):
     code: int = 0
 
 
-class Leg(msgspec.Struct):
+class Segment(msgspec.Struct):
     """One run of the cluster, from boot to `end_ns`. `digest` is the SHA-256 of etcd's content at that time."""
 
     inputs: list[Input] = []
@@ -62,7 +62,7 @@ class Journal(msgspec.Struct, frozen=True):
 
     format: Literal[1]
     start: Start
-    legs: list[Leg]
+    segments: list[Segment] = msgspec.field(name="legs")  # The key in stored journals.
 
 
 class Snapshot(msgspec.Struct, frozen=True):
@@ -77,7 +77,7 @@ class Snapshot(msgspec.Struct, frozen=True):
 
 
 class StoredState(msgspec.Struct, frozen=True):
-    """What the browser stores, as MessagePack: the journal, and the snapshots at both ends of its last leg."""
+    """What the browser stores, as MessagePack: the journal, and the snapshots at both ends of its last segment."""
 
     journal: Journal
     first: Snapshot | None

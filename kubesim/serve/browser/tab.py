@@ -22,7 +22,7 @@ from kubesim.api.traffic import ANSWERED, CONNECTED, Connection, Reply
 from kubesim.history.recording import Change
 from kubesim.history.web.markdown import render
 from kubesim.serve.browser.build import build_id
-from kubesim.serve.browser.journal import Journal, Leg, OpeningError, Snapshot, Start, StoredState
+from kubesim.serve.browser.journal import Journal, OpeningError, Segment, Snapshot, Start, StoredState
 from kubesim.serve.browser.lesson_text import lesson_text
 from kubesim.serve.browser.problems import problems_in
 from kubesim.serve.browser.tab_cluster import TabCluster
@@ -65,9 +65,9 @@ class Tab:
     def __init__(self, command_line: CommandLine, start: Start, folder: Path, kept: bytes = b"") -> None:
         self._folder = folder
         self._messages: list[Object] = []
-        self._journal = Journal(1, start, [Leg()])
+        self._journal = Journal(1, start, [Segment()])
         self.running = self._resume(kept) if kept else self._boot(None)
-        self.running.desk.command_line = command_line
+        self.running.workspace.command_line = command_line
         self._news = FeedUpdates(self.running.cluster, "tab")
         self._place: FeedPosition | None = None  # How far the dashboard has read.
         self._pace: object = None
@@ -83,10 +83,10 @@ class Tab:
             "journal": lambda: msgspec.json.encode(self.journal()).decode(),
             "do/lesson": self.running.control.player.sheet,
             "do/yaml": lambda **body: encode_yaml(self.running.cluster, body),
-            "files": self.running.desk.shell.paths,
-            "read": self.running.desk.text_of,
+            "files": self.running.workspace.shell.paths,
+            "read": self.running.workspace.text_of,
             "problems": problems_in,
-            "resize": lambda columns: setattr(self.running.desk, "columns", columns),
+            "resize": lambda columns: setattr(self.running.workspace, "columns", columns),
         }
 
     def turn(self, requests: str, passed_seconds: float) -> str:
@@ -106,11 +106,11 @@ class Tab:
 
     def journal(self) -> Journal:
         """The journal up to now."""
-        leg = self.running.leg
-        leg.end_ns = self.running.loop.now_ns
-        leg.skips = self.running.skips()
-        leg.digest = self.running.digest()
-        leg.build = build_id()
+        segment = self.running.segment
+        segment.end_ns = self.running.loop.now_ns
+        segment.skips = self.running.skips()
+        segment.digest = self.running.digest()
+        segment.build = build_id()
         return self._journal
 
     def kept(self) -> bytes:
@@ -126,7 +126,7 @@ class Tab:
 
     def _boot(self, first: Snapshot | None) -> TabCluster:
         folder = Path(mkdtemp(dir=self._folder))
-        return TabCluster(self._journal.start, folder, self._messages.append, self._journal.legs[-1], first)
+        return TabCluster(self._journal.start, folder, self._messages.append, self._journal.segments[-1], first)
 
     def _resume(self, stored: bytes) -> TabCluster:
         try:
@@ -138,11 +138,11 @@ class Tab:
         self._journal = kept.journal
         if kept.last.etcd.revision - (kept.first.etcd.revision if kept.first else 0) <= REPLAYED_REVISIONS_MAX:
             again = self._boot(kept.first)
-            if again.digest() == again.leg.digest and again.desk.shell.save() == kept.last.shell:
+            if again.digest() == again.segment.digest and again.workspace.shell.save() == kept.last.shell:
                 return again
             again.close()
         self._messages[:] = [{"out": f"{RESTARTED}\r\n"}]
-        self._journal.legs.append(Leg())
+        self._journal.segments.append(Segment())
         return self._boot(kept.last)
 
     # -- requests -------------------------------------------------------------------------------------

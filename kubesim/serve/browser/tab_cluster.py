@@ -1,4 +1,4 @@
-"""The cluster of the browser version, for one leg of its journal: boots it and applies the student's inputs.
+"""The cluster of the browser version, for one segment of its journal: boots it and applies the student's inputs.
 
 It is a served cluster without the HTTP server: it has the same settings, control endpoint and exercise. It uses the
 dates and seed of `kubesim run`, so a live lesson continues exactly like its recording.
@@ -30,9 +30,9 @@ from kubesim.lessons.scenario import Loaded, ScenarioError
 from kubesim.lessons.scenario.load import load_scenario, node_names
 from kubesim.lessons.scenario.runner import ADDONS_SECONDS
 from kubesim.serve.browser.generated_values import GeneratedValues
-from kubesim.serve.browser.journal import Input, Leg, OpeningError, Snapshot, Start
+from kubesim.serve.browser.journal import Input, OpeningError, Segment, Snapshot, Start
 from kubesim.serve.browser.links import unpack
-from kubesim.serve.browser.terminal import Desk, Post, describe_error
+from kubesim.serve.browser.terminal import Post, Workspace, describe_error
 from kubesim.serve.control.saved_nodes import save_nodes_on_change
 from kubesim.serve.courses.exercise import read_exercise
 from kubesim.serve.courses.exercise_cluster import settings_of
@@ -57,7 +57,7 @@ PLAIN = Settings(addons=NEW_ADDONS, strict_images=True, lifelike_images=True, co
 class TabCluster:
     """A cluster that boots on construction, from the snapshot `first` if given. `folder` is an empty scratch directory.
 
-    `post` receives what the page shows: output, an editor or a notice. The inputs that are already in `leg` are
+    `post` receives what the page shows: output, an editor or a notice. The inputs that are already in `segment` are
     replayed. For a teacher's replay, `file` is the exercise to use instead of `start`, and `values` adapts the inputs.
     """
 
@@ -66,14 +66,14 @@ class TabCluster:
         start: Start,
         folder: Path,
         post: Post,
-        leg: Leg,
+        segment: Segment,
         first: Snapshot | None = None,
         *,
         file: Path | None = None,
         values: GeneratedValues | None = None,
     ) -> None:
         self._values = values
-        self.leg = leg
+        self.segment = segment
         self.first = first
         self._post = post
         self._profile = Profile(folder)
@@ -91,19 +91,19 @@ class TabCluster:
         self.loop.replay_skip(Skip(self.loop.now_ns, self._begins_ns))  # A long lesson skips its idle time.
         self.control.player.is_watched = lambda: True  # The recording has already asked the earlier questions.
         self._skips_at_boot = len(self.loop.idle.skips)
-        entries: tuple[Iterable[Input | Skip], ...] = (leg.inputs, leg.skips)
+        entries: tuple[Iterable[Input | Skip], ...] = (segment.inputs, segment.skips)
         for each in merge(*entries, key=start_of):
             if isinstance(each, Input):
                 self.loop.run_to(each.time_ns)
                 self._carry_out(each, lambda _: None)
             else:
                 self.loop.replay_skip(each)
-        self.loop.run_to(leg.end_ns)
+        self.loop.run_to(segment.end_ns)
 
     def take(self, path: str, body: Object, reply: Post) -> None:
         """Records and applies an input. `reply` receives {"answer"} or {"error"}, in this turn or a later one."""
-        self.leg.inputs.append(Input(self.loop.now_ns, path, body))
-        self._carry_out(self.leg.inputs[-1], reply)
+        self.segment.inputs.append(Input(self.loop.now_ns, path, body))
+        self._carry_out(self.segment.inputs[-1], reply)
 
     def skips(self) -> list[Skip]:
         """The idle time that steps have skipped since the boot."""
@@ -120,7 +120,7 @@ class TabCluster:
             current_state(self.cluster.etcd),
             self.cluster.sim.clock.unix_ns(),
             msgspec.structs.replace(self._settings, speed=self.loop.speed),
-            self.desk.shell.save(),
+            self.workspace.shell.save(),
             hints_given(self._profile),
             is_paused=self.loop.mode is Mode.PAUSED,
         )
@@ -153,7 +153,7 @@ class TabCluster:
             if given.path.startswith("do/"):
                 reply({"answer": await self.ask("POST", given.path.removeprefix("do/"), given.body)})
             else:
-                reply({"answer": self.desk.take(given.path, given.body)})
+                reply({"answer": self.workspace.take(given.path, given.body)})
         except (ApiError, TransportError, OSError) as error:
             reply({"error": str(error)})
         except Exception as error:  # Only this request fails; the cluster keeps running.
@@ -167,12 +167,14 @@ class TabCluster:
         self.described = described = Description(self._settings, self._profile)
         self.cluster = cluster = self._make_cluster()
         self.loop.set_exception_handler(partial(self._note_failure, Supervisor(cluster.sim, Log(sys.stderr))))
-        self.desk = Desk(cluster, self.ask, self._post, self.leg.attempts, given_files(described), self._values)
+        self.workspace = Workspace(
+            cluster, self.ask, self._post, self.segment.attempts, given_files(described), self._values
+        )
         await self._boot()
         if self._values is not None:
             self._values.follow(cluster)
         async with Tasks("tab") as self._tasks:
-            self._tasks.spawn(self.desk.run(), "desk")
+            self._tasks.spawn(self.workspace.run(), "workspace")
             self._tasks.spawn(enforce_history_limit(cluster, HISTORY_BYTES_MAX), "history")
             self.loop.pace(self._settings.speed)
             if self.first is not None and self.first.is_paused:
@@ -206,7 +208,7 @@ class TabCluster:
         if self.first is not None or not self._settings.scenario:  # A lesson enables its addons itself.
             await addons.restore(self._settings.addons, as_they_are=bool(exercise and exercise.start))
         if exercise is not None:
-            await exercise.begin(cluster, self.desk.text_of)
+            await exercise.begin(cluster, self.workspace.text_of)
         self.control = Control(
             cluster, addons=addons, name="tab", exercise=exercise, control_plane=self.described.control_plane,
             made_of=lambda: self.described.made_of(self._settings),
@@ -214,7 +216,7 @@ class TabCluster:
 
     async def _restart(self, snapshot: Snapshot) -> None:
         load_state(self.cluster.etcd, snapshot.etcd)
-        self.desk.restore(snapshot.shell)
+        self.workspace.restore(snapshot.shell)
         for _ in range(snapshot.hints):
             give_hint(self._profile, snapshot.hints)
         with suppress(NotReachedError):  # The student may have broken a node.

@@ -31,7 +31,7 @@ Ask = Callable[[str, str, Object], Awaitable[Object]]
 CommandLine = Callable[[Sequence[str], Sequence[Object], Mapping[str, str], str, int], Attempt]
 
 
-class Desk:
+class Workspace:
     """The student's terminal, shell and editor.
 
     `attempts` is the journal's list: existing entries are replayed, and new ones are appended. `values` adapts the

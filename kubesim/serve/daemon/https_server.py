@@ -86,7 +86,7 @@ class HttpsServer:
         self._authenticator = Authenticator()
         self._metrics = ComponentMetrics(cluster)
         self._faults = RequestFaults(cluster)
-        self._front: HttpServer | None = None
+        self._http_server: HttpServer | None = None
         self._always = LoopbackServer(cluster.sim.loop, self._guarded(self._answer))
         self._port = 0
         self.control_port = 0
@@ -96,9 +96,9 @@ class HttpsServer:
         """Listens and returns the port (0 picks a free one). Raises OSError on failure."""
         server = self._cluster.apiserver
         assert server is not None, "the cluster has booted"
-        front = self._new_front(server)
-        self._port = await front.start(port, self._context)
-        self._front = front
+        http_server = self._new_http_server(server)
+        self._port = await http_server.start(port, self._context)
+        self._http_server = http_server
         self.control_port = await self._always.start(context=self._context)
         self._cluster.on_apiserver.append(self._move)
         self._cluster.on_no_apiserver.append(self._hang_up)
@@ -111,11 +111,11 @@ class HttpsServer:
             self._cluster.on_no_apiserver.remove(self._hang_up)
         if self._moving is not None:
             await self._moving
-        if self._front is not None:
-            await self._front.stop()
+        if self._http_server is not None:
+            await self._http_server.stop()
         await self._always.stop()
 
-    def _new_front(self, server: ApiServer) -> HttpServer:
+    def _new_http_server(self, server: ApiServer) -> HttpServer:
         return HttpServer(
             server,
             host=HOST,
@@ -141,12 +141,12 @@ class HttpsServer:
     async def _serve(self, server: ApiServer | None, before: asyncio.Task[None] | None) -> None:
         if before is not None:
             await before
-        if self._front is not None:
-            await self._front.stop()
-            self._front = None
+        if self._http_server is not None:
+            await self._http_server.stop()
+            self._http_server = None
         if server is not None:
-            self._front = self._new_front(server)
-            await self._front.start(self._port, self._context)
+            self._http_server = self._new_http_server(server)
+            await self._http_server.start(self._port, self._context)
 
     def _revise(self, request: web.BaseRequest, answer: HttpResponse) -> HttpResponse:
         return with_ages(request, answer, seconds_ahead(self._cluster.sim.clock))

@@ -110,7 +110,7 @@ class Service:
         control = await self._make_control(cluster)
         await control.reopen_dashboard()
         etcd = await self._serve_etcd(cluster)
-        front = await self._serve(cluster, control, webhooks, state.found)
+        http_server = await self._serve(cluster, control, webhooks, state.found)
         bus = self._bus(cluster, control)
         async with Tasks("service") as tasks:
             self._reach_real_kubelets(cluster, tasks)
@@ -128,7 +128,7 @@ class Service:
         if etcd is not None:
             await etcd.stop()
         await control.stop()
-        await front.stop()
+        await http_server.stop()
         await cluster.stop()
         if ended_by == Signal.SIGHUP:
             await cluster.etcd.end()  # The next cluster reuses none of this state.

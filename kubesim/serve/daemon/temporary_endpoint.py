@@ -27,14 +27,14 @@ async def served(cluster: SimCluster, folder: Path, kubeconfig: Path, namespace:
     files = certificates.ensure(folder)
     server = cluster.apiserver
     assert server is not None, "the cluster has booted"
-    front = HttpServer(server, host=HOST, wrap=RequestFaults(cluster).wrap)
-    port = await front.start(0, certificates.server_context(folder))
+    http_server = HttpServer(server, host=HOST, wrap=RequestFaults(cluster).wrap)
+    port = await http_server.start(0, certificates.server_context(folder))
     try:
         parts = [path.read_bytes() for path in (files.authority, files.admin, files.admin_key)]
         write(kubeconfig, Access(NAME, str(folder), f"https://{HOST}:{port}", *parts), namespace)
         yield
     finally:
-        await front.stop()
+        await http_server.stop()
 
 
 def write(path: Path, access: Access, namespace: str) -> None:

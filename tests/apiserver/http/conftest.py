@@ -24,11 +24,11 @@ class Http:
     """What a test asks with."""
 
     def __init__(
-        self, sim: Simulation, server: ApiServer, front: HttpServer, session: aiohttp.ClientSession, base: str
+        self, sim: Simulation, server: ApiServer, http_server: HttpServer, session: aiohttp.ClientSession, base: str
     ) -> None:
         self.sim = sim
         self.server = server
-        self.front = front
+        self.http_server = http_server
         self.session = session
         self.base = base
 
@@ -61,14 +61,14 @@ async def _serve(speed: float = 1.0) -> AsyncIterator[Http]:
     server = ApiServer(sim, Member(sim))
     await server.start()
     sim.loop.pace(speed)
-    front = HttpServer(server, credentials=admin_unless_told)
-    port = await front.start()
+    http_server = HttpServer(server, credentials=admin_unless_told)
+    port = await http_server.start()
     try:
         # The client's timers would count virtual seconds.
         async with aiohttp.ClientSession(timeout=aiohttp.ClientTimeout(None)) as session:
-            yield Http(sim, server, front, session, f"http://127.0.0.1:{port}")
+            yield Http(sim, server, http_server, session, f"http://127.0.0.1:{port}")
     finally:
-        await front.stop()
+        await http_server.stop()
         await server.stop()
 
 

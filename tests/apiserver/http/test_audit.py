@@ -21,8 +21,10 @@ async def test_every_request_logs_the_user_the_outcome_and_the_authorization_rea
     await server.start()
     sim.loop.pace(1.0)
     credential: list[Credential] = [ADMIN]
-    front = HttpServer(server, credentials=lambda _: credential[0], audit=lambda line: lines.append(orjson.loads(line)))
-    url = f"http://127.0.0.1:{await front.start()}"
+    http_server = HttpServer(
+        server, credentials=lambda _: credential[0], audit=lambda line: lines.append(orjson.loads(line))
+    )
+    url = f"http://127.0.0.1:{await http_server.start()}"
     try:
         async with aiohttp.ClientSession(timeout=aiohttp.ClientTimeout(None)) as session:
             headers = {"Impersonate-User": "joe", "Impersonate-Uid": "77", "Impersonate-Extra-Scopes": "a"}
@@ -34,7 +36,7 @@ async def test_every_request_logs_the_user_the_outcome_and_the_authorization_rea
             async with session.get(f"{url}/version") as answer:
                 assert answer.status == 200
     finally:
-        await front.stop()
+        await http_server.stop()
         await server.stop()
     first, second, third = lines
     assert first["user"]["username"] == "kubernetes-admin"

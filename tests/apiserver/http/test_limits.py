@@ -196,7 +196,7 @@ def test_a_large_response_is_sent_only_as_fast_as_the_client_reads(served: Any) 
         for reader, writer in clients:
             writer.write(f"GET {CONFIG_MAPS} HTTP/1.1\r\nHost: x\r\n\r\n".encode() * 20)
             await reader.read(1)
-        assert sum(unsent_bytes(transport) for transport in http.front._transports()) < 3_000_000
+        assert sum(unsent_bytes(transport) for transport in http.http_server._transports()) < 3_000_000
         for _, writer in clients:
             writer.transport.abort()
 
@@ -286,7 +286,7 @@ def test_connection_tasks_belong_to_the_running_loop(served: Any) -> None:
 
     async def test(http: Any) -> None:
         await http.get("/version")
-        [connection] = http.front._connections.connections
+        [connection] = http.http_server._connections.connections
         task = asyncio.Task(asyncio.sleep(0, "answered"), loop=connection._loop)
         assert task.get_loop() is asyncio.get_running_loop()
         assert await task == "answered"

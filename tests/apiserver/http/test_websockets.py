@@ -31,13 +31,13 @@ def beside_a_pod() -> Callable[[Callable[[Open], Coroutine[Any, Any, None]]], No
                 await cluster.client.create(PODS, {"metadata": {"name": "web"}, "spec": spec}, "default")
                 await cluster.run_for(30)
                 cluster.sim.loop.pace(1.0)
-                front = HttpServer(cluster.apiserver, credentials=lambda _request: ADMIN)
-                base = f"http://127.0.0.1:{await front.start()}"
+                http_server = HttpServer(cluster.apiserver, credentials=lambda _request: ADMIN)
+                base = f"http://127.0.0.1:{await http_server.start()}"
                 try:
                     async with aiohttp.ClientSession(timeout=aiohttp.ClientTimeout(None)) as session:
                         await test(lambda path, *protocols: session.ws_connect(base + path, protocols=protocols))
                 finally:
-                    await front.stop()
+                    await http_server.stop()
                     cluster.sim.loop.virtual()
 
         run(main)

@@ -35,10 +35,10 @@ def stateful_set(rolling: dict[str, Any]) -> dict[str, Any]:
 
 
 def test_a_disabled_field_is_dropped_unless_the_old_object_has_it() -> None:
-    wished, plain = stateful_set({"partition": 0, "maxUnavailable": 2}), stateful_set({"partition": 0})
-    assert dropped(STATEFUL_SETS, wished) == plain
-    assert dropped(STATEFUL_SETS, wished, old=plain) == plain
-    assert dropped(STATEFUL_SETS, wished, old=wished) == wished
+    with_field, plain = stateful_set({"partition": 0, "maxUnavailable": 2}), stateful_set({"partition": 0})
+    assert dropped(STATEFUL_SETS, with_field) == plain
+    assert dropped(STATEFUL_SETS, with_field, old=plain) == plain
+    assert dropped(STATEFUL_SETS, with_field, old=with_field) == with_field
 
 
 def in_template(spec: dict[str, Any]) -> dict[str, Any]:

@@ -35,13 +35,13 @@ def served() -> Callable[[Test], None]:
         async def main(sim: Simulation) -> None:
             server = ApiServer(sim, Member(sim))
             await server.start()
-            front = HttpServer(server, credentials=lambda _: ADMIN)
-            transport = HttpTransport(access_to(await front.start()))
+            http_server = HttpServer(server, credentials=lambda _: ADMIN)
+            transport = HttpTransport(access_to(await http_server.start()))
             try:
                 await test(Client(transport, "tester"))
             finally:
                 await transport.close()
-                await front.stop()
+                await http_server.stop()
                 await server.stop()
 
         run_in_wall_time(main)

@@ -33,8 +33,8 @@ def secured(tmp_path: Path) -> Callable[[Test], None]:
             files = ensure(tmp_path)
             server = ApiServer(sim, Member(sim))
             await server.start()
-            front = HttpServer(server)
-            port = await front.start(ssl_context=server_context(tmp_path))
+            http_server = HttpServer(server)
+            port = await http_server.start(ssl_context=server_context(tmp_path))
             access = Access(
                 "main", "c", "u", f"https://127.0.0.1:{port}", authority=files.authority.read_bytes(),
                 certificate=(tmp_path / "admin.crt").read_bytes(), key=(tmp_path / "admin.key").read_bytes(),
@@ -42,7 +42,7 @@ def secured(tmp_path: Path) -> Callable[[Test], None]:
             try:
                 await test(access)
             finally:
-                await front.stop()
+                await http_server.stop()
                 await server.stop()
 
         run_in_wall_time(main)

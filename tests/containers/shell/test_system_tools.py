@@ -117,7 +117,7 @@ async def type_in(made: Containerd, container: Started, script: str) -> None:
     import asyncio
 
     _, ours = session_pair(None)
-    terminal = Terminal(ours, stdin=False, tty=False, control=lambda wish: made.control(container, wish))
+    terminal = Terminal(ours, stdin=False, tty=False, control=lambda request: made.control(container, request))
     around = ContainerEnvironment(image=container.image)
     await terminal.run(made.running_container(container).program(["sh", "-c", script], around, tty=False))
     await asyncio.sleep(1)

@@ -1,4 +1,4 @@
-"""Drawings, films and Markdown of a run."""
+"""Drawings, animations and Markdown of a run."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from kubesim.api.stored import Object
 from kubesim.history.picture import Headline, Picture, node_of, pod_of
 from kubesim.history.recording import read_recording
 from kubesim.history.web import data_of
-from kubesim.history.web.figures import Frame, film_frames, frame_at, markdown_of, svg_of
+from kubesim.history.web.figures import Frame, animation_frames, frame_at, markdown_of, svg_of
 
 SVG = "{http://www.w3.org/2000/svg}"
 
@@ -33,8 +33,8 @@ def test_a_frame_shows_a_failed_node_and_its_pods_as_still_ready(data: Object) -
     assert shown.count("shows Ready") == 3, "the node and its two Pods"
 
 
-def test_a_film_has_the_fault_both_waits_and_the_end(data: Object) -> None:
-    frames = film_frames(data)
+def test_an_animation_has_the_fault_both_waits_and_the_end(data: Object) -> None:
+    frames = animation_frames(data)
     told = " ".join(f"{frame.headline.what} {frame.headline.why}" for frame in frames)
     assert told.index("crash node-2") < told.index("has sent no heartbeat") < told.index("is unreachable")
     assert (len(frames), frames[-1].seconds) == (9, 480)

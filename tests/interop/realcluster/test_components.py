@@ -54,13 +54,13 @@ def served() -> Callable[[Callable[[Simulation, HttpTransport], Coroutine[Any, A
         async def main(sim: Simulation) -> None:
             server = ApiServer(sim, Member(sim))
             await server.start()
-            front = HttpServer(server, credentials=lambda _: ADMIN)
-            transport = HttpTransport(Access("main", "c", "u", f"http://127.0.0.1:{await front.start()}"))
+            http_server = HttpServer(server, credentials=lambda _: ADMIN)
+            transport = HttpTransport(Access("main", "c", "u", f"http://127.0.0.1:{await http_server.start()}"))
             try:
                 await test(sim, transport)
             finally:
                 await transport.close()
-                await front.stop()
+                await http_server.stop()
                 await server.stop()
 
         run_in_wall_time(main)

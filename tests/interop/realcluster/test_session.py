@@ -71,9 +71,9 @@ value: 5
 class Playground:
     """A cluster that is served over HTTP, and a file in which an `exec` driver writes."""
 
-    def __init__(self, cluster: SimCluster, front: HttpServer, access: Access, folder: Path) -> None:
+    def __init__(self, cluster: SimCluster, http_server: HttpServer, access: Access, folder: Path) -> None:
         self.cluster = cluster
-        self.front = front
+        self.http_server = http_server
         self.access = access
         self.log = folder / "driver.log"
         self.told: list[str] = []
@@ -121,12 +121,12 @@ async def playground(folder: Path, credential: ClientCertificate = ADMIN) -> Asy
     async with SimCluster(nodes=2, seed=7, writes_policy=True) as cluster:
         cluster.sim.loop.pace(SPEED)
         assert cluster.apiserver is not None
-        front = HttpServer(cluster.apiserver, credentials=lambda _: credential)
-        access = Access("kind-test", "c", "jane", f"http://127.0.0.1:{await front.start()}")
+        http_server = HttpServer(cluster.apiserver, credentials=lambda _: credential)
+        access = Access("kind-test", "c", "jane", f"http://127.0.0.1:{await http_server.start()}")
         try:
-            yield Playground(cluster, front, access, folder)
+            yield Playground(cluster, http_server, access, folder)
         finally:
-            await front.stop()
+            await http_server.stop()
 
 
 async def until(holds: Callable[[], bool]) -> None:
@@ -378,7 +378,7 @@ def test_losing_the_cluster_aborts_the_run_and_prints_the_cleanup_commands(
         async with playground(tmp_path) as here:
             running = asyncio.ensure_future(here.play())
             await until(here.log.exists)
-            await here.front.stop()
+            await here.http_server.stop()
             with pytest.raises(RealClusterError, match=r"has not responded for 0.2 s: aborting the replay"):
                 await running
             namespace = next(

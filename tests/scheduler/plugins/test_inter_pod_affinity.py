@@ -99,8 +99,8 @@ def test_preferred_terms_of_new_and_existing_pods_count_and_can_be_negative(
     ]
     one = world(nodes, there)
     assert one.weighted(pod("new", labels=WEB), "InterPodAffinity") == {"n1": 100, "n2": 200, "n3": 0}
-    wishing = pod("new", labels=WEB, affinity=prefer("podAffinity", 100))
-    assert one.weighted(wishing, "InterPodAffinity") == {"n1": 200, "n2": 132, "n3": 0}
+    with_preference = pod("new", labels=WEB, affinity=prefer("podAffinity", 100))
+    assert one.weighted(with_preference, "InterPodAffinity") == {"n1": 200, "n2": 132, "n3": 0}
     assert one.weighted(pod("stranger"), "InterPodAffinity") is None
 
 

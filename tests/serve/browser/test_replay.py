@@ -63,7 +63,7 @@ def test_pod_names_and_edited_manifests_are_adapted_to_the_replay(visit: Visit, 
     page.ask("write", path="api.yaml", text=page.ask("read", path="api.yaml").replace("Port: 8080", "Port: 80"))
     page.type("kubectl replace -f api.yaml")
     journal = decode_journal(page.ask("journal").encode(), "")
-    journal.legs[0].build = "another"
+    journal.segments[0].build = "another"
     replayed = replay(journal, edited_exercise(tmp_path, "spec:\n", "spec:\n  seed: 2\n"))
     assert replayed.sheet["solved"], replayed.terminal
     assert (replayed.notes()[0], len(set(replayed.replaced_names.values()))) == (OTHER_BUILD, 2)

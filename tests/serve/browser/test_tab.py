@@ -39,15 +39,15 @@ def graded(folder: Path, journal: str, *options: str) -> tuple[int, str]:
 
 
 def test_taking_over_a_lesson_gives_the_same_objects_as_its_recording(visit: Visit) -> None:
-    filmed = []
+    recorded = []
 
     def look_later(cluster: SimCluster) -> None:
-        look = lambda: filmed.append(cluster.etcd.store.current_kvs())  # noqa: E731
+        look = lambda: recorded.append(cluster.etcd.store.current_kvs())  # noqa: E731
         cluster.on_booted.append(lambda: cluster.sim.loop.call_later(107.25, look))
 
     run(lambda: run_scenario(load_scenario(file_of("lesson/node-failure")), lambda _: None, on_cluster=look_later))
     page = visit("lesson/node-failure", seconds=107.25)
-    assert [page.tab.running.cluster.etcd.store.current_kvs()] == filmed
+    assert [page.tab.running.cluster.etcd.store.current_kvs()] == recorded
     assert page.ask("do/lesson")["lines"]
 
 
@@ -103,7 +103,7 @@ def test_a_session_resumes_from_the_snapshot_if_its_replay_differs(visit: Visit)
         "kubectl create configmap mine; echo hi > note; kubesim node add; kubesim node stop node-2; kubesim pause"
     )
     kept = msgspec.msgpack.decode(page.tab.kept(), type=StoredState)
-    kept.journal.legs[0].digest = "another"
+    kept.journal.segments[0].digest = "another"
     again = visit(kept=msgspec.msgpack.encode(kept))
     assert again.type("kubectl get configmap mine -o name; cat note") == "configmap/mine\nhi"
     machines = [node["machine"] for node in json.loads(again.type("kubesim node list -o json"))]
@@ -205,7 +205,7 @@ def test_a_skipped_week_is_replayed_exactly_after_a_reload_and_by_a_teacher(visi
     assert page.tab.running.cluster.etcd.store.revision < 3000
 
     again = visit(kept=page.tab.kept())
-    assert len(again.tab.journal().legs) == 1
+    assert len(again.tab.journal().segments) == 1
     assert again.tab.running.digest() == page.tab.running.digest()
     code, output = graded(tmp_path, page.ask("journal"))
     assert (code, "differs" in output) == (0, False)

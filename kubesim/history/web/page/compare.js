@@ -26,9 +26,9 @@ function align(runs) {
   for (const run of runs) {
     run.knots = moments.flatMap((moment) => {
       const here = run.beats.filter(({ t }) => moment.from <= t && t <= moment.to);
-      return here.flatMap(({ from, to, t }, number) => [[from, number], [to, number + 1]].map(([film, place]) => ({ film, t, x: moment.x + (width * place) / here.length })));
+      return here.flatMap(({ from, to, t }, number) => [[from, number], [to, number + 1]].map(([playhead, place]) => ({ playhead, t, x: moment.x + (width * place) / here.length })));
     });
-    run.knots.push({ film: run.length, x: 1, t: run.end });
+    run.knots.push({ playhead: run.length, x: 1, t: run.end });
   }
 }
 

@@ -30,7 +30,7 @@ const FAST = 5; // At such a speed the seconds of a countdown are no longer read
 const terminal = window === parent ? new Terminal($("terminal"), ask) : undefined;
 
 let data, clock, run, view;
-const place = { film: 0, stop: undefined, isPast: false, before: 0, drawn: 0, cost: 0 }; // Which moment is shown.
+const place = { playhead: 0, stop: undefined, isPast: false, before: 0, drawn: 0, cost: 0 }; // Which moment is shown.
 
 const answered = { key: undefined, box: undefined }; // Why the object that is shown is as it is.
 
@@ -68,7 +68,7 @@ async function begin() {
   data.lines.unshift(...earlier, heading("Start of the recorded history."));
   if (view) view.life.key = undefined;
   rebuild();
-  place.film = run.length;
+  place.playhead = run.length;
   place.arrived = -Infinity; // What happened before the page opened is not news.
   place.isPast = false;
   place.stop = undefined;
@@ -126,8 +126,8 @@ function rebuild() {
   const began = performance.now(), wasEmpty = run?.isEmpty ?? true;
   data.first ??= data.changes.filter((change) => change.initial).length;
   run = new Run({ ...data, heartbeats: clock.heartbeats, end: secondsNow() });
-  if (run.isEmpty) place.film = run.length;
-  else if (wasEmpty) place.film = 0; // From the first line on the story is shown.
+  if (run.isEmpty) place.playhead = run.length;
+  else if (wasEmpty) place.playhead = 0; // From the first line on the story is shown.
   if (view) view.open(run);
   else view = new View(run, { seek, encode: liveEncoder(ask), power, more });
   place.drawn = performance.now();
@@ -140,25 +140,25 @@ function rebuild() {
 function present() {
   const beat = run.beats.at(-1), t = secondsNow();
   const isSilent = performance.now() - place.arrived > QUIET_SECONDS * 1000;
-  return { film: run.length, t, beat, hasLanded: true, isSilent, isOver: false, picture: run.pictures.at(-1) };
+  return { playhead: run.length, t, beat, hasLanded: true, isSilent, isOver: false, picture: run.pictures.at(-1) };
 }
 
 function show(isMoving = false) {
   const end = run.beats.at(-1).to;
-  const isPresent = !place.isPast && place.film >= end - 0.01;
+  const isPresent = !place.isPast && place.playhead >= end - 0.01;
   if (isPresent) place.arrived ??= performance.now();
   else place.arrived = undefined;
   const isFast = !place.isPast && !clock.isPaused && clock.speed > FAST;
-  view.show(isPresent ? present() : (place.stop ?? run.at(Math.min(place.film, end - 0.01))), { isMoving, isFast });
+  view.show(isPresent ? present() : (place.stop ?? run.at(Math.min(place.playhead, end - 0.01))), { isMoving, isFast });
 }
 
 function frame(now) {
   const passed = Math.min(250, now - place.before) / 1000;
   place.before = now;
-  const left = run.beats.at(-1).to - place.film;
+  const left = run.beats.at(-1).to - place.playhead;
   if (!place.isPast && left > 0.01) {
-    if (left > JUMP_SECONDS || isStill()) place.film = run.beats.at(-1).to;
-    else place.film += passed * Math.max(1, left / BEHIND_SECONDS_MAX);
+    if (left > JUMP_SECONDS || isStill()) place.playhead = run.beats.at(-1).to;
+    else place.playhead += passed * Math.max(1, left / BEHIND_SECONDS_MAX);
     show(true);
   } else if (!place.isPast) {
     if (!clock.isPaused && now - place.drawn > REDRAW_SECONDS * 1000) rebuild();
@@ -168,10 +168,10 @@ function frame(now) {
 }
 
 // Back in time, by the slider, a line of the story or a key. At the right end is now.
-function seek(film, stop) {
+function seek(playhead, stop) {
   place.stop = stop;
-  place.isPast = Boolean(stop) || film < run.beats.at(-1).to - 0.02;
-  place.film = film;
+  place.isPast = Boolean(stop) || playhead < run.beats.at(-1).to - 0.02;
+  place.playhead = playhead;
   $("now").hidden = !place.isPast;
   show();
   buttons();
@@ -180,13 +180,13 @@ function seek(film, stop) {
 // While a component is open, stepping also stops at each of its own steps.
 function stepInside(direction) {
   const stop = run.stepFrom(place.isPast ? view.moment : run.at(run.length), view.layout.open, direction);
-  if (stop) seek(stop.film, stop);
+  if (stop) seek(stop.playhead, stop);
   else if (direction > 0) seek(run.length);
 }
 
 function step(direction) {
   if (run.steps.has(view.layout.open) && (place.isPast || direction < 0)) return stepInside(direction);
-  const beat = place.isPast ? run.at(place.film).beat : run.beats.at(-1);
+  const beat = place.isPast ? run.at(place.playhead).beat : run.beats.at(-1);
   const next = run.beats[beat.number + direction];
   if (next) seek(next.to - (direction < 0 ? 0.03 : 0.01));
   else if (direction > 0 && clock.isPaused) act($("next"), "step", { event: true });

@@ -1,5 +1,5 @@
 // @ts-check
-// Plays a recorded run as a film. Everything on the page is drawn from one position in that film.
+// Plays a recorded run. Everything on the page is drawn from the playhead: the position in the playback, in seconds.
 
 /** @import { Moment } from "./types.js" */
 
@@ -16,7 +16,7 @@ const KEPT_PARAMETERS = ["embed", "ask", "theme", "wall"];
 const data = await unpacked($("data"));
 const run = new Run(data);
 const player = {
-  film: run.length,
+  playhead: run.length,
   stop: /** @type {Moment | undefined} Set while the user steps inside a component. */ (undefined),
   stopAt: /** @type {number | undefined} */ (undefined),
   isPlaying: false,
@@ -34,16 +34,16 @@ const questions = run.lines
   .filter((line) => line.ask)
   .map((line) => {
     const next = run.beats.find((beat) => beat.line.number > line.number);
-    return { line, film: Math.max(0, Math.min(run.filmAt(line.seconds), (next?.from ?? run.length) - 0.03)) };
+    return { line, playhead: Math.max(0, Math.min(run.playheadAt(line.seconds), (next?.from ?? run.length) - 0.03)) };
   });
 
-/** @param {{line: any, film: number}} question */
+/** @param {{line: any, playhead: number}} question */
 function putQuestion(question) {
   const { line } = question;
   const before = run.lines[line.number - 1];
   const { stopAt } = player;
   questions.splice(questions.indexOf(question), 1);
-  Object.assign(player, { film: question.film, stop: undefined });
+  Object.assign(player, { playhead: question.playhead, stop: undefined });
   const card = questionCard(line.ask, () => {
     play(stopAt);
     $("play").focus({ preventScroll: true });
@@ -55,9 +55,9 @@ function putQuestion(question) {
 }
 
 function show(isMoving = false) {
-  const moment = player.stop ?? run.at(player.film);
+  const moment = player.stop ?? run.at(player.playhead);
   view.show(moment, { isMoving, isFast: player.isPlaying });
-  const hasQuestionsAhead = player.asks && questions.some(({ film }) => film >= player.film);
+  const hasQuestionsAhead = player.asks && questions.some(({ playhead }) => playhead >= player.playhead);
   document.documentElement.classList.toggle("has-questions-ahead", hasQuestionsAhead);
   document.documentElement.dataset.seconds = String(moment.t); // The browser version starts its cluster at this time.
   $("pace").textContent = player.isPlaying && moment.isSilent ? "idle time runs at 30× speed" : "";
@@ -68,14 +68,14 @@ function frame(now) {
   if (!player.isPlaying) return;
   const passed = Math.min(100, now - player.before) / 1000;
   player.before = now;
-  const until = Math.min(player.stopAt ?? run.length, player.film + Math.max(0, passed) * player.speed);
-  const due = player.asks && questions.find(({ film }) => player.film <= film && film <= until);
+  const until = Math.min(player.stopAt ?? run.length, player.playhead + Math.max(0, passed) * player.speed);
+  const due = player.asks && questions.find(({ playhead }) => player.playhead <= playhead && playhead <= until);
   if (due) {
     putQuestion(due);
     return;
   }
-  player.film = until;
-  const isDone = player.film >= (player.stopAt ?? run.length);
+  player.playhead = until;
+  const isDone = player.playhead >= (player.stopAt ?? run.length);
   if (isDone) pause();
   show(true);
   if (!isDone) requestAnimationFrame(frame);
@@ -84,7 +84,7 @@ function frame(now) {
 /** @param {number} [stopAt] */
 function play(stopAt) {
   $("question").replaceChildren();
-  if (player.film >= run.length - 0.01) player.film = 0;
+  if (player.playhead >= run.length - 0.01) player.playhead = 0;
   Object.assign(player, { isPlaying: true, stop: undefined, stopAt, before: performance.now() });
   buttons();
   requestAnimationFrame(frame);
@@ -97,11 +97,11 @@ function pause() {
   remember();
 }
 
-/** @param {number} film @param {Moment} [stop] */
-function seek(film, stop) {
+/** @param {number} playhead @param {Moment} [stop] */
+function seek(playhead, stop) {
   player.stop = stop;
   $("question").replaceChildren();
-  player.film = Math.min(run.length, Math.max(0, film));
+  player.playhead = Math.min(run.length, Math.max(0, playhead));
   if (player.isPlaying) player.stopAt = undefined;
   show();
   if (!player.isPlaying) remember();
@@ -110,28 +110,28 @@ function seek(film, stop) {
 /** Plays the next beat, or jumps to the previous one. @param {number} direction */
 function step(direction) {
   if (run.steps.has(view.layout.open)) return stepInside(direction);
-  const { beat, isSilent } = run.at(player.film);
+  const { beat, isSilent } = run.at(player.playhead);
   const isStepping = player.stopAt !== undefined;
   const next = run.beats[beat.number + (direction < 0 && isSilent ? 0 : direction)];
   if (player.isPlaying) pause();
   const due =
     direction > 0 &&
     player.asks &&
-    questions.find(({ film }) => player.film <= film && film <= (next?.from ?? run.length));
+    questions.find(({ playhead }) => player.playhead <= playhead && playhead <= (next?.from ?? run.length));
   if (due) return putQuestion(due);
   if (!next) return seek(direction > 0 ? run.length : 0);
   if (direction < 0 || isStill() || isStepping) return seek(next.to - 0.01);
-  player.film = next.from;
+  player.playhead = next.from;
   play(next.to - 0.01);
 }
 
 /** While a component is open, stepping also stops at each of its own steps. @param {number} direction */
 function stepInside(direction) {
   if (player.isPlaying) pause();
-  const stop = run.stepFrom(player.stop ?? run.at(player.film), view.layout.open, direction);
-  const film = stop?.film ?? (direction > 0 ? run.length : 0);
-  const due = direction > 0 && player.asks && questions.find((each) => player.film <= each.film && each.film < film);
-  return due ? putQuestion(due) : seek(film, stop);
+  const stop = run.stepFrom(player.stop ?? run.at(player.playhead), view.layout.open, direction);
+  const playhead = stop?.playhead ?? (direction > 0 ? run.length : 0);
+  const due = direction > 0 && player.asks && questions.find((each) => player.playhead <= each.playhead && each.playhead < playhead);
+  return due ? putQuestion(due) : seek(playhead, stop);
 }
 
 function buttons() {
@@ -152,7 +152,7 @@ function remember() {
     const kept = [...new URLSearchParams(location.hash.slice(1))].filter(([name]) => KEPT_PARAMETERS.includes(name));
     const shown = new URLSearchParams({
       ...Object.fromEntries(kept),
-      at: player.film.toFixed(2),
+      at: player.playhead.toFixed(2),
       ...view.layoutParameters(),
       ...(player.stop && { open: view.layout.open, step: String(player.stop.stop) }),
       ...(view.chosen && { show: view.chosen }),
@@ -173,11 +173,11 @@ function recall() {
   const isEmbedded = document.documentElement.classList.toggle("embed", wanted.has("embed"));
   player.asks = wanted.has("ask") ? wanted.get("ask") !== "0" : !isEmbedded;
   const start = isEmbedded || wanted.has("play") ? 0 : run.length;
-  const film = wanted.has("t") ? run.filmAt(Number(wanted.get("t"))) : Number(wanted.get("at") ?? start);
-  player.film = Math.min(run.length, Math.max(0, film || 0));
+  const playhead = wanted.has("t") ? run.playheadAt(Number(wanted.get("t"))) : Number(wanted.get("at") ?? start);
+  player.playhead = Math.min(run.length, Math.max(0, playhead || 0));
   view.readLayout();
   if (wanted.has("step")) player.stop = run.atStop(wanted.get("open") ?? "", Number(wanted.get("step")));
-  player.film = player.stop?.film ?? player.film;
+  player.playhead = player.stop?.playhead ?? player.playhead;
   if (wanted.has("wall")) view.wall(true);
   const shown = run.changes.find((change) => change.key === wanted.get("show"));
   if (shown) view.choose(shown.key);
@@ -205,7 +205,7 @@ function paper(isOn) {
 }
 addEventListener("beforeprint", () => {
   pause();
-  player.beforePrint = player.film;
+  player.beforePrint = player.playhead;
   paper(true);
   seek(run.length);
 });

@@ -1,7 +1,7 @@
 // @ts-check
 // A recorded run: its moments, the state at each of them, and what caused what.
 //
-// A run is played as a film of beats, one for each narration line. A beat takes the same time on the screen however
+// A run is played as a sequence of beats, one for each narration line. A beat takes the same time on the screen however
 // little time passed, and idle periods are shortened. The timeline is to scale, except that crowded beats are spread
 // into the idle period that follows. Stepping also stops at each step of the open component, such as a reconcile.
 
@@ -22,7 +22,7 @@ const ASIDE = new Set(["say", "ask", "met", "failed", "before"]);
 const BY_NUMBER = new Intl.Collator("en", { numeric: true }); // node-2 before node-10.
 const LINE = { seconds: 0, turn: 0, actor: "", because: "", objects: [], revisions: [], reasons: [], nodes: [] };
 
-/** @typedef {{film: number, x: number, t: number}} Knot */
+/** @typedef {{playhead: number, x: number, t: number}} Knot */
 /** @typedef {{position: number, step?: Step, beat: Beat}} Stop The whole part of `position` is a turn. */
 
 /** The position of a beat among the stops: after its own writes. @param {Beat} beat */
@@ -54,7 +54,7 @@ export class Run {
   /** @type {Map<number, Beat>} By revision: the beat that describes it. */ beatOf = new Map();
   /** @type {Map<string, Stop[]>} */ #stops = new Map();
   isEmpty = false;
-  length = 0; // Of the film, in seconds.
+  length = 0; // Of the playback, in seconds.
 
   /** @param {any} data See kubesim/history/web/run_data.py. */
   constructor(data) {
@@ -179,20 +179,20 @@ export class Run {
     const first = this.beats[0].t;
     const duration = this.end - first;
     const width = duration > 0 ? Math.min(BEAT_WIDTH, BEATS_SHARE_MAX / count) : 1 / count;
-    let film = 0;
+    let playhead = 0;
     let x = 0;
     for (const beat of this.beats) {
-      beat.from = film;
+      beat.from = playhead;
       x = Math.max(x, Math.min((beat.t - first) / (duration || 1), 1 - (count - beat.number) * width));
-      this.knots.push({ film, x, t: beat.t });
-      film += BEAT_SECONDS;
+      this.knots.push({ playhead, x, t: beat.t });
+      playhead += BEAT_SECONDS;
       x += width;
-      beat.to = film;
-      this.knots.push({ film, x, t: beat.t });
-      film += Math.min(SILENCE_SECONDS_MAX, this.#silenceAfter(beat) / SILENCE_PACE);
+      beat.to = playhead;
+      this.knots.push({ playhead, x, t: beat.t });
+      playhead += Math.min(SILENCE_SECONDS_MAX, this.#silenceAfter(beat) / SILENCE_PACE);
     }
-    this.length = film;
-    this.knots.push({ film, x: 1, t: this.end });
+    this.length = playhead;
+    this.knots.push({ playhead, x: 1, t: this.end });
   }
 
   /** @param {Beat} beat */
@@ -209,34 +209,34 @@ export class Run {
     return a[to] + ((b[to] - a[to]) * (value - a[from])) / (b[from] - a[from] || 1);
   }
 
-  /** Where a moment of the film is on the timeline, from 0 to 1. @param {number} film */
-  x(film) {
-    return this.#interpolate("film", "x", film);
+  /** Where a moment of the playback is on the timeline, from 0 to 1. @param {number} playhead */
+  x(playhead) {
+    return this.#interpolate("playhead", "x", playhead);
   }
 
   /** @param {number} x */
-  filmAtX(x) {
-    return this.#interpolate("x", "film", x);
+  playheadAtX(x) {
+    return this.#interpolate("x", "playhead", x);
   }
 
-  /** The moment of the film at which everything up to `t` has happened. @param {number} t */
-  filmAt(t, beat = this.beats.findLast((each) => each.t <= t + SAME_TIME_SECONDS) ?? this.beats[0]) {
+  /** The moment of the playback at which everything up to `t` has happened. @param {number} t */
+  playheadAt(t, beat = this.beats.findLast((each) => each.t <= t + SAME_TIME_SECONDS) ?? this.beats[0]) {
     if (t - beat.t < 0.5) return beat.to - 0.01;
     const until = this.beats[beat.number + 1]?.from ?? this.length;
     return beat.to + (until - beat.to) * Math.min(1, (t - beat.t) / this.#silenceAfter(beat));
   }
 
-  /** What the page shows at a moment of the film. @param {number} film @returns {Moment} */
-  at(film) {
-    const beat = this.beats.findLast((candidate) => candidate.from <= film) ?? this.beats[0];
-    const isOver = film >= this.length - 0.005;
-    const t = isOver ? this.end : this.#interpolate("film", "t", film);
-    const hasLanded = film >= beat.from + LANDING_SECONDS;
-    const isSilent = film > beat.to && this.#silenceAfter(beat) > NOTABLE_SILENCE_SECONDS;
+  /** What the page shows at a moment of the playback. @param {number} playhead @returns {Moment} */
+  at(playhead) {
+    const beat = this.beats.findLast((candidate) => candidate.from <= playhead) ?? this.beats[0];
+    const isOver = playhead >= this.length - 0.005;
+    const t = isOver ? this.end : this.#interpolate("playhead", "t", playhead);
+    const hasLanded = playhead >= beat.from + LANDING_SECONDS;
+    const isSilent = playhead > beat.to && this.#silenceAfter(beat) > NOTABLE_SILENCE_SECONDS;
     const reached = this.history.turnAt(Math.max(t, beat.t + (beat.line.lasted ?? 0)) + SAME_TIME_SECONDS);
     const turn = Math.min(beat.last, Math.max(reached, Math.floor(positionOf(beat))));
     const picture = hasLanded ? this.history.at(isOver ? beat.last : turn) : this.pictures[beat.number];
-    return { film, t, beat, hasLanded, isSilent, isOver, picture };
+    return { playhead, t, beat, hasLanded, isSilent, isOver, picture };
   }
 
   /** The stops while a component is open: its steps, and the beats that are not just one of them. @param {string} open */
@@ -266,7 +266,7 @@ export class Run {
     const t = step?.t ?? beat.t;
     const picture = this.history.at(Math.floor(stop.position));
     const flags = { hasLanded: true, isSilent: false, isOver: false };
-    return { film: this.filmAt(t, beat), t, beat, picture, step, stop: stop.position, ...flags };
+    return { playhead: this.playheadAt(t, beat), t, beat, picture, step, stop: stop.position, ...flags };
   }
 
   /** The next or the previous stop from a moment. @param {Moment} moment @param {string} open @param {number} direction */

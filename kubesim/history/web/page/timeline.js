@@ -24,7 +24,7 @@ export class Timeline {
     root.append(this.labels, this.drawing, this.later, this.head);
     const at = (event) => {
       const box = this.drawing.getBoundingClientRect();
-      seek(this.run.filmAtX(Math.min(1, Math.max(0, (event.clientX - box.left) / box.width))));
+      seek(this.run.playheadAtX(Math.min(1, Math.max(0, (event.clientX - box.left) / box.width))));
     };
     root.addEventListener("pointerdown", (event) => {
       if (event.target.closest("button")) return;
@@ -41,8 +41,8 @@ export class Timeline {
     this.draw();
   }
 
-  move(film) {
-    const share = this.run.x(film);
+  move(playhead) {
+    const share = this.run.x(playhead);
     for (const element of [this.head, this.later, this.drawing]) element.style.setProperty("--at", share);
   }
 
@@ -235,7 +235,7 @@ export class Timeline {
     if (width - 70 > free) this.drawing.append(make("text", { x: width, y: 12, class: "hour is-end" }, clock(run.end)));
     for (const line of run.lines.filter((candidate) => ["met", "failed"].includes(candidate.style))) {
       const beat = run.beats[Math.max(0, line.beat)];
-      const x = (line.seconds - beat.t > 1 ? run.x(run.filmAt(line.seconds)) : run.x(beat.to - 0.4)) * width;
+      const x = (line.seconds - beat.t > 1 ? run.x(run.playheadAt(line.seconds)) : run.x(beat.to - 0.4)) * width;
       const sign = mark(line.style);
       for (const [name, value] of Object.entries({ x: x - 6, y: 15, width: 12, height: 12 })) sign.setAttribute(name, value);
       sign.append(make("title", {}, `${line.text} (${clock(line.seconds)})`));

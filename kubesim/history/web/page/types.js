@@ -67,7 +67,7 @@
  * @property {number} last Its last turn.
  * @property {Change[]} changes All changes from its first turn to its last.
  * @property {Change[]} writes The changes that its lines describe.
- * @property {number} from Where it begins in the film.
+ * @property {number} from Where it begins in the playback.
  * @property {number} to
  */
 
@@ -91,7 +91,7 @@
 
 /**
  * @typedef {object} Moment
- * @property {number} film
+ * @property {number} playhead
  * @property {number} t
  * @property {Beat} beat
  * @property {boolean} hasLanded Whether the picture already shows the beat's changes.

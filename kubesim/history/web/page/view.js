@@ -32,7 +32,7 @@ function isShown(key) {
 
 /**
  * @typedef {object} Handlers
- * @property {(film: number) => void} seek
+ * @property {(playhead: number) => void} seek
  * @property {any} encode Turns an object into YAML.
  * @property {any} [more] Returns the buttons and answers of an object.
  * @property {(key: string, button: HTMLElement) => void} [power] Stops or starts a node or a component.
@@ -122,10 +122,10 @@ export class View {
     $("lanes-button").setAttribute("aria-pressed", String(this.layout.hasLanes));
     $("track").parentElement?.classList.toggle("has-lanes", this.layout.hasLanes);
     this.cluster.show(moment, this.layout, isMoving);
-    this.timeline.move(moment.film);
+    this.timeline.move(moment.playhead);
     this.story.show(moment);
     if (this.chosen) this.life.show(this.chosen, moment);
-    Object.assign($("scrub"), { max: this.run.length, value: moment.film });
+    Object.assign($("scrub"), { max: this.run.length, value: moment.playhead });
     $("scrub").setAttribute("aria-valuetext", `${clock(moment.t)}, ${what}`);
     const announced = [moment.beat.number, moment.isSilent, moment.stop, this.chosen].join();
     if (announced === this.#announced) return;

@@ -29,7 +29,7 @@ const many = (number, word) => `${number} ${word}${number === 1 ? "" : "s"}`;
 
 // One sentence for what is happening now, and one for why.
 //
-// While the film runs through a silence its numbers would only flicker, so then the sentence does without them.
+// While the playback runs through a silence its numbers would only flicker, so then the sentence does without them.
 export function news(run, moment, isMoving, open) {
   const { t, beat, picture } = moment;
   // What the author says in a silence, with no deed, stands until something happens.

@@ -1,4 +1,4 @@
-// The service worker: after one visit with a cluster, the site opens without a network. desk.js fills its cache.
+// The service worker: after one visit with a cluster, the site opens without a network. workspace.js fills its cache.
 
 const HOME = new URL(".", location).href, CACHE = `kubesim ${new URL(HOME).pathname}`;
 const PATIENCE_SECONDS = 2; // A class's network is more often jammed than off.

@@ -62,7 +62,7 @@ export function tell(text, share) {
   else $("progress").removeAttribute("value");
 }
 
-// Shows the film or the dashboard, whose button for light and dark then counts for the whole page.
+// Shows the recording or the dashboard, whose button for light and dark then counts for the whole page.
 export function frame(address, title) {
   const element = make("iframe", { src: address, title });
   element.onload = () => {

@@ -1,4 +1,4 @@
-// The dashboard's server.js in a tab. It runs in the dashboard's frame; the page around it has the worker (desk.js).
+// The dashboard's server.js in a tab. It runs in the dashboard's frame; the page around it has the worker (workspace.js).
 
 import { isStill, make } from "../dom.js";
 

@@ -43,30 +43,30 @@ async function goLive(seconds) {
   $("take").hidden = true;
   tell("Loading the cluster …", NaN);
   try {
-    const [{ open }, { furnish }] = await Promise.all([import("./cluster.js").then(connect), import("./desk.js")]);
+    const [{ open }, { furnish }] = await Promise.all([import("./cluster.js").then(connect), import("./workspace.js")]);
     await furnish(open({ step: link.step, shared: link.shared, seconds }));
   } catch (error) {
     tell(`The cluster could not be started: ${error.message}`);
   }
 }
 
-function showFilm({ title, text }) {
+function showRecording({ title, text }) {
   entitle(title);
   offer(isEmbedded ? ["cluster"] : ["cluster", "text"], "cluster");
-  const film = frame(fileOf(`film-${link.name}.html#${link.seconds ? `t=${link.seconds}` : "at=0"}&play${isEmbedded ? "&embed" : ""}`), "Recording of the lesson");
+  const player = frame(fileOf(`film-${link.name}.html#${link.seconds ? `t=${link.seconds}` : "at=0"}&play${isEmbedded ? "&embed" : ""}`), "Recording of the lesson");
   $("take").hidden = false;
   $("take").onclick = () => {
-    film.contentWindow.dispatchEvent(new Event("pause"));
-    goLive(Number(film.contentDocument.documentElement?.dataset.seconds ?? link.seconds) || 0);
+    player.contentWindow.dispatchEvent(new Event("pause"));
+    goLive(Number(player.contentDocument.documentElement?.dataset.seconds ?? link.seconds) || 0);
   };
-  afterFirstPicture(film, () => preload("load"));
+  afterFirstPicture(player, () => preload("load"));
   if (!isEmbedded) read(text);
 }
 
 // A recording unpacks its data asynchronously, so its first picture may come after the load event.
-function afterFirstPicture(film, action) {
-  film.addEventListener("load", () => {
-    const root = film.contentDocument?.documentElement;
+function afterFirstPicture(player, action) {
+  player.addEventListener("load", () => {
+    const root = player.contentDocument?.documentElement;
     if (!root) return;
     if ("seconds" in root.dataset) return action();
     new MutationObserver((_, observer) => {
@@ -81,7 +81,7 @@ async function begin() {
   const goesOn = !isEmbedded && listed("kept").includes(KEY);
   const isLesson = link.kind === "lesson" && /^[\w-]+$/.test(link.name);
   const lesson = isLesson && !goesOn && await fetched(`lesson-${link.name}.json`).catch(() => undefined);
-  if (lesson) showFilm(lesson);
+  if (lesson) showRecording(lesson);
   if (lesson && isEmbedded) return;
   const library = await import("./library.js");
   if (link.step && !library.item) tell(`There is no ${link.kind} "${link.name}" on this site. Choose one from the library.`);

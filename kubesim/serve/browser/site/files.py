@@ -76,7 +76,7 @@ class BuildArtifacts(msgspec.Struct, frozen=True):
     """The artifacts that take a minute to build: the large files with their unpacked sizes, and each lesson's data."""
 
     packed: dict[str, tuple[bytes, int]]
-    films: dict[str, bytes]
+    player_data: dict[str, bytes]
     recordings: dict[str, str]  # The SHA-256 of each lesson's recording.
 
 
@@ -115,9 +115,9 @@ def build_artifacts(visit: Path, progress: Progress = lambda _: None) -> BuildAr
     with process_pool(min(os.cpu_count() or 1, WORKERS_MAX)) as pool:
         packing = {name: pool.submit(compressed, each) for name, each in large.items()}
         progress("compressing")
-        for name, film in zip(lessons, pool.map(record_lesson, lessons.values()), strict=True):
-            found.films[name], found.recordings[name] = film
-            progress(f"recording the lessons: {len(found.films)} of {len(lessons)}")
+        for name, recorded in zip(lessons, pool.map(record_lesson, lessons.values()), strict=True):
+            found.player_data[name], found.recordings[name] = recorded
+            progress(f"recording the lessons: {len(found.player_data)} of {len(lessons)}")
         found.packed.update({name: (each.result(), len(large[name])) for name, each in packing.items()})
     kept.write_bytes(msgspec.msgpack.encode(found))
     for old in sorted(kept.parent.glob("made-*"), key=os.path.getmtime)[:-BUILDS_KEPT]:
@@ -171,21 +171,21 @@ def site_files(slow: BuildArtifacts, cdn: str) -> Files:
         del page["others/pyodide.js"], page["others/pyodide.asm.js"], packed["others/pyodide.wasm.xz"]
     large = [{"name": name, "bytes": len(content), "length": length} for name, (content, length) in packed.items()]
     page["site.json"] = json.dumps({"cdn": cdn, "large": large, "offline": [*page, "site.json"]}).encode()
-    page |= {name: content for name, (content, _) in packed.items()} | step_files(slow.films) | editor_files()
+    page |= {name: content for name, (content, _) in packed.items()} | step_files(slow.player_data) | editor_files()
     page["others/licences.txt"] = license_notices(packages | {name: wheel(name) for name in WHEELS})
     folder = f"kubesim-{hash_of(page)}"
     top = {".nojekyll": b"", "offline.js": offline, "index.html": index.replace("{{folder}}", folder).encode()}
     return {f"{folder}/{name}": content for name, content in page.items()} | top
 
 
-def step_files(films: Files) -> Files:
+def step_files(player_data: Files) -> Files:
     """What the page shows of a lesson before any Python runs."""
     found = {}
     for name, path in library().items():
         title = title_in(path)
         text = lesson_text(path.parent)
         found[f"lesson-{name}.json"] = json.dumps({"title": title, "text": text}).encode()
-        data = json.loads(films[name])
+        data = json.loads(player_data[name])
         manifests = f"manifests-{name}.json"
         found[manifests] = msgspec.json.encode(manifests_of(data["changes"]))
         found[f"film-{name}.html"] = live_page(title, module="film.js", data=data | {"manifests": manifests}).encode()

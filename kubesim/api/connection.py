@@ -46,7 +46,7 @@ class Reply(NamedTuple):
         return b"".join(pieces)
 
 
-class Front(Transport, Protocol):
+class ApiConnection(Transport, Protocol):
     """The connection to an API server for one login. The credential in a request is ignored."""
 
     async def open(self, http: HttpRequest) -> Reply:
@@ -62,4 +62,4 @@ class Front(Transport, Protocol):
         ...
 
 
-MakeFront = Callable[[Login], Front]
+ConnectionFactory = Callable[[Login], ApiConnection]

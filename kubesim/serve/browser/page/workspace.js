@@ -27,7 +27,7 @@ function announce(what) {
   if (!$("editor-panel").contains(document.activeElement)) reveal("text");
 }
 
-// `opening` ends when the cluster runs; until then a film stays in sight.
+// `opening` ends when the cluster runs; until then the recording stays in sight.
 export async function furnish(opening) {
   const terminal = showTerminal($("terminal-panel")), editor = new Editor($("editor-panel"), terminal);
   hearers.remembered = () => keepOffline().catch(() => {}); // The next visit tries again.
@@ -67,8 +67,8 @@ async function download(name) {
 // Gives the service worker this build's small files, then the page, and only then takes an older build's away.
 async function keepOffline() {
   const cache = await caches.open(SITE), have = (await cache.keys()).map((request) => request.url);
-  const home = new URL(".", location).href, film = link.kind === "lesson" ? [`film-${link.name}.html`, `lesson-${link.name}.json`] : [];
-  const missing = [...(await fetched("site.json")).offline, ...film].map(fileOf).filter((address) => !have.includes(address));
+  const home = new URL(".", location).href, lessonFiles = link.kind === "lesson" ? [`film-${link.name}.html`, `lesson-${link.name}.json`] : [];
+  const missing = [...(await fetched("site.json")).offline, ...lessonFiles].map(fileOf).filter((address) => !have.includes(address));
   const old = have.filter((address) => address !== home && !address.startsWith(fileOf("")));
   if (missing.length || old.length) await cache.addAll([...missing, home]);
   await Promise.all(old.map((address) => cache.delete(address)));
