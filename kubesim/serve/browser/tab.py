@@ -28,7 +28,8 @@ from kubesim.serve.browser.problems import problems_in
 from kubesim.serve.browser.tab_cluster import TabCluster
 from kubesim.serve.browser.terminal import CommandLine, Post, describe_error
 from kubesim.serve.control.dashboard_actions import encode_yaml
-from kubesim.serve.dashboard.feed import FeedPosition, FeedUpdates
+from kubesim.serve.dashboard.feed import FeedUpdates
+from kubesim.serve.dashboard.feed_buffer import FeedPosition
 from kubesim.sim.simulation import ALLOCATIONS_BETWEEN_COLLECTIONS
 
 REPLAYED_REVISIONS_MAX = 10_000  # Two hours of a small cluster, which replay in a few seconds.

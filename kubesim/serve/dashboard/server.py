@@ -29,7 +29,8 @@ from kubesim.history.web import live_page, part_of
 from kubesim.history.web.rule_sources import all_rule_sources
 from kubesim.serve.control.loopback_server import LoopbackServer
 from kubesim.serve.control.request_body import body_of, send_in_chunks
-from kubesim.serve.dashboard.feed import FeedPosition, FeedUpdates
+from kubesim.serve.dashboard.feed import FeedUpdates
+from kubesim.serve.dashboard.feed_buffer import FeedPosition
 from kubesim.serve.dashboard.guard import HEADERS, Guard
 from kubesim.serve.profiles.profile import write_atomically
 from kubesim.sim import SimLoop

@@ -9,7 +9,10 @@ import pytest
 from kubesim.cluster import SimCluster
 from kubesim.history.picture import Picture
 from kubesim.serve.dashboard import feed as dashboard_feed
-from kubesim.serve.dashboard.feed import Feed, FeedPosition, off_before
+from kubesim.serve.dashboard import feed_buffer
+from kubesim.serve.dashboard.feed import Feed
+from kubesim.serve.dashboard.feed_buffer import FeedPosition
+from kubesim.serve.dashboard.feed_rows import off_before
 from kubesim.sim import Record
 
 
@@ -64,7 +67,7 @@ async def test_a_page_receives_each_change_and_each_line_once(cluster: SimCluste
 async def test_dropped_changes_are_merged_into_the_initial_state(
     cluster: SimCluster, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(dashboard_feed, "CHANGES_MAX", 10)
+    monkeypatch.setattr(feed_buffer, "CHANGES_MAX", 10)
     feed = Feed(cluster, lambda: None)
     await feed.remember()
     place = FeedPosition.of(feed.everything()["place"])
@@ -92,11 +95,11 @@ async def test_the_feed_stops_when_no_page_reads_it(cluster: SimCluster, monkeyp
     monkeypatch.setattr(dashboard_feed, "wall_seconds", lambda: later)
     await cluster.kubectl.run("create deployment web --image=nginx")
     await cluster.run_for(20)
-    assert feed.is_over
-    changes = len(feed._changes)
+    assert feed.is_stopped
+    changes = feed._rows.buffer.changes.end
     await cluster.kubectl.run("delete deployment web")
     await cluster.run_for(60)
-    assert len(feed._changes) == changes
+    assert feed._rows.buffer.changes.end == changes
     feed.stop()  # The cluster ends later.
 
 

@@ -1,0 +1,152 @@
+"""Converts a cluster's writes, trace records and decisions into the rows of the dashboard's feed."""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Callable, Iterable
+from operator import attrgetter
+
+from kubesim.addons.catalogue import ADDONS
+from kubesim.api.resources import LEASES
+from kubesim.api.stored import Object
+from kubesim.cluster import CONTROL_PLANE, SimCluster
+from kubesim.history.narration.events import Line, name_of
+from kubesim.history.narration.narrator import HEARTBEAT_OVERDUE_SECONDS, Narrator, last_monitor_run_ns
+from kubesim.history.narration.words import date, time_of_day
+from kubesim.history.picture import POWER
+from kubesim.history.picture.view_model import EVENTS, Detail, ViewModel, in_order, position_of
+from kubesim.history.recording import RECORDED
+from kubesim.history.recording.moments import FAULT, Moment, Write
+from kubesim.history.stored_past import StoredHistory
+from kubesim.history.web import LEFT_OUT, Key, change_of
+from kubesim.serve.control.watch import CAUSES_REMEMBERED
+from kubesim.serve.dashboard.feed_buffer import DETAILS_MAX, FeedBuffer
+from kubesim.sim import DecisionRecord, Record
+
+SHOWN_KINDS = frozenset(row.kind for row in RECORDED) - {LEASES.kind, *LEFT_OUT}
+ADDONS_INSTALLED_SECONDS = 30
+ADDON_OBJECTS = frozenset(
+    name_of(obj["kind"], obj["metadata"]["name"], obj["metadata"].get("namespace", ""))
+    for addon in ADDONS.values()
+    for obj in addon.objects
+)
+
+
+class FeedStart:
+    """The point in a cluster's history at which a feed starts."""
+
+    def __init__(self, cluster: SimCluster, history: StoredHistory) -> None:
+        self.epoch_unix_ns = history.began_unix_ns  # The Unix time at virtual time 0.
+        self.seconds = history.begins_ns / 1e9
+        self.off = off_before(history.known_records, currently_off(cluster))
+
+
+class RowBuilder:
+    """Builds rows and adds them to `buffer`. `on_row` is called for each row."""
+
+    def __init__(self, cluster: SimCluster, history: StoredHistory, on_row: Callable[[], None]) -> None:
+        self.buffer = FeedBuffer()
+        self._cluster = cluster
+        self._on_row = on_row
+        self._start = FeedStart(cluster, history)
+        self._model = ViewModel(self._start.off)
+        self._objects: dict[Key, Object] = {}  # The current state, which `change_of` updates.
+        # Details arrive at once, but changes at the end of their instant. So details wait here for earlier changes.
+        self._pending_details: deque[Detail] = deque()
+        time_of = time_of_day(self._start.epoch_unix_ns)
+        self.narrator = Narrator(self._add_line, time_of=time_of, remembered=CAUSES_REMEMBERED)
+        self.narrator.looked_ns = last_monitor_run_ns(cluster.sim.trace)
+
+    def header(self) -> Object:
+        """The fields of a page's initial data that describe the run."""
+        changes = self.buffer.changes
+        return {
+            "seed": -1,
+            "unixSeconds": self._start.epoch_unix_ns / 1e9,
+            "silentAfter": HEARTBEAT_OVERDUE_SECONDS,
+            "began": changes.rows[0]["t"] if changes.start else self._start.seconds,
+            "off": self._start.off,
+        }
+
+    def add_history(self, history: StoredHistory, decisions: list[DecisionRecord]) -> None:
+        """Adds what happened before the feed was created."""
+        decisions.sort(key=attrgetter("number"))
+        records = [record for record in history.known_records if is_detail(record)]
+        self._pending_details += in_order(records[-DETAILS_MAX:], decisions[-DETAILS_MAX:])
+        for moment in history:
+            self.add_moment(moment)
+
+    def add_moment(self, moment: Moment) -> None:
+        """Narrates a write or a trace record. A write also becomes a change."""
+        if isinstance(moment, Write) and not moment.change.initial:
+            self.flush_details(before=position_of(moment))
+        self.narrator.ingest(moment)
+        if isinstance(moment, Write) and moment.change.kind in SHOWN_KINDS:
+            self._add_change(moment)
+
+    def queue_detail(self, detail: Detail) -> None:
+        """Queues a detail until the next change or the next `flush_details`."""
+        self._pending_details.append(detail)
+
+    def flush_details(self, before: tuple[int, int, int] | None = None) -> None:
+        """Adds the queued details: all of them, or those whose sort key is less than `before`."""
+        pending = self._pending_details
+        while pending and (before is None or position_of(pending[0]) < before):
+            if row := self._model.detail(pending.popleft()):
+                self.buffer.add_detail(row)
+                self._on_row()
+
+    def _add_change(self, write: Write) -> None:
+        change = write.change
+        key = change.kind, change.new.namespace, change.new.name
+        row = change_of(write, self._objects) | self._model.change(write)
+        if change.initial:
+            self.buffer.add_initial_object(row, key, self._objects[key])
+        else:
+            self.buffer.add_change(row, key, self._objects.get(key))
+            self._on_row()
+
+    def _add_line(self, line: Line) -> None:
+        if line.seconds < self._start.seconds or self._is_about_boot(line):
+            return
+        dated = line.as_row() | {"date": date(self._start.epoch_unix_ns, line.seconds)}
+        self.buffer.add_line(self._model.line(dated))
+        self._on_row()
+
+    def _is_about_boot(self, line: Line) -> bool:
+        """Whether a line is about the cluster's own start, which includes the installation of its first addons."""
+        booted_seconds = self._cluster.booted_ns / 1e9
+        if line.seconds < booted_seconds:
+            return True
+        is_first = not self.buffer.lines.rows and line.seconds < booted_seconds + ADDONS_INSTALLED_SECONDS
+        return is_first and bool(line.objects) and ADDON_OBJECTS.issuperset(line.objects)
+
+
+def is_detail(record: Record) -> bool:
+    """Whether the component views show this trace record."""
+    return record.event in EVENTS
+
+
+def currently_off(cluster: SimCluster) -> list[str]:
+    """The powered-off nodes, and the control plane components and container runtimes that are not running."""
+    nodes_off = [node.name for node in cluster.nodes if cluster.sim.network.is_down(node.name)]
+    hosts_on = [CONTROL_PLANE, *(node.name for node in cluster.nodes if node.name not in nodes_off)]
+    processes_off = [
+        name
+        for host in hosts_on
+        for name, process in cluster.faults.hosts[host].processes.items()
+        if not process.is_running
+    ]
+    return nodes_off + processes_off
+
+
+def off_before(records: Iterable[Record], off_now: Iterable[str]) -> list[str]:
+    """The targets that were off before some records, derived from the current state and the recorded faults."""
+    # The first fault of a target determines its earlier state. A target without a fault has not changed.
+    was_off: dict[str, bool] = {}
+    for record in records:
+        if record.event == FAULT and record.fields["verb"] in POWER:
+            was_off.setdefault(record.fields["name"], POWER[record.fields["verb"]])
+    for name in off_now:
+        was_off.setdefault(name, True)
+    return sorted(name for name, is_off in was_off.items() if is_off)
