@@ -102,7 +102,7 @@ class WatchCache:
         """Processes etcd's watch until cancelled. If etcd ends the watch, terminates all watchers and relists."""
         while True:
             try:
-                assert self._watch is not None, "fill() comes before run()"
+                assert self._watch is not None, "list_and_watch() comes before run()"
                 # Fast path: etcd calls `_process_response` directly, so this task is not woken for every write.
                 # `push_to` returns when a response has to be read with `next`, such as the end of the watch.
                 await self._watch.push_to(self._process_response)

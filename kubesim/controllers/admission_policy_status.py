@@ -7,7 +7,7 @@ Upstream: pkg/controller/validatingadmissionpolicystatus.
 
 from __future__ import annotations
 
-from kubesim.api.errors import ConflictError, InternalError, NotFoundError
+from kubesim.api.errors import ConflictError, NotFoundError
 from kubesim.api.meta import with_fields
 from kubesim.api.resources import VALIDATING_POLICIES
 from kubesim.controllers.controller import Controller, ControllerContext
@@ -36,10 +36,7 @@ class ValidatingAdmissionPolicyStatusController(Controller):
         generation = policy.metadata.generation
         if generation <= (policy.object.get("status") or {}).get("observedGeneration", 0):
             return
-        try:
-            warnings = self._check(policy.object)
-        except InternalError:
-            return  # The optional CEL dependency is not installed.
+        warnings = self._check(policy.object)
         checked = {"expressionWarnings": warnings} if warnings else {}
         status = {**(policy.object.get("status") or {}), "observedGeneration": generation, "typeChecking": checked}
         try:

@@ -94,11 +94,6 @@ class Storage:
         last = msgspec.msgpack.decode(self._requests[-1], type=Entry).unix_ns if self._requests else 0
         return max(last, self._header.unix_ns)
 
-    @property
-    def log_bytes(self) -> int:
-        """The size of the current WAL file."""
-        return self._log.size
-
     def restore(self, machine: StateMachine) -> None:
         """Loads the snapshot into an empty state machine and replays the WAL."""
         header = self._header

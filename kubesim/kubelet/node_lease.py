@@ -50,11 +50,15 @@ class NodeLease:
         await self._sync()
         await asyncio.sleep(RENEW_SECONDS * self._random.random())
         period_seconds = RENEW_SECONDS * (1 + JITTER * self._random.random())
+        while True:
+            await self._send_heartbeat()  # Calls `_sync`, and lets the simulator skip renewals in an idle cluster.
+            await self._loop.sleep_period(period_seconds)
+
+    async def _send_heartbeat(self) -> None:
+        """Renews the Lease. A renewal that succeeds leaves the cluster idle; one that fails counts as activity."""
         with as_heartbeat():
-            while True:
-                if not await self._sync():  # A failed renewal must not be skipped like a heartbeat.
-                    self._loop.idle.note_activity()
-                await self._loop.sleep_period(period_seconds)
+            if not await self._sync():
+                self._loop.idle.note_activity()
 
     async def _sync(self) -> bool:
         """Sends one heartbeat, and returns whether that succeeded. Fetches or creates the Lease if none is cached."""

@@ -37,7 +37,6 @@ REQUEST_SECONDS = 60.0
 WATCH_GRACE_SECONDS = 30.0  # A server that has not ended a watch this long after its timeout is unreachable.
 RETRIES_MAX = 10
 RETRY_SECONDS_MAX = 30
-ANSWER_BYTES_MAX = 1 << 30
 
 OnReachable = Callable[[TransportError | None], None]
 

@@ -115,10 +115,16 @@ class NodeLifecycleController(Controller):
         while True:
             with because("timer node-lifecycle/monitor"):
                 await self._monitor_node_health()
-            if await self.sim.loop.sleep_period(MONITOR_PERIOD_SECONDS, self._is_idle):
-                for health in self._health.values():  # Their heartbeats were skipped together with these checks.
-                    if not health.is_unreachable:
-                        health.probe_ns = self.sim.loop.now_ns
+            await self._sleep_until_next_check()  # Sleeps for 5 s, unless the simulator skips idle time.
+
+    async def _sleep_until_next_check(self) -> None:
+        """Sleeps for one period. Upstream has no counterpart to the rest, which supports skipping idle time."""
+        were_checks_skipped = await self.sim.loop.sleep_period(MONITOR_PERIOD_SECONDS, self._is_idle)
+        if were_checks_skipped:
+            # The heartbeats of healthy nodes were skipped too. They must not count as missed.
+            for health in self._health.values():
+                if not health.is_unreachable:
+                    health.probe_ns = self.sim.loop.now_ns
 
     def _is_idle(self) -> bool:
         """Whether every node is marked as unreachable, or has sent a heartbeat since the last possible fault."""

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import base64
 import math
 from datetime import UTC, datetime, timedelta
 from typing import Any
@@ -117,11 +116,6 @@ def to_timestamp(value: Any) -> datetime:
 def to_duration(value: Any) -> timedelta:
     """Converts a string such as `1h30m` to a duration."""
     return parse_duration(value) if isinstance(value, str) else value
-
-
-def encode_base64(value: bytes) -> str:
-    """Encodes bytes as base64, as in JSON."""
-    return base64.b64encode(value).decode()
 
 
 def _type(value: Any) -> Type:
