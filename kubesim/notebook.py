@@ -28,7 +28,7 @@ from kubesim.cluster import SimCluster
 from kubesim.extras import install_instruction
 from kubesim.history.answer_text import sections_of
 from kubesim.history.narration.events import Line
-from kubesim.history.narration.words import clock
+from kubesim.history.narration.formats import clock
 from kubesim.history.recording import Change, RecordingWriter
 from kubesim.history.recording.writer import decode_lines
 from kubesim.history.web import report_of

@@ -12,7 +12,7 @@ from rich.text import Text
 from kubesim.cli.terminal import Terminal
 from kubesim.history.compare.pair import step_words
 from kubesim.history.compare.runs import Item, Report, by_reason
-from kubesim.history.narration.words import number
+from kubesim.history.narration.formats import number
 
 STYLES = {
     "same": "green", "later": "yellow", "earlier": "yellow", "different": "bold red", "missing": "bold red",

@@ -8,7 +8,7 @@ from collections.abc import Iterator, Sequence
 import click
 
 from kubesim.cli.visible import visible
-from kubesim.history.narration.words import clock
+from kubesim.history.narration.formats import clock
 from kubesim.labs.results import Failure, ScoreRow, StageResult, TimelineLine
 
 COLORS = {"fault": "red", "warning": "yellow", "request": "cyan"}

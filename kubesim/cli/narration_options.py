@@ -31,7 +31,7 @@ def line_printer(output: str, *, of_day: bool) -> Callable[[Fields], None]:
         return lambda told: click.echo(orjson.dumps(told))
     from kubesim.cli.timeline import Timeline
     from kubesim.history.narration.events import Line
-    from kubesim.history.narration.words import clock
+    from kubesim.history.narration.formats import clock
 
     dates: dict[float, str] = {}
     timeline = Timeline(sys.stdout, time_of=dates.__getitem__ if of_day else clock)

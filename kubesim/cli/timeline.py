@@ -12,7 +12,7 @@ from rich.text import Text
 from kubesim.cli.terminal import Terminal, prose_width, wrapped
 from kubesim.cli.visible import visible
 from kubesim.history.narration.events import Line
-from kubesim.history.narration.words import clock
+from kubesim.history.narration.formats import clock
 from kubesim.sim import Clock
 from kubesim.sim.clock import wall_seconds
 

@@ -13,7 +13,7 @@ from textual.widgets import OptionList, Static
 from textual.widgets.option_list import Option
 
 from kubesim.cli.top.signs import SIGNS, joined, plain, sign
-from kubesim.history.narration.words import number
+from kubesim.history.narration.formats import number
 from kubesim.history.picture import SIGN_WORDS, Node, Picture, Pod, clock_of, short
 
 PROCESSES = ("controller-manager", "scheduler")

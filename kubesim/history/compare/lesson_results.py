@@ -9,7 +9,7 @@ import msgspec
 
 from kubesim.api.stored import Object
 from kubesim.history.compare.runs import Report, as_object
-from kubesim.history.narration.words import number
+from kubesim.history.narration.formats import number
 
 Status = Literal["agrees", "explained", "differs", "skipped", "not run"]
 COUNTED = {

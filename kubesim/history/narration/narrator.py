@@ -19,8 +19,9 @@ from kubesim.api.stored import Object, Stored
 from kubesim.client.balanced import MOVED
 from kubesim.history.narration.causes import EVICTING, MEMORY_MAX, MONITOR, RecentChanges, is_command
 from kubesim.history.narration.events import TYPE_OF_STYLE, Fact, Line, What, values
+from kubesim.history.narration.formats import clock
 from kubesim.history.narration.line_grouping import Group, LineGrouping
-from kubesim.history.narration.words import clock, format_line, headline, subject
+from kubesim.history.narration.words import format_line, headline, subject
 from kubesim.history.recording import Change
 from kubesim.history.recording.moments import FAULT, PROGRAM, STEP, Heartbeat, Moment, Row, Write, recorded
 from kubesim.sim import NANOSECONDS_PER_SECOND, Origin, Record, Simulation, Trace

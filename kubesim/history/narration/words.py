@@ -1,17 +1,14 @@
 """Turns narration events into English sentences. All of the narrator's wording is in this module.
 
-In a template, `{node}` is a value and `{count:s}` is the "s" of its plural. `<…>` is omitted unless all its values are
-present; `{flag:?}` only tests for presence. `[is|are|was|were]` lists the singular and plural forms in the present and
-past tense; with three forms, the past tense has only one.
+A line has an actor, a sentence (subject, predicate and details) and a cause. The tables come first, followed by the
+functions that combine their entries. `template.py` explains the markup.
 """
 
 from __future__ import annotations
 
-import re
 from collections import Counter
-from collections.abc import Callable, Hashable, Iterable, Sequence
-from datetime import timedelta
-from functools import cache, partial
+from collections.abc import Hashable, Iterable, Sequence
+from functools import partial
 from typing import Any, TypeVar
 
 from kubesim.history.decision_text import describe_decision
@@ -19,17 +16,16 @@ from kubesim.history.narration.events import (
     COUNTS,
     INCIDENTAL,
     TALLIED,
-    Because,
     Event,
     Fact,
     FactPattern,
     Reason,
-    Values,
     What,
     Why,
     values,
 )
-from kubesim.sim.clock import DURATION_SECONDS_MAX, UNIX_EPOCH
+from kubesim.history.narration.template import fill_template
+from kubesim.sim import DecisionRecord
 
 Item = TypeVar("Item", bound=Hashable)
 
@@ -38,6 +34,8 @@ BECOMES = "[is|are|became]"
 HAS = "[has|have|had]"
 GOT = "[has|have|got]"
 ITS = "[its|their]"
+
+# What happened, by type of fact. The subject precedes it: "Pod web-1" + "is bound".
 PREDICATES: dict[str, str] = {
     What.CREATED: IS + " created",
     What.DELETED: IS + " deleted",
@@ -87,6 +85,8 @@ PREDICATES: dict[str, str] = {
     What.CLIENT_MOVED: "gets no response from {old} and fails over to {new}",
     What.REQUEST_REFUSED: "was denied: {verb} {resource}",
 }
+
+# What follows the predicate: "to node-1". Facts with different details can share a line.
 DETAILS: dict[str, str] = {
     What.CREATED: "with {replicas} replica{replicas:s}",
     What.FOUND: "with {replicas} replica{replicas:s}",
@@ -99,6 +99,8 @@ DETAILS: dict[str, str] = {
     What.PODS_COUNTED: "<{ready} of {wanted} Pods ready><{made} of {wanted} Pods><no Pods left{is_empty:?}>",
     What.ENDPOINTS_COUNTED: "{ready} ready endpoint{ready:s}",
 }
+
+# Causes that are not changes of objects.
 REASONS: dict[str, str] = {
     Why.QUOTED: "{text}",
     Why.TIMER: "after the timer {timer} has expired",
@@ -114,6 +116,8 @@ REASONS: dict[str, str] = {
     Why.PULL_SUCCEEDED: ITS + " image pull succeeded",
     Why.CONFIGURATION_READ: ITS + " configuration became available",
 }
+
+# Replace the general wording of `Why.TIMER` for these timers.
 TIMERS = {
     "kubelet/readiness-probe": "after a readiness probe",
     "kubelet/liveness-probe": "after a liveness probe",
@@ -129,32 +133,35 @@ TIMERS = {
     "horizontal-pod-autoscaler": "in a run of the HPA controller (every 15 s)",
     "ttl-after-finished-controller": "after " + ITS + " ttlSecondsAfterFinished has expired",
 }
+
+# Fault verbs in the past tense.
 FAULTS = {
     "stop": "was stopped", "crash": "crashed", "pause": "was paused", "partition": "was partitioned",
     "hold": "had its messages held back", "drop": "lost messages", "slow": "was slow",
 }  # fmt: skip
+
 # Page headlines. They replace a raw condition, taint or fault verb with a full sentence.
-_turn = partial(FactPattern, "", What.CONDITION_CHANGED)
+_condition = partial(FactPattern, "", What.CONDITION_CHANGED)
 HEADLINES: dict[FactPattern, str] = {
-    _turn(reason="NewReplicaSetAvailable"): "{who} [is|are] rolled out.",
-    _turn(reason="ProgressDeadlineExceeded"): "The rollout of {who} is stuck.",
-    _turn(reason="DeploymentPaused"): "The rollout of {who} is paused.",
-    _turn(reason="DeploymentResumed"): "The rollout of {who} is resumed.",
-    _turn(type="Ready", status="Unknown"): "The control plane marks {who} as unreachable.",
-    _turn(type="Ready", status="False"): "{who} [is|are] NotReady and cannot run Pods.",
-    _turn(type="Ready", status="True"): "{who} [is|are] Ready.",
-    _turn(type="MemoryPressure", status="True"): "{who} [is|are] under memory pressure.",
-    _turn(type="MemoryPressure", status="False"): "{who} [is|are] no longer under memory pressure.",
-    _turn(type="DiskPressure", status="True"): "{who} [is|are] under disk pressure.",
-    _turn(type="DiskPressure", status="False"): "{who} [is|are] no longer under disk pressure.",
-    _turn(type="DisruptionTarget", status="True"): "{who} [is|are] about to be terminated.",
-    _turn(type="SuccessCriteriaMet", status="True"): "{who} [has|have] met [its|their] success criteria.",
-    _turn(type="Complete", status="True"): "{who} [is|are] complete.",
-    _turn(type="FailureTarget", status="True"): "{who} [is|are] about to fail.",
-    _turn(type="Failed", status="True"): "{who} [has|have] failed.",
-    _turn(type="ScalingLimited", status="True"): "{who} [is|are] at a scaling limit.",
-    _turn(type="ScalingActive", status="False"): "{who} cannot scale.",
-    _turn(reason="ScaleDownStabilized"): "{who} [waits|wait] before scaling down.",
+    _condition(reason="NewReplicaSetAvailable"): "{who} [is|are] rolled out.",
+    _condition(reason="ProgressDeadlineExceeded"): "The rollout of {who} is stuck.",
+    _condition(reason="DeploymentPaused"): "The rollout of {who} is paused.",
+    _condition(reason="DeploymentResumed"): "The rollout of {who} is resumed.",
+    _condition(type="Ready", status="Unknown"): "The control plane marks {who} as unreachable.",
+    _condition(type="Ready", status="False"): "{who} [is|are] NotReady and cannot run Pods.",
+    _condition(type="Ready", status="True"): "{who} [is|are] Ready.",
+    _condition(type="MemoryPressure", status="True"): "{who} [is|are] under memory pressure.",
+    _condition(type="MemoryPressure", status="False"): "{who} [is|are] no longer under memory pressure.",
+    _condition(type="DiskPressure", status="True"): "{who} [is|are] under disk pressure.",
+    _condition(type="DiskPressure", status="False"): "{who} [is|are] no longer under disk pressure.",
+    _condition(type="DisruptionTarget", status="True"): "{who} [is|are] about to be terminated.",
+    _condition(type="SuccessCriteriaMet", status="True"): "{who} [has|have] met [its|their] success criteria.",
+    _condition(type="Complete", status="True"): "{who} [is|are] complete.",
+    _condition(type="FailureTarget", status="True"): "{who} [is|are] about to fail.",
+    _condition(type="Failed", status="True"): "{who} [has|have] failed.",
+    _condition(type="ScalingLimited", status="True"): "{who} [is|are] at a scaling limit.",
+    _condition(type="ScalingActive", status="False"): "{who} cannot scale.",
+    _condition(reason="ScaleDownStabilized"): "{who} [waits|wait] before scaling down.",
     FactPattern("", What.NODE_TAINTED, effect="NoSchedule"): "A NoSchedule taint keeps new Pods off {who}.",
     FactPattern("", What.NODE_TAINTED, effect="NoExecute"): "A NoExecute taint evicts Pods from {who}.",
     FactPattern("", What.REPORTED, reason="FailedScheduling"): "{who} cannot be scheduled.",
@@ -173,32 +180,28 @@ HEADLINES: dict[FactPattern, str] = {
 }
 
 NAMES_SHOWN_MAX = 3
-AFFIX_LENGTH_MIN = 8
-FORMS = re.compile(r"\[(.*?)\]")
-OPTIONAL = re.compile(r"<(.*?)>")
-VALUE = re.compile(r"\{(\w+):?(.*?)\}")
+SHARED_PREFIX_LENGTH_MIN = 8  # A shorter prefix is not abbreviated.
 
 
 def describe_events(events: Sequence[Event]) -> tuple[str, str, str]:
-    """Returns the actor, text and cause of the line for events of the same shape."""
+    """Returns the actor, sentence and cause of the line for events of the same shape."""
     facts = [event.fact for event in events]
-    actors = distinct(event.actor for event in events)
-    actor = actors[0] if len(actors) == 1 else f"{len(actors)} {actors[0].partition('/')[0]}s"
-    return actor, _sentence(facts, _merged_details(facts)), _cause(events)
+    return _describe_actors(events), _sentence(facts, _describe_details(facts)), _describe_cause(events)
 
 
 def headline(*facts: Fact) -> str:
     """Describes equal facts in a plain-language sentence; "" if their line needs no headline."""
-    template = next((text for like, text in HEADLINES.items() if like.matches(facts[0])), "")
-    names = distinct(fact.name for fact in facts)
-    return template and fill_template(
-        template, (*facts[0].values, ("who", subject(facts[0].kind, names))), is_many=len(names) > 1
-    )
+    first = facts[0]
+    template = next((text for pattern, text in HEADLINES.items() if pattern.matches(first)), None)
+    if template is None:
+        return ""
+    names = _object_names(facts)
+    return fill_template(template, (*first.values, ("who", subject(first.kind, names))), is_many=len(names) > 1)
 
 
 def text_of(fact: Fact) -> str:
-    """`is bound to node-1`: one fact without its subject."""
-    return f"{fill_template(PREDICATES[fact.what], fact.values)} {_merged_details([fact])}".rstrip()
+    """Describes one fact without its subject: `is bound to node-1`."""
+    return f"{fill_template(PREDICATES[fact.what], fact.values)} {_describe_details([fact])}".rstrip()
 
 
 def format_line(what: What, /, *, is_many: bool = False, **given: Any) -> str:
@@ -207,157 +210,128 @@ def format_line(what: What, /, *, is_many: bool = False, **given: Any) -> str:
 
 
 def describe_in_past_tense(facts: Sequence[Fact]) -> str:
-    """`Pods web-1 and web-2 were deleted`: equal facts in the past tense, without a full stop."""
-    return _sentence(facts, "" if facts[0].what in INCIDENTAL else _merged_details(facts), is_past=True)
+    """Describes equal facts in the past tense, without a full stop: `Pods web-1 and web-2 were deleted`."""
+    details = "" if facts[0].what in INCIDENTAL else _describe_details(facts)
+    return _sentence(facts, details, is_past=True)
 
 
 def describe_reasons(reasons: Iterable[Reason], *, is_many: bool = False) -> str:
-    """`its container app exited with code 1`."""
-    return " and ".join(
-        fill_template(TIMERS.get(dict(each.values).get("timer", ""), REASONS[each.why]), each.values, is_many=is_many)
-        for each in reasons
-    )
+    """Describes causes that are not changes of objects: `its container app exited with code 1`."""
+    texts = []
+    for reason in reasons:
+        timer = dict(reason.values).get("timer", "")
+        texts.append(fill_template(TIMERS.get(timer, REASONS[reason.why]), reason.values, is_many=is_many))
+    return " and ".join(texts)
 
 
 def describe_fault(verb: str) -> str:
-    """`was stopped`."""
+    """Describes a fault in the past tense: `was stopped`."""
     return FAULTS.get(verb, f"had the fault {verb}")
 
 
-def _sentence(facts: Sequence[Fact], details: str, *, as_it: bool = False, is_past: bool = False) -> str:
-    first = facts[0]
-    names = distinct(fact.name for fact in facts)
-    who = ("it" if len(names) == 1 else "they") if as_it else subject(first.kind, names)
-    predicate = fill_template(PREDICATES[first.what], first.values, is_many=len(names) > 1, is_past=is_past)
-    return f"{who} {predicate} {details}".rstrip()
-
-
-def _merged_details(facts: Sequence[Fact]) -> str:
-    what = facts[0].what
-    counts = Counter(fact.details for fact in facts)
-    details = facts[-1].details if len(counts) == 1 or what in COUNTS else ()
-    if len(counts) > 1 and what in TALLIED:
-        tally = [f"{each[0][1]}{f' ({count})' * (len(counts) < len(facts))}" for each, count in sorted(counts.items())]
-        details = ((facts[0].details[0][0], join_with_and(tally)),)
-    return fill_template(DETAILS[what], details) if details else ""
-
-
-def _cause(events: Sequence[Event]) -> str:
-    """Describes the decision behind the events, or else what preceded them, with a pronoun for the same objects."""
-    first = events[0]
-    if first.because.decision is not None:
-        brief = describe_decision(first.because.decision).brief
-        others = {each.number: each for event in events if (each := event.because.decision) is not None}
-        is_shared = all(describe_decision(each).brief == brief for each in others.values())
-        return brief if is_shared else f"for example, {brief}"
-    names = distinct(event.fact.name for event in events)
-    facts = distinct(fact for event in events for fact in event.because.facts)
-    if not facts:
-        return describe_reasons(first.because.reasons, is_many=len(names) > 1)
-    is_its_own = facts[0].kind == first.fact.kind and names == distinct(fact.name for fact in facts)
-    unlike = list({fact.details: fact for fact in facts}.values())
-    is_short = facts[0].what in INCIDENTAL or (facts[0].what in TALLIED and len(unlike) > 1)
-    return _after(first.because) + _sentence(facts, "" if is_short else _merged_details(unlike), as_it=is_its_own)
-
-
-def _after(because: Because) -> str:
-    return f"{because.delay:.1f} s after " if because.delay else "after "
-
-
-def fill_template(template: str, given: Values, *, is_many: bool = False, is_past: bool = False) -> str:
-    """Fills in a template. Values are inserted last, so that a user's text is never interpreted as markup."""
-    known = dict(given)
-    chosen = _chosen(template, tuple(known), 2 * is_past + is_many)
-    return VALUE.sub(lambda found: _written(known.get(found[1], ""), found[2]), chosen)
-
-
-@cache
-def _chosen(template: str, names: tuple[str, ...], form: int) -> str:
-    def one_form(found: re.Match[str]) -> str:
-        forms = found[1].split("|")
-        return forms[form % 2 if len(forms) == 2 else min(form, len(forms) - 1)]
-
-    kept = OPTIONAL.sub(lambda found: found[1] * all(name in names for name, _ in VALUE.findall(found[1])), template)
-    return FORMS.sub(one_form, kept)
-
-
-def _written(value: Any, how: str) -> str:
-    if how == "duration":  # `2m40s` becomes `2 m 40 s`.
-        return re.sub(r"(\d)([a-z]+)", r"\1 \2 ", value).removesuffix(" 0 s ").strip()
-    return "" if how == "?" else "s" * (value != 1) if how == "s" else format(value, how)
-
-
 def subject(kind: str, names: list[str]) -> str:
-    """`Pod a`, `Pods web-7887448d46-a1b2c and …-d3e4f`, `8 Pods web-7887448d46-…`."""
+    """Names some objects: `Pod a`, `Pods web-7887448d46-a1b2c and …-d3e4f`, `8 Pods web-7887448d46-…`."""
     if len(names) == 1:
         return f"{kind} {names[0]}"
-    kinds = plural_of(kind)
+    kinds = _plural_of(kind)
     prefix = names[0].rpartition("-")[0] + "-"
-    is_common = len(prefix) >= AFFIX_LENGTH_MIN and all(name.startswith(prefix) for name in names)
+    shares_prefix = len(prefix) >= SHARED_PREFIX_LENGTH_MIN and all(name.startswith(prefix) for name in names)
     if len(names) <= NAMES_SHOWN_MAX:
-        others = [f"…-{name.removeprefix(prefix)}" if is_common else name for name in names[1:]]
-        return f"{kinds} {join_with_and([names[0], *others])}"
-    if is_common:
+        others = [f"…-{name.removeprefix(prefix)}" if shares_prefix else name for name in names[1:]]
+        return f"{kinds} {_join_with_and([names[0], *others])}"
+    if shares_prefix:
         return f"{len(names)} {kinds} {prefix}…"
     return f"{len(names)} {kinds}"
 
 
-def plural_of(kind: str) -> str:
+def _describe_actors(events: Sequence[Event]) -> str:
+    """The only actor, such as `kubelet/node-1`, or a count, such as `3 kubelets`."""
+    actors = _distinct(event.actor for event in events)
+    if len(actors) == 1:
+        return actors[0]
+    component = actors[0].partition("/")[0]
+    return f"{len(actors)} {component}s"
+
+
+def _sentence(facts: Sequence[Fact], details: str, *, use_pronoun: bool = False, is_past: bool = False) -> str:
+    first = facts[0]
+    names = _object_names(facts)
+    is_many = len(names) > 1
+    pronoun = "they" if is_many else "it"
+    who = pronoun if use_pronoun else subject(first.kind, names)
+    predicate = fill_template(PREDICATES[first.what], first.values, is_many=is_many, is_past=is_past)
+    return f"{who} {predicate} {details}".rstrip()
+
+
+def _describe_details(facts: Sequence[Fact]) -> str:
+    """Merges the details of facts that share a line. Details that differ are omitted unless their type has a rule."""
+    what = facts[0].what
+    are_equal = len({fact.details for fact in facts}) == 1
+    if not are_equal and what in TALLIED:
+        return _tally_details(facts)
+    if (are_equal or what in COUNTS) and facts[-1].details:
+        return fill_template(DETAILS[what], facts[-1].details)
+    return ""
+
+
+def _tally_details(facts: Sequence[Fact]) -> str:
+    """Lists the values of the facts' only detail, with counts if one repeats: `to node-1 (2) and node-2 (1)`."""
+    detail_name = facts[0].details[0][0]
+    counts = Counter(fact.details[0][1] for fact in facts)
+    has_repeats = len(counts) < len(facts)
+    entries = [f"{value} ({count})" if has_repeats else f"{value}" for value, count in sorted(counts.items())]
+    return fill_template(DETAILS[facts[0].what], ((detail_name, _join_with_and(entries)),))
+
+
+def _describe_cause(events: Sequence[Event]) -> str:
+    """Describes the decision behind the events, or else the facts that triggered them, or else their reasons."""
+    because = events[0].because
+    if because.decision is not None:
+        return _describe_decisions(because.decision, events)
+    names = _object_names(event.fact for event in events)
+    triggers = _distinct(fact for event in events for fact in event.because.facts)
+    if not triggers:
+        return describe_reasons(because.reasons, is_many=len(names) > 1)
+    are_same_objects = triggers[0].kind == events[0].fact.kind and names == _object_names(triggers)
+    sentence = _sentence(triggers, _describe_trigger_details(triggers), use_pronoun=are_same_objects)
+    return f"{because.delay:.1f} s after {sentence}" if because.delay else f"after {sentence}"
+
+
+def _describe_decisions(first: DecisionRecord, events: Sequence[Event]) -> str:
+    """Describes the first decision, and marks it as an example if another event's decision has a different text."""
+    brief = describe_decision(first).brief
+    by_number = {decision.number: decision for event in events if (decision := event.because.decision) is not None}
+    applies_to_all = all(describe_decision(decision).brief == brief for decision in by_number.values())
+    return brief if applies_to_all else f"for example, {brief}"
+
+
+def _describe_trigger_details(triggers: Sequence[Fact]) -> str:
+    """The details of the facts in a cause. To keep the line short, it has no incidental details and no tallies."""
+    what = triggers[0].what
+    one_per_details = list({fact.details: fact for fact in triggers}.values())
+    if what in INCIDENTAL or (what in TALLIED and len(one_per_details) > 1):
+        return ""
+    return _describe_details(one_per_details)
+
+
+def _object_names(facts: Iterable[Fact]) -> list[str]:
+    return _distinct(fact.name for fact in facts)
+
+
+def _plural_of(kind: str) -> str:
     """`Pods`, `Endpoints`, `Ingresses`, `NetworkPolicies`."""
     if kind == "Endpoints":
         return kind
-    return f"{kind[:-1]}ies" if kind.endswith("y") else f"{kind}es" if kind.endswith("s") else f"{kind}s"
+    if kind.endswith("y"):
+        return f"{kind[:-1]}ies"
+    return f"{kind}es" if kind.endswith("s") else f"{kind}s"
 
 
-def join_with_and(words: list[str]) -> str:
+def _join_with_and(words: list[str]) -> str:
     """`a`, `a and b`, `a, b and c`."""
     return words[0] if len(words) == 1 else f"{', '.join(words[:-1])} and {words[-1]}"
 
 
-def distinct(items: Iterable[Item]) -> list[Item]:
+def _distinct(items: Iterable[Item]) -> list[Item]:
     """Removes duplicates and keeps the order."""
     return list(dict.fromkeys(items))
-
-
-def number(count: int, noun: str) -> str:
-    """`1 Pod`, `3 Pods`."""
-    return f"{count} {noun}{'' if count == 1 else 's'}"
-
-
-def format_duration(seconds: float) -> str:
-    """`45.0 s`, `5 min 20 s`, `3 h 5 min`: how long something takes."""
-    if seconds < 600:
-        return f"{seconds:.1f} s"
-    minutes, rest = divmod(round(seconds), 60)
-    return f"{minutes} min {rest} s" if minutes < 60 else f"{minutes // 60} h {minutes % 60} min"
-
-
-def span(seconds: float) -> str:
-    """`4 min 12 s`."""
-    minutes, rest_ = divmod(round(seconds), 60)
-    return " ".join(filter(None, (f"{minutes} min" * bool(minutes), f"{rest_} s" * bool(rest_ or not minutes))))
-
-
-def clock(seconds: float) -> str:
-    """`  6:02.150`: minutes, seconds and milliseconds; ` -0:08.190` is before the start.
-
-    After two hours it is `2h00m05s`.
-    """
-    milliseconds = round(seconds * 1000)
-    if seconds >= 2 * 3600:
-        hours, rest = divmod(milliseconds // 1000, 3600)
-        return f"{hours}h{rest // 60:02d}m{rest % 60:02d}s".rjust(10)
-    minutes, rest = divmod(abs(milliseconds), 60_000)
-    return f"{'-' if milliseconds < 0 else ''}{minutes}:{rest // 1000:02d}.{rest % 1000:03d}".rjust(10)
-
-
-def date(began_ns: int, seconds: float) -> str:
-    """Virtual seconds as a date in UTC, with milliseconds."""
-    seconds = min(seconds, DURATION_SECONDS_MAX)  # A deadline may be any int64.
-    moment = UNIX_EPOCH + timedelta(microseconds=began_ns // 1000 + round(seconds * 1e6))
-    return moment.isoformat(timespec="milliseconds").replace("+00:00", "Z")
-
-
-def time_of_day(began_ns: int) -> Callable[[float], str]:
-    """Returns a function that formats virtual seconds as `14:05:10`."""
-    return lambda seconds: date(began_ns, seconds)[11:19]

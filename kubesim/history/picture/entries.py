@@ -12,7 +12,7 @@ from kubesim.api.quantity import milli
 from kubesim.api.services import TERMINAL_PHASES
 from kubesim.api.stored import Object
 from kubesim.history.narration.events import name_of
-from kubesim.history.narration.words import span
+from kubesim.history.narration.formats import span
 from kubesim.history.recording import condition
 
 TROUBLE = re.compile(r"BackOff|^Err|Error$")

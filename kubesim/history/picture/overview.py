@@ -19,8 +19,8 @@ from msgspec.structs import replace
 from kubesim.api.meta import controller_of
 from kubesim.api.stored import Object
 from kubesim.history.narration.events import What, name_of
+from kubesim.history.narration.formats import number, span
 from kubesim.history.narration.narrator import HEARTBEAT_OVERDUE_SECONDS
-from kubesim.history.narration.words import number, span
 from kubesim.history.picture.beats import are_alike, is_news
 from kubesim.history.picture.entries import (
     WHOLE,

@@ -6,7 +6,7 @@ from collections import defaultdict, deque
 from collections.abc import Mapping, Sequence
 
 from kubesim.api.wire import ADDED, DELETED
-from kubesim.history.narration.words import number
+from kubesim.history.narration.formats import number
 from kubesim.history.recording import Change, counters, facts
 from kubesim.sim import Cause
 

@@ -15,7 +15,7 @@ from typing import NamedTuple
 from kubesim.api.stored import Object
 from kubesim.history.compare.runs import Item, Report, by_reason
 from kubesim.history.narration.events import What
-from kubesim.history.narration.words import number
+from kubesim.history.narration.formats import number
 from kubesim.history.web.compared_lives import object_part
 from kubesim.history.web.report import file_of
 from kubesim.history.web.run_data import data_of

@@ -19,7 +19,7 @@ import msgspec
 
 from kubesim.api.stored import Object
 from kubesim.history.narration.events import What
-from kubesim.history.narration.words import clock, number
+from kubesim.history.narration.formats import clock, number
 from kubesim.history.picture import (
     SIGN_WORDS,
     Headline,

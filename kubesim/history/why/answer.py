@@ -17,7 +17,7 @@ from kubesim.api.stored import Object, Stored
 from kubesim.history.decision_text import short_name
 from kubesim.history.imported import Source
 from kubesim.history.narration.events import Line
-from kubesim.history.narration.words import date
+from kubesim.history.narration.formats import date
 from kubesim.history.why.blockers import BlockerSearch, autoscaler_reports
 from kubesim.history.why.changes import Chain, explain_changes, own_changes
 from kubesim.history.why.checks import eviction_check

@@ -15,8 +15,9 @@ from kubesim.api.selectors import equality_selector
 from kubesim.api.services import TERMINAL_PHASES
 from kubesim.api.stored import Object, Stored
 from kubesim.history.decision_text import format_list, short_name
+from kubesim.history.narration.formats import number
 from kubesim.history.narration.meaning import STARTING, termination_reasons
-from kubesim.history.narration.words import describe_reasons, number
+from kubesim.history.narration.words import describe_reasons
 from kubesim.history.why.outages import CONTROLLER_MANAGER, SCHEDULER, node_outage, outage
 from kubesim.history.why.past import History
 from kubesim.history.why.standing import Standing, is_unobserved

@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping
 
 from kubesim.api.stored import Object, Stored
 from kubesim.history.imported import Source
-from kubesim.history.narration.words import number
+from kubesim.history.narration.formats import number
 from kubesim.history.recording import condition
 from kubesim.history.why.past import History
 

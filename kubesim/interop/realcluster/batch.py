@@ -15,7 +15,7 @@ import msgspec
 from kubesim.client.kubeconfig import Access
 from kubesim.cluster import NotReachedError
 from kubesim.history.narration.events import What
-from kubesim.history.narration.words import number
+from kubesim.history.narration.formats import number
 from kubesim.interop.realcluster.errors import RealClusterError, UnsuitableClusterError
 from kubesim.interop.realcluster.session import Options, Session
 from kubesim.lessons.scenario import Line, Loaded, ScenarioError

@@ -13,7 +13,7 @@ import msgspec
 
 from kubesim.api.quantity import milli
 from kubesim.api.resources import BY_KIND, NAMESPACES, Resource, find_resource
-from kubesim.history.narration.words import number
+from kubesim.history.narration.formats import number
 from kubesim.history.picture import total_requests
 from kubesim.interop.realcluster.drivers import Driver, Operation, operations
 from kubesim.interop.realcluster.drivers.choosing import CONTAINERS

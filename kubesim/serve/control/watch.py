@@ -14,8 +14,8 @@ from typing import Any
 from kubesim.api.errors import BadRequestError
 from kubesim.cluster import SimCluster
 from kubesim.history.narration.events import Line
+from kubesim.history.narration.formats import time_of_day
 from kubesim.history.narration.narrator import DETAIL_LEVELS, Narrator
-from kubesim.history.narration.words import time_of_day
 from kubesim.history.recording.moments import Heartbeat, follow
 from kubesim.history.why.answer import line_as_data
 from kubesim.history.why.upcoming import heartbeats

@@ -16,7 +16,7 @@ from typing import Any
 from kubesim.api.errors import BadRequestError, NotFoundError
 from kubesim.api.resources import PODS, Resource, find_resource
 from kubesim.cluster import SimCluster
-from kubesim.history.narration.words import date
+from kubesim.history.narration.formats import date
 from kubesim.history.why import ClusterHistory, History, why
 from kubesim.history.why.answer import as_data, awaited_as_data
 from kubesim.history.why.refusal import why_refused

@@ -11,8 +11,8 @@ import orjson
 
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
+from kubesim.history.narration.formats import date, time_of_day
 from kubesim.history.narration.narrator import narrate_moments
-from kubesim.history.narration.words import date, time_of_day
 from kubesim.history.stored_past import StoredHistory
 from kubesim.serve.profiles.profile import Profile, write_atomically
 from kubesim.sim.blocking_work import off_loop

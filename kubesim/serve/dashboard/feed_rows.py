@@ -11,8 +11,8 @@ from kubesim.api.resources import LEASES
 from kubesim.api.stored import Object
 from kubesim.cluster import CONTROL_PLANE, SimCluster
 from kubesim.history.narration.events import Line, name_of
+from kubesim.history.narration.formats import date, time_of_day
 from kubesim.history.narration.narrator import HEARTBEAT_OVERDUE_SECONDS, Narrator, last_monitor_run_ns
-from kubesim.history.narration.words import date, time_of_day
 from kubesim.history.picture import POWER
 from kubesim.history.picture.view_model import EVENTS, Detail, ViewModel, in_order, position_of
 from kubesim.history.recording import RECORDED
