@@ -1,9 +1,9 @@
-"""A simulated nginx: parses its configuration and serves requests accordingly.
+"""A simulated nginx: serves requests according to its configuration, which `nginx_config.py` parses.
 
 Supported directives: `listen` (also with `ssl`), `ssl_certificate`, `server_name`, `root`, `alias`, `index`,
 `location`, `return`, `try_files`, `proxy_pass`, `add_header`, `default_type` and `include`. Others are ignored. A
 syntax error or a missing certificate makes nginx exit.
-Upstream: ngx_conf_file.c, ngx_http_core_module.c, ngx_http_ssl_module.c.
+Upstream: ngx_http_core_module.c, ngx_http_ssl_module.c.
 Not supported: `rewrite`, `if`, load balancing in `upstream` (the first server is used), caches, client certificates.
 """
 
@@ -12,18 +12,20 @@ from __future__ import annotations
 import posixpath
 import re
 from collections.abc import Iterator, Mapping, Sequence
-from functools import lru_cache
 from typing import NamedTuple
 
 from kubesim.api.regexp import PatternError
-from kubesim.api.regexp.limited import LimitedMatcher, matching_names
+from kubesim.api.regexp.limited import LimitedMatcher
 from kubesim.api.regexp.searcher import TooComplexError
 from kubesim.containers.http_message import HttpAnswer, HttpRequest
+from kubesim.containers.nginx_config import PREFIX, ConfigurationError, ConfigurationReader, Directive
 from kubesim.containers.web_servers import NGINX_ERROR, NGINX_PAGE, REASONS, TYPES, Readable, Tls
 
-MAIN = "/etc/nginx/nginx.conf"
-FOLDER = "/etc/nginx/conf.d"
-ROOT = "/usr/share/nginx/html"
+MAIN_CONFIG = "/etc/nginx/nginx.conf"
+SITES_DIRECTORY = "/etc/nginx/conf.d"
+TEMPLATES_DIRECTORY = "/etc/nginx/templates"  # The entrypoint expands these and writes them to SITES_DIRECTORY.
+LOG_DIRECTORY = "/var/log/nginx"
+DOCUMENT_ROOT = "/usr/share/nginx/html"
 DEFAULT_MAIN = """user  nginx;
 worker_processes  auto;
 
@@ -46,91 +48,10 @@ DEFAULT_SITE = """server {
     }
 }
 """
-TOKEN = re.compile(r"""\s+|\#[^\n]*|(\{|\}|;)|"((?:\\.|[^"\\])*)"|'((?:\\.|[^'\\])*)'|((?:\$\{\w+\}|[^\s;{}])+)""")
-BLOCKS = ("events", "http", "server", "location", "upstream", "map", "types", "if", "stream", "geo", "limit_except")
-INCLUDES_MAX = 20
-FILLED_LENGTH_MAX = 1 << 20
-SERVER = "nginx"
-LOGS = "/var/log/nginx"
-TEMPLATES = "/etc/nginx/templates"  # The entrypoint substitutes variables in these and writes them to FOLDER.
-
-
-class ConfigurationError(Exception):
-    """An invalid configuration, with nginx's error message."""
-
-
-class Directive(NamedTuple):
-    """A simple directive (`root /www;`) or a block directive (`location / { … }`)."""
-
-    words: tuple[str, ...]
-    block: tuple[Directive, ...] = ()
-    place: str = ""  # FILE:LINE, for a block.
-
-    def all(self, name: str) -> list[Directive]:
-        """The child directives with this name."""
-        return [each for each in self.block if each.words[0] == name]
-
-    def value(self, name: str, otherwise: str = "") -> str:
-        """The first argument of the last child directive with this name, or `otherwise`."""
-        found = self.all(name)
-        return found[-1].words[1] if found and len(found[-1].words) > 1 else otherwise
-
-
-@lru_cache(maxsize=256)
-def parse(text: str, path: str) -> tuple[Directive, ...]:
-    """Parses a configuration file; raises ConfigurationError if it is invalid."""
-    tokens: list[tuple[str, bool, int]] = []  # (text, whether it is punctuation, line)
-    place = 0
-    line = 1
-    while place < len(text):
-        match = TOKEN.match(text, place)
-        if match is None:
-            raise ConfigurationError(f'unexpected end of file, expecting ";" or "}}" in {path}:{line}')
-        if match[0].strip() and not match[0].startswith("#"):
-            word = match[1] or match[4] or unescape(match[2] or match[3] or "")
-            tokens.append((word, bool(match[1]), line))
-        line += match[0].count("\n")
-        place = match.end()
-    found, rest = _block(tokens, 0, path, line, is_top=True)
-    assert rest == len(tokens), "all of it was read"
-    return found
-
-
-def unescape(text: str) -> str:
-    """Resolves the escape sequences of a quoted word."""
-    return re.sub(r"\\(.)", lambda match: {"n": "\n", "t": "\t", "r": "\r"}.get(match[1], match[1]), text)
-
-
-def _block(
-    tokens: Sequence[tuple[str, bool, int]], place: int, path: str, last: int, *, is_top: bool
-) -> tuple[tuple[Directive, ...], int]:
-    found: list[Directive] = []
-    words: list[str] = []
-    while place < len(tokens):
-        text, is_sign, line = tokens[place]
-        place += 1
-        if not is_sign:
-            words.append(text)
-        elif text == "}":
-            if words or is_top:
-                raise ConfigurationError(f'unexpected "}}" in {path}:{line}')
-            return tuple(found), place
-        elif not words:
-            raise ConfigurationError(f'unexpected "{text}" in {path}:{line}')
-        elif text == "{":
-            if words[0] not in BLOCKS:
-                raise ConfigurationError(f'unexpected "{{" in {path}:{line}')
-            block, place = _block(tokens, place, path, last, is_top=False)
-            found.append(Directive(tuple(words), block, f"{path}:{line}"))
-            words = []
-        else:
-            if words[0] in ("server", "location", "http", "events") and len(words) == 1:
-                raise ConfigurationError(f'directive "{words[0]}" has no opening "{{" in {path}:{line}')
-            found.append(Directive(tuple(words)))
-            words = []
-    if words or not is_top:
-        raise ConfigurationError(f'unexpected end of file, expecting "}}" in {path}:{last}')
-    return tuple(found), place
+SERVER_HEADER = "nginx"
+VARIABLE = re.compile(r"\$\{?(\w+)\}?")
+EXPANDED_LENGTH_MAX = 1 << 20
+INTERNAL_REDIRECTS_MAX = 5
 
 
 class Site(NamedTuple):
@@ -145,36 +66,31 @@ class Site(NamedTuple):
     def certificate_file(self) -> str:
         """The file with its certificates; "" if the configuration names none."""
         path = self.server.value("ssl_certificate", self.http.value("ssl_certificate"))
-        return posixpath.join("/etc/nginx", path) if path else ""
+        return posixpath.join(PREFIX, path) if path else ""
 
+    @property
+    def hides_version(self) -> bool:
+        """Whether responses omit nginx's version."""
+        return "off" in (self.http.value("server_tokens"), self.server.value("server_tokens"))
 
-def files_of_image(port: int) -> dict[str, bytes]:
-    """The image's default files, with a site on the given port."""
-    site = (DEFAULT_SITE % port).encode()
-    return {
-        f"{LOGS}/": b"",
-        "/var/cache/nginx/": b"",
-        MAIN: DEFAULT_MAIN.encode(),
-        f"{FOLDER}/default.conf": site,
-        f"{ROOT}/index.html": NGINX_PAGE.encode(),
-    }
+    def has_name(self, host: str) -> bool:
+        """Whether a `server_name` directive lists this host."""
+        return any(host in directive.words[1:] for directive in self.server.all("server_name"))
 
 
 class Nginx:
-    """One configuration, as read when nginx started."""
+    """A running nginx, with the configuration that it read at its start. Raises ConfigurationError if it is invalid."""
 
-    def __init__(self, files: Readable, version: str = "", path: str = MAIN) -> None:
-        self.texts: dict[str, str] = {}  # The content of each configuration file that was read.
-        self._name = f"nginx/{version}" if version else SERVER
+    def __init__(self, files: Readable, version: str = "", path: str = MAIN_CONFIG) -> None:
         self._files = files
-        self._included = 0
-        text = files.read(path)
-        if text is None:
-            raise ConfigurationError(f'open() "{path}" failed (2: No such file or directory)')
-        main = Directive(("main",), self._read(text.decode(errors="replace"), path))
-        servers = [(http, server) for http in main.all("http") for server in http.all("server")]
+        self._version = version
+        reader = ConfigurationReader(files)
+        main = reader.read(path)
+        self.texts = reader.texts  # The content of each configuration file, for `nginx -T`.
         self.sites = [
-            Site(server, http, tuple(_ports(server)) or (80,), tuple(_ports(server, "ssl"))) for http, server in servers
+            Site(server, http, tuple(_listen_ports(server)) or (80,), tuple(_listen_ports(server, "ssl")))
+            for http in main.all("http")
+            for server in http.all("server")
         ]
         for site in self.sites:
             if site.tls_ports:
@@ -185,26 +101,26 @@ class Nginx:
         """The ports that it listens on."""
         return tuple(dict.fromkeys(port for site in self.sites for port in site.ports))
 
-    def _read(self, text: str, path: str) -> tuple[Directive, ...]:
-        self.texts[path] = text
-        return tuple(self._with_includes(parse(text, path)))
-
-    def _with_includes(self, directives: Sequence[Directive]) -> Iterator[Directive]:
-        for each in directives:
-            if each.words[0] != "include" or len(each.words) < 2:
-                yield each._replace(block=tuple(self._with_includes(each.block)))
-                continue
-            self._included += 1
-            if self._included <= INCLUDES_MAX:
-                for path, text in self._included_files(posixpath.join("/etc/nginx", each.words[1])):
-                    yield from self._read(text, path)
-
-    def _included_files(self, pattern: str) -> Iterator[tuple[str, str]]:
-        folder, _, name = pattern.rpartition("/")
-        for each in matching_names(name, list(self._files.entries(folder))):
-            data = self._files.read(f"{folder}/{each}")
-            if data is not None:
-                yield f"{folder}/{each}", data.decode(errors="replace")
+    def answer(self, request: HttpRequest, hostname: str, port: int) -> HttpAnswer:
+        """Handles a request on a port."""
+        host = request.headers.get("host", "").partition(":")[0]
+        site = self._select_site(host, port)
+        if site is None:
+            return error_page(404)
+        variables = {
+            "hostname": hostname,
+            "host": host,
+            "request_uri": request.path,
+            "scheme": "https" if port in site.tls_ports else "http",
+            "remote_addr": request.client,
+            "server_port": str(port),
+            "request_method": request.method,
+            "server_name": site.server.value("server_name"),
+            "nginx_version": self._version,
+            **{f"http_{name.replace('-', '_')}": value for name, value in request.headers.items()},
+        }
+        response = _RequestHandler(self._files, site, request, variables).handle(request.path.partition("?")[0])
+        return response if site.hides_version else self._with_version(response)
 
     def tls(self, port: int) -> Tls | None:
         """The TLS settings of a port; None if it serves plain HTTP."""
@@ -212,162 +128,180 @@ class Nginx:
             return None
 
         def certificates(server_name: str) -> str:
-            site = self._site(server_name, port)
-            return (self._files.read(site.certificate_file) or b"").decode(errors="replace") if site is not None else ""
+            site = self._select_site(server_name, port)
+            if site is None:
+                return ""
+            return (self._files.read(site.certificate_file) or b"").decode(errors="replace")
 
-        return Tls(certificates, error(400, more="The plain HTTP request was sent to HTTPS port"))
+        return Tls(certificates, error_page(400, explanation="The plain HTTP request was sent to HTTPS port"))
+
+    def _select_site(self, host: str, port: int) -> Site | None:
+        """The server block with this name, or else the first one on the port."""
+        on_port = [site for site in self.sites if port in site.ports]
+        named = [site for site in on_port if site.has_name(host)]
+        return next(iter(named or on_port), None)
+
+    def _with_version(self, response: HttpAnswer) -> HttpAnswer:
+        """Adds the version to the Server header, and to the footer of an error page."""
+        name = f"nginx/{self._version}" if self._version else SERVER_HEADER
+        body = response.body.replace(b"<hr><center>nginx<", f"<hr><center>{name}<".encode())
+        return response._replace(headers={**response.headers, "Server": name}, body=body)
 
     def _check_certificate(self, site: Site) -> None:
         path = site.certificate_file
         if not path:
-            words = f'no "ssl_certificate" is defined for the "listen ... ssl" directive in {site.server.place}'
-            raise ConfigurationError(words)
+            message = f'no "ssl_certificate" is defined for the "listen ... ssl" directive in {site.server.position}'
+            raise ConfigurationError(message)
         data = self._files.read(path)
         if data is None:
-            words = (
+            message = (
                 f"BIO_new_file() failed (SSL: error:80000002:system library::No such file or directory:calling "
                 f"fopen({path}, r) error:10000080:BIO routines::no such file)"
             )
-            raise ConfigurationError(f'cannot load certificate "{path}": {words}')
+            raise ConfigurationError(f'cannot load certificate "{path}": {message}')
         if b"-----BEGIN" not in data:
-            words = "PEM_read_bio_X509_AUX() failed (SSL: error:0480006C:PEM routines::no start line"
-            raise ConfigurationError(f'cannot load certificate "{path}": {words}:Expecting: TRUSTED CERTIFICATE)')
-
-    def _site(self, host: str, port: int) -> Site | None:
-        """The server block with this name, or else the first one on the port."""
-        sites = [site for site in self.sites if port in site.ports]
-        named = [site for site in sites if any(host in each.words[1:] for each in site.server.all("server_name"))]
-        return next(iter(named or sites), None)
-
-    def answer(self, request: HttpRequest, hostname: str, port: int) -> HttpAnswer:
-        """Handles a request on a port."""
-        host = request.headers.get("host", "").partition(":")[0]
-        site = self._site(host, port)
-        if site is None:
-            return error(404)
-        path = request.path.partition("?")[0]
-        values = {
-            "hostname": hostname, "host": host, "uri": path, "request_uri": request.path,
-            "scheme": "https" if port in site.tls_ports else "http",
-            "remote_addr": request.client, "server_port": str(port), "request_method": request.method,
-            "server_name": site.server.value("server_name"), "nginx_version": self._name.partition("/")[2],
-            **{f"http_{name.replace('-', '_')}": value for name, value in request.headers.items()},
-        }  # fmt: skip
-        found = _RequestHandler(self._files, site, request, values).at(path)
-        if "off" in (site.http.value("server_tokens"), site.server.value("server_tokens")):
-            return found
-        body = found.body.replace(b"<hr><center>nginx<", f"<hr><center>{self._name}<".encode())
-        return found._replace(headers={**found.headers, "Server": self._name}, body=body)
+            message = "PEM_read_bio_X509_AUX() failed (SSL: error:0480006C:PEM routines::no start line"
+            raise ConfigurationError(f'cannot load certificate "{path}": {message}:Expecting: TRUSTED CERTIFICATE)')
 
 
 class _RequestHandler:
     """Handles one request to one site."""
 
-    def __init__(self, files: Readable, site: Site, request: HttpRequest, values: dict[str, str]) -> None:
+    def __init__(self, files: Readable, site: Site, request: HttpRequest, variables: dict[str, str]) -> None:
         self._files = files
         self._site = site
         self._request = request
-        self._values = values
+        self._variables = variables
+        self._scopes: list[Directive] = []  # The blocks that apply to the current path, innermost first.
 
-    def at(self, path: str, depth: int = 0) -> HttpAnswer:
-        """The response for a path."""
-        self._values["uri"] = path
+    def handle(self, path: str, redirects: int = 0) -> HttpAnswer:
+        """The response for a path. `redirects` counts the internal redirects by `try_files` that led to it."""
+        self._variables["uri"] = path
         try:
-            location = location_of(self._site.server.all("location"), path)
+            location = select_location(self._site.server.all("location"), path)
         except TooComplexError:
-            return error(500)  # As nginx does at PCRE's match limit.
-        scopes = [scope for scope in (location, self._site.server, self._site.http) if scope is not None]
-        for scope in scopes[:-1]:
-            for each in scope.all("return"):
-                return self._returned(each.words[1:], scopes)
-        if location is not None and (upstream := location.value("proxy_pass")):
-            return HttpAnswer(0, {}, b"", self._upstream(upstream, location, path))
-        if location is not None and location.all("stub_status"):
-            return HttpAnswer(200, {"Server": SERVER, "Content-Type": "text/plain"}, b"Active connections: 1 \n")
-        if self._request.method not in ("GET", "HEAD"):
-            return error(405)
-        root = next((value for scope in scopes if (value := scope.value("root"))), "html")
-        root = posixpath.join("/etc/nginx", root)
-        tries = location.all("try_files") if location is not None else []
-        for name in tries[0].words[1:-1] if tries else ():
-            tried = self._filled(name)
-            if (found := self._file(root + tried, scopes)) is not None and found.code == 200:
-                return found
-        if tries:
-            last = self._filled(tries[0].words[-1])
-            if last.startswith("="):
-                return error(int(last[1:]) if last[1:].isdigit() else 404)
-            return self.at(last, depth + 1) if depth < 5 else error(500)
-        if location is not None and (alias := location.value("alias")):
-            return self._file(alias + path[len(location.words[-1]) :], scopes) or error(404)
-        return self._file(root + path, scopes) or error(404)
+            return error_page(500)  # As nginx does at PCRE's match limit.
+        self._scopes = [scope for scope in (location, self._site.server, self._site.http) if scope is not None]
+        for scope in self._scopes[:-1]:  # `return` is not allowed in `http`.
+            if returns := scope.all("return"):
+                return self._return(returns[0].words[1:])
+        if location is not None:
+            if url := location.value("proxy_pass"):
+                return HttpAnswer(0, {}, b"", self._upstream_url(url, location, path))  # The caller forwards it.
+            if location.all("stub_status"):
+                headers = {"Server": SERVER_HEADER, "Content-Type": "text/plain"}
+                return HttpAnswer(200, headers, b"Active connections: 1 \n")
+        return self._serve_static(location, path, redirects)
 
-    def _file(self, path: str, scopes: Sequence[Directive]) -> HttpAnswer | None:
+    def _serve_static(self, location: Directive | None, path: str, redirects: int) -> HttpAnswer:
+        if self._request.method not in ("GET", "HEAD"):
+            return error_page(405)
+        root = posixpath.join(PREFIX, self._inherited_value("root", "html"))
+        file_path = root + path
+        if location is not None:
+            if try_files := location.all("try_files"):
+                return self._try_files(try_files[0], root, redirects)
+            if alias := location.value("alias"):
+                file_path = alias + path[len(location.words[-1]) :]
+        return self._serve_file(file_path) or error_page(404)
+
+    def _try_files(self, directive: Directive, root: str, redirects: int) -> HttpAnswer:
+        """Serves the first file that exists. The last argument is the fallback: `=CODE`, or a path to redirect to."""
+        for candidate in directive.words[1:-1]:
+            response = self._serve_file(root + self._expand(candidate))
+            if response is not None and response.code == 200:
+                return response
+        fallback = self._expand(directive.words[-1])
+        if fallback.startswith("="):
+            return error_page(int(fallback[1:]) if fallback[1:].isdigit() else 404)
+        if redirects >= INTERNAL_REDIRECTS_MAX:
+            return error_page(500)
+        return self.handle(fallback, redirects + 1)
+
+    def _serve_file(self, path: str) -> HttpAnswer | None:
+        """The response for a file or directory; None if it does not exist."""
         path = posixpath.normpath(path) + ("/" if path.endswith("/") else "")
         if self._files.is_directory(path.rstrip("/") or "/"):
-            if not path.endswith("/"):
-                return error(301, {"Location": f"{self._values['uri']}/"})
-            indexes = next((each.words[1:] for scope in scopes for each in scope.all("index")), ("index.html",))
-            for name in indexes:
-                if (found := self._file(path + name, scopes)) is not None:
-                    return found
-            return error(403)
+            return self._serve_directory(path)
         data = self._files.read(path)
         if data is None:
             return None
-        plain = next((value for scope in scopes if (value := scope.value("default_type"))), "text/plain")
-        return HttpAnswer(200, self._headers(scopes, TYPES.get(path.rpartition(".")[2], plain)), data)
+        content_type = TYPES.get(path.rpartition(".")[2], self._default_type())
+        return HttpAnswer(200, self._headers(content_type), data)
 
-    def _headers(self, scopes: Sequence[Directive], content_type: str) -> dict[str, str]:
-        added = next((found for scope in scopes if (found := scope.all("add_header"))), [])
-        own = {each.words[1]: self._filled(each.words[2]) for each in added if len(each.words) > 2}
-        return {"Server": SERVER, "Content-Type": content_type, **own}
+    def _serve_directory(self, path: str) -> HttpAnswer:
+        if not path.endswith("/"):
+            return error_page(301, {"Location": f"{self._variables['uri']}/"})
+        indexes = self._inherited("index")
+        for name in indexes[0].words[1:] if indexes else ("index.html",):
+            if (response := self._serve_file(path + name)) is not None:
+                return response
+        return error_page(403)
 
-    def _returned(self, words: Sequence[str], scopes: Sequence[Directive]) -> HttpAnswer:
-        code = int(words[0]) if words and words[0].isdigit() else 302
-        text = self._filled(words[-1]) if len(words) > 1 or code == 302 else ""
+    def _return(self, arguments: Sequence[str]) -> HttpAnswer:
+        """The response of `return CODE [TEXT]`, `return CODE URL` or `return URL`."""
+        code = int(arguments[0]) if arguments and arguments[0].isdigit() else 302
+        text = self._expand(arguments[-1]) if len(arguments) > 1 or code == 302 else ""
         if 300 <= code < 400:
-            return error(code, {"Location": text})
+            return error_page(code, {"Location": text})
         if not text and code != 200:
-            return error(code)
-        plain = next((value for scope in scopes if (value := scope.value("default_type"))), "text/plain")
-        return HttpAnswer(code, self._headers(scopes, plain), text.encode())
+            return error_page(code)
+        return HttpAnswer(code, self._headers(self._default_type()), text.encode())
 
-    def _upstream(self, url: str, location: Directive, path: str) -> str:
+    def _upstream_url(self, proxy_pass: str, location: Directive, path: str) -> str:
         """The URL to which the request is proxied."""
-        url = self._filled(url)
-        scheme, _, rest = url.partition("://")
-        host, slash, inside = rest.partition("/")
-        for each in self._site.http.all("upstream"):
-            if each.words[1:2] == (host,):
-                host = each.value("server", host)
+        scheme, _, rest = self._expand(proxy_pass).partition("://")
+        host, slash, base_path = rest.partition("/")
+        for upstream in self._site.http.all("upstream"):
+            if upstream.words[1:2] == (host,):
+                host = upstream.value("server", host)
         prefix = location.words[-1]
-        wanted = slash + inside + path[len(prefix) :] if slash and path.startswith(prefix) else path
-        query = self._request.path.partition("?")
-        return f"{scheme}://{host}{wanted}{query[1]}{query[2]}"
+        if slash and path.startswith(prefix):  # A path in `proxy_pass` replaces the location's prefix.
+            path = f"/{base_path}{path.removeprefix(prefix)}"
+        _, question_mark, query = self._request.path.partition("?")
+        return f"{scheme}://{host}{path}{question_mark}{query}"
 
-    def _filled(self, text: str) -> str:
+    def _headers(self, content_type: str) -> dict[str, str]:
+        headers = {"Server": SERVER_HEADER, "Content-Type": content_type}
+        for directive in self._inherited("add_header"):
+            if len(directive.words) > 2:
+                headers[directive.words[1]] = self._expand(directive.words[2])
+        return headers
+
+    def _default_type(self) -> str:
+        return self._inherited_value("default_type", "text/plain")
+
+    def _inherited(self, name: str) -> list[Directive]:
+        """The directives with this name in the innermost block that has any. They replace those of outer blocks."""
+        return next((directives for scope in self._scopes if (directives := scope.all(name))), [])
+
+    def _inherited_value(self, name: str, default: str) -> str:
+        return next((value for scope in self._scopes if (value := scope.value(name))), default)
+
+    def _expand(self, text: str) -> str:
         """Substitutes the variables in a text. Their total length is limited, since `try_files` can multiply it."""
-        value_length = FILLED_LENGTH_MAX // max(1, text.count("$"))
-        return re.sub(r"\$\{?(\w+)\}?", lambda match: self._values.get(match[1], "")[:value_length], text)
+        value_length_max = EXPANDED_LENGTH_MAX // max(1, text.count("$"))
+        return VARIABLE.sub(lambda match: self._variables.get(match[1], "")[:value_length_max], text)
 
 
-def location_of(locations: Sequence[Directive], path: str) -> Directive | None:
+def select_location(locations: Sequence[Directive], path: str) -> Directive | None:
     """Selects the `location` for a path: exact match, then regular expression, then longest prefix."""
-    best: Directive | None = None
-    for each in locations:
-        sign, prefix = (each.words[1], each.words[-1]) if len(each.words) > 2 else ("", each.words[-1])
-        if sign == "=" and path == prefix:
-            return each
-        if sign in ("", "^~") and path.startswith(prefix) and (best is None or len(prefix) > len(best.words[-1])):
-            best = each
-    if best is not None and best.words[1] == "^~":
-        return best
+    longest: Directive | None = None
+    for location in locations:
+        modifier = location.words[1] if len(location.words) > 2 else ""
+        prefix = location.words[-1]
+        if modifier == "=" and path == prefix:
+            return location
+        is_longer = longest is None or len(prefix) > len(longest.words[-1])
+        if modifier in ("", "^~") and path.startswith(prefix) and is_longer:
+            longest = location
+    if longest is not None and longest.words[1] == "^~":  # This modifier skips the regular expressions.
+        return longest
     matcher = LimitedMatcher()
-    for each in locations:
-        if each.words[1] in ("~", "~*") and _matches_path(matcher, each, path):
-            return each
-    return best
+    for location in locations:
+        if location.words[1] in ("~", "~*") and _matches_path(matcher, location, path):
+            return location
+    return longest
 
 
 def _matches_path(matcher: LimitedMatcher, location: Directive, path: str) -> bool:
@@ -377,18 +311,29 @@ def _matches_path(matcher: LimitedMatcher, location: Directive, path: str) -> bo
         return False
 
 
-def _ports(server: Directive, parameter: str = "") -> Iterator[int]:
+def _listen_ports(server: Directive, parameter: str = "") -> Iterator[int]:
     """The ports of a server's `listen` directives; with `parameter`, only of those that have it."""
-    for each in server.all("listen"):
-        if parameter and parameter not in each.words:
+    for listen in server.all("listen"):
+        if parameter and parameter not in listen.words:
             continue
-        number = each.words[1].rpartition(":")[2] if len(each.words) > 1 else ""
-        yield int(number) if number.isdigit() else 80
+        port = listen.words[1].rpartition(":")[2] if len(listen.words) > 1 else ""
+        yield int(port) if port.isdigit() else 80
 
 
-def error(code: int, headers: Mapping[str, str] | None = None, *, more: str = "") -> HttpAnswer:
-    """The default error page for a status code; `more` replaces the title and adds a second line."""
+def error_page(code: int, headers: Mapping[str, str] | None = None, *, explanation: str = "") -> HttpAnswer:
+    """The default page for a status code; `explanation` replaces the title and adds a second line."""
     text = NGINX_ERROR.format(code=code, reason=REASONS.get(code, ""))
-    if more:
-        text = text.replace(REASONS[code], more, 1).replace("<hr>", f"<center>{more}</center>\r\n<hr>")
-    return HttpAnswer(code, {"Server": SERVER, "Content-Type": "text/html", **(headers or {})}, text.encode())
+    if explanation:
+        text = text.replace(REASONS[code], explanation, 1).replace("<hr>", f"<center>{explanation}</center>\r\n<hr>")
+    return HttpAnswer(code, {"Server": SERVER_HEADER, "Content-Type": "text/html", **(headers or {})}, text.encode())
+
+
+def files_of_image(port: int) -> dict[str, bytes]:
+    """The image's default files, with a site on the given port."""
+    return {
+        f"{LOG_DIRECTORY}/": b"",
+        "/var/cache/nginx/": b"",
+        MAIN_CONFIG: DEFAULT_MAIN.encode(),
+        f"{SITES_DIRECTORY}/default.conf": (DEFAULT_SITE % port).encode(),
+        f"{DOCUMENT_ROOT}/index.html": NGINX_PAGE.encode(),
+    }

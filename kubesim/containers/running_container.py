@@ -27,7 +27,8 @@ from kubesim.containers.image_programs import missing_program_error
 from kubesim.containers.known_images import KnownImage
 from kubesim.containers.listening import DATABASES, Listener, declared_ports, listener_of, listens_at, serves_files
 from kubesim.containers.log import ContainerLog, Source, behaviour_output, no_output, program_output
-from kubesim.containers.nginx import FOLDER, LOGS, MAIN, TEMPLATES, ConfigurationError, Nginx
+from kubesim.containers.nginx import LOG_DIRECTORY, MAIN_CONFIG, SITES_DIRECTORY, TEMPLATES_DIRECTORY, Nginx
+from kubesim.containers.nginx_config import ConfigurationError
 from kubesim.containers.prediction import TOKEN_FOLDER
 from kubesim.containers.program import ENDS, ERR, OUT, SERVES, Effect, Program, ServeBytes, ServeHttp, run_immediately
 from kubesim.containers.unknown_program import UNKNOWN, not_simulated
@@ -204,8 +205,8 @@ class RunningContainer:
 
     def log_request(self, line: bytes) -> None:
         """Writes an access log line. nginx's access.log links to stdout, unless a volume is mounted over it."""
-        if self._nginx is not None and LOGS in (self.environment or self.bare).mounts:
-            self.files.write(f"{LOGS}/access.log", line, append=True)
+        if self._nginx is not None and LOG_DIRECTORY in (self.environment or self.bare).mounts:
+            self.files.write(f"{LOG_DIRECTORY}/access.log", line, append=True)
         else:
             self.log(self.bare).append(self._clock.unix_ns(), OUT, line)
 
@@ -313,14 +314,14 @@ class RunningContainer:
         self.environment = environment
         self._nginx = None
         self.files.show(environment)
-        for name in self.files.entries(TEMPLATES):
-            if name.endswith(".template") and (text := self.files.read(f"{TEMPLATES}/{name}")):
+        for name in self.files.entries(TEMPLATES_DIRECTORY):
+            if name.endswith(".template") and (text := self.files.read(f"{TEMPLATES_DIRECTORY}/{name}")):
                 filled = expand_variables(text.decode(errors="replace"), environment.variables)
-                self.files.write(f"{FOLDER}/{name.removesuffix('.template')}", filled.encode())
+                self.files.write(f"{SITES_DIRECTORY}/{name.removesuffix('.template')}", filled.encode())
         self._start_database()
         try:
-            for name in ("access.log", "error.log") if self._site() and LOGS in environment.mounts else ():
-                self.files.write(f"{LOGS}/{name}", b"", append=True)
+            for name in ("access.log", "error.log") if self._site() and LOG_DIRECTORY in environment.mounts else ():
+                self.files.write(f"{LOG_DIRECTORY}/{name}", b"", append=True)
         except ConfigurationError as error:
             return str(error)
         return ""
@@ -331,7 +332,7 @@ class RunningContainer:
         if self._nginx is None and listener is not None and listener.known is not None and listener.serves == "nginx":
             if not self.container.main.is_own:
                 self.log(self.bare)  # A script may have written it.
-            self._nginx = Nginx(self.files, listener.known.version, options_of(listener.words).get("c") or MAIN)
+            self._nginx = Nginx(self.files, listener.known.version, options_of(listener.words).get("c") or MAIN_CONFIG)
         return self._nginx
 
     def _working_site(self) -> Nginx | None:

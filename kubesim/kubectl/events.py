@@ -18,65 +18,96 @@ from kubesim.kubectl.printing import Columns, Printer, escaped, without_managers
 from kubesim.kubectl.session import Session
 from kubesim.sim.clock import parse_timestamp_ns
 
-HEAD = ["NAMESPACE", "LAST SEEN", "TYPE", "REASON", "OBJECT", "MESSAGE"]
+HEADER = ["NAMESPACE", "LAST SEEN", "TYPE", "REASON", "OBJECT", "MESSAGE"]
 
 
 async def events(session: Session) -> None:
-    """Lists events, or with -w prints them as they come."""
-    command = session.command
-    options = await _about(session)
-    types = {word.title() for word in command.values("types")}
+    """Lists events. With --watch, prints each event when it is created or updated."""
+    options = await _options_for_object(session)
+    types = {word.title() for word in session.command.values("types")}
     if types - {"Normal", "Warning"}:
         raise KubectlError("valid --types are Normal or Warning")
-    namespace = "" if command.switch("all-namespaces") else session.namespace
-    printer = Printer(session, is_typed=True)
-    columns = Columns()
-    head = [] if command.switch("no-headers") else [HEAD]
-
-    def wanted(found: Iterable[Stored]) -> list[Object]:
-        return [each.object for each in found if not types or each.object.get("type") in types]
-
-    def show(found: list[Object]) -> None:
-        rows = [*head, *(_row(Fields(event), Context(session.now_ns())) for event in found)]
-        session.out(columns.text([row[bool(namespace) :] for row in rows]))
-        head.clear()
-
-    if command.switch("watch"):
+    namespace = "" if session.command.switch("all-namespaces") else session.namespace
+    printer = EventPrinter(session, with_namespace=not namespace)
+    if session.command.switch("watch"):
         with closing(await session.client.watch(EVENTS, namespace, options)) as stream:
             while changes := await stream.next():
-                for event in wanted(change.stored for change in changes if change.type != DELETED):
-                    printer.print(event) if printer.format else show([event])
+                updated = (change.stored for change in changes if change.type != DELETED)
+                for event in _filter_by_type(updated, types):
+                    printer.print_event(event)
         return
-    found = sorted(wanted((await session.client.list(EVENTS, namespace, options)).items), key=_last_seen_ns)
-    if not found:
-        session.err(f"No events found in {namespace} namespace.\n" if namespace else "No events found.\n")
-    elif printer.format:
-        items = found if command.switch("show-managed-fields") else list(map(without_managers, found))
-        kind = "List" if printer.format == "name" else "EventList"
-        printer.print({"kind": kind, "apiVersion": "v1", "metadata": {}, "items": items})
+    listed = await session.client.list(EVENTS, namespace, options)
+    items = sorted(_filter_by_type(listed.items, types), key=_last_seen_ns)
+    if items:
+        printer.print_list(items)
     else:
-        show(found)
-    session.objects[:] = found
+        session.err(f"No events found in {namespace} namespace.\n" if namespace else "No events found.\n")
+    session.objects[:] = items
 
 
-async def _about(session: Session) -> Options:
-    if not (word := session.command.flag("for")):
+class EventPrinter:
+    """Prints events in the format of --output, or else as one table."""
+
+    def __init__(self, session: Session, *, with_namespace: bool) -> None:
+        self._session = session
+        self._with_namespace = with_namespace
+        self._printer = Printer(session, is_typed=True)
+        self._columns = Columns()  # Keeps the column widths between the events of a watch.
+        self._needs_header = not session.command.switch("no-headers")
+
+    def print_event(self, event: Object) -> None:
+        """Prints one event of a watch."""
+        if self._printer.format:
+            self._printer.print(event)
+        else:
+            self._print_rows([event])
+
+    def print_list(self, items: list[Object]) -> None:
+        """Prints the result of a list request."""
+        if not self._printer.format:
+            self._print_rows(items)
+            return
+        if not self._session.command.switch("show-managed-fields"):
+            items = [without_managers(event) for event in items]
+        kind = "List" if self._printer.format == "name" else "EventList"
+        self._printer.print({"kind": kind, "apiVersion": "v1", "metadata": {}, "items": items})
+
+    def _print_rows(self, items: list[Object]) -> None:
+        rows = [_table_row(Fields(event), Context(self._session.now_ns())) for event in items]
+        if self._needs_header:
+            rows.insert(0, HEADER)
+            self._needs_header = False
+        if not self._with_namespace:
+            rows = [row[1:] for row in rows]
+        self._session.out(self._columns.text(rows))
+
+
+async def _options_for_object(session: Session) -> Options:
+    """Converts --for TYPE/NAME to a field selector, so that the API server filters the events."""
+    reference = session.command.flag("for")
+    if not reference:
         return Options()
-    kind, slash, name = word.partition("/")
+    type_name, slash, name = reference.partition("/")
     if not slash:
         raise KubectlError("--for must be in resource/name form")
-    row = await resource_for(session, kind)
-    fields = {"kind": row.kind, "apiVersion": row.api_version, "name": name}
+    resource = await resource_for(session, type_name)
+    fields = {"kind": resource.kind, "apiVersion": resource.api_version, "name": name}
     return Options(field_selector=",".join(f"involvedObject.{key}={value}" for key, value in fields.items()))
 
 
+def _filter_by_type(stored_events: Iterable[Stored], types: set[str]) -> list[Object]:
+    """The events that have one of the types; all events if `types` is empty."""
+    return [event.object for event in stored_events if not types or event.object.get("type") in types]
+
+
 def _last_seen_ns(obj: Object) -> int:
+    """When an event last occurred. The field depends on the API that created it, and on whether it has repeated."""
     event = Fields(obj)
-    moment = event.series.lastObservedTime or event.lastTimestamp or event.eventTime
-    return parse_timestamp_ns(moment) if moment else 0
+    timestamp = event.series.lastObservedTime or event.lastTimestamp or event.eventTime
+    return parse_timestamp_ns(timestamp) if timestamp else 0
 
 
-def _row(event: Fields, context: Context) -> list[str]:
-    about = f"{event.involvedObject.kind}/{event.involvedObject.name}"
-    cells = (event.metadata.namespace, interval(event, context), event.type, event.reason, about, event.message)
+def _table_row(event: Fields, context: Context) -> list[str]:
+    involved = f"{event.involvedObject.kind}/{event.involvedObject.name}"
+    cells = (event.metadata.namespace, interval(event, context), event.type, event.reason, involved, event.message)
     return [escaped(str(cell).strip()) for cell in cells]

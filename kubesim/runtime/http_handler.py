@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from kubesim.api.traffic import ANSWERED, HttpCall
 from kubesim.containers.http_message import HttpAnswer, HttpRequest
-from kubesim.containers.nginx import error
+from kubesim.containers.nginx import error_page
 from kubesim.containers.program import Dial, Lookup
 from kubesim.containers.shell.net_tools import parse_url
 from kubesim.containers.sockets import Sockets
@@ -46,16 +46,16 @@ async def follow_proxy(
     if not answer.upstream or sandbox is None:
         return answer
     if url is None:
-        return error(502)
+        return error_page(502)
     wanted = Lookup(url.host, sandbox.ip, sandbox.namespace, PATIENCE_SECONDS)
     await sockets.perform(wanted)
     if wanted.found is None or not wanted.found.addresses:
-        return error(502)
+        return error_page(502)
     headers = {**request.headers, "host": url.authority}
     call = HttpCall(request.method, url.path, headers, tls=url.scheme == "https", server_name=url.host)
     dial = Dial(sandbox.ip, wanted.found.addresses[0], url.port, data=call, seconds=PATIENCE_SECONDS)
     await sockets.perform(dial)
     reply = dial.reply
     if reply is None or reply.outcome != ANSWERED:
-        return error(504 if reply is not None and reply.outcome == "lost" else 502)
+        return error_page(504 if reply is not None and reply.outcome == "lost" else 502)
     return HttpAnswer(reply.code, dict(reply.headers), reply.body)

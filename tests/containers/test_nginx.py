@@ -6,7 +6,8 @@ import pytest
 
 from kubesim.containers.environment import ContainerEnvironment
 from kubesim.containers.http_message import HttpAnswer, HttpRequest
-from kubesim.containers.nginx import ConfigurationError, Nginx
+from kubesim.containers.nginx import Nginx
+from kubesim.containers.nginx_config import ConfigurationError
 from kubesim.containers.shell.files import Files
 
 SITE = "/etc/nginx/conf.d/default.conf"

@@ -10,7 +10,8 @@ from collections.abc import Sequence
 from pkgutil import resolve_name
 
 from kubesim.containers.known_images import KnownImage, known_image
-from kubesim.containers.nginx import MAIN, ConfigurationError, Nginx
+from kubesim.containers.nginx import MAIN_CONFIG, Nginx
+from kubesim.containers.nginx_config import ConfigurationError
 from kubesim.containers.program import ERR, OUT, Program, Signal, Write
 from kubesim.containers.python.command import NAMES as PYTHONS
 from kubesim.containers.python.command import is_runnable, pip, python
@@ -53,13 +54,16 @@ def nginx(shell: Shell, words: Sequence[str]) -> Program:
     try:
         read = Nginx(shell.files).texts
     except ConfigurationError as error:
-        yield Write(ERR, f"nginx: [emerg] {error}\nnginx: configuration file {MAIN} test failed\n".encode())
+        yield Write(ERR, f"nginx: [emerg] {error}\nnginx: configuration file {MAIN_CONFIG} test failed\n".encode())
         return 1
     if "-s" in words:
         yield Write(ERR, f"{now(shell):%Y/%m/%d %H:%M:%S} [notice] 30#30: signal process started\n".encode())
         yield Signal(SIGNALS[NGINX_SIGNALS.get(_value(words, "-s"), "USR1")], pid=0)
         return 0
-    said = f"nginx: the configuration file {MAIN} syntax is ok\nnginx: configuration file {MAIN} test is successful\n"
+    said = (
+        f"nginx: the configuration file {MAIN_CONFIG} syntax is ok\n"
+        f"nginx: configuration file {MAIN_CONFIG} test is successful\n"
+    )
     yield Write(ERR, said.encode())
     for path, text in read.items() if "-T" in words else ():
         yield Write(OUT, f"# configuration file {path}:\n{text}\n".encode())

@@ -9,7 +9,7 @@ from functools import partial
 from string import ascii_letters
 
 from kubesim.containers.program import ERR, OUT, Program, Signal, Until, Write
-from kubesim.containers.shell.conditions import BadTestError, evaluate_test
+from kubesim.containers.shell.conditions import ConditionError, evaluate_test
 from kubesim.containers.shell.expand import WORDS_MAX
 from kubesim.containers.shell.files import PATH_LENGTH_MAX
 from kubesim.containers.shell.processes import OF_SIGNAL, Exit, LoopControl, Process, Return, format_job
@@ -407,7 +407,7 @@ def test(shell: Shell, words: Sequence[str]) -> Program:
     """Evaluates a condition."""
     try:
         return int(not evaluate_test(words, shell))
-    except BadTestError as error:
+    except ConditionError as error:
         yield shell.complaint(str(error))
         return 2
 

@@ -29,7 +29,7 @@ from kubesim.containers.program import (
     Until,
     Write,
 )
-from kubesim.containers.shell.conditions import double_bracket
+from kubesim.containers.shell.conditions import run_double_bracket
 from kubesim.containers.shell.errors import ScriptError, ToolError
 from kubesim.containers.shell.expand import NOT_KEPT, Expanded, Variables, text_of
 from kubesim.containers.shell.files import Files
@@ -381,7 +381,7 @@ class Shell(Variables):
                 inside = yield from text_of(text, self)
                 return int(not self.calculate(inside))
             case Condition():
-                return (yield from double_bracket(command.tokens, self))
+                return (yield from run_double_bracket(command.tokens, self))
             case Redirected():
                 return (yield from redirected(self, self._command(command.command), command.redirects))
 
