@@ -9,7 +9,7 @@ from kubesim.api.errors import ConflictError
 from kubesim.api.resources import CONFIG_MAPS, DEPLOYMENTS, EVENTS, POD_DISRUPTION_BUDGETS, PODS
 from kubesim.client.informer import Informers
 from kubesim.cluster import SimCluster
-from kubesim.history.narration.words import date
+from kubesim.history.narration.formats import date
 from kubesim.sim import LivelockError, PollingError, run
 
 KINDS = ("Deployment", "StatefulSet", "ReplicationController", "DaemonSet", "Job")
