@@ -29,7 +29,7 @@ ADMIN = ClientCertificate("kubernetes-admin", ("system:masters",))
 
 
 class Api:
-    """`async with Api(sim) as api:` a started server. Objects go to the namespace `default` unless said."""
+    """Runs an API server: `async with Api(sim) as api:`. The default namespace of objects is `default`."""
 
     def __init__(self, sim: Simulation, member: Member | None = None, **settings: Any) -> None:
         self.sim = sim
@@ -97,7 +97,7 @@ class Api:
     # -- things -------------------------------------------------------------------------------------------
 
     async def account(self, namespace: str = "default") -> None:
-        """The service account without which no Pod can be made."""
+        """Creates the ServiceAccount that the admission of Pods requires."""
         await self.create(SERVICE_ACCOUNTS, {"metadata": {"name": "default"}}, namespace=namespace)
 
     async def pod(self, name: str = "web", node: str = "", labels: dict[str, str] | None = None, **spec: Any) -> Stored:
@@ -138,7 +138,7 @@ def pod_object(name: str, labels: dict[str, str] | None = None, **spec: Any) -> 
 
 
 async def drain(stream: WatchStream) -> list[WatchEvent]:
-    """All events that are there when nothing happens any more at this instant."""
+    """Reads a watch's events until none is left at the current instant."""
     events: list[WatchEvent] = []
     while True:
         try:
@@ -153,13 +153,13 @@ async def drain(stream: WatchStream) -> list[WatchEvent]:
 
 @pytest.fixture(scope="session")
 def boot() -> type[Api]:
-    """The class of started servers."""
+    """The `Api` class, for tests that start servers themselves."""
     return Api
 
 
 @pytest.fixture(scope="session")
 def events_of() -> Any:
-    """Reads what a watch has to say now, as (type, name) pairs."""
+    """A function that returns a watch's pending events as (type, name) pairs."""
 
     async def read(stream: WatchStream) -> list[tuple[str, str]]:
         return [(event.type, event.stored.name) for event in await drain(stream)]
@@ -169,5 +169,5 @@ def events_of() -> Any:
 
 @pytest.fixture(scope="session")
 def drained() -> Any:
-    """Reads what a watch has to say now."""
+    """A function that returns a watch's pending events."""
     return drain

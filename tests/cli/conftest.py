@@ -1,4 +1,4 @@
-"""Calling the program in this process, and a small scenario to call it with."""
+"""Fixtures that run the CLI in this process, and a small scenario for it."""
 
 from __future__ import annotations
 
@@ -57,7 +57,7 @@ Call = Callable[..., Outcome]
 
 @pytest.fixture
 def call(capsys: pytest.CaptureFixture[str]) -> Call:
-    """Runs the program with some arguments; never a traceback."""
+    """Runs the CLI with some arguments, and checks that it prints no traceback."""
 
     def run(*arguments: str) -> Outcome:
         with pytest.raises(SystemExit) as ended:
@@ -71,7 +71,7 @@ def call(capsys: pytest.CaptureFixture[str]) -> Call:
 
 
 class Files(NamedTuple):
-    """A scenario in a folder of its own."""
+    """A scenario in a temporary directory."""
 
     folder: Path
 

@@ -1,4 +1,4 @@
-"""A tiny apiserver for the client's tests: stores objects, lists and watches them, forgets history on demand."""
+"""A minimal API server for the client's tests. It stores, lists and watches objects, and compacts on demand."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ class TinyStream:
 
 
 class TinyServer:
-    """Enough of an apiserver to be listed, watched and written to; `requests` keeps what was asked."""
+    """Supports list, watch and write requests, and records them in `requests`."""
 
     def __init__(self) -> None:
         self.revision = 1
@@ -57,7 +57,7 @@ class TinyServer:
         self.requests: list[Request] = []
 
     def put(self, resource: Resource, obj: Object) -> Stored:
-        """Creates or replaces; the uid of what is there already stays."""
+        """Creates or replaces an object. An existing object keeps its UID."""
         metadata = obj["metadata"]
         key = (
             resource.plural,
@@ -81,12 +81,12 @@ class TinyServer:
         return gone
 
     def compact(self) -> None:
-        """Forgets all history: who was not up to date has to list."""
+        """Discards the history, so that a watcher that is behind has to relist."""
         self.compacted = self.revision
         self.log.clear()
 
     def bookmark(self) -> None:
-        """Tells every watcher how far it is."""
+        """Sends a bookmark with the current revision to every watcher."""
         for stream in list(self.streams):
             metadata = {"name": "", "resourceVersion": str(self.revision)}
             stream.send(WatchEvent(BOOKMARK, Stored(self.revision, {"metadata": metadata})))
@@ -159,13 +159,13 @@ def server() -> TinyServer:
 
 @pytest.fixture
 def make_server() -> type[TinyServer]:
-    """For tests that need a fresh one per example."""
+    """The server class, for property tests that need a new server for each example."""
     return TinyServer
 
 
 @pytest.fixture
 def pod() -> Any:
-    """Makes a Pod: `pod("a", node="node-1")`."""
+    """A factory for Pods: `pod("a", node="node-1")`."""
 
     def make(name: str, *, namespace: str = "default", owner: str = "", **spec: Any) -> Object:
         metadata: Object = {"name": name, "namespace": namespace}

@@ -14,7 +14,7 @@ from kubesim.history.recording.facts import condition
 
 
 class Story:
-    """A cluster, and when what happened in it."""
+    """Records the changes in a cluster with their virtual times."""
 
     def __init__(self, cluster: SimCluster) -> None:
         self.cluster = cluster
@@ -22,7 +22,7 @@ class Story:
         cluster.observer.listen(self.changes.append)
 
     def first(self, kind: str, name: str, holds: Callable[[Object], bool], *, since: float = 0.0) -> float:
-        """The virtual second at which `holds` became true of an object (its kind and a part of its name)."""
+        """The virtual second at which `holds` first became true for an object of this kind with a matching name."""
         for change in self.changes:
             seconds = change.time_ns / 1e9
             if change.kind == kind and name in change.new.name and seconds >= since and holds(change.object):
@@ -30,7 +30,7 @@ class Story:
         raise AssertionError(f"that never happened to a {kind} {name}")
 
     def deleted(self, kind: str, *, since: float = 0.0) -> list[float]:
-        """When objects of a kind went."""
+        """The times at which objects of a kind were deleted."""
         times = [change.time_ns / 1e9 for change in self.changes if (change.kind, change.verb) == (kind, "DELETED")]
         return [seconds for seconds in times if seconds >= since]
 
@@ -41,16 +41,16 @@ class Story:
         ][-1]
 
     def restarts(self) -> int:
-        """How often containers were started again."""
+        """The number of container restarts."""
         statuses = [pod.object["status"].get("containerStatuses") or () for pod in self.cluster.all(PODS)]
         return sum(status["restartCount"] for group in statuses for status in group)
 
     def pods_on(self, node: str) -> list[Stored]:
-        """The Pods that are bound to a node, also those that are asked to end."""
+        """The Pods that are bound to a node, including terminating ones."""
         return [pod for pod in self.cluster.all(PODS) if pod.object["spec"].get("nodeName") == node]
 
     def ready(self, node: str) -> str:
-        """The status of the node's condition Ready; "" if there is no such Node."""
+        """The status of the node's Ready condition; "" if the Node does not exist."""
         stored = self.cluster.get(NODES, node)
         return str(condition(stored.object, "Ready")["status"]) if stored is not None else ""
 
@@ -62,7 +62,7 @@ class Story:
 
 
 def is_ready_as(status: str) -> Callable[[Object], bool]:
-    """Whether the condition Ready has that status."""
+    """Whether the Ready condition has this status."""
     return lambda obj: condition(obj, "Ready").get("status") == status
 
 
@@ -73,5 +73,5 @@ def ready_as() -> Callable[[str], Callable[[Object], bool]]:
 
 @pytest.fixture
 def story() -> type[Story]:
-    """`story(cluster)` begins to write down what happens."""
+    """`story(cluster)` starts recording a cluster's changes."""
     return Story

@@ -20,7 +20,7 @@ class Pods:
     async def run(
         self, name: str, image: str, *args: str, pod: Object | None = None, seconds: float = 20, **container: Any
     ) -> None:
-        """`kubectl run NAME --image=IMAGE --restart=Never -- ARGS`, and some time. `env` is a dict."""
+        """Runs `kubectl run NAME --image=IMAGE --restart=Never -- ARGS`, then advances time. `env` is a dict."""
         container["env"] = [{"name": key, "value": text} for key, text in container.get("env", {}).items()]
         fields = {"name": "main", "image": image, "args": list(args), **container}
         spec = {"restartPolicy": "Never", **(pod or {}), "containers": [fields, *(pod or {}).get("containers", ())]}
@@ -28,39 +28,39 @@ class Pods:
         await self.cluster.run_for(seconds)
 
     async def make(self, kind: str, name: str, version: str = "v1", **fields: Any) -> None:
-        """Any object."""
+        """Creates any object."""
         metadata = {"name": name, "labels": {"run": name}}
         await self.cluster.apply({"apiVersion": version, "kind": kind, "metadata": metadata, **fields})
 
     async def expose(self, name: str, port: int, target: int | None = None) -> None:
-        """A Service of the same name."""
+        """Creates a Service with the Pod's name."""
         ports = [{"port": port, "targetPort": target or port}]
         await self.make("Service", name, spec={"selector": {"run": name}, "ports": ports})
         await self.cluster.run_for(2)
 
     async def sh(self, name: str, script: str) -> str:
-        """What a script prints, and then its errors."""
+        """Runs a script in the Pod, and returns its standard output followed by its standard error."""
         ended = await self.cluster.client.execute(name, ["sh", "-c", script], container="main")
         return ended.stdout + ended.stderr
 
     async def log(self, name: str) -> str:
-        """`kubectl logs`"""
+        """The output of `kubectl logs`."""
         return await self.cluster.client.logs(name, container="main")
 
     def status(self, name: str) -> Object:
-        """Of the Pod."""
+        """The Pod's status."""
         stored = self.cluster.get(PODS, f"default/{name}")
         assert stored is not None
         status: Object = stored.object["status"]
         return status
 
     def state(self, name: str) -> Object:
-        """What its container's state says; one that runs has the reason Running."""
+        """The details of the container's state. A running container has the reason Running."""
         (main,) = (each for each in self.status(name)["containerStatuses"] if each["name"] == "main")
         return {"reason": "Running", **next(iter(main["state"].values()))}
 
     def cpu_milli(self, name: str) -> int:
-        """What its container uses."""
+        """The container's CPU usage in millicores."""
         stored = self.cluster.get(PODS, f"default/{name}")
         assert stored is not None
         runtime = self.cluster.runtimes[stored.object["spec"]["nodeName"]]

@@ -13,23 +13,23 @@ from tests.controllers.workload_world import World, deployment, replica_set
 
 @pytest.fixture
 def plane() -> type[Plane]:
-    """For the controllers that keep house: kubelets only beat."""
+    """An environment for controllers that need no running Pods: its kubelets only send heartbeats."""
     return Plane
 
 
 @pytest.fixture
 def make_world() -> type[World]:
-    """For the controllers of workloads: something binds and runs their Pods."""
+    """An environment for workload controllers, in which Pods are bound and started."""
     return World
 
 
 @pytest.fixture
 def make_deployment() -> Callable[..., Object]:
-    """Makes a Deployment."""
+    """A factory for Deployments."""
     return deployment
 
 
 @pytest.fixture
 def make_replica_set() -> Callable[..., Object]:
-    """Makes a ReplicaSet."""
+    """A factory for ReplicaSets."""
     return replica_set

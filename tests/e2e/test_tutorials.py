@@ -1,11 +1,11 @@
-"""Tutorials and tasks of kubernetes.io and minikube, played with the real kubectl on a served cluster.
+"""Runs tutorials and tasks from kubernetes.io and minikube with the real kubectl against a served cluster.
 
-`tutorials.txt` has a section for each page, with manifests of our own and the facts that the page promises:
+`tutorials.txt` has a section for each page, with manifests written for this test and the results that the page states:
 
-    # NAME      the page; it gets a namespace of its own
-    $ COMMAND   is run once, in bash; indented lines continue it
-    ? COMMAND   is run again until it prints what is promised, as a reader waits
-    > PATTERN   must be found in what the command has printed; without one, the command must succeed
+    # NAME      starts the section of a page, which runs in a separate namespace
+    $ COMMAND   runs once, in bash; indented lines continue it
+    ? COMMAND   is retried until its output matches
+    > PATTERN   must occur in the command's output; without a pattern, the command must succeed
 """
 
 from __future__ import annotations

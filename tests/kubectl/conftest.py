@@ -1,4 +1,4 @@
-"""A cluster without nodes: a real apiserver, controllers and scheduler, and nothing that runs."""
+"""A cluster with an API server, controllers and a scheduler, but without kubelets."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ WEB = "create deployment web --image=nginx:1.26 --replicas=2"
 
 
 class Hands:
-    """What a user does with kubectl, and what is there afterwards."""
+    """Runs kubectl commands, and reads the resulting objects."""
 
     def __init__(self, cluster: SimCluster) -> None:
         self.cluster = cluster
@@ -25,17 +25,17 @@ class Hands:
         return "\n".join(told)
 
     async def add_node(self, name: str) -> None:
-        """A Node that nobody reports for."""
+        """Creates a Node that has no kubelet."""
         node = {"apiVersion": "v1", "kind": "Node", "metadata": {"name": name}}
         await self.cluster.client.create(NODES, node)
 
     def object(self, kind: str, name: str, namespace: str = "default") -> dict[str, Any]:
-        """An object as the observer last saw it."""
+        """The latest state of an object in the observer's cache."""
         key = f"{namespace}/{name}" if namespace else name
         return self.cluster.observer.latest[kind][key].object
 
     def names(self, kind: str, namespace: str = "default") -> list[str]:
-        """The names of all objects of a kind that are not on their way out."""
+        """The names of the objects of a kind, except those that are being deleted."""
         found = self.cluster.observer.latest.get(kind, {}).values()
         live = [stored for stored in found if not stored.object["metadata"].get("deletionTimestamp")]
         return sorted(stored.name for stored in live if stored.namespace == namespace)
@@ -48,5 +48,5 @@ def hands() -> type[Hands]:
 
 @pytest.fixture
 def web() -> str:
-    """The command that makes the Deployment of most tests."""
+    """The command that creates the Deployment that most tests use."""
     return WEB

@@ -1,8 +1,12 @@
-"""The files in sessions/: command lines, and what the real kubectl v1.36 answered to them on a served kubesim.
+"""Reads and records the files in sessions/: commands, and the output of the real kubectl v1.36 on a served kubesim.
 
-    $ a line of bash        > its next line        ! standard error        [an exit code]        standard output
+    $ COMMAND   a bash command
+    > TEXT      a continuation line of the command
+    ! TEXT      standard error
+    [CODE]      the exit code
+    TEXT        standard output
 
-After adding commands, `python -m tests.kubectl.recorded NAME…` lets the real kubectl write the answers.
+After adding commands, run `python -m tests.kubectl.recorded NAME…` to record their output with the real kubectl.
 """
 
 from __future__ import annotations

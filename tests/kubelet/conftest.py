@@ -24,7 +24,7 @@ LIST_KEYS = {"conditions": "type", "podIPs": "ip", "hostIPs": "ip", "addresses":
 
 
 def merged(old: Any, patch: Any, name: str = "") -> Any:
-    """Strategic merge, as far as kubelets use it."""
+    """Applies a strategic merge patch, with only the features that kubelets use."""
     if isinstance(patch, dict):
         result = dict(old or {})
         order = {key.split("/")[1]: value for key, value in patch.items() if key.startswith("$setElementOrder/")}
@@ -78,7 +78,7 @@ class Stream:
 
 
 class TinyApi:
-    """Enough of an apiserver for a kubelet. `log` keeps every write to every object with its virtual second."""
+    """A minimal API server for a kubelet. `log` records every write with its virtual second."""
 
     def __init__(self, sim: Simulation) -> None:
         self.sim = sim
@@ -141,7 +141,7 @@ class TinyApi:
         return Response(stored=self.put(resource, body))
 
     def delete(self, resource: Resource, known: Stored, body: Object) -> Stored | None:
-        """Graceful for bound Pods, at once for everything else."""
+        """Deletes a bound Pod gracefully, and any other object immediately."""
         if body.get("preconditions", {}).get("uid", known.uid) != known.uid:
             raise conflict(resource, known.name)
         grace = body.get("gracePeriodSeconds")
@@ -178,7 +178,7 @@ class TinyApi:
 
 
 class World:
-    """A kubelet on a node called node-1, and what a test wants to know of it."""
+    """A kubelet on node-1, with helpers that inspect its writes."""
 
     def __init__(self, sim: Simulation, node: NodeConfig, behavior: Any) -> None:
         self.sim = sim
@@ -205,11 +205,11 @@ class World:
         await asyncio.wait_for(asyncio.gather(self.task, return_exceptions=True), 1)
 
     async def run_until(self, second: float) -> None:
-        """Lets the world run until this virtual second."""
+        """Advances virtual time to this second."""
         await asyncio.sleep(second - self.sim.clock.now())
 
     def bind(self, name: str = "web", containers: Any = None, *, annotations: Any = None, **spec: Any) -> None:
-        """A Pod appears, bound to the node."""
+        """Creates a Pod that is bound to the node."""
         containers = containers or [{"name": "c", "image": "nginx:1.27"}]
         scheduled = {"type": "PodScheduled", "status": "True", "lastProbeTime": None}
         scheduled["lastTransitionTime"] = self.sim.clock.timestamp()
@@ -254,7 +254,7 @@ class World:
         ]
 
     def events(self, about: str = "") -> list[tuple[float, str, str, str]]:
-        """(second, type, reason, message) of every event written, counts as repeats."""
+        """(second, type, reason, message) of every Event write, including updates of its count."""
         return [
             (second, stored.object["type"], stored.object["reason"], stored.object["message"])
             for second, _, plural, stored in self.api.log
@@ -267,7 +267,7 @@ class World:
 
 @pytest.fixture
 def new_world() -> Callable[..., World]:
-    """Makes a world with a running kubelet: `new_world(sim)`, `behavior="hollow"`, `node=NodeConfig(…)`."""
+    """Creates a `World` with a running kubelet: `new_world(sim)`, `behavior="hollow"`, `node=NodeConfig(…)`."""
 
     def make(sim: Simulation, behavior: Any = EXACT, node: NodeConfig | None = None, *, start: bool = True) -> World:
         images = ("nginx:1.27", "busybox:1.36")

@@ -28,7 +28,7 @@ def service(key: str, ip: str, *, node_port: int = 0, balancer: str = "", port: 
 
 
 def slice_of(*endpoints: Any, port: str = "p80", number: int = 80) -> dict[str, Stored]:
-    """A slice: each endpoint is an address, or an address and fields of its entry."""
+    """An EndpointSlice. Each endpoint is an address, or an address with additional fields."""
     entries = [
         {"addresses": [each]} if isinstance(each, str) else {"addresses": [each[0]], **each[1]} for each in endpoints
     ]
@@ -48,7 +48,7 @@ Send = Callable[..., Verdict]
 
 @pytest.fixture
 def send() -> Send:
-    """Sends packets to port 80 of an address; what the kernel remembers lasts for one test."""
+    """Sends packets to port 80 of an address. The connection state is kept for one test."""
     memory = ConnectionState()
 
     def send_one(

@@ -32,7 +32,7 @@ def make_node(
     taints: Sequence[dict[str, str]] = (), unschedulable: bool = False, images: dict[str, int] | None = None,
     **allocatable: str,
 ) -> Stored:  # fmt: skip
-    """A Node; further resources as keyword arguments with `_` for what an identifier cannot have."""
+    """A Node. Keyword arguments add resources; `_` replaces characters that an identifier cannot contain."""
     resources = {"cpu": cpu, "memory": memory, "pods": pods} | {
         key.replace("_", "-"): quantity for key, quantity in allocatable.items()
     }
@@ -52,7 +52,7 @@ def make_pod(
     priority: int = 0, phase: str = "Pending", revision: int = 1, generation: int = 1, image: str = "nginx",
     metadata: dict[str, Any] | None = None, ports: Sequence[dict[str, Any]] = (), **spec: Any,
 ) -> Stored:  # fmt: skip
-    """A Pod of one container; further fields of the spec as keyword arguments, by their wire names."""
+    """A Pod with one container. Keyword arguments add spec fields, by their JSON names."""
     container: dict[str, Any] = {"name": "c", "image": image, "resources": {"requests": requests or {}}}
     if ports:
         container["ports"] = list(ports)
@@ -67,7 +67,7 @@ def make_pod(
 
 
 class World:
-    """Nodes with Pods on them, and the default plugins to ask about them."""
+    """Nodes with their Pods, and a framework with the default plugins."""
 
     def __init__(self, nodes: Sequence[Stored], pods: Sequence[Stored] = (), *, seed: int = 1,
                  plugins: Sequence[Registration] = DEFAULT_PLUGINS) -> None:  # fmt: skip
@@ -84,14 +84,14 @@ class World:
         self.refresh()
 
     def informer(self, resource: Resource) -> Informer:
-        """The one informer of a resource."""
+        """The shared informer of a resource."""
         informer = self._informers.get(resource)
         if informer is None:
             informer = self._informers[resource] = Informer(resource)
         return informer
 
     def know(self, *objects: dict[str, Any]) -> None:
-        """Shows the plugins objects of other kinds."""
+        """Adds objects of other kinds to the plugins' informers."""
         by_resource: dict[Resource, list[Stored]] = {}
         for obj in objects:
             by_resource.setdefault(BY_KIND[(obj["apiVersion"], obj["kind"])], []).append(Stored(1, obj))
@@ -103,17 +103,17 @@ class World:
         return next(plugin for plugin in self.framework.plugins if plugin.name == name)
 
     def place(self, pod: Stored, node: str = "") -> PodInfo:
-        """Puts a Pod on its node."""
+        """Adds a Pod to its node."""
         info = SHAPES.pod_info(pod)
         self.cache.add_pod(info, node or info.pod.spec.node_name)
         return info
 
     def place_nowhere(self, pod: Stored) -> PodInfo:
-        """A Pod to ask about."""
+        """The `PodInfo` of a Pod that is not bound."""
         return SHAPES.pod_info(pod)
 
     def refresh(self) -> None:
-        """Shows the plugins what changed."""
+        """Updates the snapshot that the plugins read."""
         self.cache.update_snapshot(self.snapshot)
 
     def node(self, name: str) -> NodeInfo:
@@ -123,7 +123,7 @@ class World:
         return info
 
     def verdict(self, pod: Stored, node: str) -> Status:
-        """What the filters say."""
+        """The status that the Filter plugins return for a node."""
         state, info = CycleState(), SHAPES.pod_info(pod)
         self.framework.run_pre_filter_plugins(state, info, self.snapshot)
         return self.framework.run_filter_plugins(state, info, self.node(node))
@@ -137,7 +137,7 @@ class World:
         return None if column is None else dict(zip((node.name for node in nodes), column, strict=True))
 
     def schedule(self, pod: Stored) -> ScheduleResult:
-        """Decides, without acting upon it."""
+        """Selects a node for a Pod, without binding it."""
         self.refresh()
         return self.algorithm.schedule_pod(self.framework, SHAPES.pod_info(pod))
 
@@ -168,7 +168,7 @@ def world() -> type[World]:
 
 @pytest.fixture(scope="session")
 def info() -> Callable[..., PodInfo]:
-    """A `PodInfo` made like `pod`."""
+    """A factory like `pod` that returns a `PodInfo`."""
 
     def make(*args: Any, **kwargs: Any) -> PodInfo:
         return SHAPES.pod_info(make_pod(*args, **kwargs))

@@ -23,7 +23,7 @@ SPEC: Object = {
 
 
 def definition(plural: str = "vases", kind: str = "Vase", spec: Object = SPEC, **version: Any) -> Object:
-    """A definition in the group example.com with the version v1."""
+    """A CRD in the group example.com with the version v1."""
     schema = {"type": "object", "properties": {"spec": spec, "status": {"type": "object", "properties": {
         "replicas": {"type": "integer"}}}}}  # fmt: skip
     v1: Object = {
@@ -49,12 +49,12 @@ def definition(plural: str = "vases", kind: str = "Vase", spec: Object = SPEC, *
 
 
 def vase(name: str = "one", api_version: str = "example.com/v1", **spec: Any) -> Object:
-    """An object of that kind."""
+    """A custom resource of the default CRD."""
     return {"apiVersion": api_version, "kind": "Vase", "metadata": {"name": name}, "spec": {"size": 3, **spec}}
 
 
 async def define(api: Any, obj: Object | None = None) -> Resource:
-    """Creates a definition and waits until it is served; the row of its preferred version."""
+    """Creates a CRD and waits until it is served. Returns the resource of its preferred version."""
     obj = obj or definition()
     await api.create(CUSTOM_RESOURCE_DEFINITIONS, obj, namespace="")
     await asyncio.sleep(0.01)
@@ -64,7 +64,7 @@ async def define(api: Any, obj: Object | None = None) -> Resource:
 
 @pytest.fixture
 def definitions() -> Any:
-    """The helpers above."""
+    """This module's helper functions."""
 
     class Helpers:
         make = staticmethod(definition)

@@ -1,4 +1,4 @@
-"""A real socket on a paced loop: an apiserver on an etcd member, and aiohttp's client against it."""
+"""An API server on a real socket and a paced event loop, with an aiohttp client."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ ADMIN = ClientCertificate("kubernetes-admin", ("system:masters",))
 
 
 class Http:
-    """What a test asks with."""
+    """An HTTP client for the server under test."""
 
     def __init__(
         self, sim: Simulation, server: ApiServer, http_server: HttpServer, session: aiohttp.ClientSession, base: str
@@ -33,7 +33,7 @@ class Http:
         self.base = base
 
     async def call(self, method: str, path: str, body: Any = None, **options: Any) -> tuple[int, Any]:
-        """Code and JSON of one request."""
+        """Sends a request, and returns the status code and the JSON body."""
         if body is not None and "data" not in options:
             options["json"] = body
         async with self.session.request(method, self.base + path, **options) as response:
@@ -48,7 +48,7 @@ class Http:
 
 
 def admin_unless_told(request: Any) -> Credential:
-    """On plain HTTP everybody is the admin who brings no token, and says nothing of being nobody."""
+    """Authenticates a plain HTTP request as the admin, unless it has a token or asks to be anonymous."""
     if "Nobody" in request.headers:
         return None
     found = credential_of(request)
@@ -77,13 +77,13 @@ Serve = Callable[..., AbstractAsyncContextManager[Http]]
 
 @pytest.fixture
 def serve() -> Serve:
-    """`async with serve() as http:` a served apiserver."""
+    """Serves an API server over HTTP: `async with serve() as http:`."""
     return _serve
 
 
 @pytest.fixture
 def served() -> Callable[[Callable[[Http], Coroutine[Any, Any, None]]], None]:
-    """`served(test)` runs a coroutine function on a fresh served apiserver, at the speed of the wall."""
+    """`served(test)` runs a coroutine function against a new API server, in real time."""
 
     def play(test: Callable[[Http], Coroutine[Any, Any, None]]) -> None:
         async def main() -> None:

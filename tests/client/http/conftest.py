@@ -29,7 +29,7 @@ def access_to(port: int, **fields: Any) -> Access:
 
 @pytest.fixture
 def served() -> Callable[[Test], None]:
-    """`served(test)` runs a coroutine function with a client of a fresh apiserver; who asks is its admin."""
+    """`served(test)` runs a coroutine function with an admin client of a new API server."""
 
     def play(test: Test) -> None:
         async def main(sim: Simulation) -> None:
@@ -51,7 +51,7 @@ def served() -> Callable[[Test], None]:
 
 @pytest.fixture
 def answered() -> Callable[[Answer, Test], None]:
-    """`answered(answer, test)`: whatever is asked, `answer` says what comes back."""
+    """`answered(answer, test)` runs a test against a server that handles every request with `answer`."""
 
     def play(answer: Answer, test: Test, **fields: Any) -> None:
         async def main(_: Simulation) -> None:

@@ -1,4 +1,4 @@
-"""Kubeconfig files to read."""
+"""A fixture that writes kubeconfig files."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ Write = Callable[..., Path]
 
 @pytest.fixture
 def write(tmp_path: Path) -> Write:
-    """Writes a kubeconfig with one context, `main`; what is given replaces or adds fields."""
+    """Writes a kubeconfig with one context, `main`. The arguments replace or add fields."""
 
     def make(
         name: str = "config", *, cluster: dict[str, Any] | None = None, user: dict[str, Any] | None = None,

@@ -16,13 +16,13 @@ IMAGE = "registry.k8s.io/e2e-test-images/agnhost:2.63.0"
 
 
 class Agnhost:
-    """Starts Pods of agnhost, asks them, and reads what they have printed."""
+    """Runs agnhost Pods, sends requests to them, and reads their logs."""
 
     def __init__(self, cluster: SimCluster) -> None:
         self.cluster = cluster
 
     async def start(self, name: str, *words: str, container: Object | None = None, **spec: Any) -> None:
-        """Runs one and waits ten seconds."""
+        """Creates a Pod and waits ten seconds."""
         fields = {"name": "c", "image": IMAGE, "args": list(words), **(container or {})}
         metadata = {"name": name, "labels": {"app": name}}
         spec = {"containers": [fields], "restartPolicy": "Never", **spec}
@@ -30,7 +30,7 @@ class Agnhost:
         await self.cluster.run_for(10)
 
     async def get(self, name: str, path: str, port: int = 8080, body: Any = None) -> tuple[int, str]:
-        """The code and the text with which it answers; 0: nobody does."""
+        """The status code and body of a GET request; the code is 0 if there is no response."""
         stored = self.cluster.get(PODS, f"default/{name}")
         assert stored is not None
         runtime = self.cluster.runtimes[stored.object["spec"]["nodeName"]]
@@ -39,14 +39,14 @@ class Agnhost:
         return (0, "") if answer is None else (answer.code, answer.body.decode())
 
     def address(self, name: str) -> str:
-        """The address of its Pod."""
+        """The Pod's IP address."""
         stored = self.cluster.get(PODS, f"default/{name}")
         assert stored is not None
         address: str = stored.object["status"]["podIP"]
         return address
 
     async def run(self, name: str, script: str) -> str:
-        """What a script prints that is run in its container."""
+        """Runs a script in the container, and returns its output."""
         ended = await self.cluster.client.execute(name, ["sh", "-c", script])
         return ended.stdout.strip()
 
@@ -58,12 +58,12 @@ class Agnhost:
         return found
 
     def terminated(self, name: str) -> Object:
-        """How its container ended."""
+        """The container's terminated state."""
         ended: Object = self.status(name)["state"].get("terminated") or {}
         return ended
 
     async def log(self, name: str) -> list[str]:
-        """The lines that it has printed."""
+        """The lines of the container's log."""
         return (await self.cluster.client.logs(name)).splitlines()
 
 

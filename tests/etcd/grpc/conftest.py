@@ -1,4 +1,4 @@
-"""An etcd on a port of this machine, and a client of it, on one loop in real time."""
+"""An etcd server on a local port and its client, on one event loop in real time."""
 
 from __future__ import annotations
 

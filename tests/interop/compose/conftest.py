@@ -7,7 +7,7 @@ from kubesim.interop.compose import convert, load_project
 
 @pytest.fixture
 def load(tmp_path):
-    """Reads texts as the files of a project, in order; keywords are variables of the environment."""
+    """Loads strings as a project's Compose files, in order. Keyword arguments are environment variables."""
 
     def read(*texts, profiles=(), **environment):
         paths = [tmp_path / f"compose-{number}.yaml" for number in range(len(texts))]
@@ -20,7 +20,7 @@ def load(tmp_path):
 
 @pytest.fixture
 def converted(load):
-    """The objects of such a project by kind and name, and the notes."""
+    """Converts a project, and returns its objects by kind and name, and the conversion notes."""
 
     def read(*texts, **options):
         conversion = convert(load(*texts, **options))

@@ -13,7 +13,7 @@ STAND_IN = Path(__file__).parent / "programs" / "stand_in.py"
 
 
 def install_stand_ins(folder: Path) -> Path:
-    """Puts `minikube` and `docker` into a folder; the file in which they write what they were asked."""
+    """Installs fake `minikube` and `docker` programs in a directory. Returns the file in which they log their calls."""
     folder.mkdir(parents=True, exist_ok=True)
     for program in ("minikube", "docker"):
         path = folder / program
@@ -24,7 +24,7 @@ def install_stand_ins(folder: Path) -> Path:
 
 @pytest.fixture
 def stand_ins(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Callable[[], list[str]]:
-    """The stand-ins are in $PATH; the result says what they were asked."""
+    """Adds the fake programs to $PATH. The result returns their calls."""
     log = install_stand_ins(tmp_path / "bin")
     monkeypatch.setenv("PATH", f"{tmp_path / 'bin'}:/usr/bin:/bin")
     monkeypatch.setenv("STAND_IN_LOG", str(log))
@@ -34,7 +34,7 @@ def stand_ins(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Callable[[], l
 
 @pytest.fixture
 def minikube(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Callable[[str], None]:
-    """`minikube(driver)` leaves the profile `minikube` as minikube does that has made its machines so."""
+    """`minikube(driver)` writes the profile `minikube` as minikube does with that driver."""
     monkeypatch.setenv("MINIKUBE_HOME", str(tmp_path))
 
     def make(driver: str) -> None:

@@ -21,7 +21,7 @@ QUIET_SECONDS = 25
 
 @dataclass(frozen=True)
 class Played:
-    """A run that is over."""
+    """The result of a finished run."""
 
     result: RunResult
     lines: list[Line]
@@ -38,7 +38,7 @@ class Played:
 
 
 def play(name: str, seed: int | None = None, permute_seed: int | None = None) -> Played:
-    """Plays a scenario once per process and seed, whether that is named or the scenario's own."""
+    """Runs a scenario, and caches the result per process and effective seed."""
     return _play(name, load_scenario(find_scenario(name)).scenario.spec.seed if seed is None else seed, permute_seed)
 
 
@@ -61,5 +61,5 @@ def _play(name: str, seed: int, permute_seed: int | None) -> Played:
 
 @pytest.fixture(scope="session")
 def played() -> Callable[..., Played]:
-    """Plays a scenario of the library: name, seed, permute_seed."""
+    """Runs a scenario from the library, given its name, seed and permute_seed."""
     return play

@@ -14,7 +14,7 @@ from tests.serve.browser.page import Page
 
 @pytest.fixture
 def visit(tmp_path: Path) -> Iterator[Callable[..., Page]]:
-    """Opens a link; with `kept`, as after a reload. No part of a cluster may fail unseen."""
+    """Opens a link; `kept` is the stored state after a reload. Any unhandled error in the cluster fails the test."""
     pages: list[Page] = []
 
     def opened(step: str = "", kept: bytes = b"", **more: Any) -> Page:
