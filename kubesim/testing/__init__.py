@@ -19,6 +19,7 @@ from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
 from kubesim._moved import MOVED
+from kubesim.by_need import by_need
 
 if TYPE_CHECKING:
     from kubesim.testing import faults
@@ -30,22 +31,16 @@ if TYPE_CHECKING:
     from kubesim.testing.programs import kopf_operator, program
     from kubesim.testing.simulated import simulate
 
-_MODULES = {
-    "always": "conditions",
-    "checked_cluster": "clusters",
-    "crd": "custom_kind",
-    "eventually": "conditions",
-    "executable": "executables",
-    "kopf_operator": "programs",
-    "leads_to": "conditions",
-    "never": "conditions",
-    "program": "programs",
-    "service_answers": "availability",
-    "simulate": "simulated",
-    "stays_available": "availability",
-    "survives": "availability",
-    "until": "conditions",
-}
+_find = by_need(
+    __name__,
+    availability="service_answers stays_available survives",
+    clusters="checked_cluster",
+    conditions="always eventually leads_to never until",
+    custom_kind="crd",
+    executables="executable",
+    programs="kopf_operator program",
+    simulated="simulate",
+)
 
 __all__ = [
     "always",
@@ -67,8 +62,6 @@ __all__ = [
 
 
 def __getattr__(name: str) -> Any:
-    if name == "faults" or f"testing.{name}" in MOVED:
+    if name == "faults" or f"testing.{name}" in MOVED:  # Submodules; `by_need` finds only names in them.
         return import_module(f"kubesim.testing.{name}")
-    if name not in _MODULES:
-        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    return getattr(import_module(f"kubesim.testing.{_MODULES[name]}"), name)
+    return _find(name)
