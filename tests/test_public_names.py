@@ -15,6 +15,8 @@ import kubesim
 from kubesim._moved import MOVED, current_name
 from kubesim.cluster import SimCluster
 from kubesim.kubelet import Profile
+from kubesim.labs.connection import Connection
+from kubesim.sim import Faults
 
 # Everything that the README, docs/, examples/ and kubesim.testing of the first release import or name.
 PUBLIC = {
@@ -84,6 +86,12 @@ async def test_a_profile_that_emits_no_events_is_hollow(sim) -> None:
     for profile, is_hollow in ((Profile("mine"), False), (Profile("mine", emits_events=False), True)):
         cluster = SimCluster(1, behavior=profile)
         assert cluster.runtimes["node-1"].is_hollow is is_hollow
+
+
+def test_a_fault_keeps_its_released_name_as_an_alias() -> None:
+    assert Faults.lag is Faults.late_events
+    assert Connection.delay_events is Connection.late_events
+    assert Connection.missing_events is Connection.missed_events
 
 
 @pytest.mark.parametrize("old", MOVED)

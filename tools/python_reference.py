@@ -59,6 +59,8 @@ def members(cls: type) -> Iterator[str]:
     for name, value in attributes.items():
         if name.startswith("_") or not (isinstance(value, property) or inspect.isfunction(value)):
             continue
+        if inspect.isfunction(value) and value.__name__ != name:  # An alias.
+            continue
         heading = name if isinstance(value, property) else signature(name, value)
         description = textwrap.indent(inspect.getdoc(value) or "", "  ")
         yield f"- `{heading}`\n\n{description}\n"

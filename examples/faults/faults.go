@@ -26,7 +26,7 @@ func post(path, body string) string {
 }
 
 func main() {
-	post("/kubesim/v1/faults", `{"do": "lose-answer", "verb": "create", "resource": "configmaps"}`)
+	post("/kubesim/v1/faults", `{"do": "lost-answers", "verb": "create", "resource": "configmaps"}`)
 	for try := 0; try < 2; try++ { // "failed", then 409: the first one has taken effect.
 		fmt.Println(post("/api/v1/namespaces/default/configmaps", `{"metadata": {"name": "from-go"}}`))
 	}

@@ -73,13 +73,13 @@ class Connection:
 
     # -- faults ---------------------------------------------------------------------------------------
 
-    def delay_events(self, resource: Resource, seconds: float) -> None:
+    def late_events(self, resource: Resource, seconds: float) -> None:
         """Delays the watch events of a resource from now on, so that the programs' caches are stale."""
         self.delay_seconds[resource] = seconds
         self._cluster.sim.trace.emit(FAULT, verb="delay", name=f"watch events of {resource.plural}", seconds=seconds)
 
     @contextmanager
-    def missing_events(self) -> Iterator[None]:
+    def missed_events(self) -> Iterator[None]:
         """Watches deliver nothing inside this block. Then they end with 410 Gone, and cannot be resumed."""
         self.drops_events = True
         self._cluster.sim.trace.emit(FAULT, verb="drop", name="all watch events")
@@ -89,6 +89,10 @@ class Connection:
         self._cluster.sim.trace.emit(FAULT, verb="end", name="all watches with 410 Gone")
         for stream in tuple(self.streams):
             stream.expire()
+
+    # Aliases, which labs outside this repository may use.
+    delay_events = late_events
+    missing_events = missed_events
 
     # -- requests -------------------------------------------------------------------------------------
 

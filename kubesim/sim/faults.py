@@ -1,6 +1,6 @@
 """Fault injection for hosts, processes, disks and network links.
 
-Every fault adds a `fault` record to the trace.
+Every fault adds a `fault` record to the trace. docs/reference/faults.md lists the faults of all interfaces.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ class UnknownTargetError(LookupError):
 class Faults:
     """Injects faults into one simulation.
 
-    * A host or a process: `crash`, `stop`, `restart`, `pause`, `resume`, `lag`.
+    * A host or a process: `crash`, `stop`, `restart`, `pause`, `resume`, `late_events`.
     * A host's clock: `skew`.
     * A host's disk: `corrupt`, `wipe`, `fill`, `free`.
     * A network link, in both directions by default: `partition`, `hold`, `slow`, `drop`, `release`, `repair`.
@@ -151,8 +151,8 @@ class Faults:
             self._network.link(a, b).loss = probability
         self._network.tidy()
 
-    def lag(self, name: str, seconds: float) -> None:
-        """Delays the watch events for `name` by up to `seconds`, independently per resource. 0 removes the lag.
+    def late_events(self, name: str, seconds: float) -> None:
+        """Delays the watch events for `name` by up to `seconds`, independently per resource. 0 ends the delay.
 
         Requests are not delayed, so its informer caches are stale and may not show its own writes yet.
         """
@@ -160,6 +160,8 @@ class Faults:
         self._record("lag", name, seconds=seconds)
         self._network.link(ANY, name).lag_seconds = seconds
         self._network.tidy()
+
+    lag = late_events  # An alias, and the verb in the trace.
 
     def find(self, name: str) -> Host | Process:
         """Returns the host or process called `name`. Raises UnknownTargetError if there is none."""

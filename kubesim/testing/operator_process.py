@@ -100,7 +100,7 @@ class OperatorProcess:
             if fault.verb in LASTING:
                 self.cluster.sim.trace.emit("fault", verb=str(fault), name=f"for {self.name}")
             elif fault.verb == verbs.LAG:
-                self.cluster.faults.lag(self.name, fault.seconds)
+                self.cluster.faults.late_events(self.name, fault.seconds)
             elif fault.verb == verbs.SLOW:
                 self.cluster.faults.slow(self.name, "apiserver", fault.seconds)
             else:

@@ -116,7 +116,7 @@ async def watch(run: Run) -> None:
         await expect_bound(run, [name], "polling", seconds=1)
         await run.wait(2)
 
-    run.connection.delay_events(PODS, 2)
+    run.connection.late_events(PODS, 2)
     large = ["large-1", "large-2", "large-3", "large-4"]
     for name in large:
         await create_pods(run, [name], cpu="1500m")

@@ -107,7 +107,7 @@ async def informers(run: Run) -> None:
 async def expectations(run: Run) -> None:
     """A ReplicaSet changes again before the events of the controller's last writes have arrived."""
     await run.start()
-    run.connection.delay_events(PODS, 2)
+    run.connection.late_events(PODS, 2)
     await create_replica_set(run, "web", 2)
     await run.wait(1)
     await run.kubectl("scale replicaset web --replicas=3")
@@ -123,7 +123,7 @@ async def relist(run: Run) -> None:
     await create_replica_set(run, "web", 2)
     await run.start()
     await expect_pods(run, 2)
-    with run.connection.missing_events():
+    with run.connection.missed_events():
         await run.kubectl(f"delete pod {active_pods(run)[0]} --force --grace-period=0")
         await run.wait(5)
     await expect_pods(run, 2, "missed-deletion", seconds=RECOVERY_SECONDS)

@@ -86,10 +86,10 @@ async def test_a_scheduler_that_learns_of_a_taint_late_receives_it_eventually():
     async with SimCluster(nodes=3) as cluster:
         await cluster.kubectl.run("create deployment web --image=nginx --replicas=3")
         await cluster.run_for(40)
-        cluster.faults.lag("scheduler", 5)
+        cluster.faults.late_events("scheduler", 5)
         await cluster.kubectl.run("taint node node-2 x=y:NoExecute")
         await cluster.run_for(0.001)
-        cluster.faults.lag("scheduler", 0)
+        cluster.faults.late_events("scheduler", 0)
         await cluster.run_for(30)
         assert cluster.all_ready(DEPLOYMENTS)
 

@@ -199,10 +199,10 @@ async def test_a_running_kubelet_does_not_register_a_deleted_node_again(cluster:
 async def test_an_unreachable_node_is_tainted_although_the_controller_cache_lags(seed: int) -> None:
     """A stale cache that still shows the node as Ready must not count as a recovery."""
     async with checked_cluster(seed=seed) as cluster:
-        cluster.faults.lag("controller-manager", 2)
+        cluster.faults.late_events("controller-manager", 2)
         cluster.faults.crash("node-2")
         await cluster.run_for(70)
         stored = cluster.get(NODES, "node-2")
         assert stored is not None
         assert {taint["effect"] for taint in stored.object["spec"]["taints"]} == {"NoSchedule", "NoExecute"}
-        cluster.faults.lag("controller-manager", 0)
+        cluster.faults.late_events("controller-manager", 0)

@@ -239,11 +239,12 @@ async def test_clock_skew_affects_only_one_host(sim: Simulation) -> None:
 async def test_watch_events_can_lag_behind_responses(sim: Simulation) -> None:
     world = World(sim)
     assert sim.network.lag("apiserver", "scheduler") == 0
-    world.faults.lag("scheduler", 2)
+    world.faults.late_events("scheduler", 2)
     lags = {sim.network.lag("apiserver", "scheduler") for _ in range(10)}
     assert len(lags) == 10
     assert all(0 < seconds < 2 for seconds in lags)
     assert await sim.network.cross("apiserver", "scheduler")
     assert sim.clock.now() == 0
-    world.faults.lag("scheduler", 0)
+    world.faults.late_events("scheduler", 0)
     assert sim.network.is_free
+    assert [record.fields["verb"] for record in sim.trace.records] == ["lag", "lag"]

@@ -103,7 +103,7 @@ def played(lag: float, seed: int, *, crashes: bool) -> tuple[Counter[str], Count
     async def main() -> Counter[str]:
         async with checked_cluster(nodes=2, seed=seed, behavior="hollow") as cluster:
             cluster.observer.listen(note)
-            cluster.faults.lag(MANAGER, lag)
+            cluster.faults.late_events(MANAGER, lag)
             for manifest in everything():
                 await cluster.apply(manifest)
             await cluster.run_for(2 if crashes else 30)
@@ -114,7 +114,7 @@ def played(lag: float, seed: int, *, crashes: bool) -> tuple[Counter[str], Count
             await cluster.run_for(75)
             await change_everything(cluster)
             await cluster.run_for(60)
-            cluster.faults.lag(MANAGER, 0)
+            cluster.faults.late_events(MANAGER, 0)
             await cluster.settle()
             latest = {kind: known for kind, known in cluster.observer.latest.items() if kind not in PASSING}
             found = [plain(stored.object) for known in latest.values() for stored in known.values()]
@@ -139,7 +139,7 @@ def test_late_events_change_neither_the_final_state_nor_the_number_of_creations(
 @pytest.mark.cluster(nodes=1, behavior="hollow")
 async def test_a_quota_counts_pods_that_are_created_at_the_same_time(cluster: SimCluster) -> None:
     """Admission does not see the quota yet, so the controller has to count these Pods."""
-    cluster.faults.lag(MANAGER, 2)
+    cluster.faults.late_events(MANAGER, 2)
     quota = made("v1", "ResourceQuota", "quota", {"hard": {"pods": "50"}})
     pods = [made("v1", "Pod", f"pod-{number}", template("app")["spec"]) for number in range(4)]
 
@@ -152,13 +152,13 @@ async def test_a_quota_counts_pods_that_are_created_at_the_same_time(cluster: Si
     stored = cluster.get(RESOURCE_QUOTAS, "default/quota")
     assert stored is not None
     assert stored.object["status"]["used"] == {"pods": "4"}
-    cluster.faults.lag(MANAGER, 0)
+    cluster.faults.late_events(MANAGER, 0)
 
 
 @pytest.mark.cluster(nodes=1, behavior="hollow")
 async def test_a_pv_is_not_released_while_its_pvc_is_missing_from_the_cache(cluster: SimCluster) -> None:
     """The PV can reach the controller's cache before its PVC, so the controller has to ask the API server."""
-    cluster.faults.lag(MANAGER, 2)
+    cluster.faults.late_events(MANAGER, 2)
     names = [f"data-{number}" for number in range(4)]
     for name in names:
         wanted = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}, "volumeName": name}
@@ -174,4 +174,4 @@ async def test_a_pv_is_not_released_while_its_pvc_is_missing_from_the_cache(clus
     volumes = (await cluster.client.list(PERSISTENT_VOLUMES)).items
     assert not any("deletionTimestamp" in volume.object["metadata"] for volume in volumes)
     assert {volume.name: volume.object["status"]["phase"] for volume in volumes} == dict.fromkeys(names, "Bound")
-    cluster.faults.lag(MANAGER, 0)
+    cluster.faults.late_events(MANAGER, 0)

@@ -57,7 +57,7 @@ async def patch(cluster: SimCluster, workload: Object, change: Object) -> None:
 async def live_through(wanted: list[Object], faults: list[FaultAt], done: list[Deed], seed: int, lag: float) -> None:
     """Applies the workloads, lets everything happen in its order, and waits for the recovery."""
     async with checked_cluster(nodes=3, seed=seed, behavior="hollow") as cluster:
-        cluster.faults.lag("controller-manager", lag)
+        cluster.faults.late_events("controller-manager", lag)
         for workload in wanted:
             await cluster.apply(workload)
         began = cluster.sim.clock.now()
@@ -72,7 +72,7 @@ async def live_through(wanted: list[Object], faults: list[FaultAt], done: list[D
                         await do(cluster, act, wanted)
         what = "every workload to be as wanted"
         await cluster.run_until(lambda: is_as_wanted(cluster), timeout_seconds=RECOVERY_SECONDS, what=what)
-        cluster.faults.lag("controller-manager", 0)
+        cluster.faults.late_events("controller-manager", 0)
         await cluster.run_for(330)  # Nothing that was planned in the trouble comes true afterwards.
         await cluster.settle()
         assert is_as_wanted(cluster)

@@ -131,7 +131,7 @@ def _simulate_once(loaded: Loaded, number: int) -> list[StepResult]:
             tasks.spawn(observer.run(), "observer")
             await observer.wait_synced()
             if number % 2:
-                cluster.faults.lag("controller-manager", 0.02)
+                cluster.faults.late_events("controller-manager", 0.02)
             if number % 4 >= 2:
                 cluster.sim.network.link(cluster.client.name, "apiserver").latency_seconds = 0.1
             runner = StepRunner(client, observer, loaded)

@@ -1,6 +1,6 @@
 """Faults that an external program injects: `POST /kubesim/v1/faults`, or $KUBESIM_FAULTS at startup.
 
-    [{"do": "lose-answer", "verb": "create", "resource": "deployments"}, {"do": "crash", "name": "node-2"}]
+    [{"do": "lost-answers", "verb": "create", "resource": "deployments"}, {"do": "crash", "name": "node-2"}]
 
 A request fault applies to the next matching requests. GET returns how often each fault was triggered, so that a test
 can verify it; DELETE removes all faults. Only members of system:masters are authorized.
@@ -35,6 +35,7 @@ from kubesim.sim.faults import UnknownTargetError
 PATH = "/kubesim/v1/faults"
 VARIABLE = "KUBESIM_FAULTS"
 FAULTS_MAX = 1000
+ALIASES = {"delay": "slow-requests", "lose-answer": "lost-answers"}
 # If two reasons share a code, the later one wins: 409 is Conflict.
 ERRORS_BY_CODE = {kind.code: kind for kind in ERRORS_BY_REASON.values()}
 Verb = Literal["", "get", "list", "watch", "create", "update", "patch", "delete", "deletecollection"]
@@ -53,7 +54,7 @@ class RequestAttributes(msgspec.Struct, frozen=True):
 class RequestFault(msgspec.Struct, rename="camel", forbid_unknown_fields=True):
     """One fault. An empty field matches every request. `struck` counts how often it was triggered, up to `times`."""
 
-    do: Literal["refuse", "delay", "lose-answer", "break-watches", "crash", "restart"]
+    do: Literal["refuse", "slow-requests", "lost-answers", "break-watches", "crash", "restart", "delay", "lose-answer"]
     verb: Verb = ""
     resource: str = ""  # As in a Role: `pods`, `deployments/status`.
     namespace: str = ""
@@ -64,6 +65,11 @@ class RequestFault(msgspec.Struct, rename="camel", forbid_unknown_fields=True):
     times: Annotated[int, msgspec.Meta(ge=1)] = 1
     struck: int = 0
 
+    @property
+    def action(self) -> str:
+        """`do`, with an alias resolved. Responses repeat `do` as the client wrote it."""
+        return ALIASES.get(self.do, self.do)
+
     def matches(self, asked: RequestAttributes) -> bool:
         """Whether a request matches the fault's fields."""
         fields = ("verb", "resource", "namespace", "name")
@@ -72,7 +78,7 @@ class RequestFault(msgspec.Struct, rename="camel", forbid_unknown_fields=True):
 
     def awaits(self, asked: RequestAttributes) -> bool:
         """Whether this request triggers the fault. A watch does so only if the fault specifies that verb."""
-        is_open = self.do in ("refuse", "delay", "lose-answer") and self.struck < self.times
+        is_open = self.action in ("refuse", "slow-requests", "lost-answers") and self.struck < self.times
         return is_open and self.matches(asked) and (asked.verb != "watch" or bool(self.verb))
 
 
@@ -100,10 +106,10 @@ class RequestFaults:
             raise BadRequestError(f"{source} is not a valid list of faults: {error}") from None
         self._faults = [*self._faults, *faults][-FAULTS_MAX:]
         for fault in faults:
-            if fault.do == "break-watches":
+            if fault.action == "break-watches":
                 self._break_watches(fault)
-            elif fault.do in ("crash", "restart"):
-                getattr(self._cluster.faults, fault.do)(fault.name)
+            elif fault.action in ("crash", "restart"):
+                getattr(self._cluster.faults, fault.action)(fault.name)
                 fault.struck = 1
 
     def wrap(self, handle: Handle) -> Handle:
@@ -129,7 +135,7 @@ class RequestFaults:
     def _check(self, fault: RequestFault) -> None:
         if fault.code not in ERRORS_BY_CODE:
             raise ValueError(f"`code` must be one of {', '.join(map(str, sorted(ERRORS_BY_CODE)))}")
-        if fault.do in ("crash", "restart"):
+        if fault.action in ("crash", "restart"):
             self._cluster.faults.find(fault.name)
 
     async def _answer(self, request: web.BaseRequest) -> web.Response:
@@ -152,10 +158,10 @@ class RequestFaults:
         if fault is None:
             return
         fault.struck += 1
-        if fault.do == "refuse":
+        if fault.action == "refuse":
             await read_body(request)
             raise ERRORS_BY_CODE[fault.code](f"rejected by a fault injected through {PATH}")
-        if fault.do == "lose-answer":
+        if fault.action == "lost-answers":
             if request.method != "GET":
                 await handle(request)
             hang_up(request)

@@ -33,28 +33,42 @@ def refusal(call, *arguments):
     return json.loads(caught.value.body)["reason"]
 
 
-def test_the_next_matching_requests_are_refused_and_then_an_answer_is_lost(core):
+@pytest.mark.parametrize("lost", ["lost-answers", "lose-answer"])
+def test_the_next_matching_requests_are_refused_and_then_an_answer_is_lost(core, lost):
     """A refused write has no effect, but a write whose response is lost does."""
     meant = {"verb": "create", "resource": "configmaps"}
-    ask(core, "POST", {"do": "refuse", "code": 409, "times": 2, **meant}, {"do": "lose-answer", **meant})
+    ask(core, "POST", {"do": "refuse", "code": 409, "times": 2, **meant}, {"do": lost, **meant})
     core.create_namespaced_secret("default", NOTE)
     assert [refusal(core.create_namespaced_config_map, "default", NOTE) for _ in range(2)] == ["Conflict"] * 2
     with pytest.raises(urllib3.exceptions.ProtocolError):
         core.create_namespaced_config_map("default", NOTE)
     assert refusal(core.create_namespaced_config_map, "default", NOTE) == "AlreadyExists"
-    assert [each["struck"] for each in ask(core, "GET")["faults"]] == [2, 1]
+    assert [(each["do"], each["struck"]) for each in ask(core, "GET")["faults"]] == [("refuse", 2), (lost, 1)]
     assert ask(core, "DELETE") == {"faults": []}
 
 
-def test_a_watch_breaks_a_request_waits_and_a_node_crashes(core, kubesim_server):
+@pytest.mark.parametrize("slow", ["slow-requests", "delay"])
+def test_a_watch_breaks_a_request_waits_and_a_node_crashes(core, kubesim_server, slow):
     watch, cluster = core.list_node(watch=True, _preload_content=False), kubesim_server.cluster
-    ask(core, "POST", {"do": "break-watches"}, {"do": "crash", "name": "node-2"}, {"do": "delay", "seconds": 3})
+    ask(core, "POST", {"do": "break-watches"}, {"do": "crash", "name": "node-2"}, {"do": slow, "seconds": 3})
     with pytest.raises(urllib3.exceptions.HTTPError):
         watch.read()
     before = cluster.sim.clock.now()
     core.list_namespace()
     assert cluster.sim.clock.now() >= before + 3
     assert not cluster.faults.hosts["node-2"].is_on
+
+
+def test_a_broken_watch_can_be_resumed_without_missing_an_event(core):
+    options = {"resource_version": core.list_namespaced_secret("default").metadata.resource_version, "watch": True}
+    broken = core.list_namespaced_secret("default", **options, _preload_content=False)
+    ask(core, "POST", {"do": "break-watches"})
+    core.create_namespaced_secret("default", NOTE)
+    with pytest.raises(urllib3.exceptions.HTTPError):
+        broken.read()
+    with core.list_namespaced_secret("default", **options, _preload_content=False) as resumed:
+        event = json.loads(next(resumed.stream()))
+    assert (event["type"], event["object"]["metadata"]["name"]) == ("ADDED", "note")
 
 
 def test_an_invalid_fault_or_an_unauthenticated_request_changes_nothing(core):
