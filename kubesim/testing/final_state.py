@@ -6,11 +6,13 @@ A level-triggered controller reaches the same final state regardless of the faul
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
-from typing import Any, NamedTuple
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from operator import attrgetter
+from typing import Any
 
 import msgspec
 
+from kubesim.api.differences import Pair, find_differences, format_path
 from kubesim.api.resources import RESOURCES, Resource
 from kubesim.api.stored import Object, Stored
 from kubesim.cluster import SimCluster
@@ -92,21 +94,21 @@ def compare(undisturbed: FinalState, disturbed: FinalState, drawn: VaryingValues
     before = drawn.mask(undisturbed)
     after = drawn.mask(disturbed)
     lines: dict[str, str] = {}
-    found: list[tuple[str, Difference]] = []
+    found: list[tuple[str, Pair]] = []
     for head in sorted({*before, *after}):
         old = before.get(head, ())
         new = after.get(head, ())
         if len(old) != len(new):
             lines[head] = f"there {'is' if len(new) == 1 else 'are'} {len(new)} instead of {len(old)}"
         else:
-            found += [(head, each) for pair in zip(old, new, strict=True) for each in differences(*pair)]
+            found += [(head, each) for pair in zip(old, new, strict=True) for each in sorted_differences(*pair)]
     for head, each in found:
         if not is_permutation(head, each, found):
-            lines.setdefault(head, str(each))
+            lines.setdefault(head, describe_difference(each))
     return "\n".join(f"  {head}: {lines[head]}" for head in sorted(lines)[:SHOWN_MAX])
 
 
-def is_permutation(head: str, difference: Difference, found: Sequence[tuple[str, Difference]]) -> bool:
+def is_permutation(head: str, difference: Pair, found: Sequence[tuple[str, Pair]]) -> bool:
     """Whether objects of one kind have the same values in this field, only assigned in a different order."""
     kind = head.partition(" ")[0]
     alike = [each for name, each in found if name.partition(" ")[0] == kind and each.path == difference.path]
@@ -115,30 +117,21 @@ def is_permutation(head: str, difference: Difference, found: Sequence[tuple[str,
     return all(map(may_be_random, (*olds, *news))) and sorted(map(str, olds)) == sorted(map(str, news))
 
 
-class Difference(NamedTuple):
-    """A field in which two revisions of an object differ."""
-
-    path: str
-    old: Any
-    new: Any
-
-    def __str__(self) -> str:
-        return f"{self.path} is {shown(self.new)} instead of {shown(self.old)}"
+def sorted_differences(old: Any, new: Any) -> list[Pair]:
+    """Every field in which they differ, in alphabetical order."""
+    return sorted(find_differences(old, new), key=attrgetter("path"))
 
 
-def differences(old: Any, new: Any, path: str = "") -> Iterator[Difference]:
-    """Every field in which they differ, in order."""
-    if isinstance(old, dict) and isinstance(new, dict):
-        for key in sorted({*old, *new}):
-            yield from differences(old.get(key), new.get(key), f"{path}.{key}".lstrip("."))
-    elif old != new:
-        yield Difference(path, old, new)
+def describe_difference(pair: Pair) -> str:
+    """`spec.replicas is 2 instead of 3`."""
+    return f"{format_path(pair.path)} is {shown(pair.new)} instead of {shown(pair.old)}"
 
 
 def difference(old: Object, new: Object) -> str:
     """The first field in which two revisions of an object differ, and how."""
     before, after = ({key: value for key, value in obj.items() if key != "metadata"} for obj in (old, new))
-    return str(next(differences(before, after), "only its metadata differs"))
+    found = sorted_differences(before, after)
+    return describe_difference(found[0]) if found else "only its metadata differs"
 
 
 def shown(value: Any) -> str:

@@ -7,12 +7,13 @@ ignored, because they depend on how long a run lasted.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from itertools import takewhile
 from typing import Any, NamedTuple
 
+from kubesim.api.differences import Pair, Path, by_index, by_key, find_differences
+
 FinalState = Mapping[str, Sequence[Any]]  # A final state: "Kind name" -> the contents of each object with that name.
-Path = tuple[str | int, ...]
 
 LARGE = 1000  # Numbers this large are ports or IDs, not sizes.
 DRAWN = "…"
@@ -55,10 +56,11 @@ def find_random_values(first: FinalState, second: FinalState) -> VaryingValues:
     first = by_name.mask(first)
     second = by_name.mask(second)
     texts = {
-        (head, path)
+        (head, each.path)
         for head in first.keys() & second.keys()
         for one, other in zip(first[head], second[head], strict=False)
-        for path in differing_texts(one, other)
+        for each in find_differences(one, other, split_common_parts)
+        if may_be_random(each.old) and may_be_random(each.new)
     }
     return by_name._replace(texts=frozenset(texts))
 
@@ -70,21 +72,20 @@ def with_periodic(drawn: VaryingValues, early: FinalState, late: FinalState) -> 
     early = drawn.mask(early)
     late = drawn.mask(late)
     fields = {
-        (head, path)
+        (head, each.path)
         for head in early
-        for pair in zip(early[head], late[head], strict=True)
-        for path in differing_fields(*pair)
+        for one, other in zip(early[head], late[head], strict=True)
+        for each in find_differences(one, other, split_same_keys)
     }
     return drawn._replace(texts=drawn.texts | fields)
 
 
-def differing_fields(one: Any, other: Any, path: Path = ()) -> Iterator[Path]:
-    """The paths at which two values differ. Maps with different keys count as one difference."""
-    if isinstance(one, dict) and isinstance(other, dict) and (not path or one.keys() == other.keys()):
-        for key in sorted({*one, *other}):
-            yield from differing_fields(one.get(key), other.get(key), (*path, key))
-    elif one != other:
-        yield path
+def split_same_keys(pair: Pair) -> list[Pair] | None:
+    """Splits maps. Inside an object, maps with different keys count as one difference."""
+    parts = by_key(pair)
+    if parts and pair.path and pair.old.keys() != pair.new.keys():
+        return None
+    return parts
 
 
 def shared_start(one: str, other: str) -> str:
@@ -97,16 +98,12 @@ def is_of(head: str, prefix: str) -> bool:
     return head.startswith(prefix) and head != prefix
 
 
-def differing_texts(one: Any, other: Any, path: Path = ()) -> Iterator[Path]:
-    """The paths at which both values have a string or a large number, but not the same one."""
-    if isinstance(one, dict) and isinstance(other, dict):
-        for key in sorted(one.keys() & other.keys()):
-            yield from differing_texts(one[key], other[key], (*path, key))
-    elif isinstance(one, list) and isinstance(other, list):
-        for index, pair in enumerate(zip(one, other, strict=False)):
-            yield from differing_texts(*pair, (*path, index))
-    elif one != other and may_be_random(one) and may_be_random(other):
-        yield path
+def split_common_parts(pair: Pair) -> list[Pair] | None:
+    """Splits maps, and lists up to the length of the shorter one."""
+    path, old, new = pair
+    if isinstance(old, list) and isinstance(new, list):
+        return by_index(Pair(path, old[: len(new)], new[: len(old)]))
+    return by_key(pair)
 
 
 def may_be_random(value: Any) -> bool:

@@ -9,6 +9,7 @@ from typing import Any
 
 import msgspec
 
+from kubesim.api.differences import Path, by_index, by_key, find_differences
 from kubesim_fidelity.api.recording import Case, Outcome
 
 DETAIL_LENGTH_MAX = 170
@@ -137,15 +138,9 @@ def _generalize(text: str) -> str:
 
 
 def _paths(real: Any, ours: Any) -> list[str]:
-    return sorted({_generalize(path.removeprefix(".")) for path in _differing_paths(real, ours, "")})
+    found = find_differences(real, ours, lambda pair: by_key(pair, ABSENT) or by_index(pair))
+    return sorted({_generalize(_without_indices(each.path)) for each in found})
 
 
-def _differing_paths(real: Any, ours: Any, path: str) -> Iterator[str]:
-    if isinstance(real, dict) and isinstance(ours, dict):
-        for key in real | ours:
-            yield from _differing_paths(real.get(key, ABSENT), ours.get(key, ABSENT), f"{path}.{key}")
-    elif isinstance(real, list) and isinstance(ours, list) and len(real) == len(ours):
-        for pair in zip(real, ours, strict=True):
-            yield from _differing_paths(*pair, f"{path}[]")
-    elif real != ours:
-        yield path
+def _without_indices(path: Path) -> str:
+    return "".join("[]" if isinstance(part, int) else f".{part}" for part in path).removeprefix(".")

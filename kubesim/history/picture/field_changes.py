@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
+from kubesim.api.differences import Pair, find_differences
 from kubesim.api.stored import Object
 
 BOOKKEEPING = frozenset((
@@ -17,28 +18,30 @@ VALUE_LENGTH_MAX = 32
 def field_changes(old: Object, new: Object) -> Iterator[str]:
     """Yields the changes to the spec first, then those to the status, and then the others."""
     for key in dict.fromkeys(("spec", "status", *new, *old)):
-        yield from _changes(key, old.get(key), new.get(key))
+        yield from map(_describe, find_differences(old.get(key), new.get(key), _split, (key,)))
 
 
-def _changes(path: str, old: Any, new: Any) -> Iterator[str]:
-    if old == new:
-        return
+def _split(pair: Pair) -> list[Pair] | None:
+    """Splits keyed lists, and maps with their scalar fields first. The path's parts include their punctuation."""
+    path, old, new = pair
     if _is_keyed(old) and _is_keyed(new):
         before = _by_key(old)
         after = _by_key(new)
-        for key in after | before:
-            yield from _changes(f"{path}[{key}]", before.get(key), after.get(key))
-    elif isinstance(old, dict) and isinstance(new, dict):
+        return [Pair((*path, f"[{key}]"), before.get(key), after.get(key)) for key in after | before]
+    if isinstance(old, dict) and isinstance(new, dict):
         plain_first = sorted(new | old, key=lambda key: isinstance(new.get(key), dict | list))
-        for key in plain_first:
-            if key not in BOOKKEEPING:
-                yield from _changes(f"{path}.{key}", old.get(key), new.get(key))
-    elif new is None:
-        yield f"{path} removed"
-    elif isinstance(new, dict | list) or isinstance(old, dict | list):
-        yield f"{path} {'added' if old is None else 'changed'}"
-    else:
-        yield f"{path}: {_shorten(new)}" if old is None else f"{path}: {_shorten(old)} → {_shorten(new)}"
+        return [Pair((*path, f".{key}"), old.get(key), new.get(key)) for key in plain_first if key not in BOOKKEEPING]
+    return None
+
+
+def _describe(pair: Pair) -> str:
+    parts, old, new = pair
+    path = "".join(map(str, parts))
+    if new is None:
+        return f"{path} removed"
+    if isinstance(new, dict | list) or isinstance(old, dict | list):
+        return f"{path} {'added' if old is None else 'changed'}"
+    return f"{path}: {_shorten(new)}" if old is None else f"{path}: {_shorten(old)} → {_shorten(new)}"
 
 
 def _is_keyed(value: Any) -> bool:

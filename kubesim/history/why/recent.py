@@ -8,8 +8,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from itertools import takewhile
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
+from kubesim.api.differences import Pair, by_index, by_key, find_differences, format_path
 from kubesim.api.meta import controller_of, field
 from kubesim.api.stored import Object, Stored
 from kubesim.history.decision_text import format_list
@@ -72,7 +73,7 @@ def _latest_edit(past: History, stored: Stored) -> Edit | None:
     for write in takewhile(lambda each: past.now_ns - each.time_ns < RECENT_NS, past.life(subject_name(stored))):
         old = write.change.old
         is_client = write.origin.by and write.origin.decision is None and not write.origin.by.endswith("-controller")
-        if old and is_client and (fields := list(_changed_fields(_editable(old), _editable(write.change.new), ""))):
+        if old and is_client and (fields := _changed_fields(_editable(old), _editable(write.change.new))):
             return Edit(write, fields)
     return None
 
@@ -83,15 +84,13 @@ def _editable(stored: Stored) -> Object:
     return {"spec": stored.object.get("spec"), "metadata": metadata}
 
 
-def _changed_fields(old: Any, new: Any, path: str) -> Iterator[str]:
-    if isinstance(old or {}, dict) and isinstance(new or {}, dict) and (old or new):
-        for key in {**(old or {}), **(new or {})}:
-            yield from _changed_fields((old or {}).get(key), (new or {}).get(key), f"{path}.{key}".lstrip("."))
-    elif isinstance(old, list) and isinstance(new, list) and len(old) == len(new):
-        for place, (before, after) in enumerate(zip(old, new, strict=True)):
-            yield from _changed_fields(before, after, f"{path}[{place}]")
-    elif old != new:
-        yield path
+def _changed_fields(old: Object, new: Object) -> list[str]:
+    return [format_path(each.path) for each in find_differences(old, new, _split)]
+
+
+def _split(pair: Pair) -> list[Pair] | None:
+    """A map that was added or removed is compared with an empty one, so that its fields are named."""
+    return by_key(Pair(pair.path, pair.old or {}, pair.new or {})) or by_index(pair)
 
 
 def _describe_edit(past: History, edit: Edit) -> Statement:
