@@ -19,6 +19,7 @@ from typing import NamedTuple, Protocol
 import msgspec
 
 from kubesim.addons import cluster_autoscaler_rules as rules
+from kubesim.api.conditions import condition, is_ready
 from kubesim.api.cron import CronError, duration_seconds
 from kubesim.api.errors import AlreadyExistsError, ApiError, NotFoundError, TransportError
 from kubesim.api.meta import controller_of, with_fields
@@ -32,7 +33,6 @@ from kubesim.client.informer import Informers
 from kubesim.controllers.blockers import blocker_names
 from kubesim.controllers.daemon_set.nodes import matches_node
 from kubesim.controllers.pods import NODE_INDEX, node_name, pods_by_node
-from kubesim.history.recording.facts import condition
 from kubesim.scheduler.pod_info import amounts, pod_requests
 from kubesim.sim import Decision, DecisionScope, Simulation, Tasks, because
 
@@ -314,7 +314,7 @@ class ClusterAutoscaler:
             return False
         pending.sort(key=lambda pod: (str(pod.object["metadata"].get("creationTimestamp")), pod.key))
         machines = self._cloud.machines()
-        ready = {node.name for node in self._nodes.list() if is_ready(node)}
+        ready = {node.name for node in self._nodes.list() if is_ready(node.object)}
         upcoming = sum(name not in ready for name in machines)
         size = len(machines)
         found = plan_scale_up(pending, self._cloud.template(group), upcoming, size, group.size_max)
@@ -354,7 +354,9 @@ class ClusterAutoscaler:
         rooms = {
             node.name: FreeCapacity(node, self._pods_of(node.name))
             for node in self._nodes.list()
-            if is_ready(node) and not node.object["spec"].get("unschedulable") and node.name not in self._removing
+            if is_ready(node.object)
+            and not node.object["spec"].get("unschedulable")
+            and node.name not in self._removing
         }
         for name in sorted(machines):
             node = self._nodes.get(name)
@@ -509,8 +511,3 @@ def is_unschedulable(pod: Object) -> bool:
     found = condition(pod, "PodScheduled")
     is_leaving = "deletionTimestamp" in pod["metadata"]
     return not is_leaving and (found.get("status"), found.get("reason")) == ("False", "Unschedulable")
-
-
-def is_ready(node: Stored) -> bool:
-    """Whether a node can accept Pods."""
-    return condition(node.object, "Ready").get("status") == "True"

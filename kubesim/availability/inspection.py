@@ -6,6 +6,7 @@ import math
 from collections.abc import Iterator, Sequence
 from typing import Protocol
 
+from kubesim.api.conditions import condition
 from kubesim.api.meta import field
 from kubesim.api.resources import POD_DISRUPTION_BUDGETS, PODS, SERVICES, Resource
 from kubesim.api.stored import Object, Stored
@@ -20,7 +21,6 @@ from kubesim.availability.workloads import Workload, current, desired_replicas, 
 from kubesim.cluster import SimCluster
 from kubesim.cluster.waiting import nanoseconds
 from kubesim.history.decision_text import format_seconds
-from kubesim.history.recording import condition
 from kubesim.history.why import ClusterHistory, why
 from kubesim.history.why.statement import Statement
 

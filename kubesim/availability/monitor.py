@@ -19,6 +19,7 @@ from typing import Self
 
 import msgspec
 
+from kubesim.api.conditions import is_ready
 from kubesim.api.resources import ENDPOINT_SLICES, PODS, SERVICES
 from kubesim.api.services import service_of_slice
 from kubesim.api.stored import Stored
@@ -28,7 +29,7 @@ from kubesim.cluster import SimCluster
 from kubesim.cluster.waiting import nanoseconds
 from kubesim.containers.container import Container
 from kubesim.containers.listening import declared_ports, follows_services
-from kubesim.history.recording import Change, condition
+from kubesim.history.recording import Change
 
 CLIENT = "outside"  # An endpoint of the simulated network that no partition between two hosts affects.
 
@@ -154,8 +155,8 @@ def backends_of(cluster: SimCluster, service: str) -> list[Backend]:
     terminating: list[Backend] = []
     for stored in cluster.all(ENDPOINT_SLICES):
         if service in service_of_slice(stored):
-            for backend, is_ready in _serving_endpoints(cluster, stored):
-                (ready if is_ready else terminating).append(backend)
+            for backend, is_endpoint_ready in _serving_endpoints(cluster, stored):
+                (ready if is_endpoint_ready else terminating).append(backend)
     return ready or terminating
 
 
@@ -166,11 +167,14 @@ def _serving_endpoints(cluster: SimCluster, stored: Stored) -> Iterator[tuple[Ba
         ports = [(None, "")]
     for endpoint in endpoint_slice.endpoints:
         conditions = endpoint.conditions
-        is_ready = conditions is None or conditions.ready is not False
+        is_endpoint_ready = conditions is None or conditions.ready is not False
         is_draining = conditions is not None and conditions.serving and conditions.terminating
-        if (pod := endpoint.target_ref) is not None and (is_ready or is_draining):
+        if (pod := endpoint.target_ref) is not None and (is_endpoint_ready or is_draining):
             for port, protocol in ports:
-                yield Backend(f"{pod.namespace}/{pod.name}", pod.uid, endpoint.node_name, port, protocol), is_ready
+                yield (
+                    Backend(f"{pod.namespace}/{pod.name}", pod.uid, endpoint.node_name, port, protocol),
+                    is_endpoint_ready,
+                )
 
 
 def _has_ports(cluster: SimCluster, service: str) -> bool:
@@ -198,7 +202,7 @@ def has_quorum(cluster: SimCluster, quorum: Quorum) -> bool:
 
 def is_up(cluster: SimCluster, pod: Stored) -> bool:
     """Whether a Pod is Ready, and all its containers really run and have finished starting."""
-    if condition(pod.object, "Ready").get("status") != "True":
+    if not is_ready(pod.object):
         return False
     spec = pod.object["spec"]
     started = [each.name for each in _started_containers(cluster, spec.get("nodeName", ""), pod.uid)]

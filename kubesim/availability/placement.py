@@ -12,6 +12,7 @@ from collections.abc import Iterable, Iterator
 import msgspec
 import orjson
 
+from kubesim.api.conditions import is_ready
 from kubesim.api.resources import NODES, PERSISTENT_VOLUMES
 from kubesim.api.services import ZONE
 from kubesim.api.stored import Stored
@@ -19,7 +20,6 @@ from kubesim.availability.application import Application
 from kubesim.availability.findings import Disruption, DisruptionKind
 from kubesim.availability.workloads import RESOURCES, Workload, labels_of, pod_template, pods_by_workload
 from kubesim.cluster import SimCluster
-from kubesim.history.recording import condition
 
 HOSTNAME = "kubernetes.io/hostname"
 Signature = tuple[object, ...]
@@ -127,7 +127,7 @@ def _is_local(volume: Stored) -> bool:
 
 
 def _is_working(cluster: SimCluster, node: Stored) -> bool:
-    return node.name in cluster.runtimes and condition(node.object, "Ready").get("status") == "True"
+    return node.name in cluster.runtimes and is_ready(node.object)
 
 
 def _placed(node: Stored, workloads: list[Workload], constraints: str) -> PlacedNode:

@@ -6,6 +6,7 @@ import math
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 
+from kubesim.api.conditions import is_ready
 from kubesim.api.resources import HORIZONTAL_POD_AUTOSCALERS, NODES, PODS
 from kubesim.api.stored import Object, Stored
 from kubesim.availability.application import Application
@@ -27,7 +28,7 @@ from kubesim.availability.workloads import (
 )
 from kubesim.cluster import NotReachedError
 from kubesim.history.decision_text import format_list, format_seconds
-from kubesim.history.recording import Change, condition
+from kubesim.history.recording import Change
 
 CRASH_SECONDS = 600  # Enough to notice the crash (50 s), evict the Pods (300 s) and start their replacements.
 CORDON_SECONDS = 300
@@ -225,7 +226,7 @@ class Trial:
 
 def _is_ready(pod: Stored) -> bool:
     is_terminating = "deletionTimestamp" in pod.object["metadata"]
-    return not is_terminating and condition(pod.object, "Ready").get("status") == "True"
+    return not is_terminating and is_ready(pod.object)
 
 
 def _seconds_to_replace_pod(workload: Object) -> int:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
+from kubesim.api.conditions import is_ready
 from kubesim.api.meta import controller_of, field
 from kubesim.api.resources import (
     DAEMON_SETS,
@@ -17,7 +18,6 @@ from kubesim.api.resources import (
 from kubesim.api.services import MIRROR_POD, TERMINAL_PHASES
 from kubesim.api.stored import Object, Stored
 from kubesim.cluster import SimCluster
-from kubesim.history.recording import condition
 
 RESOURCES = {
     row.kind: row for row in (DEPLOYMENTS, STATEFUL_SETS, DAEMON_SETS, REPLICA_SETS, REPLICATION_CONTROLLERS, PODS)
@@ -116,7 +116,7 @@ def is_complete(workload: Object) -> bool:
     """Whether a workload has exactly its desired Pods, all of them updated and available."""
     kind = workload["kind"]
     if kind == "Pod":
-        return bool(condition(workload, "Ready").get("status") == "True")
+        return is_ready(workload)
     status = workload.get("status") or {}
     if status.get("observedGeneration") != workload["metadata"].get("generation"):
         return False

@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Collection
 from typing import Any
 
+from kubesim.api.conditions import condition
 from kubesim.api.resources import PODS, Resource
 from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import Options
 from kubesim.apiserver import ApiServer
 from kubesim.client.client import Client, ListResult
-from kubesim.history.recording.facts import condition
 from kubesim.history.recording.observer import Observer, kind_name
 
 READY_CONDITIONS = ("Ready", "Available", "Complete")

@@ -20,6 +20,7 @@ from pathlib import Path
 from types import TracebackType
 from typing import Any, Protocol, Self, TypeVar
 
+from kubesim.api.conditions import is_ready
 from kubesim.api.extension import METRICS_SERVER
 from kubesim.api.resources import NODES
 from kubesim.api.session import Session
@@ -41,7 +42,6 @@ from kubesim.cluster.reader import ClusterReader
 from kubesim.cluster.waiting import STALLED_SECONDS, Waiter
 from kubesim.controllers import ALL_CONTROLLERS, ALLOCATING_CONTROLLERS, ControllerManager
 from kubesim.etcd.balancer import Etcd, make_etcd
-from kubesim.history.recording.facts import condition
 from kubesim.history.recording.observer import Observer, follow_custom_kinds
 from kubesim.kubectl import Kubectl
 from kubesim.kubelet import Kubelet, NodeConfig, default_nodes
@@ -496,7 +496,7 @@ class SimCluster(ClusterReader):
         nodes = self.observer.latest.get(NODES.kind, {})
         # Called on every change during boot. The last node is usually the last to be Ready, so check it first.
         return all(
-            (node.name in nodes and condition(nodes[node.name].object, "Ready").get("status") == "True")
+            (node.name in nodes and is_ready(nodes[node.name].object))
             or not self.faults.hosts[node.name].is_on
             or not self._has_kubelet(node.name)
             for node in reversed(self.nodes)

@@ -14,6 +14,7 @@ from typing import Any, NamedTuple
 import msgspec
 
 from kubesim.api.certificates import curl_name_problem, loaded, names_of, openssl_problem
+from kubesim.api.conditions import condition
 from kubesim.api.errors import ApiError, TransportError
 from kubesim.api.resources import NODES, PODS, SERVICES
 from kubesim.api.services import balancer_addresses
@@ -32,7 +33,6 @@ from kubesim.api.traffic import (
 )
 from kubesim.api.wire import DELETED, Options
 from kubesim.history.observed_cluster import ObservedCluster
-from kubesim.history.recording.facts import condition
 from kubesim.proxy.endpoint import Endpoint
 from kubesim.proxy.kernel import Kernel
 from kubesim.proxy.outside import OUTSIDE

@@ -10,10 +10,10 @@ from typing import Any, NamedTuple
 from hypothesis import strategies as st
 from hypothesis.strategies import SearchStrategy
 
+from kubesim.api.conditions import condition, is_ready
 from kubesim.api.resources import DAEMON_SETS, DEPLOYMENTS, JOBS, NODES, PODS, STATEFUL_SETS
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
-from kubesim.history.recording.facts import condition
 
 REPLICAS_MAX = 4
 CPU = "50m"
@@ -157,4 +157,4 @@ def is_rolled_out(daemon: Object, nodes: int) -> bool:
 
 def is_well(node: Object) -> bool:
     """Whether a node is Ready and has no taints."""
-    return condition(node, "Ready").get("status") == "True" and not node["spec"].get("taints")
+    return is_ready(node) and not node["spec"].get("taints")

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator
 
+from kubesim.api.conditions import condition, is_ready
 from kubesim.api.resources import DAEMON_SETS, EVENTS, JOBS, PODS, REPLICA_SETS, REPLICATION_CONTROLLERS, STATEFUL_SETS
 from kubesim.api.stored import Object
 from kubesim.availability.application import SYSTEM_NAMESPACES
 from kubesim.cluster import SimCluster
-from kubesim.history.recording import condition
 from kubesim.what_if.answer import NotRunning
 from kubesim.what_if.tracker import PodSnapshot, owner_of, pods_of, state_of
 
@@ -23,14 +23,16 @@ def has_application(cluster: SimCluster) -> bool:
 
 def has_starting_pods(cluster: SimCluster) -> bool:
     """Whether a Pod has a node but is not Ready."""
-    return any(pod.node and not is_ready(pod) for pod in active_pods(cluster))
+    return any(pod.node and not is_ready(pod.object) for pod in active_pods(cluster))
 
 
 def pods_not_running(cluster: SimCluster) -> tuple[NotRunning, ...]:
     """The Pods that are not Ready, that failed and were not replaced, or that could not be created."""
     cluster.observer.flush()
     unready = [
-        NotRunning(pod.owner, pod.key, *state_of(pod.object)) for pod in active_pods(cluster) if not is_ready(pod)
+        NotRunning(pod.owner, pod.key, *state_of(pod.object))
+        for pod in active_pods(cluster)
+        if not is_ready(pod.object)
     ]
     return (*unready, *failed_pods(cluster), *missing_pods(cluster))
 
@@ -72,8 +74,3 @@ def desired_pods(kind: str, workload: Object) -> int:
 def active_pods(cluster: SimCluster) -> list[PodSnapshot]:
     """The Pods that have not ended, without mirror Pods and those that are being deleted."""
     return [pod for pod in pods_of(cluster) if not pod.is_mirror and not pod.is_leaving]
-
-
-def is_ready(pod: PodSnapshot) -> bool:
-    """Whether the Pod's Ready condition is true."""
-    return condition(pod.object, "Ready").get("status") == "True"

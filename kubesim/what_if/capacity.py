@@ -14,11 +14,11 @@ from typing import Any
 
 import msgspec
 
+from kubesim.api.conditions import condition
 from kubesim.api.errors import ApiError
 from kubesim.api.resources import NAMESPACES, PODS, PRIORITY_CLASSES, SERVICE_ACCOUNTS
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
-from kubesim.history.recording import condition
 from kubesim.interop.importing.objects import resource_of
 from kubesim.kubectl.command import KubectlError
 from kubesim.what_if.answer import Capacity

@@ -6,12 +6,13 @@ from collections.abc import Iterator
 
 import msgspec
 
+from kubesim.api.conditions import condition, is_ready
 from kubesim.api.meta import controller_of
 from kubesim.api.resources import PODS
 from kubesim.api.services import MIRROR_POD, TERMINAL_PHASES
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
-from kubesim.history.recording import Change, condition
+from kubesim.history.recording import Change
 from kubesim.what_if.answer import Move
 
 
@@ -101,7 +102,7 @@ class Tracker:
         )  # fmt: skip
 
     def _on_change(self, change: Change) -> None:
-        if change.resource is PODS and condition(change.object, "Ready").get("status") == "True":
+        if change.resource is PODS and is_ready(change.object):
             self._ready.setdefault(change.object["metadata"]["uid"], change.time_ns / 1e9)
 
 
@@ -128,7 +129,7 @@ def owner_of(pod: Object) -> str:
 
 def state_of(pod: Object) -> tuple[str, str]:
     """`Ready`, or what it waits for and why."""
-    if condition(pod, "Ready").get("status") == "True":
+    if is_ready(pod):
         return "Ready", ""
     scheduled = condition(pod, "PodScheduled")
     status = pod.get("status") or {}

@@ -18,6 +18,7 @@ from typing import Any, Protocol
 
 import msgspec
 
+from kubesim.api.conditions import condition
 from kubesim.api.errors import ApiError
 from kubesim.api.resources import LEASES, NODES, PODS, SERVICE_ACCOUNTS
 from kubesim.api.services import NODE_LEASE_NAMESPACE
@@ -25,7 +26,7 @@ from kubesim.api.stored import Object
 from kubesim.api.wire import ADDED
 from kubesim.client.client import Client
 from kubesim.cluster import SimCluster
-from kubesim.history.recording import Change, RecordingWriter, condition, decode_lines
+from kubesim.history.recording import Change, RecordingWriter, decode_lines
 from kubesim.kubectl.command import KubectlError
 from kubesim.kubelet import NodeConfig
 from kubesim.runtime import HOLLOW

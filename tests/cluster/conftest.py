@@ -6,11 +6,11 @@ from collections.abc import Callable
 
 import pytest
 
+from kubesim.api.conditions import condition
 from kubesim.api.resources import LEASES, NODES, PODS
 from kubesim.api.stored import Object, Stored
 from kubesim.cluster import SimCluster
 from kubesim.history.recording import Change
-from kubesim.history.recording.facts import condition
 
 
 class Story:

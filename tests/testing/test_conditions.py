@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
+from kubesim.api.conditions import condition
 from kubesim.api.resources import NODES, PODS
 from kubesim.cluster import SimCluster
-from kubesim.history.recording import condition
 from kubesim.sim import run
 from kubesim.testing import always, eventually, leads_to, never, until
 from kubesim.testing.clusters import checked_cluster

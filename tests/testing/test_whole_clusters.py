@@ -8,10 +8,10 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
+from kubesim.api.conditions import condition
 from kubesim.api.resources import DEPLOYMENTS, NODES, PODS
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
-from kubesim.history.recording.facts import condition
 from kubesim.sim import run
 from kubesim.testing.clusters import checked_cluster
 from kubesim.testing.strategies import FaultAt, deployments, fault_schedules

@@ -11,6 +11,7 @@ from typing import Any
 
 import msgspec
 
+from kubesim.api.conditions import is_ready
 from kubesim.api.disruption import SYNC_FAILED, condition_of
 from kubesim.api.errors import ApiError, TooManyRequestsError, forbidden
 from kubesim.api.resources import POD_DISRUPTION_BUDGETS, Resource
@@ -51,7 +52,7 @@ def plan_eviction(pod: Object, budgets: Iterable[Object]) -> EvictionPlan:
         decision = SEVERAL_BUDGETS(budgets=names, waits_for=map(_subject_of, selecting))
         return EvictionPlan(decision, ApiError(TOO_MANY_BUDGETS))
     budget = selecting[0]
-    if not _is_ready(pod) and (decision_if_unhealthy := _check_unhealthy_pod(budget)):
+    if not is_ready(pod) and (decision_if_unhealthy := _check_unhealthy_pod(budget)):
         return EvictionPlan(decision_if_unhealthy, budget=budget, only_if_unchanged=True)
     return check_budget(budget, pod)
 
@@ -96,7 +97,7 @@ def check_budget(budget: Object, pod: Object) -> EvictionPlan:
         why = f"The disruption budget {name} does not allow evicting pods currently because it failed sync: {problem}"
         return EvictionPlan(BROKEN_BUDGET(budget=name, problem=problem, waits_for=waits_for), _violation(why), budget)
     why = f"The disruption budget {name} needs {counts['desired']} healthy pods and has {counts['healthy']} currently"
-    rule = BLOCKED if _is_ready(pod) else BLOCKED_UNHEALTHY
+    rule = BLOCKED if is_ready(pod) else BLOCKED_UNHEALTHY
     return EvictionPlan(rule(waits_for=waits_for, **counts), _violation(why), budget)
 
 
@@ -123,11 +124,6 @@ def _counts(budget: Object) -> dict[str, Any]:
 def _subject_of(budget: Object) -> str:
     metadata = budget["metadata"]
     return f"PodDisruptionBudget {metadata['namespace']}/{metadata['name']}"
-
-
-def _is_ready(pod: Object) -> bool:
-    conditions = (pod.get("status") or {}).get("conditions") or ()
-    return any(each["type"] == "Ready" and each["status"] == "True" for each in conditions)
 
 
 def still_processing_error(budget: str) -> TooManyRequestsError:

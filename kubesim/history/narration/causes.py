@@ -20,6 +20,7 @@ import msgspec
 from msgspec.structs import replace
 from typing_extensions import override
 
+from kubesim.api.conditions import condition
 from kubesim.api.wire import DELETED, MODIFIED
 from kubesim.client.informer import MISSED
 from kubesim.history.narration.events import Because, Event, Fact, FactPattern, Reason, What, Why, reason
@@ -34,7 +35,7 @@ from kubesim.history.narration.meaning import (
     is_refused_probe,
     subject_of,
 )
-from kubesim.history.recording import Change, condition
+from kubesim.history.recording import Change
 from kubesim.sim import Cause, DecisionRecord, Effect, Origin
 
 RECENT_SECONDS = 2.0  # An older change counts as a cause only if a rule says so.

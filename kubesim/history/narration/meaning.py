@@ -14,11 +14,12 @@ from typing import Any
 import msgspec
 from msgspec.structs import replace
 
+from kubesim.api.conditions import condition, is_ready
 from kubesim.api.meta import controller_of
 from kubesim.api.services import CRON_JOB_SCHEDULED_TIMESTAMP, TERMINAL_PHASES
 from kubesim.api.stored import Object
 from kubesim.history.narration.events import Fact, Reason, Values, What, Why, name_of, quoted, reason, values
-from kubesim.history.recording import Change, condition, facts
+from kubesim.history.recording import Change, facts
 from kubesim.sim import Cause
 
 QUIET_KINDS = {"Lease", "ConfigMap", "ServiceAccount", "ControllerRevision"}
@@ -293,7 +294,8 @@ def _of_pod(old: Object, new: Object, kills: ProbeKills = NO_KILLS) -> Iterator[
 
 def _phase_and_readiness(old: Object, new: Object, ended: tuple[Reason, ...], *, has_restarted: bool) -> Iterator[Fact]:
     """Yields changes of phase and readiness, as one fact if they happen together."""
-    was_ready, is_ready = (condition(obj, "Ready").get("status") == "True" for obj in (old, new))
+    was_ready = is_ready(old)
+    is_now_ready = is_ready(new)
     phase = (new.get("status") or {}).get("phase", "")
     is_deleted = "deletionTimestamp" in new["metadata"]
     if phase != (old.get("status") or {}).get("phase", ""):
@@ -306,15 +308,15 @@ def _phase_and_readiness(old: Object, new: Object, ended: tuple[Reason, ...], *,
         else:
             waited = [STARTS_AFTER.get(_waiting(entry).get("reason", "")) for entry in _containers(old)]
             why = next((reason(each) for each in waited if each), ())
-            yield Fact(What.PHASE_CHANGED, values(phase=phase, is_ready=is_ready and not was_ready), why=why)
-    elif is_ready != was_ready and phase not in TERMINAL_PHASES and not (is_ready and has_restarted):
-        yield Fact(What.POD_READY if is_ready else What.POD_UNREADY, why=ended)
+            yield Fact(What.PHASE_CHANGED, values(phase=phase, is_ready=is_now_ready and not was_ready), why=why)
+    elif is_now_ready != was_ready and phase not in TERMINAL_PHASES and not (is_now_ready and has_restarted):
+        yield Fact(What.POD_READY if is_now_ready else What.POD_UNREADY, why=ended)
 
 
 def _restarts(old: Object, new: Object, kills: ProbeKills) -> Iterator[Fact]:
     """Yields one fact for all containers that restarted together."""
     before = {entry["name"]: entry for entry in _containers(old)}
-    is_ready = condition(new, "Ready").get("status") == "True" != condition(old, "Ready").get("status")
+    became_ready = is_ready(new) and not is_ready(old)
     whys = list[Reason]()
     restarts = 0
     for entry in _containers(new):
@@ -329,7 +331,7 @@ def _restarts(old: Object, new: Object, kills: ProbeKills) -> Iterator[Fact]:
         elif end:
             whys += termination_reasons(entry["name"], end, kills)
     if restarts:
-        yield Fact(What.POD_RESTARTED, values(count=restarts, is_ready=is_ready), why=tuple(whys))
+        yield Fact(What.POD_RESTARTED, values(count=restarts, is_ready=became_ready), why=tuple(whys))
 
 
 def _waits(old: Object, new: Object, kills: ProbeKills) -> Iterator[Fact]:

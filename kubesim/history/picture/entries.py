@@ -7,13 +7,13 @@ from collections.abc import Mapping
 
 import msgspec
 
+from kubesim.api.conditions import condition, is_ready
 from kubesim.api.meta import controller_of
 from kubesim.api.quantity import milli
 from kubesim.api.services import TERMINAL_PHASES
 from kubesim.api.stored import Object
 from kubesim.history.narration.events import name_of
 from kubesim.history.narration.formats import span
-from kubesim.history.recording import condition
 
 TROUBLE = re.compile(r"BackOff|^Err|Error$")
 WHOLE = "Cluster"  # The key of the cluster's summary entry.
@@ -160,7 +160,7 @@ def pod_of(obj: Object, troubled: Mapping[str, Node]) -> Pod:
         state = "ending"
     elif phase == "Failed" or TROUBLE.search(waiting):
         state = "failed"
-    elif condition(obj, "Ready").get("status") == "True":
+    elif is_ready(obj):
         state = "running"
     else:
         state = "unknown" if phase == "Running" and not waiting and node and node.ready == "Unknown" else "waiting"

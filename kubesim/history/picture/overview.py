@@ -16,6 +16,7 @@ from typing import TypeVar
 import msgspec
 from msgspec.structs import replace
 
+from kubesim.api.conditions import condition
 from kubesim.api.meta import controller_of
 from kubesim.api.stored import Object
 from kubesim.history.narration.events import What, name_of
@@ -45,7 +46,7 @@ from kubesim.history.picture.entries import (
     slice_of,
 )
 from kubesim.history.picture.revisions import REVISION_KINDS, Revisions
-from kubesim.history.recording import Change, condition
+from kubesim.history.recording import Change
 
 SCALED = ("Deployment", "StatefulSet", "DaemonSet", "ReplicaSet")  # They say how many Pods they should have.
 WORKLOADS = (*SCALED, "Job", "CronJob")

@@ -7,11 +7,11 @@ from collections.abc import Iterator
 
 import msgspec
 
+from kubesim.api.conditions import condition, is_ready
 from kubesim.api.stored import Object
 from kubesim.controllers.deployment.plan import resolve_limits
 from kubesim.history.picture.entries import has_terminated, owner_of
 from kubesim.history.picture.revisions import revision_number
-from kubesim.history.recording import condition
 
 AUTOSCALER = "HorizontalPodAutoscaler"
 KINDS = ("Deployment", "ReplicaSet", "ReplicationController", "StatefulSet", "DaemonSet", "Job", "CronJob", AUTOSCALER)
@@ -99,7 +99,7 @@ def _drop_if_empty(table: dict[str, Counter[str]] | dict[str, dict[str, None]], 
 def _counts_of(pod: Object) -> Counter[str]:
     if pod["metadata"].get("deletionTimestamp") or has_terminated(pod):
         return Counter()
-    return Counter(("active", "ready") if condition(pod, "Ready").get("status") == "True" else ("active",))
+    return Counter(("active", "ready") if is_ready(pod) else ("active",))
 
 
 def _image(spec: Object) -> str:

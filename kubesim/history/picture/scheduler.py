@@ -6,6 +6,7 @@ from itertools import islice
 
 from typing_extensions import override
 
+from kubesim.api.conditions import condition
 from kubesim.api.quantity import BINARY_SI, format_quantity
 from kubesim.api.stored import Object
 from kubesim.api.wire import DELETED
@@ -14,7 +15,7 @@ from kubesim.history.picture.actors import SCHEDULER
 from kubesim.history.picture.component import ComponentBuilder, Step
 from kubesim.history.picture.entries import short, total_requests
 from kubesim.history.picture.scheduling_attempt import attempt_view
-from kubesim.history.recording import ATTEMPT, condition
+from kubesim.history.recording import ATTEMPT
 from kubesim.history.recording.moments import Write
 from kubesim.sim import DecisionRecord, Effect, Record
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from kubesim.api.conditions import condition, is_ready
 from kubesim.api.meta import controller_of
 from kubesim.api.services import DEPLOYMENT_REVISION
 from kubesim.api.stored import Object
@@ -90,20 +91,11 @@ def pod_state(obj: Object) -> str:
     """The category that a Pod is counted in: `Running/ready`, `Pending/unassigned`, `Running/terminating` …"""
     status = obj.get("status") or {}
     text = str(status.get("phase", ""))
-    if condition(obj, "Ready").get("status") == "True":
+    if is_ready(obj):
         text += "/ready"
     if obj["metadata"].get("deletionTimestamp"):
         text += "/terminating"
     return text if (obj.get("spec") or {}).get("nodeName") else text + "/unassigned"
-
-
-def condition(obj: Object, type_: str) -> Object:
-    """The condition of that type, or an empty one."""
-    for entry in (obj.get("status") or {}).get("conditions") or ():
-        if entry["type"] == type_:
-            found: Object = entry
-            return found
-    return {}
 
 
 def _pod_facts(obj: Object) -> Facts:

@@ -15,6 +15,7 @@ from typing import Any, Protocol
 
 import orjson
 
+from kubesim.api.conditions import is_ready
 from kubesim.api.files import read_lines
 from kubesim.api.resources import LEASES
 from kubesim.api.services import NODE_LEASE_NAMESPACE
@@ -123,7 +124,7 @@ class RecordingWriter:
     def _before_ready_is_lost(self, change: Change) -> None:
         if change.kind != "Node" or change.old is None or change.new.name not in self._renewed:
             return
-        if _ready(change.old.object) == "True" and _ready(change.object) != "True":
+        if is_ready(change.old.object) and not is_ready(change.object):
             renewed = round(self._renewed[change.new.name] / 1e9, 3)
             self.line(change.time_ns, {"lease_last": {"node": change.new.name, "renewed_t": renewed}})
 
@@ -138,11 +139,6 @@ def decode_lines(lines: Iterable[bytes]) -> Iterator[dict[str, Any]]:
     for line in lines:
         if line.strip():
             yield orjson.loads(line)
-
-
-def _ready(obj: Object) -> str | None:
-    conditions = (obj.get("status") or {}).get("conditions") or ()
-    return next((entry["status"] for entry in conditions if entry["type"] == "Ready"), None)
 
 
 Story = dict[str, Any]

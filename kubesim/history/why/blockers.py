@@ -12,6 +12,7 @@ from collections.abc import Iterator, Mapping
 
 from msgspec.structs import replace
 
+from kubesim.api.conditions import is_ready
 from kubesim.api.meta import controller_of
 from kubesim.api.stored import Stored
 from kubesim.history.decision_text import describe_decision, format_list, short_name
@@ -21,7 +22,7 @@ from kubesim.history.why.observations import ROOT_CAUSE, obstacles, reports, res
 from kubesim.history.why.past import History
 from kubesim.history.why.relevance import is_pod_failure
 from kubesim.history.why.standing import Standing, is_secondary, standing_of
-from kubesim.history.why.state import EXISTS, describe_state, is_ready
+from kubesim.history.why.state import EXISTS, describe_state
 from kubesim.history.why.statement import Statement, age
 from kubesim.sim import subject_name
 

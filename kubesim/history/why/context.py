@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterator
 from itertools import islice, takewhile
 
+from kubesim.api.conditions import condition
 from kubesim.api.meta import controller_of, field
 from kubesim.api.services import TERMINAL_PHASES
 from kubesim.api.stored import Stored
 from kubesim.history.decision_text import format_list
 from kubesim.history.imported import Source
 from kubesim.history.narration.events import What
-from kubesim.history.recording import condition
 from kubesim.history.why.blockers import autoscalers_of
 from kubesim.history.why.past import History
 from kubesim.history.why.standing import action_statement, is_unobserved

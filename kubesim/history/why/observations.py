@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from difflib import SequenceMatcher
 
+from kubesim.api.conditions import is_ready
 from kubesim.api.meta import field
 from kubesim.api.quantity import BINARY_SI, DECIMAL_SI, format_quantity, milli
 from kubesim.api.selectors import equality_selector
@@ -21,7 +22,7 @@ from kubesim.history.narration.words import describe_reasons
 from kubesim.history.why.outages import CONTROLLER_MANAGER, SCHEDULER, node_outage, outage
 from kubesim.history.why.past import History
 from kubesim.history.why.standing import Standing, is_unobserved
-from kubesim.history.why.state import is_ready, labels_of, pods_on
+from kubesim.history.why.state import labels_of, pods_on
 from kubesim.history.why.statement import Statement, age
 from kubesim.sim import subject_name
 

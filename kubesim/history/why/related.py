@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
 
+from kubesim.api.conditions import condition, is_ready
 from kubesim.api.meta import controller_of, field
 from kubesim.api.selectors import label_selector
 from kubesim.api.services import TERMINAL_PHASES
@@ -11,13 +12,12 @@ from kubesim.api.stored import Stored
 from kubesim.api.wire import ADDED
 from kubesim.history.decision_text import format_list
 from kubesim.history.imported import Source
-from kubesim.history.recording import condition
 from kubesim.history.why.context import RECENT_NS
 from kubesim.history.why.drift import ignored_changes
 from kubesim.history.why.observations import selected_pods
 from kubesim.history.why.past import History
 from kubesim.history.why.standing import latest_decisions, standing_of
-from kubesim.history.why.state import is_ready, labels_of, pods_on
+from kubesim.history.why.state import labels_of, pods_on
 from kubesim.history.why.statement import Statement, age
 from kubesim.sim import subject_name
 

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 
+from kubesim.api.conditions import condition, is_ready
 from kubesim.api.stored import Object, Stored
 from kubesim.history.imported import Source
 from kubesim.history.narration.formats import number
-from kubesim.history.recording import condition
 from kubesim.history.why.past import History
 
 EXISTS = "exists"
@@ -117,11 +117,6 @@ def _service_state(past: History, service: Object) -> str:
         for address in endpoint.get("addresses") or ()
     }
     return f"has {number(len(ready), 'ready endpoint')}"
-
-
-def is_ready(obj: Object) -> bool:
-    """Whether a Pod or a Node has the condition Ready=True."""
-    return condition(obj, "Ready").get("status") == "True"
 
 
 def labels_of(obj: Object) -> dict[str, str]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
+from kubesim.api.conditions import is_ready
 from kubesim.api.resources import LEASES
 from kubesim.api.services import NODE_LEASE_NAMESPACE
 from kubesim.api.stored import Stored
@@ -15,7 +16,6 @@ from kubesim.history.narration.words import format_line
 from kubesim.history.observed_cluster import ObservedCluster
 from kubesim.history.why.past import History
 from kubesim.history.why.standing import standing_of
-from kubesim.history.why.state import is_ready
 from kubesim.history.why.statement import Statement, describe_component
 from kubesim.sim import DecisionRecord
 from kubesim.sim.clock import parse_timestamp_ns

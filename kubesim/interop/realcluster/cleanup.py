@@ -13,6 +13,7 @@ import socket
 from collections.abc import Callable
 from contextlib import suppress
 
+from kubesim.api.conditions import is_ready
 from kubesim.api.errors import ApiError, NotFoundError, TransportError
 from kubesim.api.meta import field
 from kubesim.api.resources import BY_PLURAL, LEASES, NAMESPACES, NODES
@@ -22,7 +23,6 @@ from kubesim.client.client import Client
 from kubesim.client.kubeconfig import Access
 from kubesim.interop.realcluster.drivers import CommandFailedError, Driver, Operation, undo_of
 from kubesim.interop.realcluster.drivers.driver import COMPONENTS, run_command
-from kubesim.interop.realcluster.fitting import is_ready
 from kubesim.interop.realcluster.journal import Undo, read_undo, repair_patch
 from kubesim.interop.realcluster.renaming import NODE_LEASES
 from kubesim.interop.realcluster.safety import OWNER_ANNOTATION, RUN_LABEL

@@ -11,6 +11,7 @@ from collections.abc import Collection, Sequence
 
 import msgspec
 
+from kubesim.api.conditions import is_ready
 from kubesim.api.meta import field
 from kubesim.api.quantity import milli, value
 from kubesim.api.stored import Object
@@ -78,12 +79,6 @@ def real_nodes(nodes: Sequence[Object], pods: Sequence[Object]) -> list[RealNode
         slots = value(allocatable.get("pods", 0)) - len(specs)
         found.append(RealNode(node, max(0, cpu), max(0, memory), max(0, slots)))
     return found
-
-
-def is_ready(node: Object) -> bool:
-    """Whether a node's Ready condition is True."""
-    conditions = field(node, "status.conditions") or ()
-    return any(condition["type"] == "Ready" and condition["status"] == "True" for condition in conditions)
 
 
 def is_control_plane(node: Object) -> bool:

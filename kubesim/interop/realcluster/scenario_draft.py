@@ -12,11 +12,11 @@ from pathlib import Path
 
 import msgspec
 
+from kubesim.api.conditions import condition
 from kubesim.api.manifest import short_manifest_of
 from kubesim.api.meta import controller_of
 from kubesim.api.stored import Object, Stored
 from kubesim.history.recording import Change
-from kubesim.history.recording.facts import condition
 from kubesim.history.recording.moments import Heartbeat, Write, recorded
 from kubesim.history.scenario_writer import (
     MADE_ANEW,

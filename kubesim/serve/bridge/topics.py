@@ -18,10 +18,11 @@ from typing import Any, NamedTuple
 
 import orjson
 
+from kubesim.api.conditions import condition, is_ready
 from kubesim.api.meta import controller_of
 from kubesim.api.resources import NODES, PODS
 from kubesim.api.stored import Object
-from kubesim.history.recording import Change, condition
+from kubesim.history.recording import Change
 from kubesim.sim import Host
 
 SCHEMA = 1
@@ -133,7 +134,7 @@ def pod_state(obj: Fields) -> Fields:
         "name": obj["metadata"]["name"],
         "namespace": obj["metadata"]["namespace"],
         "phase": status.get("phase", ""),
-        "ready": condition(obj, "Ready").get("status") == "True",
+        "ready": is_ready(obj),
         "node": spec.get("nodeName", ""),
         "ip": status.get("podIP", ""),
         "reason": status.get("reason") or next(iter(waits), ""),

@@ -10,6 +10,7 @@ import re
 from collections.abc import Sequence
 from functools import partial
 
+from kubesim.api.conditions import is_ready
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
 from kubesim.kubectl import Kubectl
@@ -91,11 +92,9 @@ class GeneratedValues:
     def _rank(self, name: str, candidate: Object) -> tuple[bool, bool, bool, bool, str]:
         """Prefers the same revision, then a Pod that is not ready: students mostly work on the broken one."""
         metadata = candidate["metadata"]
-        conditions = candidate.get("status", {}).get("conditions", ())
-        is_ready = any(each["type"] == "Ready" and each["status"] == "True" for each in conditions)
         is_other_revision = not name.startswith(metadata.get("generateName", ""))
         is_taken = metadata["name"] in self.names.values()
-        return "deletionTimestamp" in metadata, is_other_revision, is_taken, is_ready, metadata["name"]
+        return "deletionTimestamp" in metadata, is_other_revision, is_taken, is_ready(candidate), metadata["name"]
 
 
 class AdaptingKubectl(Kubectl):

@@ -9,11 +9,11 @@ from types import MappingProxyType
 
 import msgspec
 
+from kubesim.api.conditions import condition
 from kubesim.api.errors import BadRequestError, ConflictError, NotFoundError
 from kubesim.api.resources import NODES
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
-from kubesim.history.recording.facts import condition
 from kubesim.kubelet import NodeConfig
 from kubesim.sim import Host, State
 

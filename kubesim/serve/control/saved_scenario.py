@@ -14,11 +14,11 @@ from typing import Any
 from zipfile import ZIP_DEFLATED, ZipFile, ZipInfo
 
 from kubesim.addons import ADDONS
+from kubesim.api.conditions import condition
 from kubesim.api.manifest import without
 from kubesim.api.meta import controller_of
 from kubesim.api.stored import Object, Stored
 from kubesim.cluster import SimCluster
-from kubesim.history.recording.facts import condition
 from kubesim.history.recording.moments import FAULT, Write
 from kubesim.history.scenario_writer import (
     MADE_ANEW,

@@ -9,9 +9,9 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
+from kubesim.api.conditions import is_ready
 from kubesim.apiserver.http.listener import NO_TIMEOUT_SECONDS
 from kubesim.cluster import SimCluster
-from kubesim.history.recording.facts import condition
 from kubesim.history.recording.observer import Change
 from kubesim.serve.errors import ServiceError
 from kubesim.sim.wall_timers import WallTimers
@@ -65,7 +65,7 @@ def follow_boot(cluster: SimCluster, tell: Callable[[dict[str, Any]], None]) -> 
     part = max(1, total // PARTS)
 
     def note(change: Change) -> None:
-        if change.kind != "Node" or condition(change.new.object, "Ready").get("status") != "True":
+        if change.kind != "Node" or not is_ready(change.new.object):
             return
         before = len(ready)
         ready[change.new.key] = None

@@ -1,8 +1,8 @@
 """Checks that the actual state of a repaired cluster matches its desired state. Each check yields the violations."""
 
 from kubesim.api import resources
+from kubesim.api.conditions import condition
 from kubesim.api.meta import controller_of
-from kubesim.history.recording.facts import condition
 
 WORKLOADS = (resources.DEPLOYMENTS, resources.REPLICA_SETS, resources.STATEFUL_SETS, resources.DAEMON_SETS)
 

@@ -11,6 +11,7 @@ import msgspec
 import pytest
 
 from kubesim.api import resources
+from kubesim.api.conditions import condition
 from kubesim.cluster import SimCluster
 from kubesim.etcd import PutRequest, RangeRequest, WatchRequest, prefix_end
 from kubesim.etcd.errors import RequestTimedOutError
@@ -18,7 +19,6 @@ from kubesim.etcd.grpc.client import GrpcClient
 from kubesim.etcd.grpc.process import Tls
 from kubesim.etcd.grpc.remote import RemoteMember
 from kubesim.etcd.grpc.server import LOOPBACK
-from kubesim.history.recording import condition
 from kubesim.serve.daemon.remote_state import RemoteState
 from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles.certificates import Files, ensure

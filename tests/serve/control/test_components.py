@@ -6,6 +6,7 @@ from typing import Any
 
 import pytest
 
+from kubesim.api.conditions import condition
 from kubesim.api.errors import ApiError, ServerTimeoutError, TransportError
 from kubesim.api.resources import NODES, PODS
 from kubesim.api.wire import Options
@@ -14,7 +15,6 @@ from kubesim.apiserver.auth.users import MASTERS, User
 from kubesim.apiserver.pod_security import policy_to_evaluate
 from kubesim.cluster import SimCluster
 from kubesim.cluster.control_plane_pods import ControlPlanePods
-from kubesim.history.recording.facts import condition
 from kubesim.kubelet import default_nodes
 from kubesim.serve.daemon.control_api import PREFIX, Control
 

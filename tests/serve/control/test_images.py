@@ -6,11 +6,11 @@ from typing import Any
 
 import pytest
 
+from kubesim.api.conditions import condition
 from kubesim.api.errors import BadRequestError
 from kubesim.api.resources import NODES, PODS
 from kubesim.apiserver.auth.users import MASTERS, User
 from kubesim.cluster import SimCluster
-from kubesim.history.recording.facts import condition
 from kubesim.serve.daemon.control_api import PREFIX, Control
 
 ADMIN = User("kubernetes-admin", (MASTERS,))

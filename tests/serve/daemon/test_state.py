@@ -11,9 +11,9 @@ from typing import Any
 import msgspec
 import pytest
 
+from kubesim.api.conditions import condition
 from kubesim.api.resources import CONFIG_MAPS, NODES, PODS
 from kubesim.cluster import SimCluster
-from kubesim.history.recording.facts import condition
 from kubesim.kubelet import NodeConfig
 from kubesim.serve.control.saved_nodes import machines_of, save_nodes_on_change
 from kubesim.serve.daemon.log import Log
