@@ -15,6 +15,7 @@ from kubesim.api.stored import Object
 from kubesim.availability.environment import Environment
 from kubesim.availability.findings import Finding, FindingKind, Report, describe_sequence
 from kubesim.history.decision_text import format_seconds
+from kubesim.plurals import pluralize
 
 WIDTH = 100
 LABEL_WIDTH = 12
@@ -74,12 +75,12 @@ def _verdict(report: Report) -> Iterator[str]:
     if report.tolerated_seconds:
         yield f"The longest tolerated downtime was {format_seconds(report.tolerated_seconds)}."
     if report.skipped:
-        yield f"{_count(report.skipped, 'similar sequence')} did not run; --exhaustive runs them."
-    findings = f"✘ {_count(len(report.findings), 'finding')}" if report.findings else "✔ No findings"
-    cluster = f"on {_count(report.nodes, 'node')} in {_count(report.zones, 'zone')}"
+        yield f"{pluralize(report.skipped, 'similar sequence')} did not run; --exhaustive runs them."
+    findings = f"✘ {pluralize(len(report.findings), 'finding')}" if report.findings else "✔ No findings"
+    cluster = f"on {pluralize(report.nodes, 'node')} in {pluralize(report.zones, 'zone')}"
     if report.sequences:
-        tested = f"{_count(len(report.workloads), 'workload')} and {_count(len(report.services), 'Service')}"
-        yield f"{findings} in {_count(report.sequences, 'sequence')} of disruptions, for {tested} {cluster}."
+        tested = f"{pluralize(len(report.workloads), 'workload')} and {pluralize(len(report.services), 'Service')}"
+        yield f"{findings} in {pluralize(report.sequences, 'sequence')} of disruptions, for {tested} {cluster}."
     else:
         yield f"{findings}: the application does not start {cluster}, so no disruption was tried."
 
@@ -90,10 +91,6 @@ def _wrap(text: str, label: str) -> str:
     return textwrap.fill(
         text, WIDTH, initial_indent=first, subsequent_indent=rest, break_long_words=False, break_on_hyphens=False
     )
-
-
-def _count(number: int, noun: str) -> str:
-    return f"{number} {noun}{'' if number == 1 else 's'}"
 
 
 def as_data(report: Report, saved: Sequence[Saved]) -> Object:

@@ -12,7 +12,7 @@ from rich.text import Text
 from kubesim.cli.terminal import Terminal
 from kubesim.history.compare.pair import step_words
 from kubesim.history.compare.runs import Item, Report, by_reason
-from kubesim.history.narration.formats import number
+from kubesim.plurals import pluralize
 
 STYLES = {
     "same": "green", "later": "yellow", "earlier": "yellow", "different": "bold red", "missing": "bold red",
@@ -76,7 +76,7 @@ def summary(report: Report) -> list[Text]:
     told = ", ".join(counts) or "nothing to compare"
     told += f" ({known} of the differences have a known reason)" if known else ""
     told += f"; {len(report.varying)} vary from run to run" if report.varying else ""
-    told += f"; {number(len(report.notes), 'note')}" if report.notes else ""
+    told += f"; {pluralize(len(report.notes), 'note')}" if report.notes else ""
     verdict = "✔ no differences in behavior" if report.notes else "✔ no differences"
     if report.differences:
         verdict = "✘ the runs differ"

@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from kubesim.plurals import pluralize
 from kubesim.scheduler.explain.preemption import format_preemption
-from kubesim.scheduler.explain.text import join_names, pluralize
+from kubesim.scheduler.explain.text import join_names
 
 ROWS_MAX = 20
 MIN_FEASIBLE_NODES = 100

@@ -20,6 +20,7 @@ from kubesim.cli.main import INTERRUPTED
 from kubesim.cli.many_nodes import advise_numpy
 from kubesim.cli.minikube_commands import note_addon
 from kubesim.cli.service_options import SPEED, classroom_options, profile_options
+from kubesim.plurals import pluralize
 from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles import daemon, kubeconfig
 from kubesim.serve.profiles.profile import NEW_ADDONS, STARTING, Profile, Settings
@@ -478,7 +479,7 @@ def report(profile: Profile, settings: Settings, path: Path, ready: dict[str, An
         click.echo(found, err=True)
     count = ready["nodes"]
     advise_numpy(count)
-    nodes = f"{count} node{'' if count == 1 else 's'}"
+    nodes = pluralize(count, "node")
     click.echo(f'"{profile.name}" is up: Kubernetes {KUBERNETES_VERSION}, {nodes}, https://{HOST}:{ready["port"]}')
     click.echo(f'kubectl uses context "{profile.name}" in {path}')
     if settings.etcd_port:

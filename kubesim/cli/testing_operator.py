@@ -20,6 +20,7 @@ from kubesim.cli.output import output_option, print_json
 from kubesim.cli.service_options import SPEED, Number
 from kubesim.cli.start import ComponentsType
 from kubesim.cli.visible import visible
+from kubesim.plurals import pluralize
 from kubesim.system.processes import termination_as_interrupt
 
 if TYPE_CHECKING:
@@ -163,7 +164,7 @@ class ProgressLine:
     def show(self, progress: Progress) -> None:
         """Shows the run that is about to start."""
         faults = " and ".join(map(str, progress.faults)) or "no faults"
-        findings = f"{progress.findings} finding{'' if progress.findings == 1 else 's'}"
+        findings = pluralize(progress.findings, "finding")
         text = f"{progress.share:4.0%}  run {progress.runs}, {findings}: {faults}"
         if self._is_terminal:
             click.echo(f"\r\x1b[K{text[: shutil.get_terminal_size().columns - 1]}", nl=False, err=True)
@@ -188,8 +189,7 @@ def print_result(test: str, search: Search, *, has_failed: bool) -> None:
     if isinstance(reason, Exception) and not isinstance(reason, AssertionError):  # From a Python operator.
         show("".join(traceback.format_exception(reason, limit=-TRACEBACK_FRAMES)))
     show(report_findings(test, search.findings))
-    count = len(search.findings)
-    show(f"\nfailed: {count} finding{'' if count == 1 else 's'} in {search.runs} runs")
+    show(f"\nfailed: {pluralize(len(search.findings), 'finding')} in {search.runs} runs")
 
 
 def as_data(test: str, search: Search, *, has_failed: bool) -> dict[str, Any]:

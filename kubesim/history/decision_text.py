@@ -24,6 +24,7 @@ from typing import Any, NamedTuple
 
 from typing_extensions import override
 
+from kubesim.plurals import pluralize
 from kubesim.sim import DecisionRecord
 
 LISTED_MAX = 3
@@ -102,7 +103,7 @@ class _TemplateFormatter(Formatter):
         if format_spec.startswith(("#", "?")):
             count = len(value) if isinstance(value, list | tuple) else value
             if format_spec.startswith("#"):
-                return f"{count} {format_spec[1:]}{'' if count == 1 else 's'}"
+                return pluralize(count, format_spec[1:])
             singular, _, plural = format_spec[1:].partition("|")
             return singular if count == 1 else plural
         if format_spec == "duration":

@@ -25,6 +25,7 @@ from kubesim.kubectl.login import entry_of, own_config
 from kubesim.kubectl.session import Session
 from kubesim.kubectl.terminal import StepTerminal, Terminal
 from kubesim.kubectl.verbs import function_of
+from kubesim.plurals import pluralize
 
 DEPRECATED = "Deprecated: "
 NO_STEPS = ("config", "cp", "edit", "port-forward", "--kubeconfig", "--server")
@@ -190,7 +191,7 @@ async def _carry_out(session: Session) -> int:
     finally:
         await session.way.close()
     if command.switch("warnings-as-errors") and (count := len(session.warnings)):
-        raise KubectlError(f"{count} warning{'s' if count > 1 else ''} received")
+        raise KubectlError(f"{pluralize(count, 'warning')} received")
     return code or 0
 
 

@@ -9,6 +9,7 @@ from typing import Any, NamedTuple
 
 import msgspec
 
+from kubesim.plurals import pluralize
 from kubesim.testing.fault import AT_WRITES, Fault, Faults, InjectionPoints
 from kubesim.testing.faults import Exploration
 
@@ -52,7 +53,7 @@ class Coverage(msgspec.Struct, frozen=True, rename="camel"):
         shares = {name: share for name, share in self.families.items() if share.tried or share.left}
         begun = sum(share.tried > 0 for share in shares.values())
         left = sum(share.left for share in shares.values())
-        head = f"{self.test}: {self.runs} run{'s' * (self.runs != 1)}"
+        head = f"{self.test}: {pluralize(self.runs, 'run')}"
         lines = [f"{head}, {begun} of {len(shares)} families, faults at {self.writes_hit} of {self.writes} writes"]
         if not self.families:
             lines = [f'{head} without faults; explore="all" tries them']

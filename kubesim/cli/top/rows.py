@@ -13,8 +13,8 @@ from textual.widgets import OptionList, Static
 from textual.widgets.option_list import Option
 
 from kubesim.cli.top.signs import SIGNS, joined, plain, sign
-from kubesim.history.narration.formats import number
 from kubesim.history.picture import SIGN_WORDS, Node, Picture, Pod, clock_of, short
+from kubesim.plurals import pluralize
 
 PROCESSES = ("controller-manager", "scheduler")
 NODES_OPEN_MAX = 6  # With more nodes or Pods than this, only the selected node lists its Pods.
@@ -34,7 +34,7 @@ def rows(picture: Picture, seconds: float, chosen: str) -> Iterator[Row]:
     is_open = len(picture.nodes) <= NODES_OPEN_MAX and len(picture.pods) <= PODS_OPEN_MAX
     open_node = picture.pods[chosen].node if chosen in picture.pods else chosen
     if queued := picture.on[""]:
-        yield heading(f"{number(len(queued), 'Pod')} not scheduled")
+        yield heading(f"{pluralize(len(queued), 'Pod')} not scheduled")
         yield from pod_rows(queued)
     yield heading("Nodes")
     width = max((len(short(key)) for key in picture.nodes), default=0)
@@ -54,7 +54,7 @@ def rows(picture: Picture, seconds: float, chosen: str) -> Iterator[Row]:
         yield Row(key, joined(sign(state), f" {key.partition(' ')[0]} {short(key)}  ", quiet(f"{ready} of {wanted}")))
     for key, endpoints in picture.services.items():
         state = "running" if endpoints else "failed"
-        count = number(endpoints, "endpoint") if endpoints else "no endpoints"
+        count = pluralize(endpoints, "endpoint") if endpoints else "no endpoints"
         yield Row(key, joined(sign(state), f" Service {short(key)}  ", quiet(count)))
     yield heading("Control plane")
     for name in PROCESSES:

@@ -9,7 +9,7 @@ import msgspec
 
 from kubesim.api.stored import Object
 from kubesim.history.compare.runs import Report, as_object
-from kubesim.history.narration.formats import number
+from kubesim.plurals import pluralize
 
 Status = Literal["agrees", "explained", "differs", "skipped", "not run"]
 COUNTED = {
@@ -51,11 +51,13 @@ class LessonResult(msgspec.Struct, frozen=True):
         parts = [f"{len(self.report.same)} details are the same"]
         if differences := self.report.differences:
             known = sum(item.known is not None for item in differences)
-            parts.append(number(len(differences), "difference") + (f" ({known} with a known reason)" if known else ""))
+            parts.append(
+                pluralize(len(differences), "difference") + (f" ({known} with a known reason)" if known else "")
+            )
         if self.unmet:
-            parts.append(number(len(self.unmet), "unmet expectation"))
+            parts.append(pluralize(len(self.unmet), "unmet expectation"))
         if self.report.notes:
-            parts.append(number(len(self.report.notes), "note"))
+            parts.append(pluralize(len(self.report.notes), "note"))
         return ", ".join(parts)
 
     def as_object(self) -> Object:
@@ -75,11 +77,11 @@ def verdict_of(results: Sequence[LessonResult]) -> str:
     """One or two sentences on the whole comparison."""
     compared = [result for result in results if result.report is not None]
     agreeing = sum(result.status == "agrees" for result in compared)
-    lessons = number(len(compared), "lesson")
+    lessons = pluralize(len(compared), "lesson")
     sentences = [f"The real cluster behaves like kubesim in {agreeing} of the {lessons} that it ran."]
     if not compared:
         sentences = ["No lesson could be compared."]
     for status, words in COUNTED.items():
         if count := sum(result.status == status for result in results):
-            sentences.append(f"{words}: {number(count, 'lesson')}.")
+            sentences.append(f"{words}: {pluralize(count, 'lesson')}.")
     return " ".join(sentences)

@@ -40,6 +40,7 @@ from kubesim.history.compare.timelines import (
 )
 from kubesim.history.recording import Entry, Outcome
 from kubesim.history.recording.outcome import without_pod_numbers
+from kubesim.plurals import pluralize
 
 # After this many steps, only changed counters are compared. Otherwise there is a finding per step and object.
 STEPS_IN_FULL = 20
@@ -370,5 +371,5 @@ def shape_in_words(shape: Shape) -> str:
     parts = []
     for name, numbers in shape.items():
         amounts = " + ".join(str(number) for number in numbers)
-        parts.append(f"{amounts} on {len(numbers)} node{'s' if len(numbers) > 1 else ''} like {name}")
+        parts.append(f"{amounts} on {pluralize(len(numbers), 'node')} like {name}")
     return ", ".join(parts)

@@ -23,6 +23,7 @@ from kubesim.api.files import read_lines
 from kubesim.api.meta import field
 from kubesim.api.stored import Object
 from kubesim.history.recording import Outcome, facts, ordered_outcome
+from kubesim.plurals import pluralize
 
 SUFFIXES = (".jsonl", ".jsonl.gz")
 NO_SEED = -1  # The seed in the first line of a replay's recording.
@@ -66,7 +67,7 @@ class RecordedRun(msgspec.Struct, frozen=True):
     @property
     def description(self) -> str:
         """The cluster of a replay, in a few words."""
-        size = "1 node" if len(self.nodes) == 1 else f"{len(self.nodes)} nodes"
+        size = pluralize(len(self.nodes), "node")
         return str(self.replay.get("recordedOn") or f"Kubernetes {self.meta.get('server')} with {size}")
 
     @property

@@ -1,4 +1,4 @@
-"""Formats counts, durations and virtual times for the narration and other output."""
+"""Formats durations and virtual times for the narration and other output."""
 
 from __future__ import annotations
 
@@ -8,11 +8,6 @@ from datetime import timedelta
 from kubesim.sim.clock import DURATION_SECONDS_MAX, UNIX_EPOCH
 
 CLOCK_WIDTH = 10
-
-
-def number(count: int, noun: str) -> str:
-    """A count with its noun: `1 Pod`, `3 Pods`."""
-    return f"{count} {noun}{'' if count == 1 else 's'}"
 
 
 def span(seconds: float) -> str:

@@ -20,7 +20,7 @@ from kubesim.api.conditions import condition
 from kubesim.api.meta import controller_of
 from kubesim.api.stored import Object
 from kubesim.history.narration.events import What, name_of
-from kubesim.history.narration.formats import number, span
+from kubesim.history.narration.formats import span
 from kubesim.history.narration.narrator import HEARTBEAT_OVERDUE_SECONDS
 from kubesim.history.picture.beats import are_alike, is_news
 from kubesim.history.picture.entries import (
@@ -47,6 +47,7 @@ from kubesim.history.picture.entries import (
 )
 from kubesim.history.picture.revisions import REVISION_KINDS, Revisions
 from kubesim.history.recording import Change
+from kubesim.plurals import pluralize
 
 SCALED = ("Deployment", "StatefulSet", "DaemonSet", "ReplicaSet")  # They say how many Pods they should have.
 WORKLOADS = (*SCALED, "Job", "CronJob")
@@ -226,14 +227,16 @@ class PictureBuilder:
         if dead := self._signs["believed"]:
             shows, receives = ("shows", "receives") if len(dead) == 1 else ("show", "receive")
             sent = f" and {receives} requests" * all(self._served[key] for key in dead)
-            why = f"Until then {number(len(dead), 'failed Pod')} still {shows} as Ready{sent}."
+            why = f"Until then {pluralize(len(dead), 'failed Pod')} still {shows} as Ready{sent}."
         what = f"{name_nodes(nodes, 'has', 'have')} stopped sending heartbeats, and the control plane is waiting."
         return Headline(what, why, f"{name_nodes(nodes, 'has', 'have')} {counting}", wait)
 
     def _toleration(self, nodes: list[str], wait: Countdown) -> Headline:
         pods = len(self._users_pods(nodes[0]))
         limit = span(wait.due - wait.begin)
-        whose = f"its {number(pods, 'Pod')} {'is' if pods == 1 else 'are'}" if len(nodes) == 1 else "the first Pods are"
+        whose = (
+            f"its {pluralize(pods, 'Pod')} {'is' if pods == 1 else 'are'}" if len(nodes) == 1 else "the first Pods are"
+        )
         state = "unreachable"
         why = f"Pods tolerate an unreachable node for {limit}, in case it recovers."
         if self._troubled[nodes[0]].ready != "Unknown":
@@ -258,15 +261,17 @@ class PictureBuilder:
             what = "The cluster has no workloads."
             return Headline(what, "Create one with `kubectl create deployment web --image=nginx --replicas=3`.")
         if ready < wanted:
-            queued = f"{number(count, 'Pod')} not scheduled." if (count := len(self._on.get("", ()))) else ""
-            return Headline(f"{ready} of {number(wanted, 'Pod')} ready.", broken or queued)
+            queued = f"{pluralize(count, 'Pod')} not scheduled." if (count := len(self._on.get("", ()))) else ""
+            return Headline(f"{ready} of {pluralize(wanted, 'Pod')} ready.", broken or queued)
         all_ = "The Pod is" if wanted == 1 else f"All {wanted} Pods are"
         if broken:
             return Headline(f"{all_} ready, but the cluster has a problem.", broken)
         why = "The actual state matches the desired state, so there is nothing to reconcile."
         if stuck:
             are, their = ("is", "its") if stuck == 1 else ("are", "their")
-            why = f"{number(stuck, 'old Pod')} {are} still Terminating: no kubelet has confirmed {their} termination."
+            why = (
+                f"{pluralize(stuck, 'old Pod')} {are} still Terminating: no kubelet has confirmed {their} termination."
+            )
         return Headline(f"{all_} ready.", why)
 
 

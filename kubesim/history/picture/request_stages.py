@@ -11,6 +11,7 @@ import msgspec
 from kubesim.apiserver.auth.users import SERVICE_ACCOUNT_PREFIX
 from kubesim.apiserver.request_progress import Stage
 from kubesim.history.decision_text import format_list
+from kubesim.plurals import pluralize
 
 Fields = Mapping[str, Any]
 
@@ -109,7 +110,7 @@ def _storage(fields: Fields) -> StageView | None:
         return None
     if fields["verb"] == "list":
         count = fields.get("items", 0)
-        return StageView(text=f"Reads {count} {'object' if count == 1 else 'objects'}")
+        return StageView(text=f"Reads {pluralize(count, 'object')}")
     if fields["verb"] in READS:
         return StageView(text="Reads the object")
     return StageView(text="Dry run: nothing is stored" if fields.get("dry_run") else "Nothing has to be written")

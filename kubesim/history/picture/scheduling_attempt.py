@@ -10,6 +10,7 @@ from collections.abc import Sequence
 
 from kubesim.api.stored import Object
 from kubesim.history.picture.entries import by_number
+from kubesim.plurals import pluralize
 
 ROWS_MAX = 4
 VICTIMS_MAX = 4
@@ -139,5 +140,5 @@ def _count(group: Object) -> int:
 def _label(names: Sequence[str], count: int) -> str:
     """`node-1, node-2`, `node-1 and 49 more`, or `50 nodes` without names."""
     if not names:
-        return f"{count} node{'' if count == 1 else 's'}"
+        return pluralize(count, "node")
     return ", ".join(names) if count == len(names) < ROWS_MAX else f"{names[0]} and {count - 1} more"

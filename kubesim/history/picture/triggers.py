@@ -6,8 +6,8 @@ from collections import defaultdict, deque
 from collections.abc import Mapping, Sequence
 
 from kubesim.api.wire import ADDED, DELETED
-from kubesim.history.narration.formats import number
 from kubesim.history.recording import Change, counters, facts
+from kubesim.plurals import pluralize
 from kubesim.sim import Cause
 
 REMEMBERED = 1000  # Changes.
@@ -34,7 +34,7 @@ class RecentWrites:
             return ""
         last = known[-1]
         text = last if isinstance(last, str) else describe_change(self._changes[last])
-        return text if len(causes) == 1 else f"{text}, and {number(len(causes) - 1, 'more event')}"
+        return text if len(causes) == 1 else f"{text}, and {pluralize(len(causes) - 1, 'more event')}"
 
     def describe_caches(self, caches: Mapping[str, int]) -> list[tuple[str, int, int]]:
         """Returns each cache's kind, its revision, and the number of later changes that it has not received yet."""

@@ -15,10 +15,10 @@ from typing import NamedTuple
 from kubesim.api.stored import Object
 from kubesim.history.compare.runs import Item, Report, by_reason
 from kubesim.history.narration.events import What
-from kubesim.history.narration.formats import number
 from kubesim.history.web.compared_lives import object_part
 from kubesim.history.web.report import file_of
 from kubesim.history.web.run_data import data_of
+from kubesim.plurals import pluralize
 
 LATE_SECONDS = 2.0  # A larger time difference is highlighted.
 ASIDE = ("output", "met", "failed")  # Recordings of real clusters do not have them.
@@ -58,20 +58,23 @@ def sentence(report: Report) -> tuple[str, str]:
     new = [item for item in report.differences if item.known is None]
     known = len(report.differences) - len(new)
     count = len(report.same)
-    same = f"{number(count, 'detail')} {'is' if count == 1 else 'are'} the same."
+    same = f"{pluralize(count, 'detail')} {'is' if count == 1 else 'are'} the same."
     if report.notes and not report.differences:
-        return "The two runs match.", f"{same} Wording and timing differ in {number(len(report.notes), 'note')} below."
+        return (
+            "The two runs match.",
+            f"{same} Wording and timing differ in {pluralize(len(report.notes), 'note')} below.",
+        )
     if not report.differences:
         return "The two runs match.", f"Nothing differs; {same}"
     if not new:
-        return f"The two runs match, except for {number(known, 'detail')} with known reasons.", same
+        return f"The two runs match, except for {pluralize(known, 'detail')} with known reasons.", same
     first = new[0].finding
     more = (
-        f" {number(known, 'more difference')} {'has a known reason' if known == 1 else 'have known reasons'}."
+        f" {pluralize(known, 'more difference')} {'has a known reason' if known == 1 else 'have known reasons'}."
         if known
         else ""
     )
-    what = f"The two runs differ in {number(len(new), 'detail')}."
+    what = f"The two runs differ in {pluralize(len(new), 'detail')}."
     return what, f"First in step {first.step}: {first.object}, {first.what}. {same}{more}"
 
 
@@ -103,9 +106,9 @@ def differences(report: Report, anchor: str = "differences") -> Iterator[str]:
         for why, found in by_reason(listed).items():
             link = next(item.known.link for item in found if item.known is not None)
             content = f"<p><small>{escape(link)}</small></p>{items(found)}"
-            yield render_details(f"{number(len(found), noun)}: {why}", content)
+            yield render_details(f"{pluralize(len(found), noun)}: {why}", content)
     if report.varying:
-        why = f"{number(len(report.varying), 'detail')} vary: not all {report.pairs} pairs of runs show them"
+        why = f"{pluralize(len(report.varying), 'detail')} vary: not all {report.pairs} pairs of runs show them"
         yield render_details(why, items(report.varying))
 
 

@@ -19,7 +19,7 @@ import msgspec
 
 from kubesim.api.stored import Object
 from kubesim.history.narration.events import What
-from kubesim.history.narration.formats import clock, number
+from kubesim.history.narration.formats import clock
 from kubesim.history.picture import (
     SIGN_WORDS,
     Headline,
@@ -32,6 +32,7 @@ from kubesim.history.picture import (
     is_news,
     short,
 )
+from kubesim.plurals import pluralize
 
 # Fewer frames would skip steps, and more would be too fast to read.
 ANIMATION_SECONDS = 15
@@ -213,9 +214,9 @@ class Layout:
                 yield from self._node(short(key), picture.nodes[key], list(picture.on[key].values()), frame.seconds)
                 yield "</g>"
         if queued := list(picture.on[""].values()):
-            yield text(MARGIN, self._queue_top + 14, f"{number(len(queued), 'Pod')} not scheduled", "quiet")
+            yield text(MARGIN, self._queue_top + 14, f"{pluralize(len(queued), 'Pod')} not scheduled", "quiet")
             yield from pods_drawn(queued, self._queued, MARGIN, self._queue_top + 24, full)
-        services = (f"Service {short(key)}: {number(count, 'endpoint')}" for key, count in picture.services.items())
+        services = (f"Service {short(key)}: {pluralize(count, 'endpoint')}" for key, count in picture.services.items())
         yield text(MARGIN, self._services_top + 16, " · ".join(services), "quiet", room=full)
 
     def _node(self, name: str, node: Node, pods: list[Pod], seconds: float) -> Iterator[str]:
@@ -229,7 +230,7 @@ class Layout:
             "" if node.has_power else 'stroke-dasharray="5 4"',
         )
         if self._are_tiles:
-            yield f"<title>{escape(printable(name))}: {node.word}, {number(len(pods), 'Pod')}</title>"
+            yield f"<title>{escape(printable(name))}: {node.word}, {pluralize(len(pods), 'Pod')}</title>"
             yield mark(11, 12, node.sign) + text(width - 4, 16, str(len(pods)), "quiet", 11, is_right=True)
             return
         yield mark(16, 17, node.sign) + text(28, 22, name, "text", 14, room=width - 40 - 6.5 * len(node.word))

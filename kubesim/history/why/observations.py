@@ -16,7 +16,6 @@ from kubesim.api.selectors import equality_selector
 from kubesim.api.services import TERMINAL_PHASES
 from kubesim.api.stored import Object, Stored
 from kubesim.history.decision_text import format_list, short_name
-from kubesim.history.narration.formats import number
 from kubesim.history.narration.meaning import STARTING, termination_reasons
 from kubesim.history.narration.words import describe_reasons
 from kubesim.history.why.outages import CONTROLLER_MANAGER, SCHEDULER, node_outage, outage
@@ -24,6 +23,7 @@ from kubesim.history.why.past import History
 from kubesim.history.why.standing import Standing, is_unobserved
 from kubesim.history.why.state import labels_of, pods_on
 from kubesim.history.why.statement import Statement, age
+from kubesim.plurals import pluralize
 from kubesim.sim import subject_name
 
 # The kinds that the controller-manager reconciles, even if it has not recorded a decision about an object yet.
@@ -128,7 +128,7 @@ def _exhausted_resources(past: History, node: Stored) -> Iterator[Statement]:
                 f"Lower the {resource} requests, delete Pods, or add a node.",
             )
     if len(pods) >= int(allocatable.get("pods", "110")):
-        yield Statement(f"Node {node.name} has reached its limit of {number(len(pods), 'Pod')}.")
+        yield Statement(f"Node {node.name} has reached its limit of {pluralize(len(pods), 'Pod')}.")
 
 
 def selected_pods(past: History, service: Stored) -> list[Stored]:

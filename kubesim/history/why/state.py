@@ -7,8 +7,8 @@ from collections.abc import Callable, Mapping
 from kubesim.api.conditions import condition, is_ready
 from kubesim.api.stored import Object, Stored
 from kubesim.history.imported import Source
-from kubesim.history.narration.formats import number
 from kubesim.history.why.past import History
+from kubesim.plurals import pluralize
 
 EXISTS = "exists"
 
@@ -41,7 +41,7 @@ def _pod_state(_: History, pod: Object) -> str:
 def _node_state(past: History, node: Object) -> str:
     ready = condition(node, "Ready").get("status", "Unknown")
     state = {"True": "is Ready", "False": "is not Ready"}.get(ready, "is not Ready (Ready=Unknown)")
-    return f"{state}, with {number(len(pods_on(past, node['metadata']['name'])), 'Pod')}"
+    return f"{state}, with {pluralize(len(pods_on(past, node['metadata']['name'])), 'Pod')}"
 
 
 def _workload_state(_: History, obj: Object) -> str:
@@ -49,9 +49,9 @@ def _workload_state(_: History, obj: Object) -> str:
     desired = (obj.get("spec") or {}).get("replicas", 1)
     updated = status.get("updatedReplicas", 0)
     ready = status.get("readyReplicas", 0)
-    state = f"has {ready} of {number(desired, 'Pod')} ready"
+    state = f"has {ready} of {pluralize(desired, 'Pod')} ready"
     if ready > desired:
-        state = f"has {number(ready, 'Pod')} ready, with {desired} desired"
+        state = f"has {pluralize(ready, 'Pod')} ready, with {desired} desired"
     if obj["kind"] == "Deployment" and status.get("replicas", 0) > updated < desired:
         state += f"; {updated} of {desired} {'is' if updated == 1 else 'are'} up to date"
     return state
@@ -68,15 +68,17 @@ def _job_state(_: History, job: Object) -> str:
     for type_ in ("Complete", "Failed", "Suspended"):
         if condition(job, type_).get("status") == "True":
             return f"is {type_}"
-    completions = number(spec.get("completions") or spec.get("parallelism", 1), "completion")
+    completions = pluralize(spec.get("completions") or spec.get("parallelism", 1), "completion")
     failed = f", {status['failed']} failed" if status.get("failed") else ""
-    return f"has {status.get('succeeded', 0)} of {completions}; {number(status.get('active', 0), 'Pod')} active{failed}"
+    return (
+        f"has {status.get('succeeded', 0)} of {completions}; {pluralize(status.get('active', 0), 'Pod')} active{failed}"
+    )
 
 
 def _cron_job_state(_: History, cron_job: Object) -> str:
     status = cron_job.get("status") or {}
     last = status.get("lastScheduleTime")
-    active = number(len(status.get("active") or ()), "active Job")
+    active = pluralize(len(status.get("active") or ()), "active Job")
     return f"has {active} and was last scheduled at {last}" if last else "has not been scheduled yet"
 
 
@@ -84,7 +86,7 @@ def _autoscaler_state(_: History, autoscaler: Object) -> str:
     spec = autoscaler["spec"]
     status = autoscaler.get("status") or {}
     target = spec["scaleTargetRef"]
-    replicas = number(status.get("desiredReplicas") or status.get("currentReplicas", 0), "replica")
+    replicas = pluralize(status.get("desiredReplicas") or status.get("currentReplicas", 0), "replica")
     allowed = f"{spec.get('minReplicas', 1)} to {spec['maxReplicas']} are allowed"
     return f"keeps {target['kind']} {target['name']} at {replicas} ({allowed})"
 
@@ -93,7 +95,7 @@ def _disruption_budget_state(_: History, budget: Object) -> str:
     status = budget.get("status") or {}
     allowed = status.get("disruptionsAllowed", 0)
     healthy = f"healthy Pods: {status.get('currentHealthy', 0)}, required: {status.get('desiredHealthy', 0)}"
-    return f"allows {number(allowed, 'disruption') if allowed else 'no disruptions'} ({healthy})"
+    return f"allows {pluralize(allowed, 'disruption') if allowed else 'no disruptions'} ({healthy})"
 
 
 def _service_state(past: History, service: Object) -> str:
@@ -116,7 +118,7 @@ def _service_state(past: History, service: Object) -> str:
         if (endpoint.get("conditions") or {}).get("ready")
         for address in endpoint.get("addresses") or ()
     }
-    return f"has {number(len(ready), 'ready endpoint')}"
+    return f"has {pluralize(len(ready), 'ready endpoint')}"
 
 
 def labels_of(obj: Object) -> dict[str, str]:

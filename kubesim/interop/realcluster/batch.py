@@ -15,10 +15,10 @@ import msgspec
 from kubesim.client.kubeconfig import Access
 from kubesim.cluster import NotReachedError
 from kubesim.history.narration.events import What
-from kubesim.history.narration.formats import number
 from kubesim.interop.realcluster.errors import RealClusterError, UnsuitableClusterError
 from kubesim.interop.realcluster.session import Options, Session
 from kubesim.lessons.scenario import Line, Loaded, ScenarioError
+from kubesim.plurals import pluralize
 from kubesim.sim import Simulation, Tasks
 
 STAGGER_SECONDS = 7.0  # Most scenarios act on multiples of ten seconds, and a node starts containers one by one.
@@ -91,7 +91,7 @@ class Batch:
                     continue
                 waiting.remove(demand)
                 self._running.append(demand)
-                minutes = number(round(demand.seconds * runs / 60) + 1, "minute")
+                minutes = pluralize(round(demand.seconds * runs / 60) + 1, "minute")
                 self._print(f"[{total - len(waiting)}/{total}] {demand.name}: starting; it takes about {minutes}")
                 tasks.spawn(self._replay(demand, runs), demand.name)
                 await asyncio.sleep(STAGGER_SECONDS)

@@ -13,7 +13,6 @@ import msgspec
 
 from kubesim.api.quantity import milli
 from kubesim.api.resources import BY_KIND, NAMESPACES, Resource, find_resource
-from kubesim.history.narration.formats import number
 from kubesim.history.picture import total_requests
 from kubesim.interop.realcluster.drivers import Driver, Operation, operations
 from kubesim.interop.realcluster.drivers.choosing import CONTAINERS
@@ -27,6 +26,7 @@ from kubesim.kubectl.command import Command
 from kubesim.lessons.scenario import Loaded
 from kubesim.lessons.scenario.load import node_names
 from kubesim.lessons.scenario.schema import Step
+from kubesim.plurals import pluralize
 
 LARGE_MILLI_CPU = 1000
 NODE_VERBS = ("cordon", "uncordon", "drain", "taint")
@@ -118,10 +118,10 @@ def fit_plan(loaded: Loaded, driver: Driver, cluster: Sequence[RealNode], tool: 
 
 def nodes_needed(required: Requirements, present: int, written_for: int, tool: str) -> str:
     """Says which nodes a scenario needs, and how to create them."""
-    problem = f"needs {number(required.min_nodes, 'schedulable node')}, and the cluster has {present}"
+    problem = f"needs {pluralize(required.min_nodes, 'schedulable node')}, and the cluster has {present}"
     if present >= required.min_nodes:
         problem = (
-            f"needs {number(len(required.faulted_nodes), 'worker node')}, since the control plane must keep running"
+            f"needs {pluralize(len(required.faulted_nodes), 'worker node')}, since the control plane must keep running"
         )
     advice = MORE_NODES.get(tool, MORE_NODES["minikube"]).format(nodes=max(written_for, required.min_nodes))
     return f"{problem}; {advice}"

@@ -21,6 +21,7 @@ from kubesim.api.traffic import ANSWERED, LOST, Addresses, Connection, HttpCall,
 from kubesim.cluster import SimCluster
 from kubesim.lessons.scenario.expectations import TrafficExpectation, Verdict
 from kubesim.lessons.scenario.schema import Answers, Count, Traffic
+from kubesim.plurals import pluralize
 from kubesim.sim import Tasks
 
 OUTSIDE = "outside"
@@ -75,7 +76,7 @@ class Report:
         """The results in one sentence."""
         text = f"{self.answered} of {self.sent} requests were answered"
         if self.pods:
-            text += f" by {len(self.pods)} Pod{'s' if len(self.pods) > 1 else ''}"
+            text += f" by {pluralize(len(self.pods), 'Pod')}"
         if self.quantile(1.0):
             text += f" (median {self.quantile(0.5):.3f} s, slowest {self.quantile(1.0):.3f} s)"
         if self.failed and self.first_failure is not None and self.last_failure is not None:

@@ -12,8 +12,9 @@ import re
 from collections.abc import Iterable, Sequence
 from typing import Any, NamedTuple
 
+from kubesim.plurals import pluralize
 from kubesim.scheduler.explain.rejections import EXPLAINERS, Rejection, format_amount_pair
-from kubesim.scheduler.explain.text import join_names, pluralize
+from kubesim.scheduler.explain.text import join_names
 from kubesim.scheduler.framework.cluster_event import ClusterEvent
 from kubesim.scheduler.framework.cycle_state import CycleState
 from kubesim.scheduler.framework.interface import Diagnosis, Plugin

@@ -17,7 +17,8 @@ from kubesim.api.scheduling import compile_term, holds
 from kubesim.api.stored import Stored
 from kubesim.api.views import NodeSelectorRequirement, NodeSelectorTerm, PersistentVolume
 from kubesim.client.available_volumes import reaches
-from kubesim.scheduler.explain.text import join_names, pluralize
+from kubesim.plurals import pluralize
+from kubesim.scheduler.explain.text import join_names
 from kubesim.scheduler.framework.cycle_state import CycleState
 from kubesim.scheduler.framework.interface import Plugin
 from kubesim.scheduler.framework.status import Status

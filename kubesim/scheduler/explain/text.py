@@ -1,4 +1,4 @@
-"""Formats lists and counts for the explanations."""
+"""Formats lists for the explanations."""
 
 from __future__ import annotations
 
@@ -15,8 +15,3 @@ def join_names(names: Iterable[str], *, word: str = "and", limit: int = NAMES_MA
     if len(all_names) < 2:
         return "".join(all_names)
     return f"{', '.join(all_names[:-1])} {word} {all_names[-1]}"
-
-
-def pluralize(number: int, noun: str) -> str:
-    """Formats a count with its noun: `1 Pod`, `3 Pods`."""
-    return f"{number} {noun}{'' if number == 1 else 's'}"
