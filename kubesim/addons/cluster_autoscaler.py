@@ -20,7 +20,7 @@ import msgspec
 
 from kubesim.addons import cluster_autoscaler_rules as rules
 from kubesim.api.conditions import condition, is_ready
-from kubesim.api.cron import CronError, duration_seconds
+from kubesim.api.durations import parse_go_duration
 from kubesim.api.errors import AlreadyExistsError, ApiError, NotFoundError, TransportError
 from kubesim.api.meta import controller_of, with_fields
 from kubesim.api.resources import CONFIG_MAPS, NODES
@@ -243,9 +243,9 @@ def node_group(data: Object) -> NodeGroup:
 
     def seconds(name: str) -> float:
         try:
-            return float(duration_seconds(found[name]))
-        except CronError:
-            return float(duration_seconds(DEFAULTS[name]))
+            return parse_go_duration(found[name])
+        except ValueError:
+            return parse_go_duration(DEFAULTS[name])
 
     return NodeGroup(
         found["name"], whole("min"), whole("max"), found["cpu"], found["memory"], found["pods"], seconds("bootTime"),

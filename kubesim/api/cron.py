@@ -14,11 +14,12 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 from datetime import UTC, datetime, timedelta, tzinfo
-from fractions import Fraction
 from functools import lru_cache
 from importlib import resources
 from typing import NamedTuple, Protocol
 from zoneinfo import ZoneInfo
+
+from kubesim.api.durations import parse_go_duration
 
 DESCRIPTORS = {
     "@yearly": "0 0 1 1 *", "@annually": "0 0 1 1 *", "@monthly": "0 0 1 * *", "@weekly": "0 0 * * 0",
@@ -30,10 +31,6 @@ YEARS_AHEAD = 5  # The search for the next scheduled time stops after five years
 SECOND = timedelta(seconds=1)
 MINUTE = timedelta(minutes=1)
 HOUR = timedelta(hours=1)
-DURATION_UNITS = {
-    "ns": Fraction(1, 10**9), "us": Fraction(1, 10**6), "µs": Fraction(1, 10**6), "μs": Fraction(1, 10**6),
-    "ms": Fraction(1, 1000), "s": Fraction(1), "m": Fraction(60), "h": Fraction(3600),
-}  # fmt: skip
 PART = re.compile(r"[A-Za-z._0-9+-]+")
 PACKAGE = "tzdata"
 FOLDER = "zoneinfo"
@@ -158,34 +155,10 @@ def parse_schedule(text: str, zone: str = "") -> Schedule:
     return SpecSchedule(minute, hour, day, month, weekday, location)
 
 
-def duration_seconds(text: str) -> Fraction:
-    """Parses a Go duration such as "1h30m". Raises CronError with the message of time.ParseDuration."""
-    quoted = f'"{text}"'
-    rest = text[1:] if text[:1] in ("-", "+") else text
-    if rest == "0":
-        return Fraction(0)
-    if not rest:
-        raise CronError(f"time: invalid duration {quoted}")
-    total = Fraction(0)
-    while rest:
-        number = _leading(rest, "0123456789.")
-        if not number.strip(".") or number.count(".") > 1:
-            raise CronError(f"time: invalid duration {quoted}")
-        rest = rest[len(number) :]
-        unit = rest[: next((at for at, sign in enumerate(rest) if sign in ".0123456789"), len(rest))]
-        if not unit:
-            raise CronError(f"time: missing unit in duration {quoted}")
-        if unit not in DURATION_UNITS:
-            raise CronError(f'time: unknown unit "{unit}" in duration {quoted}')
-        total += Fraction(f"0{number}" if number.startswith(".") else number.rstrip(".")) * DURATION_UNITS[unit]
-        rest = rest[len(unit) :]
-    return -total if text.startswith("-") else total
-
-
 def _every(text: str) -> int:
     try:
-        seconds = duration_seconds(text)
-    except CronError as error:
+        seconds = parse_go_duration(text)
+    except ValueError as error:
         raise CronError(f"failed to parse duration {EVERY}{text}: {error}") from None
     return max(1, int(seconds))
 
@@ -246,10 +219,6 @@ def _integer(text: str) -> int:
     if number < 0:
         raise CronError(f"negative number ({number}) not allowed: {text}")
     return number
-
-
-def _leading(text: str, signs: str) -> str:
-    return text[: len(text) - len(text.lstrip(signs))]
 
 
 @lru_cache(maxsize=256)

@@ -1,6 +1,6 @@
 """Formats ages as in the server's tables and kubectl's descriptions (`45s`, `5m3s`, `2d4h`), and parses durations.
 
-Upstream: k8s.io/apimachinery/pkg/util/duration.
+Upstream: k8s.io/apimachinery/pkg/util/duration, Go's time.ParseDuration.
 """
 
 from __future__ import annotations
@@ -15,6 +15,11 @@ HOUR = 3600
 DAY = 24 * 3600
 YEAR = 365 * DAY
 DURATION = re.compile("".join(rf"(?:(\d+(?:\.\d+)?){unit})?" for unit in ("d", "h", "m(?!s)", "s", "ms")))
+GO_PART = re.compile(r"(?!\Z)([0-9.]*)([^0-9.]*)")  # A number and its unit, either of which may be invalid.
+GO_UNITS_NS = {
+    "ns": 1, "us": 1000, "µs": 1000, "μs": 1000, "ms": 1_000_000,
+    "s": SECOND, "m": MINUTE * SECOND, "h": HOUR * SECOND,
+}  # fmt: skip
 
 
 def since(timestamp: str | None, now_ns: int) -> str:
@@ -66,8 +71,32 @@ def go_duration(seconds: float) -> str:
     return f"{minutes}m{text}" if minutes else text
 
 
+def parse_go_duration(text: str) -> float:
+    """Parses a Go duration such as `1h30m` into seconds. Raises ValueError with the message of time.ParseDuration."""
+    invalid = f'time: invalid duration "{text}"'
+    rest = text[1:] if text[:1] in ("-", "+") else text
+    if rest == "0":
+        return 0.0
+    if not rest:
+        raise ValueError(invalid)
+    nanoseconds = 0
+    for number, unit in GO_PART.findall(rest):
+        if not number.strip(".") or number.count(".") > 1:
+            raise ValueError(invalid)
+        if not unit:
+            raise ValueError(f'time: missing unit in duration "{text}"')
+        if unit not in GO_UNITS_NS:
+            raise ValueError(f'time: unknown unit "{unit}" in duration "{text}"')
+        whole, _, decimals = number.partition(".")
+        nanoseconds += int(whole + decimals) * GO_UNITS_NS[unit] // 10 ** len(decimals)
+    try:
+        return (-nanoseconds if text.startswith("-") else nanoseconds) / SECOND
+    except OverflowError:
+        raise ValueError(invalid) from None
+
+
 def parse_duration(value: object) -> float:
-    """Parses `90`, `90s`, `1m30s`, `2h`, `7d` or `250ms` into seconds. Raises ValueError for anything else."""
+    """Parses kubesim's own syntax (`90`, `1m30s`, `7d`, `250ms`) into seconds. Raises ValueError for anything else."""
     if (isinstance(value, int | float) and not isinstance(value, bool)) or (
         isinstance(value, str) and re.fullmatch(r"[0-9]+(\.[0-9]+)?", value)
     ):

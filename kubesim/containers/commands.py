@@ -88,10 +88,10 @@ def sleep_seconds(rest: tuple[str, ...]) -> float | None:
     """Parses the argument of `sleep`: `5`, `1m`, `0.5`; None for `infinity`."""
     total = 0.0
     for word in rest:
-        match = re.fullmatch(r"(\d+(?:\.\d+)?)([smhd]?)", word)
-        if match is None:
+        seconds = parse_interval(word)
+        if seconds is None:
             return None
-        total += float(match[1]) * UNITS[match[2]]
+        total += seconds
     return total
 
 
@@ -103,7 +103,7 @@ def with_stress(image: str, words: tuple[str, ...], behaviour: Behaviour) -> Beh
     cores = float(options.get("cpu", options.get("c", options.get("cpus", "0"))) or 0)
     workers = int(options.get("vm", options.get("m", "0")) or 0)
     total = size_of(options.get("mem-total", "0")) + workers * size_of(options.get("vm-bytes", "256M"))
-    timeout = seconds_of(options.get("timeout", options.get("t", "")))
+    timeout = parse_interval(options.get("timeout", options.get("t", "")))
     return msgspec.structs.replace(
         behaviour,
         start_error="",
@@ -151,7 +151,7 @@ def size_of(text: str) -> int:
     return round(float(match[1]) * STRESS_UNITS[match[2]]) if match else 0
 
 
-def seconds_of(text: str) -> float | None:
-    """Parses `60s` or `5m`; None means no timeout."""
-    match = re.fullmatch(r"([\d.]+)([smhd]?)", text)
-    return float(match[1]) * {"": 1, "s": 1, "m": 60, "h": 3600, "d": 86400}[match[2]] if match else None
+def parse_interval(text: str) -> float | None:
+    """Parses a time as `sleep`, `timeout` and `stress` do: `5`, `1m` or `0.5s`. Returns None if it is invalid."""
+    match = re.fullmatch(r"(\d+(?:\.\d*)?|\.\d+)([smhd]?)", text)
+    return float(match[1]) * UNITS[match[2]] if match else None

@@ -12,6 +12,7 @@ from collections.abc import Iterator, Sequence
 
 import msgspec
 
+from kubesim.api.durations import parse_go_duration
 from kubesim.api.resources import RESOURCES, Resource
 from kubesim.kubectl.errors import KubectlError as KubectlError
 from kubesim.kubectl.errors import RefusedError as RefusedError
@@ -66,7 +67,7 @@ class Command(msgspec.Struct, frozen=True):
 
     def seconds(self, name: str) -> float:
         """A flag's duration; 0 if it has none."""
-        return seconds_of(self.flag(name) or "0")
+        return parse_go_duration(self.flag(name) or "0")
 
     def misused(self, words: str) -> KubectlError:
         """An error that points to the verb's help."""
@@ -210,7 +211,7 @@ def _by_letter(known: dict[str, Flag], letter: str) -> Flag | None:
 def _checked(flag: Flag, value: str) -> str:
     try:
         if flag.type == "duration":
-            seconds_of(value)
+            parse_go_duration(value)
         elif (flag.type == "bool" and value not in BOOLEANS) or (flag.type == "int" and not is_number(value)):
             raise ValueError(f"strconv.Parse{flag.type.title()}: parsing {quoted(value)}: invalid syntax")
     except ValueError as error:
@@ -222,16 +223,6 @@ def _checked(flag: Flag, value: str) -> str:
 def is_number(text: str) -> bool:
     """Whether a text is an integer within Go's range."""
     return re.fullmatch(r"[-+]?[0-9]{1,18}", text) is not None
-
-
-def seconds_of(text: str) -> float:
-    """Parses `90s` or `1m30s`. Raises ValueError with Go's message."""
-    if text == "0":
-        return 0
-    # Imported lazily: it loads time zone support, which few commands need.
-    from kubesim.api.cron import duration_seconds
-
-    return float(duration_seconds(text))
 
 
 def suggestions(verb: Verb, word: str) -> str:

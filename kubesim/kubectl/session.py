@@ -20,13 +20,14 @@ import orjson
 
 from kubesim.api import session as streams
 from kubesim.api.connection import OWN_CERTIFICATE, ApiConnection, ConnectionFactory, Login, Reply
+from kubesim.api.durations import parse_go_duration
 from kubesim.api.errors import ApiError, TransportError
 from kubesim.api.http_requests import JSON_TYPE, HttpRequest, http_request
 from kubesim.api.resources import Resource
 from kubesim.api.stored import Object
 from kubesim.api.wire import Options, Request, Response, Transport, WatchStream
 from kubesim.client.client import Client
-from kubesim.kubectl.command import BOOLEANS, Command, seconds_of
+from kubesim.kubectl.command import BOOLEANS, Command
 from kubesim.kubectl.errors import KubectlError
 from kubesim.kubectl.login import context_of, login_of, open_error, read_config
 from kubesim.kubectl.terminal import Terminal
@@ -206,7 +207,7 @@ class SessionTransport:
         self._connection: ApiConnection | None = None
         timeout = session.command.flag("request-timeout", "0")
         try:
-            self.timeout_seconds = int(timeout) if timeout.isdecimal() else seconds_of(timeout)
+            self.timeout_seconds = int(timeout) if timeout.isdecimal() else parse_go_duration(timeout)
         except ValueError:
             raise KubectlError(
                 "Invalid timeout value. Timeout must be a single integer in seconds, or an integer followed by a "

@@ -9,7 +9,6 @@ Upstream: generated.pb.go of each group in k8s.io/api.
 
 from __future__ import annotations
 
-import re
 from base64 import b64decode, b64encode
 from collections.abc import Callable, Iterator
 from functools import cache, cached_property
@@ -18,6 +17,7 @@ from typing import Any, NamedTuple
 
 import orjson
 
+from kubesim.api.durations import parse_go_duration
 from kubesim.api.types import Field, is_struct, struct, underlying
 from kubesim.sim import NANOSECONDS_PER_SECOND
 from kubesim.sim.clock import format_seconds, parse_timestamp_ns
@@ -122,15 +122,6 @@ _SMALL = tuple(bytes((value,)) for value in range(0x80))
 # Upstream: time_proto.go and micro_time_proto.go in k8s.io/apimachinery/pkg/apis/meta/v1, quantity_proto.go in
 # pkg/api/resource, generated.proto in pkg/util/intstr and pkg/runtime.
 
-DURATION_UNITS = {
-    "h": 3600 * NANOSECONDS_PER_SECOND,
-    "m": 60 * NANOSECONDS_PER_SECOND,
-    "s": NANOSECONDS_PER_SECOND,
-    "ms": 10**6,
-    "us": 1000,
-    "ns": 1,
-}
-
 
 class Codec(NamedTuple):
     """Encodes and decodes values of one type. `zero` is the JSON form of Go's zero value."""
@@ -177,8 +168,7 @@ def _read_micro_time(value: Value) -> str | None:
 
 
 def _duration(value: Any) -> bytes:
-    parts = re.findall(r"([\d.]+)(ms|us|ns|h|m|s)", value or "")
-    return sized(_ONE + varint(sum(round(float(number) * DURATION_UNITS[unit]) for number, unit in parts)))
+    return sized(_ONE + varint(round(parse_go_duration(value or "0") * NANOSECONDS_PER_SECOND)))
 
 
 def _read_duration(value: Value) -> str:

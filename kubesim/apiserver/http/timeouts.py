@@ -12,7 +12,7 @@ import asyncio
 from types import TracebackType
 from typing import Self
 
-from kubesim.api.cron import CronError, duration_seconds
+from kubesim.api.durations import parse_go_duration
 from kubesim.api.errors import ApiError, BadRequestError, ServerTimeoutError, TooManyRequestsError
 from kubesim.sim import SimLoop
 from kubesim.sim.loop import Mode
@@ -31,8 +31,8 @@ def check_timeout(text: str) -> None:
     """Raises BadRequestError if the `timeout` parameter of a request is not a Go duration."""
     try:
         if text:
-            duration_seconds(text)
-    except CronError as error:
+            parse_go_duration(text)
+    except ValueError as error:
         raise BadRequestError(f"invalid timeout specified in the request URL - {error}") from None
 
 

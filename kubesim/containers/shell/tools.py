@@ -14,6 +14,7 @@ from getopt import GetoptError, getopt, gnu_getopt
 from io import BytesIO
 from typing import NamedTuple, NoReturn
 
+from kubesim.containers.commands import parse_interval
 from kubesim.containers.environment import LargeFile, size_of
 from kubesim.containers.program import ERR, FOR_EVER, KEPT_BYTES, OUT, Effect, Program, Read, ResourceUse, Sleep, Write
 from kubesim.containers.shell.errors import ToolError
@@ -30,7 +31,6 @@ from kubesim.containers.shell.work import (
 )
 from kubesim.sim.clock import date_of
 
-UNITS = {"": 1.0, "s": 1.0, "m": 60.0, "h": 3600.0, "d": 86400.0}
 SIZES = {
     "": 1, "c": 1, "b": 512, "k": 1 << 10, "K": 1 << 10, "KiB": 1 << 10, "kB": 1000, "KB": 1000, "M": 1 << 20,
     "m": 1 << 20, "MiB": 1 << 20, "MB": 10**6, "G": 1 << 30, "g": 1 << 30, "GiB": 1 << 30, "GB": 10**9, "T": 1 << 40,
@@ -132,8 +132,8 @@ def number_of(text: str, otherwise: str = "") -> int:
 
 def seconds_of(text: str) -> float | None:
     """Parses `5`, `1m` or `0.5s`; None if it is invalid."""
-    match = re.fullmatch(r"(\d+(?:\.\d*)?|\.\d+)([smhd]?)", text)
-    return min(float(match[1]) * UNITS[match[2]], SECONDS_MAX) if match else None
+    seconds = parse_interval(text)
+    return None if seconds is None else min(seconds, SECONDS_MAX)
 
 
 def flags_of(words: Sequence[str]) -> tuple[str, list[str]]:

@@ -15,7 +15,7 @@ from collections.abc import Sequence
 
 import msgspec
 
-from kubesim.api.cron import CronError, duration_seconds
+from kubesim.api.durations import parse_go_duration
 from kubesim.api.errors import ApiError, NotFoundError, TransportError
 from kubesim.api.extension import CUSTOM_METRICS_GROUP, POD_METRICS, custom_metric_of, external_metric
 from kubesim.api.quantity import milli
@@ -89,8 +89,8 @@ def usages_of(metrics: PodMetrics, resource: str, container: str) -> Sequence[in
 def _parse_window(window: str) -> float:
     """Parses a Go duration such as "30s". Defaults to one minute if it is invalid."""
     try:
-        return float(duration_seconds(window))
-    except CronError:
+        return parse_go_duration(window)
+    except ValueError:
         return 60.0
 
 

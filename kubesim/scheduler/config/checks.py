@@ -13,6 +13,7 @@ from typing import Any
 
 import msgspec
 
+from kubesim.api.durations import parse_go_duration
 from kubesim.api.views import NodeAffinity
 from kubesim.scheduler.config.problems import Problems, join
 from kubesim.scheduler.plugins.resource_strategies import (
@@ -31,8 +32,6 @@ QUALIFIED_RULE = (
 NAME_EXAMPLE = "(e.g. 'MyName',  or 'my.name',  or '123-abc', regex used for validation is '([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9]')"  # fmt: skip  # noqa: E501
 SUBDOMAIN_RULE = "a lowercase RFC 1123 subdomain must consist of lower case alphanumeric characters, '-' or '.', and must start and end with an alphanumeric character (e.g. 'example.com', regex used for validation is '[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*')"  # fmt: skip  # noqa: E501
 OPERATORS = ("In", "NotIn", "Exists", "DoesNotExist", "Gt", "Lt")
-DURATION = re.compile(r"(?P<sign>-?)(?P<parts>([0-9]+(\.[0-9]*)?(ns|us|ms|s|m|h))+|0)")
-UNITS = {"ns": 1e-9, "us": 1e-6, "ms": 1e-3, "s": 1.0, "m": 60.0, "h": 3600.0}
 
 
 def integer(least: int, most: int | None, why: str) -> Check:
@@ -47,13 +46,11 @@ def flag(problems: Problems, path: str, value: Any) -> bool:
 
 def duration(problems: Problems, path: str, value: Any) -> float:
     """Reads a Go duration such as `1m30s`, and returns it in seconds."""
-    match = DURATION.fullmatch(value) if isinstance(value, str) else None
-    if match is None:
+    try:
+        return parse_go_duration(value if isinstance(value, str) else "")
+    except ValueError:
         problems.invalid(path, value, 'must be a duration such as "1m30s"')
         return 0.0
-    parts = re.findall(r"([0-9.]+)([a-z]+)", match["parts"])
-    seconds = sum(float(number) * UNITS[unit] for number, unit in parts)
-    return -seconds if match["sign"] else seconds
 
 
 def qualified_name_problems(name: str) -> list[str]:

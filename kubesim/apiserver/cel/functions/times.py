@@ -10,12 +10,11 @@ from datetime import UTC, datetime, timedelta, timezone, tzinfo
 from typing import Any
 from zoneinfo import ZoneInfo
 
+from kubesim.api.durations import parse_go_duration
 from kubesim.apiserver.cel.errors import EvaluationError
 from kubesim.apiserver.cel.functions.overload import Implementation
 
 _RFC3339 = re.compile(r"(\d{4})-(\d\d)-(\d\d)[Tt](\d\d):(\d\d):(\d\d)(?:\.(\d+))?(?:([Zz])|([+-])(\d\d):(\d\d))\Z")
-_UNITS = {"h": 3600.0, "m": 60.0, "s": 1.0, "ms": 1e-3, "us": 1e-6, "µs": 1e-6, "ns": 1e-9}
-_PART = re.compile(r"(\d+\.?\d*|\.\d+)(ns|us|µs|ms|h|m|s)")
 _OFFSET = re.compile(r"([+-]?)(\d\d):(\d\d)\Z")
 
 
@@ -44,17 +43,10 @@ def timestamp_text(moment: datetime) -> str:
 
 def parse_duration(text: str) -> timedelta:
     """Parses a duration in Go's format, such as `1h30m`."""
-    rest = text[1:] if text[:1] in ("-", "+") else text
-    seconds = 0.0
-    at = 0
-    for found in _PART.finditer(rest):
-        if found.start() != at:
-            break
-        seconds = seconds + float(found[1]) * _UNITS[found[2]]
-        at = found.end()
-    if rest != "0" and (not rest or at != len(rest)):
-        raise EvaluationError(f'time: invalid duration "{text}"')
-    return timedelta(seconds=-seconds if text.startswith("-") else seconds)
+    try:
+        return timedelta(seconds=parse_go_duration(text))
+    except ValueError:
+        raise EvaluationError(f'time: invalid duration "{text}"') from None
 
 
 def duration_text(duration: timedelta) -> str:

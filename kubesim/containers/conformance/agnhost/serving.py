@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import json
-import re
 from collections.abc import Generator
 from typing import Any
 from urllib.parse import parse_qsl, urlsplit
 
+from kubesim.api.durations import parse_go_duration
 from kubesim.api.traffic import ANSWERED, CONNECTED, LOST, TCP, HttpCall
 from kubesim.containers.conformance.agnhost.flags import Flags
 from kubesim.containers.http_message import HttpAnswer, HttpRequest
@@ -20,7 +20,6 @@ PLAIN = "text/plain; charset=utf-8"
 HTML = "text/html; charset=utf-8"
 JSON = "application/json"
 PATIENCE_SECONDS = 5.0
-UNITS = {"ns": 1e-9, "us": 1e-6, "µs": 1e-6, "ms": 1e-3, "s": 1.0, "m": 60.0, "h": 3600.0}
 
 
 class DialError(Exception):
@@ -65,13 +64,11 @@ def certificates_of(shell: Shell, flags: Flags) -> str:
 
 
 def seconds_of(duration: str) -> float | None:
-    """A duration of Go (`1m30s`, `500ms`) in seconds; None if it is none."""
-    if duration in ("", "0"):
-        return 0.0
-    parts = re.findall(r"([\d.]+)(ns|us|µs|ms|s|m|h)", duration)
-    if not parts or "".join(number + unit for number, unit in parts) != duration:
+    """A Go duration (`1m30s`, `500ms`) in seconds; None if it is invalid or negative."""
+    try:
+        return None if duration.startswith("-") else parse_go_duration(duration or "0")
+    except ValueError:
         return None
-    return sum(float(number) * UNITS[unit] for number, unit in parts)
 
 
 def ask(
