@@ -17,6 +17,7 @@ from pathlib import Path
 import msgspec
 import yaml
 
+from kubesim.api import go_yaml
 from kubesim.api.errors import ApiError, NotFoundError
 from kubesim.api.resources import PODS
 from kubesim.api.stored import Object
@@ -82,7 +83,7 @@ def read_cases(folder: Path, only: str = "") -> list[Case]:
             if re.search(only, path.stem):
                 data = (folder / f"timelines/{path.stem}.json").read_bytes()
                 text = folder / f"describe/{path.stem}.txt"
-                manifests = msgspec.convert(list(filter(None, yaml.safe_load_all(path.read_bytes()))), list[Object])
+                manifests = msgspec.convert(list(filter(None, go_yaml.load_all(path.read_bytes()))), list[Object])
                 timelines = msgspec.json.decode(data, type=dict[str, list[Entry]])
                 found.append(
                     Case(path.stem, manifests, timelines, text.read_text(encoding="utf-8") if text.exists() else "")

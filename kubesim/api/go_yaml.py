@@ -33,6 +33,10 @@ SCALARS = {
     "float": r"[-+]?(?:\.[0-9]+|[0-9][0-9_]*(?:\.[0-9_]*)?)(?:[eE][-+]?[0-9]+)?"
     r"|[-+]?\.(?:inf|Inf|INF)|\.(?:nan|NaN|NAN)",
 }
+OPTION_NUMBERS = {
+    "int": r"[-+]?(?:0x_*[0-9a-fA-F][0-9a-fA-F_]*|0b_*[01][01_]*|0[0-7_]*|[1-9][0-9_]*)",
+    "float": r"(?:[-+]?[0-9][0-9_]*\.[0-9_]*|\.[0-9][0-9_]*)(?:[eE][-+][0-9]+)?",
+}
 OCTAL = re.compile(r"^([-+]?)0(?=[0-7])")
 FLOAT_WITHOUT_EXPONENT_MAX = 1e21  # From this value on, Go's JSON encoder writes an exponent.
 # Counted in values. The limits are the same as in Go.
@@ -66,10 +70,7 @@ class Loader(SafeConstructor):
 
     def single_document(self) -> yaml.Node | None:
         """The root node of the only document, or None if the text is empty."""
-        roots = list(islice(self.documents(), 2))
-        if len(roots) > 1:
-            raise problem("expected a single document in the stream, but found another document", roots[1])
-        return roots[0] if roots else None
+        return single_root(self.documents())
 
     def construct_document(self, node: yaml.Node) -> Any:
         """The data of one document."""
@@ -127,10 +128,32 @@ class StrictLoader(Loader):
         return super().construct_mapping(node, deep)
 
 
-class Dumper(yaml.SafeDumper):
-    """Quotes every string that `Loader` would not read as a string."""
+class TextLoader(Loader):
+    """For kubesim's own files that have only strings: `no`, `09` and `null` are text."""
 
-    yaml_implicit_resolvers = yaml.SafeDumper.yaml_implicit_resolvers | resolvers(SCALARS)
+    yaml_implicit_resolvers = resolvers({"merge": SCALARS["merge"]})
+    follows_go_syntax = False
+
+
+class OptionLoader(Loader):
+    """For a value on the command line, such as an image tag, which is rarely quoted there.
+
+    Booleans are those of `StrictLoader`. Unlike in a file, `09`, `1e3` and `0o7` are text, as they are in PyYAML, and
+    `1.0` keeps its fraction. An unknown tag is an error, because ignoring it would drop the first word of `!a b`.
+    """
+
+    yaml_implicit_resolvers = resolvers(SCALARS | {"bool": BOOLEANS} | OPTION_NUMBERS)
+    follows_go_syntax = False
+
+    def construct_number(self, node: yaml.ScalarNode) -> float:
+        """Constructs a number with a fraction."""
+        return float(node.value.replace("_", ""))
+
+    def construct_untagged(self, node: yaml.Node) -> Any:
+        """Constructs a string, a list or a mapping."""
+        if not node.tag.startswith(TAG):
+            raise problem(f"unknown tag {node.tag}", node)
+        return super().construct_untagged(node)
 
 
 def load(stream: str | bytes, loader: type[Loader] = Loader) -> Any:
@@ -144,6 +167,14 @@ def load_all(stream: str | bytes, loader: type[Loader] = Loader) -> Iterator[Any
     """The data of each document."""
     reader = loader(stream)
     return map(reader.construct_document, reader.documents())
+
+
+def single_root(documents: Iterator[yaml.Node]) -> yaml.Node | None:
+    """The root node of the only document, or None if there is no document."""
+    roots = list(islice(documents, 2))
+    if len(roots) > 1:
+        raise problem("expected a single document in the stream, but found another document", roots[1])
+    return roots[0] if roots else None
 
 
 def check_aliases(root: yaml.Node) -> None:
@@ -184,8 +215,8 @@ for _name, _construct in {
     "null": lambda _, node: None,  # noqa: ARG005
     "bool": lambda _, node: node.value.lower() in TRUE,
     "int": Loader.construct_whole_number,
-    "float": Loader.construct_number,
+    "float": lambda loader, node: loader.construct_number(node),
     "binary": lambda _, node: base64.b64decode(node.value).decode(errors="replace"),
 }.items():
     Loader.yaml_constructors[TAG + _name] = _construct
-Loader.yaml_constructors[None] = Loader.construct_untagged
+Loader.yaml_constructors[None] = lambda loader, node: loader.construct_untagged(node)

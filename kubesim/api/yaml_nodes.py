@@ -52,6 +52,11 @@ def compose_all(text: str, resolvers: dict[Any, Any]) -> Iterator[yaml.Node]:
         else:
             yield from roots
             return
+    yield from compose_portably(text, resolvers)
+
+
+def compose_portably(text: str, resolvers: dict[Any, Any]) -> Iterator[yaml.Node]:
+    """Like `compose_all`, but never uses libyaml, whose offsets count bytes or characters depending on its version."""
     from kubesim.api.yaml_parser import PortableParser  # Most runs outside a browser need only libyaml.
 
     try:

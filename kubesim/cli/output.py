@@ -44,6 +44,6 @@ def print_json(value: object) -> None:
     if ctx is None or ctx.meta.get(FORM) != "yaml":
         click.echo(encoded)
         return
-    import yaml
+    from kubesim.api import yaml_writer
 
-    click.echo(yaml.safe_dump(orjson.loads(encoded), sort_keys=False, allow_unicode=True), nl=False)
+    click.echo(yaml_writer.dump(orjson.loads(encoded)), nl=False)

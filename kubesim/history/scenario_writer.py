@@ -14,9 +14,8 @@ from pathlib import Path
 from typing import Any
 
 import msgspec
-import yaml
 
-from kubesim.api.go_yaml import Dumper
+from kubesim.api import yaml_writer
 from kubesim.api.manifest import short_manifest_of, without
 from kubesim.api.meta import controller_of
 from kubesim.api.services import RESTARTED_AT
@@ -114,9 +113,9 @@ def scenario_named(name: str, spec: Object) -> Object:
 
 def files_of(scenario: Object, manifests: dict[str, list[Object]], *, sort_keys: bool = False) -> Files:
     """Renders the files of a scenario's directory."""
-    files = {"scenario.yaml": yaml.dump(scenario, Dumper=Dumper, sort_keys=False, width=110, allow_unicode=True)}
+    files = {"scenario.yaml": yaml_writer.dump(scenario, width=110)}
     for path, objects in manifests.items():
-        files[path] = yaml.dump_all(objects, Dumper=Dumper, sort_keys=sort_keys, allow_unicode=True)
+        files[path] = yaml_writer.dump_all(objects, sort_keys=sort_keys)
     return files
 
 

@@ -23,6 +23,7 @@ from kubesim.api.schema import Schema
 from kubesim.api.services import LAST_APPLIED
 from kubesim.api.stored import Object
 from kubesim.api.wire import APPLY_PATCH, JSON_PATCH, MERGE_PATCH
+from kubesim.api.yaml_writer import to_yaml
 from kubesim.kubectl import patches
 from kubesim.kubectl.builder import (
     Info,
@@ -36,7 +37,7 @@ from kubesim.kubectl.builder import (
     select,
 )
 from kubesim.kubectl.documents import Document
-from kubesim.kubectl.encoding import to_json, to_yaml
+from kubesim.kubectl.encoding import to_json
 from kubesim.kubectl.errors import FAILURES, KubectlError, with_source
 from kubesim.kubectl.printing import Printer, without_managers
 from kubesim.kubectl.session import Session

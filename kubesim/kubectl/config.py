@@ -15,8 +15,9 @@ from typing import Any
 
 from kubesim.api.meta import merged
 from kubesim.api.stored import Object
+from kubesim.api.yaml_writer import to_yaml
 from kubesim.kubectl.command import BOOLEANS, Command
-from kubesim.kubectl.encoding import to_json, to_yaml
+from kubesim.kubectl.encoding import to_json
 from kubesim.kubectl.errors import KubectlError, quoted
 from kubesim.kubectl.login import FILES, entry_of, read_config
 from kubesim.kubectl.printing import Columns, Printer

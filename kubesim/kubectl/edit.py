@@ -13,10 +13,11 @@ from collections.abc import Awaitable, Callable
 
 from kubesim.api.errors import ApiError, InvalidError, NotFoundError
 from kubesim.api.stored import Object
+from kubesim.api.yaml_writer import to_yaml
 from kubesim.kubectl.apply import last_applied, write_last_applied
 from kubesim.kubectl.builder import Info, select
 from kubesim.kubectl.documents import contents, objects_in, validate
-from kubesim.kubectl.encoding import to_json, to_yaml
+from kubesim.kubectl.encoding import to_json
 from kubesim.kubectl.errors import FAILURES, KubectlError, PlainError
 from kubesim.kubectl.patches import patch_type_of, two_way
 from kubesim.kubectl.printing import Printer, without_managers

@@ -25,9 +25,9 @@ from kubesim.api.resources import BY_KIND
 from kubesim.api.selectors import parse_label_selector
 from kubesim.api.stored import Object
 from kubesim.api.wire import JSON_PATCH, MERGE_PATCH, STRATEGIC_MERGE_PATCH
+from kubesim.api.yaml_writer import to_yaml
 from kubesim.kubectl.create_data import config_map_of, content_hash, entries, secret_of
 from kubesim.kubectl.documents import contents, objects_in
-from kubesim.kubectl.encoding import to_yaml
 from kubesim.kubectl.errors import KubectlError
 from kubesim.kubectl.patches import patched
 from kubesim.kubectl.session import Session

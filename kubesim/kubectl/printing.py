@@ -10,7 +10,8 @@ from itertools import groupby, zip_longest
 
 from kubesim.api.meta import with_fields
 from kubesim.api.stored import Object
-from kubesim.kubectl.encoding import in_go_order, to_json, to_kyaml, to_yaml
+from kubesim.api.yaml_writer import to_kyaml, to_yaml
+from kubesim.kubectl.encoding import in_go_order, to_json
 from kubesim.kubectl.errors import KubectlError
 from kubesim.kubectl.session import Session
 

@@ -12,9 +12,10 @@ from kubesim.api.meta import with_fields
 from kubesim.api.session import STDOUT
 from kubesim.api.stored import Object
 from kubesim.api.wire import Options
+from kubesim.api.yaml_writer import to_yaml
 from kubesim.kubectl.builder import AGGREGATED
 from kubesim.kubectl.command import Command
-from kubesim.kubectl.encoding import to_json, to_yaml
+from kubesim.kubectl.encoding import to_json
 from kubesim.kubectl.errors import KubectlError, quoted
 from kubesim.kubectl.logs import read_log
 from kubesim.kubectl.printing import Columns, Printer, without_managers

@@ -14,7 +14,7 @@ from typing import Any
 
 import yaml
 
-from kubesim.api import go_yaml
+from kubesim.api import go_yaml, yaml_writer
 from kubesim.api.errors import ApiError
 from kubesim.api.resources import PODS
 from kubesim.api.schema import Schema
@@ -132,4 +132,4 @@ def configuration(node: NodeConfig, runtime: ContainerRuntime) -> Object:
 
 
 def _as_yaml(document: Mapping[str, Any]) -> bytes:
-    return yaml.safe_dump(dict(document), sort_keys=False).encode()
+    return yaml_writer.dump(dict(document)).encode()

@@ -14,6 +14,7 @@ from typing import TypeVar
 import msgspec
 import yaml
 
+from kubesim.api import go_yaml
 from kubesim.labs.definition import Lab
 from kubesim.labs.errors import LabError
 from kubesim.labs.library import read_text
@@ -38,8 +39,8 @@ def read_config(directory: Path) -> Config:
     if not path.exists():
         return Config()
     try:
-        return msgspec.convert(yaml.safe_load(read_text(path)) or {}, Config)
-    except (yaml.YAMLError, msgspec.ValidationError) as error:
+        return msgspec.convert(go_yaml.load(read_text(path), go_yaml.TextLoader) or {}, Config)
+    except (yaml.YAMLError, msgspec.ValidationError, ValueError) as error:
         raise LabError(f"{path}: {error}") from None
 
 

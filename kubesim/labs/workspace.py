@@ -6,8 +6,8 @@ import shutil
 from pathlib import Path
 
 import msgspec
-import yaml
 
+from kubesim.api import yaml_writer
 from kubesim.labs.errors import LabError
 from kubesim.labs.library import LoadedLab, find_lab, library
 from kubesim.labs.results import LabResult
@@ -43,7 +43,7 @@ def create_workspace(lab: LoadedLab, directory: Path) -> None:
                 shutil.copyfile(source, target)
     except OSError as error:
         raise LabError(f"cannot create {directory}: {error.strerror}") from None
-    text = yaml.safe_dump({key: value for key, value in config.items() if value}, sort_keys=False)
+    text = yaml_writer.dump({key: value for key, value in config.items() if value})
     write_text(directory / CONFIG_FILE, text)
     write_text(directory / "README.md", lab.introduction)
     write_stage_text(lab, directory, 1)

@@ -77,9 +77,9 @@ def swept() -> dict[str, Any]:
 
 def as_environment(seed: int, settings: Mapping[str, str]) -> str:
     """The text of `SWEEP` for a run; settings are read as YAML: `nodes=5`, `without=[scheduler]`."""
-    import yaml  # Not for every pytest that has this plugin.
+    from kubesim.api import go_yaml  # Not for every pytest that has this plugin.
 
-    values = {key: yaml.safe_load(value) for key, value in settings.items()}
+    values = {key: go_yaml.load(value, go_yaml.OptionLoader) for key, value in settings.items()}
     return msgspec.json.encode({"seed": seed, **values}).decode()
 
 

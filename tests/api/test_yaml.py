@@ -9,10 +9,11 @@ from pathlib import Path
 from unittest.mock import patch
 
 import pytest
+import yaml
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from kubesim.api import go_yaml, yaml_nodes
+from kubesim.api import go_yaml, yaml_nodes, yaml_writer
 from kubesim.kubectl.documents import from_yaml
 from kubesim.kubectl.manifests import ManifestError, parse_manifests
 
@@ -76,3 +77,45 @@ def test_a_manifest_of_a_scenario_is_rejected_with_advice():
 @pytest.mark.usefixtures("host")
 def test_json_may_escape_a_slash():
     assert from_yaml('{"url": "http:\\/\\/web"}') == {"url": "http://web"}
+
+
+@pytest.mark.parametrize("text", ["n", "Y", "09", "1e3", "0o7", "0X1f", "0b-1", "1e_3", "0_x1", "-_1", ".5e1_0"])
+def test_a_string_that_only_go_reads_as_another_type_is_quoted(text):
+    assert yaml_writer.dump([text]) == f"- '{text}'\n"
+    assert yaml_writer.to_yaml([text]) == f'- "{text}"\n'
+
+
+@pytest.mark.parametrize("text", ["null", "", "no", "1_000", "1:30", "2001-01-01", "=", "<<", ".inf", "a\x85b"])
+def test_a_written_string_is_read_back_by_both_loaders(text):
+    written = yaml_writer.dump({text: text})
+    assert go_yaml.load(written) == yaml.safe_load(written) == {text: text}
+
+
+@pytest.mark.parametrize(
+    ("text", "value"),
+    [
+        *[(text, text) for text in ("y", "n", "09", "1e3", "0o7", "1234e56", "12:30", "2001-01-01")],
+        ("no", False),
+        ("5", 5),
+        ("010", 8),
+        ("1.0", 1.0),
+        ("", None),
+        ("[scheduler, {a: 1}]", ["scheduler", {"a": 1}]),
+    ],
+)
+def test_an_option_is_a_number_only_if_it_is_written_as_an_ordinary_one(text, value):
+    assert repr(go_yaml.load(text, go_yaml.OptionLoader)) == repr(value)
+
+
+def test_an_option_with_an_unknown_tag_is_not_valid_yaml():
+    with pytest.raises(yaml.YAMLError, match="unknown tag !important"):
+        go_yaml.load("!important news", go_yaml.OptionLoader)
+
+
+def test_every_scalar_of_a_text_file_is_a_string():
+    assert go_yaml.load("{a: no, b: 09, c: , d: why?}", go_yaml.TextLoader) == {
+        "a": "no",
+        "b": "09",
+        "c": "",
+        "d": "why?",
+    }

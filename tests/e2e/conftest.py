@@ -44,6 +44,7 @@ PROGRAMS = {
     "test_fuzz_http": ("kubectl",),
     "test_go_operators": ("go", "gofmt"),
     "test_helm": (),
+    "test_kubeconfig_names": ("kubectl",),
     "test_kubectl": ("kubectl",),
     "test_kubectl_versions": (),
     "test_labs": ("kubectl",),

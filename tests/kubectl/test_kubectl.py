@@ -18,10 +18,10 @@ from kubesim.api import go_yaml
 from kubesim.api.certificates import make_certificate
 from kubesim.api.tokens import Trust, virtual_trust
 from kubesim.api.wire import STRATEGIC_MERGE_PATCH
+from kubesim.api.yaml_writer import to_yaml
 from kubesim.cluster import SimCluster
 from kubesim.kubectl import Kubectl, KubectlError, parse_command, process
 from kubesim.kubectl.command import parse_words, split
-from kubesim.kubectl.encoding import to_yaml
 from kubesim.kubectl.patches import patched, three_way
 from kubesim.kubectl.verbs import function_of, root
 from kubesim.sim.clock import VIRTUAL_EPOCH

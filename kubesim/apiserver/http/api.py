@@ -9,9 +9,8 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import msgspec
 import orjson
-import yaml
 
-from kubesim.api import go_yaml
+from kubesim.api import yaml_writer
 from kubesim.api.errors import ApiError, ForbiddenError
 from kubesim.api.protobuf import encode as to_protobuf
 from kubesim.api.resources import Resource
@@ -359,5 +358,4 @@ def reformat_response(response: HttpResponse, headers: Mapping[str, str], pretty
 
 def to_yaml(body: bytes) -> bytes:
     """Converts a JSON body to YAML."""
-    text: str = yaml.dump(orjson.loads(body), Dumper=go_yaml.Dumper, sort_keys=True, allow_unicode=True)
-    return text.encode()
+    return yaml_writer.dump(orjson.loads(body), sort_keys=True).encode()

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 from difflib import SequenceMatcher
 
-import yaml
 from textual.content import Content
 
+from kubesim.api import yaml_writer
 from kubesim.api.stored import Object
 from kubesim.cli.terminal import wrapped
 from kubesim.cli.top.signs import joined, plain
@@ -79,5 +79,4 @@ def manifest_page(key: str, obj: Object | None, before: Object | None) -> Conten
 
 def yaml_lines(obj: Object) -> list[str]:
     """The lines of a manifest."""
-    text: str = yaml.safe_dump(obj, sort_keys=False, allow_unicode=True, width=10**6)
-    return text.splitlines()
+    return yaml_writer.dump(obj, width=yaml_writer.UNLIMITED_WIDTH).splitlines()

@@ -11,6 +11,7 @@ from typing import NamedTuple
 import msgspec
 import yaml
 
+from kubesim.api import go_yaml, yaml_writer
 from kubesim.grading.submissions.entries import DiskEntry, Ignored, StudentFiles, SubmittedFile, UnreadableError
 from kubesim.grading.submissions.grading import write_files
 from kubesim.grading.submissions.names import COPY_NUMBER, ExerciseNames
@@ -70,7 +71,7 @@ def prepare(name: str, student: Student, lab: LoadedLab, graded: Sequence[str], 
     files = with_expected_names(files, directory, lab)
     commands, notes = allowed_commands(files, directory, lab)
     contents = {str(path): file.content for path, file in files.items()}
-    contents[str(directory / CONFIG_FILE)] = yaml.safe_dump({"commands": commands}).encode()
+    contents[str(directory / CONFIG_FILE)] = yaml_writer.dump({"commands": commands}, sort_keys=True).encode()
     ignored += write_files(contents, scratch / "files")
     origins = [file.origin for path, file in files.items() if path.suffix == ".py"]
     return LabSubmission(name, lab, scratch / "files" / directory, origins, notes, ignored)
@@ -119,8 +120,8 @@ def parse_config(file: SubmittedFile) -> Config | None:
     if len(file.content) > CONFIG_BYTES_MAX:
         return None
     try:
-        return msgspec.convert(yaml.load(file.content, yaml.BaseLoader) or {}, Config)
-    except (yaml.YAMLError, msgspec.ValidationError, RecursionError):
+        return msgspec.convert(go_yaml.load(file.content, go_yaml.TextLoader) or {}, Config)
+    except (yaml.YAMLError, msgspec.ValidationError, ValueError):
         return None
 
 

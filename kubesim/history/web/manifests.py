@@ -12,7 +12,7 @@ import orjson
 
 from kubesim.api.meta import merged
 from kubesim.api.stored import Object
-from kubesim.kubectl.encoding import sorted_keys, to_yaml
+from kubesim.api.yaml_writer import sorted_keys, to_yaml
 
 SPLIT_FIELDS = ("metadata", "spec", "status")
 

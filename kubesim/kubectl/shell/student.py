@@ -15,6 +15,7 @@ from functools import partial
 from kubesim.api.connection import ApiConnection, ConnectionFactory, Login
 from kubesim.api.session import STDIN, Frame, Pipe, Session
 from kubesim.api.stored import Object
+from kubesim.api.yaml_writer import to_yaml
 from kubesim.client.client import Ended
 from kubesim.containers.environment import ContainerEnvironment, File
 from kubesim.containers.program import ERR, KEPT_BYTES, OUT, Program, Write
@@ -25,7 +26,6 @@ from kubesim.containers.sockets import ProgramNetwork
 from kubesim.containers.terminal import INTERRUPT, Runner
 from kubesim.kubectl import Kubectl, KubectlError
 from kubesim.kubectl.completion import completions
-from kubesim.kubectl.encoding import to_yaml
 from kubesim.kubectl.shell.console import Console, Keys, Main, read_file, write_file
 from kubesim.kubectl.shell.localhost import Localhost
 from kubesim.kubectl.shell.queued_commands import COMMANDS, QueueingTerminal

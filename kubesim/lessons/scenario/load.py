@@ -17,6 +17,7 @@ from typing import Any, NamedTuple, TypeVar
 import yaml
 from pydantic import ValidationError
 
+from kubesim.api import go_yaml
 from kubesim.api.consent import TRUSTED, Consent
 from kubesim.api.schema import Schema
 from kubesim.kubectl import Kubectl, KubectlError, Manifest, ManifestError, compose, parse_command
@@ -231,8 +232,8 @@ def _overridden(data: dict[str, Any], override: str) -> dict[str, Any]:
     if not equals or not name:
         raise ScenarioError(f'--set takes FIELD=VALUE, for instance --set cluster.nodes=5, not "{override}"')
     try:
-        value = yaml.safe_load(text)
-    except yaml.YAMLError:
+        value = go_yaml.load(text, go_yaml.OptionLoader)
+    except (yaml.YAMLError, ValueError):
         value = text
     parts = name.removeprefix("spec.").split(".")
     declared = data["spec"].get("parameters", {}) if isinstance(data.get("spec"), dict) else {}

@@ -7,8 +7,8 @@ import shlex
 from kubesim.api.errors import BadRequestError, ServiceUnavailableError, TransportError
 from kubesim.api.resources import BY_KIND
 from kubesim.api.stored import Object
+from kubesim.api.yaml_writer import to_yaml
 from kubesim.cluster import SimCluster
-from kubesim.kubectl.encoding import to_yaml
 
 LOG_LINES_MAX = 200
 

@@ -13,6 +13,7 @@ from __future__ import annotations
 
 import base64
 import os
+import re
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
 from pathlib import Path
@@ -22,15 +23,16 @@ from typing import NamedTuple
 import yaml
 
 from kubesim.api.files import read_file
-from kubesim.api.go_yaml import check_aliases
-from kubesim.api.yaml_nodes import check_depth
+from kubesim.api.go_yaml import TAG, check_aliases
+from kubesim.api.yaml_writer import GO_BOOLEAN_OR_NUMBER, dump
 from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles.profile import write_atomically
-from kubesim.serve.profiles.yaml_edit import apply_edits
+from kubesim.serve.profiles.yaml_edit import apply_edits, compose, quote_scalars
 
 MARK = "kubesim.dev"
 FORMER = "former-context"
 SECTIONS = ("clusters", "users", "contexts")
+BYTE_ORDER_MARK = "\ufeff"
 LOCK_TRIES = 100
 LOCK_RETRY_SECONDS = 0.03
 
@@ -202,15 +204,32 @@ def mark_of(item: yaml.Node, section: str) -> yaml.MappingNode | None:
     return None
 
 
+def repaired(text: str) -> str:
+    """Quotes names such as `n` or `09`, which an earlier release wrote unquoted. kubectl rejects a file with one."""
+    if not unquoted_names(compose(text)):
+        return text
+    return quote_scalars(text, unquoted_names(compose(text, with_offsets=True)))
+
+
+def unquoted_names(root: yaml.Node | None) -> list[yaml.ScalarNode]:
+    """The current context and the names in kubesim's entries, if kubectl reads them as booleans or numbers."""
+    names = [child(root, "current-context")]
+    for section in SECTIONS:
+        for item in items(root, section):
+            if (mark := mark_of(item, section)) is not None:
+                context = child(item, "context")
+                names += [child(item, "name"), child(context, "cluster"), child(context, "user"), child(mark, FORMER)]
+    scalars = [name for name in names if isinstance(name, yaml.ScalarNode) and not name.style]
+    return [name for name in scalars if name.tag != f"{TAG}str" and re.fullmatch(GO_BOOLEAN_OR_NUMBER, name.value)]
+
+
 # -- the tree -------------------------------------------------------------------------------------------
 
 
 def read(path: Path) -> yaml.MappingNode:
     """The file as a tree; an empty one if there is no file yet."""
     try:
-        text = read_file(path).decode()
-        check_depth(text)
-        root = yaml.compose(text, Loader=yaml.CSafeLoader)
+        root = compose(repaired(read_file(path).decode("utf-8-sig")))
         if root is not None:
             check_aliases(root)
     except FileNotFoundError:
@@ -237,7 +256,9 @@ def write(path: Path, root: yaml.MappingNode) -> None:
     try:
         path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
         text, mode = (path.read_bytes().decode(), path.stat().st_mode & 0o777) if path.exists() else ("", 0o600)
-        write_atomically(path.resolve(), apply_edits(text, root).encode(), mode)
+        start = BYTE_ORDER_MARK if text.startswith(BYTE_ORDER_MARK) else ""
+        changed = start + apply_edits(repaired(text.removeprefix(start)), root)
+        write_atomically(path.resolve(), changed.encode(), mode)
     except OSError as error:
         raise ServiceError(f"the kubeconfig {path} cannot be written ({error.strerror})") from None
 
@@ -329,6 +350,6 @@ def set_node(root: yaml.MappingNode, key: str, value: yaml.Node) -> None:
 
 def node_of(value: object) -> yaml.Node:
     """Converts a value to YAML nodes, preserving the order of its keys."""
-    node = yaml.compose(yaml.dump(value, Dumper=yaml.CSafeDumper, sort_keys=False), Loader=yaml.CSafeLoader)
+    node = compose(dump(value))
     assert node is not None, "every value is written as something"
     return node

@@ -1,20 +1,28 @@
 """Edits a YAML or JSON file in place, leaving all other bytes unchanged.
 
 Libraries that preserve comments still reformat indentation and long lines, and convert JSON to YAML. A kubeconfig needs
-only two operations: setting a top-level key, and adding, replacing or removing an item of a top-level list.
+only three operations: setting a top-level key; adding, replacing or removing an item of a top-level list; and quoting a
+scalar.
 """
 
 from __future__ import annotations
 
 import json
+from collections.abc import Iterable
 from contextlib import suppress
 from typing import Any
 
 import yaml
 
-WIDTH = 1 << 30  # No line is folded.
+from kubesim.api import go_yaml, yaml_nodes, yaml_writer
 
 Edit = tuple[int, int, str]  # The start and end offsets, and the replacement text.
+
+
+def compose(text: str, *, with_offsets: bool = False) -> yaml.Node | None:
+    """The tree of a text that has at most one document. Only `with_offsets` are its marks exact offsets in `text`."""
+    compose_all = yaml_nodes.compose_portably if with_offsets else yaml_nodes.compose_all
+    return go_yaml.single_root(compose_all(text, yaml_writer.GO_RESOLVERS))
 
 
 def apply_edits(text: str, wanted: yaml.MappingNode) -> str:
@@ -23,15 +31,21 @@ def apply_edits(text: str, wanted: yaml.MappingNode) -> str:
         content = plain(wanted)
         newline = "\r\n" if "\r\n" in text else "\n"
         changed = text
-        # PyYAML's pure-Python reader counts characters, whichever libyaml is installed. Edits are applied from the end,
-        # so that the offsets stay valid.
-        root = yaml.compose(text, Loader=yaml.SafeLoader)
+        root = compose(text, with_offsets=True)
+        # Edits are applied from the end, so that the offsets stay valid.
         for begin, end, new in reversed(sorted(_edits(text, root, content), key=lambda edit: edit[0])):  # noqa: C413
             changed = changed[:begin] + new.replace("\n", newline) + changed[end:]
-        if plain(yaml.compose(changed, Loader=yaml.CSafeLoader)) == content:
+        if plain(compose(changed)) == content:
             return changed
-    whole: str = yaml.serialize(wanted, Dumper=yaml.CSafeDumper, allow_unicode=True, width=WIDTH)
-    return whole
+    return yaml_writer.serialize(wanted)
+
+
+def quote_scalars(text: str, scalars: Iterable[yaml.ScalarNode]) -> str:
+    """Puts quotes around plain scalars that have no quote or line break in them."""
+    # A node starts at its anchor, so the start of its value is found from the end.
+    for end, value in sorted({(scalar.end_mark.index, scalar.value) for scalar in scalars}, reverse=True):
+        text = f"{text[: end - len(value)]}'{value}'{text[end:]}"
+    return text
 
 
 def plain(node: yaml.Node | None) -> Any:
@@ -86,7 +100,7 @@ def _appended(text: str, node: yaml.CollectionNode, more: object) -> Edit:
 
 def _block(value: object, column: int) -> str:
     """Formats a value in block style, with its first line starting at `column`."""
-    written = yaml.dump(value, Dumper=yaml.CSafeDumper, sort_keys=False, allow_unicode=True, width=WIDTH)
+    written = yaml_writer.dump(value, width=yaml_writer.UNLIMITED_WIDTH)
     return written.rstrip("\n").replace("\n", "\n" + " " * column)
 
 

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from kubesim.api.meta import merged
+from kubesim.api.yaml_writer import to_yaml
 from kubesim.history.web.manifests import manifests_of
-from kubesim.kubectl.encoding import to_yaml
 
 
 def test_the_pieces_of_each_revision_are_what_kubectl_prints() -> None:

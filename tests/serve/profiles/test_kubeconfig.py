@@ -207,6 +207,7 @@ DATA = yaml.load(THEIRS, Loader=yaml.BaseLoader)
 NOTATIONS = {
     "comments": NOTED,
     "windows": NOTED.replace("\n", "\r\n"),
+    "byte-order mark": "\ufeff" + NOTED,
     "indented": re.sub(r"(?m)^(?=[- ])", "    ", NOTED),
     "no last line break": THEIRS.removesuffix("\nunknown: {kept: ~}\n"),
     "a text of lines": THEIRS.replace("contexts:", "    note: |\n      two\n      lines\ncontexts:"),
@@ -241,3 +242,52 @@ def test_a_file_that_cannot_be_edited_in_place_keeps_its_meaning(tmp_path: Path)
     kubeconfig.merge(path, access())
     theirs, ours = yaml.safe_load(path.read_text())["users"]
     assert (theirs, ours["name"]) == ({"name": "work", "user": {"token": "01"}}, "lesson")
+
+
+def write_unquoted(path: Path, *names: str) -> str:
+    """Adds profiles whose names lack their quotes, and returns the correct text."""
+    path.write_text(NOTED)
+    for name in names:
+        kubeconfig.merge(path, access(name))
+    correct = path.read_text()
+    path.write_text(re.sub(f"'({'|'.join(names)})'", r"\1", correct))
+    assert f"name: {names[0]}\n" in path.read_text()
+    return correct
+
+
+@pytest.mark.parametrize("name", ["n", "09", "1e3"])
+def test_starting_again_quotes_the_names_of_all_our_entries(tmp_path: Path, name: str) -> None:
+    path = tmp_path / "config"
+    correct = write_unquoted(path, "y", name)
+    kubeconfig.merge(path, access(name))
+    assert path.read_text() == correct
+
+
+def test_removing_a_profile_with_an_unquoted_name_restores_the_original_file(tmp_path: Path) -> None:
+    path = tmp_path / "config"
+    write_unquoted(path, "n")
+    assert kubeconfig.remove(path, "n", "/profiles/lesson") == Removal("", "work")
+    assert path.read_text() == NOTED.replace("current-context: work", "current-context: ''")
+
+
+def test_a_removed_context_that_stays_current_is_quoted(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    path, work = tmp_path / "config", tmp_path / "work"
+    work.write_text(THEIRS)
+    monkeypatch.setenv("KUBECONFIG", f"{path}{os.pathsep}{work}")
+    write_unquoted(path, "09")
+    kubeconfig.remove(path, "09", "/profiles/lesson")
+    assert path.read_text() == NOTED.replace("current-context: work", "current-context: '09'")
+
+
+def test_an_unquoted_name_of_a_foreign_entry_is_left_unchanged(tmp_path: Path) -> None:
+    path = tmp_path / "config"
+    path.write_text("users:\n- name: y\n")
+    kubeconfig.merge(path, access("n"))
+    assert path.read_text().startswith("users:\n- name: y\n- name: 'n'\n")
+
+
+def test_a_file_that_is_rewritten_keeps_the_types_that_kubectl_reads(tmp_path: Path) -> None:
+    path = tmp_path / "config"
+    path.write_text("x: &x work\nz: [y, 1e3, 2001-01-01, '09', 12:30]\ncurrent-context: *x\n")
+    kubeconfig.merge(path, access("n"))
+    assert "z: [y, 1e3, 2001-01-01, '09', '12:30']\ncurrent-context: 'n'\n" in path.read_text()

@@ -10,8 +10,8 @@ from typing import Any
 import msgspec
 import yaml
 
-from kubesim.api.go_yaml import Dumper
 from kubesim.api.stored import Object
+from kubesim.api.yaml_writer import UNLIMITED_WIDTH, Dumper, dump_all
 from kubesim.interop.compose.interpolation import read_env_file
 from kubesim.interop.compose.objects.build import build_command
 from kubesim.interop.compose.objects.context import Context, dns_name, manifest, non_empty
@@ -34,9 +34,7 @@ class Conversion(msgspec.Struct, frozen=True):
 
     def text(self) -> str:
         """The objects as a manifest for `kubectl apply -f`."""
-        return str(
-            yaml.dump_all(self.objects, Dumper=ManifestDumper, sort_keys=False, allow_unicode=True, width=1 << 30)
-        )
+        return dump_all(self.objects, width=UNLIMITED_WIDTH, dumper=ManifestDumper)
 
 
 class ManifestDumper(Dumper):
@@ -53,7 +51,7 @@ ManifestDumper.add_representer(
 )
 
 
-def _sequence(dumper: yaml.SafeDumper, items: list[object]) -> yaml.Node:
+def _sequence(dumper: Dumper, items: list[object]) -> yaml.Node:
     is_short = (
         all(isinstance(item, str) for item in items) and sum(len(str(item)) + 2 for item in items) < FLOW_LENGTH_MAX
     )
