@@ -13,8 +13,8 @@ from typing import TYPE_CHECKING
 
 import click
 import msgspec
-import orjson
 
+from kubesim.api import json_codec
 from kubesim.cli.output import output_option
 from kubesim.cli.service_options import print_json
 
@@ -145,7 +145,7 @@ def play(file: Path, seeds: Sequence[int], program: str, certificates: Path, kee
     """Replays one recording, and writes kubesim's recording to the directory `keep` if it is given."""
     trial = play_with(file, seeds, program, certificates)
     if keep is not None:
-        lines = b"".join(orjson.dumps(line) + b"\n" for line in trial.played)
+        lines = b"".join(json_codec.dumps(line) + b"\n" for line in trial.played)
         (keep / file.name).write_bytes(gzip.compress(lines, mtime=0) if file.suffix == ".gz" else lines)
     return msgspec.structs.replace(trial, played=())
 

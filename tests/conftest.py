@@ -10,10 +10,10 @@ from contextlib import ExitStack, suppress
 from pathlib import Path
 from typing import Any
 
-import orjson
 import pytest
 from hypothesis import HealthCheck, settings
 
+from kubesim.api import json_codec
 from kubesim.api.schema import Schema
 from kubesim.sim import collecting_rarely
 
@@ -71,7 +71,7 @@ def unused_ports() -> int:
 @pytest.fixture(scope="session")
 def recorded() -> list[dict[str, Any]]:
     """What a real apiserver sent, and (without uid) what was sent to one."""
-    return [orjson.loads(line) for line in gzip.decompress(GOLDEN.read_bytes()).splitlines()]
+    return [json_codec.loads(line) for line in gzip.decompress(GOLDEN.read_bytes()).splitlines()]
 
 
 @pytest.fixture(scope="session")

@@ -34,7 +34,7 @@ LINK = re.compile(r"\]\((?!\w+:)([^)#\s]+)")
 # Files of the reader, of a simulated container or of another project.
 FOREIGN_FILES = {
     "FILE.md", "FILE.py", "DIRECTORY/mcp_agent.py", "Node.js", "handlers.py", "kubesim/_scenarios", "my_operator.py",
-    "orjson.py", "path/to/file.py", "test_website.py", "tests/test_website.py", "xterm.js",
+    "path/to/file.py", "test_website.py", "tests/test_website.py", "xterm.js",
     "file.py", "hints/RULE.md", "kubesim/_labs", "main.py", "stages/NAME.md",
 }  # fmt: skip
 # Not Python names: an API group, an entry point group and file names.

@@ -128,7 +128,6 @@ def test_every_module_has_a_docstring() -> None:
 def test_every_module_is_used() -> None:
     used = {
         "kubesim.cli.site_compiling",
-        "kubesim.serve.browser.site.orjson_on_msgspec",
         "kubesim.cli.main",
         "kubesim.cli.reference",
         "kubesim.labs.cri",

@@ -11,8 +11,7 @@ import gzip
 import sys
 from pathlib import Path
 
-import orjson
-
+from kubesim.api import json_codec
 from kubesim.api.stored import Object
 from kubesim.history.compare.recorded_run import REPLAY, checked_lines
 
@@ -31,7 +30,7 @@ def ship(path: Path, cluster: str) -> Path:
         if "object" in line:
             remove_machine_details(line["object"])
     target = DIRECTORY / f"{meta['scenario']['name']}.jsonl.gz"
-    target.write_bytes(gzip.compress(b"".join(orjson.dumps(line) + b"\n" for line in lines), mtime=0))
+    target.write_bytes(gzip.compress(b"".join(json_codec.dumps(line) + b"\n" for line in lines), mtime=0))
     return target
 
 

@@ -12,8 +12,7 @@ from __future__ import annotations
 import re
 from typing import Any
 
-import orjson
-
+from kubesim.api import json_codec
 from kubesim.api.errors import (
     ERRORS_BY_REASON,
     ApiError,
@@ -96,8 +95,8 @@ def number(version: object) -> int:
 def decode(body: bytes) -> Object:
     """Decodes a JSON object. Raises TransportError for anything else, which cannot come from an API server."""
     try:
-        obj: Any = orjson.loads(body)
-    except orjson.JSONDecodeError:
+        obj: Any = json_codec.loads(body)
+    except json_codec.JSONDecodeError:
         obj = None
     if not isinstance(obj, dict):
         raise TransportError("the response is not JSON; the server may not be a Kubernetes API server", definite=False)
@@ -107,8 +106,8 @@ def decode(body: bytes) -> Object:
 def error_of(code: int, body: bytes) -> ApiError:
     """The error for a failed HTTP response."""
     try:
-        obj: Any = orjson.loads(body)
-    except orjson.JSONDecodeError:
+        obj: Any = json_codec.loads(body)
+    except json_codec.JSONDecodeError:
         obj = None
     if isinstance(obj, dict) and obj.get("kind") == "Status":
         return error_of_status(obj, code)

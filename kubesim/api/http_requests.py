@@ -9,8 +9,7 @@ from collections.abc import Mapping
 from typing import Any, NamedTuple
 from urllib.parse import quote
 
-import orjson
-
+from kubesim.api import json_codec
 from kubesim.api.extension import CUSTOM_METRICS_GROUP
 from kubesim.api.wire import Options, Request
 
@@ -84,7 +83,7 @@ def body_of(request: Request) -> tuple[bytes | None, str]:
             body = {**body, "dryRun": ["All"]}
     elif request.verb not in WRITES:
         return None, ""
-    return orjson.dumps(body), request.patch_type or JSON_TYPE
+    return json_codec.dumps(body), request.patch_type or JSON_TYPE
 
 
 def session_query(options: Mapping[str, Any] | None) -> Query:

@@ -12,8 +12,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any, TypeVar
 
-import orjson
-
+from kubesim.api import json_codec
 from kubesim.api.views.base import read
 from kubesim.api.views.meta import ObjectMeta
 
@@ -47,7 +46,7 @@ class Stored:
     def encoded(self) -> bytes:
         """The object's JSON, resourceVersion included."""
         if self._encoded is None:
-            self._encoded = orjson.dumps(self.object)
+            self._encoded = json_codec.dumps(self.object)
         return self._encoded
 
     @property

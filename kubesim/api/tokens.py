@@ -16,8 +16,8 @@ from collections.abc import Callable
 from typing import NamedTuple, Protocol
 
 import msgspec
-import orjson
 
+from kubesim.api import json_codec
 from kubesim.api.stored import Object
 
 ISSUER = "https://kubernetes.default.svc.cluster.local"
@@ -115,7 +115,7 @@ def decoded(text: str) -> bytes:
 def make_token(signer: TokenSigner, claims: Object) -> str:
     """A signed token with these claims."""
     header = {"alg": signer.algorithm, "kid": signer.key_id()}
-    parts = [encoded(orjson.dumps(part, option=orjson.OPT_SORT_KEYS)) for part in (header, claims)]
+    parts = [encoded(json_codec.dumps(part, sort_keys=True)) for part in (header, claims)]
     message = ".".join(parts)
     return f"{message}.{encoded(signer.sign(message.encode()))}"
 
@@ -126,7 +126,7 @@ def parse_token(text: str) -> Token | None:
     if len(parts) != 3:
         return None
     try:
-        header, claims = orjson.loads(decoded(parts[0])), orjson.loads(decoded(parts[1]))
+        header, claims = json_codec.loads(decoded(parts[0])), json_codec.loads(decoded(parts[1]))
         signature = decoded(parts[2])
     except ValueError:
         return None

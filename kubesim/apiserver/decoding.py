@@ -15,8 +15,7 @@ from collections.abc import Callable, Sequence
 from functools import cached_property
 from typing import Any
 
-import orjson
-
+from kubesim.api import json_codec
 from kubesim.api.errors import ApiError, BadRequestError, FieldError, invalid
 from kubesim.api.go_text import json_type
 from kubesim.api.patch import go_text
@@ -175,7 +174,7 @@ def decode_error(resource: Resource, request: Request, wanted: Object, old: Obje
     if request.patch_type == STRATEGIC_MERGE_PATCH:
         value = go_text(consumed_patch(old, request.body, Schema.load().node(resource)))
     else:
-        value = orjson.dumps(wanted, option=orjson.OPT_SORT_KEYS).decode()
+        value = json_codec.dumps(wanted, sort_keys=True).decode()
     return invalid(NO_KIND, "", [invalid_field("patch", value, str(error))])
 
 

@@ -11,8 +11,7 @@ from enum import StrEnum
 from itertools import islice
 from typing import Any
 
-import orjson
-
+from kubesim.api import json_codec
 from kubesim.api.stored import Object
 
 REQUEST = "api_request"  # The events of the trace records.
@@ -89,7 +88,7 @@ def _summarize(value: Any) -> str:
     if isinstance(value, list):
         text = ", ".join(map(_summarize, value))
     elif isinstance(value, dict):
-        text = str(value.get("name") or value.get("key") or orjson.dumps(value).decode())
+        text = str(value.get("name") or value.get("key") or json_codec.dumps(value).decode())
     else:
-        text = value if isinstance(value, str) else orjson.dumps(value).decode()
+        text = value if isinstance(value, str) else json_codec.dumps(value).decode()
     return text if len(text) <= VALUE_LENGTH_MAX else text[:VALUE_LENGTH_MAX] + "…"

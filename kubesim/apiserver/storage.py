@@ -21,8 +21,8 @@ from collections.abc import Awaitable
 from typing import Any
 
 import msgspec
-import orjson
 
+from kubesim.api import json_codec
 from kubesim.api.resources import Resource
 from kubesim.api.stored import Object, Stored
 from kubesim.apiserver.access import RequestContext
@@ -212,7 +212,7 @@ def etcd_prefix(resource: Resource) -> str:
 
 def decode(kv: KeyValue) -> Stored:
     """Decodes an etcd value, and sets the resourceVersion from its mod_revision."""
-    obj: Object = orjson.loads(kv.value)
+    obj: Object = json_codec.loads(kv.value)
     obj["metadata"]["resourceVersion"] = str(kv.mod_revision)
     return Stored(kv.mod_revision, obj)
 

@@ -14,8 +14,8 @@ from itertools import pairwise
 from pathlib import Path
 
 import msgspec
-import orjson
 
+from kubesim.api import json_codec
 from kubesim.api.consent import is_inside
 from kubesim.api.manifest import without
 from kubesim.api.services import ZONE
@@ -124,7 +124,7 @@ def format_time(seconds: float) -> str:
 
 
 def _spec_of_shape(shape: ClusterShape, objects: Sequence[Object]) -> Object:
-    uses_zones = any(ZONE.encode() in orjson.dumps(spec, default=str) for obj in objects for spec in pod_specs(obj))
+    uses_zones = any(ZONE.encode() in json_codec.dumps(spec, default=str) for obj in objects for spec in pod_specs(obj))
     zones = shape.zones or (ZONES_IF_USED if uses_zones else 1)
     nodes = [
         {

@@ -10,8 +10,8 @@ from collections import Counter
 from collections.abc import Iterable, Iterator
 
 import msgspec
-import orjson
 
+from kubesim.api import json_codec
 from kubesim.api.conditions import is_ready
 from kubesim.api.resources import NODES, PERSISTENT_VOLUMES
 from kubesim.api.services import ZONE
@@ -112,7 +112,7 @@ def placement_of(cluster: SimCluster) -> Placement:
         if workload.kind != "DaemonSet" and (stored := _stored(cluster, workload)) is not None:
             spec = pod_template(stored.object)["spec"]
             constraints.append([spec.get(name) for name in ("nodeName", "nodeSelector", "affinity")])
-    text = orjson.dumps(constraints).decode()
+    text = json_codec.dumps(constraints).decode()
     working = [node for node in cluster.all(NODES) if _is_working(cluster, node)]
     return Placement(tuple(_placed(node, on_node.get(node.name, []), text) for node in working))
 
@@ -137,5 +137,5 @@ def _placed(node: Stored, workloads: list[Workload], constraints: str) -> Placed
     }
     spec = node.object["spec"]
     configuration = [relevant, spec.get("taints"), spec.get("unschedulable"), node.object["status"].get("allocatable")]
-    encoded = orjson.dumps(configuration, option=orjson.OPT_SORT_KEYS).decode()
+    encoded = json_codec.dumps(configuration, sort_keys=True).decode()
     return PlacedNode(node.name, labels, encoded, tuple(sorted(workloads)))

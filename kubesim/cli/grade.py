@@ -248,15 +248,14 @@ def ask_before_scripts(exercises: Sequence[Exercise | Task], jobs: Sequence[Job]
 
 def run(jobs: Sequence[Job], parallel: int, output: str) -> list[Grade]:
     """Grades all attempts in parallel. JSON results are printed in order as they become available."""
-    import orjson
-
+    from kubesim.api import json_codec
     from kubesim.cli.start import hide_progress, show_progress
     from kubesim.grading.jobs import run_jobs
 
     def show(grade: Grade, count: int) -> None:
         show_progress(f"{count} of {len(jobs)} graded")
         if output == "json":
-            click.echo(orjson.dumps(grade._asdict()))
+            click.echo(json_codec.dumps(grade._asdict()))
 
     try:
         return run_jobs(jobs, parallel, show)

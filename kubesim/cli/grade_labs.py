@@ -9,8 +9,8 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 import click
-import orjson
 
+from kubesim.api import json_codec
 from kubesim.api.consent import TRUSTED
 from kubesim.cli.exercise_cluster import confirm_scripts
 from kubesim.cli.grade_report import ignored_remarks
@@ -84,7 +84,7 @@ def run(submissions: Sequence[LabSubmission], options: LabOptions) -> list[LabGr
     def show(grade: Grade, count: int) -> None:
         show_progress(f"{count} of {len(submissions)} graded")
         if options.prints_json:
-            click.echo(orjson.dumps(grade._asdict()))
+            click.echo(json_codec.dumps(grade._asdict()))
 
     try:
         show_progress(f"0 of {len(submissions)} graded")

@@ -8,8 +8,8 @@ from pathlib import Path
 from typing import Any
 
 import click
-import orjson
 
+from kubesim.api import json_codec
 from kubesim.cli.grade_report import remarks_on
 from kubesim.cli.lab_output import failure_lines
 from kubesim.grading.labs.jobs import LabGrade
@@ -37,7 +37,7 @@ def write_results(directory: Path, grades: Sequence[LabGrade]) -> None:
     }
     try:
         directory.mkdir(parents=True, exist_ok=True)
-        (directory / FILE).write_bytes(orjson.dumps(results, option=orjson.OPT_INDENT_2))
+        (directory / FILE).write_bytes(json_codec.dumps(results, indent=True))
     except OSError as error:
         raise click.ClickException(f"cannot write {directory / FILE}: {error.strerror}") from None
 

@@ -26,9 +26,9 @@ def tell_option(command: Callable[..., Any]) -> Callable[..., Any]:
 def line_printer(output: str, *, of_day: bool) -> Callable[[Fields], None]:
     """Prints one line as text or as a JSON object. With `of_day`, the time of day comes first."""
     if output == "json":
-        import orjson
+        from kubesim.api import json_codec
 
-        return lambda told: click.echo(orjson.dumps(told))
+        return lambda told: click.echo(json_codec.dumps(told))
     from kubesim.cli.timeline import Timeline
     from kubesim.history.narration.events import Line
     from kubesim.history.narration.formats import clock

@@ -37,13 +37,13 @@ def is_minikube() -> bool:
 
 def print_json(value: object) -> None:
     """Prints a value as JSON, or as YAML with `--output yaml`."""
-    import orjson
+    from kubesim.api import json_codec
 
-    encoded = orjson.dumps(value, option=orjson.OPT_INDENT_2)
+    encoded = json_codec.dumps(value, indent=True)
     ctx = click.get_current_context(silent=True)
     if ctx is None or ctx.meta.get(FORM) != "yaml":
         click.echo(encoded)
         return
     from kubesim.api import yaml_writer
 
-    click.echo(yaml_writer.dump(orjson.loads(encoded)), nl=False)
+    click.echo(yaml_writer.dump(json_codec.loads(encoded)), nl=False)

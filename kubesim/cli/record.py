@@ -9,8 +9,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 import click
-import orjson
 
+from kubesim.api import json_codec
 from kubesim.cli import replay
 from kubesim.cli.completion_items import scenario_names
 from kubesim.cli.main import FAILED
@@ -87,7 +87,7 @@ def attach(
 
     attached = run_in_wall_time(main)
     drafted = draft(scenario_name(namespace), attached.lines)
-    write_trace(file, b"".join(orjson.dumps(line) + b"\n" for line in drafted.lines))
+    write_trace(file, b"".join(json_codec.dumps(line) + b"\n" for line in drafted.lines))
     click.echo(f"{file}: {len(drafted.lines)} lines", file=sys.stdout)
     if draft_folder is not None:
         try:

@@ -8,15 +8,15 @@ from __future__ import annotations
 
 from typing import Any, TextIO
 
-import orjson
 import structlog
 
+from kubesim.api import json_codec
 from kubesim.sim import Record, Simulation
 
 
 def log_to(sim: Simulation, out: TextIO, *, as_json: bool) -> None:
     """Writes every later record of `sim` to `out`, as text or as JSON."""
-    renderer: Any = structlog.processors.JSONRenderer(serializer=lambda event, **_: orjson.dumps(event).decode())
+    renderer: Any = structlog.processors.JSONRenderer(serializer=lambda event, **_: json_codec.dumps(event).decode())
     if not as_json:
         renderer = structlog.dev.ConsoleRenderer(colors=out.isatty(), sort_keys=False, pad_event_to=24)
     logger = structlog.wrap_logger(

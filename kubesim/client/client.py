@@ -12,8 +12,8 @@ from collections.abc import Awaitable, Callable, Sequence
 from typing import Any, NamedTuple
 
 import msgspec
-import orjson
 
+from kubesim.api import json_codec
 from kubesim.api.connection import ConnectionFactory, Login
 from kubesim.api.resources import PODS, Resource
 from kubesim.api.session import ERROR, STDERR, STDIN, STDOUT, Session
@@ -238,7 +238,7 @@ async def ended(session: Session) -> Ended:
     output = {STDOUT: bytearray(), STDERR: bytearray(), ERROR: bytearray()}
     while (frame := await session.receive()) is not None:
         output.setdefault(frame.channel, bytearray()).extend(frame.data)
-    status = orjson.loads(output[ERROR]) if output[ERROR] else {}
+    status = json_codec.loads(output[ERROR]) if output[ERROR] else {}
     causes = (status.get("details") or {}).get("causes") or ()
     codes = [int(cause["message"]) for cause in causes if cause.get("reason") == "ExitCode"]
     code = 0 if status.get("status") == "Success" else 1

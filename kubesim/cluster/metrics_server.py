@@ -15,8 +15,8 @@ from collections.abc import Sequence
 from operator import attrgetter
 
 import msgspec
-import orjson
 
+from kubesim.api import json_codec
 from kubesim.api.errors import ApiError, MethodNotSupportedError, NotFoundError
 from kubesim.api.extension import (
     DISCOVER,
@@ -96,7 +96,7 @@ class MetricsServer:
         except (NetworkError, KubeletError, TimeoutError):
             self._forget(name)
             return
-        summary = orjson.loads(b"".join(chunks))
+        summary = json_codec.loads(b"".join(chunks))
         node = summary["node"]
         self._of_nodes[name] = Sample(node["cpu"]["time"], {"": used_by(node)})
         self._of_pods[name] = {

@@ -9,8 +9,7 @@ from __future__ import annotations
 
 import re
 
-import orjson
-
+from kubesim.api import json_codec
 from kubesim.containers.http_message import HttpAnswer, HttpRequest
 from kubesim.containers.web_servers import Page, quiet, text_page
 
@@ -32,11 +31,11 @@ def answer(request: HttpRequest, hostname: str) -> HttpAnswer:
         # Discovery for an APIService. If a group has no resources, kubectl prints an error on every command.
         only = {"name": "metrics", "singularName": "", "namespaced": True, "kind": "MetricValueList", "verbs": ["get"]}
         listed = {"kind": "APIResourceList", "apiVersion": "v1", "groupVersion": group[1], "resources": [only]}
-        return HttpAnswer(200, {"Content-Type": "application/json"}, orjson.dumps(listed))
+        return HttpAnswer(200, {"Content-Type": "application/json"}, json_codec.dumps(listed))
     if not any(kind in request.body for kind in REVIEWS):
         return _name(request, hostname)
     try:
-        review = orjson.loads(request.body)
+        review = json_codec.loads(request.body)
         asked = review["request"]
         response = {"uid": asked["uid"]}
         if review["kind"] == "AdmissionReview":
@@ -50,7 +49,7 @@ def answer(request: HttpRequest, hostname: str) -> HttpAnswer:
         answered = {"kind": review["kind"], "apiVersion": review["apiVersion"], "response": response}
     except (ValueError, LookupError, TypeError):
         return HttpAnswer(400, {"Content-Type": "text/plain; charset=utf-8"}, b"no review\n")
-    return HttpAnswer(200, {"Content-Type": "application/json"}, orjson.dumps(answered))
+    return HttpAnswer(200, {"Content-Type": "application/json"}, json_codec.dumps(answered))
 
 
 UNKNOWN = Page(answer, quiet)

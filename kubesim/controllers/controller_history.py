@@ -18,8 +18,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
-import orjson
-
+from kubesim.api import json_codec
 from kubesim.api.errors import AlreadyExistsError, ConflictError, NotFoundError
 from kubesim.api.meta import owner_reference, with_fields
 from kubesim.api.resources import CONTROLLER_REVISIONS, Resource
@@ -52,7 +51,7 @@ def get_patch(owner: Object) -> Object:
 
 def patch_bytes(patch: Object) -> bytes:
     """Encodes a patch as Go does: with sorted keys, and with <, > and & escaped."""
-    data = orjson.dumps(patch, option=orjson.OPT_SORT_KEYS)
+    data = json_codec.dumps(patch, sort_keys=True)
     for character, escape in ESCAPED:
         data = data.replace(character, escape)
     return data
@@ -98,7 +97,7 @@ def new_revision(owner: Object, name: str, labels: dict[str, str], patch: Object
     if annotations := owner["metadata"].get("annotations"):
         metadata["annotations"] = annotations
     metadata["ownerReferences"] = [owner_reference(owner)]
-    sorted_patch = orjson.loads(orjson.dumps(patch, option=orjson.OPT_SORT_KEYS))  # Clients compare it byte by byte.
+    sorted_patch = json_codec.loads(json_codec.dumps(patch, sort_keys=True))  # Clients compare it byte by byte.
     return {
         "apiVersion": "apps/v1",
         "kind": "ControllerRevision",

@@ -13,9 +13,9 @@ from contextlib import suppress
 from functools import partial, reduce
 from typing import Any
 
-import orjson
 from msgspec.structs import replace
 
+from kubesim.api import json_codec
 from kubesim.api.errors import ApiError, ConflictError, InvalidError, NotFoundError
 from kubesim.api.meta import field, merged, with_fields
 from kubesim.api.resources import SERVED, Resource
@@ -199,7 +199,7 @@ def _without_nulls(value: Any) -> Any:
 def last_applied(obj: Object) -> Object:
     """The manifest in an object's annotation; {} if it has none."""
     with suppress(ValueError):
-        if isinstance(manifest := orjson.loads(annotations_of(obj).get(LAST_APPLIED) or "{}"), dict):
+        if isinstance(manifest := json_codec.loads(annotations_of(obj).get(LAST_APPLIED) or "{}"), dict):
             return manifest
     raise KubectlError(f"the annotation {LAST_APPLIED} is an invalid JSON document")
 

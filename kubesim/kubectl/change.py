@@ -9,8 +9,7 @@ import asyncio
 from collections.abc import Callable, Sequence
 from typing import Any
 
-import orjson
-
+from kubesim.api import json_codec
 from kubesim.api.errors import BadRequestError, UnsupportedMediaTypeError
 from kubesim.api.go_json import syntax_error
 from kubesim.api.meta import field, merged, with_fields
@@ -75,7 +74,7 @@ def _patch_of(session: Session, patch_type: str) -> Any:
         raise KubectlError("must specify --patch or --patch-file containing the contents of the patch")
     text = text or session.read_file(path, "unable to read patch file: ").decode(errors="replace")
     try:
-        return orjson.loads(text)
+        return json_codec.loads(text)
     except ValueError as error:
         if text.lstrip().startswith("{") and not session.is_step:  # The real kubectl treats it as JSON and sends it.
             words = syntax_error(text) or str(error)

@@ -13,10 +13,9 @@ import re
 from collections.abc import Iterator
 from typing import Any, NamedTuple
 
-import orjson
 import yaml
 
-from kubesim.api import go_yaml
+from kubesim.api import go_yaml, json_codec
 from kubesim.api.go_json import syntax_error
 from kubesim.api.regexp.limited import matching_names
 from kubesim.api.stored import Object
@@ -193,7 +192,7 @@ def _undecodable(content: Any) -> str:
         found = GO_TYPES.get(type(content), "null")
         return f"json: cannot unmarshal {found} into Go value of type unstructured.detector"
     if not content.get("kind") or not isinstance(content["kind"], str):
-        return f"Object 'Kind' is missing in '{orjson.dumps(content, option=orjson.OPT_SORT_KEYS).decode()}'"
+        return f"Object 'Kind' is missing in '{json_codec.dumps(content, sort_keys=True).decode()}'"
     for value, wanted, field, go_type in _typed_fields(content):
         if value is not None and not isinstance(value, wanted):
             return f"json: cannot unmarshal {GO_TYPES[type(value)]} into Go struct field {field} of type {go_type}"

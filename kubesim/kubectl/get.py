@@ -12,9 +12,9 @@ from contextlib import closing, suppress
 from itertools import groupby
 from typing import Any
 
-import orjson
 from msgspec.structs import replace
 
+from kubesim.api import json_codec
 from kubesim.api.connection import Reply
 from kubesim.api.durations import duration
 from kubesim.api.errors import NotFoundError
@@ -189,7 +189,7 @@ async def _watch(session: Session, info: Info, show: Callable[[Object], None] | 
     with closing(await _open(session, "watch", info._replace(name=""), options, as_table=show is None)) as reply:
         lines = Lines(reply)
         while line := await lines.next():
-            event = orjson.loads(line)
+            event = json_codec.loads(line)
             if event["type"] == "ERROR":
                 raise error_of_status(event["object"])
             if skips and event["object"]["metadata"].get("resourceVersion") == version:

@@ -16,8 +16,7 @@ from functools import cached_property
 from typing import Any, Protocol, TypeVar
 from urllib.parse import parse_qsl, quote, urlencode
 
-import orjson
-
+from kubesim.api import json_codec
 from kubesim.api import session as streams
 from kubesim.api.connection import OWN_CERTIFICATE, ApiConnection, ConnectionFactory, Login, Reply
 from kubesim.api.durations import parse_go_duration
@@ -158,7 +157,7 @@ class Session:
 
     async def page(self, url: str, accept: str = JSON_TYPE) -> Any:
         """The JSON at a path: /version, /apis, /openapi/v3/api/v1."""
-        return orjson.loads(await (await self.open(url, accept)).body())
+        return json_codec.loads(await (await self.open(url, accept)).body())
 
     async def send(
         self, verb: str, resource: Resource, namespace: str = "", name: str = "", body: Any = None, *,

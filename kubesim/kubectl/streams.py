@@ -8,8 +8,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from contextlib import closing, nullcontext
 
-import orjson
-
+from kubesim.api import json_codec
 from kubesim.api import session as channels
 from kubesim.api.stored import Object
 from kubesim.api.wire import Options
@@ -155,7 +154,7 @@ async def relay_streams(
                     last_word += frame.data
                 elif frame.data and frame.channel in (channels.STDOUT, channels.STDERR):
                     terminal.write(frame.channel, frame.data)
-    status = orjson.loads(last_word) if last_word else channels.SUCCESS
+    status = json_codec.loads(last_word) if last_word else channels.SUCCESS
     for cause in status.get("details", {}).get("causes", ()):
         if cause.get("reason") == "ExitCode":
             raise PlainError(f"command terminated with exit code {cause['message']}", int(cause["message"]))

@@ -20,8 +20,8 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 import msgspec
-import orjson
 
+from kubesim.api import json_codec
 from kubesim.api.quantity import value
 from kubesim.api.views import Container as ContainerSpec
 from kubesim.api.views import PodSpec
@@ -145,7 +145,7 @@ class Resizer:
         details["generation"] = pod.generation
         if error:
             details["error"] = error
-        return f"{prefix}: {orjson.dumps(details).decode()}"
+        return f"{prefix}: {json_codec.dumps(details).decode()}"
 
 
 def _memory(limits: Mapping[str, str | float]) -> int | None:

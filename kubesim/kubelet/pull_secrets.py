@@ -14,8 +14,7 @@ import binascii
 from collections.abc import Mapping
 from typing import Any
 
-import orjson
-
+from kubesim.api import json_codec
 from kubesim.api.errors import ApiError, TransportError
 from kubesim.api.image_names import (
     DEFAULT_REGISTRY,
@@ -64,8 +63,8 @@ def docker_config(data: dict[str, str]) -> dict[str, Credentials]:
     found: dict[str, Credentials] = {}
     for key in (".dockerconfigjson", ".dockercfg"):
         try:
-            config: Any = orjson.loads(base64.b64decode(data.get(key, ""), validate=True) or b"{}")
-        except (binascii.Error, orjson.JSONDecodeError):
+            config: Any = json_codec.loads(base64.b64decode(data.get(key, ""), validate=True) or b"{}")
+        except (binascii.Error, json_codec.JSONDecodeError):
             continue
         auths = config.get("auths") if key == ".dockerconfigjson" and isinstance(config, dict) else config
         for registry, entry in (auths if isinstance(auths, dict) else {}).items():

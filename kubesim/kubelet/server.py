@@ -14,8 +14,7 @@ from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 from typing import Any
 
-import orjson
-
+from kubesim.api import json_codec
 from kubesim.api.session import STDOUT, Session, session_pair
 from kubesim.api.views import Container as ContainerSpec
 from kubesim.api.wire import ATTACH, EXEC, LOGS, POD_HTTP, PORT_FORWARD, KubeletCall, KubeletError
@@ -156,15 +155,15 @@ class KubeletServer:
         if path in ("pods", "runningpods"):
             items = [pod.stored.object for pod in self._pods()]
             return _complete_response(
-                JSON_HEAD, orjson.dumps({"kind": "PodList", "apiVersion": "v1", "metadata": {}, "items": items})
+                JSON_HEAD, json_codec.dumps({"kind": "PodList", "apiVersion": "v1", "metadata": {}, "items": items})
             )
         if path == "configz":
-            return _complete_response(JSON_HEAD, orjson.dumps(self._configuration()))
+            return _complete_response(JSON_HEAD, json_codec.dumps(self._configuration()))
         if path.partition("/")[0] == "metrics" and (page := self._metrics.page(path.partition("/")[2])) is not None:
             return _complete_response(METRICS_HEAD, page)
         if path == "stats/summary":
             return _complete_response(
-                JSON_HEAD, orjson.dumps(summary(self._sim.clock, self._runtime, self._node, self._pods()))
+                JSON_HEAD, json_codec.dumps(summary(self._sim.clock, self._runtime, self._node, self._pods()))
             )
         raise KubeletError(NOT_FOUND, "404 page not found\n")
 

@@ -16,8 +16,7 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from typing import Any
 
-import orjson
-
+from kubesim.api import json_codec
 from kubesim.api.errors import AlreadyExistsError, ApiError, TransportError
 from kubesim.api.resources import PODS
 from kubesim.api.services import MIRROR_POD
@@ -155,7 +154,7 @@ def static_pod(manifest: Mapping[str, Any], node: str, now: str) -> Stored:
     """Builds the Pod for a manifest on a node."""
     metadata = manifest["metadata"]
     spec = manifest["spec"]
-    uid = hashlib.md5(orjson.dumps([node, manifest], option=orjson.OPT_SORT_KEYS), usedforsecurity=False).hexdigest()
+    uid = hashlib.md5(json_codec.dumps([node, manifest], sort_keys=True), usedforsecurity=False).hexdigest()
     annotations = {**(metadata.get("annotations") or {}), HASH: uid, SEEN: now, STATIC_SOURCE: "file"}
     obj: Object = {
         "apiVersion": "v1",

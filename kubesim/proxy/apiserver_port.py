@@ -15,9 +15,8 @@ import json
 from functools import lru_cache
 from typing import Any
 
-import orjson
-
 from kubesim import KUBERNETES_MINOR, KUBERNETES_VERSION
+from kubesim.api import json_codec
 from kubesim.api.certificates import SIGNED, make_request
 from kubesim.api.errors import ApiError, BadRequestError, NotFoundError, TransportError
 from kubesim.api.resources import BY_PLURAL
@@ -120,4 +119,4 @@ def _body(request: Request, response: Response) -> tuple[int, Any]:
 
 
 def _json(code: int, body: Any) -> HttpResponse:
-    return code, {"Content-Type": JSON}, orjson.dumps(body, option=orjson.OPT_INDENT_2)
+    return code, {"Content-Type": JSON}, json_codec.dumps(body, indent=True)

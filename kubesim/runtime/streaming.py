@@ -9,8 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import Any
 
-import orjson
-
+from kubesim.api import json_codec
 from kubesim.api.session import ERROR, STDOUT, SUCCESS, Session
 from kubesim.containers.entrypoint import interactive_command
 from kubesim.containers.environment import ContainerEnvironment
@@ -112,7 +111,7 @@ class StreamingServer:
 
 def end(session: Session, status: dict[str, Any]) -> None:
     """Sends the exit status and closes the session."""
-    session.send(ERROR, orjson.dumps(status))
+    session.send(ERROR, json_codec.dumps(status))
     session.finish()
 
 

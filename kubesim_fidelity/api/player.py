@@ -9,8 +9,7 @@ from functools import partial
 from typing import Any, NamedTuple
 from urllib.parse import parse_qs
 
-import orjson
-
+from kubesim.api import json_codec
 from kubesim.api.errors import ApiError
 from kubesim.api.wire import APPLY_PATCH, JSON_PATCH, MERGE_PATCH, STRATEGIC_MERGE_PATCH
 from kubesim.apiserver import ApiServer
@@ -83,7 +82,7 @@ async def send(server: ApiServer, request: RecordedRequest) -> RawResponse:
         response = await ResourceHandler(server).respond(with_body(call, data, content_type, query))
     except ApiError as error:
         return RawResponse(error.code, error.status(), _headers(error.warnings))
-    return RawResponse(response.code, orjson.loads(response.body), _headers(response.warnings))
+    return RawResponse(response.code, json_codec.loads(response.body), _headers(response.warnings))
 
 
 def _headers(warnings: Sequence[str]) -> list[str]:

@@ -21,7 +21,6 @@ requirements:
     - cryptography >=44
     - markdown-it-py >=4.4
     - msgspec >=0.20
-    - orjson >=3.11
     - prometheus_client >=0.22
     - pydantic >=2.12
     - pyyaml >=6.0.2

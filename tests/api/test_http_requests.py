@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Any
 
-import orjson
 import pytest
 
+from kubesim.api import json_codec
 from kubesim.api.http_requests import http_request, session_query
 from kubesim.api.resources import DEPLOYMENTS, LEASES, NODES, PODS
 from kubesim.api.wire import MERGE_PATCH, Options, Request
@@ -50,7 +50,7 @@ def test_each_verb_sends_its_own_options() -> None:
         "patch": {"dryRun": "All", "fieldManager": "me", "fieldValidation": "Strict", "force": "true"},
     }  # fmt: skip
     deleted = http_request(Request("delete", PODS, "a", "p", body={"gracePeriodSeconds": 0}, options=options))
-    assert orjson.loads(deleted.body or b"") == {"gracePeriodSeconds": 0, "dryRun": ["All"]}
+    assert json_codec.loads(deleted.body or b"") == {"gracePeriodSeconds": 0, "dryRun": ["All"]}
 
 
 def test_a_patch_sends_its_type_as_the_content_type() -> None:

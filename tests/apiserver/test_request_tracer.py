@@ -6,9 +6,9 @@ import asyncio
 from typing import Any
 
 import msgspec
-import orjson
 import pytest
 
+from kubesim.api import json_codec
 from kubesim.api.errors import ApiError
 from kubesim.api.resources import CONFIG_MAPS, LEASES, MUTATING_WEBHOOKS, PODS, ROLE_BINDINGS, ROLES, SECRETS
 from kubesim.api.stored import Object
@@ -24,7 +24,7 @@ JANE = ClientCertificate("jane")
 
 
 def traced(sim: Simulation, event: str = REQUEST) -> list[Object]:
-    return [orjson.loads(orjson.dumps(record.fields)) for record in sim.trace.records if record.event == event]
+    return [json_codec.loads(json_codec.dumps(record.fields)) for record in sim.trace.records if record.event == event]
 
 
 async def last_step(sim: Simulation) -> Object:

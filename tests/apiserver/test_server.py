@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Any
 
-import orjson
 import pytest
 
+from kubesim.api import json_codec
 from kubesim.api.errors import ForbiddenError, MethodNotSupportedError, NotFoundError, UnauthorizedError
 from kubesim.api.resources import CONFIG_MAPS, ENDPOINT_SLICES, LEASES, NAMESPACES, PODS, PRIORITY_CLASSES, SERVICES
 from kubesim.api.wire import BearerToken, ClientCertificate
@@ -90,7 +90,7 @@ async def test_etcd_keeps_json_without_a_resource_version_under_upstreams_keys(s
         made = await api.create(CONFIG_MAPS, {"metadata": {"name": "a"}})
         kv = (await api.etcd.range(RangeRequest(b"/registry/configmaps/default/a"))).kvs[0]
         assert kv.mod_revision == made.revision
-        value = orjson.loads(kv.value)
+        value = json_codec.loads(kv.value)
         assert "resourceVersion" not in value["metadata"]
         assert made.object["metadata"]["resourceVersion"] == str(made.revision)
         await api.node("n1")

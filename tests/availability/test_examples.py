@@ -5,10 +5,10 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Any
 
-import orjson
 import pytest
 from click.testing import CliRunner
 
+from kubesim.api import json_codec
 from kubesim.cli.main import kubesim
 from kubesim.lessons.scenario import load_scenario, run_scenario
 from kubesim.sim import run
@@ -42,7 +42,7 @@ def search(path: Path, save_to: Path, *options: str) -> dict[str, Any]:
     flags = path.read_text(encoding="utf-8").splitlines()[1].partition(path.name)[2].split()
     arguments = ["test", "app", str(path), *flags, *options, "--save", str(save_to), "-o", "json"]
     result = CliRunner().invoke(kubesim, arguments, standalone_mode=False, catch_exceptions=False)
-    report: dict[str, Any] = orjson.loads(result.stdout)
+    report: dict[str, Any] = json_codec.loads(result.stdout)
     assert result.return_value == (0 if report["ok"] else 1)
     return report
 

@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-import orjson
-
+from kubesim.api import json_codec
 from kubesim.api.resources import DEPLOYMENTS
 from kubesim.availability.disruptions import crashed, drain_nodes
 from kubesim.availability.monitor import OutageMonitor, Quorum, answering_pods
@@ -54,7 +53,9 @@ async def test_a_frozen_node_does_not_answer(cluster: SimCluster) -> None:
 
 async def test_a_pod_without_a_readiness_probe_answers_only_when_it_listens(cluster: SimCluster) -> None:
     await deploy(cluster, 1)
-    template = {"metadata": {"annotations": {"kubesim.dev/behavior": orjson.dumps({"readyAfterSeconds": 12}).decode()}}}
+    template = {
+        "metadata": {"annotations": {"kubesim.dev/behavior": json_codec.dumps({"readyAfterSeconds": 12}).decode()}}
+    }
     with OutageMonitor(cluster, WEB) as monitor:
         await cluster.client.merge_patch(DEPLOYMENTS, "web", {"spec": {"template": template}}, "default")
         await cluster.run_for(60)

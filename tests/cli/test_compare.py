@@ -10,9 +10,9 @@ from pathlib import Path
 from typing import Any
 from zipfile import ZipFile
 
-import orjson
 import pytest
 
+from kubesim.api import json_codec
 from tests.cli.conftest import Call
 from tests.history.compare.planting import source, with_other_words, without_event
 
@@ -21,7 +21,7 @@ FIRST_POD = str(GOLDEN / "first-pod.jsonl.gz")
 
 
 def written(path: Path, lines: list[dict[str, Any]]) -> str:
-    path.write_bytes(b"".join(orjson.dumps(line) + b"\n" for line in lines))
+    path.write_bytes(b"".join(json_codec.dumps(line) + b"\n" for line in lines))
     return str(path)
 
 

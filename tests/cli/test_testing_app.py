@@ -7,11 +7,11 @@ from typing import Any
 from xml.etree import ElementTree
 
 import click
-import orjson
 import pytest
 import yaml
 from click.testing import CliRunner, Result
 
+from kubesim.api import json_codec
 from kubesim.cli.main import kubesim
 
 EXAMPLES = Path(__file__).parents[2] / "examples" / "availability"
@@ -46,7 +46,9 @@ def invoke(*arguments: str, stdin: str = "") -> Result:
 
 
 def report_of(*arguments: str, stdin: str = "") -> dict[str, Any]:
-    report: dict[str, Any] = orjson.loads(invoke("test", "app", *arguments, "--depth=1", "-ojson", stdin=stdin).stdout)
+    report: dict[str, Any] = json_codec.loads(
+        invoke("test", "app", *arguments, "--depth=1", "-ojson", stdin=stdin).stdout
+    )
     return report
 
 

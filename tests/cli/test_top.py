@@ -9,11 +9,11 @@ from collections.abc import Awaitable, Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
-import orjson
 import pytest
 from msgspec import to_builtins
 from textual.pilot import Pilot
 
+from kubesim.api import json_codec
 from kubesim.api.errors import ApiError
 from kubesim.apiserver.auth.users import MASTERS, User
 from kubesim.cli.top import app as top_app
@@ -52,7 +52,7 @@ class Service:
             answer = self.run(lambda: self.control.handle(ADMIN, "POST", PREFIX + path, body or {}))
         except ApiError as error:
             raise ServiceError(str(error)) from None
-        return orjson.loads(orjson.dumps(answer))  # type: ignore[no-any-return]
+        return json_codec.loads(json_codec.dumps(answer))  # type: ignore[no-any-return]
 
     def everything(self) -> dict[str, Any]:
         """The first answer is worked out beside the loop, which virtual time has no place for."""

@@ -7,12 +7,12 @@ import os
 import re
 from pathlib import Path
 
-import orjson
 import pytest
 from hypothesis import Phase, example, given, settings
 from hypothesis import strategies as st
 
 from kubesim.addons import Addons
+from kubesim.api import json_codec
 from kubesim.api.resources import JOBS, LEASES, NODES
 from kubesim.cluster import SimCluster
 from kubesim.history.narration.narrator import narrate_moments
@@ -27,7 +27,7 @@ HEARTBEAT_TIMES = re.compile(rb'"lastHeartbeatTime":"[^"]*"')
 
 
 def without_heartbeats(encoded_node):
-    node = orjson.loads(HEARTBEAT_TIMES.sub(b'"lastHeartbeatTime":""', encoded_node))
+    node = json_codec.loads(HEARTBEAT_TIMES.sub(b'"lastHeartbeatTime":""', encoded_node))
     return node | {"metadata": node["metadata"] | {"managedFields": []}}
 
 
@@ -252,7 +252,9 @@ def test_an_autoscaler_sees_usage_that_changes_without_a_timer(behavior, metric,
     async def setup(cluster):
         await Addons(cluster).enable("metrics-server")
         web = deployment("web", 1)
-        web["spec"]["template"]["metadata"]["annotations"] = {"kubesim.dev/behavior": orjson.dumps(behavior).decode()}
+        web["spec"]["template"]["metadata"]["annotations"] = {
+            "kubesim.dev/behavior": json_codec.dumps(behavior).decode()
+        }
         await cluster.apply(web, autoscaler(metric, behavior={"scaleUp": {"tolerance": "0.052"}}))
 
     writes, skipped = compare_runs(setup, 2000)
@@ -407,7 +409,7 @@ def test_a_scenario_can_span_a_week_and_its_recording_has_only_real_gaps(tmp_pat
             assert len(cluster.all(JOBS)) == 3
 
     run(main)
-    rows = [orjson.loads(line) for line in recording.getvalue().splitlines()]
+    rows = [json_codec.loads(line) for line in recording.getvalue().splitlines()]
     assert len({row["name"] for row in rows if row.get("kind") == "Job"}) == 7
     assert [(row["lease_gap"]["node"], row["lease_gap"]["seconds"] // 100) for row in rows if "lease_gap" in row] == [
         ("node-2", 36)

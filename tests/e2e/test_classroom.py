@@ -8,10 +8,10 @@ from queue import Queue
 from threading import Thread
 from typing import Any, NamedTuple
 
-import orjson
 import pytest
 from aiohttp import web
 
+from kubesim.api import json_codec
 from kubesim.serve.bridge.page import app_of
 from kubesim.serve.bridge.roster import Roster
 
@@ -25,7 +25,7 @@ class Classroom(NamedTuple):
     roster: Roster
 
     def tell(self, cluster: str, what: str, **fields: object) -> None:
-        self.roster.ingest(f"room/kubesim/{cluster}/{what}", orjson.dumps({"schema": 1, **fields}))
+        self.roster.ingest(f"room/kubesim/{cluster}/{what}", json_codec.dumps({"schema": 1, **fields}))
 
 
 @pytest.fixture

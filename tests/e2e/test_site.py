@@ -98,7 +98,7 @@ class Requests:
 
 
 def test_pyodide_records_every_lesson_and_exercise_setup_as_native_python_does(site: Path) -> None:
-    """A seed gives the same run with 32 bits, another Python version and no orjson."""
+    """A seed gives the same run with 32 bits and another Python version."""
     bundle, program = (
         lzma.decompress(build_artifacts(VISIT).packed["kubesim.xz"][0]),
         Path(recording_hashes.__file__).read_text(),

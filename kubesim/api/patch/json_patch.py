@@ -13,8 +13,7 @@ import re
 from collections.abc import Callable
 from typing import Any
 
-import orjson
-
+from kubesim.api import json_codec
 from kubesim.api.errors import BadRequestError, InvalidError, RequestEntityTooLargeError
 from kubesim.api.go_json import nests_too_deep
 from kubesim.api.go_text import json_type
@@ -43,7 +42,7 @@ def apply_json_patch(obj: Object, operations: Any) -> Object:
     try:
         for operation in operations:
             if operation["op"] == "copy":
-                copied_bytes += len(orjson.dumps(_get(result, _tokens(operation["from"]))))
+                copied_bytes += len(json_codec.dumps(_get(result, _tokens(operation["from"]))))
                 if copied_bytes > COPIED_BYTES_MAX:
                     raise ValueError("the copies are too large")
             result = _apply(result, operation)
@@ -174,8 +173,8 @@ def _remove(container: Any, token: str) -> Any:
 
 def _test(document: Any, path: list[str], wanted: Any) -> Any:
     """Returns the document unchanged if the value at the path is the expected one. A missing value equals null."""
-    found = orjson.dumps(_get(document, path), option=orjson.OPT_SORT_KEYS)
-    if found != orjson.dumps(wanted, option=orjson.OPT_SORT_KEYS):  # As text, since Python has 1 == True.
+    found = json_codec.dumps(_get(document, path), sort_keys=True)
+    if found != json_codec.dumps(wanted, sort_keys=True):  # As text, since Python has 1 == True.
         raise ValueError(f"testing path {'/'.join(path)} failed")
     return document
 

@@ -15,8 +15,7 @@ from functools import cache, cached_property
 from struct import pack, unpack
 from typing import Any, NamedTuple
 
-import orjson
-
+from kubesim.api import json_codec
 from kubesim.api.durations import parse_go_duration
 from kubesim.api.types import Field, is_struct, struct, underlying
 from kubesim.sim import NANOSECONDS_PER_SECOND
@@ -193,12 +192,12 @@ def _read_int_or_string(value: Value) -> int | str:
 
 
 def _raw(value: Any) -> bytes:
-    return b"\0" if value is None else sized(block(1, orjson.dumps(value)))
+    return b"\0" if value is None else sized(block(1, json_codec.dumps(value)))
 
 
 def _read_raw(value: Value) -> Any:
     raw = octets(dict(fields(octets(value))).get(1, b""))
-    return orjson.loads(raw) if raw else None
+    return json_codec.loads(raw) if raw else None
 
 
 _ONE = key(1, VARINT)

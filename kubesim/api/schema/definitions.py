@@ -12,8 +12,7 @@ import gzip
 from functools import cache
 from typing import Any
 
-import orjson
-
+from kubesim.api import json_codec
 from kubesim.api.types import (
     FOLDER,
     OF_KUBERNETES,
@@ -122,7 +121,7 @@ def descriptions() -> dict[str, dict[str, str]]:
     """Type → field → description; a type's own description has the key "". Empty if the file was not built."""
     if not DESCRIPTIONS.is_file():
         return {}
-    found: dict[str, dict[str, str]] = orjson.loads(gzip.decompress(DESCRIPTIONS.read_bytes()))["types"]
+    found: dict[str, dict[str, str]] = json_codec.loads(gzip.decompress(DESCRIPTIONS.read_bytes()))["types"]
     return found
 
 

@@ -11,8 +11,7 @@ import re
 from functools import cache
 from typing import Any, NamedTuple
 
-import orjson
-
+from kubesim.api import json_codec
 from kubesim.api.errors import BadRequestError
 from kubesim.api.resources import Resource
 from kubesim.api.schema.definitions import Definition, definition, full_name, type_named
@@ -270,7 +269,7 @@ def describe(node: Node, struct: str, field: Field) -> None:
     node.drops_zero = field.omitempty and node.kind in DROPPED and not field.type.startswith("*")
     node.zero = _zero_of(field)
     default = field.options.get("default", "ref")
-    node.default = LEFT_OUT if default.startswith("ref") else orjson.loads(default)
+    node.default = LEFT_OUT if default.startswith("ref") else json_codec.loads(default)
     if node.kind in (STRING, LIST, MAP):
         node.go_type = printed(field.type.removeprefix("*"))
     if node.item is not None and node.item.kind == STRING:

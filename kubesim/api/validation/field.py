@@ -13,8 +13,7 @@ from collections.abc import Iterable
 from functools import lru_cache
 from typing import Any
 
-import orjson
-
+from kubesim.api import json_codec
 from kubesim.api.errors import FieldError
 from kubesim.api.go_text import HTML_ESCAPES, go_quote
 
@@ -98,7 +97,7 @@ def show(value: Any) -> str:
     """Formats a value for an error message: a string in quotes, anything else as Go's JSON."""
     if isinstance(value, str):
         return go_quote(value)
-    return orjson.dumps(_in_go_order(value)).decode().translate(HTML_ESCAPES)
+    return json_codec.dumps(_in_go_order(value)).decode().translate(HTML_ESCAPES)
 
 
 def _in_go_order(value: Any) -> Any:

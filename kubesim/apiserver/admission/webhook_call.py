@@ -18,8 +18,7 @@ from functools import partial
 from typing import Any, NamedTuple
 from urllib.parse import urlsplit
 
-import orjson
-
+from kubesim.api import json_codec
 from kubesim.api.certificates import bundle_of, go_problem
 from kubesim.api.resources import SERVICES
 from kubesim.api.stored import Object
@@ -96,7 +95,7 @@ async def _send(
     config: Object = hook.get("clientConfig") or {}
     if config.get("service"):
         async with asyncio.timeout(seconds):
-            return _decode_json(await _post_to_service(sim, *lookups, config, url, orjson.dumps(review)))
+            return _decode_json(await _post_to_service(sim, *lookups, config, url, json_codec.dumps(review)))
     no_such_host = f"dial tcp: lookup {urlsplit(url).hostname}: no such host"
     if not sim.loop.reaches_outside:
         raise CallError(no_such_host)
@@ -105,7 +104,7 @@ async def _send(
     from kubesim.apiserver.admission.webhook_https import post  # Virtual runs need not import TLS.
 
     return _decode_json(
-        await post(sim.loop, f"{url}?timeout={seconds}s", orjson.dumps(review), config.get("caBundle"), seconds)
+        await post(sim.loop, f"{url}?timeout={seconds}s", json_codec.dumps(review), config.get("caBundle"), seconds)
     )
 
 
@@ -149,8 +148,8 @@ async def _post_to_service(
 
 def _decode_json(body: bytes) -> Any:
     try:
-        return orjson.loads(body)
-    except orjson.JSONDecodeError:
+        return json_codec.loads(body)
+    except json_codec.JSONDecodeError:
         message = "couldn't get version/kind; json parse error: invalid character in the response"
         raise CallError(message, is_transport=False) from None
 
@@ -182,7 +181,7 @@ def _decode_patch(response: Object) -> list[Any]:
     if kind != "JSONPatch":
         raise InvalidResponseError(f'invalid value of response.patchType: "{kind}"')
     try:
-        operations = orjson.loads(base64.b64decode(patch))
+        operations = json_codec.loads(base64.b64decode(patch))
     except (binascii.Error, ValueError, TypeError):
         raise InvalidResponseError("received undecodable patch in webhook response") from None
     return operations if isinstance(operations, list) else []

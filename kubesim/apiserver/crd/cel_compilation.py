@@ -8,8 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import NamedTuple
 
-import orjson
-
+from kubesim.api import json_codec
 from kubesim.api.errors import FieldError, InternalError
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import forbidden, invalid
@@ -111,7 +110,7 @@ def _invalid_rule(path: str, rule: Object, message: str) -> FieldError:
         "FieldPath": rule.get("fieldPath") or "",
         "OptionalOldSelf": rule.get("optionalOldSelf"),
     }
-    text = orjson.dumps(printed).decode()
+    text = json_codec.dumps(printed).decode()
     for letter in "&<>":
         text = text.replace(letter, f"\\u{ord(letter):04x}")
     return FieldError("FieldValueInvalid", path, f"Invalid value: {text}: {message}")

@@ -9,8 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-import orjson
-
+from kubesim.api import json_codec
 from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import IMMUTABLE, invalid, not_supported, required
@@ -231,4 +230,4 @@ def go_versions(versions: Sequence[Object]) -> str:
         }
         for version in versions
     ]
-    return orjson.dumps(result).decode()
+    return json_codec.dumps(result).decode()

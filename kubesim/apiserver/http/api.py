@@ -8,9 +8,8 @@ from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping, Se
 from typing import TYPE_CHECKING, NamedTuple
 
 import msgspec
-import orjson
 
-from kubesim.api import yaml_writer
+from kubesim.api import json_codec, yaml_writer
 from kubesim.api.errors import ApiError, ForbiddenError
 from kubesim.api.protobuf import encode as to_protobuf
 from kubesim.api.resources import Resource
@@ -330,7 +329,7 @@ def yaml_list(resource: Resource, response: Response) -> Iterator[bytes]:
         yield to_yaml(b"".join(encoding.encode_list(resource, response)))
         return
     head = encoding.list_head(resource.list_kind, resource.api_version, response)
-    before, _, after = to_yaml(orjson.dumps({**head, "items": []})).partition(b" []\n")
+    before, _, after = to_yaml(json_codec.dumps({**head, "items": []})).partition(b" []\n")
     yield before + b"\n"
     prefix = encoding.type_meta(resource.kind, resource.api_version)
     for stored in response.items:
@@ -346,7 +345,7 @@ def reformat_response(response: HttpResponse, headers: Mapping[str, str], pretty
     if response.code >= 400:
         accept = headers.get("Accept", "")
         if wants_protobuf(accept):
-            return response._replace(body=to_protobuf(orjson.loads(response.body)), content_type=PROTOBUF_TYPE)
+            return response._replace(body=to_protobuf(json_codec.loads(response.body)), content_type=PROTOBUF_TYPE)
         if accept.startswith(YAML_TYPE):
             return response._replace(body=to_yaml(response.body), content_type=YAML_TYPE)
     is_interactive = headers.get("User-Agent", "").startswith(("curl", "Wget", "Mozilla/5.0"))
@@ -358,4 +357,4 @@ def reformat_response(response: HttpResponse, headers: Mapping[str, str], pretty
 
 def to_yaml(body: bytes) -> bytes:
     """Converts a JSON body to YAML."""
-    return yaml_writer.dump(orjson.loads(body), sort_keys=True).encode()
+    return yaml_writer.dump(json_codec.loads(body), sort_keys=True).encode()

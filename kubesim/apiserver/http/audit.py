@@ -13,9 +13,9 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-import orjson
 from aiohttp import web
 
+from kubesim.api import json_codec
 from kubesim.api.errors import ApiError
 from kubesim.api.stored import Object
 from kubesim.api.wire import Credential
@@ -66,7 +66,7 @@ class AuditLog:
                 "authorization.k8s.io/decision": "allow" if decision.allowed else "forbid",
                 "authorization.k8s.io/reason": decision.reason,
             }
-        self._sink(orjson.dumps(event) + b"\n")
+        self._sink(json_codec.dumps(event) + b"\n")
 
     def _users(self, request: web.BaseRequest) -> tuple[User, User | None]:
         try:
@@ -114,7 +114,7 @@ def response_status(code: int, body: bytes) -> Object:
     if code < 400:
         return status
     try:
-        decoded = orjson.loads(body)
-    except orjson.JSONDecodeError:
+        decoded = json_codec.loads(body)
+    except json_codec.JSONDecodeError:
         return status
     return status | {key: decoded[key] for key in ("status", "message", "reason") if decoded.get(key)}

@@ -8,10 +8,9 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
-import orjson
 import yaml
 
-from kubesim.api import go_yaml, yaml_nodes
+from kubesim.api import go_yaml, json_codec, yaml_nodes
 from kubesim.api.errors import BadRequestError, RequestEntityTooLargeError, UnsupportedMediaTypeError
 from kubesim.api.go_json import NESTING_MAX, may_nest_too_deep, nests_too_deep, syntax_error
 from kubesim.api.protobuf import MEDIA_TYPE as PROTOBUF
@@ -79,11 +78,11 @@ def decode_body(body: bytes, content_type: str, *, patch: bool = False, expected
     if content_type in YAML_TYPES:
         return _read_yaml(body, "error decoding YAML: " if patch else "")
     try:
-        decoded = orjson.loads(body)
+        decoded = json_codec.loads(body)
         if may_nest_too_deep(body) and nests_too_deep(decoded):
             raise BadRequestError(f"couldn't get version/kind; json parse error: {TOO_DEEP}")
         return decoded
-    except orjson.JSONDecodeError as error:
+    except json_codec.JSONDecodeError as error:
         message = syntax_error(body.decode(errors="replace")) or str(error)
         if content_type in (JSON_PATCH, MERGE_PATCH):
             raise BadRequestError(f"error decoding patch: {message}") from None
@@ -100,8 +99,8 @@ def _check_type(content_type: str, patch: bool) -> None:
 
 def _read_yaml(body: bytes, prefix: str = "") -> Any:
     if body.startswith(b"{") and not may_nest_too_deep(body):  # Most clients send JSON for apply, which parses faster.
-        with suppress(orjson.JSONDecodeError):
-            return orjson.loads(body)
+        with suppress(json_codec.JSONDecodeError):
+            return json_codec.loads(body)
     try:
         _check_yaml(body)
         return go_yaml.load(body)

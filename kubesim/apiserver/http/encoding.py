@@ -9,8 +9,8 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any
 
 import msgspec
-import orjson
 
+from kubesim.api import json_codec
 from kubesim.api.errors import ApiError
 from kubesim.api.resources import Resource
 from kubesim.api.stored import Object, Stored
@@ -25,7 +25,7 @@ Render = Callable[[Stored], Object]
 
 def encode(obj: Any) -> bytes:
     """Encodes JSON with a trailing newline, as the real server does."""
-    return orjson.dumps(obj, option=orjson.OPT_APPEND_NEWLINE)
+    return json_codec.dumps(obj) + b"\n"
 
 
 def encode_object(response: Response, render: Render | None = None) -> bytes:
@@ -41,7 +41,7 @@ def encode_list(resource: Resource, response: Response) -> Iterator[bytes]:
     """Encodes a list of full objects in chunks, so that a long list is never in memory at once."""
     begin = type_meta(resource.kind, resource.api_version)
     length = len(begin)
-    head = orjson.dumps(list_head(resource.list_kind, resource.api_version, response))
+    head = json_codec.dumps(list_head(resource.list_kind, resource.api_version, response))
     prefix = head[:-1] + b',"items":['
     items = []
     size = 0
@@ -61,12 +61,12 @@ def encode_rendered_list(
     empty: Object, items: Sequence[Stored], render: Callable[[Sequence[Stored]], Any]
 ) -> Iterator[bytes]:
     """Encodes `empty`, whose last field is an empty list, with the rendered items in that list, in chunks."""
-    chunk = orjson.dumps(empty).removesuffix(b"]}")
+    chunk = json_codec.dumps(empty).removesuffix(b"]}")
     for index, batch in enumerate(batches(items)):
         if index:
             yield chunk
             chunk = b","
-        chunk += orjson.dumps(render(batch))[1:-1]
+        chunk += json_codec.dumps(render(batch))[1:-1]
     yield chunk + b"]}\n"
 
 
@@ -110,14 +110,14 @@ def watch_lines(events: Sequence[WatchEvent], render: Render | None = None) -> b
         if render is None or event.type == BOOKMARK:
             encoded = event.stored.encoded
         else:
-            encoded = orjson.dumps(render(event.stored))
+            encoded = json_codec.dumps(render(event.stored))
         lines.append(b'{"type":"%b","object":%b}\n' % (event.type.encode(), encoded))
     return b"".join(lines)
 
 
 def error_line(error: ApiError) -> bytes:
     """Encodes the ERROR event that ends a watch."""
-    return b'{"type":"ERROR","object":%b}\n' % orjson.dumps(error.status())
+    return b'{"type":"ERROR","object":%b}\n' % json_codec.dumps(error.status())
 
 
 def partial_metadata(stored: Stored) -> Object:

@@ -12,10 +12,8 @@ from collections.abc import Iterator
 from functools import partial
 from typing import Any
 
-import msgspec
-import orjson
-
 from kubesim import KUBERNETES_VERSION
+from kubesim.api import json_codec
 from kubesim.api.errors import NotFoundError
 from kubesim.api.resources import Resource
 from kubesim.api.schema import Schema
@@ -68,7 +66,7 @@ class OpenApi:
         if result is None or result[0] != wanted:
             if path not in self._paths():
                 raise NotFoundError("the server could not find the requested resource")
-            result = self._documents[path] = (wanted, orjson.dumps(self._build(path)))
+            result = self._documents[path] = (wanted, json_codec.dumps(self._build(path)))
         return result[1]
 
     def version_2(self) -> bytes:
@@ -99,7 +97,7 @@ class OpenApi:
         if path not in self._hashes:
             parts = path.split("/")
             resources = [resource.plural for resource in self._resources(parts)]
-            customs = orjson.dumps([custom._asdict() for custom in self._customs(parts)], msgspec.to_builtins)
+            customs = json_codec.dumps([custom._asdict() for custom in self._customs(parts)])
             text = f"{KUBERNETES_VERSION} {EDITION} {path} {resources} {customs.decode()}"
             self._hashes[path] = hashlib.sha512(text.encode()).hexdigest().upper()
         return self._hashes[path]

@@ -6,9 +6,8 @@ Upstream: the messages of openapiv2/OpenAPIv2.proto in github.com/google/gnostic
 
 from __future__ import annotations
 
-import orjson
-
 from kubesim import KUBERNETES_VERSION
+from kubesim.api import json_codec
 from kubesim.api.protobuf.message import varint
 from kubesim.api.stored import Object
 
@@ -41,7 +40,7 @@ def _schema(schema: Object) -> bytes:
         fields.append(_field(25, _named_schemas(schema["properties"])))
     for name, value in schema.items():
         if name.startswith("x-"):  # The value of an extension is YAML text, and JSON is valid YAML.
-            fields.append(_field(31, _field(1, name) + _field(2, _field(2, orjson.dumps(value)))))
+            fields.append(_field(31, _field(1, name) + _field(2, _field(2, json_codec.dumps(value)))))
     return b"".join(fields)
 
 

@@ -8,9 +8,8 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Any
 
-import orjson
-
 from kubesim import KUBERNETES_VERSION
+from kubesim.api import json_codec
 from kubesim.api.schema.definitions import INT_OR_STRING, QUANTITY
 from kubesim.api.stored import Object
 from kubesim.apiserver.crd.structural import PRESERVE
@@ -34,10 +33,10 @@ def version_2_json(documents: Iterable[bytes]) -> bytes:
     paths: Object = {}
     schemas: Object = {}
     for text in documents:
-        document = orjson.loads(text.replace(OLD_REFERENCE, NEW_REFERENCE))
+        document = json_codec.loads(text.replace(OLD_REFERENCE, NEW_REFERENCE))
         schemas.update(document["components"]["schemas"])
         paths.update((path, _path(operations)) for path, operations in document["paths"].items())
-    return orjson.dumps(
+    return json_codec.dumps(
         {
             "swagger": "2.0",
             "info": {"title": "Kubernetes", "version": KUBERNETES_VERSION},
@@ -51,7 +50,7 @@ def version_2_json(documents: Iterable[bytes]) -> bytes:
 
 def definitions_v2(schemas: Object) -> Object:
     """Converts v3 schemas to v2 definitions, sorted by name."""
-    definitions: Object = orjson.loads(orjson.dumps(schemas).replace(OLD_REFERENCE, NEW_REFERENCE))
+    definitions: Object = json_codec.loads(json_codec.dumps(schemas).replace(OLD_REFERENCE, NEW_REFERENCE))
     for name, definition in STRING_OR_NUMBER_V2.items():
         if name in definitions:
             definitions[name] = {**{k: v for k, v in definitions[name].items() if k == "description"}, **definition}

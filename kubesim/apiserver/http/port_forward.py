@@ -12,8 +12,7 @@ from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from typing import Any
 
-import orjson
-
+from kubesim.api import json_codec
 from kubesim.api.errors import ApiError, BadRequestError
 from kubesim.api.session import ERROR, STDIN, STDOUT, Session
 from kubesim.apiserver.http.spdy import DATA, PING, RST_STREAM, SYN_STREAM, Framer, SpdyError, SpdyFrame
@@ -201,5 +200,5 @@ def error_text(data: bytes) -> bytes:
     """Returns the message of a Status, since the error stream carries plain text."""
     if not data.startswith(b"{"):
         return data
-    status: dict[str, Any] = orjson.loads(data)
+    status: dict[str, Any] = json_codec.loads(data)
     return str(status.get("message", "")).encode()

@@ -13,9 +13,9 @@ import binascii
 from contextlib import suppress
 from typing import Any
 
-import orjson
 from aiohttp import WSMsgType, web
 
+from kubesim.api import json_codec
 from kubesim.api.session import CLOSE, ERROR, STDERR, STDIN, STDOUT, Frame, Session
 from kubesim.sim import Tasks
 
@@ -138,20 +138,20 @@ def final_status(data: bytes, protocol: str) -> bytes:
         return translate_status(data)
     if protocol in (V4, V4_TEXT):
         return data
-    status: dict[str, Any] = orjson.loads(data)
+    status: dict[str, Any] = json_codec.loads(data)
     return b"" if status.get("status") == "Success" else str(status.get("message", "")).encode()
 
 
 def translate_status(data: bytes) -> bytes:
     """Rewrites the kubelet's final Status as upstream's WebSocket-to-SPDY stream translator does."""
-    status: dict[str, Any] = orjson.loads(data)
+    status: dict[str, Any] = json_codec.loads(data)
     if status.get("status") == "Success":
-        return orjson.dumps({"metadata": {}, "status": "Success"})
+        return json_codec.dumps({"metadata": {}, "status": "Success"})
     if status.get("reason") == EXIT_CODE:
         code = status["details"]["causes"][0]["message"]
         message = f"command terminated with non-zero exit code: command terminated with exit code {code}"
-        return orjson.dumps({**status, "message": message})
+        return json_codec.dumps({**status, "message": message})
     if "apiVersion" in status:
         return data  # The API server created this Status itself.
     message = f"Internal error occurred: {status['message']}"
-    return orjson.dumps({**status, "message": message, "details": {"causes": [{"message": status["message"]}]}})
+    return json_codec.dumps({**status, "message": message, "details": {"causes": [{"message": status["message"]}]}})

@@ -9,8 +9,7 @@ Upstream: lastappliedmanager.go and lastappliedupdater.go in k8s.io/apimachinery
 
 from __future__ import annotations
 
-import orjson
-
+from kubesim.api import json_codec
 from kubesim.api.go_text import HTML_ESCAPES
 from kubesim.api.meta import with_fields
 from kubesim.api.services import LAST_APPLIED
@@ -35,7 +34,7 @@ def allowed_conflicts_from_last_applied(node: TypeNode, live: Object, api_versio
     """Returns the fields of the annotation whose values match the live object."""
     annotation = _annotation(live)
     try:
-        config = orjson.loads(annotation) if annotation else None
+        config = json_codec.loads(annotation) if annotation else None
         if not isinstance(config, dict) or config.get("apiVersion") != api_version:
             return EMPTY
         validate(node, config)
@@ -54,7 +53,7 @@ def with_last_applied(obj: Object, config: Object) -> Object:
     if LAST_APPLIED in (metadata.get("annotations") or {}):
         annotations = {name: text for name, text in metadata["annotations"].items() if name != LAST_APPLIED}
         bare = with_fields(config, {"annotations": annotations}, "metadata")
-    text = orjson.dumps(bare, option=orjson.OPT_SORT_KEYS).decode().translate(HTML_ESCAPES) + "\n"
+    text = json_codec.dumps(bare, sort_keys=True).decode().translate(HTML_ESCAPES) + "\n"
     annotations = {**obj["metadata"]["annotations"], LAST_APPLIED: text}
     if sum(len(name) + len(part) for name, part in annotations.items()) > ANNOTATIONS_BYTES_MAX:
         del annotations[LAST_APPLIED]

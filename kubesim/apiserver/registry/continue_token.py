@@ -11,7 +11,7 @@ from __future__ import annotations
 import base64
 import re
 
-import orjson
+from kubesim.api import json_codec
 
 VERSION = "meta.k8s.io/v1"
 INVALID = "continue key is not valid"
@@ -23,7 +23,7 @@ JSON_LITERALS = {"t": "true", "f": "false", "n": "null"}
 
 def encode_continue(version: int, start: str) -> str:
     """Encodes a token that continues the list at revision `version` from the key `start`."""
-    text = orjson.dumps({"v": VERSION, "rv": version, "start": start})
+    text = json_codec.dumps({"v": VERSION, "rv": version, "start": start})
     return base64.urlsafe_b64encode(text).decode().rstrip("=")
 
 
@@ -36,8 +36,8 @@ def decode_continue(token: str) -> tuple[int, str]:
         raise ValueError(f"{INVALID}: illegal base64 data at input byte {at}")
     data = base64.urlsafe_b64decode(token + "=" * (-length % BASE64_GROUP_LENGTH))
     try:
-        found = orjson.loads(data)
-    except orjson.JSONDecodeError:
+        found = json_codec.loads(data)
+    except json_codec.JSONDecodeError:
         raise ValueError(f"{INVALID}: {_json_error(data)}") from None
     if not isinstance(found, dict) or found.get("v") != VERSION:
         raise ValueError(f"{INVALID}: server does not recognize this encoded version {_quote_version(found)}")

@@ -10,8 +10,7 @@ from __future__ import annotations
 
 from typing import Any
 
-import orjson
-
+from kubesim.api import json_codec
 from kubesim.api.errors import (
     BadRequestError,
 )
@@ -95,6 +94,6 @@ def error_session(message: str) -> Session:
         "details": {"causes": [{"message": message}]},
         "code": 500,
     }
-    server_end.send(ERROR, orjson.dumps(status))
+    server_end.send(ERROR, json_codec.dumps(status))
     server_end.finish()
     return client_end

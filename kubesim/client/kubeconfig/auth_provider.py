@@ -10,8 +10,7 @@ import base64
 import binascii
 from pathlib import Path
 
-import orjson
-
+from kubesim.api import json_codec
 from kubesim.client.kubeconfig.loading import KubeconfigError, text
 from kubesim.sim.clock import wall_now
 
@@ -42,7 +41,7 @@ def expiry_of(token: str) -> float:
     """The expiry of a JSON Web Token as a Unix time; 0 if the token is invalid or has no expiry."""
     parts = token.split(".")
     try:
-        claims = orjson.loads(base64.urlsafe_b64decode(parts[1] + "==")) if len(parts) == 3 else {}
+        claims = json_codec.loads(base64.urlsafe_b64decode(parts[1] + "==")) if len(parts) == 3 else {}
         return float(claims["exp"])
-    except (binascii.Error, orjson.JSONDecodeError, KeyError, TypeError, ValueError):
+    except (binascii.Error, json_codec.JSONDecodeError, KeyError, TypeError, ValueError):
         return 0.0

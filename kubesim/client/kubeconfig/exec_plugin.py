@@ -15,10 +15,9 @@ import sys
 from datetime import UTC, datetime
 
 import msgspec
-import orjson
 import yaml
 
-from kubesim.api import go_yaml
+from kubesim.api import go_yaml, json_codec
 from kubesim.api.stored import Object
 from kubesim.client.kubeconfig.access import Access, ExecConfig
 from kubesim.client.kubeconfig.loading import KubeconfigError
@@ -95,14 +94,14 @@ class ExecPlugin:
                                "config": access.plugin_config}  # fmt: skip
             spec["cluster"] = {key: value for key, value in cluster.items() if value}
         info = {"kind": "ExecCredential", "apiVersion": self._config.api_version, "spec": spec}
-        return {**os.environ, **dict(self._config.env), "KUBERNETES_EXEC_INFO": orjson.dumps(info).decode()}
+        return {**os.environ, **dict(self._config.env), "KUBERNETES_EXEC_INFO": json_codec.dumps(info).decode()}
 
 
 def parse(output: bytes, config: ExecConfig) -> Issued:
     """Parses the ExecCredential that a plugin printed."""
     problem = f"exec plugin {config.command}"
     try:
-        answer = orjson.loads(output) if output.lstrip().startswith(b"{") else go_yaml.load(output)
+        answer = json_codec.loads(output) if output.lstrip().startswith(b"{") else go_yaml.load(output)
     except (ValueError, yaml.YAMLError):
         raise KubeconfigError(f"{problem}: its output is neither JSON nor YAML") from None
     if not isinstance(answer, dict) or answer.get("kind") != "ExecCredential":

@@ -15,9 +15,7 @@ import re
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 
-import orjson
-
-from kubesim.api import quantity
+from kubesim.api import json_codec, quantity
 from kubesim.api.services import DEPLOYMENT_REVISION, LAST_APPLIED
 from kubesim.api.stored import Object, Stored
 from kubesim.controllers.deployment.go_structs import UnknownFieldError, dump
@@ -42,7 +40,7 @@ def compute_hash(template: Object, collision_count: int | None) -> str:
     try:
         data = dump(template, "core.v1.PodTemplateSpec").encode()
     except UnknownFieldError:
-        data = orjson.dumps(template, option=orjson.OPT_SORT_KEYS)
+        data = json_codec.dumps(template, sort_keys=True)
     if collision_count is not None:
         data += collision_count.to_bytes(8, "little")
     digits = str(fnv32a(data))

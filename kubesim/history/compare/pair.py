@@ -14,8 +14,8 @@ from collections import Counter
 from collections.abc import Iterator
 
 import msgspec
-import orjson
 
+from kubesim.api import json_codec
 from kubesim.api.stored import Object
 from kubesim.history.compare.findings import NOTHING, Aspect, Finding, Tolerance, Verdict
 from kubesim.history.compare.object_histories import (
@@ -363,7 +363,7 @@ def as_scheduled(node: Object) -> bytes:
     labels = node["metadata"].get("labels") or {}
     room = {name: (status.get("allocatable") or {}).get(name) for name in ROOM}
     own = {key: value for key, value in labels.items() if key not in OWN_LABELS}
-    return orjson.dumps([room, own], option=orjson.OPT_SORT_KEYS)
+    return json_codec.dumps([room, own], sort_keys=True)
 
 
 def shape_in_words(shape: Shape) -> str:

@@ -17,8 +17,8 @@ from pathlib import Path
 from typing import Any
 
 import msgspec
-import orjson
 
+from kubesim.api import json_codec
 from kubesim.api.files import read_lines
 from kubesim.api.meta import field
 from kubesim.api.stored import Object
@@ -192,8 +192,8 @@ def checked(line: bytes, number: int, path: Path) -> Object:
     """Parses one line. Raises RecordingError if it is invalid."""
     where = f"{path}, line {number}"
     try:
-        row: Any = orjson.loads(line)
-    except orjson.JSONDecodeError as error:
+        row: Any = json_codec.loads(line)
+    except json_codec.JSONDecodeError as error:
         raise RecordingError(f"{where} is not JSON: {error}") from None
     if not isinstance(row, dict):
         raise RecordingError(f"{where} is not a JSON object")

@@ -18,8 +18,8 @@ from functools import cached_property
 from typing import Any
 
 import msgspec
-import orjson
 
+from kubesim.api import json_codec
 from kubesim.api.meta import controller_of
 from kubesim.api.stored import Object
 from kubesim.history.recording.facts import Facts, counters, facts, pod_state
@@ -48,7 +48,7 @@ class Entry(msgspec.Struct, dict=True):
     @cached_property
     def key(self) -> tuple[int, str, str, str]:
         """The key that identifies this entry across runs."""
-        change = orjson.dumps(self.change, option=orjson.OPT_SORT_KEYS).decode()
+        change = json_codec.dumps(self.change, sort_keys=True).decode()
         return self.step, self.kind, self.name, change
 
 

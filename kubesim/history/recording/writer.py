@@ -13,8 +13,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from pathlib import Path
 from typing import Any, Protocol
 
-import orjson
-
+from kubesim.api import json_codec
 from kubesim.api.conditions import is_ready
 from kubesim.api.files import read_lines
 from kubesim.api.resources import LEASES
@@ -108,7 +107,7 @@ class RecordingWriter:
 
     def line(self, time_ns: int, fields: Object) -> None:
         """Writes a line with the given fields."""
-        self._out.write(orjson.dumps({"t": round(time_ns / 1e9, 6), **fields}) + b"\n")
+        self._out.write(json_codec.dumps({"t": round(time_ns / 1e9, 6), **fields}) + b"\n")
 
     def _lease(self, change: Change) -> None:
         if change.new.namespace != NODE_LEASE_NAMESPACE:
@@ -138,7 +137,7 @@ def decode_lines(lines: Iterable[bytes]) -> Iterator[dict[str, Any]]:
     """Decodes JSON lines, skipping blank ones."""
     for line in lines:
         if line.strip():
-            yield orjson.loads(line)
+            yield json_codec.loads(line)
 
 
 Story = dict[str, Any]

@@ -8,8 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
-import orjson
-
+from kubesim.api import json_codec
 from kubesim.api.meta import merged
 from kubesim.api.stored import Object
 from kubesim.api.yaml_writer import sorted_keys, to_yaml
@@ -30,7 +29,7 @@ def manifests_of(changes: Iterable[Object]) -> Object:
             obj = objects[key] = merged(obj, change["patch"])
         revision = []
         for part, is_continued in _parts(obj):
-            index = indices.setdefault(orjson.dumps([part, is_continued]), len(pieces))
+            index = indices.setdefault(json_codec.dumps([part, is_continued]), len(pieces))
             if index == len(pieces):
                 text = to_yaml(part)
                 pieces.append(text.partition("\n")[2] if is_continued else text)

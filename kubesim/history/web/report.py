@@ -14,8 +14,7 @@ from hashlib import sha256
 from html import escape
 from importlib.resources import files
 
-import orjson
-
+from kubesim.api import json_codec
 from kubesim.api.stored import Object
 from kubesim.history.web.manifests import manifests_of
 from kubesim.history.web.rule_sources import rule_modules, rule_sources
@@ -75,7 +74,7 @@ def live_page(title: str, page: str = "index.html", module: str = "live.js", dat
 
 def pack_data(data: object) -> str:
     """Compresses and encodes data for embedding in a page."""
-    return b64encode(gzip.compress(orjson.dumps(data), mtime=0)).decode()
+    return b64encode(gzip.compress(json_codec.dumps(data), mtime=0)).decode()
 
 
 def part_of(name: str) -> tuple[str, str] | None:

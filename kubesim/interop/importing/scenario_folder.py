@@ -6,8 +6,7 @@ import re
 from pathlib import Path
 from typing import Any
 
-import orjson
-
+from kubesim.api import json_codec
 from kubesim.api.stored import Object
 from kubesim.history.imported import IMPORTED_ABOUT, SNAPSHOT_FILE
 from kubesim.history.scenario_writer import (
@@ -37,7 +36,7 @@ def write_scenario(world: World, folder: Path) -> Path:
     manifests |= {file: [pod] for file, pod in static_files(world).items()}
     files = files_of(scenario_of(world, folder.name), manifests, sort_keys=True)
     if world.snapshot:
-        files[SNAPSHOT_FILE] = orjson.dumps(world.snapshot, option=orjson.OPT_SORT_KEYS).decode()
+        files[SNAPSHOT_FILE] = json_codec.dumps(world.snapshot, sort_keys=True).decode()
     try:
         return write_files(files, folder)
     except OSError as error:

@@ -14,9 +14,9 @@ from io import BytesIO
 from pathlib import Path
 from typing import Any
 
-import orjson
 from msgspec.structs import replace
 
+from kubesim.api import json_codec
 from kubesim.api.resources import Resource
 from kubesim.api.session import Session
 from kubesim.api.stored import Object
@@ -48,7 +48,7 @@ TIME_FIELDS = ("lastHeartbeatTime", "lastTransitionTime", "lastUpdateTime")
 def record_snapshot(path: Path) -> list[dict[str, Any]]:
     """Returns the rows of a recording of the snapshot in `path`. Raises ImportingError if the file is damaged."""
     try:
-        objects = [(_resource(obj), obj) for obj in orjson.loads(path.read_bytes())]
+        objects = [(_resource(obj), obj) for obj in json_codec.loads(path.read_bytes())]
         objects = [(row, kind_of(row).with_defaults(obj)) for row, obj in objects]
         newest_ns = max(map(parse_timestamp_ns, _timestamps([obj for _, obj in objects])), default=0)
     except (OSError, ValueError, LookupError, TypeError, AttributeError) as error:
@@ -101,7 +101,7 @@ async def _store(cluster: SimCluster, row: Resource, obj: Object) -> Object:
     """Stores an object as it is, and returns its row in the recording."""
     kind, namespace, name = key_of(obj)
     key = f"{etcd_prefix(row)}{namespace}/{name}" if row.namespaced else f"{etcd_prefix(row)}{name}"
-    response = await cluster.etcd.put(PutRequest(key.encode(), orjson.dumps(obj)))
+    response = await cluster.etcd.put(PutRequest(key.encode(), json_codec.dumps(obj)))
     fields = {"verb": ADDED, "initial": True, "kind": kind, "namespace": namespace, "name": name}
     return fields | {"object": obj, "rev": response.revision}
 

@@ -11,9 +11,9 @@ import re
 from datetime import datetime
 
 import msgspec
-import orjson
 
 from kubesim import KUBERNETES_MINOR
+from kubesim.api import json_codec
 from kubesim.api.errors import ApiError, TransportError
 from kubesim.client.http import HttpTransport
 from kubesim.interop.realcluster.errors import RealClusterError
@@ -28,7 +28,7 @@ async def adopt_cluster_time(sim: Simulation, transport: HttpTransport) -> float
     if not transport.access.profile:
         return 1.0
     try:
-        clock = orjson.loads(await transport.read(CLOCK))
+        clock = json_codec.loads(await transport.read(CLOCK))
         speed, date = float(clock["speed"]), datetime.fromisoformat(clock["date"])
     except (ApiError, TransportError, ValueError, KeyError):
         return 1.0  # The server for this context is not a kubesim cluster.
@@ -74,7 +74,7 @@ async def get_server_version(transport: HttpTransport) -> ServerVersion:
     access = transport.access
     where = f'the cluster of context "{access.context}" ({access.server})'
     try:
-        answer = orjson.loads(await transport.read("/version"))
+        answer = json_codec.loads(await transport.read("/version"))
         await transport.read("/api")  # A path that requires authorization.
     except TransportError as error:
         raise RealClusterError(f"{where} cannot be reached: {error}") from None
@@ -84,7 +84,7 @@ async def get_server_version(transport: HttpTransport) -> ServerVersion:
                 f'{where} rejected the user "{access.user}" (401 Unauthorized); renew its credentials'
             ) from None
         raise RealClusterError(f"{where} refuses: {error.message}") from None
-    except orjson.JSONDecodeError:
+    except json_codec.JSONDecodeError:
         raise RealClusterError(f"{where} is not a Kubernetes API server: /version did not return JSON") from None
     return version_of(answer, where)
 

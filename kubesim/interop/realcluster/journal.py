@@ -9,8 +9,8 @@ from __future__ import annotations
 from typing import Any
 
 import msgspec
-import orjson
 
+from kubesim.api import json_codec
 from kubesim.api.errors import ApiError
 from kubesim.api.resources import NAMESPACES, NODES, Resource
 from kubesim.api.stored import Object
@@ -119,5 +119,5 @@ def repair_patch(node: Object, before: NodeBefore) -> Object:
 
 def comparable_taints(taints: list[Object]) -> list[bytes]:
     """Taints without `timeAdded`, for comparison."""
-    return sorted(orjson.dumps({k: v for k, v in taint.items() if k != "timeAdded"}, option=orjson.OPT_SORT_KEYS)
+    return sorted(json_codec.dumps({k: v for k, v in taint.items() if k != "timeAdded"}, sort_keys=True)
                   for taint in taints)  # fmt: skip

@@ -13,8 +13,8 @@ from copy import copy
 from typing import Any
 
 import msgspec
-import orjson
 
+from kubesim.api import json_codec
 from kubesim.api.errors import ForbiddenError
 from kubesim.api.image_names import normalised
 from kubesim.api.meta import field, with_fields
@@ -64,8 +64,8 @@ class Renaming:
         """Replaces the names in a JSON value. Returns the same object if it contains none."""
         if self._pattern is None:
             return value
-        text = orjson.dumps(value).decode()
-        return orjson.loads(self.text(text)) if self._pattern.search(text) else value
+        text = json_codec.dumps(value).decode()
+        return json_codec.loads(self.text(text)) if self._pattern.search(text) else value
 
 
 class RenamedTransport:

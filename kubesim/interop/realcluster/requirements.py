@@ -8,8 +8,8 @@ from contextlib import suppress
 from typing import Any
 
 import msgspec
-import orjson
 
+from kubesim.api import json_codec
 from kubesim.api.stored import Object
 from kubesim.history.picture import total_requests
 from kubesim.kubectl import KubectlError, ManifestError, parse_command
@@ -43,7 +43,7 @@ def requirements_of(loaded: Loaded) -> Requirements:
     faulted = [node for node in nodes if node in targets]
     checks = [each.check for each in spec.expect] + [step.when for step in spec.steps if step.when]
     mentions = [manifests, [step.kubectl for step in spec.steps], [check.model_dump() for check in checks]]
-    words = set(re.findall(r"[\w.-]+", orjson.dumps(mentions, default=str).decode()))
+    words = set(re.findall(r"[\w.-]+", json_codec.dumps(mentions, default=str).decode()))
     named = [node for node in nodes if node in words or node in targets]
     # A node that fails or is drained needs another one for its Pods.
     moves_pods = bool(faulted) or any(command.words[0] == "drain" for command in commands)

@@ -9,10 +9,10 @@ import asyncio
 from collections.abc import Callable
 from contextlib import suppress
 
-import orjson
 from aiohttp import web
 from aiohttp.typedefs import Handler
 
+from kubesim.api import json_codec
 from kubesim.history.web import live_page, part_of
 from kubesim.serve.bridge.address import BrokerAddress
 from kubesim.serve.bridge.classroom_listener import listen, remove_gone
@@ -45,7 +45,7 @@ def app_of(roster: Roster, failure: list[str], address: BrokerAddress | None = N
     content = live_page("Classroom", "classroom.html", "classroom.js")
 
     def state() -> bytes:
-        return orjson.dumps({"failure": failure[0], "url": str(address or "URL"), "clusters": roster.by_need()})
+        return json_codec.dumps({"failure": failure[0], "url": str(address or "URL"), "clusters": roster.by_need()})
 
     async def remove(_: web.Request) -> web.Response:  # DELETE, because other origins may not send it.
         return web.Response(text=await remove_gone(address, roster))

@@ -15,8 +15,7 @@ from http.client import HTTPConnection, HTTPException
 from threading import Event, Thread
 from urllib.parse import quote
 
-import orjson
-
+from kubesim.api import json_codec
 from kubesim.serve.bridge.address import BrokerAddress
 from kubesim.serve.bridge.publisher import Outbox
 from kubesim.serve.bridge.topics import SCHEMA, Topics
@@ -64,9 +63,11 @@ class Poster:
 
     def _post(self, state: str) -> str:
         base = self._topics.base
-        states = {each.topic.removeprefix(base): orjson.loads(each.payload) for each in self.outbox.take_all_states()}
+        states = {
+            each.topic.removeprefix(base): json_codec.loads(each.payload) for each in self.outbox.take_all_states()
+        }
         states["bridge"] = {"schema": SCHEMA, "state": state, "instance": self._instance}
-        return try_post(self._address, orjson.dumps({"cluster": self._topics.cluster, "states": states}))
+        return try_post(self._address, json_codec.dumps({"cluster": self._topics.cluster, "states": states}))
 
 
 def try_post(address: BrokerAddress, body: bytes | None = None) -> str:

@@ -11,8 +11,7 @@ from collections import deque
 from collections.abc import Callable
 from threading import Lock
 
-import orjson
-
+from kubesim.api import json_codec
 from kubesim.cluster import SimCluster
 from kubesim.history.recording import Change
 from kubesim.serve.bridge.topics import QOS_CLOCK, QOS_STATE, Fields, Message, Topics, encode_payload
@@ -63,7 +62,7 @@ class Publisher:
 
     def _record(self, record: Record) -> None:
         seconds = round((record.time_ns - self._since_ns) / 1e9, 6)
-        self.write(orjson.dumps({"t": seconds, "record": {"event": record.event, **record.fields}}, default=str))
+        self.write(json_codec.dumps({"t": seconds, "record": {"event": record.event, **record.fields}}, default=str))
         if record.event == "fault":  # The record comes before the change.
             self._cluster.sim.loop.call_soon(self.tick)
 

@@ -9,8 +9,8 @@ from dataclasses import dataclass, field
 from typing import Annotated, Any
 
 import msgspec
-import orjson
 
+from kubesim.api import json_codec
 from kubesim.serve.bridge.topics import ON_ITS_WAY, ROOT, SCHEMA
 
 CLUSTERS_MAX = 1000  # Any client may publish on the bus; this limits the size of the table.
@@ -218,7 +218,7 @@ def decode_payload(payload: bytes) -> dict[str, Any] | None:
     if not payload:
         return {}
     try:
-        fields = orjson.loads(payload)
-    except orjson.JSONDecodeError:
+        fields = json_codec.loads(payload)
+    except json_codec.JSONDecodeError:
         return None
     return fields if isinstance(fields, dict) else None

@@ -16,8 +16,7 @@ from __future__ import annotations
 import re
 from typing import Any, NamedTuple
 
-import orjson
-
+from kubesim.api import json_codec
 from kubesim.api.conditions import condition, is_ready
 from kubesim.api.meta import controller_of
 from kubesim.api.resources import NODES, PODS
@@ -101,7 +100,7 @@ class Topics:
 
 def heading(line: bytes) -> str:
     """The subject of a recording's line: the kind of its object, or `step`, `record` …"""
-    fields: Fields = orjson.loads(line)
+    fields: Fields = json_codec.loads(line)
     if "kind" in fields:
         return str(fields["kind"])
     return next(key for key in fields if key != "t")
@@ -158,4 +157,4 @@ def trouble_of(pod: Object) -> str:
 
 def encode_payload(fields: Fields) -> bytes:
     """Encodes a payload, including the schema version."""
-    return orjson.dumps({"schema": SCHEMA, **fields})
+    return json_codec.dumps({"schema": SCHEMA, **fields})

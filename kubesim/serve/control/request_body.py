@@ -6,9 +6,9 @@ import asyncio
 from collections.abc import Mapping
 from contextlib import suppress
 
-import orjson
 from aiohttp import web
 
+from kubesim.api import json_codec
 from kubesim.api.errors import BadRequestError
 from kubesim.api.stored import Object
 from kubesim.apiserver.http.body import read_body
@@ -24,8 +24,8 @@ async def body_of(request: web.BaseRequest, bytes_max: int) -> object:
     if not content:
         return None
     try:
-        return orjson.loads(content)
-    except orjson.JSONDecodeError as error:
+        return json_codec.loads(content)
+    except json_codec.JSONDecodeError as error:
         raise BadRequestError(f"the body is not JSON: {error}") from None
 
 
@@ -34,12 +34,12 @@ async def send_in_chunks(request: web.BaseRequest, news: Object, headers: Mappin
     response = web.StreamResponse(headers={**headers, "Content-Type": "application/json"})
     # Copied: the feed removes `shows` from the rows that it evicts.
     changes = [dict(change) for change in news["changes"]]
-    rest = orjson.dumps({key: value for key, value in news.items() if key != "changes"})
+    rest = json_codec.dumps({key: value for key, value in news.items() if key != "changes"})
     await response.prepare(request)
     with suppress(ConnectionError):  # The client has disconnected.
         await response.write(rest[:-1] + b',"changes":[')
         for begin in range(0, len(changes), CHANGES_AT_ONCE):
-            await response.write(b"," * bool(begin) + orjson.dumps(changes[begin : begin + CHANGES_AT_ONCE])[1:-1])
+            await response.write(b"," * bool(begin) + json_codec.dumps(changes[begin : begin + CHANGES_AT_ONCE])[1:-1])
             await asyncio.sleep(0)
         await response.write(b"]}")
     return response

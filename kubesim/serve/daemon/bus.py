@@ -17,9 +17,8 @@ from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-import orjson
-
 from kubesim import KUBERNETES_VERSION
+from kubesim.api import json_codec
 from kubesim.api.errors import ApiError, TransportError
 from kubesim.apiserver.auth.users import MASTERS, User
 from kubesim.cluster import NotReachedError, SimCluster
@@ -219,8 +218,8 @@ def body_of(payload: bytes) -> Body:
     if len(payload) > COMMAND_BYTES_MAX:
         raise CommandError(f"a command can have at most {COMMAND_BYTES_MAX} bytes")
     try:
-        body = orjson.loads(payload)
-    except orjson.JSONDecodeError as error:
+        body = json_codec.loads(payload)
+    except json_codec.JSONDecodeError as error:
         raise CommandError(f"a command must be a JSON object: {error}") from None
     if not isinstance(body, dict):
         raise CommandError("a command must be a JSON object")

@@ -13,8 +13,8 @@ import json
 from collections.abc import Callable, Iterator
 
 import msgspec
-import orjson
 
+from kubesim.api import json_codec
 from kubesim.api.resources import CUSTOM_RESOURCE_DEFINITIONS, MUTATING_WEBHOOKS, VALIDATING_WEBHOOKS
 from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import Request, Response
@@ -101,7 +101,7 @@ class HostWebhooks:
 
     def _save(self) -> None:
         try:
-            write_atomically(self._file, orjson.dumps(self._approved))
+            write_atomically(self._file, json_codec.dumps(self._approved))
         except OSError as error:
             self._log("webhook_approvals_not_kept", error=str(error))
 
@@ -117,7 +117,7 @@ def urls_of(stored: Stored) -> dict[str, str]:
 
 def digest_of(hook: Object) -> str:
     """A hash of all fields of a webhook."""
-    return hashlib.sha256(orjson.dumps(hook, option=orjson.OPT_SORT_KEYS)).hexdigest()
+    return hashlib.sha256(json_codec.dumps(hook, sort_keys=True)).hexdigest()
 
 
 def uid_of(stored: Stored) -> str:

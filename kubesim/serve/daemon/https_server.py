@@ -23,10 +23,9 @@ from contextvars import Context
 from datetime import datetime, timedelta
 from functools import partial
 
-import orjson
 from aiohttp import web
 
-from kubesim.api import protobuf
+from kubesim.api import json_codec, protobuf
 from kubesim.api.errors import ApiError, ForbiddenError, UnauthorizedError
 from kubesim.api.wire import SANDBOX_HEADER, ClientCertificate
 from kubesim.apiserver import ApiServer, Authenticator
@@ -209,7 +208,7 @@ class HttpsServer:
 
 def as_json(code: int, answer: object) -> web.Response:
     """A JSON response."""
-    return web.Response(status=code, body=orjson.dumps(answer), content_type="application/json")
+    return web.Response(status=code, body=json_codec.dumps(answer), content_type="application/json")
 
 
 def seconds_ahead(clock: Clock) -> float:

@@ -7,8 +7,7 @@ from __future__ import annotations
 
 from typing import TypeGuard
 
-import orjson
-
+from kubesim.api import json_codec
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
 from kubesim.history.narration.formats import date, time_of_day
@@ -31,14 +30,14 @@ async def save_story(profile: Profile, cluster: SimCluster) -> None:
         for line in lines
         if line.seconds >= cluster.booted_ns / 1e9
     ]
-    write_atomically(profile.story_file, orjson.dumps([*earlier_story(profile), *told][-LINES_MAX:]))
+    write_atomically(profile.story_file, json_codec.dumps([*earlier_story(profile), *told][-LINES_MAX:]))
 
 
 def earlier_story(profile: Profile) -> list[Object]:
     """The lines of the runs before this one; none if the file is not there, or damaged."""
     try:
-        lines = orjson.loads(profile.story_file.read_bytes())
-    except (OSError, orjson.JSONDecodeError):
+        lines = json_codec.loads(profile.story_file.read_bytes())
+    except (OSError, json_codec.JSONDecodeError):
         return []
     return [line for line in lines if is_line(line)] if isinstance(lines, list) else []
 

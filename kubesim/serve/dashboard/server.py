@@ -19,9 +19,9 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-import orjson
 from aiohttp import web
 
+from kubesim.api import json_codec
 from kubesim.api.errors import ApiError, NotFoundError
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
@@ -76,7 +76,7 @@ class Dashboard:
         """Reopens the port of an earlier run for its browsers. Does nothing if the port is in use."""
         assert self._browsers is not None, "an earlier run has remembered its browsers"
         with suppress(OSError, ValueError, TypeError, KeyError):
-            known = orjson.loads(self._browsers.read_bytes())
+            known = json_codec.loads(self._browsers.read_bytes())
             self.guard = Guard(await self._server.start(known["port"]), known["sessions"])
 
     async def stop(self) -> None:
@@ -99,7 +99,7 @@ class Dashboard:
             cookie = guard.redeem(token)
             if cookie is not None and self._browsers is not None:
                 with suppress(OSError):  # The session then lasts only for this run.
-                    write_atomically(self._browsers, orjson.dumps({"port": guard.port, "sessions": guard.sessions}))
+                    write_atomically(self._browsers, json_codec.dumps({"port": guard.port, "sessions": guard.sessions}))
             return token_response(cookie, is_known=guard.is_known(request.headers))
         if not guard.is_known(request.headers):
             return plain(401, "Run `kubesim dashboard` to open this page.")
@@ -156,7 +156,7 @@ class Dashboard:
             next_, news = found
             pace = {key: value for key, value in self._news.clock().items() if key != "seconds"}
             if next_ != place or pace != clock:
-                content = orjson.dumps({**news, "clock": self._news.clock()})
+                content = json_codec.dumps({**news, "clock": self._news.clock()})
                 await response.write(b"id: %s\ndata: %s\n\n" % (str(next_).encode(), content))
                 place = next_
                 clock = pace
@@ -194,7 +194,7 @@ def plain(status: int, text: str) -> web.Response:
 
 def as_json(answer: object, status: int = 200) -> web.Response:
     """A JSON response."""
-    return web.Response(status=status, body=orjson.dumps(answer), content_type="application/json", headers=HEADERS)
+    return web.Response(status=status, body=json_codec.dumps(answer), content_type="application/json", headers=HEADERS)
 
 
 def page_file(text: str, kind: str) -> web.Response:

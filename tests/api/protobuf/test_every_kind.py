@@ -6,11 +6,11 @@ import gzip
 from pathlib import Path
 from random import Random
 
-import orjson
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from kubesim.api import json_codec
 from kubesim.api.protobuf import decode, encode, encode_list, encode_message, has_message
 from kubesim.api.resources import SERVED
 from kubesim.api.schema import STRICT, Schema
@@ -45,7 +45,7 @@ def test_a_list_item_is_encoded_like_a_single_object() -> None:
 
 
 def test_recorded_objects_survive_a_protobuf_round_trip() -> None:
-    recorded = [orjson.loads(line) for line in gzip.decompress(RECORDED.read_bytes()).splitlines()]
+    recorded = [json_codec.loads(line) for line in gzip.decompress(RECORDED.read_bytes()).splitlines()]
     served = [obj for obj in recorded if obj["metadata"].get("resourceVersion")]
     known = [obj for obj in served if has_message(obj["apiVersion"], obj["kind"])]
     assert len(known) > 50

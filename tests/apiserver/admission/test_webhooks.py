@@ -7,9 +7,9 @@ import base64
 from collections.abc import Awaitable, Callable
 from typing import Any
 
-import orjson
 import pytest
 
+from kubesim.api import json_codec
 from kubesim.api.errors import ApiError, BadRequestError, InternalError
 from kubesim.api.resources import (
     CONFIG_MAPS,
@@ -44,7 +44,7 @@ def listen(sim: Simulation, name: str, answer: Answer) -> list[Object]:
 
 
 def patch(*operations: Object) -> Object:
-    return {"patchType": "JSONPatch", "patch": base64.b64encode(orjson.dumps(operations)).decode()}
+    return {"patchType": "JSONPatch", "patch": base64.b64encode(json_codec.dumps(operations)).decode()}
 
 
 def hook(name: str, **more: Any) -> Object:

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import aiohttp
-import orjson
 
+from kubesim.api import json_codec
 from kubesim.api.stored import Object
 from kubesim.api.wire import ClientCertificate, Credential
 from kubesim.apiserver import ApiServer
@@ -22,7 +22,7 @@ async def test_every_request_logs_the_user_the_outcome_and_the_authorization_rea
     sim.loop.pace(1.0)
     credential: list[Credential] = [ADMIN]
     http_server = HttpServer(
-        server, credentials=lambda _: credential[0], audit=lambda line: lines.append(orjson.loads(line))
+        server, credentials=lambda _: credential[0], audit=lambda line: lines.append(json_codec.loads(line))
     )
     url = f"http://127.0.0.1:{await http_server.start()}"
     try:

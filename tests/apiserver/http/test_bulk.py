@@ -4,11 +4,10 @@ from __future__ import annotations
 
 from typing import Any
 
-import orjson
 import pytest
 import yaml
 
-from kubesim.api import protobuf
+from kubesim.api import json_codec, protobuf
 from kubesim.apiserver.http import encoding
 from kubesim.apiserver.http.response_pacer import CHUNKS_PER_TURN, ResponsePacer
 from kubesim.sim import Simulation, Tasks, next_turn
@@ -39,7 +38,7 @@ async def test_a_short_request_waits_for_only_a_few_chunks_of_large_lists(sim: S
 @pytest.mark.parametrize("as_", ["", "Table", "PartialObjectMetadataList"])
 def test_a_list_sent_in_chunks_equals_the_whole_list(served: Any, as_: str, monkeypatch: pytest.MonkeyPatch) -> None:
     path = "/api/v1/namespaces/default/configmaps"
-    readers = {"json": orjson.loads, "yaml": yaml.safe_load, "vnd.kubernetes.protobuf": protobuf.decode}
+    readers = {"json": json_codec.loads, "yaml": yaml.safe_load, "vnd.kubernetes.protobuf": protobuf.decode}
 
     async def test(http: Any) -> None:
         async def listed(media: str, piece_items: int) -> Any:

@@ -5,11 +5,11 @@ from __future__ import annotations
 from random import Random
 from typing import Any
 
-import orjson
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from kubesim.api import json_codec
 from kubesim.api.resources import PERSISTENT_VOLUMES, SERVED, Resource
 from kubesim.api.schema import IGNORE, Schema
 from kubesim.api.schema import node as kinds
@@ -67,7 +67,7 @@ def row(resource: Resource, obj: dict[str, Any]) -> list[Any]:
 def test_any_well_typed_object_can_be_printed(resource: Resource, seed: int) -> None:
     cells = row(resource, anything(SCHEMA.node(resource), Random(seed)))
     assert len(cells) == len(printer_for(resource).columns)
-    orjson.dumps(cells)
+    json_codec.dumps(cells)
 
 
 def test_a_pv_whose_claim_ref_has_no_namespace_can_be_printed() -> None:

@@ -2,9 +2,9 @@ from __future__ import annotations
 
 from typing import Any
 
-import orjson
 import pytest
 
+from kubesim.api import json_codec
 from kubesim.api.resources import BY_KIND, CONFIG_MAPS, RESOURCES
 from kubesim.apiserver.kinds.builtin import kind_of
 from kubesim.apiserver.kinds.core.pod_defaults import image_pull_policy
@@ -50,7 +50,7 @@ def test_a_defaulted_manifest_matches_the_object_from_a_real_server(served, sche
             or not obj["metadata"].get("name")
         ):
             continue
-        manifest = orjson.loads(applied)
+        manifest = json_codec.loads(applied)
         if manifest["kind"] != obj["kind"]:
             continue  # A ReplicaSet or ControllerRevision carries its owner's annotation.
         manifest = schema.decode(manifest["apiVersion"], manifest["kind"], manifest, "Strict").object

@@ -15,12 +15,12 @@ from pathlib import Path
 from random import Random
 from typing import Any
 
-import orjson
 import pytest
 import yaml
 from hypothesis import given, seed, settings
 from hypothesis import strategies as st
 
+from kubesim.api import json_codec
 from kubesim.api.errors import ApiError, NotAcceptableError, NotFoundError
 from kubesim.api.protobuf import MEDIA_TYPE as PROTOBUF
 from kubesim.api.resources import BY_KIND, SERVED, Resource
@@ -138,7 +138,7 @@ async def write_mutated(session: Session, random: Random, collection: str, obj: 
         base = {**obj, "metadata": {"generateName": "new-"}} if name == "it" else obj
     elif verb != APPLY_PATCH:
         with suppress(NotFoundError):
-            base = orjson.loads(await session.send("GET", path))
+            base = json_codec.loads(await session.send("GET", path))
         if subresource == "status" and verb == "PUT":
             base = {**base, "status": obj["status"]}
     node = session.server.schema.kind(base["apiVersion"], base["kind"])

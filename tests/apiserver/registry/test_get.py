@@ -5,9 +5,9 @@ from __future__ import annotations
 import base64
 from typing import Any
 
-import orjson
 import pytest
 
+from kubesim.api import json_codec
 from kubesim.api.errors import BadRequestError, ExpiredError, InvalidError, NotFoundError, ServerTimeoutError
 from kubesim.api.resources import CONFIG_MAPS, NODES, PODS, Resource
 from kubesim.etcd import Member
@@ -116,7 +116,7 @@ async def test_later_pages_are_read_at_the_revision_of_the_first(sim: Simulation
     async with boot(sim) as api:
         await config_maps(api, *"abc")
         first = await api.list(CONFIG_MAPS, limit=1)
-        token = orjson.loads(base64.urlsafe_b64decode(first.continue_ + "=="))
+        token = json_codec.loads(base64.urlsafe_b64decode(first.continue_ + "=="))
         assert token == {"v": "meta.k8s.io/v1", "rv": first.revision, "start": "default/a\0"}
         await api.delete(CONFIG_MAPS, "b")
         await config_maps(api, "bb")

@@ -7,10 +7,10 @@ from collections.abc import Callable
 from typing import Any
 
 import msgspec
-import orjson
 import pytest
 from aiohttp import web
 
+from kubesim.api import json_codec
 from kubesim.api.errors import (
     AlreadyExistsError,
     BadRequestError,
@@ -179,7 +179,7 @@ def test_the_cause_of_a_request_is_sent_in_a_header(answered: Served) -> None:
 def status(code: int, reason: str = "", **details: Any) -> web.Response:
     body = {"kind": "Status", "reason": reason, "code": code, "message": f"no: {code}", "details": details or None}
     headers = {"Retry-After": str(details["retryAfterSeconds"])} if details else {}
-    return web.Response(status=code, body=orjson.dumps(body), content_type="application/json", headers=headers)
+    return web.Response(status=code, body=json_codec.dumps(body), content_type="application/json", headers=headers)
 
 
 def test_a_429_is_retried_only_with_retry_after(answered: Served) -> None:
@@ -243,7 +243,7 @@ def test_a_broken_watch_raises_after_the_complete_events(answered: Served) -> No
         response.enable_chunked_encoding()
         await response.prepare(request)
         obj = {"metadata": {"name": "a", "resourceVersion": "5"}}
-        await response.write(orjson.dumps({"type": "ADDED", "object": obj}) + b'\n{"type":"MOD')
+        await response.write(json_codec.dumps({"type": "ADDED", "object": obj}) + b'\n{"type":"MOD')
         assert request.transport is not None
         request.transport.close()
         return response
@@ -265,7 +265,7 @@ def test_an_error_event_is_raised_after_the_events_before_it(answered: Served) -
     ]
 
     async def answer(_: web.BaseRequest) -> web.StreamResponse:
-        return web.Response(body=b"\n".join(map(orjson.dumps, lines)) + b"\n")
+        return web.Response(body=b"\n".join(map(json_codec.dumps, lines)) + b"\n")
 
     async def test(client: Client) -> None:
         stream = await client.watch(NODES)

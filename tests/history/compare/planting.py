@@ -7,8 +7,7 @@ from itertools import pairwise
 from pathlib import Path
 from typing import Any, NamedTuple
 
-import orjson
-
+from kubesim.api import json_codec
 from kubesim.history.compare.object_histories import firsts, histories_of, lane_of, object_of
 from kubesim.history.compare.recorded_run import RecordedRun, checked_lines, run_of
 from kubesim.history.recording import Entry, Moment
@@ -87,7 +86,7 @@ def with_condition(found: Source, number: int, type_: str = "") -> Lines:
     for at in range(number, len(lines)):
         line = lines[at]
         if "verb" in line and (line["kind"], line["name"]) == (first["kind"], first["name"]):
-            copy = orjson.loads(orjson.dumps(line))
+            copy = json_codec.loads(json_codec.dumps(line))
             for entry in copy["object"]["status"].get("conditions") or ():
                 if entry["type"] == type_:
                     entry["reason"] = "Planted"
@@ -101,7 +100,7 @@ def with_counter(found: Source, number: int, counter: str) -> Lines:
     for at in range(number, len(lines)):
         line = lines[at]
         if "verb" in line and (line["kind"], line["name"]) == (first["kind"], first["name"]):
-            copy = orjson.loads(orjson.dumps(line))
+            copy = json_codec.loads(json_codec.dumps(line))
             status = copy["object"]["status"]
             status[counter] = status.get(counter, 0) + 1
             lines[at] = copy

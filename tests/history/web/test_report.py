@@ -10,11 +10,11 @@ from hashlib import sha256
 from pathlib import Path
 from typing import Any
 
-import orjson
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from kubesim.api import json_codec
 from kubesim.history.recording import decode_lines, read_recording
 from kubesim.history.web import ReportError, data_of, report_of
 from kubesim.history.web.run_data import merge_patch
@@ -58,7 +58,7 @@ def rows(tmp_path_factory: pytest.TempPathFactory) -> list[dict[str, Any]]:
 def data_in(page: str) -> Any:
     found = re.search(r'<script type="text/plain" id="data">([\w+/=]+)</script>', page)
     assert found
-    return orjson.loads(gzip.decompress(b64decode(found[1])))
+    return json_codec.loads(gzip.decompress(b64decode(found[1])))
 
 
 def test_the_page_contains_the_narration_of_the_run(rows: list[dict[str, Any]]) -> None:

@@ -6,8 +6,7 @@ import io
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-import orjson
-
+from kubesim.api import json_codec
 from kubesim.api.resources import NODES, PODS
 from kubesim.cluster import SimCluster
 from kubesim.history.narration.narrator import narrate_recording
@@ -53,7 +52,7 @@ def test_every_view_of_a_run_has_the_same_narration() -> None:
     rows = list(decode_lines(out.file.getvalue().splitlines()))
     assert words(row["line"] for row in rows if "line" in row) == story
     assert words(data_of(rows)["lines"]) == story
-    sent = [orjson.loads(each.payload) for each in out.outbox.take(10_000) if each.topic.endswith("/trace/line")]
+    sent = [json_codec.loads(each.payload) for each in out.outbox.take(10_000) if each.topic.endswith("/trace/line")]
     assert words(each["line"] for each in sent) == story
     narrate_recording(rows, again.append)
     retold = words(line._asdict() for line in again)

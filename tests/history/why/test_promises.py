@@ -3,12 +3,11 @@
 import asyncio
 from contextlib import suppress
 
-import orjson
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from kubesim.api import resources
+from kubesim.api import json_codec, resources
 from kubesim.api.errors import ApiError
 from kubesim.cluster import SimCluster
 from kubesim.history.why import ClusterHistory, why
@@ -122,7 +121,7 @@ def assert_changed(cluster, record):
     for records in cluster.sim.decisions.by_subject.values():
         for each in records:
             assert_describable(each)
-            orjson.dumps(each.values)
+            json_codec.dumps(each.values)
 
 
 def exists(cluster, name):

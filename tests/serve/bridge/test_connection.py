@@ -11,10 +11,10 @@ from socket import socket
 from typing import Any
 
 import aiomqtt
-import orjson
 import pytest
 from amqtt.broker import Broker
 
+from kubesim.api import json_codec
 from kubesim.serve.bridge.address import BrokerAddress
 from kubesim.serve.bridge.classroom_listener import listen
 from kubesim.serve.bridge.mqtt import Connection, client_identifier
@@ -69,11 +69,11 @@ async def heard(port: int) -> AsyncIterator[list[tuple[str, bytes]]]:
 
 
 def line(number: int) -> Message:
-    return TOPICS.trace(orjson.dumps({"t": number, "kind": "Pod"}), number)
+    return TOPICS.trace(json_codec.dumps({"t": number, "kind": "Pod"}), number)
 
 
 def numbers(found: list[tuple[str, bytes]]) -> list[int]:
-    return [orjson.loads(payload)["serial"] for topic, payload in found if topic == "room/kubesim/ada/trace/Pod"]
+    return [json_codec.loads(payload)["serial"] for topic, payload in found if topic == "room/kubesim/ada/trace/Pod"]
 
 
 def in_wall_time(main: Callable[[int], Awaitable[None]]) -> None:
@@ -112,7 +112,7 @@ def test_all_lines_arrive_in_order_and_the_bridge_goes_offline_on_close() -> Non
             await until(lambda: len(numbers(found)) == 200)
             await until(lambda: found[-1][0] == TOPICS.bridge)
             assert numbers(found) == list(range(200))
-            states = [orjson.loads(payload)["state"] for topic, payload in found if topic == TOPICS.bridge]
+            states = [json_codec.loads(payload)["state"] for topic, payload in found if topic == TOPICS.bridge]
             assert states == ["online", "offline"]
 
     in_wall_time(main)

@@ -1,8 +1,8 @@
 from __future__ import annotations
 
-import orjson
 import pytest
 
+from kubesim.api import json_codec
 from kubesim.cluster import SimCluster
 from kubesim.serve.bridge.publisher import Outbox, Publisher
 from kubesim.serve.bridge.topics import Topics
@@ -24,7 +24,7 @@ def publishing(cluster: SimCluster) -> tuple[Publisher, Outbox]:
 
 def states(outbox: Outbox) -> dict[str, dict[str, object]]:
     taken = [message for message in outbox.take(1000) if message.retain]
-    return {message.topic: orjson.loads(message.payload or b"{}") for message in taken}
+    return {message.topic: json_codec.loads(message.payload or b"{}") for message in taken}
 
 
 @pytest.mark.cluster(nodes=1)
@@ -60,13 +60,15 @@ async def test_a_fault_publishes_a_trace_record_and_the_new_component_state(clus
     cluster.faults.crash("node-1")
     await cluster.run_for(1)
     messages = outbox.take(1000)
-    lines = [orjson.loads(message.payload) for message in messages if message.topic == "kubesim/lesson/trace/record"]
+    lines = [
+        json_codec.loads(message.payload) for message in messages if message.topic == "kubesim/lesson/trace/record"
+    ]
     faults = [line for line in lines if line["record"]["event"] == "fault"]
     assert [(line["serial"], line["t"], line["record"]["verb"]) for line in faults] == [
         (faults[0]["serial"], 0.0, "crash")
     ]
     down = [message for message in messages if message.topic.startswith("kubesim/lesson/components/kubelet.node-1")]
-    assert orjson.loads(down[0].payload)["state"] == "crashed"
+    assert json_codec.loads(down[0].payload)["state"] == "crashed"
 
 
 async def test_rules_and_decisions_of_a_recording_get_no_topic(cluster: SimCluster) -> None:

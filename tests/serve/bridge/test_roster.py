@@ -1,14 +1,13 @@
 from __future__ import annotations
 
-import orjson
-
+from kubesim.api import json_codec
 from kubesim.serve.bridge.roster import Roster
 
 
 def heard(*messages: tuple[str, object]) -> Roster:
     roster = Roster("room/")
     for topic, fields in messages:
-        payload = b"" if fields is None else orjson.dumps(fields)
+        payload = b"" if fields is None else json_codec.dumps(fields)
         roster.ingest(f"room/kubesim/{topic}", payload)
     return roster
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import re
 import shutil
 import subprocess
 import sys
@@ -12,18 +11,13 @@ from base64 import urlsafe_b64encode
 from hashlib import sha256
 from pathlib import Path
 
-import orjson
 import pytest
 from click.testing import CliRunner
-from hypothesis import given, settings
-from hypothesis import strategies as st
 
 from kubesim.cli.main import kubesim
 from kubesim.lessons.scenario import find_scenario
-from kubesim.serve.browser.build import own_files
 from kubesim.serve.browser.journal import OpeningError
 from kubesim.serve.browser.links import unpack
-from kubesim.serve.browser.site import orjson_on_msgspec
 from kubesim.serve.browser.site.bundle import LEFT_OUT
 from kubesim.serve.pinned_packages import WHEELS, SiteError, fetched
 
@@ -42,7 +36,6 @@ for module in pkgutil.walk_packages(verbs.__path__, "kubesim.kubectl."):
 ignored = ("kubesim.serve.browser.site", "_sysconfig")
 print(*(name for name in set(sys.modules) - before if not name.startswith(ignored)))
 """
-SCALARS = st.none() | st.booleans() | st.integers(-(2**63), 2**63) | st.floats(1e-4, 1e15) | st.text()
 
 
 def link_of(files: object) -> str:
@@ -54,31 +47,12 @@ def test_the_browser_version_imports_nothing_that_a_browser_lacks() -> None:
     """A browser has no aiohttp, cryptography or libyaml. Import such a package in the function that needs it."""
     done = subprocess.run([sys.executable, "-c", IMPORTS], capture_output=True, text=True, check=False)
     assert (done.returncode, done.stderr) == (0, "")
-    there = {*sys.stdlib_module_names, *(name.replace("-", "_") for name in WHEELS), "yaml", "orjson", "kubesim"}
+    there = {*sys.stdlib_module_names, *(name.replace("-", "_") for name in WHEELS), "yaml", "kubesim"}
     there |= {"markdown_it", "attr", "linkify_it"}  # The last two are optional for rich and markdown-it-py.
     imported = done.stdout.split()
     assert "kubesim.serve.browser.tab" in imported
     assert {name.partition(".")[0] for name in imported} - there == set()
     assert [name for name in imported if LEFT_OUT.fullmatch(f"{name.replace('.', '/')}.py")] == []
-
-
-def test_the_orjson_replacement_has_everything_that_is_used() -> None:
-    """Any new use of orjson must be added to the replacement."""
-    sources = b"".join(content for name, content in own_files().items() if name.endswith(".py"))
-    assert set(re.findall(r"\borjson\.(?!py\b)(\w+)", sources.decode())) <= set(dir(orjson_on_msgspec))
-
-
-@settings(max_examples=40)
-@given(
-    st.recursive(
-        SCALARS, lambda inner: st.lists(inner, max_size=3) | st.dictionaries(st.text(), inner, max_size=3), max_leaves=8
-    )
-)
-def test_the_orjson_replacement_writes_the_same_bytes_as_orjson(value: object) -> None:
-    """Template hashes, and therefore Pod names, depend on these bytes."""
-    for option in (0, orjson.OPT_SORT_KEYS, orjson.OPT_INDENT_2 | orjson.OPT_APPEND_NEWLINE):
-        assert orjson_on_msgspec.dumps(value, option=option) == orjson.dumps(value, option=option)
-    assert orjson_on_msgspec.loads(orjson.dumps(value)) == value
 
 
 def test_a_shared_link_omits_secrets_and_refuses_python_files(tmp_path: Path) -> None:

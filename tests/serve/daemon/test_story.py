@@ -4,8 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-import orjson
-
+from kubesim.api import json_codec
 from kubesim.cluster import SimCluster
 from kubesim.serve.daemon.story import LINES_MAX, earlier_story, save_story
 from kubesim.serve.profiles.profile import Profile
@@ -26,7 +25,7 @@ async def test_the_narration_of_a_run_is_saved_with_its_faults(cluster: SimClust
     try:
         await save_story(profile, cluster)
         told = earlier_story(profile)
-        profile.story_file.write_bytes(orjson.dumps(told[:1] * LINES_MAX))
+        profile.story_file.write_bytes(json_codec.dumps(told[:1] * LINES_MAX))
         await save_story(profile, cluster)
     finally:
         await loop.shutdown_default_executor()

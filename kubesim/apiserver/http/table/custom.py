@@ -7,8 +7,7 @@ from __future__ import annotations
 
 from typing import Any
 
-import orjson
-
+from kubesim.api import json_codec
 from kubesim.api.durations import since
 from kubesim.api.jsonpath import JsonPathError, find
 from kubesim.api.stored import Object
@@ -70,7 +69,7 @@ def _text(value: Any) -> str:
         return value
     if value is None:
         return "<nil>"
-    return orjson.dumps(value, option=orjson.OPT_SORT_KEYS).decode()
+    return json_codec.dumps(value, sort_keys=True).decode()
 
 
 def _date(value: Any, now: Moment) -> str | None:

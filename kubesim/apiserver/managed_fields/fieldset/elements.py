@@ -20,8 +20,7 @@ from collections.abc import Iterable, Mapping
 from functools import lru_cache
 from typing import Any
 
-import orjson
-
+from kubesim.api import json_codec
 from kubesim.api.go_text import HTML_ESCAPES, go_quote
 from kubesim.api.schema.node import ANY, INT_OR_STRING, LIST, MAP, OBJECT, QUANTITY, SCHEMA_OR_OTHER, Node
 
@@ -82,7 +81,7 @@ def sort_key(element: str) -> tuple[Any, ...]:
         return 0, text
     if prefix == INDEX:
         return 3, int(text)
-    value = orjson.loads(text)
+    value = json_codec.loads(text)
     if prefix == VALUE:
         return 2, _value_key(value)
     return 1, tuple((name, _value_key(value[name])) for name in sorted(value))
@@ -104,7 +103,7 @@ def canonical(element: str) -> str:
     try:
         if prefix == INDEX:
             return f"{INDEX}{int(text)}"
-        value = orjson.loads(text)
+        value = json_codec.loads(text)
     except ValueError as error:
         raise ElementError(str(error)) from None
     if prefix == VALUE:
@@ -127,7 +126,7 @@ def element_text(element: str) -> str:
         return f".{text}"
     if prefix == INDEX:
         return f"[{text}]"
-    value = orjson.loads(text)
+    value = json_codec.loads(text)
     if prefix == VALUE:
         return f"[={_format_value(value)}]"
     return f"[{','.join(f'{name}={_format_value(value[name])}' for name in sorted(value))}]"
@@ -138,18 +137,18 @@ def _format_value(value: Any) -> str:
         return go_quote(value)
     if isinstance(value, bool):
         return "true" if value else "false"
-    return orjson.dumps(value).decode()
+    return json_codec.dumps(value).decode()
 
 
 def _json(value: Any) -> str:
-    return orjson.dumps(value, option=orjson.OPT_SORT_KEYS).decode().translate(HTML_ESCAPES)
+    return json_codec.dumps(value, sort_keys=True).decode().translate(HTML_ESCAPES)
 
 
 def _value_key(value: Any) -> tuple[int, Any]:
     order = _VALUE_ORDER.get(type(value), 5)
     if order <= 2:
         return order, value
-    return order, orjson.dumps(value, option=orjson.OPT_SORT_KEYS).decode()
+    return order, json_codec.dumps(value, sort_keys=True).decode()
 
 
 class TypedError(ValueError):

@@ -11,8 +11,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from pathlib import Path
 
-import orjson
-
+from kubesim.api import json_codec
 from kubesim.interop.realcluster.drivers.driver import NODE, Templates, kubeadm_templates
 
 MINIKUBE: Templates = {
@@ -33,8 +32,8 @@ def machines_of(profile: str, environment: Mapping[str, str]) -> str:
     home = Path(environment.get("MINIKUBE_HOME") or environment.get("HOME") or Path.home())
     folder = home if home.name == ".minikube" else home / ".minikube"
     try:
-        config = orjson.loads((folder / "profiles" / profile / "config.json").read_bytes())
-    except (OSError, orjson.JSONDecodeError):
+        config = json_codec.loads((folder / "profiles" / profile / "config.json").read_bytes())
+    except (OSError, json_codec.JSONDecodeError):
         return ""
     return str(config.get("Driver") or "") if isinstance(config, dict) else ""
 

@@ -7,8 +7,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
-import orjson
-
+from kubesim.api import json_codec
 from kubesim.api.files import read_file
 from kubesim.lessons.scenario import ScenarioError
 
@@ -100,8 +99,8 @@ def kind_of(value: object) -> str:
 def json_file(path: Path) -> Fields:
     """The mapping of a JSON file."""
     try:
-        return Fields(path, orjson.loads(read_file(path)))
-    except orjson.JSONDecodeError as error:
+        return Fields(path, json_codec.loads(read_file(path)))
+    except json_codec.JSONDecodeError as error:
         raise ScenarioError(f"{path}, line {error.lineno}: invalid JSON: {error.msg}") from None
     except OSError as error:
         raise ScenarioError(f"{path} cannot be read ({error.strerror})") from None

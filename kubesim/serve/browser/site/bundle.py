@@ -39,7 +39,7 @@ def bundle(visit: Path, progress: Progress) -> bytes:
         files = {each.filename: archive.read(each) for each in archive.infolist() if not each.is_dir()}
     for name in WHEELS:
         files |= wheel(name, progress)
-    files |= own_files() | {"orjson.py": (HERE / "orjson_on_msgspec.py").read_bytes()}
+    files |= own_files()
     files[STAMP] = build_id().encode()
     files = {f"/{STANDARD}/{name}": content for name, content in files.items() if not LEFT_OUT.fullmatch(name)}
     progress("compiling kubesim for the browser")
