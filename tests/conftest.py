@@ -11,18 +11,16 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from hypothesis import HealthCheck, settings
 
 from kubesim.api import json_codec
 from kubesim.api.schema import Schema
 from kubesim.sim import collecting_rarely
 
+pytest_plugins = ["tests.seeding"]
+
 GOLDEN = Path(__file__).parent / "golden" / "api_objects.jsonl.gz"  # One object of each shape.
 
 os.environ.pop("COLUMNS", None)  # What is printed is wrapped as it is off a terminal, wherever the tests run.
-
-settings.register_profile("kubesim", deadline=None, suppress_health_check=[HealthCheck.too_slow])
-settings.load_profile("kubesim")
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:

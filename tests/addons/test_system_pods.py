@@ -8,6 +8,7 @@ from kubesim.addons import ADDONS, Addons, host_path
 from kubesim.addons.dns.manifests import SERVICE_WITHOUT_COREDNS
 from kubesim.api.resources import ENDPOINTS, PODS, SERVICES
 from kubesim.cluster import SimCluster
+from tests.seeding import seeds
 
 WITH_PODS = [addon.name for addon in ADDONS.values() if any(obj["kind"] == "Pod" for obj in addon.objects)]
 
@@ -17,7 +18,8 @@ def nodes_of_pods(cluster: SimCluster) -> set[str]:
 
 
 @pytest.mark.parametrize("addon", WITH_PODS)
-@pytest.mark.parametrize("seed", range(3))
+@pytest.mark.property
+@pytest.mark.parametrize("seed", seeds(3))
 async def test_no_addon_blocks_draining_the_workers(addon: str, seed: int) -> None:
     async with SimCluster(nodes=3, seed=seed) as cluster:
         await Addons(cluster).enable(addon)

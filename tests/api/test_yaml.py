@@ -52,7 +52,7 @@ def test_a_manifest_gives_the_value_or_the_error_that_kubectl_gives(case):
         assert found["value"]["spec"]["value"] == case["value"]
 
 
-@settings(max_examples=500, derandomize=True, deadline=None)
+@settings(max_examples=500, deadline=None)
 @given(st.sampled_from(DOCUMENTS), st.lists(st.tuples(st.integers(0, 50), st.sampled_from(PIECES)), max_size=3))
 def test_a_damaged_document_has_the_same_outcome_with_and_without_libyaml(text, insertions):
     for position, piece in insertions:

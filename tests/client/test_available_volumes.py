@@ -1,6 +1,6 @@
 """The index of Available volumes finds what a scan finds, at a cost that is independent of their number."""
 
-from hypothesis import given, seed, settings
+from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from kubesim.api.resources import PERSISTENT_VOLUMES
@@ -71,7 +71,6 @@ def scan(unclaimed, wanted):
     return sorted(matching, key=lambda each: size(each.object["spec"]["capacity"]))
 
 
-@seed(1)
 @settings(max_examples=50)
 @given(st.lists(volume_events(), min_size=5, max_size=15), SIZES, VARIATIONS, st.booleans())
 def test_the_index_finds_the_same_volumes_in_the_same_order_as_a_scan(events, storage, variation, has_selector):

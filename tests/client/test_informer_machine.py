@@ -8,9 +8,8 @@ from contextlib import suppress
 from typing import Any, ClassVar
 
 import pytest
-from hypothesis import settings
 from hypothesis import strategies as st
-from hypothesis.stateful import RuleBasedStateMachine, rule, run_state_machine_as_test
+from hypothesis.stateful import RuleBasedStateMachine, rule
 
 from kubesim.api.errors import AlreadyExistsError, NotFoundError
 from kubesim.api.resources import CONFIG_MAPS, NAMESPACES
@@ -20,6 +19,7 @@ from kubesim.apiserver import ApiServer
 from kubesim.client import Client, Effect, FaultyTransport, Informers, InProcessTransport, Rule
 from kubesim.etcd import Member
 from kubesim.sim import CAUSES, SimLoop, Simulation
+from tests.seeding import run_state_machine
 
 ADMIN = ClientCertificate("admin", ("system:masters",))
 NAMES = st.sampled_from("abcde")
@@ -185,9 +185,10 @@ def revisions(items: dict[str, Stored]) -> dict[str, tuple[int, str]]:
 
 
 @pytest.mark.slow
+@pytest.mark.property
 @pytest.mark.parametrize(("kind", "examples"), [("fake", 80), ("real", 15)])
 def test_an_informer_always_converges_to_the_store(make_server: Any, kind: str, examples: int) -> None:
     class Machine(InformerMachine):
         backend = staticmethod(RealServer if kind == "real" else lambda: FakeServer(make_server()))
 
-    run_state_machine_as_test(Machine, settings=settings(max_examples=examples, stateful_step_count=30, deadline=None))
+    run_state_machine(Machine, max_examples=examples, stateful_step_count=30)

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import asyncio
 
-from hypothesis import settings
+import pytest
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, invariant, precondition, rule
 
 from kubesim.client import WorkQueue
 from kubesim.sim import CAUSES, SimLoop, Simulation, because
+from tests.seeding import run_state_machine
 
 KEYS = st.sampled_from("abcd")
 MILLISECONDS = st.integers(0, 50)
@@ -107,5 +108,6 @@ class WorkQueueMachine(RuleBasedStateMachine):
         assert len(self.queue) == len(self.waiting)
 
 
-WorkQueueMachine.TestCase.settings = settings(max_examples=60, stateful_step_count=40, deadline=None)
-TestWorkQueue = WorkQueueMachine.TestCase
+@pytest.mark.property
+def test_the_work_queue_behaves_like_its_model() -> None:
+    run_state_machine(WorkQueueMachine, max_examples=60, stateful_step_count=40)

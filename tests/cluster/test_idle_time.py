@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import io
-import os
 import re
 from pathlib import Path
 
@@ -167,7 +166,7 @@ async def inject(cluster, verb, target, seconds):
 
 @pytest.mark.slow
 @pytest.mark.timeout(1800)
-@settings(max_examples=int(os.environ.get("CLUSTER_EXAMPLES", "25")), phases=[Phase.explicit, Phase.generate])
+@settings(max_examples=25, phases=[Phase.explicit, Phase.generate])
 @given(
     seed=st.integers(0, 1000),
     nodes=st.integers(1, 4),

@@ -10,6 +10,7 @@ import pytest
 from kubesim.api.resources import LEASES, NODES, PODS
 from kubesim.cluster import SimCluster
 from kubesim.testing.clusters import checked_cluster
+from tests.seeding import seeds
 
 HOLLOW = pytest.mark.cluster(behavior="hollow")
 GRACE_SECONDS, MONITOR_SECONDS = 50.0, 5.0  # --node-monitor-grace-period, and how often the monitor looks.
@@ -195,7 +196,8 @@ async def test_a_running_kubelet_does_not_register_a_deleted_node_again(cluster:
     assert cluster.get(NODES, "node-2") is not None
 
 
-@pytest.mark.parametrize("seed", range(4))
+@pytest.mark.property
+@pytest.mark.parametrize("seed", seeds(4))
 async def test_an_unreachable_node_is_tainted_although_the_controller_cache_lags(seed: int) -> None:
     """A stale cache that still shows the node as Ready must not count as a recovery."""
     async with checked_cluster(seed=seed) as cluster:

@@ -4,7 +4,7 @@ import asyncio
 from unittest.mock import patch
 
 import pytest
-from hypothesis import given, seed, settings
+from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from kubesim.api.errors import ForbiddenError
@@ -138,7 +138,6 @@ def assert_same_as_without_index(controller_class, objects, steps, settling):
         assert indexed == run(lambda: outcomes(controller_class, objects, steps, keeps_index=False))
 
 
-@seed(1)
 @settings(max_examples=60)
 @given(STATEFUL_SETS, st.text("RRROO", min_size=8, max_size=12), st.lists(STATEFUL_STEPS, min_size=4, max_size=12))
 def test_a_stateful_set_sync_does_the_same_as_one_that_reads_every_pod(owner, states, steps):
@@ -147,7 +146,6 @@ def test_a_stateful_set_sync_does_the_same_as_one_that_reads_every_pod(owner, st
     assert_same_as_without_index(StatefulSetController, objects, steps, (StatefulSetSync, "_is_settled"))
 
 
-@seed(1)
 @settings(max_examples=60)
 @given(
     DAEMON_SETS,
@@ -161,7 +159,6 @@ def test_a_daemon_set_sync_does_the_same_as_one_that_reads_every_node(owner, ord
     assert_same_as_without_index(DaemonSetController, objects, steps, (NodeIndex, "_settle"))
 
 
-@seed(1)
 @given(st.dictionaries(NUMBERS, st.sampled_from("RuO")), NUMBERS, NUMBERS)
 def test_the_index_of_a_stateful_set_answers_as_a_list_of_its_pods_does(states, start, replicas):
     pods = {ordinal: Stored(1, stateful_pod(ordinal, state)) for ordinal, state in states.items()}

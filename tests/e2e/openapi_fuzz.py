@@ -1,7 +1,7 @@
 """Runs Schemathesis as a separate program, with requests generated from the server's /openapi/v3.
 
-`python openapi_fuzz.py KUBECONFIG SECONDS DOCUMENT…` calls every operation of the documents a few times, with valid and
-invalid input, until the time is up. It prints one line of JSON, as http_fuzz.py does.
+`python openapi_fuzz.py KUBECONFIG SEED SECONDS DOCUMENT…` calls every operation of the documents a few times, with
+valid and invalid input, until the time is up. It prints one line of JSON, as http_fuzz.py does.
 """
 
 from __future__ import annotations
@@ -20,7 +20,6 @@ from hypothesis import HealthCheck, Phase, given, seed, settings
 from requests import RequestException, Session
 from schemathesis import GenerationMode
 
-SEED = 7
 EXAMPLES = 2
 SECONDS_MAX = 10
 STREAMS = ("exec", "attach", "portforward", "proxy", "log")
@@ -29,7 +28,8 @@ STREAMS = ("exec", "attach", "portforward", "proxy", "log")
 class Fuzz:
     """Asks one server."""
 
-    def __init__(self, kubeconfig: Path) -> None:
+    def __init__(self, kubeconfig: Path, seed: int) -> None:
+        self.seed = seed
         config = yaml.safe_load(kubeconfig.read_text())
         cluster, user = config["clusters"][0]["cluster"], config["users"][0]["user"]
         self.url: str = cluster["server"]
@@ -47,7 +47,7 @@ class Fuzz:
         """Asks what there is time for, in an order of chance."""
         end = time.monotonic() + seconds
         operations = [operation for document in documents for operation in self._operations(document)]
-        Random(SEED).shuffle(operations)
+        Random(self.seed).shuffle(operations)
         for operation in operations:
             if time.monotonic() > end:
                 return
@@ -62,7 +62,7 @@ class Fuzz:
         return [operation for operation in found if operation.path.rpartition("/")[2] not in STREAMS]
 
     def _ask(self, operation: Any, mode: GenerationMode) -> None:
-        @seed(SEED)
+        @seed(self.seed)
         @settings(
             max_examples=EXAMPLES, database=None, deadline=None, phases=[Phase.generate],
             suppress_health_check=list(HealthCheck),
@@ -91,9 +91,9 @@ class Fuzz:
             self.wrong.append(f"{code}: {case.method} {answer.url[:300]} {str(case.body)[:600]} -> {answer.text[:300]}")
 
 
-def main(kubeconfig: str, seconds: str, *documents: str) -> None:
+def main(kubeconfig: str, seed: str, seconds: str, *documents: str) -> None:
     """Runs, and reports."""
-    fuzz = Fuzz(Path(kubeconfig))
+    fuzz = Fuzz(Path(kubeconfig), int(seed))
     fuzz.all_of(list(documents), float(seconds))
     print(json.dumps({"codes": fuzz.codes, "operations": fuzz.operations, "wrong": fuzz.wrong}))
 

@@ -1,14 +1,12 @@
 """The built-in and the real kubectl give the same output, errors and exit code on the same server.
 
-The cluster's clock is twenty years in the past, so ages do not depend on when a command runs. KUBESIM_SEEDS=20 tries
-more seeds.
+The cluster's clock is twenty years in the past, so ages do not depend on when a command runs.
 """
 
 from __future__ import annotations
 
 import asyncio
 import difflib
-import os
 import re
 import shlex
 import subprocess
@@ -29,6 +27,7 @@ from kubesim.kubectl.terminal import Terminal
 from kubesim.sim.clock import wall_now
 from kubesim.testing.server import Server
 from tests.kubectl.random_objects import KINDS, LEAST, create_random
+from tests.seeding import seeds
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 
@@ -95,7 +94,8 @@ def serving(folder: Path, real: Path, **options: Any) -> Iterator[Both]:
         server.stop()
 
 
-@pytest.mark.parametrize("seed", range(int(os.environ.get("KUBESIM_SEEDS", "1"))))
+@pytest.mark.property
+@pytest.mark.parametrize("seed", seeds(1))
 def test_random_objects_of_every_kind_look_the_same(
     tmp_path: Path, programs_of: Callable[[str], Path], seed: int
 ) -> None:

@@ -28,6 +28,7 @@ from click.testing import CliRunner
 from kubesim.cli.main import kubesim
 from kubesim.sim import run
 from kubesim.testing.clusters import checked_cluster
+from tests.seeding import SEEDED_PROFILE
 
 ROOT = Path(__file__).parents[2]
 PAGES = [
@@ -190,7 +191,8 @@ def test_a_snippet_runs(name: str, code: str, tmp_path: Path) -> None:
         return
     if "@given" in code:  # Only the pytest plugin can run an async test with Hypothesis.
         (tmp_path / "test_snippet.py").write_text(code, encoding="utf-8")
-        done = subprocess.run([sys.executable, "-m", "pytest", "-q"], cwd=tmp_path, capture_output=True, check=False)
+        command = [sys.executable, "-m", "pytest", "-q", SEEDED_PROFILE]
+        done = subprocess.run(command, cwd=tmp_path, capture_output=True, check=False)
         assert done.returncode == 0, done.stdout.decode()
         return
 

@@ -79,7 +79,7 @@ OPERATIONS = st.lists(
 )
 
 
-@settings(max_examples=100, derandomize=True, suppress_health_check=list(HealthCheck))
+@settings(max_examples=100, suppress_health_check=list(HealthCheck))
 @given(operations=OPERATIONS)
 def test_a_real_etcd_and_ours_return_the_same_responses(real_etcd: Any, operations: list[Any]) -> None:
     async def both(sim: Simulation) -> tuple[Any, Any]:

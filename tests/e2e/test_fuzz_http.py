@@ -16,6 +16,7 @@ from typing import Any
 import pytest
 
 from tests.e2e.http_fuzz import Client
+from tests.seeding import seeds
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(240)]
 
@@ -78,22 +79,26 @@ def cluster(tmp_path: Path) -> Iterator[Cluster]:
         cluster.kubesim("delete")
 
 
-def test_random_requests_cause_no_server_error_and_rejected_writes_store_nothing(cluster: Cluster) -> None:
+@pytest.mark.property
+@pytest.mark.parametrize("seed", seeds(1))
+def test_random_requests_cause_no_server_error_and_rejected_writes_store_nothing(cluster: Cluster, seed: int) -> None:
     cluster.run("kubectl", "apply", "-f", str(HERE / "fuzz_objects.yaml"))
     cluster.run("kubectl", "wait", "--for=condition=Established", "crd/widgets.example.com")
     cluster.run("kubectl", "apply", "-f", str(HERE / "fuzz_widget.yaml"))
     cluster.kubesim("pause")
-    found = cluster.program("http_fuzz.py", "1", "1500")
+    found = cluster.program("http_fuzz.py", str(1 + seed), "1500")
     assert found["wrong"] == []
     assert {"200", "201", "400", "404", "409", "415", "422"} <= set(found["codes"])
     assert cluster.failures() == []
 
 
-def test_requests_made_from_our_own_openapi_are_answered(cluster: Cluster) -> None:
+@pytest.mark.property
+@pytest.mark.parametrize("seed", seeds(1))
+def test_requests_made_from_our_own_openapi_are_answered(cluster: Cluster, seed: int) -> None:
     cluster.run("kubectl", "apply", "-f", str(HERE / "fuzz_objects.yaml"))
     cluster.run("kubectl", "wait", "--for=condition=Established", "crd/widgets.example.com")
     cluster.kubesim("pause")
-    found = cluster.program("openapi_fuzz.py", "30", *DOCUMENTS)
+    found = cluster.program("openapi_fuzz.py", str(7 + seed), "30", *DOCUMENTS)
     assert found["wrong"] == []
     assert found["operations"] > 5
     assert cluster.failures() == []

@@ -1,11 +1,7 @@
-"""An acknowledged write survives `kill -9` at any moment, and a full disk.
-
-`KILLS=200 pytest tests/etcd/test_durability.py` sets the number of kills.
-"""
+"""An acknowledged write survives `kill -9` at any moment, and a full disk."""
 
 from __future__ import annotations
 
-import os
 import signal
 import subprocess
 import sys
@@ -18,16 +14,18 @@ import pytest
 from kubesim.etcd import Member
 from kubesim.etcd.storage import Storage
 from kubesim.sim import Simulation
+from tests.seeding import SEED, scaled
 
-KILLS = int(os.environ.get("KILLS", "5"))
+KILLS = scaled(5)
 PROGRAM = Path(__file__).parent / "write_until_killed.py"
 
 
 @pytest.mark.slow
-@pytest.mark.timeout(60 + 10 * KILLS)
+@pytest.mark.property
+@pytest.mark.timeout(110)
 @pytest.mark.parametrize("fills_up", [False, True])
 async def test_no_acknowledged_write_is_lost(sim: Simulation, tmp_path: Path, fills_up: bool) -> None:
-    random, acknowledged, was_full = Random(7), dict[str, tuple[int, int]](), 0
+    random, acknowledged, was_full = Random(7 + SEED), dict[str, tuple[int, int]](), 0
     for number in range(KILLS):
         limit = [str(random.randrange(100_000, 400_000))] if fills_up else []
         lines = written_until_killed(tmp_path, number, limit, random.uniform(0.0, 0.3))

@@ -8,7 +8,8 @@ from itertools import product
 from typing import Any
 
 import msgspec
-from hypothesis import HealthCheck, Phase, settings
+import pytest
+from hypothesis import HealthCheck, Phase
 from hypothesis import strategies as st
 from hypothesis.stateful import Bundle, RuleBasedStateMachine, consumes, rule
 
@@ -42,6 +43,7 @@ from kubesim.etcd import (
 from kubesim.etcd import watch as watch_module
 from kubesim.sim import Simulation
 from kubesim.sim.loop import SimLoop
+from tests.seeding import run_state_machine
 
 State = dict[bytes, KeyValue]
 EVENTS_MAX = 4  # Instead of 1024, so that readers fall behind.
@@ -391,12 +393,12 @@ class MemberAgainstModel(RuleBasedStateMachine):
         assert self.call(reader.watch.next()).canceled
 
 
-MemberAgainstModel.TestCase.settings = settings(
-    derandomize=True,
-    deadline=None,
-    max_examples=45,
-    stateful_step_count=60,
-    phases=[Phase.generate],  # Add Phase.shrink to find the shortest counterexample; it takes minutes.
-    suppress_health_check=list(HealthCheck),
-)
-TestMemberAgainstModel = MemberAgainstModel.TestCase
+@pytest.mark.property
+def test_a_member_behaves_like_its_model() -> None:
+    run_state_machine(
+        MemberAgainstModel,
+        max_examples=45,
+        stateful_step_count=60,
+        phases=[Phase.generate],  # Add Phase.shrink to find the shortest counterexample; it takes minutes.
+        suppress_health_check=list(HealthCheck),
+    )

@@ -35,7 +35,7 @@ bounds = st.sampled_from([b"a", b"aa", b"b", b"c", b"d"])
 ends = st.one_of(bounds, st.sampled_from([b"", b"\0"]))
 
 
-@settings(derandomize=True, deadline=None, max_examples=200)
+@settings(deadline=None, max_examples=200)
 @given(st.lists(st.tuples(bounds, ends, st.booleans()), max_size=12))
 def test_the_index_finds_the_same_watchers_as_a_linear_search(ranges: list[tuple[bytes, bytes, bool]]) -> None:
     group: WatcherGroup[int] = WatcherGroup()

@@ -213,7 +213,7 @@ def test_what_cannot_be_read_is_reported_and_the_rest_is_graded(
 PARTS = ["..", "", "a", "A", "wrong-port", "solve.sh", "a.yaml", "..zip", "x" * 300, "C:\\", "a_1_234_..", "\n"]
 
 
-@settings(max_examples=60, derandomize=True, deadline=None)
+@settings(max_examples=60, deadline=None)
 @given(st.lists(st.lists(st.sampled_from(PARTS), min_size=1, max_size=4).map("/".join), unique=True, max_size=6))
 def test_no_file_name_in_an_archive_prevents_grading_the_other_students(
     tmp_path_factory: pytest.TempPathFactory, names: list[str]

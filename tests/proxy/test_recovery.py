@@ -66,7 +66,7 @@ async def live_through(commands: list[str], faults: list[FaultAt], mode: str) ->
 
 
 @pytest.mark.slow
-@settings(max_examples=10, derandomize=True, deadline=None, database=None, suppress_health_check=[HealthCheck.too_slow])
+@settings(max_examples=10, deadline=None, suppress_health_check=[HealthCheck.too_slow])
 @given(actions, troubles, st.sampled_from(MODES))
 def test_no_traffic_goes_to_a_dead_pod_after_all_faults_are_repaired(
     commands: list[str], faults: list[FaultAt], mode: str

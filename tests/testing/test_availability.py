@@ -14,9 +14,10 @@ from kubesim.sim import run
 from kubesim.testing import always, checked_cluster, eventually, service_answers, stays_available, survives
 from kubesim.testing.availability import crash, drain, zone_loss
 from kubesim.testing.strategies import FaultAt, disruptions, fault_schedules
+from tests.seeding import seeded
 
 ZONED = [NodeConfig("node-1", zone="a"), NodeConfig("node-2", zone="a"), NodeConfig("node-3", zone="b")]
-few = settings(max_examples=8, derandomize=True, deadline=None, database=None, phases=[Phase.generate])
+few = settings(max_examples=8, deadline=None, phases=[Phase.generate])
 
 
 async def deploy(cluster: SimCluster, replicas: int) -> str:
@@ -82,7 +83,7 @@ def test_generated_node_failures_reveal_a_single_replica(condition: Callable[[Si
         check()
 
 
-def check_generated_disruptions(replicas: int) -> None:
+def disruption_test(replicas: int) -> Callable[..., None]:
     @few
     @given(disruptions(zones=["b"], length_max=2))
     def check(sequence: list) -> None:
@@ -92,17 +93,18 @@ def check_generated_disruptions(replicas: int) -> None:
 
         in_new_cluster(test)
 
-    check()
+    return check
 
 
 def test_generated_disruptions_reveal_a_single_replica() -> None:
     with pytest.raises(AssertionError, match=r"(?s)Service default/web has no endpoint.*change: spec\.replicas"):
-        check_generated_disruptions(1)
+        disruption_test(1)()
 
 
 @pytest.mark.slow
-def test_three_replicas_survive_the_same_disruptions() -> None:
-    check_generated_disruptions(3)
+@pytest.mark.property
+def test_three_replicas_survive_generated_disruptions() -> None:
+    seeded(disruption_test(3))()
 
 
 async def test_a_blocked_drain_fails_with_its_cause(cluster: SimCluster) -> None:

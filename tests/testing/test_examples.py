@@ -7,6 +7,8 @@ from pathlib import Path
 
 import pytest
 
+from tests.seeding import SEEDED_PROFILE
+
 pytest_plugins = ["pytester"]
 
 EXAMPLES = Path(__file__).parents[2] / "examples"
@@ -16,7 +18,7 @@ EXAMPLES = Path(__file__).parents[2] / "examples"
 def test_the_example_of_a_controller_passes(pytester: pytest.Pytester) -> None:
     for name in ("test_my_controller.py", "zone_labeler.py"):
         shutil.copy(EXAMPLES / name, pytester.path)
-    result = pytester.runpytest_subprocess("-p", "no:xdist", "-p", "no:cacheprovider")
+    result = pytester.runpytest_subprocess("-p", "no:xdist", "-p", "no:cacheprovider", SEEDED_PROFILE)
     result.assert_outcomes(passed=3)
 
 

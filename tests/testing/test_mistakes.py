@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import re
 from pathlib import Path
 from typing import Any
@@ -11,14 +10,14 @@ import pytest
 
 from kubesim.cluster import SimCluster
 from kubesim.testing import crd, simulate
+from tests.seeding import SEED, scaled
 from tests.testing import mistakes
 from tests.testing.operators import DEFINITION
 
-pytestmark = pytest.mark.timeout(7200)  # `make nightly` has a thousand runs for each.
+pytestmark = pytest.mark.timeout(600)
 
 SITE = crd(DEFINITION)
 RUNS = 150
-TWINS_RUNS = int(os.environ.get("EXPLORATIONS", "12"))
 STEPS_MAX = 6
 
 SAID = {
@@ -55,7 +54,7 @@ def test_a_bug_is_found_and_reported_in_a_few_steps(operator: Any) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.property
 @pytest.mark.parametrize("operator", mistakes.TWINS.values(), ids=lambda operator: operator.__name__)
 def test_a_fixed_operator_passes(operator: Any) -> None:
-    """`make nightly` explores each operator a thousand times."""
-    simulate(operator=operator, explore="all", runs=TWINS_RUNS, kinds=[SITE])(nothing)()
+    simulate(operator=operator, explore="all", runs=scaled(12), kinds=[SITE], seed=7 + SEED)(nothing)()

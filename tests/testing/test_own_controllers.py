@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Awaitable, Callable
 from pathlib import Path
 
@@ -12,10 +11,9 @@ from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
 from kubesim.testing import simulate
 from kubesim.testing.workloads import made, selected, template
+from tests.seeding import SEED, scaled
 
 Life = Callable[[SimCluster], Awaitable[None]]
-
-RUNS = int(os.environ.get("EXPLORATIONS", "20"))
 
 
 def brief(name: str) -> Object:
@@ -79,12 +77,12 @@ async def what_ends(cluster: SimCluster) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.timeout(7200)
+@pytest.mark.property
+@pytest.mark.timeout(600)
 @pytest.mark.parametrize("life", [workloads, what_ends], ids=lambda life: life.__name__)
 @pytest.mark.parametrize("operator", ["controller-manager", "scheduler"])
 def test_built_in_controllers_reach_the_same_final_state_under_faults(
     operator: str, life: Life, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """`make nightly` explores many more runs."""
     monkeypatch.chdir(tmp_path)
-    simulate(operator=operator, explore="all", runs=RUNS)(life)()
+    simulate(operator=operator, explore="all", runs=scaled(20), seed=7 + SEED)(life)()

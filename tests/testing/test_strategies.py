@@ -11,7 +11,7 @@ from kubesim.cluster import SimCluster
 from kubesim.sim import run
 from kubesim.testing.strategies import FaultAt, deployments, fault_schedules, nodes, pods
 
-quickly = settings(max_examples=25, derandomize=True, deadline=None, database=None)
+quickly = settings(max_examples=25, deadline=None)
 
 
 async def accepted(resource: Resource, objects: list[Object]) -> None:

@@ -19,11 +19,12 @@ from kubesim.testing import eventually, faults, simulate
 from kubesim.testing.errors import MistakeError
 from kubesim.testing.fault import OTHER_AWAY, Fault
 from kubesim.testing.workloads import made
+from tests.seeding import SEED, scaled
 from tests.testing.operators import DEFINITION, SITES, SiteController, site
 
-pytestmark = pytest.mark.timeout(7200)  # `make nightly` has a thousand runs for each.
+pytestmark = pytest.mark.timeout(600)
 
-RUNS = int(os.environ.get("EXPLORATIONS", "26"))
+RUNS = 26
 
 
 def config_map(name, **data):
@@ -159,11 +160,12 @@ def _elsewhere(tmp_path, monkeypatch):
 
 
 @pytest.mark.slow
+@pytest.mark.property
 @pytest.mark.parametrize(
     "operator", [*ASKED, RetriesAfterMinutes, DrawsAPassword, WithoutFinalizer, Polls, SweepsOrphans, RendersInThreads]
 )
 def test_a_correct_operator_passes_with_the_defaults(operator, capsys):
-    play(operator)
+    play(operator, runs=scaled(RUNS), seed=7 + SEED)
     assert ASKED.get(operator, " runs, ") in capsys.readouterr().out
 
 

@@ -78,7 +78,7 @@ async def live_through(wanted: list[Object], faults: list[FaultAt], seed: int) -
 
 
 @pytest.mark.slow
-@settings(max_examples=25, derandomize=True, deadline=None, database=None, suppress_health_check=[HealthCheck.too_slow])
+@settings(max_examples=25, deadline=None, suppress_health_check=[HealthCheck.too_slow])
 @given(workloads, troubles, st.integers(0, 3), st.one_of(st.none(), st.integers(0, 7)))
 def test_a_cluster_recovers_from_every_fault_schedule(
     wanted: list[Object], faults: list[FaultAt], seed: int, permute_seed: int | None

@@ -79,7 +79,7 @@ async def live_through(wanted: list[Object], faults: list[FaultAt], done: list[D
 
 
 @pytest.mark.slow
-@settings(max_examples=15, derandomize=True, deadline=None, database=None, suppress_health_check=[HealthCheck.too_slow])
+@settings(max_examples=15, deadline=None, suppress_health_check=[HealthCheck.too_slow])
 @given(
     workloads(),
     troubles,

@@ -1,13 +1,9 @@
-"""Mutated objects of every kind, sent with every write verb to every subresource, cause no internal error.
-
-`make nightly` runs more examples by setting MUTATION_EXAMPLES.
-"""
+"""Mutated objects of every kind, sent with every write verb to every subresource, cause no internal error."""
 
 from __future__ import annotations
 
 import asyncio
 import json
-import os
 import re
 from contextlib import suppress
 from functools import partial
@@ -17,7 +13,7 @@ from typing import Any
 
 import pytest
 import yaml
-from hypothesis import given, seed, settings
+from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from kubesim.api import json_codec
@@ -34,7 +30,6 @@ from kubesim.etcd import Member
 from kubesim.sim import Simulation, run
 from tests.apiserver.mutation.mutations import merge_patch, mutate
 
-EXAMPLES = int(os.environ.get("MUTATION_EXAMPLES", "2"))
 REQUESTS = 15
 CORPUS = json.loads(json.dumps(yaml.safe_load(Path(__file__).with_name("objects.yaml").read_text())))  # No aliases.
 ADMIN = ClientCertificate("kubernetes-admin", ("system:masters",))
@@ -158,8 +153,7 @@ def test_the_corpus_has_every_kind_that_accepts_writes() -> None:
 
 
 @pytest.mark.parametrize("obj", CORPUS["objects"], ids=lambda obj: f"{obj['apiVersion']}/{obj['kind']}")
-@seed(os.environ.get("MUTATION_SEED", "1"))
-@settings(max_examples=EXAMPLES, database=None)
+@settings(max_examples=2)
 @given(random=st.randoms(use_true_random=True))
 def test_a_mutated_object_causes_no_internal_error(obj: Object, random: Random) -> None:
     run(partial(exercise, obj, Random(f"{obj['kind']} {random.random()}")))

@@ -1,18 +1,16 @@
 """A Hypothesis state machine over the whole cluster: random commands and faults, then a repair.
 
-The invariants of `kubesim.testing` must hold after every step, and the repaired cluster must converge. By default the
-examples are the same in every run. With CLUSTER_EXAMPLES=N, as in `make nightly`, there are N fresh ones.
+The invariants of `kubesim.testing` must hold after every step, and the repaired cluster must converge.
 """
 
 import asyncio
-import os
 import sys
 from contextlib import suppress
 
 import pytest
-from hypothesis import HealthCheck, Phase, settings
+from hypothesis import HealthCheck, Phase
 from hypothesis import strategies as st
-from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, rule, run_state_machine_as_test
+from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, rule
 
 from kubesim.addons import Addons
 from kubesim.api.errors import ApiError, TransportError
@@ -21,8 +19,8 @@ from kubesim.kubectl import KubectlError
 from kubesim.testing.world import World
 from tests.cluster.state_machine.convergence import violations
 from tests.cluster.state_machine.workloads import NAMES, STORAGE_CLASS, choice, workloads
+from tests.seeding import SEED, run_state_machine
 
-FRESH_EXAMPLES = int(os.environ.get("CLUSTER_EXAMPLES", "0"))
 NODE_NAMES = ("node-1", "node-2", "node-3")
 CACHED = ("controller-manager", "scheduler")
 PROCESSES = (*CACHED, "apiserver", STORAGE_CLASS, "kubelet/node-1", "kubelet/node-2")
@@ -201,12 +199,10 @@ class ClusterMachine(RuleBasedStateMachine):
 
 
 @pytest.mark.slow
+@pytest.mark.property
 def test_a_repaired_cluster_converges():
-    phases = [Phase.generate, Phase.shrink] if FRESH_EXAMPLES else [Phase.generate]  # Shrinking takes minutes.
-    run_state_machine_as_test(
-        ClusterMachine,
-        settings=settings(
-            max_examples=FRESH_EXAMPLES or 25, derandomize=not FRESH_EXAMPLES, phases=phases, stateful_step_count=20,
-            database=None, print_blob=True, report_multiple_bugs=False, suppress_health_check=list(HealthCheck),
-        ),
+    phases = [Phase.generate, Phase.shrink] if SEED else [Phase.generate]  # Shrinking takes minutes.
+    run_state_machine(
+        ClusterMachine, max_examples=25, phases=phases, stateful_step_count=20, report_multiple_bugs=False,
+        suppress_health_check=list(HealthCheck),
     )  # fmt: skip

@@ -7,7 +7,7 @@ from fnmatch import fnmatchcase
 from typing import NamedTuple
 
 import pytest
-from hypothesis import given, seed, settings
+from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from kubesim.containers.environment import ContainerEnvironment
@@ -105,7 +105,6 @@ REGEXES = st.recursive(
 )
 
 
-@seed(1)
 @settings(deadline=None)
 @given(REGEXES, st.text("abc", max_size=6))
 def test_a_search_finds_the_leftmost_longest_match(pattern: str, text: str) -> None:
@@ -116,7 +115,6 @@ def test_a_search_finds_the_leftmost_longest_match(pattern: str, text: str) -> N
     assert (found and (found.start, found.end)) == expected
 
 
-@seed(1)
 @settings(deadline=None)
 @given(st.lists(st.sampled_from([*"ab*?.\\", "[ab]", "[!a]", "[a-b]", "[]a]", "[b-a]"])).map("".join), st.text("ab.]"))
 def test_a_glob_matches_as_fnmatch_does(pattern: str, text: str) -> None:

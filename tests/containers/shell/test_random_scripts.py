@@ -1,12 +1,10 @@
 """Random shell lines as Pod commands and probes: no turn of the event loop exceeds a fixed amount of work.
 
 Work is counted in executed lines of Python, so the test does not rely on the steps that the shell reports.
-`SHELL_EXAMPLES` sets the number of clusters.
 """
 
 from __future__ import annotations
 
-import os
 import shlex
 import sys
 from collections.abc import Iterator
@@ -15,7 +13,7 @@ from types import FrameType
 from typing import Any
 
 import pytest
-from hypothesis import HealthCheck, Phase, example, given, seed, settings
+from hypothesis import HealthCheck, Phase, example, given, settings
 from hypothesis import strategies as st
 
 from kubesim.cluster import SimCluster
@@ -24,7 +22,6 @@ from kubesim.containers.shell import work
 from kubesim.sim import run
 from kubesim.sim.loop import SimLoop
 
-EXAMPLES = int(os.environ.get("SHELL_EXAMPLES", "40"))
 LINES_PER_TURN_MAX = 2_000_000  # A time slice has about 50,000, and a probe runs up to 20 slices in one turn.
 SENTENCE = "the quick brown fox jumps over the lazy dog near the river bank today."
 
@@ -185,11 +182,7 @@ async def run_pod(script: str, patch: pytest.MonkeyPatch, *, is_probe: bool) -> 
 
 
 @pytest.mark.slow
-@seed(36)
-@settings(
-    max_examples=EXAMPLES, deadline=None, database=None, suppress_health_check=list(HealthCheck),
-    phases=(Phase.explicit, Phase.generate),
-)  # fmt: skip
+@settings(max_examples=40, suppress_health_check=list(HealthCheck), phases=(Phase.explicit, Phase.generate))
 @example(script=f"echo {SENTENCE} | grep -E '^([a-z]+ ?)*$'", is_probe=False)
 @example(script="echo a | sed ':x;s/a/aa/;bx'", is_probe=True)
 @example(script="f(){ f | f & }; f; sleep 1000", is_probe=False)

@@ -1,11 +1,6 @@
-"""etcd's guarantees to its clients under member failures.
-
-`ETCD_SCHEDULES=10000 pytest tests/etcd/cluster/test_promises.py` sets the number of schedules.
-"""
+"""etcd's guarantees to its clients under member failures."""
 
 from __future__ import annotations
-
-import os
 
 import pytest
 
@@ -16,16 +11,17 @@ from kubesim.etcd.replica_disk import ReplicaDisk
 from kubesim.sim import Simulation
 from kubesim.sim import run as simulate
 from tests.etcd.cluster.trouble import run
+from tests.seeding import seeds
 
-SCHEDULES = int(os.environ.get("ETCD_SCHEDULES", "100"))
 PLANTED_SCHEDULES_MAX = 400
 
 
 @pytest.mark.slow
-@pytest.mark.timeout(60 + SCHEDULES)
+@pytest.mark.property
+@pytest.mark.timeout(160)
 @pytest.mark.parametrize("members", [3, 5])
 def test_responses_are_linearizable_and_watches_miss_nothing(members: int) -> None:
-    for seed in range(SCHEDULES // 2):
+    for seed in seeds(50):
         try_one(seed, members)
 
 

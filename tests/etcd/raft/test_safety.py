@@ -2,13 +2,11 @@
 
 A schedule is a few hundred events: delayed, duplicated, reordered or lost messages, crashes with a restart from the
 persisted state, slow disks, partitions, elections, membership changes and reads. The checker inspects all members after
-each event. At the end all faults are removed, and the cluster must make progress and quiesce. `RAFT_SCHEDULES=10000
-pytest tests/etcd/raft/test_safety.py` sets the number of schedules.
+each event. At the end all faults are removed, and the cluster must make progress and quiesce.
 """
 
 from __future__ import annotations
 
-import os
 from random import Random
 
 import pytest
@@ -18,13 +16,12 @@ from hypothesis import strategies as st
 from tests.etcd.raft.planted import PLANTED, Plant
 from tests.etcd.raft.schedules import Schedule
 
-SCHEDULES = int(os.environ.get("RAFT_SCHEDULES", "300"))
 EVENTS = 300
 PLANTED_SCHEDULES_MAX = 1000
 
 
-@pytest.mark.timeout(60 + SCHEDULES)
-@settings(max_examples=SCHEDULES)
+@pytest.mark.timeout(360)
+@settings(max_examples=300)
 @given(st.binary(min_size=2 * EVENTS, max_size=2 * EVENTS), st.integers(0, 2**16))
 def test_a_cluster_is_safe_under_any_fault_schedule_and_recovers(events, seed):
     schedule = Schedule(seed=seed)

@@ -1,15 +1,11 @@
-"""Random clusters with random faults: every Pod has a reason, and the trace confirms it.
-
-`KUBESIM_WHY_EXAMPLES=200 pytest --timeout=900 tests/history/why/test_chains.py` tries more examples.
-"""
+"""Random clusters with random faults: every Pod has a reason, and the trace confirms it."""
 
 from __future__ import annotations
 
 import asyncio
-import os
 
 import pytest
-from hypothesis import HealthCheck, given, settings
+from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from kubesim.api.resources import PODS
@@ -22,16 +18,13 @@ from kubesim.sim import run
 from kubesim.testing.strategies import FaultAt, fault_schedules
 from kubesim.testing.workloads import workloads
 
-EXAMPLES = int(os.environ.get("KUBESIM_WHY_EXAMPLES", "20"))
 troubles = st.sampled_from([5.0, 60.0, 400.0]).flatmap(
     lambda seconds: fault_schedules(until_seconds=seconds, processes=("scheduler", "controller-manager", "apiserver"))
 )
 
 
 @pytest.mark.slow
-@settings(
-    max_examples=EXAMPLES, derandomize=True, deadline=None, database=None, suppress_health_check=[HealthCheck.too_slow]
-)
+@settings(max_examples=20)
 @given(workloads(), troubles, st.integers(3, 5), st.integers(0, 5), st.integers(0, 400))
 def test_every_pod_has_a_reason_that_the_trace_confirms(
     wanted: list[Object], faults: list[FaultAt], nodes: int, replicas: int, seconds: int

@@ -145,7 +145,7 @@ async def remove_blocker(cluster, name):
     return True
 
 
-@settings(max_examples=40, derandomize=True)
+@settings(max_examples=40)
 @given(situations(), st.integers(0, 9))
 def test_the_decision_has_changed_when_the_named_time_has_passed(situation, seed):
     async def check():
@@ -161,7 +161,7 @@ def test_the_decision_has_changed_when_the_named_time_has_passed(situation, seed
     run(check)
 
 
-@settings(max_examples=40, derandomize=True)
+@settings(max_examples=40)
 @given(situations(), st.integers(0, 9), st.integers(0, 20))
 def test_the_decision_changes_when_the_named_blockers_are_removed(situation, seed, choice):
     async def check():

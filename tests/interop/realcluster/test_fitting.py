@@ -58,7 +58,7 @@ def test_on_two_nodes_the_worker_fails_and_not_the_control_plane() -> None:
     assert found.steps[1].acts[0].commands == [["minikube", "node", "stop", "minikube-m02", "-p", "minikube"]]
 
 
-@settings(derandomize=True, max_examples=60)
+@settings(max_examples=60)
 @given(st.lists(st.booleans(), max_size=5), st.sets(st.sampled_from(["node-1", "node-2", "node-3"])))
 def test_a_faulted_node_is_never_a_control_plane_node(roles: list[bool], faulted: set[str]) -> None:
     cluster = [node(f"node-{number}", control_plane=role) for number, role in enumerate(roles, 1)]
@@ -96,7 +96,7 @@ def test_a_large_node_is_reserved_and_requests_are_scaled_for_a_small_one() -> N
     assert plan("scale-up-and-down", minikube(1, "8")).adaptations == []
 
 
-@settings(derandomize=True, max_examples=60)
+@settings(max_examples=60)
 @given(st.lists(st.integers(200, 64_000), min_size=1, max_size=4), st.integers(1, 4))
 def test_every_node_has_the_same_scaled_share_or_nothing(free: list[int], count: int) -> None:
     nodes = [RealNode(node(f"n{number}"), amount, 0, 0) for number, amount in enumerate(free)]

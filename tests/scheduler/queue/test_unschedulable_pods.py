@@ -3,7 +3,7 @@
 from unittest.mock import patch
 
 import pytest
-from hypothesis import given, seed, settings
+from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from kubesim.api.stored import Stored
@@ -54,7 +54,6 @@ async def requeued_in_order(pods, events):
     return found
 
 
-@seed(1)
 @settings(max_examples=60)
 @given(st.lists(REJECTED_PODS, min_size=3, max_size=8), st.lists(EVENTS, min_size=1, max_size=5))
 def test_an_event_requeues_the_same_pods_in_the_same_order_as_a_scan(pods, events):
