@@ -204,6 +204,4 @@ def _in_lease(state: State) -> bool:
 
 def _has_unapplied_conf_change(state: State) -> bool:
     """Whether a membership change is committed but not applied, so that the known voters may be out of date."""
-    log = state.log
-    unapplied = log.entries[log.applied - log.offset : log.committed - log.offset]
-    return any(entry.type is EntryType.CONF_CHANGE for entry in unapplied)
+    return any(entry.type is EntryType.CONF_CHANGE for entry in state.log.next_committed_entries())

@@ -4,7 +4,8 @@
     (in the snapshot)│                                     stable is anywhere up to last_index
 
 Committed entries never change. Later entries may be overwritten by a new leader. The driver has persisted the log up to
-`stable`, and applied it to the state machine up to `applied`.
+`stable`, and applied it to the state machine up to `applied`. After a snapshot from the leader, `applied` stays below
+`offset` until the driver has installed that snapshot.
 
 Log Matching (paper, 5.3): if two logs have an entry with the same index and term, they are identical up to that entry.
 So a follower needs to check only the entry just before the new ones.
@@ -35,18 +36,23 @@ class RaftLog:
         self.restore(snapshot)
         self.extend(entries)
         self.stable = self.last_index
+        self.applied = snapshot.index
 
     def restore(self, snapshot: Snapshot) -> None:
         """Resets the log to `snapshot`, which contains only committed entries."""
         self.snapshot = snapshot
         self.entries: list[Entry] = []
-        self.offset = self.last_index = self.stable = self.committed = self.applied = snapshot.index
+        self.offset = self.last_index = self.stable = self.committed = snapshot.index
         self.offset_term = snapshot.term
 
     @property
     def last_term(self) -> int:
         """The term of the last entry."""
         return self.entries[-1].term if self.entries else self.offset_term
+
+    def next_committed_entries(self) -> list[Entry]:
+        """The committed entries that are neither applied nor covered by a snapshot that is still to be installed."""
+        return self.entries[max(self.applied - self.offset, 0) : self.committed - self.offset]
 
     def term(self, index: int) -> int:
         """The term of the entry at `index`, or 0 if it is compacted or does not exist."""

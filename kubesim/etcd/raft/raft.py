@@ -172,7 +172,7 @@ class Raft(State):
             hard_state=None if hard_state is known else hard_state,
             must_sync=bool(entries or snapshot or hard_state.term != known.term or hard_state.vote != known.vote),
             messages_after_append=[message for message in self.messages_after_append if message.to != self.id],
-            committed_entries=log.entries[log.applied - log.offset : log.committed - log.offset],
+            committed_entries=log.next_committed_entries(),
             read_states=self.read_states,
             soft_state=None if soft_state is self._soft_state else soft_state,
         )
@@ -190,6 +190,8 @@ class Raft(State):
         self._ready = None
         assert ready is not None, "there is no Ready to confirm"
         self.log.stable_to(ready.entries)
+        if ready.snapshot is not None:
+            self.log.applied = ready.snapshot.index
         if self.snapshot_to_install is ready.snapshot:
             self.snapshot_to_install = None
         self._apply(ready.committed_entries)
@@ -229,10 +231,10 @@ class Raft(State):
     def _apply(self, entries: Sequence[Entry]) -> None:
         """Advances the applied index over these entries, and applies the membership changes among them."""
         for entry in entries:
-            if entry.index > self.log.applied:
-                self.log.applied = entry.index
-                if entry.type is EntryType.CONF_CHANGE:
-                    apply_conf_change(self, entry)
+            self.log.applied = entry.index
+            # A snapshot that has arrived since the Ready was taken has already set a later membership.
+            if entry.type is EntryType.CONF_CHANGE and entry.index > self.log.offset:
+                apply_conf_change(self, entry)
 
     def _campaign_if_single_voter(self) -> None:
         """Elects a single voter immediately, so that a cluster of one needs no ticks."""

@@ -124,6 +124,22 @@ async def test_a_member_that_missed_much_gets_a_snapshot(sim: Simulation, monkey
     assert late.store.current_kvs()[0].value == b"last"
 
 
+async def test_a_linearizable_read_waits_for_a_snapshot_that_a_slow_disk_delays(sim: Simulation) -> None:
+    etcd = started(sim)
+    await next_turn()
+    await etcd.put(PutRequest(b"a", b"old"))
+    leader, follower = etcd.cluster.replicas["etcd-2"], etcd.cluster.replicas["etcd-0"]
+    sim.faults.slow("etcd/etcd-0", "disk/etcd-0", 1)
+    sim.faults.partition("etcd-0", "etcd-2")
+    await leader.put(PutRequest(b"a", b"new"))
+    leader.snapshot(entries_kept=0)
+    await next_turn()
+    sim.faults.repair("etcd-0", "etcd-2")
+    began = sim.clock.now()
+    found = await follower.range(A)
+    assert (found.kvs[0].value, sim.clock.now() - began) == (b"new", 1)
+
+
 async def test_a_persistent_cluster_survives_a_restart_and_rejects_writes_on_a_full_disk(
     sim: Simulation, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -34,9 +34,8 @@ class Checker:
             assert known == entry, f"State Machine Safety: {known} and {entry} were applied"
             self.committed_in.setdefault(entry.index, raft.term)
         self.commit = max(self.commit, raft.log.committed)
-        upto = max(ready.committed_entries[-1].index if ready.committed_entries else 0, raft.log.applied)
         if ready.snapshot is not None:
-            expected = [self.committed[index].data for index in range(1, upto + 1) if self._is_data(index)]
+            expected = [self.committed[index].data for index in range(1, raft.log.applied + 1) if self._is_data(index)]
             assert state_machine == expected, "State Machine Safety: the snapshot is another history"
         for state in ready.read_states:
             assert isinstance(state.context, int)

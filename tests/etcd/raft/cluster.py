@@ -56,7 +56,7 @@ class Member:
         self.slow = False  # Its disk takes time: a Ready is begun and not finished.
         self.work: Ready | None = None
         self.reads: list[ReadState] = []
-        self.last_applied = 0
+        self.last_applied = 0  # The index that the state machine has really reached.
         self.start()
 
     def start(self) -> None:
@@ -65,7 +65,7 @@ class Member:
         self.work = None
         if not self.cluster.persistent or not self.last_applied:
             self.applied: list[object] = list(disk.snapshot.data or ())
-            self.last_applied = 0
+            self.last_applied = disk.snapshot.index
         self.raft = Raft(self.config, disk.snapshot, disk.entries, disk.hard_state, applied=self.last_applied)
 
     def crash(self) -> None:
@@ -90,13 +90,15 @@ class Member:
         if ready.snapshot is not None:
             assert isinstance(ready.snapshot.data, tuple)
             self.applied = list(ready.snapshot.data)
+            self.last_applied = ready.snapshot.index
         for entry in ready.committed_entries:
+            self.last_applied = entry.index
             if entry.type is EntryType.NORMAL and entry.data is not None:
                 self.applied.append(entry.data)
         self.reads += ready.read_states
         self.work = None
         self.raft.advance()
-        self.last_applied = self.raft.log.applied
+        assert self.raft.log.applied == self.last_applied, "Raft's applied index is not that of the state machine"
         self.cluster.checker.applied(self.raft, ready, self.applied)
 
     def run(self) -> None:

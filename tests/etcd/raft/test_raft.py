@@ -19,6 +19,7 @@ from kubesim.etcd.raft import (
     Entry,
     EntryType,
     HardState,
+    Message,
     MessageType,
     NotVoterError,
     ProposalDroppedError,
@@ -134,6 +135,21 @@ def test_a_lost_snapshot_is_sent_again(cluster):
     cluster.messages.clear()
     cluster.tick(times=12)
     assert cluster.members[3].applied == ["x"]
+
+
+def test_a_snapshot_that_arrives_during_a_ready_is_applied_only_by_the_next_one():
+    entries = [Entry(1, 1, change((ADD, 4)), type=EntryType.CONF_CHANGE)]
+    raft = Raft(Config(1, lambda _: 0), Snapshot(conf_state=ConfState((1, 2, 3))), entries, HardState(1, 0, 1))
+    assert raft.ready().committed_entries == entries
+    snapshot = Snapshot(5, 1, ConfState((1, 2)))
+    raft.step(Message(MessageType.SNAP, 1, 2, 1, snapshot=snapshot))
+    raft.step(Message(MessageType.APP, 1, 2, 1, 5, 1, 7, (Entry(1, 6), Entry(1, 7))))
+    raft.advance()
+    assert (raft.log.applied, raft.conf_state.voters) == (1, (1, 2))
+    ready = raft.ready()
+    assert (ready.snapshot, [entry.index for entry in ready.committed_entries]) == (snapshot, [6, 7])
+    raft.advance()
+    assert raft.log.applied == 7
 
 
 def test_a_restart_applies_only_what_a_persistent_state_machine_lacks():

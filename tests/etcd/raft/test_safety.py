@@ -10,7 +10,7 @@ from __future__ import annotations
 from random import Random
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from tests.etcd.raft.planted import PLANTED, Plant
@@ -18,10 +18,16 @@ from tests.etcd.raft.schedules import Schedule
 
 EVENTS = 300
 PLANTED_SCHEDULES_MAX = 1000
+# Member 3 receives a snapshot while its slow disk writes an earlier Ready, and crashes before it persists the snapshot.
+CRASH_WITH_A_PENDING_SNAPSHOT = {
+    0: 251, 1: 188, 62: 147, 63: 2, 64: 193, 65: 1, 416: 47, 417: 2, 426: 101, 428: 202, 564: 246, 566: 241, 596: 147,
+    597: 2,
+}  # fmt: skip
 
 
 @pytest.mark.timeout(360)
 @settings(max_examples=300)
+@example(events=bytes(CRASH_WITH_A_PENDING_SNAPSHOT.get(index, 0) for index in range(2 * EVENTS)), seed=1)
 @given(st.binary(min_size=2 * EVENTS, max_size=2 * EVENTS), st.integers(0, 2**16))
 def test_a_cluster_is_safe_under_any_fault_schedule_and_recovers(events, seed):
     schedule = Schedule(seed=seed)
