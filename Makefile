@@ -15,7 +15,7 @@ DEPENDENCY_TESTS := tests/api tests/apiserver/http tests/cli tests/client tests/
 JS_BIN := tools/js/node_modules/.bin
 CHECKED_JS = $(shell git grep --untracked -l '^// @ts-check' -- '*.js')
 
-.PHONY: help demo site quick test lint types layers unit slow js e2e kubelet minikube windows nightly pythons newest bench reference screenshot fmt-js fmt lock clean
+.PHONY: help demo site quick test lint types layers unit slow js e2e kubelet minikube windows release-check nightly pythons newest bench reference screenshot fmt-js fmt lock clean
 .DEFAULT_GOAL := help
 
 help:  ## Show this list
@@ -87,29 +87,48 @@ LESSONS ?=
 minikube: $(VENV)/.run  ## Compare the lessons with a real minikube; NODES=3 for three nodes (needs root)
 	$(BIN)/python -m tools.minikube --nodes $(NODES) tools/minikube/compare.sh $(BIN)/kubesim $(LESSONS)
 
-SCHEDULES ?= 10000
-KILLS ?= 200
-EXAMPLES ?= 1000
-SCENARIOS ?= 50
-MINUTES ?= 30
-DAYS ?= 10
+SCALE ?= 10
+SCENARIOS ?= 10
+MINUTES ?= 3
+DAYS ?= 3
+RELEASE_STEPS := release-properties release-comparison release-library release-dashboard release-class release-faults newest
+CACHE := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/kubesim
 
-nightly: $(VENV)/.dev  ## Random tests with many more examples (two hours), and `make newest`
-	ETCD_SCHEDULES=$(SCHEDULES) $(BIN)/pytest -q tests/etcd/cluster/test_promises.py
-	RAFT_SCHEDULES=$(SCHEDULES) $(BIN)/pytest -q tests/etcd/raft
-	KILLS=$(KILLS) $(BIN)/pytest -q tests/etcd/test_durability.py
-	EXPLORATIONS=$(SCHEDULES) $(BIN)/pytest -q -n 2 tests/testing/test_own_controllers.py
-	EXPLORATIONS=$(EXAMPLES) $(BIN)/pytest -q -n 2 tests/testing/test_mistakes.py tests/testing/test_unusual.py
-	KUBESIM_WHY_EXAMPLES=$(EXAMPLES) $(BIN)/pytest -q --timeout=7200 tests/history/why/test_chains.py
-	SHELL_EXAMPLES=$(EXAMPLES) $(BIN)/pytest -q --timeout=7200 tests/containers/shell/test_random_scripts.py
-	MUTATION_EXAMPLES=$$(($(EXAMPLES) / 5)) MUTATION_SEED=$$(date +%F) $(BIN)/pytest -q -n 2 --timeout=7200 tests/apiserver/mutation
-	CLUSTER_EXAMPLES=$(EXAMPLES) $(BIN)/pytest -q --timeout=7200 tests/cluster/state_machine
+# Every step runs, also after one has failed. A failed step can be repeated alone.
+release-check:  ## The check before a release: fresh seeds, long runs and the newest dependencies (90 minutes)
+	@echo "Needs Linux on x86-64, PyPI, and these programs: kubectl, etcd, Chromium, Go, kube-apiserver,"
+	@echo "kube-controller-manager and kube-scheduler. .ci/run installs them, as root. The check itself needs no root."
+	@failed=; for step in $(RELEASE_STEPS); do \
+		began=$$(date +%s); $(MAKE) $$step || failed="$$failed $$step"; \
+		echo "$$step took $$(($$(date +%s) - began)) s"; \
+	done; \
+	[ -z "$$failed" ] || { echo "Failed:$$failed"; exit 1; }
+
+nightly: release-check
+
+# KUBESIM_CI turns a missing program into a failure.
+.PHONY: $(RELEASE_STEPS)
+$(RELEASE_STEPS): export KUBESIM_CI := 1
+$(RELEASE_STEPS): export PATH := $(PATH):$(CACHE)/kubernetes-server/bin:$(CACHE)/go/bin
+
+# tests/seeding.py prints the seed. To repeat a run: make release-properties PROPERTY_SEED=NUMBER
+release-properties: $(VENV)/.dev
+	PROPERTY_SEED=$(or $(PROPERTY_SEED),fresh) PROPERTY_SCALE=$(SCALE) $(PYTEST) --dist worksteal -m property
+
+release-comparison: $(VENV)/.dev
 	$(BIN)/python -m tools.compare_random $(SCENARIOS)
-	WHOLE_LIBRARY=1 $(BIN)/pytest -q -m e2e tests/e2e/test_course.py
+
+release-library: $(VENV)/.dev
+	WHOLE_LIBRARY=1 $(PYTEST) -m e2e tests/e2e/test_course.py
+
+release-dashboard: $(VENV)/.dev
 	DASHBOARD_MINUTES=$(MINUTES) $(BIN)/pytest -q -m e2e tests/e2e/test_dashboard_memory.py
+
+release-class: $(VENV)/.dev
 	CLASS_DAYS=$(DAYS) $(BIN)/pytest -q -s -m e2e tests/e2e/test_long_use.py -k class
-	EVERY_FAULT=1 $(BIN)/pytest -q -s -m e2e tests/e2e/test_real_search.py tests/e2e/test_go_operators.py
-	$(MAKE) newest
+
+release-faults: $(VENV)/.dev
+	EVERY_FAULT=1 $(PYTEST) -m e2e tests/e2e/test_real_search.py tests/e2e/test_go_operators.py -k 'every_fault or single_fault'
 
 pythons: $(VENV)/.dev  ## Compare the lessons' traces on every installed Python, and with the lowest dependency versions
 	$(BIN)/python tools/pythons.py

@@ -25,7 +25,7 @@ from tools.first_class import PAGE
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1800)]
 
-# What is left to `make nightly` here takes minutes, and `make test` plays its steps with the built-in kubectl.
+# The whole library takes minutes, so `make release-check` runs it. Other tests run its steps with the built-in kubectl.
 EVERYTHING = bool(os.environ.get("WHOLE_LIBRARY"))
 WITH_REAL_PROGRAMS = [name for name, path in exercises().items() if EVERYTHING or "\n  needs:" in path.read_text()]
 

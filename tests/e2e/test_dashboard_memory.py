@@ -1,4 +1,4 @@
-"""The memory use of a dashboard that stays open. `make nightly` watches it for half an hour."""
+"""The memory use of a dashboard that stays open. `make release-check` watches it for longer."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from benchmarks.dashboard import watched
 from kubesim.sim import run
 
 MINUTES = float(os.environ.get("DASHBOARD_MINUTES", "1"))
-CHANGES_A_SECOND = 10 if MINUTES >= 30 else 300  # In a short time as many: the page begins anew after 4,000.
+CHANGES_A_SECOND = 300 / MINUTES  # The same number of changes in any time: the page resets after 4,000.
 LOOKS = 30
 CHANGES_PER_LOOK = 500  # Each third of the looks must include a reset of the page, however busy the machine is.
 

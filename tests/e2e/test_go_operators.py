@@ -82,7 +82,7 @@ def test_a_bug_is_found_and_the_fixed_operator_passes_the_same_faults(
     simulate(operator=f"{operator} --repaired {name}", runs=runs + 1, **options)(create_and_change)()
 
 
-@pytest.mark.skipif("EVERY_FAULT" not in os.environ, reason="takes minutes; part of `make nightly`")
+@pytest.mark.skipif("EVERY_FAULT" not in os.environ, reason="takes minutes; part of `make release-check`")
 @pytest.mark.parametrize(("name", "finding"), [(name, finding) for name, _, finding in BUGS])
 def test_the_command_finds_each_bug_and_no_single_fault_breaks_the_fixed_operator(
     binaries: Path, name: str, finding: str

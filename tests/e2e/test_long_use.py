@@ -1,4 +1,4 @@
-"""A served cluster in long or unusual use. `make nightly` simulates a class of ten days."""
+"""A served cluster in long or unusual use. `make release-check` simulates a class of whole days."""
 
 from __future__ import annotations
 
@@ -91,7 +91,7 @@ def test_resource_use_does_not_grow_after_the_second_day_of_a_class(user: User, 
     for later in days[2:]:
         assert later.memory_megabytes < 1.2 * second.memory_megabytes, days
         assert later.disk_megabytes < second.disk_megabytes + 1, days
-        if DAYS:  # A busy machine stretches even the processor's seconds, so only the night compares them.
+        if DAYS:  # A busy machine stretches even the processor's seconds, so only the release check compares them.
             assert later.why_seconds < 2 * second.why_seconds + 0.1, days
             assert later.start_seconds < 3 * second.start_seconds, days
     _, traceback, rest = (user.folder / "service.log").read_text().partition("Traceback")

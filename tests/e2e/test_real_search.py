@@ -47,8 +47,8 @@ def test_the_real_controller_manager_passes_the_first_faults(tmp_path: Path) -> 
     assert coverage["families"]["crash_after_each_write"]["tried"] > 0
 
 
-@pytest.mark.skipif("EVERY_FAULT" not in os.environ, reason="takes a quarter of an hour; part of `make nightly`")
-class TestNightly:
+@pytest.mark.skipif("EVERY_FAULT" not in os.environ, reason="takes minutes; part of `make release-check`")
+class TestEveryFault:
     def test_the_real_controller_manager_passes_every_fault_family_with_leader_election(self, tmp_path: Path) -> None:
         """After a crash it waits for its old Lease to expire, and a partitioned leader stops writing."""
         families = search(tmp_path, 40)["families"]
