@@ -88,7 +88,8 @@ def _consumed_value(original: Any, value: Any, node: Node | None) -> Any:
         return value
     items = []
     for item in value:
-        at = None if DIRECTIVE in item else _find(original, node.merge_key, item.get(node.merge_key))
+        is_merged = isinstance(item, dict) and DIRECTIVE not in item
+        at = _find(original, node.merge_key, item.get(node.merge_key)) if is_merged else None
         items.append(item if at is None else consumed_patch(original[at], item, node.item))
     return items
 

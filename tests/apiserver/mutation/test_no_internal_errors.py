@@ -17,7 +17,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from kubesim.api import json_codec
-from kubesim.api.errors import ApiError, NotAcceptableError, NotFoundError
+from kubesim.api.errors import ApiError, InvalidError, NotAcceptableError, NotFoundError
 from kubesim.api.protobuf import MEDIA_TYPE as PROTOBUF
 from kubesim.api.resources import BY_KIND, SERVED, Resource
 from kubesim.api.stored import Object
@@ -157,3 +157,14 @@ def test_the_corpus_has_every_kind_that_accepts_writes() -> None:
 @given(random=st.randoms(use_true_random=True))
 def test_a_mutated_object_causes_no_internal_error(obj: Object, random: Random) -> None:
     run(partial(exercise, obj, Random(f"{obj['kind']} {random.random()}")))
+
+
+@pytest.mark.parametrize("item", [-1, "a", True])
+async def test_a_scalar_that_is_merged_into_an_empty_list_of_objects_is_invalid(sim: Simulation, item: object) -> None:
+    server = ApiServer(sim, Member(sim))
+    await server.start()
+    session = Session(server)
+    nodes = await session.create(named({"apiVersion": "storage.k8s.io/v1", "kind": "CSINode", "spec": {"drivers": []}}))
+    with pytest.raises(InvalidError, match=r"map\[spec:map\[drivers:\["):
+        await session.send(STRATEGIC_MERGE_PATCH, f"{nodes}/it", {"spec": {"drivers": [item]}})
+    await server.stop()
