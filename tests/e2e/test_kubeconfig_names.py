@@ -46,7 +46,7 @@ def view(files: list[Path]) -> dict:
 
 
 @pytest.mark.parametrize("notation", EXISTING)
-@settings(max_examples=3, derandomize=True)
+@settings(max_examples=3)
 @given(names=st.lists(NAMES, min_size=10, max_size=20, unique=True))
 @example(names=WORDS + NUMBERS)
 def test_kubectl_reads_each_profile_name_back(notation: str, names: list[str]) -> None:
