@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
+from kubesim.api.conditions import condition
 from kubesim.api.meta import controller_of
 from kubesim.api.resources import ENDPOINT_SLICES, PODS, REPLICA_SETS, SERVICES
 from kubesim.api.services import HEADLESS_SERVICE, SERVICE_NAME, TERMINAL_PHASES
@@ -16,7 +17,6 @@ from kubesim.apiserver.storage import etcd_prefix
 from kubesim.client.informer import Informer, Selection
 from kubesim.cluster import CONTROL_PLANE, SimCluster
 from kubesim.etcd import Event, EventType, WatchRequest, prefix_end
-from kubesim.history.recording.facts import condition
 from kubesim.proxy.config import SERVICE_PROXY_NAME
 from kubesim.proxy.table import Table
 from kubesim.testing.checks.watching import Violation

@@ -10,6 +10,7 @@ from typing import Protocol
 
 import msgspec
 
+from kubesim.api.conditions import condition
 from kubesim.api.meta import controller_of
 from kubesim.api.quantity import milli
 from kubesim.api.resources import JOBS, NODES, PERSISTENT_VOLUME_CLAIMS, POD_DISRUPTION_BUDGETS, PODS
@@ -20,7 +21,6 @@ from kubesim.api.views import Container, Pod
 from kubesim.api.wire import DELETED, MODIFIED
 from kubesim.cluster import SimCluster
 from kubesim.history.recording import Change
-from kubesim.history.recording.facts import condition
 from kubesim.sim import Origin
 
 SCHEDULER = "scheduler"
