@@ -10,12 +10,18 @@ LOCKED := --no-deps --require-hashes
 COMPILE := $(BIN)/uv --quiet pip compile --upgrade --no-annotate --custom-compile-command "make lock" pyproject.toml
 EVERYWHERE := --universal --generate-hashes --python-version 3.11
 PYTEST := $(BIN)/pytest -q -n 2
+# The tests of a file share sites, runs and served clusters, so they stay on one worker. The longest files start first.
+# Many e2e tests wait for other programs, so there is one more worker than CI has cores.
+PYTEST_BY_FILE := $(BIN)/pytest -q -n 3 --dist loadfile --no-loadscope-reorder --durations 25
 CORE_TESTS := $(addprefix tests/,apiserver etcd scheduler controllers kubelet proxy cluster sim)
 DEPENDENCY_TESTS := tests/api tests/apiserver/http tests/cli tests/client tests/kubectl tests/serve
 JS_BIN := tools/js/node_modules/.bin
 CHECKED_JS = $(shell git grep --untracked -l '^// @ts-check' -- '*.js')
 
-.PHONY: help demo site quick test lint types layers unit slow js e2e kubelet minikube windows release-check nightly pythons newest bench reference screenshot fmt-js fmt lock clean
+# Tests start thousands of commands, each of which would compile kubesim again.
+unexport PYTHONDONTWRITEBYTECODE
+
+.PHONY: help demo site quick test lint types layers unit slow js e2e long kubelet minikube windows release-check nightly pythons newest bench reference screenshot fmt-js fmt lock clean
 .DEFAULT_GOAL := help
 
 help:  ## Show this list
@@ -44,7 +50,8 @@ site: $(VENV)/.run  ## Build the browser version in site/ (needs Node.js)
 quick: lint  ## Lint, and the fast tests of the six components
 	$(PYTEST) --dist worksteal -m 'not slow' $(CORE_TESTS)
 
-test: lint types layers unit  ## Lint, types, import layers, and all tests but the slow and e2e ones
+test: lint layers  ## Lint, types, import layers, and all tests but the slow and e2e ones
+	@$(MAKE) --no-print-directory -j 2 types unit
 
 lint: $(VENV)/.dev
 	$(BIN)/ruff format --check $(SOURCES)
@@ -59,8 +66,8 @@ layers: $(VENV)/.dev
 unit: $(VENV)/.dev
 	$(PYTEST) --dist worksteal -m 'not slow and not e2e'
 
-slow: $(VENV)/.dev  ## Long searches, and runs of the whole library
-	$(PYTEST) --dist worksteal -m 'slow and not e2e' --durations 15
+slow: $(VENV)/.dev  ## The tests that tests/durations.txt lists as slow
+	$(PYTEST_BY_FILE) -m 'slow and not e2e'
 
 $(JS_BIN): tools/js/package-lock.json
 	npm ci --silent --prefix tools/js
@@ -70,9 +77,11 @@ js: $(JS_BIN)  ## Check the format, lint and types of the JavaScript files that 
 	$(JS_BIN)/biome lint --error-on-warnings $(CHECKED_JS)
 	$(JS_BIN)/tsc --allowJs --noEmit --strict --target es2024 --module es2022 --moduleResolution bundler $(CHECKED_JS)
 
-# The tests of one file share a served cluster or a site, so they stay on one worker.
 e2e: $(VENV)/.dev  ## Tests with real programs: kubectl, helm, etcd, browsers
-	$(PYTEST) --dist loadfile -m e2e tests/e2e --durations 25
+	$(PYTEST_BY_FILE) -m e2e tests/e2e
+
+long: $(VENV)/.dev  ## `make slow` and `make e2e` in one run, which keeps all cores busy
+	$(PYTEST_BY_FILE) -m 'slow or e2e'
 
 kubelet: $(VENV)/.dev  ## A real kubelet with containerd joins a served cluster (needs root)
 	tools/own_node.sh $(BIN)/pytest -q tests/e2e/real_node.py

@@ -4,6 +4,9 @@ Takes each CPython from 3.11 on that is in the PATH (`python3.12`) or in pyenv's
 environment, installs the wheel and its dependencies, runs every lesson of the library, and starts a cluster that
 kubectl asks for its nodes. The traces of all must be equal, to the byte. Once more it does so with the lowest versions
 of the direct dependencies that pyproject.toml allows. The versions come from requirements/.
+
+Each environment runs its lessons in one process, with its own hash seed and its own order of lessons. So the traces
+also differ if a run depends on the order of a set, or on an earlier run.
 """
 
 from __future__ import annotations
@@ -23,10 +26,20 @@ from typing import NamedTuple
 ROOT = Path(__file__).parent.parent
 RUN, LOWEST = ROOT / "requirements/run.txt", ROOT / "requirements/lowest.txt"
 OLDEST, NEWEST = (3, 11), (3, 15)
-SECONDS_MAX = 300
+SECONDS_MAX = 900
 PIP = (sys.executable, "-m", "pip", "--disable-pip-version-check", "--quiet")
 VERSION = "import sys; print(sys.implementation.name, *sys.version_info[:3])"
-LESSONS = "from kubesim.lessons.scenario import library; print(*library())"
+RUN_LESSONS = """
+import os, random
+from kubesim.cli.main import kubesim
+from kubesim.lessons.scenario import library
+names = list(library())
+random.Random(os.environ["PYTHONHASHSEED"]).shuffle(names)
+for name in names:
+    code = kubesim.main(["run", name, "--quiet", "--trace", f"{name}.jsonl"], standalone_mode=False)
+    assert not code, f"an expectation of {name} failed"
+"""
+TRACE_BYTES_MIN = 10_000
 
 
 class Trial(NamedTuple):
@@ -51,22 +64,23 @@ def main(arguments: list[str]) -> int:
         return 2
     trials = [Trial(f"Python {dotted(version)}", path, RUN) for version, path in sorted(pythons.items())]
     trials.append(Trial(f"{trials[0].name}, lowest versions", trials[0].python, LOWEST))
-    traces: dict[str, dict[str, str]] = {}
+    reference: tuple[str, dict[str, str]] | None = None  # The first trial that ran, and its traces.
     failed = 0
-    with tempfile.TemporaryDirectory(prefix="kubesim-pythons-") as folder:
+    with tempfile.TemporaryDirectory(prefix="kubesim-pythons-") as folder, ThreadPoolExecutor(os.cpu_count()) as pool:
         wheel = build(Path(folder))
-        for number, trial in enumerate(trials):
-            home = Path(folder) / str(number)
+        results = [
+            pool.submit(attempt, each, wheel, Path(folder, str(seed)), seed) for seed, each in enumerate(trials, 1)
+        ]
+        for trial, result in zip(trials, results, strict=True):
             try:
-                traces[trial.name] = attempt(trial, wheel, home)
-                first, wanted = next(iter(traces.items()))
-                if other := [name for name, found in traces[trial.name].items() if found != wanted[name]]:
-                    raise FailedError(f"its traces of {', '.join(other)} are not those of {first}")
-                print(f"ok      {trial.name}: {len(wanted)} traces", flush=True)
+                traces = result.result()
+                reference = reference or (trial.name, traces)
+                if different := sorted({name for name, _ in traces.items() ^ reference[1].items()}):
+                    raise FailedError(f"its traces of {', '.join(different)} are not those of {reference[0]}")
+                print(f"ok      {trial.name}: {len(traces)} traces", flush=True)
             except FailedError as error:
                 failed += 1
                 print(f"FAILED  {trial.name} ({trial.python}): {error}", flush=True)
-            shutil.rmtree(home, ignore_errors=True)
     print(f"{len(trials) - failed} passed, {failed} failed")
     return 1 if failed else 0
 
@@ -112,23 +126,21 @@ def build(folder: Path) -> Path:
     return wheel
 
 
-def attempt(trial: Trial, wheel: Path, home: Path) -> dict[str, str]:
+def attempt(trial: Trial, wheel: Path, home: Path, hash_seed: int) -> dict[str, str]:
     """Installs, serves a cluster and runs the lessons; the result is the hash of each one's trace."""
     home.mkdir()
     environment = home / "environment"
     run(trial.python, "-m", "venv", "--without-pip", environment, cwd=home)
     python, kubesim = environment / "bin/python", environment / "bin/kubesim"
     for what in (("-r", trial.requirements), (wheel,)):
-        run(*PIP, "--python", python, "install", "--no-deps", *what, cwd=home)
+        run(*PIP, "--python", python, "install", "--no-deps", "--no-compile", *what, cwd=home)
     serve(kubesim, home)
-
-    def trace_of(lesson: str) -> tuple[str, str]:
-        trace = home / f"{lesson}.jsonl"
-        run(kubesim, "run", lesson, "--quiet", "--trace", trace, cwd=home)  # Fails if an expectation does not hold.
-        return lesson, sha256(trace.read_bytes()).hexdigest()
-
-    with ThreadPoolExecutor(os.cpu_count()) as pool:
-        return dict(pool.map(trace_of, run(python, "-c", LESSONS, cwd=home).split()))
+    variables = {**os.environ, "PYTHONHASHSEED": str(hash_seed), "KUBESIM_HOME": str(home / "profiles")}
+    run(python, "-c", RUN_LESSONS, cwd=home, environment=variables)
+    traces = {path.stem: path.read_bytes() for path in home.glob("*.jsonl")}
+    if min(map(len, traces.values()), default=0) < TRACE_BYTES_MIN:
+        raise FailedError("a trace is missing or nearly empty")
+    return {name: sha256(trace).hexdigest() for name, trace in traces.items()}
 
 
 def serve(kubesim: Path, home: Path) -> None:

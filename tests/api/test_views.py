@@ -12,6 +12,7 @@ from kubesim.api.types import is_struct, shown, underlying
 from kubesim.api.views import Deployment, EndpointSlice, Event, Node, Pod, Service, View, deref, read
 from kubesim.api.views.base import wire_name, without_nulls
 from kubesim.api.views.meta import ApiObject
+from tests.rows import assert_for_each
 
 PLAIN = {
     "string": {str}, "meta.v1.Time": {str}, "meta.v1.MicroTime": {str}, "meta.v1.Duration": {str},
@@ -94,9 +95,12 @@ def all_views(base=View):
     return [child for child in children if child is not ApiObject]
 
 
-@pytest.mark.parametrize("view", all_views(), ids=lambda view: view.__name__)
-def test_a_view_matches_the_go_struct_of_the_same_name(view):
+def test_a_view_matches_the_go_struct_of_the_same_name():
     """A misspelled field in a view would silently read as absent."""
+    assert_for_each(all_views(), check_view)
+
+
+def check_view(view):
     group = view.__module__.rpartition(".")[2].partition("_")[0]
     structs = [f"{group}.{version}.{view.__name__}" for version in VERSIONS.get(group, ("v1",))]
     struct = next(filter(is_struct, structs))

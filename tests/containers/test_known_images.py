@@ -12,6 +12,7 @@ from kubesim.containers.known_images import FOLDER, KnownImage, fields_of, known
 from kubesim.containers.listening import READERS
 from kubesim.containers.web_servers import SERVERS
 from kubesim.runtime.well_known_tags import versions_of
+from tests.rows import assert_for_each
 
 FILES = sorted(FOLDER.glob("*.json"))
 PLAYED = {*SERVERS, "agnhost", *READERS}
@@ -30,8 +31,11 @@ def test_no_image_has_two_rows() -> None:
     assert len(keys) == len(set(keys)) == len(table())
 
 
-@pytest.mark.parametrize("key", table())
-def test_every_row_is_valid(key: str) -> None:
+def test_every_row_is_valid():
+    assert_for_each(table(), check_row)
+
+
+def check_row(key: str) -> None:
     found = row(key)
     assert found == msgspec.convert(fields_of(key), KnownImage), "its fields have the right types"
     assert re.fullmatch(r"[a-z0-9][a-z0-9._/-]*(:\w+)?", key), "the end of a repository's path, and perhaps a tag"

@@ -1,8 +1,7 @@
-"""Every built-in rule is well-formed, applied, tested and documented."""
+"""Every built-in rule is well-formed, applied and documented. tests/recorded_rules.py checks that it is tested."""
 
 import re
 from collections import Counter
-from pathlib import Path
 
 import pytest
 
@@ -23,14 +22,6 @@ def test_identifiers_are_unique_and_name_a_topic(rules):
 
 def test_a_rule_that_blocks_says_what_would_change_it(rules):
     assert [rule.id for rule in rules if rule.effect in (Effect.WAITS, Effect.REFUSES) and not rule.remedy] == []
-
-
-def test_a_test_asserts_each_rule(rules):
-    tests = "".join(path.read_text(encoding="utf-8") for path in Path(__file__).parents[1].rglob("*.py"))
-    quoted = set(re.findall(r'"([a-z0-9.-]+)"', tests))
-    questions = Path(__file__).parent / "why" / "questions"
-    quoted.update(re.findall(r"[a-z0-9.-]+", "".join(each.read_text(encoding="utf-8") for each in questions.iterdir())))
-    assert [rule.id for rule in rules if rule.id not in quoted] == []
 
 
 def test_the_source_of_a_rule_includes_the_function_that_applies_it():

@@ -10,6 +10,7 @@ import pytest
 
 from kubesim.api.protobuf.message import MARSHALLERS, SCALARS
 from kubesim.api.types import FOLDER, Field, is_struct, read_package, struct, struct_of, underlying
+from tests.rows import assert_for_each
 from tools.build_descriptions import definitions as published
 
 SCHEMA = "apiextensions.v1.JSONSchemaProps"
@@ -35,8 +36,11 @@ def simple(type_: str) -> str:
     return type_
 
 
-@pytest.mark.parametrize("name", STRUCTS)
-def test_a_struct_has_known_types_unique_fields_and_valid_merge_keys(name: str) -> None:
+def test_a_struct_has_known_types_unique_fields_and_valid_merge_keys():
+    assert_for_each(STRUCTS, check_struct)
+
+
+def check_struct(name: str) -> None:
     fields = struct(name)
     for field in fields:
         type_ = simple(field.type)

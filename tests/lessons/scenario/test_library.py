@@ -1,18 +1,29 @@
-"""The scenario library: every expectation holds for any seed and any order of simultaneous tasks."""
+"""The scenario library: its narration, and that its expectations hold for other seeds and another order of tasks.
+
+The narration of each lesson is pinned in the narration.txt next to it. After changing the behavior or the messages of
+a component, run this file with `-k narration --write-narrations`. The change must explain every difference.
+"""
 
 from __future__ import annotations
 
+import io
 import re
+from difflib import unified_diff
+from pathlib import Path
 from typing import Any
 
 import pytest
+from click.testing import CliRunner
 
+from kubesim.cli.run import run
+from kubesim.cli.timeline import Timeline
 from kubesim.history.recording import ordered_outcome
-from kubesim.lessons.scenario import library, load_library
+from kubesim.lessons.scenario import library, load_library, load_scenario
 from kubesim.lessons.scenario.questions import Question
 
-NAMES = list(library())
-SEEDS = (1, 2, 3)
+README = Path(__file__).parents[3] / "README.md"
+LESSONS = library()
+NAMES = list(LESSONS)
 
 
 def test_the_library_is_read_in_the_order_of_its_numbers() -> None:
@@ -37,13 +48,14 @@ def test_every_question_has_an_answer() -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", NAMES)
-def test_different_seeds_give_different_traces_with_the_same_outcome(played: Any, name: str) -> None:
-    runs = [played(name, seed) for seed in SEEDS]
-    for run in runs:
-        assert run.result.ok, run.failures
-        assert not run.violations
-    assert len({run.trace for run in runs}) == len(SEEDS)
-    stories = [story(run.recording) for run in runs]
+def test_other_seeds_and_another_order_of_tasks_give_the_same_outcome(played: Any, name: str) -> None:
+    """The third run shuffles the tasks that are ready at the same instant, which finds races between them."""
+    runs = [played(name, 1), played(name, 2), played(name, 3, permute_seed=1)]
+    for each in runs:
+        assert each.result.ok, each.failures
+        assert not each.violations
+    assert len({each.trace for each in runs}) == len(runs)
+    stories = [story(each.recording) for each in runs]
     assert stories[0]
     assert stories[1] == stories[0]
     assert stories[2] == stories[0]
@@ -52,20 +64,11 @@ def test_different_seeds_give_different_traces_with_the_same_outcome(played: Any
 @pytest.mark.slow
 @pytest.mark.parametrize("name", NAMES)
 def test_a_lesson_stops_for_two_or_three_questions(played: Any, name: str) -> None:
-    asked = [Question.model_validate(line.ask) for line in played(name, None, 1).lines if line.ask]
+    asked = [Question.model_validate(line.ask) for line in played(name).lines if line.ask]
     assert len(asked) == library()[name].read_text().count("question:") >= 2
     for question in asked:
         assert any(question.reply(given).right for given in (*question.lettered, *question.accept))
         assert question.reply("").text
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("name", NAMES)
-def test_the_order_of_simultaneous_tasks_does_not_matter(played: Any, name: str) -> None:
-    """This finds races between tasks that are ready at the same instant."""
-    run = played(name, None, 1)
-    assert run.result.ok, run.failures
-    assert not run.violations
 
 
 def story(recording: list[dict[str, Any]]) -> set[tuple[int, str, str, str]]:
@@ -73,3 +76,41 @@ def story(recording: list[dict[str, Any]]) -> set[tuple[int, str, str, str]]:
     entries = ordered_outcome(recording).entries
     kinds = ("Deployment", "Node", "Namespace", "Service", "Job", "CronJob", "DaemonSet")
     return {entry.key for entry in entries if entry.kind in kinds and not entry.racy}
+
+
+def narration(name: str, lines: list[Any]) -> str:
+    """What `kubesim run NAME --tell story` writes into a file, except for the last line."""
+    out, scenario = io.StringIO(), load_scenario(LESSONS[name]).scenario
+    timeline = Timeline(out)
+    timeline.title(scenario, scenario.spec.seed)
+    for line in lines:
+        timeline.show_line(line)
+    return out.getvalue()
+
+
+@pytest.mark.parametrize("name", NAMES)
+def test_the_narration_of_a_lesson_matches_the_pinned_text(
+    name: str, played: Any, request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.delenv("COLUMNS", raising=False)
+    path, text = LESSONS[name].parent / "narration.txt", narration(name, played(name).lines)
+    if request.config.getoption("--write-narrations"):
+        path.write_text(text, encoding="utf-8")
+    pinned = path.read_text(encoding="utf-8")
+    difference = unified_diff(pinned.splitlines(), text.splitlines(), "narration.txt", "current", lineterm="")
+    assert text == pinned, "\n".join(["", *difference])
+
+
+def test_the_readme_shows_the_narration_of_the_first_lesson(
+    request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.delenv("COLUMNS", raising=False)
+    text = CliRunner().invoke(run, ["node-failure"]).output
+    text = text[text.index("  1:00.000") : text.index("  1:45.001")]
+    before, shown, after = re.split(
+        r"(?<=```text\n)(  1:00\.000.*?\n)(?=```)", README.read_text(encoding="utf-8"), flags=re.DOTALL
+    )
+    if request.config.getoption("--write-narrations"):
+        README.write_text(before + text + after, encoding="utf-8")
+    else:
+        assert shown == text

@@ -1,0 +1,56 @@
+"""Checks that the test suite makes a component record each built-in rule.
+
+The suite is several runs of pytest, so each process lists its rules in the directory `$RECORDED_RULES`. After the last
+run, `python -m tests.recorded_rules` names the rules that are in no list. .ci/run does both.
+"""
+
+from __future__ import annotations
+
+import os
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+from tempfile import NamedTemporaryFile
+
+import pytest
+
+from kubesim.history.rule_catalog import all_rules
+from kubesim.sim.decision_log import DecisionLog
+
+VARIABLE = "RECORDED_RULES"
+
+
+@pytest.fixture(scope="session", autouse=True)
+def _list_recorded_rules() -> Iterator[None]:
+    directory = os.environ.get(VARIABLE)
+    if directory is None:
+        yield
+        return
+    identifiers = set()
+    record = DecisionLog.record
+
+    def record_and_list(log, by, subject, decision):
+        identifiers.add(decision.rule.id)
+        return record(log, by, subject, decision)
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(DecisionLog, "record", record_and_list)
+        yield
+    Path(directory).mkdir(parents=True, exist_ok=True)
+    with NamedTemporaryFile("w", encoding="utf-8", dir=directory, delete=False) as file:
+        file.write("\n".join(identifiers))
+
+
+def main() -> int:
+    lists = Path(os.environ[VARIABLE]).iterdir()
+    recorded = {identifier for path in lists for identifier in path.read_text(encoding="utf-8").split()}
+    rules = all_rules()
+    missing = [rule for rule in rules if rule.id not in recorded]
+    for rule in missing:
+        print(f"no test records the rule {rule.id} of {rule.module}")
+    print(f"the tests record {len(rules) - len(missing)} of {len(rules)} rules")
+    return 1 if missing else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
