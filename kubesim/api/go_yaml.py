@@ -34,8 +34,8 @@ SCALARS = {
     r"|[-+]?\.(?:inf|Inf|INF)|\.(?:nan|NaN|NAN)",
 }
 OPTION_NUMBERS = {
-    "int": r"[-+]?(?:0x_*[0-9a-fA-F][0-9a-fA-F_]*|0b_*[01][01_]*|0[0-7_]*|[1-9][0-9_]*)",
-    "float": r"(?:[-+]?[0-9][0-9_]*\.[0-9_]*|\.[0-9][0-9_]*)(?:[eE][-+][0-9]+)?",
+    "int": r"[-+]?(?:0x_*[0-9a-fA-F][0-9a-fA-F_]*|0b_*[01][01_]*|0[0-7_]*|[1-9][0-9_]*(?::[0-5]?[0-9])*)",
+    "float": r"(?:[-+]?[0-9][0-9_]*\.[0-9_]*|\.[0-9][0-9_]*)(?:[eE][-+][0-9]+)?|[0-9]+(?::[0-5]?[0-9])+\.[0-9]*",
 }
 OCTAL = re.compile(r"^([-+]?)0(?=[0-7])")
 FLOAT_WITHOUT_EXPONENT_MAX = 1e21  # From this value on, Go's JSON encoder writes an exponent.
@@ -145,9 +145,13 @@ class OptionLoader(Loader):
     yaml_implicit_resolvers = resolvers(SCALARS | {"bool": BOOLEANS} | OPTION_NUMBERS)
     follows_go_syntax = False
 
+    def construct_whole_number(self, node: yaml.ScalarNode) -> float:
+        """Constructs an integer. `1:30` is 90, so that a time can be written as the narration prints it."""
+        return self.construct_yaml_int(node) if ":" in node.value else super().construct_whole_number(node)
+
     def construct_number(self, node: yaml.ScalarNode) -> float:
         """Constructs a number with a fraction."""
-        return float(node.value.replace("_", ""))
+        return self.construct_yaml_float(node)
 
     def construct_untagged(self, node: yaml.Node) -> Any:
         """Constructs a string, a list or a mapping."""
@@ -214,7 +218,7 @@ def problem(words: str, node: yaml.Node) -> yaml.YAMLError:
 for _name, _construct in {
     "null": lambda _, node: None,  # noqa: ARG005
     "bool": lambda _, node: node.value.lower() in TRUE,
-    "int": Loader.construct_whole_number,
+    "int": lambda loader, node: loader.construct_whole_number(node),
     "float": lambda loader, node: loader.construct_number(node),
     "binary": lambda _, node: base64.b64decode(node.value).decode(errors="replace"),
 }.items():

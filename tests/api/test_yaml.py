@@ -94,7 +94,7 @@ def test_a_written_string_is_read_back_by_both_loaders(text):
 @pytest.mark.parametrize(
     ("text", "value"),
     [
-        *[(text, text) for text in ("y", "n", "09", "1e3", "0o7", "1234e56", "12:30", "2001-01-01")],
+        *[(text, text) for text in ("y", "n", "09", "1e3", "0o7", "1234e56", "2001-01-01")],
         ("no", False),
         ("5", 5),
         ("010", 8),
@@ -119,3 +119,8 @@ def test_every_scalar_of_a_text_file_is_a_string():
         "c": "",
         "d": "why?",
     }
+
+
+@pytest.mark.parametrize(("text", "seconds"), [("1:30", 90), ("1:00:05", 3605), ("1:45.5", 105.5)])
+def test_an_option_accepts_a_time_as_the_narration_prints_it(text, seconds):
+    assert go_yaml.load(text, go_yaml.OptionLoader) == seconds
