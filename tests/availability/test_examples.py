@@ -54,7 +54,6 @@ def test_every_example_is_tested_and_listed() -> None:
     assert [name for name in names if f"({name})" not in listing] == []
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", EXPECTED)
 def test_the_mistake_is_found_and_replayed(name: str, tmp_path: Path) -> None:
     kinds, sequence, field, cause = EXPECTED[name]
@@ -71,7 +70,6 @@ def test_the_mistake_is_found_and_replayed(name: str, tmp_path: Path) -> None:
     assert replay.ok
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", EXPECTED)
 def test_the_repaired_twin_passes(name: str, tmp_path: Path) -> None:
     report = search(EXAMPLES / name / "fixed.yaml", tmp_path)

@@ -61,7 +61,6 @@ def test_the_recordings_are_small_and_do_not_identify_their_machine() -> None:
         )
 
 
-@pytest.mark.slow
 @pytest.mark.timeout(600)
 def test_the_documented_results_are_those_of_the_recordings(call: Call) -> None:
     lessons = json.loads(call("compare", "--all-lessons", "--recorded", "--output", "json").out)["lessons"]

@@ -20,7 +20,6 @@ def test_a_scenario_whose_expectations_are_met_exits_with_0(call: Any, files: An
     assert "1 of 1 expectations met (0:10 minutes of virtual time in" in done.out
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("nodes", "numpy", "is_advised"), [(200, None, True), (199, None, False), (200, "there", False)]
 )

@@ -65,7 +65,6 @@ def test_a_finding_is_printed_written_as_junit_and_replayed_with_failing_request
     assert "12 failed" in replay.stdout
 
 
-@pytest.mark.slow
 def test_downtime_within_the_limit_is_no_finding() -> None:
     report = report_of(RECREATE, "--max-downtime=15s")
     assert report["ok"]
@@ -74,7 +73,6 @@ def test_downtime_within_the_limit_is_no_finding() -> None:
     assert not report_of(RECREATE, "--max-downtime=10s")["ok"]
 
 
-@pytest.mark.slow
 def test_single_replicas_share_one_line_and_can_be_allowed() -> None:
     both = f"{SINGLE}---\n{SINGLE.replace('web', 'api')}"
     lines = invoke("test", "app", "-", "--depth=1", stdin=both).stdout.splitlines()
@@ -103,7 +101,6 @@ def test_an_application_that_does_not_start_is_the_finding() -> None:
     assert "Each node has 2 CPUs" in report["assumptions"][0]
 
 
-@pytest.mark.slow
 def test_on_tests_the_workloads_of_a_scenario_and_saves_its_files() -> None:
     Path("mine/manifests").mkdir(parents=True)
     Path("mine/scenario.yaml").write_text(SCENARIO, encoding="utf-8")
@@ -116,7 +113,6 @@ def test_on_tests_the_workloads_of_a_scenario_and_saves_its_files() -> None:
     assert not invoke("run", report["findings"][0]["scenario"]).return_value
 
 
-@pytest.mark.slow
 def test_on_an_imported_cluster_only_the_given_manifests_are_judged() -> None:
     status = {"capacity": {"cpu": "2", "memory": "4Gi", "pods": "110"}}
     nodes = [{"apiVersion": "v1", "kind": "Node", "metadata": {"name": name}, "status": status} for name in "ab"]

@@ -189,7 +189,6 @@ def test_a_child_process_sees_only_the_simulated_cluster(monkeypatch: pytest.Mon
     assert not Path(variables["HOME"]).exists()
 
 
-@pytest.mark.slow
 def test_paced_time_finds_the_same_bug_and_says_that_it_is_paced(capsys: pytest.CaptureFixture[str]) -> None:
     command = script(f'exec {sys.executable} -S mine.py "$@"')
     assert "runs in paced time, because " in executable(command).notice
@@ -219,7 +218,6 @@ def is_alive(pid: str) -> bool:
         return False
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
 @pytest.mark.parametrize("name", ["SIGINT", "SIGTERM", "SIGKILL"])
 def test_no_child_process_outlives_the_command(name: str) -> None:

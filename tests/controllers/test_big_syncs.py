@@ -30,7 +30,6 @@ def status(cluster, resource):
     return cluster.get(resource, "default/web").object["status"]
 
 
-@pytest.mark.slow
 async def test_a_daemon_set_batches_status_updates_for_many_pods() -> None:
     """One sync per Pod would make the work quadratic in the number of nodes."""
     async with SimCluster(PODS, behavior="hollow") as cluster:
@@ -47,7 +46,6 @@ async def test_a_parallel_stateful_set_batches_status_updates_for_many_pods() ->
         assert writes[STATEFUL_SETS] < PODS // 5
 
 
-@pytest.mark.slow
 async def test_a_new_volume_does_not_cause_a_scheduling_attempt_for_every_waiting_pod() -> None:
     """A new volume requeues all of them, but while many Pods back off, an early attempt takes a millisecond."""
     claim = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Mi"}}}
@@ -73,7 +71,6 @@ async def test_a_pdb_batches_status_updates_for_many_pods() -> None:
         assert writes[POD_DISRUPTION_BUDGETS] < PODS * 3 // 4  # The first hundred are counted one by one.
 
 
-@pytest.mark.slow
 async def test_large_endpoints_are_written_at_most_once_per_sync_duration() -> None:
     async with SimCluster(4) as cluster:
         await cluster.kubectl.run("create service clusterip web --tcp=80")

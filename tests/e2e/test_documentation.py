@@ -155,7 +155,6 @@ def simulated() -> list[str]:
     return list(dict.fromkeys(found))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("text", simulated())
 def test_a_command_that_needs_no_cluster_runs(text: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)

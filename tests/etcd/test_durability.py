@@ -20,7 +20,6 @@ KILLS = scaled(5)
 PROGRAM = Path(__file__).parent / "write_until_killed.py"
 
 
-@pytest.mark.slow
 @pytest.mark.property
 @pytest.mark.timeout(110)
 @pytest.mark.parametrize("fills_up", [False, True])

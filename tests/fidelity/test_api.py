@@ -33,7 +33,6 @@ def test_a_sample_of_the_cases_is_identical() -> None:
     assert differing_seeds([range(1, 6001, 15)]) <= KNOWN
 
 
-@pytest.mark.slow
 @pytest.mark.timeout(600)
 def test_all_cases_are_identical_except_the_known_ones() -> None:
     assert differing_seeds([]) <= KNOWN

@@ -36,6 +36,5 @@ def test_a_module_outside_kubesim_has_no_source(module):
     assert sources_of_rules(module) == {}
 
 
-@pytest.mark.slow
 def test_the_reference_page_is_current():
     assert (ROOT / "docs/reference/rules.md").read_text(encoding="utf-8") == page(), "run `make reference`"

@@ -4,8 +4,6 @@ import shutil
 from collections.abc import Callable
 from pathlib import Path
 
-import pytest
-
 from kubesim.labs import load_lab
 from kubesim.labs.checker import check_lab
 from kubesim.labs.workspace import create_workspace
@@ -13,7 +11,6 @@ from kubesim.labs.workspace import create_workspace
 SOLUTIONS = Path(__file__).with_name("solutions")
 
 
-@pytest.mark.slow
 def test_the_finale_uses_the_neighboring_solution_and_lists_the_missing_ones(tmp_path: Path) -> None:
     scheduler = shutil.copytree(SOLUTIONS / "scheduler" / "reference", tmp_path / "scheduler")
     (scheduler / "main.py").write_text((scheduler / "scheduler.py").read_text().replace("my-scheduler", "binpack"))

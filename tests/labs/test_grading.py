@@ -50,7 +50,6 @@ def submissions_in(tmp_path: Path, files: Mapping[str, str], *names: str) -> dic
     }
 
 
-@pytest.mark.slow
 def test_a_runaway_program_fails_only_its_student(call: Call, lab_directory: Path, tmp_path: Path) -> None:
     programs = {
         "exits": f"{UNTIL_SECOND}import posix\nposix._exit(0)",
@@ -74,7 +73,6 @@ def test_a_runaway_program_fails_only_its_student(call: Call, lab_directory: Pat
     assert "exit code 0" in results["tests"][1]["output"]
 
 
-@pytest.mark.slow
 def test_a_loop_that_cannot_be_interrupted_hits_the_cpu_limit(
     call: Call, lab_directory: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -84,7 +82,6 @@ def test_a_loop_that_cannot_be_interrupted_hits_the_cpu_limit(
     assert (code, "exceeded the limit of 3 s of CPU time" in err) == (1, True)
 
 
-@pytest.mark.slow
 def test_an_autograder_gets_the_failure_of_each_stage(call: Call, tmp_path: Path) -> None:
     reference = Path(__file__).with_name("solutions") / "store" / "reference" / "store.py"
     code = reference.read_text().replace("entry.revision > after", "entry.revision >= after")

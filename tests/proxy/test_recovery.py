@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 
-import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
@@ -65,7 +64,6 @@ async def live_through(commands: list[str], faults: list[FaultAt], mode: str) ->
             assert {reply.pod for reply in replies} <= alive
 
 
-@pytest.mark.slow
 @settings(max_examples=10, deadline=None, suppress_health_check=[HealthCheck.too_slow])
 @given(actions, troubles, st.sampled_from(MODES))
 def test_no_traffic_goes_to_a_dead_pod_after_all_faults_are_repaired(

@@ -53,7 +53,6 @@ def test_text_files_are_written_with_an_encoding() -> None:
     assert found == []
 
 
-@pytest.mark.slow
 @pytest.mark.timeout(600)
 def test_every_module_imports_without_the_posix_modules() -> None:
     done = subprocess.run([sys.executable, "-c", IMPORT_EVERYTHING], capture_output=True, text=True, check=False)

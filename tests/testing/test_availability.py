@@ -101,7 +101,6 @@ def test_generated_disruptions_reveal_a_single_replica() -> None:
         disruption_test(1)()
 
 
-@pytest.mark.slow
 @pytest.mark.property
 def test_three_replicas_survive_generated_disruptions() -> None:
     seeded(disruption_test(3))()

@@ -68,7 +68,6 @@ def test_a_definition_is_read_from_a_file(tmp_path: Path) -> None:
         crd(tmp_path / "other.yaml")
 
 
-@pytest.mark.slow
 @given(st.data())
 def test_the_requested_number_of_objects_is_generated_with_unique_names(data: st.DataObject) -> None:
     objects = data.draw(KIND.strategy(min_size=2, max_size=4))

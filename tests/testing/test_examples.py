@@ -14,7 +14,6 @@ pytest_plugins = ["pytester"]
 EXAMPLES = Path(__file__).parents[2] / "examples"
 
 
-@pytest.mark.slow
 def test_the_example_of_a_controller_passes(pytester: pytest.Pytester) -> None:
     for name in ("test_my_controller.py", "zone_labeler.py"):
         shutil.copy(EXAMPLES / name, pytester.path)
@@ -22,7 +21,6 @@ def test_the_example_of_a_controller_passes(pytester: pytest.Pytester) -> None:
     result.assert_outcomes(passed=3)
 
 
-@pytest.mark.slow
 def test_the_example_finds_a_controller_that_ignores_updates(pytester: pytest.Pytester) -> None:
     """A Pod is bound after it is created, so the add event has no node yet."""
     shutil.copy(EXAMPLES / "test_my_controller.py", pytester.path)
@@ -35,7 +33,6 @@ def test_the_example_finds_a_controller_that_ignores_updates(pytester: pytest.Py
     result.stdout.fnmatch_lines(["*NotReachedError: timed out after 1 virtual seconds waiting for the condition"])
 
 
-@pytest.mark.slow
 def test_the_example_of_a_kopf_operator_passes(pytester: pytest.Pytester) -> None:
     for name in ("test_kopf_sites.py", "kopf_sites.py", "sites-crd.yaml"):
         shutil.copy(EXAMPLES / name, pytester.path)
@@ -43,7 +40,6 @@ def test_the_example_of_a_kopf_operator_passes(pytester: pytest.Pytester) -> Non
     result.assert_outcomes(passed=1)
 
 
-@pytest.mark.slow
 def test_the_example_finds_a_kopf_operator_without_a_resume_handler(pytester: pytest.Pytester) -> None:
     """Without `resume`, a status is lost permanently if kopf crashes between its two patches of an object."""
     for name in ("test_kopf_sites.py", "sites-crd.yaml"):

@@ -41,7 +41,6 @@ def test_a_recorded_failure_is_reproduced_even_if_a_search_would_only_ask_about_
     assert NOT_REACHED not in str(failed.value)
 
 
-@pytest.mark.slow
 def test_a_replay_that_misses_the_bug_searches_again(replay: Any) -> None:
     with pytest.raises(AssertionError, match=f"(?s){NOT_REACHED}.*A new search found.*without backoff"):
         replay(STORED / "RetriesAtOnce.json", mistakes.RetriesAtOnce, runs=150)

@@ -119,7 +119,6 @@ def test_every_hypothesis_example_gets_a_new_cluster(pytester: pytest.Pytester) 
     assert "so the fixture prepared cannot depend on it" in printed
 
 
-@pytest.mark.slow
 def test_anyio_tests_and_virtual_time_tests_can_be_mixed(pytester: pytest.Pytester) -> None:
     text = """
         import asyncio
@@ -140,7 +139,6 @@ def test_anyio_tests_and_virtual_time_tests_can_be_mixed(pytester: pytest.Pytest
     assert outcomes(pytester, text)[0] == {"passed": 2}
 
 
-@pytest.mark.slow
 def test_workers_of_xdist_have_clusters(pytester: pytest.Pytester) -> None:
     pytester.makepyfile("async def test_it(cluster):\n    await cluster.run_for(1)\n")
     pytester.runpytest_subprocess("-n", "1", "-p", "no:cacheprovider").assert_outcomes(passed=1)

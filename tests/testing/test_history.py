@@ -87,7 +87,6 @@ STORIES: dict[Any, tuple[Any, Exploration | None, str]] = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("controller", STORIES, ids=lambda controller: controller.__name__)
 def test_simulate_finds_each_known_control_plane_bug(controller: Any) -> None:
     test, exploration, said = STORIES[controller]

@@ -43,7 +43,6 @@ def _elsewhere(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("operator", SAID, ids=lambda operator: operator.__name__)
 def test_a_bug_is_found_and_reported_in_a_few_steps(operator: Any) -> None:
     with pytest.raises(AssertionError) as caught:
@@ -53,7 +52,6 @@ def test_a_bug_is_found_and_reported_in_a_few_steps(operator: Any) -> None:
     assert len(re.findall(r"^  \d+\. ", said, re.MULTILINE)) <= STEPS_MAX, said
 
 
-@pytest.mark.slow
 @pytest.mark.property
 @pytest.mark.parametrize("operator", mistakes.TWINS.values(), ids=lambda operator: operator.__name__)
 def test_a_fixed_operator_passes(operator: Any) -> None:

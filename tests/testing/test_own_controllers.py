@@ -76,7 +76,6 @@ async def what_ends(cluster: SimCluster) -> None:
     await cluster.run_for(30)
 
 
-@pytest.mark.slow
 @pytest.mark.property
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize("life", [workloads, what_ends], ids=lambda life: life.__name__)

@@ -65,7 +65,6 @@ def test_an_operator_catches_up_after_downtime_at_the_same_time_in_every_run() -
     assert run(main) == first
 
 
-@pytest.mark.slow
 def test_kopf_works_whichever_wake_up_is_delayed() -> None:
     async def one_site(cluster: SimCluster) -> None:
         await cluster.apply(SITE.object("blog", text="hello"))
@@ -75,7 +74,6 @@ def test_kopf_works_whichever_wake_up_is_delayed() -> None:
     simulate(operator=operator, explore=faults.each_delay(), runs=40, kinds=[SITE])(one_site)()
 
 
-@pytest.mark.slow
 @pytest.mark.filterwarnings("default")  # Those of the clients.
 @pytest.mark.parametrize("client", CLIENTS.split())
 def test_any_client_reaches_the_apiserver_and_is_affected_by_faults(client, capsys):
@@ -90,7 +88,6 @@ def test_any_client_reaches_the_apiserver_and_is_affected_by_faults(client, caps
     gc.collect()  # A crashed client leaves sockets open; their warnings belong to this test, not to a later one.
 
 
-@pytest.mark.slow
 def test_a_program_that_exits_on_any_error_passes():
     """It is restarted, as a kubelet would restart it."""
 
@@ -162,7 +159,6 @@ def test_a_handler_that_always_raises_fails_the_test():
     simulate(operator=operator(2), kinds=[DEFINITION])(nothing)()
 
 
-@pytest.mark.slow
 def test_kopf_1_45_forgets_an_object_if_the_answer_to_its_finalizer_is_lost():
     """This is a bug in kopf (docs/known-controller-bugs.md). Check whether it is fixed when upgrading kopf."""
     assert kopf.__version__ == "1.45.2"
@@ -180,7 +176,6 @@ def test_kopf_1_45_forgets_an_object_if_the_answer_to_its_finalizer_is_lost():
         )()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("has_bug", [False, True])
 def test_the_search_continues_after_the_known_bug_of_kopf(has_bug, capsys):
     registry = kopf.OperatorRegistry()
@@ -205,7 +200,6 @@ def test_the_search_continues_after_the_known_bug_of_kopf(has_bug, capsys):
         assert "Known bug in kopf 1.45.2, not in your handlers" in capsys.readouterr().out
 
 
-@pytest.mark.slow
 def test_a_verdict_does_not_depend_on_when_python_collects_garbage():
     """A crashed program must leave no task behind, because asyncio reports it when it is collected."""
 

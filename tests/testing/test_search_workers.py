@@ -74,7 +74,7 @@ def searched(operator, workers, explore=None, runs=9, **options):
     return search
 
 
-@pytest.mark.parametrize("workers", [None, pytest.param(3, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("workers", [None, 3])
 def test_a_passing_search_has_the_same_coverage_and_output(workers, capsys):
     alone = searched(SiteController, 1, faults.everything())
     output = capsys.readouterr()
@@ -101,7 +101,6 @@ async def decorated(cluster, replicas):
     await cluster.run_for(10)
 
 
-@pytest.mark.slow
 def test_a_failing_test_has_the_same_report(monkeypatch, started):
     reports = []
     for workers in ("1", "2"):
@@ -118,7 +117,6 @@ async def one_kopf_site(cluster):
     await eventually(lambda c: c.count(KOPF_SITE, characters=5) == 1, within=60)
 
 
-@pytest.mark.slow
 def test_a_kopf_operator_runs_in_a_worker():
     subject = OperatorTest(one_kopf_site, kopf_operator(ROOT / "examples" / "kopf_sites.py"), [KOPF_SITE], OPTIONS)
     search = Search(subject, faults.everything(), 0, 7, workers=None)
@@ -153,21 +151,18 @@ def refusals_after_other_faults(_):
     yield from (faults.Fault("refuse", number) for number in (1, 2, 3))
 
 
-@pytest.mark.slow
 def test_every_run_that_changes_a_variable_happens_in_this_process(started):
     searched(CountsRefusals, None, faults.Exploration(refusals_after_other_faults), runs=7)
     assert len(started) == 1
     assert len(REFUSALS) == 3
 
 
-@pytest.mark.slow
 def test_every_run_that_writes_a_file_happens_in_this_process(started):
     searched(LogsRefusals, None, faults.Exploration(refusals_after_other_faults), runs=7)
     assert len(started) == 1
     assert Path("refusals.log").read_text().split() == [str(os.getpid())] * 3
 
 
-@pytest.mark.slow
 def test_a_worker_does_not_run_a_test_without_its_patches(monkeypatch):
     monkeypatch.setitem(globals(), "RETRIES", False)
     search = searched(RetriesIfConfigured, 2, findings=1)
@@ -244,14 +239,12 @@ class KillsItsWorker(CountsRefusals):
             os.kill(os.getpid(), signal.SIGTERM)
 
 
-@pytest.mark.slow
 def test_the_runs_of_a_dead_worker_are_repeated_in_this_process():
     coverage = searched(KillsItsWorker, 2).coverage("test")
     assert coverage.families == searched(SiteController, 1).coverage("test").families
     assert coverage.questions == ["Fewer workers than requested, because a worker process died"]
 
 
-@pytest.mark.slow
 def test_ctrl_c_ends_the_workers(started):
     def interrupt(_):
         if started:

@@ -26,7 +26,6 @@ async def printed(server: Server, *command: str) -> str:
     return output.decode()
 
 
-@pytest.mark.slow
 def test_a_program_in_a_separate_process_reaches_the_cluster(kubesim_server: Server) -> None:
     assert asyncio.run(printed(kubesim_server, sys.executable, "-c", CLIENT)) == "3\n"
 

@@ -177,7 +177,6 @@ def test_a_correct_operator_passes() -> None:
     simulate(operator=SiteController, explore="all", runs=40, kinds=[SITE])(nothing)()
 
 
-@pytest.mark.slow
 @simulate(
     operator=SiteController,
     explore=faults.crash_after_each_write() | faults.late_events(2) | faults.any_order(),
@@ -192,7 +191,6 @@ async def test_a_test_can_use_generated_objects_and_conditions(
     await eventually(lambda c: c.all_ready(SITE), within=300)
 
 
-@pytest.mark.slow
 def test_a_failure_is_shrunk_and_can_be_replayed(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -270,7 +268,6 @@ class StartsSlowly(SiteController):
         await super().run()
 
 
-@pytest.mark.slow
 def test_an_operator_gets_time_to_restart_after_a_crash() -> None:
     simulate(operator=StartsSlowly, explore=faults.crash_after_each_write(), runs=30, kinds=[SITE])(nothing)()
 

@@ -33,7 +33,6 @@ def runner(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> CliRunner:
     return CliRunner()
 
 
-@pytest.mark.slow
 def test_a_seed_gives_the_same_result_on_every_worker() -> None:
     runs = list(plan(range(1, 4), {"cluster.nodes": ["3", "4"]}))
     work = partial(play, "node-failure")

@@ -159,7 +159,6 @@ def _elsewhere(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
 
 
-@pytest.mark.slow
 @pytest.mark.property
 @pytest.mark.parametrize(
     "operator", [*ASKED, RetriesAfterMinutes, DrawsAPassword, WithoutFinalizer, Polls, SweepsOrphans, RendersInThreads]
@@ -169,7 +168,6 @@ def test_a_correct_operator_passes_with_the_defaults(operator, capsys):
     assert ASKED.get(operator, " runs, ") in capsys.readouterr().out
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("operator", "line", "said"),
     [
@@ -214,7 +212,6 @@ class CountsOnOthers(SiteController):
             await self.client.update_status(SITES, {**site.object, "status": {"phase": "Up" if ready else "Failed"}})
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("operator", "family", "said"),
     [
@@ -227,7 +224,6 @@ def test_an_operator_that_depends_on_the_timing_of_caches_or_components_fails(op
         play(operator, explore=family)
 
 
-@pytest.mark.slow
 def test_the_deadlines_of_a_test_wait_for_other_components(capsys):
     async def quickly(cluster):
         await cluster.apply(site("blog"))
@@ -274,7 +270,6 @@ def test_a_mistake_in_the_test_is_reported_as_a_setup_error(operator, test, said
         play(operator, test)
 
 
-@pytest.mark.slow
 def test_a_passing_run_reports_its_coverage():
     Path("test_site.py").write_text(
         "from kubesim.testing import faults, simulate\n"

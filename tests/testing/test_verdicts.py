@@ -199,7 +199,6 @@ class HasTwoBugs(SiteController):
         await self.client.create(CONFIG_MAPS, {"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata})
 
 
-@pytest.mark.slow
 def test_each_distinct_finding_is_reported_once_with_its_namespace():
     explore = faults.refused_writes().first(1) | faults.away_during_each_step() | faults.crash_after_each_write()
     with pytest.raises(AssertionError) as caught:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 
-import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
@@ -77,7 +76,6 @@ async def live_through(wanted: list[Object], faults: list[FaultAt], seed: int) -
         assert is_as_wanted(cluster)
 
 
-@pytest.mark.slow
 @settings(max_examples=25, deadline=None, suppress_health_check=[HealthCheck.too_slow])
 @given(workloads, troubles, st.integers(0, 3), st.one_of(st.none(), st.integers(0, 7)))
 def test_a_cluster_recovers_from_every_fault_schedule(

@@ -60,7 +60,6 @@ def _comparable(node):
     return node
 
 
-@pytest.mark.slow
 @settings(max_examples=300, deadline=None)
 @given(st.recursive(st.one_of(NAMES, LITERALS), _grown, max_leaves=12))
 def test_any_expression_has_the_tree_that_googles_parser_gives_it(text):

@@ -7,8 +7,6 @@ from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
 
-import pytest
-
 from kubesim.api.resources import API_GROUPS
 from kubesim.apiserver.server import UNKNOWN_METHOD, UNKNOWN_RESOURCE
 
@@ -44,7 +42,6 @@ async def is_routed(http: Any, method: str, template: str) -> bool:
         return is_status and (await response.json())["message"] not in (UNKNOWN_RESOURCE, UNKNOWN_METHOD)
 
 
-@pytest.mark.slow
 def test_every_path_and_verb_of_the_served_versions_is_routed(served: Any) -> None:
     async def test(http: Any) -> None:
         operations = upstream_operations()

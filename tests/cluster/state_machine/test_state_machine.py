@@ -198,7 +198,6 @@ class ClusterMachine(RuleBasedStateMachine):
             self.world.close()
 
 
-@pytest.mark.slow
 @pytest.mark.property
 def test_a_repaired_cluster_converges():
     phases = [Phase.generate, Phase.shrink] if SEED else [Phase.generate]  # Shrinking takes minutes.

@@ -16,7 +16,6 @@ from tests.seeding import seeds
 PLANTED_SCHEDULES_MAX = 400
 
 
-@pytest.mark.slow
 @pytest.mark.property
 @pytest.mark.timeout(160)
 @pytest.mark.parametrize("members", [3, 5])

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 
-import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -23,7 +22,6 @@ troubles = st.sampled_from([5.0, 60.0, 400.0]).flatmap(
 )
 
 
-@pytest.mark.slow
 @settings(max_examples=20)
 @given(workloads(), troubles, st.integers(3, 5), st.integers(0, 5), st.integers(0, 400))
 def test_every_pod_has_a_reason_that_the_trace_confirms(

@@ -75,7 +75,6 @@ def test_equal_clusters_agree_in_every_step():
     assert comparison.case == CASE
 
 
-@pytest.mark.slow
 def test_a_difference_is_shrunk_and_saved_as_a_scenario_that_only_the_other_cluster_passes(tmp_path):
     search = Search(NODES, other_cluster(NO_COLLECTOR), print)
     verdict, comparison = search.compare(CASE)

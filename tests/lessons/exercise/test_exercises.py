@@ -16,7 +16,6 @@ from kubesim.sim import run as run_on_virtual_time
 BY_THEMSELVES = [name for name, path in exercises().items() if "\n  needs:" not in path.read_text()]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", exercises())
 def test_the_initial_state_fails_and_the_solution_passes(name: str) -> None:
     exercise, untouched = load_exercise(find_exercise(name)), list[Result]()
@@ -26,7 +25,6 @@ def test_the_initial_state_fails_and_the_solution_passes(name: str) -> None:
     assert len([mistake for mistake in exercise.spec.mistakes if mistake.misses]) >= 2
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", BY_THEMSELVES)
 def test_alternative_solutions_pass_and_known_mistakes_fail(name: str) -> None:
     exercise = load_exercise(find_exercise(name))

@@ -46,7 +46,6 @@ def test_every_question_has_an_answer() -> None:
         assert numbered.findall(questions) == numbered.findall(answers) != [], name
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", NAMES)
 def test_other_seeds_and_another_order_of_tasks_give_the_same_outcome(played: Any, name: str) -> None:
     """The third run shuffles the tasks that are ready at the same instant, which finds races between them."""
@@ -61,7 +60,6 @@ def test_other_seeds_and_another_order_of_tasks_give_the_same_outcome(played: An
     assert stories[2] == stories[0]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", NAMES)
 def test_a_lesson_stops_for_two_or_three_questions(played: Any, name: str) -> None:
     asked = [Question.model_validate(line.ask) for line in played(name).lines if line.ask]

@@ -90,7 +90,6 @@ def test_a_restart_from_a_snapshot_keeps_lost_and_reached_goals(visit: Visit, mo
     ]
 
 
-@pytest.mark.slow
 def test_a_class_of_downloads_is_graded_by_the_teachers_goals(tmp_path: Path) -> None:
     exercise = edited_exercise(tmp_path, 'to: "http://api"', 'to: "http://api:81"')
     (students := tmp_path / "class").mkdir()

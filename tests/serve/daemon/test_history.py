@@ -20,7 +20,6 @@ from tests.decided import decided
 LIMIT = 2_000_000  # Five minutes with all heartbeats, and some hours without.
 
 
-@pytest.mark.slow
 async def test_history_beyond_the_limit_is_compacted(cluster: SimCluster) -> None:
     cluster.sim.loop.skips_idle_time = False
     began = cluster.etcd.store.revision
