@@ -6,12 +6,16 @@ import json
 import os
 import subprocess
 from base64 import b64decode
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
-from typing import Any
+from typing import Any, Self
 
 import pytest
 
 TABS_MAX = 60
+# Parts of Chromium's own window that it renders as web pages, even when it is headless.
+UNUSED_FEATURES = ("InitialWebUI", "PreloadTopChromeWebUI", "WebUIOmniboxAimPopup", "WebUIOmniboxPopup")
 
 
 class Browser:
@@ -28,11 +32,13 @@ class Browser:
             "--disable-component-update",
             "--disable-quic",
             "--window-size=1280,900",
+            "--no-startup-window",
+            f"--disable-features={','.join(UNUSED_FEATURES)}",
         )
         # It wants them as files 3 and 4.
         command = ("bash", "-c", f'exec "$@" 3<&{commands} 4>&{answers}', "bash", "chromium", *options)
         self._process = subprocess.Popen(
-            (*command, "--disable-sync", f"--user-data-dir={profile}", "--remote-debugging-pipe", "about:blank"),
+            (*command, "--disable-sync", f"--user-data-dir={profile}", "--remote-debugging-pipe"),
             pass_fds=(commands, answers), stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
         )  # fmt: skip
         self.pid = self._process.pid
@@ -40,8 +46,26 @@ class Browser:
         os.close(answers)
         self._count, self._session, self._rest = 0, "", b""
         self.complaints: list[str] = []  # What pages say to the console, and scripts that fail.
-        target = self._call("Target.createTarget", url="about:blank")["targetId"]
+        self._context: dict[str, str] = {}  # Empty for the profile's own tab.
+        self._open_tab()
+
+    @contextmanager
+    def private_window(self) -> Iterator[Self]:
+        """Uses a new window with empty storage, cookies and cache. That is much quicker than another Chromium."""
+        own, self._session = self._session, ""
+        self._context = self._call("Target.createBrowserContext")
+        self._open_tab()
+        try:
+            yield self
+        finally:
+            self._session = ""
+            self._call("Target.disposeBrowserContext", **self._context)
+            self._session, self._context = own, {}
+
+    def _open_tab(self) -> None:
+        target = self._call("Target.createTarget", url="about:blank", **self._context)["targetId"]
         self._session = self._call("Target.attachToTarget", targetId=target, flatten=True)["sessionId"]
+        self.complaints = []
         for domain in ("Runtime", "Log", "Page"):
             self._call(f"{domain}.enable")
 
@@ -135,7 +159,7 @@ class Browser:
 
     def save_to(self, folder: Path) -> None:
         """Where downloads go."""
-        self._call("Browser.setDownloadBehavior", behavior="allow", downloadPath=str(folder))
+        self._call("Browser.setDownloadBehavior", behavior="allow", downloadPath=str(folder), **self._context)
 
     def controls(self) -> list[tuple[str, str]]:
         """Role and name of everything that can have the focus, as a screen reader is told."""

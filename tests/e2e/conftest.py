@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import fcntl
 import importlib.util
 import json
 import os
@@ -9,7 +10,10 @@ import shutil
 import signal
 import subprocess
 import sys
+import warnings
 from collections.abc import Callable, Iterator
+from contextlib import closing, contextmanager
+from functools import cache
 from pathlib import Path
 from typing import NamedTuple, NoReturn
 
@@ -23,10 +27,11 @@ signal.signal(signal.SIGINT, signal.default_int_handler)
 
 TOOLS = Path(__file__).parents[2] / "tools"
 SECONDS_MAX = 60
+GO_RUNTIME = {"GOGC": "400", "GOMAXPROCS": "1"}  # Saves a quarter of the CPU time of a kubectl command.
 PROGRAMS = {
     "test_addons": ("kubectl",),
     "test_as_minikube": ("kubectl",),
-    "test_both_kubectls": (),
+    "test_both_kubectls": ("bash",),
     "test_classroom": ("chromium",),
     "test_comparing": ("kubectl",),
     "test_component": ("kubectl",),
@@ -56,14 +61,16 @@ PROGRAMS = {
     "test_packaging_files": ("kubectl", "bash"),
     "test_shell_and_agents": (),
     "test_neighbours": ("etcd", "etcdctl", "curl", "docker-compose"),
-    "test_picture_lessons": ("chromium",),
+    "test_picture_lessons": ("node", "npm", "chromium"),
     "test_prometheus": ("kubectl", "prometheus", "curl"),
+    "test_pyodide": ("node", "npm"),
     "test_pytest_asyncio": (),
     "test_python_clients": ("kubectl",),
     "test_real_components": ("kubectl", "kube-scheduler", "kube-controller-manager"),
     "test_real_kubelet": ("kubectl",),
     "test_real_search": ("kube-controller-manager",),
     "test_realcluster": ("kubectl",),
+    "test_recorded_runs": ("kubectl",),
     "test_report": ("chromium",),
     "test_view_apiserver": ("chromium",),
     "test_view_etcd": ("chromium",),
@@ -71,6 +78,7 @@ PROGRAMS = {
     "test_view_nodes": ("chromium",),
     "test_course": ("kubectl", "bash"),
     "test_site": ("node", "npm", "chromium", "firefox-esr"),
+    "test_site_preload": ("node", "npm", "chromium"),
     "test_start": ("kubectl",),
     "test_streams": ("kubectl", "curl"),
     "test_transcripts": ("kubectl", "bash"),
@@ -98,7 +106,7 @@ class Served:
         dropped = ("KUBECONFIG", "XDG_STATE_HOME", "KUBESIM_PROFILE")
         self.environment = {key: value for key, value in os.environ.items() if key not in dropped}
         self.environment |= {"HOME": str(home), "KUBESIM_HOME": str(home / "profiles")}
-        self.environment["KUBECONFIG"] = str(home / "kubeconfig")
+        self.environment |= {"KUBECONFIG": str(home / "kubeconfig"), **GO_RUNTIME}
 
     def try_(self, *command: str, stdin: str = "", seconds: float = SECONDS_MAX) -> Done:
         """Runs a program to its end, however that is."""
@@ -129,8 +137,11 @@ class Served:
 def _programs_are_there(request: pytest.FixtureRequest) -> None:
     if request.node.get_closest_marker("e2e") is None:
         return
-    needed = PROGRAMS[request.module.__name__.rpartition(".")[2]]
-    missing = [program for program in needed if shutil.which(program) is None]
+    require(*PROGRAMS[request.module.__name__.rpartition(".")[2]])
+
+
+def require(*programs: str) -> None:
+    missing = [program for program in programs if shutil.which(program) is None]
     if missing:
         without(f"{', '.join(missing)} is not installed; .ci/run shows how")
 
@@ -140,6 +151,20 @@ def without(what: str) -> NoReturn:
     if os.environ.get("KUBESIM_CI"):
         pytest.fail(what)
     pytest.skip(what)
+
+
+def report_retry(reason: str) -> None:
+    """Lists a retry in pytest's summary of warnings, without failing the test."""
+    with warnings.catch_warnings(action="always"):
+        warnings.warn(f"retry: {reason}", stacklevel=2)
+
+
+@contextmanager
+def locked(file: Path) -> Iterator[None]:
+    """Excludes the other pytest workers that lock the same existing file."""
+    with file.open("rb") as handle:
+        fcntl.flock(handle, fcntl.LOCK_EX)
+        yield
 
 
 @pytest.fixture(scope="module")
@@ -163,14 +188,18 @@ def unstarted(tmp_path: Path) -> Iterator[Served]:
         served.kubesim("delete", "--all")
 
 
+@pytest.fixture(scope="session")
+def chromium(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Browser]:
+    require("chromium")
+    with closing(Browser(tmp_path_factory.mktemp("chromium"))) as running:
+        yield running
+
+
 @pytest.fixture
-def browser(tmp_path: Path) -> Iterator[Browser]:
-    """A browser that knows nothing yet."""
-    browser = Browser(tmp_path / "browser")
-    try:
-        yield browser
-    finally:
-        browser.close()
+def browser(chromium: Browser) -> Iterator[Browser]:
+    """A window with empty storage, cookies and cache."""
+    with chromium.private_window():
+        yield chromium
 
 
 @pytest.fixture
@@ -233,10 +262,12 @@ def programs_of() -> Callable[[str], Path]:
     return lambda version: fetched("fetch_kubectl.py", version)
 
 
+@cache
 def fetched(tool: str, *arguments: str) -> Path:
     """The folder that a tool has filled."""
     command = (sys.executable, str(TOOLS / tool), *arguments)
-    done = subprocess.run(command, capture_output=True, text=True, timeout=300)
+    with locked(TOOLS / tool):
+        done = subprocess.run(command, capture_output=True, text=True, timeout=300)
     if done.returncode:
         without(done.stderr.strip())
     return Path(done.stdout.strip())

@@ -10,6 +10,7 @@ import difflib
 import re
 import shlex
 import subprocess
+import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from datetime import timedelta
@@ -27,6 +28,7 @@ from kubesim.kubectl.terminal import Terminal
 from kubesim.sim.clock import wall_now
 from kubesim.testing.server import Server
 from tests.kubectl.random_objects import KINDS, LEAST, create_random
+from tests.kubectl.recorded import by_a_process, text_in
 from tests.seeding import seeds
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
@@ -132,3 +134,10 @@ def test_inspection_connection_and_config_commands_give_the_same_output(
         both.server.run(settle())
         found = "".join(both.difference(line) for line in lines.splitlines() if line)
     assert not found, found
+
+
+def test_the_built_in_kubectl_as_a_process_gives_the_same_output_as_the_real_one(tmp_path: Path) -> None:
+    program = tmp_path / "kubectl"
+    program.write_text(f'#!/bin/sh\nexec {shlex.quote(sys.executable)} -m kubesim.kubectl.process "$@"\n')
+    program.chmod(0o755)
+    assert by_a_process("apply", str(program)) == text_in("apply")

@@ -12,7 +12,7 @@ import pytest
 from benchmarks.dashboard import watched
 from kubesim.sim import run
 
-MINUTES = float(os.environ.get("DASHBOARD_MINUTES", "1"))
+MINUTES = float(os.environ.get("DASHBOARD_MINUTES", "0.5"))
 CHANGES_A_SECOND = 300 / MINUTES  # The same number of changes in any time: the page resets after 4,000.
 LOOKS = 30
 CHANGES_PER_LOOK = 500  # Each third of the looks must include a reset of the page, however busy the machine is.

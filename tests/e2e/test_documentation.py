@@ -92,16 +92,22 @@ def shown(page: str, text: str) -> Iterator[Shown]:
         yield Shown(page, span, False)
 
 
+def docstrings(node: ast.AST) -> Iterator[str]:
+    if isinstance(node, ast.Module | ast.ClassDef | ast.FunctionDef | ast.AsyncFunctionDef):
+        yield ast.get_docstring(node) or ""
+    for child in ast.iter_child_nodes(node):
+        if not isinstance(child, ast.expr):
+            yield from docstrings(child)
+
+
 @cache
 def everything() -> tuple[Shown, ...]:
-    """All lines of all pages and docstrings."""
+    """All lines of all pages, and of the docstrings that can contain a command."""
     texts = [(str(path.relative_to(ROOT)), path.read_text(encoding="utf-8")) for path in PAGES]
     for path in SOURCES:
-        texts += [
-            (str(path.relative_to(ROOT)), ast.get_docstring(node) or "")
-            for node in ast.walk(ast.parse(path.read_text(encoding="utf-8")))
-            if isinstance(node, ast.Module | ast.ClassDef | ast.FunctionDef | ast.AsyncFunctionDef)
-        ]
+        source = path.read_text(encoding="utf-8")
+        if re.search(r"kubesim\s", source):  # Parsing all modules would take seconds.
+            texts += [(str(path.relative_to(ROOT)), text) for text in docstrings(ast.parse(source))]
     return tuple(line for page, text in texts for line in shown(page, text))
 
 
@@ -171,7 +177,8 @@ def snippets() -> Iterator[tuple[str, str]]:
         ):
             yield str(path.relative_to(ROOT)), textwrap.dedent(block[1])
     for path in SOURCES:
-        text = ast.get_docstring(ast.parse(path.read_text(encoding="utf-8"))) or ""
+        first_string = re.search(r'r?""".*?"""', path.read_text(encoding="utf-8"), re.DOTALL)
+        text = inspect.cleandoc(ast.literal_eval(first_string[0])) if first_string else ""
         code = textwrap.dedent("\n".join(line for line in text.splitlines() if not line or line.startswith("    ")))
         if re.search(r"^(async|class) ", code, re.MULTILINE):
             yield ".".join(path.relative_to(ROOT).with_suffix("").parts), code
@@ -234,7 +241,9 @@ def test_the_commands_for_a_served_cluster_work_in_order(served: Any, tmp_path: 
             code, output = served.try_("bash", "-c", f"{place}\n{line}")
             if code not in each.exit_codes:
                 failed.append(f"{page}: {each.line}: {code}: {output}")
-        if any(each.words[:2] in (["start", "--scenario"], ["exercise", "start"]) for each in lines):
+        if all(each.words[:2] == ["exercise", "start"] for each in lines):
+            served.kubesim("delete", "-p", "exercise")  # The page has not used the other cluster.
+        elif any(each.words[:2] in (["start", "--scenario"], ["exercise", "start"]) for each in lines):
             served.kubesim("delete", "--all")
             served.kubesim("start")
             served.kubesim("speed", "30")

@@ -10,6 +10,8 @@ from typing import Any
 
 import pytest
 
+from tests.e2e.conftest import report_retry
+
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 GOLDEN = Path(__file__).parent.parent / "golden" / "timelines"
 ENTRIES = 1858  # Of all recordings: their own number.
@@ -35,5 +37,7 @@ def test_all_replayed_recordings_match_except_the_known_differences() -> None:
     assert played["entriesAgreeing"] >= AGREEING_MIN - 10
     differing = {result["name"]: result for result in played["results"] if not result["agrees"]}
     again = [GOLDEN / f"{name}.jsonl.gz" for name in differing if name not in DIFFERENT]
-    still = [result for result in (play(*again)["results"] if again else []) if not result["agrees"]]
-    assert not still, json.dumps(still, indent=1)
+    if again:
+        report_retry(f"these recordings differ, and are replayed again: {sorted(differing.keys() - DIFFERENT)}")
+        still = [result for result in play(*again)["results"] if not result["agrees"]]
+        assert not still, json.dumps(still, indent=1)

@@ -24,6 +24,7 @@ def clone(tmp_path_factory: pytest.TempPathFactory) -> Path:
 @pytest.mark.timeout(600)
 def test_make_demo_in_a_fresh_clone_shows_a_node_failure(clone: Path) -> None:
     environment = {key: value for key, value in os.environ.items() if key not in ("VIRTUAL_ENV", "PYTHONPATH")}
+    environment["PIP_COMPILE"] = "false"  # The demo imports only a small part of its dependencies.
     done = subprocess.run(
         ["make", "demo", f"PYTHON={sys.executable}"], cwd=clone, env=environment, capture_output=True, text=True
     )

@@ -12,7 +12,6 @@ import json
 import os
 import re
 import shlex
-import sys
 import textwrap
 from collections.abc import AsyncIterator, Callable, Sequence
 from contextlib import asynccontextmanager, suppress
@@ -38,7 +37,8 @@ from kubesim.lessons.scenario.nodes import cluster_of
 from kubesim.serve.daemon.temporary_endpoint import served
 from kubesim.sim import run
 from kubesim_fidelity.kubectl.comparison import AGE
-from tests.kubectl.recorded import by_a_process, masked, text_in
+from tests.e2e.conftest import GO_RUNTIME
+from tests.kubectl.recorded import masked
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
 SHOWN = re.compile(r"^    (?:\$ )?(kubectl (?:.*<<'?EOF'?(?:\n.*)*?\n *EOF|.*))$", re.MULTILINE)
@@ -95,7 +95,8 @@ class Both:
 
     async def by_real(self, words: Sequence[str], stdin: bytes, speed: float = 0) -> tuple[int, bytes, bytes]:
         self.lay_out()
-        config, way = (yaml.safe_load((self.folder / name).read_text()) for name in ("ours", "served"))
+        config = yaml.load((self.folder / "ours").read_text(), yaml.CSafeLoader)
+        way = json.loads((self.folder / "served").read_text())
         if words[0] != "config":
             config["clusters"] = way["clusters"]
             config["users"] = [way["users"][0] if user["name"] == "kubesim" else user for user in config["users"]]
@@ -106,6 +107,7 @@ class Both:
             "KUBECONFIG": "real",
             "EDITOR": "true",
             "TZ": "UTC",
+            **GO_RUNTIME,
         }
         loop, pipes = self.cluster.sim.loop, dict.fromkeys(("stdin", "stdout", "stderr"), asyncio.subprocess.PIPE)
         loop.pace(speed) if speed else loop.pause()
@@ -191,10 +193,3 @@ def test_both_kubectls_give_the_same_output(step: str, tmp_path: Path, certifica
     if first.done_once:
         twin = run(partial(play, step, tmp_path / "twin", certificates, on_twin=True))
         assert "\n".join(first.done_once) == "\n".join(twin.done_once)
-
-
-def test_the_built_in_kubectl_as_a_process_gives_the_same_output_as_the_real_one(tmp_path: Path) -> None:
-    program = tmp_path / "kubectl"
-    program.write_text(f'#!/bin/sh\nexec {shlex.quote(sys.executable)} -m kubesim.kubectl.process "$@"\n')
-    program.chmod(0o755)
-    assert by_a_process("apply", str(program)) == text_in("apply")

@@ -29,7 +29,13 @@ spec:
 """
 
 
-def run_action(runner: Served, given: dict[str, str]) -> Done:
+@pytest.fixture(scope="module")
+def runner_temp(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """Shared as by two steps of one job, so the dependencies are installed once."""
+    return tmp_path_factory.mktemp("runner")
+
+
+def run_action(runner: Served, temp: Path, given: dict[str, str]) -> Done:
     """Runs the action's step with these inputs. GitHub's files for its results are in `runner.home`."""
     action = yaml.safe_load((ROOT / "action.yml").read_text())
     inputs = {name: each["default"] for name, each in action["inputs"].items()}
@@ -37,7 +43,7 @@ def run_action(runner: Served, given: dict[str, str]) -> Done:
     inputs |= {**given, "python": sys.executable}
     (step,) = action["runs"]["steps"]
     paths = {name: runner.home / name for name in ("GITHUB_PATH", "GITHUB_ENV", "GITHUB_OUTPUT", "GITHUB_STEP_SUMMARY")}
-    paths |= {"RUNNER_TEMP": runner.home, "GITHUB_ACTION_PATH": ROOT, "HOME": Path.home()}  # pip's settings.
+    paths |= {"RUNNER_TEMP": temp, "GITHUB_ACTION_PATH": ROOT, "HOME": Path.home()}  # pip's settings.
     runner.environment |= {name: str(path) for name, path in paths.items()}
     runner.environment |= {
         name: inputs[value.split()[1].removeprefix("inputs.")] for name, value in step["env"].items()
@@ -45,13 +51,13 @@ def run_action(runner: Served, given: dict[str, str]) -> Done:
     return runner.try_("bash", "-eo", "pipefail", "-c", step["run"], seconds=700)
 
 
-def test_the_action_tests_an_application(unstarted: Served) -> None:
+def test_the_action_tests_an_application(unstarted: Served, runner_temp: Path) -> None:
     """A finding fails the step, and is in the summary and the outputs."""
     steps = yaml.safe_load((ROOT / "packaging/github/test-app.yml").read_text())["jobs"]["test"]["steps"]
     given = next(step["with"] for step in steps if step.get("id") == "kubesim")
     manifest = unstarted.home / "my app.yaml"
     manifest.write_text(SINGLE_REPLICA)
-    done = run_action(unstarted, {**given, "manifests": f"{manifest}\n\n"})
+    done = run_action(unstarted, runner_temp, {**given, "manifests": f"{manifest}\n\n"})
     assert done.code == 1, done.output
     assert "1 finding" in (unstarted.home / "GITHUB_STEP_SUMMARY").read_text()
     outputs = dict(line.split("=", 1) for line in (unstarted.home / "GITHUB_OUTPUT").read_text().splitlines())
@@ -60,9 +66,9 @@ def test_the_action_tests_an_application(unstarted: Served) -> None:
     assert "kubeconfig" not in outputs
 
 
-def test_the_example_of_the_action_passes(unstarted: Served) -> None:
+def test_the_example_of_the_action_passes(unstarted: Served, runner_temp: Path) -> None:
     uses, later = yaml.safe_load((ROOT / "packaging/github/example.yml").read_text())["jobs"]["test"]["steps"]
-    done = run_action(unstarted, uses["with"])
+    done = run_action(unstarted, runner_temp, uses["with"])
     assert done.code == 0, done.output
     environment = unstarted.environment
     environment |= dict(line.split("=", 1) for line in (unstarted.home / "GITHUB_ENV").read_text().splitlines())

@@ -1,45 +1,53 @@
-"""The picture of every lesson, at every narration line, in one browser."""
+"""The picture of every lesson, at every narration line, in one window."""
 
 from __future__ import annotations
 
 import gzip
+import json
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
-from kubesim.history.web import data_of, live_page
+from kubesim.history.web import live_page
 from kubesim.history.web.report import bundle_modules, bundle_styles, file_of
 from kubesim.lessons.scenario.library import library
 from tests.e2e.browser import Browser
-from tests.e2e.picture_pages import open_picture, record_lesson
+from tests.e2e.built_site import artifacts
+from tests.e2e.picture_pages import open_picture
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(180)]
+pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]  # The first test may have to build the site.
 
 FIRST_PICTURE_BYTES_MAX = 150_000
 
 
 @pytest.fixture(scope="module")
-def shared_browser(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Browser]:
-    browser = Browser(tmp_path_factory.mktemp("browser"))
-    browser.resize(1366, 768)
-    try:
-        yield browser
-    finally:
-        browser.close()
+def window(chromium: Browser) -> Iterator[Browser]:
+    with chromium.private_window():
+        chromium.resize(1366, 768)
+        yield chromium
+
+
+@pytest.fixture(scope="module")
+def script_and_style_bytes() -> int:
+    return gzipped_bytes(bundle_modules("main.js")) + gzipped_bytes(bundle_styles())
+
+
+def gzipped_bytes(text: str) -> int:
+    return len(gzip.compress(text.encode()))
 
 
 @pytest.mark.parametrize("name", library())
 def test_actors_counters_and_arrows_are_right_and_the_page_is_small(
-    shared_browser: Browser, name: str, tmp_path: Path
+    window: Browser, script_and_style_bytes: int, name: str, tmp_path: Path
 ) -> None:
-    data = data_of(record_lesson(name))
-    downloads = (live_page(name, module="film.js", data=data), bundle_modules("main.js"), bundle_styles())
-    assert sum(len(gzip.compress(each.encode())) for each in downloads) < FIRST_PICTURE_BYTES_MAX
+    data = json.loads(artifacts().player_data[name])
+    page_bytes = gzipped_bytes(live_page(name, module="film.js", data=data))
+    assert page_bytes + script_and_style_bytes < FIRST_PICTURE_BYTES_MAX
     page = tmp_path / "lesson.html"
     page.write_text(file_of("index.html", "main.js", data, title=name), encoding="utf-8")
-    shared_browser.complaints.clear()
-    open_picture(shared_browser, page, "open=controller-manager")
+    window.complaints.clear()
+    open_picture(window, page, "open=controller-manager")
     problems = "checks.checkEveryLine(checks.wrongCounters, checks.misplacedActors, checks.badArrows)"
-    assert shared_browser.run(problems) == []
-    assert shared_browser.complaints == []
+    assert window.run(problems) == []
+    assert window.complaints == []

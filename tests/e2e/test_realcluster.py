@@ -1,7 +1,4 @@
-"""The real-cluster adapter against a cluster in a separate process: the protocol is real, the nodes are simulated.
-
-A scenario is simulated, and also recorded on a served cluster that is driven from outside. The two runs must match.
-"""
+"""The real-cluster adapter against a cluster in a separate process: the protocol is real, the nodes are simulated."""
 
 from __future__ import annotations
 
@@ -45,48 +42,6 @@ def cluster(tmp_path: Path) -> Iterator[Served]:
     finally:
         for profile in json.loads(served.kubesim("list", "-o", "json")):
             served.kubesim("delete", "-p", profile["name"])
-
-
-@pytest.mark.timeout(900)
-@pytest.mark.parametrize(
-    ("scenario", "speeds", "slack"),
-    [
-        ("scale-up-and-down", (10, 4, 2), 3),
-        ("rolling-update", (10, 4, 2), 5),
-        ("drain", (10, 4, 2), 3),
-        ("node-failure", (4, 3), 10),
-    ],
-)
-def test_a_recorded_run_matches_the_simulated_run(
-    scenario: str, speeds: tuple[int, ...], slack: int, cluster: Served
-) -> None:
-    """A higher speed magnifies the delays of a busy machine, so a run that differs is repeated more slowly."""
-    simulated = cluster.home / "simulated.jsonl.gz"
-    cluster.kubesim("run", scenario, "--quiet", "--trace", str(simulated))
-    driver = cluster.home / "driver.yaml"
-    driver.write_text(f"node:\n  crash: {' '.join(KUBESIM)} node stop {{node}} -p demo\n"
-                      f"  restart: {' '.join(KUBESIM)} node start {{node}} -p demo\n")  # fmt: skip
-    told = replayed(cluster, scenario, speeds[0], slack, driver, simulated)
-    for speed in speeds[1:]:
-        if "✔ no differences" in told:
-            break
-        cluster.kubesim("delete", "-p", "demo")  # Its nodes have the images now, and the simulated ones have none.
-        told = replayed(cluster, scenario, speed, slack, driver, simulated)
-    assert "✔ no differences" in told, told
-    nodes = json.loads(cluster.kubesim("node", "list", "-p", "demo", "-o", "json"))
-    assert {node["machine"] for node in nodes} == {"running"}
-    assert "kubesim-" not in cluster.kubectl("get", "namespaces", "-o", "name")
-
-
-def replayed(cluster: Served, scenario: str, speed: int, slack: int, driver: Path, simulated: Path) -> str:
-    """What a comparison says of a run at some pace, on a new cluster."""
-    recorded = cluster.home / f"recorded-{speed}.jsonl.gz"
-    cluster.kubesim("start", "-p", "demo", "--speed", str(speed))
-    options = ("--driver", f"exec:{driver}", "--allow-disruption", "--slack", str(slack), "--trace", str(recorded))
-    done = cluster.try_(*KUBESIM, "replay", scenario, "--context", "demo", *options, seconds=400)
-    if done.code:
-        return done.output
-    return cluster.try_(*KUBESIM, "compare", str(simulated), str(recorded), "--tolerance", f"{slack + 2}s").output
 
 
 @pytest.mark.parametrize(

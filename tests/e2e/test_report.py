@@ -16,10 +16,15 @@ def kubesim(*arguments: str) -> None:
     subprocess.run([sys.executable, "-m", "kubesim.cli.main", *arguments], capture_output=True, timeout=60, check=True)
 
 
-def test_the_page_shows_a_node_failure(browser: Any, tmp_path: Path) -> None:
-    page = tmp_path / "run.html"
+@pytest.fixture(scope="module")
+def report_url(tmp_path_factory: pytest.TempPathFactory) -> str:
+    page = tmp_path_factory.mktemp("report") / "run.html"
     kubesim("run", "node-failure", "--report", str(page))
-    browser.open(page.as_uri())
+    return page.as_uri()
+
+
+def test_the_page_shows_a_node_failure(browser: Any, report_url: str) -> None:
+    browser.open(report_url)
     browser.until("document.title.startsWith('Node failure') && document.querySelectorAll('.node').length === 3")
     browser.until("document.querySelectorAll('.lanes .bar').length > 6")
     text = browser.text()
@@ -45,13 +50,6 @@ def test_two_runs_are_drawn_on_one_scale(browser: Any, tmp_path: Path) -> None:
     assert places[0] == places[1]
     assert "The two runs match." in browser.text()
     assert browser.complaints == []
-
-
-@pytest.fixture(scope="module")
-def report_url(tmp_path_factory: pytest.TempPathFactory) -> str:
-    page = tmp_path_factory.mktemp("report") / "run.html"
-    kubesim("run", "node-failure", "--report", str(page))
-    return page.as_uri()
 
 
 def test_playback_pauses_at_a_question(browser: Any, report_url: str) -> None:

@@ -1,31 +1,27 @@
-"""The built site in real browsers, from a plain server on loopback; and its Python in Node."""
+"""The built site in real browsers, from a plain server on loopback."""
 
 from __future__ import annotations
 
 import json
-import lzma
 import shutil
-from collections import Counter
 from collections.abc import Iterator
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from http.server import SimpleHTTPRequestHandler
 from pathlib import Path
-from threading import Event
-from typing import Any
 
 import pytest
 
 from kubesim.cli.site import VISIT
 from kubesim.lessons.exercise import load_exercise
-from kubesim.lessons.exercise.course import file_of, files, read_course, title_in
-from kubesim.serve.browser.site.bundle import in_node, write
-from kubesim.serve.browser.site.files import SiteHandler, build_artifacts, build_site
+from kubesim.lessons.exercise.course import file_of, read_course, title_in
+from kubesim.serve.browser.site.bundle import write
+from kubesim.serve.browser.site.files import SiteHandler, build_site
 from kubesim.serve.pinned_packages import npm_package
 from tests.e2e.browser import Browser
-from tests.e2e.conftest import Served, without
-from tests.e2e.programs import recording_hashes
-from tests.e2e.visitor import FRAME, PATIENCE_SECONDS, READY, SCREEN, Firefox, Student, patiently, serving
+from tests.e2e.built_site import site as site
+from tests.e2e.built_site import student as student
+from tests.e2e.conftest import Served
+from tests.e2e.visitor import FRAME, READY, SCREEN, Firefox, Student, patiently, serving
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1800)]
 
@@ -35,80 +31,12 @@ MOMENT = f"Number({FRAME}.documentElement.dataset.seconds)"
 PODS = f"[...{FRAME}.querySelectorAll('#cluster .pod')].map((pod) => pod.dataset.show).sort().join()"
 EDITOR = "document.querySelector('.CodeMirror').CodeMirror"
 MARKUP = "<img src=x onerror=alert(1)>"
-LESSON = "?lesson=node-failure"
-LARGE_FILES = ("kubesim.xz", "pyodide.wasm.xz")
-# Notes for each worker of the page whether the recording had a picture when it was started, and whether it has ended.
-WATCH_WORKERS = """window.workers = [];
-window.Worker = class extends Worker {
-  constructor(...parameters) {
-    super(...parameters);
-    const player = document.querySelector("iframe")?.contentDocument;
-    workers.push(this.notes = { afterPicture: Boolean(player?.querySelector("#cluster .node")), hasEnded: false });
-  }
-  terminate() { this.notes.hasEnded = true; super.terminate(); }
-};"""
-SAVE_DATA = "Object.defineProperty(navigator, 'connection', { value: { saveData: true } })"
-
-
-@pytest.fixture(scope="module")
-def site(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """In a folder below the server's root, as on GitHub Pages."""
-    if shutil.which("npm") is None:
-        without("npm is not installed; .ci/run shows how")
-    build_site((root := tmp_path_factory.mktemp("site")) / "class", VISIT)
-    return root
 
 
 @pytest.fixture
 def address(site: Path) -> Iterator[str]:
     with serving(site) as (root, _):
         yield f"{root}class/"
-
-
-@pytest.fixture
-def student(browser: Browser) -> Iterator[Student]:
-    yield Student(browser)
-    assert browser.complaints == []
-
-
-class Requests:
-    """Counts a server's requests by file name. It can refuse a file once, or hold back the large files."""
-
-    def __init__(self, refused: str = "") -> None:
-        self.counts: Counter[str] = Counter()
-        self.may_send_large_files = Event()
-        self.may_send_large_files.set()
-        requests = self
-
-        class Handler(SimpleHTTPRequestHandler):
-            def send_head(self) -> Any:
-                name = self.path.rpartition("/")[2]
-                requests.counts[name] += 1
-                if name in LARGE_FILES:
-                    requests.may_send_large_files.wait(PATIENCE_SECONDS)
-                if name == refused and requests.counts[name] == 1:
-                    return self.send_error(503)
-                return super().send_head()
-
-        self.handler = Handler
-
-    @property
-    def of_large_files(self) -> list[int]:
-        return [self.counts[name] for name in LARGE_FILES]
-
-
-def test_pyodide_records_every_lesson_and_exercise_setup_as_native_python_does(site: Path) -> None:
-    """A seed gives the same run with 32 bits and another Python version."""
-    bundle, program = (
-        lzma.decompress(build_artifacts(VISIT).packed["kubesim.xz"][0]),
-        Path(recording_hashes.__file__).read_text(),
-    )
-    with ThreadPoolExecutor() as beside:
-        theirs = beside.submit(in_node, bundle, program)
-        ours = {f"lesson/{name}": digest for name, digest in build_artifacts(VISIT).recordings.items()}
-        ours |= {step: recording_hashes.hash_of(path) for step, path in files().items() if step not in ours}
-    assert {len(digest) for digest in ours.values()} == {64}
-    assert json.loads(theirs.result()["hashes"]) == ours
 
 
 @pytest.mark.parametrize("kind", [Browser, Firefox], ids=["chromium", "firefox"])
@@ -157,80 +85,6 @@ def test_an_embedded_recording_is_small_and_can_be_taken_over_at_the_moment_show
         student.sees("ReplicaSet mine-", FRAME)
         student.click("Step back", FRAME)
         student.sees("Back to live", FRAME)
-
-
-def test_python_is_preloaded_after_the_first_picture_and_a_click_meanwhile_does_not_load_it_again(
-    site: Path, student: Student, browser: Browser
-) -> None:
-    requests = Requests()
-    requests.may_send_large_files.clear()
-    browser.before_every_page(WATCH_WORKERS)
-    with serving(site, requests.handler) as (root, _):
-        browser.open(f"{root}class/{LESSON}")
-        assert patiently(lambda: requests.of_large_files == [1, 1])
-        assert browser.run("notice.hidden")
-        student.click("Take over")
-        student.until("!again.hidden")  # The page has connected to its worker.
-        requests.may_send_large_files.set()
-        student.until(READY)
-        assert browser.run("workers") == [{"afterPicture": True, "hasEnded": False}]
-        assert requests.of_large_files == [1, 1]
-
-
-def test_a_failed_preload_shows_no_error_and_is_retried_on_the_click(site: Path, browser: Browser) -> None:
-    student = Student(browser)
-    browser.before_every_page(WATCH_WORKERS)
-    for refused in ("worker.js", "kubesim.xz"):
-        requests = Requests(refused)
-        with serving(site, requests.handler) as (root, _):
-            browser.open(f"{root}class/{LESSON}")
-            student.until("workers[0].hasEnded")
-            assert browser.run("notice.hidden")
-            student.click("Take over")
-            student.until(READY)
-            assert requests.counts[refused] == 2
-
-
-def test_leaving_a_page_ends_its_preload_but_not_its_cluster(site: Path, student: Student, browser: Browser) -> None:
-    """A worker that is frozen in the back/forward cache while it opens IndexedDB blocks the next page's worker."""
-    leave = "(dispatchEvent(new PageTransitionEvent('pagehide', {persisted: true})), workers.map((w) => w.hasEnded))"
-    browser.before_every_page(WATCH_WORKERS)
-    with serving(site) as (root, _):
-        browser.open(f"{root}class/{LESSON}")
-        student.until("workers.length")
-        assert browser.run(leave) == [True]
-        student.click("Take over")
-        student.until(READY)
-        assert browser.run(leave) == [True, False]
-
-
-def test_a_course_page_stores_python_for_its_steps_once(site: Path, student: Student, browser: Browser) -> None:
-    requests = Requests()
-    browser.before_every_page(WATCH_WORKERS)
-    with serving(site, requests.handler) as (root, _):
-        for _ in range(2):
-            browser.open(f"{root}class/?course")
-            student.until("workers[0].hasEnded")
-            assert requests.of_large_files == [1, 1]
-        student.open(f"{root}class/?exercise={EXERCISE}")
-        assert requests.of_large_files == [1, 1]
-
-
-@pytest.mark.parametrize(("query", "script"), [("&embed", ""), ("", SAVE_DATA)], ids=["embed", "Save-Data"])
-def test_nothing_is_preloaded_in_an_embed_or_with_save_data(
-    site: Path, student: Student, browser: Browser, query: str, script: str
-) -> None:
-    requests = Requests()
-    browser.before_every_page(WATCH_WORKERS + script)
-    with serving(site, requests.handler) as (root, _):
-        for page, shown in ((LESSON, f"{FRAME}.querySelector('#cluster .node')"), ("?course", "sheet.firstChild")):
-            browser.open(f"{root}class/{page}{query}")
-            student.until(f"document.readyState === 'complete' && Boolean({shown})")
-            for _ in range(5):  # A preload would start in the frame after the first picture.
-                browser.run("new Promise((end) => requestAnimationFrame(() => setTimeout(end)))")
-            assert browser.run("workers") == []
-        assert requests.counts["worker.js"] == 0
-        assert requests.of_large_files == [0, 0]
 
 
 def test_a_shared_exercise_is_repaired_in_the_editor_and_graded_by_its_teacher(

@@ -20,6 +20,8 @@ from pathlib import Path
 import pytest
 import yaml
 
+from tests.e2e.conftest import Served
+
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(180)]
 
 SECONDS_MAX = 60
@@ -38,10 +40,7 @@ class Shell:
 
     def __init__(self, home: Path) -> None:
         self.kubeconfig = home / "kubeconfig"
-        dropped = ("KUBECONFIG", "XDG_STATE_HOME", "KUBESIM_PROFILE")
-        self.environment = {key: value for key, value in os.environ.items() if key not in dropped}
-        self.environment |= {"HOME": str(home), "KUBESIM_HOME": str(home / "profiles")}
-        self.environment["KUBECONFIG"] = str(self.kubeconfig)
+        self.environment = Served(home).environment
 
     def run(self, *command: str, expect: int = 0) -> str:
         done = subprocess.run(command, env=self.environment, capture_output=True, text=True, timeout=SECONDS_MAX)
@@ -65,8 +64,7 @@ def shell(tmp_path: Path) -> Iterator[Shell]:
     try:
         yield shell
     finally:
-        for profile in json.loads(shell.kubesim("list", "-o", "json")):
-            shell.kubesim("delete", "-p", profile["name"])
+        shell.kubesim("delete", "--all")
 
 
 def test_the_first_commands_of_a_kubernetes_course_work(shell: Shell) -> None:
@@ -296,11 +294,11 @@ def test_a_client_without_a_certificate_is_rejected(shell: Shell) -> None:
     assert json.loads(shell.kubesim("clock", "-o", "json"))["mode"] == "running"
 
 
-@pytest.mark.parametrize("speed", ["0.1", "100", "10000"])
-def test_kubectl_works_at_any_simulation_speed(shell: Shell, speed: str) -> None:
+def test_kubectl_works_at_any_simulation_speed(shell: Shell) -> None:
     shell.kubesim("start", "--nodes", "1")
-    shell.kubesim("speed", speed)
-    shell.kubectl("create", "configmap", "x", "--from-literal=a=b")
-    assert shell.kubectl("get", "configmap", "x", "-o", "jsonpath={.data.a}") == "b"
-    assert shell.kubectl("get", "nodes", "-o", "name") == "node/node-1\n"
-    shell.kubectl("delete", "configmap", "x")
+    for speed in ("0.1", "100", "10000"):
+        shell.kubesim("speed", speed)
+        shell.kubectl("create", "configmap", "x", f"--from-literal=speed={speed}")
+        assert shell.kubectl("get", "configmap", "x", "-o", "jsonpath={.data.speed}") == speed
+        assert shell.kubectl("get", "nodes", "-o", "name") == "node/node-1\n", speed
+        shell.kubectl("delete", "configmap", "x")

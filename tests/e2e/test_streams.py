@@ -67,14 +67,17 @@ def test_kubectl_streaming_commands_work(tmp_path: Path) -> None:
         attached = "kubectl run -i --rm --restart=Never --image=busybox sh1 -- sh"
         assert "from the shell\n" in (await shell(attached, "echo from the shell\n"))[0]
         forwarded = (
-            "kubectl port-forward pod/web 18765:80 >/dev/null & P=$!; "
-            "for i in 1 2 3 4 5; do sleep 0.5; curl -s http://127.0.0.1:18765/ && break; done; kill $P"
+            "kubectl port-forward pod/web :80 >~/ports & until port=$(grep -osPm1 '127.0.0.1:\\K\\d+' ~/ports); "
+            "do kill -0 $! || exit; sleep 0.1; done; curl -s http://127.0.0.1:$port/; kill $!"
         )
         assert "Welcome to nginx!" in (await shell(forwarded))[0]
         await shell("kubectl debug web --image=busybox -c dbg --attach=false -q")
         described = "kubectl get pod web -o jsonpath='{.spec.ephemeralContainers[0].name}'"
         assert (await shell(described))[0] == "dbg"
-        followed = "kubectl logs -f box --tail=1 & sleep 1; kubectl delete pod box --grace-period=1 >/dev/null; wait"
+        followed = (
+            "kubectl logs -f box --tail=1 | "
+            "{ read -r a; read -r b; echo $a $b; kubectl delete pod box --grace-period=1 >/dev/null; cat; }"
+        )
         printed, _ = await shell(followed)
         assert printed.count("tick") >= 2
 

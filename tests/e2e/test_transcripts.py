@@ -11,6 +11,8 @@ from typing import Any
 
 import pytest
 
+from tests.e2e.conftest import report_retry
+
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1200)]
 GOLDEN = Path(__file__).parent.parent / "golden" / "kubectl" / "transcripts.json.gz"
 # Every command that is answered otherwise, and why.
@@ -58,6 +60,7 @@ def test_every_recorded_command_has_identical_output_except_the_known_difference
     different = unexpected(played)
     for _ in range(2):
         if different:
+            report_retry(f"these cases differ, and are replayed alone: {json.dumps(different, indent=1)}")
             different = unexpected(play(f"^({'|'.join(map(re.escape, different))})$", jobs=1))
     assert not different, json.dumps(different, indent=1)
     assert 665 - KNOWN >= 0.97 * 665

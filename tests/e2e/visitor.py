@@ -45,7 +45,7 @@ def serving(folder: Path, base: Any = SimpleHTTPRequestHandler) -> Iterator[tupl
             pass
 
     with server_of(folder, 0, Counting) as server:
-        Thread(target=server.serve_forever, daemon=True).start()
+        Thread(target=server.serve_forever, kwargs={"poll_interval": 0.05}, daemon=True).start()
         try:
             yield f"http://127.0.0.1:{server.server_port}/", sent
         finally:

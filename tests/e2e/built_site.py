@@ -1,0 +1,42 @@
+"""The site and its recordings, built once for all workers of a run, and the fixtures of its browser tests."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator
+from functools import cache
+from pathlib import Path
+
+import pytest
+
+from kubesim.cli.site import VISIT
+from kubesim.serve.browser.site.files import BuildArtifacts, build_artifacts, build_site
+from tests.e2e.browser import Browser
+from tests.e2e.conftest import locked, require
+from tests.e2e.visitor import Student
+
+
+@cache
+def artifacts() -> BuildArtifacts:
+    """The first worker builds them, and the others then find them in kubesim's cache."""
+    require("node", "npm")
+    with locked(VISIT):
+        return build_artifacts(VISIT)
+
+
+@pytest.fixture(scope="module")
+def site(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """The server's root. The site is in its directory `class`, as on GitHub Pages."""
+    require("node", "npm")
+    own = tmp_path_factory.getbasetemp()
+    root = (own.parent if "PYTEST_XDIST_WORKER" in os.environ else own) / "site"
+    with locked(VISIT):
+        if not (root / "class" / "index.html").exists():
+            build_site(root / "class", VISIT)
+    return root
+
+
+@pytest.fixture
+def student(browser: Browser) -> Iterator[Student]:
+    yield Student(browser)
+    assert browser.complaints == []

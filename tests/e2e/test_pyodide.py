@@ -1,0 +1,24 @@
+"""The site's Python in Node.js. A seed gives the same run with 32 bits and another Python version."""
+
+from __future__ import annotations
+
+import json
+import lzma
+from pathlib import Path
+
+import pytest
+
+from kubesim.lessons.exercise.course import files
+from kubesim.serve.browser.site.bundle import in_node
+from tests.e2e.built_site import artifacts
+from tests.e2e.programs import recording_hashes
+
+pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1800)]
+
+
+def test_pyodide_records_every_lesson_and_exercise_setup_as_native_python_does() -> None:
+    native = {f"lesson/{name}": digest for name, digest in artifacts().recordings.items()}
+    native |= {step: recording_hashes.hash_of(path) for step, path in files().items() if step not in native}
+    assert {len(digest) for digest in native.values()} == {64}
+    bundle = lzma.decompress(artifacts().packed["kubesim.xz"][0])
+    assert json.loads(in_node(bundle, Path(recording_hashes.__file__).read_text())["hashes"]) == native

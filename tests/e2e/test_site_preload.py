@@ -1,0 +1,133 @@
+"""When the pages of the built site load Python ahead of its use, and when they do not."""
+
+from __future__ import annotations
+
+from collections import Counter
+from http.server import SimpleHTTPRequestHandler
+from pathlib import Path
+from threading import Event
+from typing import Any
+
+import pytest
+
+from tests.e2e.browser import Browser
+from tests.e2e.built_site import site as site
+from tests.e2e.built_site import student as student
+from tests.e2e.visitor import FRAME, PATIENCE_SECONDS, READY, Student, patiently, serving
+
+pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1800)]
+
+EXERCISE = "pending-for-lack-of-memory"
+LESSON = "?lesson=node-failure"
+LARGE_FILES = ("kubesim.xz", "pyodide.wasm.xz")
+# Notes for each worker of the page whether the recording had a picture when it was started, and whether it has ended.
+WATCH_WORKERS = """window.workers = [];
+window.Worker = class extends Worker {
+  constructor(...parameters) {
+    super(...parameters);
+    const player = document.querySelector("iframe")?.contentDocument;
+    workers.push(this.notes = { afterPicture: Boolean(player?.querySelector("#cluster .node")), hasEnded: false });
+  }
+  terminate() { this.notes.hasEnded = true; super.terminate(); }
+};"""
+SAVE_DATA = "Object.defineProperty(navigator, 'connection', { value: { saveData: true } })"
+
+
+class Requests:
+    """Counts a server's requests by file name. It can refuse a file once, or hold back the large files."""
+
+    def __init__(self, refused: str = "") -> None:
+        self.counts: Counter[str] = Counter()
+        self.may_send_large_files = Event()
+        self.may_send_large_files.set()
+        requests = self
+
+        class Handler(SimpleHTTPRequestHandler):
+            def send_head(self) -> Any:
+                name = self.path.rpartition("/")[2]
+                requests.counts[name] += 1
+                if name in LARGE_FILES:
+                    requests.may_send_large_files.wait(PATIENCE_SECONDS)
+                if name == refused and requests.counts[name] == 1:
+                    return self.send_error(503)
+                return super().send_head()
+
+        self.handler = Handler
+
+    @property
+    def of_large_files(self) -> list[int]:
+        return [self.counts[name] for name in LARGE_FILES]
+
+
+def test_python_is_preloaded_after_the_first_picture_and_a_click_meanwhile_does_not_load_it_again(
+    site: Path, student: Student, browser: Browser
+) -> None:
+    requests = Requests()
+    requests.may_send_large_files.clear()
+    browser.before_every_page(WATCH_WORKERS)
+    with serving(site, requests.handler) as (root, _):
+        browser.open(f"{root}class/{LESSON}")
+        assert patiently(lambda: requests.of_large_files == [1, 1])
+        assert browser.run("notice.hidden")
+        student.click("Take over")
+        student.until("!again.hidden")  # The page has connected to its worker.
+        requests.may_send_large_files.set()
+        student.until(READY)
+        assert browser.run("workers") == [{"afterPicture": True, "hasEnded": False}]
+        assert requests.of_large_files == [1, 1]
+
+
+def test_a_failed_preload_shows_no_error_and_is_retried_on_the_click(site: Path, browser: Browser) -> None:
+    student = Student(browser)
+    browser.before_every_page(WATCH_WORKERS)
+    for refused in ("worker.js", "kubesim.xz"):
+        requests = Requests(refused)
+        with serving(site, requests.handler) as (root, _):
+            browser.open(f"{root}class/{LESSON}")
+            student.until("workers[0].hasEnded")
+            assert browser.run("notice.hidden")
+            student.click("Take over")
+            student.until(READY)
+            assert requests.counts[refused] == 2
+
+
+def test_leaving_a_page_ends_its_preload_but_not_its_cluster(site: Path, student: Student, browser: Browser) -> None:
+    """A worker that is frozen in the back/forward cache while it opens IndexedDB blocks the next page's worker."""
+    leave = "(dispatchEvent(new PageTransitionEvent('pagehide', {persisted: true})), workers.map((w) => w.hasEnded))"
+    browser.before_every_page(WATCH_WORKERS)
+    with serving(site) as (root, _):
+        browser.open(f"{root}class/{LESSON}")
+        student.until("workers.length")
+        assert browser.run(leave) == [True]
+        student.click("Take over")
+        student.until(READY)
+        assert browser.run(leave) == [True, False]
+
+
+def test_a_course_page_stores_python_for_its_steps_once(site: Path, student: Student, browser: Browser) -> None:
+    requests = Requests()
+    browser.before_every_page(WATCH_WORKERS)
+    with serving(site, requests.handler) as (root, _):
+        for _ in range(2):
+            browser.open(f"{root}class/?course")
+            student.until("workers[0].hasEnded")
+            assert requests.of_large_files == [1, 1]
+        student.open(f"{root}class/?exercise={EXERCISE}")
+        assert requests.of_large_files == [1, 1]
+
+
+@pytest.mark.parametrize(("query", "script"), [("&embed", ""), ("", SAVE_DATA)], ids=["embed", "Save-Data"])
+def test_nothing_is_preloaded_in_an_embed_or_with_save_data(
+    site: Path, student: Student, browser: Browser, query: str, script: str
+) -> None:
+    requests = Requests()
+    browser.before_every_page(WATCH_WORKERS + script)
+    with serving(site, requests.handler) as (root, _):
+        for page, shown in ((LESSON, f"{FRAME}.querySelector('#cluster .node')"), ("?course", "sheet.firstChild")):
+            browser.open(f"{root}class/{page}{query}")
+            student.until(f"document.readyState === 'complete' && Boolean({shown})")
+            for _ in range(5):  # A preload would start in the frame after the first picture.
+                browser.run("new Promise((end) => requestAnimationFrame(() => setTimeout(end)))")
+            assert browser.run("workers") == []
+        assert requests.counts["worker.js"] == 0
+        assert requests.of_large_files == [0, 0]
