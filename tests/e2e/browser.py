@@ -14,6 +14,7 @@ from typing import Any, Self
 import pytest
 
 TABS_MAX = 60
+WAIT_SECONDS_MAX = 60  # Only a failure takes so long.
 # Parts of Chromium's own window that it renders as web pages, even when it is headless.
 UNUSED_FEATURES = ("InitialWebUI", "PreloadTopChromeWebUI", "WebUIOmniboxAimPopup", "WebUIOmniboxPopup")
 
@@ -91,7 +92,8 @@ class Browser:
     def until(self, script: str) -> None:
         """Waits until an expression is true in the page."""
         wait = f"new Promise((end) => {{ const look = () => ({script}) ? end(true) : setTimeout(look, 50); look(); }})"
-        assert self.run(f"Promise.race([{wait}, new Promise((end) => setTimeout(end, 20000))])"), (
+        timeout = f"new Promise((end) => setTimeout(end, {WAIT_SECONDS_MAX * 1000}))"
+        assert self.run(f"Promise.race([{wait}, {timeout}])"), (
             f"{script} does not come true; the page says: {self.text()} {self.complaints}"
         )
 

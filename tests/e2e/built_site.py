@@ -13,7 +13,7 @@ from kubesim.cli.site import VISIT
 from kubesim.serve.browser.site.files import BuildArtifacts, build_artifacts, build_site
 from tests.e2e.browser import Browser
 from tests.e2e.conftest import locked, require
-from tests.e2e.visitor import Student
+from tests.e2e.visitor import Student, serving
 
 
 @cache
@@ -34,6 +34,12 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Path:
         if not (root / "class" / "index.html").exists():
             build_site(root / "class", VISIT)
     return root
+
+
+@pytest.fixture
+def address(site: Path) -> Iterator[str]:
+    with serving(site) as (root, _):
+        yield f"{root}class/"
 
 
 @pytest.fixture

@@ -78,6 +78,7 @@ PROGRAMS = {
     "test_view_nodes": ("chromium",),
     "test_course": ("kubectl", "bash"),
     "test_site": ("node", "npm", "chromium", "firefox-esr"),
+    "test_site_course": ("node", "npm", "chromium"),
     "test_site_preload": ("node", "npm", "chromium"),
     "test_start": ("kubectl",),
     "test_streams": ("kubectl", "curl"),

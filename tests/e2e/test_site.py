@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import shutil
-from collections.abc import Iterator
 from contextlib import closing
 from http.server import SimpleHTTPRequestHandler
 from pathlib import Path
@@ -12,31 +11,23 @@ from pathlib import Path
 import pytest
 
 from kubesim.cli.site import VISIT
-from kubesim.lessons.exercise import load_exercise
-from kubesim.lessons.exercise.course import file_of, read_course, title_in
+from kubesim.lessons.exercise.course import file_of
 from kubesim.serve.browser.site.bundle import write
 from kubesim.serve.browser.site.files import SiteHandler, build_site
 from kubesim.serve.pinned_packages import npm_package
 from tests.e2e.browser import Browser
+from tests.e2e.built_site import address as address
 from tests.e2e.built_site import site as site
 from tests.e2e.built_site import student as student
 from tests.e2e.conftest import Served
-from tests.e2e.visitor import FRAME, READY, SCREEN, Firefox, Student, patiently, serving
+from tests.e2e.visitor import EDITOR, FRAME, MOMENT, READY, SCREEN, Firefox, Student, patiently, serving
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1800)]
 
 EXERCISE = "pending-for-lack-of-memory"
 REPAIR = "kubectl set resources deployment/report --requests=memory=400Mi"
-MOMENT = f"Number({FRAME}.documentElement.dataset.seconds)"
 PODS = f"[...{FRAME}.querySelectorAll('#cluster .pod')].map((pod) => pod.dataset.show).sort().join()"
-EDITOR = "document.querySelector('.CodeMirror').CodeMirror"
 MARKUP = "<img src=x onerror=alert(1)>"
-
-
-@pytest.fixture
-def address(site: Path) -> Iterator[str]:
-    with serving(site) as (root, _):
-        yield f"{root}class/"
 
 
 @pytest.mark.parametrize("kind", [Browser, Firefox], ids=["chromium", "firefox"])
@@ -111,38 +102,6 @@ def test_a_shared_exercise_is_repaired_in_the_editor_and_graded_by_its_teacher(
     assert "Solved; hints used: 0.\nThe final etcd state is identical" in unstarted.kubesim(
         "run", str(saved), "--shared", str(folder)
     )
-
-
-def test_the_first_class_runs_from_its_first_step_to_its_last(address: str, student: Student) -> None:
-    steps = read_course("first-class").steps
-    student.browser.resize(1366, 768)
-    student.browser.open(f"{address}?course")
-    student.click(title_in(file_of(steps[0])))
-    for step in steps:
-        student.until(f"location.search.startsWith('?{step.replace('/', '=')}&')")
-        if step.startswith("lesson/"):
-            student.until(f"{FRAME}.querySelector('#cluster .node') && {MOMENT} >= 0")
-        else:
-            solve(student, step)
-        student.click("Next")
-    student.sees(f"{len(steps)} of {len(steps)}")
-
-
-def solve(student: Student, step: str) -> None:
-    spec = load_exercise(file_of(step)).spec
-    student.until(READY)
-    student.browser.run("kubesim.ask('do/speed', {speed: 200})")
-    buttons = "document.querySelectorAll('#sheet [data-command]')"
-    if spec.guided:
-        student.browser.run(f"{buttons}.forEach((button) => button.click())")
-    if step == "practice/manifests":
-        student.until(f"{EDITOR}.getValue().includes('nginx:1.27')")
-        student.browser.run(f"{EDITOR}.setValue({EDITOR}.getValue().replace('image: nginx:1.27', 'image: nginx:1.28'))")
-        student.click("Save and close")
-    for script in () if spec.guided else [*(f"kubectl {line}" for line in spec.solution), *spec.scripts]:
-        student.type(script.replace("\n", "\r"))
-    student.sees("Solved.")
-    assert student.browser.out_of_view(".goals li, .next") == []
 
 
 def test_the_site_runs_with_pyodide_from_a_cdn_and_draws_requests(site: Path, student: Student, tmp_path: Path) -> None:

@@ -20,6 +20,8 @@ PATIENCE_SECONDS = 240  # Only a failure takes so long.
 FRAME = "document.querySelector('iframe').contentDocument"
 SCREEN = "[...document.querySelectorAll('.xterm-rows > div')].map((row) => row.textContent).join('\\n').trim()"
 READY = "document.documentElement.classList.contains('is-ready')"
+MOMENT = f"Number({FRAME}.documentElement.dataset.seconds)"
+EDITOR = "document.querySelector('.CodeMirror').CodeMirror"
 # No names are resolved, and none of Firefox's own services is started.
 FIREFOX = {"marionette.port": 0, "network.dns.disabled": True, "network.proxy.type": 0, "network.trr.mode": 5}
 FIREFOX_OFF = (

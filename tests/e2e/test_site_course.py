@@ -1,0 +1,46 @@
+"""The first course on the built site, in a real browser."""
+
+from __future__ import annotations
+
+import pytest
+
+from kubesim.lessons.exercise import load_exercise
+from kubesim.lessons.exercise.course import file_of, read_course, title_in
+from tests.e2e.built_site import address as address
+from tests.e2e.built_site import site as site
+from tests.e2e.built_site import student as student
+from tests.e2e.visitor import EDITOR, FRAME, MOMENT, READY, Student
+
+pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1800)]
+
+
+def test_the_first_class_runs_from_its_first_step_to_its_last(address: str, student: Student) -> None:
+    steps = read_course("first-class").steps
+    student.browser.resize(1366, 768)
+    student.browser.open(f"{address}?course")
+    student.click(title_in(file_of(steps[0])))
+    for step in steps:
+        student.until(f"location.search.startsWith('?{step.replace('/', '=')}&')")
+        if step.startswith("lesson/"):
+            student.until(f"{FRAME}.querySelector('#cluster .node') && {MOMENT} >= 0")
+        else:
+            solve(student, step)
+        student.click("Next")
+    student.sees(f"{len(steps)} of {len(steps)}")
+
+
+def solve(student: Student, step: str) -> None:
+    spec = load_exercise(file_of(step)).spec
+    student.until(READY)
+    student.browser.run("kubesim.ask('do/speed', {speed: 200})")
+    buttons = "document.querySelectorAll('#sheet [data-command]')"
+    if spec.guided:
+        student.browser.run(f"{buttons}.forEach((button) => button.click())")
+    if step == "practice/manifests":
+        student.until(f"{EDITOR}.getValue().includes('nginx:1.27')")
+        student.browser.run(f"{EDITOR}.setValue({EDITOR}.getValue().replace('image: nginx:1.27', 'image: nginx:1.28'))")
+        student.click("Save and close")
+    for script in () if spec.guided else [*(f"kubectl {line}" for line in spec.solution), *spec.scripts]:
+        student.type(script.replace("\n", "\r"))
+    student.sees("Solved.")
+    assert student.browser.out_of_view(".goals li, .next") == []
