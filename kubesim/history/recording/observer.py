@@ -130,6 +130,11 @@ class Observer:
         ]
         return sorted(found, key=attrgetter("revision"))
 
+    @property
+    def has_pending(self) -> bool:
+        """Whether changes are waiting for the end of the instant."""
+        return bool(self._pending)
+
     def flush(self) -> None:
         """Publishes what is pending now instead of at the end of the instant."""
         self._flush_is_due = False

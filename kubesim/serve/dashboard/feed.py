@@ -84,7 +84,8 @@ class Feed:
         self._last_poll_seconds = wall_seconds()
         if self._cluster.sim.loop.mode is Mode.PAUSED:
             self._rows.narrator.flush()  # While paused, lines held back for grouping would never be sent.
-        self._rows.flush_details()
+        if not self._cluster.observer.has_pending:  # A detail must follow the changes that it refers to.
+            self._rows.flush_details()
         return self._rows.buffer.end()
 
     async def _load_history(self, history: StoredHistory, decisions: list[DecisionRecord]) -> None:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import asyncio
+import re
 from typing import Any
 
 import pytest
@@ -112,3 +114,15 @@ def test_the_nodes_that_were_powered_off_earlier_are_derived_from_the_faults() -
     faults = (("stop", "node-1"), ("restart", "node-2"), ("restart", "node-1"), ("slow", "node-3"))
     records = [Record(0, "fault", {"verb": verb, "name": name}) for verb, name in faults]
     assert off_before(records, ["node-3"]) == ["node-2", "node-3"]
+
+
+async def test_a_page_that_reads_before_the_loop_is_idle_still_gets_the_triggers(cluster: SimCluster) -> None:
+    feed = Feed(cluster, lambda: None)
+    await feed.remember()
+    await cluster.kubectl.run("create deployment web --image=nginx")
+    for _ in range(200):
+        feed.everything()
+        await asyncio.sleep(0)
+    await cluster.run_for(1)
+    assert re.search(r"'trigger': 'ReplicaSet web-\w+ was created'", str(feed.everything()["details"]))
+    feed.stop()
