@@ -96,7 +96,7 @@ LESSONS ?=
 minikube: $(VENV)/.run  ## Compare the lessons with a real minikube; NODES=3 for three nodes (needs root)
 	$(BIN)/python -m tools.minikube --nodes $(NODES) tools/minikube/compare.sh $(BIN)/kubesim $(LESSONS)
 
-SCALE ?= 10
+SCALE ?= 8
 SCENARIOS ?= 10
 MINUTES ?= 3
 DAYS ?= 3
