@@ -6,7 +6,7 @@ import json
 from pathlib import PurePosixPath
 
 import pytest
-from hypothesis import given, seed, settings
+from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from kubesim.api.json_codec import JSONDecodeError, dumps, loads
@@ -85,7 +85,6 @@ def test_a_syntax_error_has_a_line_and_a_column() -> None:
         loads('{\n"é": x\n}')
 
 
-@seed(1)
 @settings(max_examples=40)
 @given(VALUES)
 def test_encoding_and_decoding_preserve_a_value(value: object) -> None:
