@@ -5,9 +5,11 @@ from __future__ import annotations
 import os
 from collections.abc import Iterator
 from contextlib import contextmanager
+from difflib import get_close_matches
 from typing import Any
 
 import click
+from click.shell_completion import CompletionItem
 from typing_extensions import override
 
 from kubesim.cli.compare_options import CLUSTER, RULES, comparison_rules, options, real_runs
@@ -28,17 +30,26 @@ class CompareGroup(click.Group):
     def make_context(
         self, info_name: str | None, args: list[str], parent: click.Context | None = None, **extra: Any
     ) -> click.Context:
-        if args and args[0] in self.commands and not self._names_recordings(args):
-            return self.commands[args[0]].make_context(f"{info_name} {args[0]}", args[1:], parent, **extra)
-        return super().make_context(info_name, args, parent, **extra)
+        at = self._find_subcommand(args)
+        if at is None:
+            return super().make_context(info_name, args, parent, **extra)
+        rest = [*args[:at], *args[at + 1 :]]
+        return self.commands[args[at]].make_context(f"{info_name} {args[at]}", rest, parent, **extra)
 
-    def _names_recordings(self, args: list[str]) -> bool:
-        """Whether the arguments are two sides that exist, as in `kubesim compare lessons other-lessons`."""
-        if not os.path.exists(args[0]):
-            return False
-        given = super().make_context(self.name, list(args), resilient_parsing=True).params
-        others = [given["b"], *(given["more_b"] or ())]
-        return any(place and _has_recordings(place) for place in others)
+    def _find_subcommand(self, args: list[str]) -> int | None:
+        """The position of the subcommand, which options may precede. None if the arguments are recordings."""
+        for at, word in enumerate(args):
+            if word in self.commands and self._parse(args[: at + 1])["a"] == word:
+                return None if os.path.exists(word) and self._has_side_b(args) else at
+        return None
+
+    def _has_side_b(self, args: list[str]) -> bool:
+        """Whether B names recordings, as in `kubesim compare lessons other-lessons` with two directories."""
+        given = self._parse(args)
+        return any(place and _has_recordings(place) for place in (given["b"], *(given["more_b"] or ())))
+
+    def _parse(self, args: list[str]) -> dict[str, Any]:
+        return super().make_context(self.name, list(args), resilient_parsing=True).params
 
     @override
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
@@ -67,6 +78,12 @@ def _has_recordings(place: str) -> bool:
         return False
 
 
+def subcommands_or_files(ctx: click.Context, _: click.Parameter, incomplete: str) -> list[CompletionItem]:
+    """Completes the first argument."""
+    commands = [CompletionItem(name) for name in compare.list_commands(ctx) if name.startswith(incomplete)]
+    return commands or [CompletionItem(incomplete, type="file")]
+
+
 @contextmanager
 def reporting_errors() -> Iterator[None]:
     """Turns the errors of a comparison into exit codes."""
@@ -83,7 +100,7 @@ def reporting_errors() -> Iterator[None]:
 @click.group(
     cls=CompareGroup, no_args_is_help=False, short_help="Compare kubesim with a real cluster, or two recordings."
 )
-@click.argument("a", metavar="A", required=False)
+@click.argument("a", metavar="A", required=False, shell_complete=subcommands_or_files)
 @click.argument("b", metavar="B", required=False)
 @click.option(
     "-a", "--more-a", "more_a", metavar="A", multiple=True, help="More runs of A: files, directories or glob patterns."
@@ -92,7 +109,7 @@ def reporting_errors() -> Iterator[None]:
 @options(*RULES, "everything")
 @output_option
 # Released scripts select a subcommand with an option.
-@click.option("--scenario", "name", hidden=True)
+@click.option("--scenario", "name", hidden=True, shell_complete=scenario_names)
 @click.option("--selftest", is_flag=True, hidden=True)
 @click.option("--all-lessons", is_flag=True, hidden=True)
 @click.option("--lessons", hidden=True)
@@ -116,13 +133,15 @@ def compare(a: str | None, b: str | None, more_a: tuple[str, ...], more_b: tuple
     from kubesim.cli.compare_recordings import show
     from kubesim.interop.comparison.recordings import compared
 
+    if a and (near := get_close_matches(a, compare.commands, n=1, cutoff=0.8)) and not _has_recordings(a):
+        raise click.UsageError(f'"{a}" is neither a recording nor a subcommand; did you mean "{near[0]}"?')
     side_a = tuple(place for place in (a, *more_a) if place)
     side_b = tuple(place for place in (b, *more_b) if place)
     if (subcommand := selected_by_option(given)) is not None:
         if side_a or side_b:
             raise click.UsageError("specify either recordings or --scenario, not both")
         assert subcommand.callback is not None
-        code: int = subcommand.callback(names=given["lessons"].split(",") if given["lessons"] else [], **given)
+        code: int = subcommand.callback(names=[given["lessons"]] if given["lessons"] else [], **given)
         return code
     if not side_a or not side_b:
         raise click.UsageError(f"specify two recordings, or a subcommand: {', '.join(compare.commands)}")
@@ -196,7 +215,8 @@ def lessons(names: tuple[str, ...], output: str, **given: Any) -> int:
     """
     from kubesim.cli.compare_lessons import compare_lessons
 
-    return compare_lessons(real_runs(given), names, comparison_rules(given), report=given["report"], output=output)
+    chosen = [name for word in names for name in word.split(",")]
+    return compare_lessons(real_runs(given), chosen, comparison_rules(given), report=given["report"], output=output)
 
 
 @compare.command(short_help="Search for differences with generated scenarios.")

@@ -53,7 +53,9 @@ def command_entries(command: click.Command, context: click.Context, indent: str)
         for name in command.commands or command.list_commands(context):  # `kubesim test` imports them on demand.
             below = command.get_command(context, name)
             assert below is not None, "the group has listed it"
-            yield from command_entries(below, click.Context(below, context, name), f"  {indent}")
+            yield from command_entries(
+                below, click.Context(below, info_name=f"{context.command_path} {name}"), f"  {indent}"
+            )
 
 
 def help_of(command: click.Command) -> tuple[str, str]:

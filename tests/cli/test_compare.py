@@ -208,6 +208,7 @@ def test_a_truncated_compressed_file_is_rejected(call: Call, tmp_path: Path) -> 
         ([FIRST_POD, FIRST_POD, "--seed", "1"], "--seed requires `kubesim compare random N`"),
         (["--random", "2", "--scenario", "hello"], "--random generates its scenarios"),
         (["--random", "2", "--keep", f"{FIRST_POD}/below"], "cannot be written"),
+        (["senario", "drain", "--recorded"], 'did you mean "scenario"?'),
         (["--recorded"], "need a subcommand"),
         (["--scenario", "drain", "--all-lessons"], "specify either --scenario or --all-lessons"),
         (["--all-lessons", "--recorded", "--context", "a"], "--recorded uses no cluster"),
@@ -265,6 +266,8 @@ def test_a_selftest_reports_lessons_that_could_not_run(
     [
         ("scenario life-of-a-request --recorded", "--scenario life-of-a-request --recorded"),
         ("lessons life-of-a-request sidecar --recorded", "--recorded --lessons life-of-a-request,sidecar"),
+        ("--recorded lessons life-of-a-request,sidecar", "--lessons life-of-a-request,sidecar --recorded"),
+        ("--context lessons random 1 --kubeconfig missing", "--random 1 --kubeconfig missing"),
         ("random 1 --kubeconfig missing", "--random 1 --kubeconfig missing"),
     ],
 )

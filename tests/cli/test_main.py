@@ -13,6 +13,7 @@ from typing import Any
 
 import click
 import pytest
+from click.shell_completion import ShellComplete
 
 from kubesim.cli import run as run_module
 from kubesim.cli.main import COMMANDS, ESSENTIAL, SUMMARIES, kubesim
@@ -127,7 +128,14 @@ def test_completion_suggests_commands() -> None:
     assert "scenarios" in done.stdout
 
 
-@pytest.mark.parametrize("words", ["run node-f", "start --scenario node-f", "what-if drain --on node-f"])
+def test_completion_offers_the_subcommands_of_compare() -> None:
+    completions = ShellComplete(kubesim, {}, "kubesim", "").get_completions(["compare"], "s")
+    assert [each.value for each in completions] == ["scenario", "selftest"]
+
+
+@pytest.mark.parametrize(
+    "words", ["run node-f", "compare scenario node-f", "start --scenario node-f", "what-if drain --on node-f"]
+)
 def test_completion_suggests_scenarios(words: str) -> None:
     env = {**os.environ, "_KUBESIM_COMPLETE": "bash_complete", "COMP_WORDS": f"kubesim {words}"}
     env["COMP_CWORD"] = str(len(words.split()))

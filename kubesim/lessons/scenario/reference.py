@@ -27,7 +27,8 @@ one, `kubesim run FOLDER` runs it, and `kubesim scenarios show node-failure` sho
   File paths are relative to the scenario's directory.
 - A *check* is a condition on objects of the cluster, in an expectation or in a step's `when`.
 - `--set FIELD=VALUE` changes a field below `spec` for one run: `--set cluster.nodes=5`, `--set steps.1.at=30s`.
-  The value is YAML, as in the file, except that `09` and `1e3` stay text and `1.0` keeps its fraction.
+  The value is YAML, as in the file, except that `09` and `1e3` stay text. To keep `1.10`, `010` or `no` as text, quote
+  it twice: `--set "parameters.TAG='1.10'"`.
 - Unknown fields are errors, and so are checks that can never hold: a condition's status is a string, so write `"False"`
   with quotes. All errors in a file are reported at once, each with its line.
 
