@@ -93,6 +93,7 @@ async def change(cluster: SimCluster, a_second: float, on_change: Callable[[], N
     for number in count():
         pod = pods[number % len(pods)]
         await cluster.client.merge_patch(PODS, pod.name, {"metadata": {"labels": {"turn": str(number)}}}, "default")
+        cluster.observer.flush()  # On a busy machine the loop is never idle, and the pages would get nothing.
         on_change()
         await asyncio.sleep(1 / a_second)
 

@@ -12,7 +12,7 @@ import pytest
 from benchmarks.dashboard import watched
 from kubesim.sim import run
 
-MINUTES = float(os.environ.get("DASHBOARD_MINUTES", "0.5"))
+MINUTES = float(os.environ.get("DASHBOARD_MINUTES", "1"))
 CHANGES_A_SECOND = 300 / MINUTES  # The same number of changes in any time: the page resets after 4,000.
 LOOKS = 30
 CHANGES_PER_LOOK = 500  # Each third of the looks must include a reset of the page, however busy the machine is.
@@ -28,6 +28,8 @@ def test_the_memory_of_an_open_dashboard_does_not_grow(browser: Any) -> None:
         browser.until("document.querySelectorAll('.node').length === 3")
         found = []
         for _ in range(LOOKS):
+            while changes.acquire(blocking=False):  # Changes during a slow measurement do not count for the next.
+                pass
             time.sleep(MINUTES * 60 / LOOKS)
             assert all(changes.acquire(timeout=60) for _ in range(CHANGES_PER_LOOK))
             found.append(browser.megabytes())
