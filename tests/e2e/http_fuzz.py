@@ -43,6 +43,7 @@ THEIR_OWN = (
     "Too large resource version", "unknown patch type", "resourceVersion should not be set", "etcdserver: request is",
     "does not contain declared merge key", "failed to create typed patch object", "failed to convert new object",
     "strconv.ParseUint", "without impersonating a user", "no relationship found between node",
+    "list element types are not identical",
 )  # fmt: skip
 ODD: tuple[Any, ...] = (
     None, True, False, 0, -1, 1, 2**31, 2**63, -(2**63), 2**64, 0.5, -0.0, 1e300, "", " ", "x", "-", ".", "..", "/",

@@ -1,14 +1,13 @@
 """Runs Schemathesis as a separate program, with requests generated from the server's /openapi/v3.
 
-`python openapi_fuzz.py KUBECONFIG SEED SECONDS DOCUMENT…` calls every operation of the documents a few times, with
-valid and invalid input, until the time is up. It prints one line of JSON, as http_fuzz.py does.
+`python openapi_fuzz.py KUBECONFIG SEED COUNT DOCUMENT…` calls COUNT random operations of the documents a few times,
+with valid and invalid input. It prints one line of JSON, as http_fuzz.py does.
 """
 
 from __future__ import annotations
 
 import json
 import sys
-import time
 from pathlib import Path
 from random import Random
 from typing import Any
@@ -43,14 +42,10 @@ class Fuzz:
         self.wrong: list[str] = []
         self.operations = 0
 
-    def all_of(self, documents: list[str], seconds: float) -> None:
-        """Asks what there is time for, in an order of chance."""
-        end = time.monotonic() + seconds
+    def call_operations(self, documents: list[str], count: int) -> None:
         operations = [operation for document in documents for operation in self._operations(document)]
         Random(self.seed).shuffle(operations)
-        for operation in operations:
-            if time.monotonic() > end:
-                return
+        for operation in operations[:count]:
             self.operations += 1
             for mode in (GenerationMode.POSITIVE, GenerationMode.NEGATIVE):
                 self._ask(operation, mode)
@@ -91,10 +86,10 @@ class Fuzz:
             self.wrong.append(f"{code}: {case.method} {answer.url[:300]} {str(case.body)[:600]} -> {answer.text[:300]}")
 
 
-def main(kubeconfig: str, seed: str, seconds: str, *documents: str) -> None:
+def main(kubeconfig: str, seed: str, count: str, *documents: str) -> None:
     """Runs, and reports."""
     fuzz = Fuzz(Path(kubeconfig), int(seed))
-    fuzz.all_of(list(documents), float(seconds))
+    fuzz.call_operations(list(documents), int(count))
     print(json.dumps({"codes": fuzz.codes, "operations": fuzz.operations, "wrong": fuzz.wrong}))
 
 

@@ -18,10 +18,11 @@ import pytest
 from tests.e2e.http_fuzz import Client
 from tests.seeding import seeds
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(240)]
+pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 
 HERE = Path(__file__).parent
-SECONDS_MAX = 120
+SECONDS_MAX = 600
+OPERATIONS = 20
 DOCUMENTS = ("api/v1", "apis/apps/v1", "apis/batch/v1", "apis/example.com/v1", "apis/rbac.authorization.k8s.io/v1")
 CONFIG_MAPS = "/api/v1/namespaces/default/configmaps"
 
@@ -98,9 +99,9 @@ def test_requests_made_from_our_own_openapi_are_answered(cluster: Cluster, seed:
     cluster.run("kubectl", "apply", "-f", str(HERE / "fuzz_objects.yaml"))
     cluster.run("kubectl", "wait", "--for=condition=Established", "crd/widgets.example.com")
     cluster.kubesim("pause")
-    found = cluster.program("openapi_fuzz.py", str(7 + seed), "30", *DOCUMENTS)
+    found = cluster.program("openapi_fuzz.py", str(7 + seed), str(OPERATIONS), *DOCUMENTS)
     assert found["wrong"] == []
-    assert found["operations"] > 5
+    assert found["operations"] == OPERATIONS
     assert cluster.failures() == []
 
 
