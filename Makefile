@@ -38,7 +38,7 @@ $(VENV)/.run: $(BIN)/python pyproject.toml requirements/run.txt
 	@touch $@
 
 $(VENV)/.dev: $(VENV)/.run requirements/dev.txt
-	$(PIP) install $(LOCKED) -r requirements/dev.txt
+	$(PIP) install $(LOCKED) --no-compile -r requirements/dev.txt
 	@touch $@
 
 demo: $(VENV)/.run  ## Run the node-failure lesson

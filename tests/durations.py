@@ -87,9 +87,11 @@ class Recorder:
         if self._config.getoption("--record-durations"):
             self._write()
             return
-        for node_id in sorted(self._fast):
-            if (seconds := self._seconds[node_id]) > REPORTED_SECONDS:
-                terminalreporter.write_line(f"{node_id} took {seconds:.0f} s; if it is new, use --record-durations")
+        long = {function_of(node_id) for node_id in self._fast if self._seconds[node_id] > REPORTED_SECONDS}
+        for function in sorted(long):
+            terminalreporter.write_line(
+                f"{function} took over {REPORTED_SECONDS:g} s; if it is new, use --record-durations"
+            )
 
     def _write(self) -> None:
         measured: dict[str, Duration] = {}

@@ -41,7 +41,10 @@ async def test_services_get_addresses_of_the_pool(cluster: SimCluster) -> None:
     await cluster.run_for(5)
     assert [address(cluster, name) for name in ("web", "fixed", "other")] == ["192.168.49.100", "192.168.49.110", ""]
     events = [event.object for event in cluster.all(EVENTS) if event.object["reason"] == "IPAllocated"]
-    assert events[0]["message"] == 'Assigned IP "192.168.49.100"'
+    assert {event["involvedObject"]["name"]: event["message"] for event in events} == {
+        "web": 'Assigned IP "192.168.49.100"',
+        "fixed": 'Assigned IP "192.168.49.110"',
+    }
 
 
 async def test_an_address_is_reused_after_its_service_is_deleted(cluster: SimCluster) -> None:

@@ -122,10 +122,12 @@ def misread(command: Shown) -> str:
     while isinstance(found, click.Group) and words and not words[0].startswith("-"):
         if PLACEHOLDER.fullmatch(words[0]):
             return ""
-        name, *words = words
-        below = found.get_command(context, name)
+        below = found.get_command(context, words[0])
+        if below is None and found.allow_interspersed_args:  # `compare` also takes two recordings.
+            break
         if below is None:
-            return f"there is no command {name}"
+            return f"there is no command {words[0]}"
+        words = words[1:]
         found, context = below, click.Context(below, parent=context, **below.context_settings)
     try:
         options, rest, _ = found.make_parser(context).parse_args(words)
