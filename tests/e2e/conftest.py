@@ -88,7 +88,7 @@ PROGRAMS = {
     "test_view_controller_manager": ("chromium", "npm"),
     "test_watch": ("kubectl",),
     "test_webhook": ("kubectl",),
-    "test_workplace": ("kubectl", "chromium", "npm"),
+    "test_workspace": ("kubectl", "chromium", "npm"),
 }
 
 

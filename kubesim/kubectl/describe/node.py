@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from functools import reduce
 
-from kubesim.api.quantity import format_amount, milli
+from kubesim.api.quantity import format_amount, milli, value
 from kubesim.api.quota.amounts import ZERO, Amounts, plus, pod_limits, pod_requests
 from kubesim.kubectl.describe.lines import (
     NONE,
@@ -111,5 +111,6 @@ def _allocated(pods: list[Fields], room: Fields) -> Lines:
 def _share(asked: Amounts, resource: str, room: Fields) -> str:
     """`250m (12%)`"""
     text = format_amount(asked.get(resource, ZERO))
-    whole = milli(room.get(resource, 0))
-    return f"{text} ({int(milli(text) / whole * 100) if whole else 0}%)"
+    amount_of = milli if resource == "cpu" else value  # Bytes are rounded up to whole numbers.
+    whole = amount_of(room.get(resource, 0))
+    return f"{text} ({int(amount_of(text) / whole * 100) if whole else 0}%)"

@@ -201,7 +201,8 @@ def _probe(probe: Fields) -> str:
         action = f"exec {bracketed(probe.exec.command)}"
     elif get := probe.httpGet:
         path = quote(f"/{get.path.removeprefix('/')}", safe="/$&+,:;=@") if get.path else ""
-        action = f"http-get {str(get.scheme).lower()}://{host_and_port(get.host, get.port)}{path}"
+        host = quote(host_and_port(get.host, get.port), safe="!$&'()*+,;=:[]<>\"")
+        action = f"http-get {str(get.scheme).lower()}://{host}{path}"
     elif probe.tcpSocket:
         action = f"tcp-socket {probe.tcpSocket.host}:{probe.tcpSocket.port}"
     else:

@@ -136,7 +136,7 @@ def _source_field(source: Fields, name: str, *, is_persistent: bool) -> str:
             return str(found) if found and milli(found) > 0 else UNSET
         case "volumeAttributes":
             pairs = (truncate(f"{key}={value}", ANNOTATION_BYTES_MAX) for key, value in found.pairs())
-            return "\n\t".join(indented(pairs, "    ")) or NONE
+            return "\n        \t".join(indented(pairs, "    ")) or NONE
         case "secretRef" if name not in source:
             return "nil"
         case "secretRef" if is_persistent:
