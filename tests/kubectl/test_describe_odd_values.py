@@ -7,19 +7,23 @@ async def test_a_node_with_a_fraction_of_a_byte_counts_as_having_one_byte(cluste
     status = {"capacity": {"memory": "250m"}, "allocatable": {"memory": "250m"}}
     await cluster.client.create(NODES, {"metadata": {"name": "tiny"}, "status": status})
     await cluster.apply(pod({"resources": {"requests": {"memory": "100M"}}}, nodeName="tiny"))
-    assert "100M (10000000000%)" in await cluster.kubectl.run("describe node tiny")
+    assert "100M (10000000000%)" in await describe(cluster, "node tiny")
 
 
 async def test_the_host_of_a_probe_is_escaped(cluster):
     await cluster.apply(pod({"livenessProbe": {"httpGet": {"host": "a: b", "port": 80}}}))
-    assert "http-get http://[a:%20b]:80/ " in await cluster.kubectl.run("describe pod web")
+    assert "http-get http://[a:%20b]:80/ " in await describe(cluster, "pod web")
 
 
 async def test_a_csi_attribute_after_one_with_a_line_break_is_indented(cluster):
     csi = {"driver": "a", "volumeHandle": "a", "volumeAttributes": {"a": "two\nlines\n", "b": "c"}}
     spec = {"capacity": {"storage": "1Gi"}, "accessModes": ["ReadWriteOnce"], "csi": csi}
     await cluster.apply({"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": "data"}, "spec": spec})
-    assert f"\nlines\n\n{' ' * 14}b=c\n" in await cluster.kubectl.run("describe pv data")
+    assert f"\nlines\n\n{' ' * 14}b=c\n" in await describe(cluster, "pv data")
+
+
+async def describe(cluster, arguments):
+    return "\n".join(await cluster.kubectl.run(f"describe {arguments}"))
 
 
 def pod(container, **spec):

@@ -130,7 +130,10 @@ function stepInside(direction) {
   if (player.isPlaying) pause();
   const stop = run.stepFrom(player.stop ?? run.at(player.playhead), view.layout.open, direction);
   const playhead = stop?.playhead ?? (direction > 0 ? run.length : 0);
-  const due = direction > 0 && player.asks && questions.find((each) => player.playhead <= each.playhead && each.playhead < playhead);
+  const due =
+    direction > 0 &&
+    player.asks &&
+    questions.find((each) => player.playhead <= each.playhead && each.playhead < playhead);
   return due ? putQuestion(due) : seek(playhead, stop);
 }
 
