@@ -15,8 +15,9 @@ from kubesim.cli.main import COMMANDS, kubesim
 INTRODUCTION = """\
 # The command line
 
-`kubesim COMMAND --help` lists the options of a command, with an example; `source <(kubesim completion bash)` enables
-completion in a shell. This page is generated: `make reference`.
+`kubesim --help` lists the main commands, and `--help --all` all of them. `kubesim COMMAND --help` lists the options of
+a command, with an example; `source <(kubesim completion bash)` enables completion in a shell.
+This page is generated: `make reference`.
 
 Commands that act on a running cluster use the profile `kubesim`, unless `-p PROFILE` or `$KUBESIM_PROFILE` names
 another. Commands that print a table take `--output json`.

@@ -1,6 +1,6 @@
 """Files of the first release, in tests/golden/stored, must still load and keep their meaning.
 
-Never regenerate them. The stored cluster state is tested in tests/serve/service/test_state.py.
+Never regenerate them. The stored cluster state is tested in tests/serve/daemon/test_state.py.
 """
 
 from __future__ import annotations
