@@ -1,7 +1,8 @@
 """Marks tests `slow` by their recorded durations, and starts the longest files first.
 
 `pytest --record-durations [PATH...]` updates durations.txt for the tests that it runs. A test without a recorded
-duration is fast.
+duration is fast. A slow test stays slow until its line is deleted: it may only have been quick because another test had
+already built what they share.
 """
 
 from __future__ import annotations
@@ -60,8 +61,7 @@ def pytest_configure(config: pytest.Config) -> None:
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
     durations = read_durations(FILE)
     for item in items:
-        duration = durations.get(function_of(item.nodeid))
-        if duration is not None and duration.is_slow:
+        if function_of(item.nodeid) in durations:
             item.add_marker("slow")
     if config.getoption("loadscopereorder", True) is False:  # pytest-xdist then hands out the files in this order.
         seconds = Counter[str]()
@@ -98,9 +98,10 @@ class Recorder:
         for node_id, seconds in self._seconds.items():
             before = measured.get(function_of(node_id), Duration(0, 0))
             measured[function_of(node_id)] = Duration(before.seconds + seconds, before.cases + 1)
+        recorded = read_durations(FILE)
         lines = [
             f"{duration.seconds:.2f} {duration.cases} {function}\n"
-            for function, duration in sorted((read_durations(FILE) | measured).items())
-            if duration.is_slow and is_defined(function, self._config.rootpath)
+            for function, duration in sorted((recorded | measured).items())
+            if (duration.is_slow or function in recorded) and is_defined(function, self._config.rootpath)
         ]
         FILE.write_text(HEADER + "".join(lines), encoding="utf-8")
