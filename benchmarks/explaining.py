@@ -6,9 +6,10 @@ from concurrent.futures import ProcessPoolExecutor
 from contextlib import closing
 from time import perf_counter, process_time, sleep
 
+import msgspec
+
 from benchmarks.measure import Figure
 from benchmarks.user import DEPLOYMENTS, ROOT, User, deployment, new_user
-from kubesim.api import json_codec
 from kubesim.cluster import SimCluster
 from kubesim.history.why import ClusterHistory
 from kubesim.serve.control.watch import NarrationStream
@@ -99,7 +100,7 @@ async def asked(cluster: SimCluster, size: str) -> list[Figure]:
     on_loop += [seconds["watch"], process_time() - began]
     await feed.remember()
     told = process_time()
-    json_codec.dumps(feed.everything())
+    msgspec.json.encode(feed.everything())
     on_loop.append(process_time() - told)
     seconds["the dashboard's first load"] = process_time() - began
     feed.stop()

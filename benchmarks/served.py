@@ -11,9 +11,9 @@ import sys
 from collections.abc import Sequence
 
 from benchmarks.measure import Figure
-from kubesim.api.conditions import condition
 from kubesim.api.resources import PODS
 from kubesim.cluster import SimCluster
+from kubesim.history.recording import condition
 from kubesim.sim import SimLoop, run
 
 SPEEDS = (20, 60, 200, 500, 1000)
