@@ -16,7 +16,7 @@ import pytest
 FILE = Path(__file__).with_name("durations.txt")
 HEADER = "# Seconds, cases and test. `pytest --record-durations` writes this file; see durations.py.\n"
 SLOW_SECONDS = 0.1  # For one case of a test, on average.
-REPORTED_SECONDS = 3.0  # A fast test that takes longer is reported. That is no failure: the machine may be busy.
+REPORTED_SECONDS = 10.0  # A fast test that takes longer is reported. That is no failure: the machine may be busy.
 
 
 class Duration(NamedTuple):
