@@ -93,10 +93,16 @@ def _events(value: Any) -> Iterator[yaml.Event]:
             yield from _events(item)
         yield yaml.SequenceEndEvent()
     elif isinstance(value, str):
-        style = "|" if "\n" in value else '"' if re.fullmatch(QUOTED_BY_GO, value) else None
-        yield yaml.ScalarEvent(None, None, (True, True), str(value), style=style)
+        yield yaml.ScalarEvent(None, None, (True, True), str(value), style=_style_of(value))
     else:
         yield yaml.ScalarEvent(None, None, (True, True), "null" if value is None else go_text(value))
+
+
+def _style_of(text: str) -> str | None:
+    """A literal block for several lines, quotes for what Go would not read as a string, or the default."""
+    if "\n" in text:
+        return "|"
+    return '"' if re.fullmatch(QUOTED_BY_GO, text) else None
 
 
 def sorted_keys(mapping: Object) -> list[str]:

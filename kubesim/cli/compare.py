@@ -21,7 +21,10 @@ NEED_A_CLUSTER = ("context", "kubeconfig", "keep", "allowed", "allow_disruption"
 
 
 class CompareGroup(click.Group):
-    """A group that is also a command: if the first argument is no subcommand, the arguments are recordings."""
+    """A group that is also a command: without a subcommand, its arguments are recordings.
+
+    `make_context` hands over to a subcommand, so the group itself always parses and runs as a plain command.
+    """
 
     allow_extra_args = False
     allow_interspersed_args = True

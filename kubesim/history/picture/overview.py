@@ -234,9 +234,8 @@ class PictureBuilder:
     def _toleration(self, nodes: list[str], wait: Countdown) -> Headline:
         pods = len(self._users_pods(nodes[0]))
         limit = span(wait.due - wait.begin)
-        whose = (
-            f"its {pluralize(pods, 'Pod')} {'is' if pods == 1 else 'are'}" if len(nodes) == 1 else "the first Pods are"
-        )
+        are = "is" if pods == 1 else "are"
+        whose = f"its {pluralize(pods, 'Pod')} {are}" if len(nodes) == 1 else "the first Pods are"
         state = "unreachable"
         why = f"Pods tolerate an unreachable node for {limit}, in case it recovers."
         if self._troubled[nodes[0]].ready != "Unknown":

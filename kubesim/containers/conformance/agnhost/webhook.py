@@ -111,8 +111,10 @@ def review_data(kind: str) -> Review:
 def change_data(wanted: Object) -> Object:
     """Adds `mutation-stage-1` to data with `mutation-start`, and `mutation-stage-2` once that is there."""
     data = (wanted.get("object") or {}).get("data") or {}
-    stage = "2" if data.get("mutation-stage-1") == "yes" else "1" if data.get("mutation-start") == "yes" else ""
-    return allowed([{"op": "add", "path": f"/data/mutation-stage-{stage}", "value": "yes"}] if stage else None)
+    for present, added in (("mutation-stage-1", "mutation-stage-2"), ("mutation-start", "mutation-stage-1")):
+        if data.get(present) == "yes":
+            return allowed([{"op": "add", "path": f"/data/{added}", "value": "yes"}])
+    return allowed(None)
 
 
 def review_pod(wanted: Object) -> Object:
