@@ -11,3 +11,16 @@ class ToolError(Exception):
     def __init__(self, text: str, code: int = 1) -> None:
         super().__init__(text)
         self.code = code
+
+
+class NotSimulatedError(Exception):
+    """Ends a program that was given input which the real one accepts, or may accept, and kubesim does not handle."""
+
+    def __init__(self, subject: str, advice: str = "") -> None:
+        super().__init__(subject)
+        self.subject = subject  # Such as "the option --zero".
+        self.advice = advice  # A sentence that says what works instead.
+
+    def notice(self, program: str) -> bytes:
+        """The line for standard error."""
+        return f"kubesim: {program}: {self.subject} is not simulated. {self.advice}".rstrip().encode() + b"\n"

@@ -53,3 +53,9 @@ def redirect(shell: Variables, redirects: Sequence[Redirect]) -> Program:
             yield shell.complaint(f"can't {verb} {word}: {problem}")
             return 1
     return 0
+
+
+def nothing(code: int) -> Program:
+    """The program of a command that consists only of assignments and redirections."""
+    yield from ()
+    return code

@@ -30,7 +30,7 @@ from kubesim.containers.program import (
     Write,
 )
 from kubesim.containers.shell.conditions import run_double_bracket
-from kubesim.containers.shell.errors import ScriptError, ToolError
+from kubesim.containers.shell.errors import NotSimulatedError, ScriptError, ToolError
 from kubesim.containers.shell.expand import NOT_KEPT, Expanded, Variables, text_of
 from kubesim.containers.shell.files import Files
 from kubesim.containers.shell.parse import (
@@ -70,7 +70,7 @@ from kubesim.containers.shell.processes import (
     WriteError,
     format_job,
 )
-from kubesim.containers.shell.redirections import redirect, redirected
+from kubesim.containers.shell.redirections import nothing, redirect, redirected
 from kubesim.containers.shell.script_analysis import is_infinite, last_commands
 from kubesim.containers.shell.tokens import tokens_of
 from kubesim.containers.shell.work import BYTES_PER_STEP, SCANNED_BYTES_PER_STEP, OutOfMemoryError, Working
@@ -462,7 +462,7 @@ class Shell(Variables):
                 yield from self.set(name, raw)
             if words:  # `exec > FILE` redirects permanently.
                 return (yield from redirect(self, command.redirects))
-            return (yield from redirected(self, _nothing(self.code), command.redirects))
+            return (yield from redirected(self, nothing(self.code), command.redirects))
         before = {name: (self.variables.get(name), name in self.exported) for name, _ in command.assignments}
         for name, raw in command.assignments:
             yield from self.set(name, raw)
@@ -526,6 +526,9 @@ class Shell(Variables):
             return NOT_EXECUTABLE
         try:
             return (yield from tool(self, words[1:]))
+        except NotSimulatedError as error:
+            yield Write(ERR, error.notice(name))
+            return 2
         except ToolError as error:
             problem, code = str(error), error.code
         except WriteError as error:
@@ -593,8 +596,3 @@ class Shell(Variables):
         if kept.held_bytes > KEPT_BYTES:
             return NOT_KEPT
         return kept.take(whole=True).decode(errors="replace").rstrip("\n")
-
-
-def _nothing(code: int) -> Program:
-    yield from ()
-    return code
