@@ -8,6 +8,7 @@ from typing import Any
 import click
 
 from kubesim.cli.service_options import SPEED, Duration, Number, output_option, print_json, profile_options
+from kubesim.cli.step_progress import ask_with_progress
 from kubesim.serve.control.client import ask
 from kubesim.serve.profiles.profile import STEP_SECONDS_MAX, existing_profile
 
@@ -48,8 +49,8 @@ def resume(profile_name: str, home: Path) -> None:
 def step(seconds: float | None, profile_name: str, home: Path, *, event: bool) -> None:
     """Advance a paused cluster by N virtual seconds (default 1), or by a duration such as 5m, 2h or 7d.
 
-    The time passes as fast as possible. While the cluster is idle it is skipped, unless a client watches Nodes or
-    Leases.
+    The time passes as fast as possible. While the cluster is idle it is skipped. A step that takes more than a second
+    shows its progress and what prevents skipping, such as an exec probe. Ctrl-C ends the step.
 
     With --event, you can follow a Deployment to its ReplicaSet, its Pods and their nodes, one write at a time.
     Heartbeats and Events are not counted.
@@ -63,7 +64,7 @@ def step(seconds: float | None, profile_name: str, home: Path, *, event: bool) -
     if event and seconds is not None:
         raise click.UsageError("specify either N or --event")
     body: dict[str, object] = {"event": True} if event else {"seconds": seconds or 1.0}
-    now = ask(existing_profile(home, profile_name), "POST", "step", body, patient=True)
+    now = ask_with_progress(existing_profile(home, profile_name), "step", body)
     if event:
         click.echo(f"{now['date']}  {now['written']}")
     else:

@@ -200,10 +200,10 @@ def print_goals(goals: list[dict[str, Any]]) -> None:
 
 def check_goals(profile: Profile, seconds: float) -> tuple[list[dict[str, Any]], bool]:
     """The goals and whether all are reached. Polls until the timeout while the rest can still be reached."""
-    from kubesim.serve.control.client import ask
+    from kubesim.cli.step_progress import ask_with_progress
 
     if seconds and exercise_settings(profile).exercise_scripts:  # The scripts are slow, so they run only once.
-        ask(profile, "POST", "skip", {"seconds": seconds})
+        ask_with_progress(profile, "skip", {"seconds": seconds})
         seconds = 0
     for tries_left in range(math.ceil(seconds / ASK_SECONDS), -1, -1):
         goals = goals_now(profile)

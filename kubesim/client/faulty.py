@@ -76,7 +76,8 @@ class FaultyTransport:
 
     def __init__(self, sim: Simulation, inner: Transport, rules: Sequence[Rule] = ()) -> None:
         self._inner = inner
-        sim.loop.idle.prevent_skips(lambda: bool(self._rules))  # A rule may count or fail heartbeats.
+        # A rule may count or fail heartbeats.
+        sim.loop.idle.prevent_skips(lambda: bool(self._rules), subject="a fault of API requests")
         self._random = sim.chance.stream("faulty-transport")
         self._rules: list[ActiveRule] = []
         self._streams: dict[FaultyStream, None] = {}

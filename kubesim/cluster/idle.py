@@ -10,7 +10,7 @@ from kubesim.api.stored import Object
 from kubesim.cluster.apiservers import ApiServers
 from kubesim.runtime import ContainerRuntime
 from kubesim.runtime.processes import next_usage_change_ns
-from kubesim.sim import NANOSECONDS_PER_SECOND, Network, Simulation
+from kubesim.sim import NANOSECONDS_PER_SECOND, Simulation
 
 HEARTBEAT_RESOURCES = frozenset({"leases", "nodes/status", "nodes/*", "*/status", "*", "*/*"})
 METRICS_LAG_NS = 35 * NANOSECONDS_PER_SECOND  # Until a scrape and the next sync of an HPA have seen a change.
@@ -22,7 +22,13 @@ def restrict_skips(
     """Registers these conditions with the loop. Returns a function that withdraws them."""
     idle = sim.loop.idle
     withdrawals = ExitStack()
-    withdrawals.callback(idle.prevent_skips(lambda: heartbeats_have_effects(sim.network, apiservers)))
+    conditions: dict[str, Callable[[], bool]] = {
+        "a network fault": lambda: sim.network.has_rules,
+        "a wrapper around the transport of a component": lambda: bool(apiservers.between),
+        "an admission webhook that matches Leases or the status of Nodes": lambda: has_heartbeat_webhook(apiservers),
+    }
+    for subject, condition in conditions.items():
+        withdrawals.callback(idle.prevent_skips(condition, subject=subject))
     withdrawals.callback(idle.limit_skips(lambda: next_metrics_change_ns(apiservers, runtimes, sim.loop.now_ns)))
     return withdrawals.close
 
@@ -36,10 +42,8 @@ def next_metrics_change_ns(apiservers: ApiServers, runtimes: Mapping[str, Contai
     return min((change_ns for change_ns in changes if change_ns is not None), default=None)
 
 
-def heartbeats_have_effects(network: Network, apiservers: ApiServers) -> bool:
-    """Whether heartbeats may pass a faulty link, a user's transport wrapper or an admission webhook."""
-    if network.has_rules or apiservers.between:
-        return True
+def has_heartbeat_webhook(apiservers: ApiServers) -> bool:
+    """Whether heartbeats may pass an admission webhook."""
     return any(
         intercepts_heartbeats(configuration.object)
         for server in apiservers.servers()

@@ -52,6 +52,10 @@ class ProbeWorker:
     is_up: bool = False  # Whether the container listened at the last probe.
     is_explained: bool = False  # Whether a decision about this probe must be replaced when it passes.
 
+    def __str__(self) -> str:
+        kind = self.kind if self.probe.exec is None else f"exec {self.kind}"
+        return f"the {kind} probe of pod/{self.pod.stored.name}"
+
     @property
     def failure_threshold(self) -> int:
         """`failureThreshold`, with its default."""
@@ -343,7 +347,9 @@ class ProbeManager:
         if worker.timer is not None:
             worker.timer.cancel()
         is_idle = partial(self._keeps_passing, worker)
-        worker.timer = self._sim.loop.call_periodic(when_ns, worker.period_ns, self._do_probe, worker, is_idle=is_idle)
+        worker.timer = self._sim.loop.call_periodic(
+            when_ns, worker.period_ns, self._do_probe, worker, is_idle=is_idle, subject=worker
+        )
 
     def _keeps_passing(self, worker: ProbeWorker) -> bool:
         """Whether a probe passes, and will until something else changes. The result of a command may change."""

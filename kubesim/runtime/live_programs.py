@@ -21,6 +21,7 @@ from kubesim.runtime.program_runner import run_program
 from kubesim.runtime.runtime_service import RuntimeService
 from kubesim.sim import Simulation
 from kubesim.sim.clock import date_of
+from kubesim.sim.idle import TIMER_SUBJECT
 
 
 class LivePrograms:
@@ -90,6 +91,8 @@ class LivePrograms:
                 )
             self._tasks.pop(container.id, None)
             return
+        if sandbox is not None:
+            TIMER_SUBJECT.set(f"the program in container {container.name} of pod/{sandbox.name}")
         inside.log(environment)
         program = inside.entrypoint(environment)
         code = await run_program(

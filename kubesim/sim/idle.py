@@ -28,6 +28,8 @@ LEAD_NS = 15 * 10**9  # Long enough for one heartbeat of every node.
 SKIP_NS_MIN = 15 * 10**9
 HEARTBEAT_NS_MAX = 12 * 10**9  # The longest interval between two heartbeats of a healthy node.
 IS_HEARTBEAT: ContextVar[bool] = ContextVar("kubesim_is_heartbeat", default=False)
+# What the ordinary timers of the current task belong to, in a user's terms. See `IdleTime.obstacles`.
+TIMER_SUBJECT: ContextVar[str] = ContextVar("kubesim_timer_subject", default="")
 
 Function = TypeVar("Function")
 Timer = tuple[int, int, asyncio.TimerHandle]  # (nanoseconds, serial, handle): unique, so the heap has no ties.
@@ -36,12 +38,13 @@ Timer = tuple[int, int, asyncio.TimerHandle]  # (nanoseconds, serial, handle): u
 class PeriodicTimer(FastTimerHandle):
     """The next run of a job that repeats every `period_ns`, and has no effect unless something else has changed."""
 
-    __slots__ = ("is_idle", "on_skip", "period_ns", "set_ns", "was_moved")
+    __slots__ = ("is_idle", "on_skip", "period_ns", "set_ns", "subject", "was_moved")
 
     is_idle: Callable[[], bool] | None
     on_skip: Callable[[int], object] | None
     period_ns: int
     set_ns: int
+    subject: object  # Its `str` names the job to a user; None for a job without a name.
     was_moved: bool
 
 
@@ -60,7 +63,7 @@ class IdleTime:
         self.last_activity_ns = 0
         self.next_attempt_ns = QUIET_NS  # An earlier attempt to skip would fail.
         self._now_ns = now_ns
-        self._vetoes: dict[object, Callable[[], bool]] = {}
+        self._vetoes: dict[object, tuple[Callable[[], bool], str]] = {}
         self._limits: dict[object, Callable[[], int | None]] = {}
 
     def note_activity(self) -> None:
@@ -72,9 +75,11 @@ class IdleTime:
         """Whether a job with this period has certainly run since the last activity."""
         return self._now_ns() - self.last_activity_ns >= seconds * 1e9
 
-    def prevent_skips(self, condition: Callable[[], bool] = lambda: True) -> Callable[[], None]:
-        """Prevents skips while `condition` is true. Returns a function that withdraws this."""
-        return _register(self._vetoes, condition)
+    def prevent_skips(
+        self, condition: Callable[[], bool] = lambda: True, *, subject: str = "a program that needs every heartbeat"
+    ) -> Callable[[], None]:
+        """Prevents skips while `condition` is true, on behalf of `subject`. Returns a function that withdraws this."""
+        return _register(self._vetoes, (condition, subject))
 
     def limit_skips(self, next_change_ns: Callable[[], int | None]) -> Callable[[], None]:
         """Ends skips before a change that has no timer. Returns a function that withdraws this."""
@@ -89,7 +94,7 @@ class IdleTime:
         """The interval that can be skipped now, if any. It ends at `limit_ns` at the latest."""
         now_ns = self._now_ns()
         self.next_attempt_ns = now_ns + QUIET_NS
-        if any(condition() for condition in self._vetoes.values()):
+        if any(condition() for condition, _ in self._vetoes.values()):
             return None
         due_ns = self._next_work_ns(timers, now_ns + SKIP_NS_MIN + LEAD_NS)
         if due_ns is None:
@@ -100,6 +105,19 @@ class IdleTime:
         self.next_attempt_ns = due_ns
         end_ns = due_ns - LEAD_NS if limit_ns is None else min(due_ns - LEAD_NS, limit_ns)
         return Skip(now_ns, end_ns) if end_ns - now_ns >= SKIP_NS_MIN else None
+
+    def obstacles(self, timers: Sequence[Timer]) -> list[str]:
+        """The names of what prevents a skip now. Activity and timers without a subject are not included."""
+        found = {subject for condition, subject in self._vetoes.values() if condition()}
+        soon_ns = self._now_ns() + QUIET_NS + SKIP_NS_MIN + LEAD_NS
+        for when_ns, _, timer in timers:
+            if when_ns >= soon_ns:
+                continue
+            if not isinstance(timer, PeriodicTimer):
+                found.add(timer._context.get(TIMER_SUBJECT, ""))  # type: ignore[attr-defined]
+            elif timer.subject is not None and self.is_quiet_for(timer.period_ns / 1e9) and not self._is_idle(timer):
+                found.add(str(timer.subject))  # Right after activity no job is idle, so none is the cause.
+        return sorted(found - {""})
 
     def _next_work_ns(self, timers: Sequence[Timer], enough_ns: int) -> int | None:
         """The time of the first timer that must fire. Returns early with any such time before `enough_ns`."""

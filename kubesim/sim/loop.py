@@ -170,18 +170,21 @@ class SimLoop(EventLoop):
         *args: Any,
         is_idle: Callable[[], bool] | None = None,
         on_skip: Callable[[int], object] | None = None,
+        subject: object = None,
     ) -> PeriodicTimer:
         """Like `call_at_ns`, for the next run of a job that repeats every `period_ns`. The job sets each timer itself.
 
         After a quiet period the run may be postponed by whole periods, if `is_idle()` says that it would do nothing but
         send a heartbeat. By default that is assumed once the job has run since the last activity. An idle run must not
         draw random numbers. At the end of a skip, `on_skip` is called with the time of the last skipped run.
+        `str(subject)` names the job while it prevents skips.
         """
         handle = PeriodicTimer(when_ns / NANOSECONDS_PER_SECOND, callback, args, self, None)
         handle.is_idle = is_idle
         handle.period_ns = period_ns
         handle.set_ns = self.now_ns
         handle.on_skip = on_skip
+        handle.subject = subject
         handle.was_moved = False
         self._serial += 1
         heappush(self._timers, (when_ns, self._serial, handle))
@@ -245,6 +248,10 @@ class SimLoop(EventLoop):
         assert self.mode is Mode.PAUSED, "only a paused clock can be stepped"
         self._limit_ns = (self._limit_ns or self.now_ns) + nanoseconds
         self.idle.note_activity()
+
+    def skip_obstacles(self) -> list[str]:
+        """The names of what prevents idle time from being skipped now; see `IdleTime.obstacles`."""
+        return self.idle.obstacles([timer for timer in self._timers if not timer[2]._cancelled])
 
     def run_in_executor(
         self, executor: Executor | None, func: Callable[[*Arguments], Result], *args: *Arguments

@@ -47,6 +47,7 @@ class Trace:
         self.decisions = DecisionLog(now_ns)
         # Node -> intervals (virtual ns) of uninterrupted heartbeats that have been compacted out of the store.
         self.heartbeats: dict[str, list[tuple[int, int]]] = {}
+        self.last_change: Origin | None = None  # The last write that was not a heartbeat.
         self.imported_from = ""  # For a copy of a real cluster: the directory that `kubesim import` wrote.
         self.details: set[str] = set()  # Events to record in full. Only used for membership.
         # By component: a function that emits its current state, for a viewer that has missed the earlier details.
@@ -68,6 +69,7 @@ class Trace:
         self.origins[revision] = Origin(self.now_ns(), by, causes, current_decision(), request)
         self.decisions.revision = revision
         if not IS_HEARTBEAT.get():
+            self.last_change = self.origins[revision]
             self.idle.note_activity()
 
     def enable_details(self, events: Iterable[str]) -> Callable[[], None]:

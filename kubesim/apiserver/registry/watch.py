@@ -47,7 +47,9 @@ async def watch(registry: Registry, context: RequestContext, etcd: EtcdClient) -
     _validate_options(options)
     version = parse_resource_version(options.resource_version)
     sees_heartbeats = registry.resource in (LEASES, NODES) and not context.request.is_from_built_in
-    allow_skips = context.sim.loop.idle.prevent_skips() if sees_heartbeats else None
+    allow_skips = None
+    if sees_heartbeats:
+        allow_skips = context.sim.loop.idle.prevent_skips(subject=f"a client's watch on {registry.resource.plural}")
 
     def on_close(closed: Watcher) -> None:
         cache.remove(closed)

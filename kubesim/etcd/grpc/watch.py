@@ -43,7 +43,7 @@ class Watch:
         assert isinstance(loop, SimLoop), "etcd runs on a SimLoop"
         async with Tasks("watch-stream") as tasks:
             stream = WatchStream(self._served, send, tasks)
-            allow_skips = loop.idle.prevent_skips()  # The client may be watching heartbeats.
+            allow_skips = loop.idle.prevent_skips(subject="a client's watch on etcd")  # It may see heartbeats.
             try:
                 async with stream.deadline:
                     async for request in requests:

@@ -1,12 +1,14 @@
 """Control API: pause, resume, step, skip and speed.
 
 While the clock is paused, the API server still serves requests, but `kubesim.client.gate` blocks the writes of
-components. A step lets them run for some virtual seconds, or until one of them has written an object.
+components. A step lets them run for some virtual seconds, or until one of them has written an object. It ends
+early when its request is cancelled, which the HTTP servers do when the client disconnects.
 """
 
 from __future__ import annotations
 
 import asyncio
+from typing import NamedTuple
 
 from kubesim.api.errors import BadRequestError, ConflictError
 from kubesim.api.stored import Object
@@ -20,6 +22,15 @@ from kubesim.sim.tasks import settle
 
 EVENT_SECONDS_MAX = 3600  # Even an idle cluster with running nodes writes more often.
 DONE = {"create": "created", "delete": "deleted", "deletecollection": "deleted"}
+RECENT_NS = 120 * NANOSECONDS_PER_SECOND  # A write that is older is not why idle time cannot be skipped.
+
+
+class Step(NamedTuple):
+    """A step in progress. `over` is resolved when it ends."""
+
+    start_ns: int
+    end_ns: int
+    over: asyncio.Future[None]
 
 
 class TimeControl:
@@ -30,7 +41,7 @@ class TimeControl:
         assert isinstance(loop, SimLoop), "a simulated cluster lives on a SimLoop"
         self._loop = loop
         self._cluster = cluster
-        self._steps: list[asyncio.Future[None]] = []  # Resolved when the steps in progress end.
+        self._steps: list[Step] = []
         self._goes_on = False  # Whether the clock resumes after these steps.
 
     async def clock(self, _: Object) -> Object:
@@ -73,10 +84,29 @@ class TimeControl:
             return {"written": await self._next_write(), **await self.clock(body)}
         seconds = number(body, "seconds", STEP_SECONDS_MAX)
         self._cluster.gate.open()
-        await self._pass(round(seconds * 1e9))
-        if self._is_paused() and not self._steps:
-            self._cluster.gate.close()
+        try:
+            await self._pass(round(seconds * 1e9))
+        finally:
+            if self._is_paused() and not self._steps:
+                self._cluster.gate.close()
         return await self.clock(body)
+
+    async def progress(self, _: Object) -> Object:
+        """The length and the completed part of the latest step in progress, and what prevents skipping idle time."""
+        if not self._steps:
+            return {}
+        step = self._steps[-1]
+        return {
+            "seconds": (step.end_ns - step.start_ns) / NANOSECONDS_PER_SECOND,
+            "done": (self._loop.now_ns - step.start_ns) / NANOSECONDS_PER_SECOND,
+            "obstacles": self._loop.skip_obstacles() or self._recent_writer(),
+        }
+
+    def _recent_writer(self) -> list[str]:
+        change = self._cluster.sim.trace.last_change
+        if change is None or self._loop.now_ns - change.time_ns > RECENT_NS:
+            return []
+        return [f"the writes of {change.by}"]
 
     async def skip(self, body: Object) -> Object:
         """Fast-forwards by some virtual seconds, then resumes the previous speed. While paused, this is a step."""
@@ -104,20 +134,28 @@ class TimeControl:
 
     async def _pass(self, step_ns: int) -> None:
         """Advances the clock by `step_ns`, or until `_end_steps` is called."""
-        over = self._loop.create_future()
-        self._steps.append(over)
+        step = Step(self._loop.now_ns, self._loop.now_ns + step_ns, self._loop.create_future())
+        self._steps.append(step)
         self._loop.step(step_ns)
-        timer = self._loop.call_at_ns(self._loop.now_ns + step_ns, settle, over)
+        timer = self._loop.call_at_ns(step.end_ns, settle, step.over)
         try:
-            await over
+            await step.over
         finally:
             timer.cancel()
-            self._steps.remove(over)
+            self._steps.remove(step)
+            if step.over.cancelled() and self._is_paused():
+                self._drop_cancelled_time()
+
+    def _drop_cancelled_time(self) -> None:
+        """Lets the clock advance only as far as the remaining steps need."""
+        self._loop.pause()
+        if self._steps:
+            self._loop.step(max(step.end_ns for step in self._steps) - self._loop.now_ns)
 
     def _end_steps(self) -> None:
         """Ends all steps in progress, so that their requests return."""
-        for over in self._steps:
-            settle(over)
+        for step in self._steps:
+            settle(step.over)
 
     async def _next_write(self) -> str:
         """Runs the components until one of them has changed an object, and describes that write."""

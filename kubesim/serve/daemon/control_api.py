@@ -84,6 +84,7 @@ class Control:
             "GET clock": self._time.clock,
             "POST pause": self._time.pause,
             "POST resume": self._time.resume,
+            "GET step": self._time.progress,
             "POST step": self._time.step,
             "POST skip": self._time.skip,
             "POST speed": self._time.speed,

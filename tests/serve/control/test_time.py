@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import asyncio
+import json
 from collections.abc import Awaitable, Callable
+from threading import Timer
 from typing import Any
 
 import pytest
@@ -23,8 +25,8 @@ def asking(cluster: SimCluster) -> Ask:
     control = Control(cluster)
 
     def ask(verb: str, **body: Any) -> Awaitable[dict[str, Any]]:
-        method = "GET" if verb == "clock" else "POST"
-        return control.handle(User("kubernetes-admin", (MASTERS,)), method, PREFIX + verb, body)
+        method, path = {"clock": ("GET", "clock"), "progress": ("GET", "step")}.get(verb, ("POST", verb))
+        return control.handle(User("kubernetes-admin", (MASTERS,)), method, PREFIX + path, body)
 
     return ask
 
@@ -172,3 +174,64 @@ async def test_a_step_to_the_next_write_ends_if_there_is_none(cluster: SimCluste
     assert (answer["written"], answer["seconds"]) == ("nothing", 3610)
     await ask("resume")
     cluster.sim.loop.virtual()
+
+
+@pytest.mark.parametrize("verb", ["step", "skip"])
+async def test_a_cancelled_step_stops_the_clock_and_the_components(cluster: SimCluster, verb: str) -> None:
+    ask, loop = asking(cluster), cluster.sim.loop
+    await ask("pause")
+    step = loop.create_task(ask(verb, seconds=1000))
+    await asyncio.sleep(5)
+    step.cancel()
+    await asyncio.gather(step, return_exceptions=True)
+    await cluster.kubectl("create deployment web --image=nginx")
+    assert await counts(cluster) == [1, 0, 0]
+    before = (await ask("clock"))["seconds"]
+    await ask("step", seconds=2)
+    woken = loop.create_future()
+    Timer(0.05, loop.call_soon_threadsafe, (woken.set_result, None)).start()
+    await woken
+    assert (before, (await ask("clock"))["seconds"]) == (15, 17)
+    await ask("resume")
+    loop.virtual()
+
+
+async def test_cancelling_one_step_lets_another_finish(cluster: SimCluster) -> None:
+    ask, loop = asking(cluster), cluster.sim.loop
+    await ask("pause")
+    long, short = (loop.create_task(ask("step", seconds=seconds)) for seconds in (1000, 20))
+    await asyncio.sleep(5)
+    long.cancel()
+    assert (await short)["seconds"] == 30
+    await ask("resume")
+    loop.virtual()
+
+
+PROBED = {"name": "p", "image": "busybox", "command": ["sleep", "infinity"]}
+EXEC_PROBE = {"spec": {"containers": [PROBED | {"livenessProbe": {"exec": {"command": ["true"]}}}]}}
+
+
+@pytest.mark.parametrize(
+    ("command", "obstacles"),
+    [
+        ("run p --image=nginx", []),
+        (f"run p --image=busybox --overrides='{json.dumps(EXEC_PROBE)}'", ["the exec liveness probe of pod/p"]),
+        (
+            "run p --image=busybox -- sh -c 'while true; do wget -qO- web; sleep 5; done'",
+            ["the program in container p of pod/p"],
+        ),
+    ],
+)
+async def test_a_step_reports_its_progress_and_what_prevents_skipping(
+    cluster: SimCluster, command: str, obstacles: list[str]
+) -> None:
+    ask, loop = asking(cluster), cluster.sim.loop
+    await cluster.kubectl(command)
+    await ask("pause")
+    assert await ask("progress") == {}
+    step = loop.create_task(ask("step", seconds=1000))
+    await loop.sleep_period(200, lambda: False)  # An ordinary timer would count as activity.
+    assert await ask("progress") == {"seconds": 1000, "done": 200, "obstacles": obstacles}
+    await ask("resume")
+    await step
+    loop.virtual()
