@@ -66,6 +66,7 @@ class Container:
     exit_code: int = 0
     reason: str = ""
     message: str = ""
+    lost_with: str = ""  # "node" or "runtime", if the container ended because that went down.
     spec: ContainerSpec | None = None
     environment: Mapping[str, str] | None = None  # The variables at creation; None until they are needed.
     received_sigterm: bool = False

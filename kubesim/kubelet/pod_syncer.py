@@ -35,7 +35,7 @@ from kubesim.kubelet.pod_status import (
     rejected_status,
 )
 from kubesim.kubelet.probes import ProbeManager
-from kubesim.kubelet.restart_reasons import describe_exit
+from kubesim.kubelet.restart_reasons import failure_decision
 from kubesim.kubelet.runtime_state import RuntimeState
 from kubesim.kubelet.status_manager import StatusManager
 from kubesim.kubelet.volumes import VolumeManager
@@ -361,9 +361,7 @@ class PodSyncer:
             code = (last_termination(status) or {}).get("exitCode")
             if code and not (spec in pod.spec.init_containers and is_sidecar(spec)):
                 exited = self._runtime.pod_status(pod.uid).latest(spec.name)
-                cause = "is missing from the container runtime" if exited is None else describe_exit(pod, exited)
-                policy = spec.restart_policy or pod.spec.restart_policy
-                return sync_rules.POD_FAILED(container=spec.name, exit_code=code, cause=cause, policy=policy)
+                return failure_decision(pod, spec, exited, code)
         return None
 
     async def _kill_pod(self, pod: PodState, grace_seconds: float) -> None:

@@ -10,6 +10,7 @@ from kubesim.api.views import Container as ContainerSpec
 from kubesim.kubelet.oom_killer import OOM_KILLED
 from kubesim.kubelet.pod_actions import matching_action
 from kubesim.kubelet.pod_state import PodState
+from kubesim.kubelet.sync_rules import POD_FAILED, POD_INTERRUPTED
 from kubesim.runtime.cri import Container
 from kubesim.sim import Decision, Effect, Rule
 
@@ -18,6 +19,8 @@ def describe_exit(pod: PodState, container: Container) -> str:
     """How a container ended, as the predicate of a sentence: `exited with code 1`."""
     if cause := pod.kill_cause(container):
         return cause
+    if container.lost_with:
+        return f"{describe_loss(pod, container)} (exit code {container.exit_code})"
     if container.reason == OOM_KILLED:
         limit = container.limit("memory")
         detail = "" if limit is None else f" with a memory limit of {format_quantity(limit * 1000, BINARY_SI)}"
@@ -27,11 +30,27 @@ def describe_exit(pod: PodState, container: Container) -> str:
     return f"exited with code {container.exit_code}"
 
 
+def describe_loss(pod: PodState, container: Container) -> str:
+    """How a container ended that was lost with its node or its container runtime, as the predicate of a sentence."""
+    machine = f"node {pod.spec.node_name}"
+    subject = machine if container.lost_with == "node" else f"the container runtime of {machine}"
+    return f"ended because {subject} was restarted"
+
+
+def failure_decision(pod: PodState, spec: ContainerSpec, exited: Container | None, exit_code: int) -> Decision:
+    """The decision not to restart a container that has failed. `exited` is None if the runtime has lost it."""
+    policy = spec.restart_policy or pod.spec.restart_policy
+    cause = "is missing from the container runtime" if exited is None else describe_exit(pod, exited)
+    is_lost = exited is None or (exited.lost_with and not pod.kill_cause(exited))
+    rule = POD_INTERRUPTED if is_lost else POD_FAILED
+    return rule(container=spec.name, exit_code=exit_code, cause=cause, policy=policy)
+
+
 def restart_decision(pod: PodState, spec: ContainerSpec, exited: Container, *, has_new_sandbox: bool) -> Decision:
     """The decision to restart a container now."""
     count = exited.attempt + 1
     if has_new_sandbox:
-        return RESTART_IN_NEW_SANDBOX(part=spec.name, count=count)
+        return RESTART_IN_NEW_SANDBOX(part=spec.name, count=count, cause=describe_exit(pod, exited))
     policy = f"restartPolicy is {spec.restart_policy or pod.spec.restart_policy or 'Always'}"
     if matching_action(spec, exited.exit_code):
         policy = "exit code matches its restartPolicyRules"
@@ -45,6 +64,8 @@ def back_off_decision(pod: PodState, exited: Container, delay_seconds: float, wa
         rule = BACK_OFF_AFTER_OOM
     elif pod.kill_cause(exited):
         rule = BACK_OFF_AFTER_KILL
+    elif exited.lost_with:
+        rule = BACK_OFF_AFTER_LOSS
     elif exited.exit_code == 0:
         rule = BACK_OFF_AFTER_SUCCESS
     else:
@@ -71,8 +92,8 @@ RESTART_IN_NEW_SANDBOX = Rule(
     "kubelet.restart.new-sandbox",
     Effect.ACTS,
     brief="restart container {part} in a new sandbox",
-    text="Pod {name} lost its sandbox, which happens when the node or its container runtime restarts. The kubelet "
-    "created a new sandbox and began restart number {count} of container {part}.",
+    text="Container {part} of Pod {name} {cause}. The Pod lost its sandbox, so the kubelet created a new one and began "
+    "restart number {count}.",
     controlled_by="spec.restartPolicy",
 )
 CRASH_LOOP = (
@@ -104,6 +125,14 @@ BACK_OFF_AFTER_OOM = Rule(
     text=CRASH_LOOP,
     remedy="Reduce the program's memory usage, or raise the container's memory limit and request.",
     controlled_by="spec.containers[].resources.limits.memory",
+)
+BACK_OFF_AFTER_LOSS = Rule(
+    "kubelet.container.crash-loop-interrupted",
+    Effect.WAITS,
+    brief="container {part} was interrupted: restart in {wait}",
+    text=CRASH_LOOP,
+    remedy="The program did not fail. Wait for the backoff to end, or delete the Pod.",
+    controlled_by="spec.restartPolicy",
 )
 BACK_OFF_AFTER_KILL = Rule(
     "kubelet.container.crash-loop-killed",

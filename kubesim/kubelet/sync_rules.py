@@ -98,6 +98,16 @@ POD_FAILED = Rule(
     "and create a new Pod.",
     controlled_by="spec.restartPolicy",
 )
+POD_INTERRUPTED = Rule(
+    "kubelet.termination.interrupted",
+    Effect.REFUSES,
+    brief="container {container} was interrupted and is not restarted",
+    text="Pod {name} failed: its container {container} {cause}, and with restartPolicy {policy} the kubelet does not "
+    "restart it.",
+    remedy="The program did not fail, but a failed Pod never runs again. Create a new Pod. A Job, or restartPolicy "
+    "OnFailure, runs the program again after a node restart.",
+    controlled_by="spec.restartPolicy",
+)
 STOPPED_FOR_DELETION = Rule(
     "kubelet.termination.deleted",
     Effect.SETTLED,

@@ -495,6 +495,7 @@ class RuntimeService(ImageService):
             for sandbox in pod.sandboxes:
                 sandbox.ready = False
             for container in pod.running():
+                container.lost_with = "node"
                 end(container, self._sim.clock, EXIT_CODE_LOST, "Unknown", "")
 
     def _go_down(self) -> None:
@@ -509,6 +510,7 @@ class RuntimeService(ImageService):
                         sandbox.ready = False
                         self._network.release(sandbox.ip)
                 for container in pod.running():
+                    container.lost_with = "runtime"
                     self.kill(container, 137, "Error")
 
     def _come_up(self) -> None:
