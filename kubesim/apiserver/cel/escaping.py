@@ -1,5 +1,8 @@
 """Escaping of property names that are not CEL identifiers: `self.x__dash__y`, `self.__namespace__`.
 
+A reserved word can also be selected without escaping, as in `self.namespace`. The grammar does not allow that for
+`true`, `false`, `null` and `in`.
+
 Upstream: k8s.io/apiserver/pkg/cel/escaping.go.
 """
 

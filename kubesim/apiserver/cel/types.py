@@ -12,7 +12,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from kubesim.apiserver.cel.escaping import escape
+from kubesim.apiserver.cel.escaping import RESERVED, escape
 
 
 class Type:
@@ -131,6 +131,8 @@ def _object(schema: Mapping[str, Any], name: str, is_resource: bool) -> Type:
         escaped = escape(key)
         if escaped is not None and not (is_resource and key == "metadata"):
             fields[escaped] = schema_type(value, f"{name}.{escaped}")
+            if key in RESERVED:
+                fields[key] = fields[escaped]
     if is_resource:
         fields.update(apiVersion=STRING, kind=STRING, metadata=_METADATA)
     return object_type(name, fields)

@@ -170,3 +170,12 @@ async def test_unknown_metadata_of_an_embedded_resource_is_pruned(sim: Simulatio
         with pytest.raises(ApiError, match=r'unknown field "spec\.template\.metadata\.nmae"'):
             await api.create(row, obj, field_validation="Strict")
         assert (await api.create(row, obj)).object["spec"]["template"]["metadata"] == {"name": "a"}
+
+
+@pytest.mark.parametrize("word", ["namespace", "if", "as", "while"])
+def test_a_reserved_word_is_a_field_name_with_or_without_escaping(word: str) -> None:
+    rules = [f"self.{word} > 0", f"self.__{word}__ > 0", f"!has(self.{word}) || self.?{word}.orValue(1) > 0"]
+    schema = struct(spec=with_rules(struct(**{word: INTEGER}), *rules))
+    assert violations(schema, {"spec": {word: 1}})[0] == []
+    failed = violations(schema, {"spec": {word: 0}})[0]
+    assert [text.partition("failed rule: ")[2] for text in failed] == rules
