@@ -55,9 +55,12 @@ class NonResourceHandler:
         self, method: str, path: str, query: Mapping[str, list[str]], sent: Mapping[str, str]
     ) -> HttpResponse | None:
         """Returns the response for a path, or None if the path is unknown. `sent` are the request headers."""
-        if method not in ("GET", "HEAD"):
+        response = self._page(path.rstrip("/") or "/", query, sent)
+        if response is not None and method not in ("GET", "HEAD"):
             raise MethodNotSupportedError(UNKNOWN_METHOD)
-        path = path.rstrip("/") or "/"
+        return response
+
+    def _page(self, path: str, query: Mapping[str, list[str]], sent: Mapping[str, str]) -> HttpResponse | None:
         first = path.split("/")[1]
         if first in CHECKS:
             code, text = health(path, query, self._fails)

@@ -75,6 +75,21 @@ def test_health_says_which_check_fails(served: Any) -> None:
     served(test)
 
 
+def test_a_write_to_an_unknown_resource_is_not_found(served: Any) -> None:
+    async def test(http: Any) -> None:
+        for method in ("POST", "PUT", "PATCH", "DELETE"):
+            for path in (
+                "/api/v1/namespaces/default/foos/x",
+                "/apis/apps/v9/deployments",
+                "/apis/x.io/v1/foos/x",
+                "/x",
+            ):
+                assert (await http.call(method, path))[0] == 404, (method, path)
+            assert (await http.call(method, "/apis/apps/v1"))[0] == 405
+
+    served(test)
+
+
 def test_version_and_metrics_have_their_real_names(served: Any) -> None:
     async def test(http: Any) -> None:
         assert (await http.get("/version"))["gitVersion"] == "v1.36.2"
