@@ -6,7 +6,7 @@ ApiError                      everything below is one, and becomes a `Status` on
 ├── ForbiddenError 403        ├── AlreadyExistsError 409        ├── UnsupportedMediaTypeError 415
 ├── NotFoundError 404         ├── ConflictError 409             ├── InvalidError 422
 ├── TooManyRequestsError 429  ├── InternalError 500             ├── ServiceUnavailableError 503
-└── ServerTimeoutError 504
+└── ServerTimeoutError 504, and its subclass StorageTimeoutError 500
 TransportError                the apiserver was not reached, or its answer was lost
 
 Upstream: k8s.io/apimachinery/pkg/api/errors.
@@ -178,6 +178,13 @@ class ServerTimeoutError(ApiError):
     reason = "Timeout"
     code = 504
     definite = False
+
+
+class StorageTimeoutError(ServerTimeoutError):
+    """etcd did not commit a write in time. The API server passes etcd's message on, as a 500 without a reason."""
+
+    reason = ""
+    code = 500
 
 
 class TransportError(Exception):

@@ -27,6 +27,7 @@ from kubesim.api.errors import (
     RequestEntityTooLargeError,
     ServerTimeoutError,
     ServiceUnavailableError,
+    StorageTimeoutError,
     TooManyRequestsError,
     TransportError,
     UnauthorizedError,
@@ -54,6 +55,7 @@ BY_CODE: dict[int, tuple[type[ApiError], str]] = {
     503: (ServiceUnavailableError, "the server is currently unable to handle the request"),
     504: (ServerTimeoutError, "the server was unable to return a response in the time allotted"),
 }
+ETCD_TIMEOUT = "etcdserver: request timed out"
 TEXT_SHOWN = 200
 WARNING = re.compile(r'299 \S+ "((?:[^"\\]|\\.)*)"')
 
@@ -120,6 +122,8 @@ def error_of_status(status: Object, code: int = 0) -> ApiError:
     """The error that a Status describes."""
     reason = status.get("reason") or ""
     code = status.get("code") or code
+    if code == StorageTimeoutError.code and str(status.get("message")).startswith(ETCD_TIMEOUT):
+        return StorageTimeoutError(status["message"])
     kind = ERRORS_BY_REASON.get(reason) or OTHER_REASONS.get(reason) or BY_CODE.get(code, (InternalError, ""))[0]
     return kind(status.get("message") or f"the server responded with status code {code}", status.get("details"))
 

@@ -25,6 +25,7 @@ from kubesim.api.errors import (
     MethodNotSupportedError,
     NotFoundError,
     ServerTimeoutError,
+    StorageTimeoutError,
     UnauthorizedError,
     conflict,
 )
@@ -210,7 +211,7 @@ class ApiServer:
             else:
                 response = await handler(registry, context)
         except EtcdError as error:
-            failure = interpret_storage_error(error)
+            failure = interpret_storage_error(error, request.verb)
             self._record_failure(request, context, failure)
             raise failure from error
         except ApiError as error:
@@ -249,7 +250,7 @@ class ApiServer:
                 registry = served
             return await watch(registry, context, self._etcd)
         except EtcdError as error:
-            raise interpret_storage_error(error) from error
+            raise interpret_storage_error(error, request.verb) from error
 
     async def connect(self, request: Request) -> Session:
         """Opens a session for a connect subresource: log, exec, attach, portforward or proxy."""
@@ -439,8 +440,11 @@ async def _handle_custom_resource(
     return response
 
 
-def interpret_storage_error(error: EtcdError) -> ApiError:
-    """Converts an etcd error to an API error: a timeout if the write may still have been applied, otherwise a 500."""
-    if not error.definite:
-        return ServerTimeoutError(str(error))
-    return ApiError(str(error))
+def interpret_storage_error(error: EtcdError, verb: str) -> ApiError:
+    """Converts an etcd error to an API error, which is a 500 except for a read that times out.
+
+    A real API server retries a read until its own timeout ends the request with a 504. A delete begins with a read.
+    """
+    if error.definite:
+        return ApiError(str(error))
+    return StorageTimeoutError(str(error)) if verb in ("create", "update", "patch") else ServerTimeoutError(str(error))

@@ -8,6 +8,7 @@ import pytest
 
 from kubesim.api.conditions import condition
 from kubesim.api.errors import ApiError, ServerTimeoutError, TransportError
+from kubesim.api.http_answers import error_of_status
 from kubesim.api.resources import NODES, PODS
 from kubesim.api.wire import Options
 from kubesim.apiserver.admission.pod_security import evaluate_pods_in_namespace
@@ -66,8 +67,15 @@ async def test_without_an_apiserver_containers_keep_running(cluster: SimCluster)
 
 async def test_without_etcd_api_requests_time_out(cluster: SimCluster) -> None:
     await switch(cluster, "etcd", "stop")
-    with pytest.raises(ServerTimeoutError, match="etcdserver: request timed out"):
+    with pytest.raises(ServerTimeoutError, match="etcdserver: request timed out") as read:
         await cluster.client.list(PODS)
+    with pytest.raises(ApiError) as write:
+        await cluster.client.create(NODES, {"metadata": {"name": "new"}})
+    status = write.value.status()
+    assert (read.value.code, status["code"], status.get("reason")) == (504, 500, None)
+    assert not error_of_status(status).definite
+    written = await cluster.kubectl("create namespace shop", check=False)
+    assert "Error from server: etcdserver: request timed out" in written.stderr
     await switch(cluster, "etcd", "start")
     assert (await cluster.client.list(NODES)).items
 
