@@ -47,6 +47,8 @@ class RequestProgress:
 
     def plugin_ran(self, stage: Stage, plugin: str, before: Object, after: Object) -> None:
         """Notes that a plugin has run. If it runs again in a retry and does nothing, its earlier result is kept."""
+        if not plugin:
+            return
         changes = list(islice(describe_changes(before, after, redacts=self._redacts), CHANGES_MAX))
         changes.sort(key=lambda change: "[" in change.partition(" ")[0])  # Top-level fields first.
         if changes:

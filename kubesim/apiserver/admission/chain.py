@@ -239,12 +239,12 @@ async def _dispatch(webhooks: MutatingWebhooks, attributes: Attributes) -> bool:
 
 def _note_rejection(attributes: Attributes, stage: Stage, plugin: str, error: ApiError) -> None:
     if progress := attributes.context.progress:
-        progress.stage = stage
+        progress.stage = stage if plugin else Stage.VALIDATION
         progress.plugin_ran(stage, plugin, attributes.obj, attributes.obj)
     explanation = attributes.explanation
     if explanation is None:
         message = error.message.partition(" is forbidden: ")[2] or error.message
-        explanation = Explanation(REJECTED(plugin=plugin, message=message))
+        explanation = Explanation(REJECTED(plugin=plugin, message=message) if plugin else ESCALATION(message=message))
     attributes.context.rejection = Rejection(error, explanation, attributes.obj, plugin)
 
 
@@ -254,6 +254,13 @@ REJECTED = Rule(
     brief="rejected by {plugin}",
     text="The {plugin} admission plugin rejected a request to {verb} {target}: {message}.",
     remedy="Fix what the message names, and send the request again.",
+)
+ESCALATION = Rule(
+    "admission.privilege-escalation",
+    Effect.REFUSES,
+    brief="rejected: privilege escalation",
+    text="The API server rejected a request to {verb} {target}: {message}.",
+    remedy="A user can grant only permissions that they have, unless they have the verb `escalate` or `bind`.",
 )
 
 

@@ -109,7 +109,7 @@ class PluginContext(msgspec.Struct, frozen=True):
 class AdmissionPlugin:
     """An admission plugin. It is called only for the requests that it `handles`, and admits everything by default."""
 
-    name: ClassVar[str]
+    name: ClassVar[str]  # "" for a step that is not a plugin upstream; users are never shown such a step.
     # While no object of this resource exists, `mutate`, `validate` and `reserve` are skipped.
     idle_without: ClassVar[Resource | None] = None
 

@@ -15,7 +15,7 @@ from kubesim.api.errors import NotFoundError, forbidden
 from kubesim.api.resources import CERTIFICATE_SIGNING_REQUESTS, CLUSTER_ROLES, ROLES
 from kubesim.api.stored import Object
 from kubesim.apiserver.access import Authorizer
-from kubesim.apiserver.admission.plugin import AdmissionPlugin, PluginContext, Target
+from kubesim.apiserver.admission.plugin import CREATE, UPDATE, AdmissionPlugin, PluginContext, Target
 from kubesim.apiserver.admission.plugin import Attributes as Admitted
 from kubesim.apiserver.auth.attributes import Attributes
 from kubesim.apiserver.auth.policy_rule import PolicyRule, compact_rules, quote_slice, rules_of, uncovered_rules
@@ -30,7 +30,7 @@ CERTIFICATES = "certificates.k8s.io"
 class EscalationGuard(AdmissionPlugin):
     """Rejects roles and bindings that grant permissions which the user does not have."""
 
-    name = "RBACEscalation"
+    name = ""  # Upstream has this check in the storage of the RBAC kinds, not in a plugin.
 
     def __init__(self, context: PluginContext, authorizer: Authorizer) -> None:
         super().__init__(context)
@@ -98,14 +98,10 @@ class EscalationGuard(AdmissionPlugin):
         raise forbidden(request.resource, attributes.obj["metadata"].get("name", ""), message)
 
 
-class CertificateGuard(AdmissionPlugin):
-    """CertificateApproval, CertificateSigning and CertificateSubjectRestriction; also sets the requesting user."""
+class CertificateRequester(AdmissionPlugin):
+    """Sets the fields of a CertificateSigningRequest that depend on the request's user and time."""
 
-    name = "CertificateApproval"
-
-    def __init__(self, context: PluginContext, authorizer: Authorizer) -> None:
-        super().__init__(context)
-        self._authorizer = authorizer
+    name = ""  # Upstream does this in the kind's strategy, not in a plugin.
 
     def handles(self, target: Target) -> bool:
         """CertificateSigningRequests."""
@@ -126,26 +122,54 @@ class CertificateGuard(AdmissionPlugin):
             spec["extra"] = {key: list(values) for key, values in user.extra}
         return {**attributes.obj, "spec": spec}
 
-    def validate(self, attributes: Admitted) -> None:
-        """Rejects a client certificate for system:masters, and approving or signing without permission."""
-        spec: Object = attributes.obj.get("spec") or {}
-        signer = spec.get("signerName", "")
-        subresource = attributes.context.request.subresource
-        if attributes.old is None:
-            if signer == CLIENT_SIGNER and requests_masters_group(spec.get("request", "")):
-                why = f"use of {CLIENT_SIGNER} signer with {MASTERS} group is not allowed"
-                raise attributes.refuse(why)
-            return
-        verb = {"approval": "approve", "status": "sign"}.get(subresource)
-        if verb and not self._is_authorized_for_signer(attributes.context.user, verb, signer):
-            raise attributes.refuse(f'user not permitted to {verb} requests with signerName "{signer}"')
 
-    def _is_authorized_for_signer(self, user: User, verb: str, signer: str) -> bool:
-        domain = signer.partition("/")[0]
-        return any(
-            self._authorizer.decide(user, Attributes(verb, "", CERTIFICATES, "signers", "", name)).allowed
-            for name in (signer, f"{domain}/*")
-        )
+class CertificateSubjectRestriction(AdmissionPlugin):
+    """Rejects a request for a client certificate of the group system:masters."""
+
+    name = "CertificateSubjectRestriction"
+
+    def handles(self, target: Target) -> bool:
+        """The creation of a CertificateSigningRequest."""
+        return target == Target(CREATE, CERTIFICATE_SIGNING_REQUESTS, "")
+
+    def validate(self, attributes: Admitted) -> None:
+        """Checks the signer and the subject."""
+        spec: Object = attributes.obj.get("spec") or {}
+        if spec.get("signerName") == CLIENT_SIGNER and requests_masters_group(spec.get("request", "")):
+            raise attributes.refuse(f"use of {CLIENT_SIGNER} signer with {MASTERS} group is not allowed")
+
+
+class CertificateApproval(AdmissionPlugin):
+    """Rejects the approval of a CertificateSigningRequest by a user without that permission for its signer."""
+
+    name = "CertificateApproval"
+    subresource = "approval"
+    verb = "approve"
+
+    def __init__(self, context: PluginContext, authorizer: Authorizer) -> None:
+        super().__init__(context)
+        self._authorizer = authorizer
+
+    def handles(self, target: Target) -> bool:
+        """Updates of one subresource."""
+        return target == Target(UPDATE, CERTIFICATE_SIGNING_REQUESTS, self.subresource)
+
+    def validate(self, attributes: Admitted) -> None:
+        """Requires the verb for the signer, or for all signers of its domain."""
+        signer = (attributes.obj.get("spec") or {}).get("signerName", "")
+        for name in (signer, f"{signer.partition('/')[0]}/*"):
+            permission = Attributes(self.verb, "", CERTIFICATES, "signers", "", name)
+            if self._authorizer.decide(attributes.context.user, permission).allowed:
+                return
+        raise attributes.refuse(f'user not permitted to {self.verb} requests with signerName "{signer}"')
+
+
+class CertificateSigning(CertificateApproval):
+    """The same check for a user who writes the certificate."""
+
+    name = "CertificateSigning"
+    subresource = "status"
+    verb = "sign"
 
 
 def with_condition_timestamps(attributes: Admitted) -> Object:
@@ -180,4 +204,10 @@ def requests_masters_group(request: str) -> bool:
 
 def authorizing_plugins(context: PluginContext, authorizer: Authorizer) -> list[AdmissionPlugin]:
     """Creates the admission plugins that use the authorizer."""
-    return [EscalationGuard(context, authorizer), CertificateGuard(context, authorizer)]
+    return [
+        EscalationGuard(context, authorizer),
+        CertificateRequester(context),
+        CertificateApproval(context, authorizer),
+        CertificateSigning(context, authorizer),
+        CertificateSubjectRestriction(context),
+    ]

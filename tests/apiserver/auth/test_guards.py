@@ -18,7 +18,10 @@ from kubesim.api.resources import (
 )
 from kubesim.api.stored import Object
 from kubesim.api.wire import MERGE_PATCH, ClientCertificate
+from kubesim.apiserver.request_progress import REQUEST
 from kubesim.sim import Simulation
+from tests.apiserver.test_request_tracer import traced
+from tests.decided import decided
 
 JOE = ClientCertificate("joe")
 RULES = {"verbs": ["get", "list"], "apiGroups": [""], "resources": ["secrets"]}
@@ -57,6 +60,21 @@ async def test_a_user_cannot_grant_permissions_that_they_do_not_have(sim: Simula
             '{APIGroups:[""], Resources:["secrets"], Verbs:["get" "list"]}'
         )
         await api.create(ROLES, role({**RULES, "resources": ["pods"]}), credential=JOE)
+
+
+async def test_the_trace_names_only_admission_plugins_that_kubernetes_has(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        await editor_of_roles(api)
+        sim.trace.details.add(REQUEST)
+        await api.create(CERTIFICATE_SIGNING_REQUESTS, request())
+        with pytest.raises(ForbiddenError):
+            await api.create(ROLES, role(RULES), credential=JOE)
+        await asyncio.sleep(0.001)
+        csr, escalation = traced(sim)
+        assert ("mutating" in csr, list(csr["validating"])) == (False, ["CertificateSubjectRestriction"])
+        assert (escalation["refused_at"], escalation.get("plugin")) == ("validation", None)
+        assert list(escalation["mutating"]) == ["NamespaceLifecycle"]
+        decided(sim, "Role default/r", "admission.privilege-escalation")
 
 
 async def test_a_user_cannot_bind_a_role_with_permissions_that_they_do_not_have(sim: Simulation, boot: Any) -> None:
