@@ -5,7 +5,7 @@ or changes its type. The load balancer's backends are updated when nodes are add
 because the load balancer has its own health checks. Addresses come from 203.0.113.0/24, which is reserved for
 documentation (RFC 5737).
 
-Upstream: k8s.io/cloud-provider/controllers/service. Left out: load balancer classes, health checks, cloud quotas.
+Upstream: k8s.io/cloud-provider/controllers/service. Left out: health checks, cloud quotas.
 """
 
 from __future__ import annotations
@@ -139,8 +139,9 @@ class ServiceController(Controller):
 
 
 def wants_load_balancer(service: Object) -> bool:
-    """Whether a Service has type LoadBalancer and is not being deleted."""
-    return service["spec"].get("type") == "LoadBalancer" and "deletionTimestamp" not in service["metadata"]
+    """Whether a Service has type LoadBalancer, names no other implementation, and is not being deleted."""
+    is_ours = service["spec"].get("type") == "LoadBalancer" and not service["spec"].get("loadBalancerClass")
+    return is_ours and "deletionTimestamp" not in service["metadata"]
 
 
 def finalizers_of(service: Object) -> list[str]:

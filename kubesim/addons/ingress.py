@@ -14,7 +14,7 @@ the `defaultBackend` of the first Ingress with this host. An Ingress without rul
 `rewrite-target` or `use-regex`, all paths of the host are regular expressions.
 
 Upstream: k8s.io/api/networking/v1/types.go, github.com/kubernetes/ingress-nginx, minikube's deploy/addons/ingress. Left
-out: most annotations, the admission webhook.
+out: most annotations (`kubesim.apiserver.omissions.table` warns about them), the admission webhook.
 """
 
 from __future__ import annotations

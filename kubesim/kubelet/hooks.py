@@ -90,7 +90,7 @@ class HookRunner:
         path = "/" + action.path.lstrip("/")
         if action.host and action.host != address:
             return await self._http_to_other_host(action, port, path)
-        request = HttpRequest("GET", path, HEADERS)
+        request = HttpRequest("GET", path, HEADERS | {each.name.lower(): each.value for each in action.http_headers})
         for each in [container, *(other for other in status.running() if other.id != container.id)]:
             if await self._runtime.send_http(each, port, request):  # All containers share the Pod's IP address.
                 return ""

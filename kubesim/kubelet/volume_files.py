@@ -36,6 +36,7 @@ from kubesim.runtime.cri import File
 # Volume types with content from the kubelet. They are mounted read-only.
 WRITTEN = ("configMap", "secret", "downwardAPI", "projected", "image")
 IN_MEMORY = ("secret", "downwardAPI", "projected")
+NFS_LOCATION = "nfs:{server}:{path}"  # All volumes of one export share their files.
 FILE_MODE = 0o644
 TOKEN_MODE = 0o600
 # Modes of a volume's root directory.
@@ -99,6 +100,8 @@ class VolumeFiles:
                 claim = f"{pod.name}-{volume['name']}"
             if "hostPath" in volume:
                 found[volume["name"]] = volume["hostPath"]["path"]
+            elif "nfs" in volume:
+                found[volume["name"]] = NFS_LOCATION.format_map(volume["nfs"])
             elif claim and (place := await self._location_of(claim, pod.namespace)):
                 found[volume["name"]] = place
         return found
@@ -110,6 +113,8 @@ class VolumeFiles:
             volume = (await self._client.get(PERSISTENT_VOLUMES, name)).object
         except (ApiError, TransportError, KeyError):
             return ""
+        if "nfs" in volume["spec"]:
+            return NFS_LOCATION.format_map(volume["spec"]["nfs"])
         path = str((volume["spec"].get("hostPath") or volume["spec"].get("local") or {}).get("path", ""))
         if path and PROVISIONED_BY in (volume["metadata"].get("annotations") or {}):
             return f"{path}/{volume['metadata']['uid']}"

@@ -1,13 +1,15 @@
 """Name resolution for clusters without CoreDNS: Service names are looked up in kube-proxy's table.
 
-kube-proxy ignores headless Services, so their endpoints are read from the API server. Left out: ExternalName, SRV
+kube-proxy ignores headless and ExternalName Services, so those are read from the API server. Left out: SRV
 records and reverse lookups.
 """
 
 from __future__ import annotations
 
+from msgspec.structs import replace
+
 from kubesim.api.errors import ApiError, TransportError
-from kubesim.api.resources import ENDPOINT_SLICES
+from kubesim.api.resources import ENDPOINT_SLICES, SERVICES
 from kubesim.api.services import SERVICE_NAME
 from kubesim.api.traffic import SITES, SITES_ADDRESS, Addresses, Hop, Name, Record
 from kubesim.api.wire import Options
@@ -16,6 +18,7 @@ from kubesim.proxy.kernel import Kernel
 from kubesim.proxy.packet import number_of
 
 DOMAIN = "cluster.local"
+ALIASES_MAX = 8  # ExternalName Services can refer to each other in a cycle.
 
 
 class TableResolver:
@@ -24,7 +27,7 @@ class TableResolver:
     def __init__(self, client: Client) -> None:
         self._client = client
 
-    async def resolve(self, question: Name, kernel: Kernel) -> Addresses:
+    async def resolve(self, question: Name, kernel: Kernel, aliases: int = 0) -> Addresses:
         """Resolves NAME and NAME.NAMESPACE, optionally followed by .svc or .svc.cluster.local."""
         name = question.name.rstrip(".")
         if number_of(name) >= 0:
@@ -46,6 +49,10 @@ class TableResolver:
                 hop = Hop("dns", kernel.name, f"{question.name} is {full}: {address}")
                 records: tuple[Record, ...] = (Record(full, "A", address),) if question.type == "A" else ()
                 return Addresses((address,), full, hops=(hop,) if question.trace else (), records=records)
+            if aliases < ALIASES_MAX and (target := await self._external_name(namespace, service)):
+                found = await self.resolve(replace(question, name=f"{target.rstrip('.')}."), kernel, aliases + 1)
+                full = f"{service}.{namespace}.svc.{DOMAIN}"
+                return replace(found, records=(Record(full, "CNAME", f"{target.rstrip('.')}."), *found.records))
         for parts in ((*labels, question.namespace), labels) if question.asks_cluster else ():
             if len(parts) in (2, 3) and (addresses := await self._headless_addresses(*reversed(parts))):
                 full = f"{'.'.join(parts)}.svc.{DOMAIN}"
@@ -54,6 +61,15 @@ class TableResolver:
                 return Addresses(addresses, full, hops=(hop,) if question.trace else (), records=records)
         hop = Hop("dns", kernel.name, f"{question.name}: no such name (NXDOMAIN)")
         return Addresses(reason="NXDOMAIN", hops=(hop,) if question.trace else ())
+
+    async def _external_name(self, namespace: str, service: str) -> str:
+        """The target of an ExternalName Service; "" for any other name."""
+        try:
+            found = await self._client.list(SERVICES, namespace, Options(field_selector=f"metadata.name={service}"))
+        except (ApiError, TransportError):
+            return ""
+        specs = [each.object["spec"] for each in found.items]
+        return next((str(spec["externalName"]) for spec in specs if spec["type"] == "ExternalName"), "")
 
     async def _headless_addresses(self, namespace: str, service: str, host: str = "") -> tuple[str, ...]:
         """The addresses of a headless Service's ready endpoints: all of them, or the one with this hostname."""

@@ -12,6 +12,7 @@ from typing import Any
 
 import msgspec
 
+from kubesim.apiserver.omissions.finding import WARNING_PREFIX
 from kubesim_fidelity.api.recording import Case, Outcome
 
 # The generator's own values (the year 2020, 10.96.0.77, the ports 30080 and 32768) are kept.
@@ -37,7 +38,8 @@ GENERATED_SUFFIX = r'[b-df-hj-np-tv-xz24-9]{5}(?=\\*")'
 
 def normalize(case: Case, code: int, body: dict[str, Any], warnings: Sequence[str]) -> Outcome:
     """Converts a response to an `Outcome` that can be compared with the recorded one. Modifies `body`."""
-    outcome: dict[str, Any] = {"code": code, "warnings": sorted(warnings)}
+    upstream = [header for header in warnings if not header.partition('"')[2].startswith(WARNING_PREFIX)]
+    outcome: dict[str, Any] = {"code": code, "warnings": sorted(upstream)}
     if 200 <= code < 300:
         metadata = body.get("metadata", {})
         metadata.pop("resourceVersion", None)

@@ -42,6 +42,13 @@ async def test_a_service_is_pending_until_its_load_balancer_exists(cluster: SimC
     ]
 
 
+async def test_a_service_with_a_load_balancer_class_is_left_to_that_implementation(cluster: SimCluster) -> None:
+    await Addons(cluster).enable("cloud-load-balancers")
+    await cluster.apply(service() | {"spec": service()["spec"] | {"loadBalancerClass": "example.com/other"}})
+    await cluster.run_for(20)
+    assert (ingress(cluster), said(cluster)) == (None, [])
+
+
 async def test_a_load_balancer_is_deleted_before_its_service(cluster: SimCluster) -> None:
     await Addons(cluster).enable("cloud-load-balancers")
     await cluster.apply(service())

@@ -20,6 +20,7 @@ from kubesim.api.wire import Response
 from kubesim.apiserver.access import RequestContext
 from kubesim.apiserver.decoding import print_empty_fields
 from kubesim.apiserver.explanation import Explanation, Rejection
+from kubesim.apiserver.omissions.finding import omission_warnings
 from kubesim.apiserver.registry.object_meta import dedup_owner_references, ensure_namespace_matches_request
 from kubesim.apiserver.registry.registry import Registry, dry_run_result
 from kubesim.apiserver.storage import OutdatedError
@@ -77,7 +78,7 @@ async def create_decoded(registry: Registry, context: RequestContext, obj: Objec
         raise ApiError("resourceVersion should not be set on objects to be created")
 
     registry.strategy.allocate(obj, None, dry_run=dry_run)
-    warnings = tuple(context.warnings)
+    warnings = (*context.warnings, *omission_warnings(context, obj, None))
     if dry_run:
         registry.strategy.release(obj, None)
         return Response(201, dry_run_result(obj), warnings=warnings)

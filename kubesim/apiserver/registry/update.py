@@ -26,6 +26,7 @@ from kubesim.apiserver.access import RequestContext
 from kubesim.apiserver.admission.webhooks import WebhooksNeededError
 from kubesim.apiserver.decoding import print_empty_fields
 from kubesim.apiserver.managed_fields.entries import equal_ignoring_timestamps
+from kubesim.apiserver.omissions.finding import omission_warnings
 from kubesim.apiserver.registry.create import create
 from kubesim.apiserver.registry.delete_status import record_pending_deletion, record_removal
 from kubesim.apiserver.registry.object_meta import check_name, dedup_owner_references, ensure_namespace_matches_request
@@ -88,7 +89,7 @@ async def guaranteed_update(
                 obj = await _retry_with_webhook_results(needed, registry, context, compute, finish, current)
             await registry.admission.reserve(context, obj, current.object)
             stored = await _write(registry, context, current, obj)
-            return Response(200, stored, warnings=tuple(context.warnings))
+            return Response(200, stored, warnings=(*context.warnings, *omission_warnings(context, obj, current.object)))
         except OutdatedError as error:
             current = error.actual
             is_fresh = True

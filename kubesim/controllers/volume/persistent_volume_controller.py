@@ -4,10 +4,10 @@ A binding consists of two references: the PV's `spec.claimRef` and the PVC's `sp
 atomically, so if a write fails, the next sync continues from the partial state. A PVC that no PV matches waits for the
 provisioner of its StorageClass. With WaitForFirstConsumer, it first waits for a Pod to be scheduled.
 
-When its PVC is deleted, a PV becomes Released. The Retain policy keeps it, and the Delete policy deletes it.
+When its PVC is deleted, a PV becomes Released. Retain keeps it, Delete deletes it, and Recycle empties it for reuse.
 
-Left out: in-tree provisioners (all provisioners are external), CSI migration, the Recycle policy, and in-tree
-deleters other than hostPath. A PV that is pre-bound to a PVC is always preferred, even to one with fewer access modes.
+Left out: in-tree provisioners (all provisioners are external), CSI migration, and in-tree deleters other than
+hostPath. A PV that is pre-bound to a PVC is always preferred, even to one with fewer access modes.
 Upstream: pkg/controller/volume/persistentvolume/pv_controller.go.
 """
 
@@ -38,6 +38,7 @@ from kubesim.controllers.blockers import blocker_names
 from kubesim.controllers.controller import Controller, ControllerContext
 from kubesim.controllers.ownership import get_live_object
 from kubesim.controllers.volume import binder_rules as rules
+from kubesim.controllers.volume import recycler
 from kubesim.controllers.volume.binder_rules import describe_candidates
 from kubesim.controllers.volume.protection_controllers import CLAIM_INDEX, is_pod_terminated, pods_by_claim
 from kubesim.sim import Tasks
@@ -79,6 +80,7 @@ class PersistentVolumeBinder(Controller):
         self.volumes = self.informers.of(PERSISTENT_VOLUMES)
         self.classes = self.informers.of(STORAGE_CLASSES)
         self.pods = pods_by_claim(self.informers)
+        self._watches_recyclers = False
         self.claims.add_handler(
             on_add=self._enqueue_claim, on_update=lambda _, new: self._enqueue_claim(new), on_delete=self._delete_claim
         )
@@ -338,6 +340,9 @@ class PersistentVolumeBinder(Controller):
         if volume.metadata.deletion_timestamp:
             self.resolve(volume, rules.ALREADY_DELETED())
             return
+        if spec.persistent_volume_reclaim_policy == "Recycle":
+            await self._recycle_volume(volume, claim)
+            return
         if spec.persistent_volume_reclaim_policy != "Delete":
             self.decide(volume, rules.RETAIN(claim=claim, policy=spec.persistent_volume_reclaim_policy))
             return
@@ -363,6 +368,27 @@ class PersistentVolumeBinder(Controller):
                 await self._update_volume_phase(volume, "Failed", problem)
             self.recorder.event(volume, "Warning", "VolumeFailedDelete", problem)
 
+    async def _recycle_volume(self, volume: Stored, claim: str) -> None:
+        if (await self.client.get(PERSISTENT_VOLUMES, volume.name)).revision != volume.revision:
+            return  # The PV may have a new PVC by now. Its watch event causes another sync.
+        status = volume.object["status"]
+        if not self._watches_recyclers:
+            self._watches_recyclers = True
+            self.pods.add_handler(
+                on_update=lambda _, new: self._recycler_changed(new), on_delete=self._recycler_changed
+            )
+        problem = status.get("message", "") if status["phase"] == "Failed" else ""
+        outcome = problem if problem.startswith(recycler.FAILURES) else await recycler.recycle(self, volume)
+        if outcome == "":
+            self.recorder.event(volume, "Normal", "VolumeRecycled", "Volume recycled")
+            with self.decide(volume, recycler.RECYCLED(claim=claim)):
+                await self._unbind_volume(volume)
+        elif outcome is not None:
+            with self.decide(volume, recycler.RECYCLE_FAILED(problem=outcome)):
+                await self._update_volume_phase(volume, "Failed", outcome)
+            if not problem:
+                self.recorder.event(volume, "Warning", "VolumeFailedRecycle", outcome)
+
     async def _update_volume_phase(self, volume: Stored, phase: str, message: str = "") -> Stored:
         if volume.view(PersistentVolume).status.phase == phase:
             return volume
@@ -382,6 +408,10 @@ class PersistentVolumeBinder(Controller):
 
     def _enqueue_volume(self, volume: Stored) -> None:
         self.queue.add(f"volume/{volume.name}")
+
+    def _recycler_changed(self, pod: Stored) -> None:
+        if pod.name.startswith(recycler.POD_PREFIX):
+            self.queue.add(f"volume/{pod.name.removeprefix(recycler.POD_PREFIX)}")
 
     def _delete_volume(self, volume: Stored) -> None:
         if reference := volume.view(PersistentVolume).spec.claim_ref:

@@ -33,6 +33,7 @@ from kubesim.history.why.context import (
     retention,
 )
 from kubesim.history.why.observations import fixed_node
+from kubesim.history.why.omissions import omissions
 from kubesim.history.why.outages import outage
 from kubesim.history.why.past import History
 from kubesim.history.why.recent import recent_activity
@@ -106,6 +107,7 @@ def why(past: History, resource: Resource, key: str) -> Answer | None:
     chains = [] if past.source is Source.SNAPSHOT else explain_changes(past, own_changes(past, chain, name))
     reasons, changes = _arrange(past, stored, standing, chains)
     reasons = _with_context(past, stored, past.last_state(resource.kind, key), reasons)
+    reasons += [] if stored is None else _distinct(omissions(past, stored))
     changes = _distinct(each for each in changes if each not in reasons)
     absent = "is gone" if has_existed else "does not exist"
     state = absent if stored is None else describe_state(past, stored.object)

@@ -1,0 +1,4 @@
+"""What the API accepts although kubesim does not act on it as Kubernetes would.
+
+`table.py` lists these omissions, and `finding.py` finds them in an object.
+"""

@@ -1,0 +1,104 @@
+"""What the API accepts but kubesim does not simulate: the warnings, `why` and the manual."""
+
+import json
+from pathlib import Path
+
+import pytest
+import yaml
+
+from kubesim.addons import Addons
+from kubesim.api.resources import PODS, RESOURCES
+from kubesim.api.wire import ClientCertificate, Request
+from kubesim.apiserver.omissions.finding import find_omissions
+from kubesim.apiserver.omissions.table import OMISSIONS
+from kubesim.cluster import SimCluster
+from tests.explained import ask, said
+from tools import omissions as manual
+
+pytestmark = pytest.mark.cluster(nodes=1)
+ROOT = Path(__file__).parents[2]
+EXAMPLES = yaml.safe_load((Path(__file__).parent / "omissions.yaml").read_text())
+VERSIONS = {resource.kind: resource.api_version for resource in RESOURCES} | {
+    "HorizontalPodAutoscaler": "autoscaling/v2"
+}
+CONTAINERS = [{"name": "main", "image": "busybox", "command": ["sleep", "999"]}]
+HOST_PID = "hostPID is not simulated: the containers do not see the node's processes"
+
+
+def manifest(kind, name, fields):
+    obj = {"apiVersion": VERSIONS[kind], "kind": kind, **fields}
+    obj["metadata"] = {"name": name, **obj.get("metadata", {})}
+    return obj | {"spec": {"containers": CONTAINERS, **obj["spec"]}} if kind == "Pod" else obj
+
+
+async def warnings(cluster, command, obj=None):
+    output = await cluster.kubectl(command, stdin=json.dumps(obj))
+    lines = output.stderr.splitlines()
+    return [line.removeprefix("Warning: kubesim: ") for line in lines if line.startswith("Warning: kubesim: ")]
+
+
+async def test_every_row_produces_a_warning_and_a_sentence_in_why(cluster: SimCluster) -> None:
+    await cluster.kubectl("create namespace ingress-nginx")
+    matched = []
+    for number, (path, kind, fields) in enumerate(EXAMPLES):
+        obj = manifest(kind, f"example-{number}", fields)
+        (row,) = {finding.omission for finding in find_omissions(obj)}
+        matched.append(row)
+        assert f"{path} is not simulated: {row.effect}" in await warnings(cluster, "apply -f -", obj)
+        await cluster.run_for(0.1)
+        metadata = obj["metadata"]
+        answer = ask(cluster, f"{kind}/{metadata['name']}", metadata.get("namespace", "default"))
+        assert any(text.startswith("kubesim does not simulate") and row.effect in text for text in answer["reasons"])
+    assert matched == list(OMISSIONS)
+
+
+async def test_a_write_is_warned_about_if_it_changes_the_spec(cluster: SimCluster) -> None:
+    assert await warnings(cluster, "create deployment web --image=nginx") == []
+    patch = """patch deployment web -p '{"spec": {"template": {"spec": {"hostPID": true}}}}'"""
+    assert await warnings(cluster, f"{patch} --dry-run=server") == [f"spec.template.spec.{HOST_PID}"]
+    assert await warnings(cluster, patch) == [f"spec.template.spec.{HOST_PID}"]
+    assert await warnings(cluster, "set image deployment/web nginx=nginx:1.27") == [f"spec.template.spec.{HOST_PID}"]
+    assert await warnings(cluster, "label deployment web team=shop") == []
+    assert await warnings(cluster, "scale deployment web --replicas=2") == []
+    pod = manifest("Pod", "web", {"spec": {"hostPID": True}})
+    assert await warnings(cluster, "apply --server-side -f -", pod) == [f"spec.{HOST_PID}"]
+
+
+async def test_components_get_no_warnings(cluster: SimCluster) -> None:
+    for user, is_built_in in (("addon", True), ("system:serviceaccount:kube-system:job-controller", False)):
+        credential = ClientCertificate(user, ("system:masters",))
+        pod = manifest("Pod", f"from-{len(user)}", {"spec": {"hostPID": True}})
+        request = Request("create", PODS, "default", body=pod, credential=credential, is_from_built_in=is_built_in)
+        assert (await cluster.client.transport.request(request)).warnings == ()
+
+
+async def test_why_reports_the_omissions_of_the_objects_that_a_pod_uses(cluster: SimCluster) -> None:
+    await cluster.apply(manifest("RuntimeClass", "gvisor", {"handler": "runsc"}))
+    await cluster.apply(manifest("Pod", "web", {"spec": {"runtimeClassName": "gvisor"}}))
+    await cluster.run_for(10)
+    assert "is Running" in said(cluster, "pod/web")
+    assert "kubesim does not simulate handler of RuntimeClass gvisor" in said(cluster, "pod/web")
+
+
+def test_a_custom_resource_with_the_name_of_a_built_in_kind_has_no_omissions() -> None:
+    assert find_omissions({"apiVersion": "ipam.example.com/v1", "kind": "IPAddress", "metadata": {}}) == []
+
+
+async def test_the_addons_have_no_omissions(cluster: SimCluster) -> None:
+    addons = Addons(cluster)
+    for name in ("dns", "ingress", "metallb", "metrics-server", "network-disk", "storage-provisioner"):
+        await addons.enable(name)
+    listed = await cluster.kubectl("get all,cm,sa,secret -A -o json")
+    assert [finding for obj in json.loads(listed)["items"] for finding in find_omissions(obj)] == []
+
+
+def test_the_shipped_manifests_have_no_omissions() -> None:
+    files = [file for name in ("scenarios", "exercises", "courses") for file in (ROOT / name).rglob("*.yaml")]
+    texts = [text for file in files if "\nkind: " in (text := file.read_text())]
+    documents = [each for text in texts for each in yaml.load_all(text, yaml.CSafeLoader) if each]
+    assert len(documents) > 200
+    assert [finding for obj in documents for finding in find_omissions(obj)] == []
+
+
+def test_the_manual_has_the_current_table() -> None:
+    assert manual.PAGE.read_text(encoding="utf-8") == manual.page(), "run `make reference`"
