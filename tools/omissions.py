@@ -12,7 +12,7 @@ MARK = "<!-- From kubesim/apiserver/omissions/table.py by `make reference` -->"
 
 def row_of(omission: Omission) -> str:
     """One line of the Markdown table."""
-    fields = omission.title or " or ".join(f"`{name}`" for name in omission.path.split("|") if name)
+    fields = omission.title or (omission.path and f"`{omission.path}`")
     subject = f"{fields} {omission.only}".strip() or "any object"
     return f"| {omission.kind} | {subject} | {omission.effect} |"
 

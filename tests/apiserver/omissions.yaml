@@ -72,7 +72,4 @@
       signerName: kubernetes.io/kube-apiserver-client-kubelet
       usages: [client auth]
       request: LS0tLS1CRUdJTiBDRVJUSUZJQ0FURSBSRVFVRVNULS0tLS0KQUFBQQotLS0tLUVORCBDRVJUSUZJQ0FURSBSRVFVRVNULS0tLS0K
-- - metadata.annotations[kubernetes.io/enforce-mountable-secrets]
-  - ServiceAccount
-  - metadata: {annotations: {kubernetes.io/enforce-mountable-secrets: "true"}}
 - [type, Secret, {type: bootstrap.kubernetes.io/token}]

@@ -105,3 +105,13 @@ async def test_a_crashed_kubelet_leaves_its_lease_and_pods_unchanged(sim: Simula
         await asyncio.sleep(100)
         assert (await admin.get(LEASES, "node-1", "kube-node-lease")).revision == before
         assert (await admin.get(PODS, "a", "default")).view(Pod).status.phase == "Running"
+
+
+async def test_an_http_hook_sends_its_headers(cluster: Any) -> None:
+    request = {"port": 80, "httpHeaders": [{"name": "User-Agent", "value": "my-hook"}]}
+    container = {"name": "main", "image": "nginx", "lifecycle": {"postStart": {"httpGet": request}}}
+    await cluster.apply(
+        {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "web"}, "spec": {"containers": [container]}}
+    )
+    await cluster.run_for(20)
+    assert '"my-hook"' in await cluster.kubectl("logs web")

@@ -47,9 +47,8 @@ class _Node:
             self.children.setdefault(name, _Node()).add(steps[1:], row)
 
     def search(self, value: Any, path: tuple[str, ...], obj: Object, found: list[Finding]) -> None:
-        for row in self.rows:
-            if row.applies(value, obj):
-                found.append(Finding("".join(path).removeprefix("."), row))
+        if self.rows:
+            found += [Finding("".join(path).removeprefix("."), row) for row in self.rows if row.applies(value, obj)]
         if (each := self.children.get("[]")) is not None:
             for index, item in enumerate(value):
                 each.search(item, (*path, f"[{index}]"), obj, found)

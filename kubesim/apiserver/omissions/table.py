@@ -105,7 +105,12 @@ OMISSIONS = (
         lambda source, _: source.get("driver") != NETWORK_DISK_DRIVER,
         only="of a driver other than that of the addon `network-disk`",
     ),
-    Omission(CLAIM, "spec.dataSource|dataSourceRef", "nothing is cloned or restored, and the volume starts empty"),
+    Omission(
+        CLAIM,
+        "spec.dataSource",
+        "nothing is cloned or restored, and the volume starts empty",
+        only="(or `dataSourceRef`, which is copied to it)",
+    ),
     Omission(
         "VolumeAttributesClass", "parameters", "a bound volume is not modified when its PVC changes to this class"
     ),
@@ -155,13 +160,6 @@ OMISSIONS = (
         "a kubelet's request is not approved automatically; use `kubectl certificate approve`",
         lambda signer, _: signer == "kubernetes.io/kube-apiserver-client-kubelet",
         only="`kubernetes.io/kube-apiserver-client-kubelet`",
-    ),
-    Omission(
-        "ServiceAccount",
-        "metadata.annotations.*",
-        "its Pods can use any Secret",
-        lambda key, _: key == "kubernetes.io/enforce-mountable-secrets",
-        title="the annotation `kubernetes.io/enforce-mountable-secrets`",
     ),
     Omission(
         "Secret",
