@@ -15,6 +15,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Mapping
+from functools import partial
 from typing import Any
 
 import msgspec
@@ -26,7 +27,7 @@ from kubesim.api.session import STDERR
 from kubesim.api.stored import Object
 from kubesim.cluster.sim_cluster import SimCluster
 from kubesim.containers.container import Container, ContainerState
-from kubesim.containers.environment import ContainerEnvironment
+from kubesim.containers.environment import ContainerEnvironment, Programs
 from kubesim.etcd.balancer import Balancer
 from kubesim.history.recording.observer import Change
 from kubesim.kubelet import Kubelet, NodeConfig
@@ -107,7 +108,17 @@ class ControlPlanePods:
         """Subscribes to the cluster's trace, for the logs of these Pods."""
         self._cluster = cluster
         cluster.observer.listen(self._see, needs_heartbeats=False)
-        cluster.runtimes[self.node.name].subscribe(self._container_changed)
+        runtime = cluster.runtimes[self.node.name]
+        runtime.subscribe(self._container_changed)
+        for uid in runtime.pods():
+            self._connect_etcd_programs(cluster, uid)
+
+    def _connect_etcd_programs(self, cluster: SimCluster, uid: str) -> None:
+        pod = cluster.runtimes[self.node.name].pod_status(uid)
+        sandbox = pod.sandbox()
+        if sandbox is not None and (sandbox.namespace, sandbox.name) == (NAMESPACE, f"etcd-{self.node.name}"):
+            for container in pod.containers:
+                container.programs = partial(_etcd_programs, cluster)
 
     def switch(self, component: str, *, is_on: bool) -> None:
         """Adds or removes the static Pod manifest of a component."""
@@ -120,10 +131,11 @@ class ControlPlanePods:
         if isinstance(kubelet, Kubelet):
             kubelet.read_manifests()
 
-    def _container_changed(self, _uid: str, container: Container) -> None:
-        """Starts or stops a component with its container, if its manifest was edited on the node."""
+    def _container_changed(self, uid: str, container: Container) -> None:
+        """Connects etcd's programs, and starts or stops a component whose manifest was edited on the node."""
         cluster = self._cluster
         assert cluster is not None, "it is followed"
+        self._connect_etcd_programs(cluster, uid)
         if container.name not in HOST_PATHS or f"{container.name}.yaml" not in written_manifests(
             cluster.runtimes[self.node.name]
         ):
@@ -137,7 +149,7 @@ class ControlPlanePods:
             (cluster.faults.restart if runs else cluster.faults.crash)(process)
 
     def _restore_etcd(self, cluster: SimCluster) -> None:
-        from kubesim.cluster.node_shell import DATABASE, snapshot_in  # A cluster starts without a shell.
+        from kubesim.cluster.etcd_tools import DATABASE, snapshot_in  # A cluster starts without a shell.
 
         runtime = cluster.runtimes[self.node.name]
         pods = (each for each in static_manifests(self.node, runtime) if each["metadata"]["name"] == "etcd")
@@ -170,6 +182,12 @@ class ControlPlanePods:
         for container in runtime.pod_status(uid).running():
             log = runtime.running_container(container).log(ContainerEnvironment())
             log.append(now_ns, STDERR, event_line(event, now_ns).encode())
+
+
+def _etcd_programs(cluster: SimCluster) -> Programs:
+    from kubesim.cluster.etcd_tools import etcd_programs  # A cluster starts without a shell.
+
+    return etcd_programs(cluster)
 
 
 def data_directory(etcd: Mapping[str, Any]) -> str:

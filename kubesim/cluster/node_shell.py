@@ -1,35 +1,26 @@
 """A shell on a simulated node, with the programs that act on the cluster itself.
 
-`systemctl` starts and stops the kubelet, which also watches /etc/kubernetes/manifests. `etcdctl` saves a snapshot and
-`etcdutl` restores it into a data directory, from which `control_plane_pods` starts etcd.
-
-Left out: all other subcommands of these three. Certificate flags are accepted and ignored.
+`systemctl` starts and stops the kubelet, which also watches /etc/kubernetes/manifests.
 """
 
 from __future__ import annotations
 
 import asyncio
-import zlib
 from collections.abc import Sequence
 from dataclasses import replace
 from functools import partial
-from getopt import GetoptError, gnu_getopt
-from pathlib import PurePosixPath
-
-import msgspec
 
 from kubesim.api.session import Session
+from kubesim.cluster.etcd_tools import etcd_programs
 from kubesim.cluster.sim_cluster import SimCluster
 from kubesim.containers.environment import ContainerEnvironment
 from kubesim.containers.program import Await, Program, Sleep
 from kubesim.containers.shell import Interpreter
 from kubesim.containers.shell.files import Files, Volume
 from kubesim.containers.shell.shell import Shell
-from kubesim.containers.shell.tools import Result, Tool, plain
+from kubesim.containers.shell.tools import Tool
 from kubesim.containers.sockets import Sockets
 from kubesim.containers.terminal import Terminal
-from kubesim.etcd.balancer import Balancer
-from kubesim.etcd.snapshot import StoreState
 from kubesim.kubelet import Kubelet, NodeConfig
 from kubesim.kubelet.node_files import PROGRAM, machine_environment, written_manifests
 from kubesim.runtime.machine_programs import NAMES, systemctl_of
@@ -37,12 +28,6 @@ from kubesim.runtime.streaming import end, exit_status
 from kubesim.sim import Tasks
 
 LOOK_SECONDS = 1.0  # Polling replaces inotify, which a real kubelet uses to detect a changed manifest.
-DATABASE = "member/snap/db"  # In etcd's data directory.
-ETCD_FLAGS = ["endpoints=", "cacert=", "cert=", "key=", "data-dir=", "write-out=", "bump-revision=", "mark-compacted"]
-ETCD_ONLY = (
-    "kubesim supports only `etcdctl snapshot save FILE`, `etcdutl snapshot status FILE` and `etcdutl snapshot "
-    "restore FILE`"
-)
 
 
 async def run_shell(cluster: SimCluster, node: NodeConfig, words: list[str], session: Session, *, tty: bool) -> None:
@@ -84,8 +69,7 @@ def environment_of(cluster: SimCluster, node: NodeConfig, tasks: Tasks) -> Conta
     machine = machine_environment(node, cluster.runtimes[node.name])
     programs: dict[str, Tool] = {
         "/usr/bin/systemctl": partial(systemctl, cluster, node, tasks),
-        "/usr/bin/etcdctl": plain(partial(etcd_tool, cluster, ("save",))),
-        "/usr/bin/etcdutl": plain(partial(etcd_tool, cluster, ("status", "restore"))),
+        **etcd_programs(cluster),
     }
     files = {**machine.files, **dict.fromkeys(programs, PROGRAM)}
     return replace(machine, programs={**machine.programs, **programs}, files=files)
@@ -107,48 +91,3 @@ def systemctl(cluster: SimCluster, node: NodeConfig, tasks: Tasks, shell: Shell,
         cluster.faults.restart(process)
         yield Sleep(0)  # Lets the kubelet start before the next command runs.
     return 0
-
-
-def etcd_tool(cluster: SimCluster, verbs: Sequence[str], shell: Shell, words: Sequence[str]) -> Result:
-    """`snapshot VERB FILE`. Since etcd 3.6, only etcdctl saves snapshots and only etcdutl reads them."""
-    try:
-        options, rest = gnu_getopt(list(words), "w:", ETCD_FLAGS)
-    except GetoptError as error:
-        return failed(str(error))
-    if len(rest) != 3 or rest[0] != "snapshot" or rest[1] not in verbs:
-        return failed(ETCD_ONLY)
-    if not isinstance(cluster.etcd, Balancer):
-        return failed("snapshots on a node need an etcd with several members: use --etcd-members 3")
-    verb = rest[1]
-    path = shell.path(rest[2])
-    if verb == "save":
-        problem = shell.files.write(path, zlib.compress(msgspec.msgpack.encode(cluster.etcd.cluster.take_snapshot())))
-        return failed(f"could not open {rest[2]} ({problem})") if problem else Result(f"Snapshot saved at {rest[2]}\n")
-    content = shell.files.read(path)
-    if content is None:
-        return failed(f"open {rest[2]}: no such file or directory")
-    if (state := snapshot_in(content)) is None:
-        return failed("invalid database")
-    if verb == "status":
-        return Result(f"{zlib.crc32(content):x}, {state.revision}, {len(state.kvs)}, {len(content) // 1000} kB\n")
-    folder = dict(options).get("--data-dir", "default.etcd")
-    database = PurePosixPath(shell.path(folder), DATABASE)
-    if shell.files.exists(str(database)):
-        return failed(f'data-dir "{folder}" not empty or could not be read')
-    for parent in reversed(database.parents):
-        shell.files.make_directory(str(parent))
-    problem = shell.files.write(str(database), content)
-    return failed(problem) if problem else Result("", f'restored snapshot\t{{"data-dir": "{folder}"}}\n')
-
-
-def snapshot_in(content: bytes) -> StoreState | None:
-    """Decodes a file that the simulated `etcdctl snapshot save` wrote; None for any other file."""
-    try:
-        return msgspec.msgpack.decode(zlib.decompress(content), type=StoreState)
-    except (zlib.error, msgspec.DecodeError):
-        return None
-
-
-def failed(why: str) -> Result:
-    """Builds an error result in the format of etcd's tools."""
-    return Result("", f"Error: {why}\n", 1)

@@ -6,7 +6,7 @@ k8s.io/cri-api/pkg/apis/runtime/v1/api.proto.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from enum import Enum
 from typing import Protocol
@@ -15,6 +15,7 @@ from kubesim.api.quantity import milli, value
 from kubesim.api.views import Container as ContainerSpec
 from kubesim.containers.behaviour import Behaviour
 from kubesim.containers.entrypoint import MainProcess
+from kubesim.containers.environment import Programs
 from kubesim.containers.http_message import HttpAnswer, HttpRequest
 
 
@@ -84,6 +85,7 @@ class Container:
     is_assumed_healthy: bool = False  # Its commands, probes and hooks are not run (`Profile.assumes_healthy`).
     ends: bool = False  # Whether it is expected to exit: in a Job, an init container or a hook.
     explains_empty_log: bool = False  # Whether to log a notice if its program is not simulated.
+    programs: Callable[[], Programs] = dict  # Its programs that are connected to the simulation, such as etcdctl.
     lacks: str = ""  # The Service that it needs and cannot reach.
     pod_limits: Mapping[str, str | float] = field(default_factory=dict)  # These apply where the container has no limit.
 

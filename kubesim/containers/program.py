@@ -146,6 +146,7 @@ HttpHandling = Generator[Effect, bytes | None, HttpAnswer]
 Result = TypeVar("Result")
 OUT = STDOUT
 ERR = STDERR
+NOTICE = "kubesim: "  # Begins a line that is not the program's output, but says what is not simulated.
 KEPT_BYTES = 8 << 20  # Beyond this, only the size of a program's data is tracked.
 FILL_BYTES = 64 << 20
 FILL_SECONDS = 0.5

@@ -451,6 +451,7 @@ class RunningContainer:
             environment.main_command = main_command(self.container.main, self.container.image)
             environment.row = self.container.main.known
             environment.running = self._running
+            environment.programs = {**environment.programs, **self.container.programs()}
             environment.received_sigterm = lambda: self.container.received_sigterm
             environment.explains_empty_log = self.container.explains_empty_log
             environment.files = environment.files | cgroup_files(self.container) | self._files_of_others()

@@ -14,7 +14,6 @@ import re
 from collections.abc import Callable, Sequence
 from datetime import UTC, datetime
 from functools import partial
-from getopt import GetoptError, gnu_getopt
 
 from kubesim.api.regexp import PatternError
 from kubesim.api.regexp.limited import LimitedMatcher
@@ -24,8 +23,9 @@ from kubesim.containers.container import Container, ContainerState
 from kubesim.containers.environment import File, Programs, generated_file
 from kubesim.containers.log import STEPS_PER_TURN, ContainerLog, Entry
 from kubesim.containers.program import ERR, OUT, Program, Sleep, Write
+from kubesim.containers.shell.errors import NotSimulatedError
 from kubesim.containers.shell.shell import Shell
-from kubesim.containers.shell.tools import Result, Tool, plain
+from kubesim.containers.shell.tools import Result, Tool, flags_of, options_of, plain
 from kubesim.containers.shell.work import SLICE_STEPS
 from kubesim.runtime.cri import RuntimePod
 from kubesim.runtime.exec_sync import environment_in
@@ -39,7 +39,7 @@ ID = re.compile("[0-9a-f]{64}")
 ID_LENGTH = 13
 CELL_MIN = 20
 PADDING = 3
-CRICTL_ONLY = "crictl: kubesim supports only `crictl ps`, `pods`, `images` and `logs`\n"
+CRICTL_ONLY = "It supports `ps`, `pods`, `images` and `logs`."
 Row = tuple[str, ...]
 HEADS: dict[str, Row] = {
     "ps": ("CONTAINER", "IMAGE", "CREATED", "STATE", "NAME", "ATTEMPT", "POD ID", "POD", "NAMESPACE"),
@@ -48,12 +48,10 @@ HEADS: dict[str, Row] = {
 }
 NAMES = ("kubelet", "kubelet.service")
 INACTIVE = 3
-NO_UNIT = 4
 STATUS_LINES = 10
 COMMAND = "/usr/bin/kubelet --kubeconfig=/etc/kubernetes/kubelet.conf --config=/var/lib/kubelet/config.yaml"
 SYSTEMCTL_ONLY = (
-    "systemctl: kubesim supports only `systemctl status kubelet` and `systemctl is-active kubelet`; "
-    "start, stop and restart also work in `kubesim ssh`\n"
+    "It supports `status kubelet` and `is-active kubelet`, and in `kubesim ssh` also start, stop and restart."
 )
 FOLDER = "/var/log/pods"
 INCOMPLETE = b"kubesim: the rest of this log is still being computed; read the file again, or use `crictl logs`\n"
@@ -71,7 +69,7 @@ def machine_programs(runtime: RuntimeService, clock: Clock, journal: Journal) ->
 
 def sudo(shell: Shell, words: Sequence[str]) -> Program:
     """Runs a command; the user on a node is already root."""
-    words = [word for place, word in enumerate(words) if not all(each.startswith("-") for each in words[: place + 1])]
+    words = options_of(words, "EHins", leading=True).words
     return (yield from shell.run_words(words or ["sh"]))
 
 
@@ -91,15 +89,12 @@ def crictl_of(runtime: RuntimeService, clock: Clock) -> Tool:
             return 1
 
     def report(_shell: Shell, words: Sequence[str]) -> Result:
-        try:
-            pairs, rest = gnu_getopt(list(words), "aqp:", ["all", "quiet", "name=", "pod="])
-            options = {name.strip("-")[:1] if name != "--name" else "name": value for name, value in pairs}
-        except GetoptError as error:
-            return Result("", f"crictl: {error}\n", 1)
+        given = options_of(words, "aqp:", "all quiet name= pod=")
+        options = {name if name == "name" else name[0]: value for name, value in given.pairs}
         is_named = partial(LimitedMatcher().contains, options.get("name", ""))
-        verb, *rest = rest or [""]
+        verb, *rest = given.words or [""]
         if verb not in (*HEADS, "logs"):
-            return Result("", CRICTL_ONLY, 1)
+            raise NotSimulatedError("this command", CRICTL_ONLY)
         if not runtime.is_up:
             return Result("", f"FATA[0000] {runtime.unavailable()}\n", 1)
         if verb == "logs":
@@ -228,12 +223,9 @@ def systemctl_of(journal: Journal) -> Tool:
     """`systemctl status kubelet`, `systemctl is-active kubelet`."""
 
     def systemctl(shell: Shell, words: Sequence[str]) -> Result:
-        verb, *units = [word for word in words if not word.startswith("-")] or [""]
-        if verb not in ("status", "is-active") or len(units) != 1:
-            return Result("", SYSTEMCTL_ONLY, 1)
-        if units[0] not in NAMES:
-            name = units[0] if "." in units[0] else f"{units[0]}.service"
-            return Result("", f"Unit {name} could not be found.\n", NO_UNIT)
+        verb, *units = flags_of(words, "l", full="l", no_pager="l")[1] or [""]
+        if verb not in ("status", "is-active") or len(units) != 1 or units[0] not in NAMES:
+            raise NotSimulatedError("this command", SYSTEMCTL_ONLY)
         code = 0 if journal.is_active else INACTIVE
         if verb == "is-active":
             return Result("active\n" if journal.is_active else "inactive\n", code=code)
@@ -246,19 +238,14 @@ def journalctl_of(journal: Journal) -> Tool:
     """`journalctl -u kubelet`, with -n, -r and -f."""
 
     def journalctl(_shell: Shell, words: Sequence[str]) -> Program:
-        try:
-            pairs, _ = gnu_getopt(list(words), "u:n:efrx", ["unit=", "lines=", "follow", "reverse", "no-pager"])
-        except GetoptError as error:
-            yield Write(ERR, f"journalctl: {error}\n".encode())
-            return 1
-        options = {name.lstrip("-")[0]: value for name, value in pairs if name != "--no-pager"}
+        pairs = options_of(words, "u:n:efrx", "unit= lines= follow reverse no-pager").pairs
+        options = {name[0].replace("l", "n"): value for name, value in pairs if name != "no-pager"}
         wanted = options.get("n", str(STATUS_LINES if "f" in options else journal.count))
         if not wanted.isdecimal():
             yield Write(ERR, f"Failed to parse lines '{wanted}'\n".encode())
             return 1
         if options.get("u", NAMES[0]) not in NAMES:
-            yield Write(OUT, b"-- No entries --\n")
-            return 0
+            raise NotSimulatedError(f"the log of {options['u']}", "Only the kubelet has one.")
         lines = journal.lines(journal.count - int(wanted))
         seen = journal.count
         yield Write(OUT, "".join(reversed(lines) if "r" in options else lines).encode())

@@ -29,7 +29,7 @@ def mounted(*paths: str, source: Object | None = None, **mount: str) -> Object:
         ("postgres:16", ["psql", "-h", "nowhere"], 'could not translate host name "nowhere"', 2),
         ("mongo:7", ["mongosh", "--host", "nowhere"], "ENOTFOUND nowhere", 1),
         ("redis:7", ["sh", "-c", "pwd"], "/data\n", 0),
-        ("httpd:2.4", ["httpd", "-v"], "Apache/2.4.", 0),
+        ("httpd:2.4", ["httpd", "-v"], "kubesim: the program httpd is not simulated", 0),
         ("node:22", ["-e", "console.log(6*7)"], "42\n", 0),
         ("curlimages/curl", ["-sS", "http://nowhere"], "Could not resolve host", 6),
         (UNKNOWN, ["sh", "-c", "echo hi"], "hi\n", 0),

@@ -1,6 +1,6 @@
 """Programs that come with well-known images: `nginx -t`, `node --version` and database clients.
 
-A program exists in the images that ship it and in unknown images. It reports the version of the image's tag.
+A program exists in the images that ship it and in unknown images.
 """
 
 from __future__ import annotations
@@ -18,15 +18,15 @@ from kubesim.containers.python.command import is_runnable, pip, python
 from kubesim.containers.shell.arithmetic import arithmetic
 from kubesim.containers.shell.builtins import SIGNALS
 from kubesim.containers.shell.clients import CLIENTS
+from kubesim.containers.shell.errors import NotSimulatedError
 from kubesim.containers.shell.shell import Shell
-from kubesim.containers.shell.tools import Result, Tool, now, plain
+from kubesim.containers.shell.tools import Result, Tool, ToolError, now, options_of, plain
 
-VERSION_OPTIONS = ("-v", "-V", "--version", "-version", "version")
 PI = re.compile(r"\bbpi\((\d{1,6})\)")
 PI_DIGITS_MAX = 4000
 PRINT = re.compile(r"""\s*console\.log\((?:'([^']*)'|"([^"]*)"|process\.env\.(\w+)|(\d+(?: *[-+*] *\d+)*))\)[;\s]*""")
 SCRIPT_LENGTH_MAX = 4096  # The limit for JavaScript source.
-NGINX_SIGNALS = {"reload": "HUP", "quit": "QUIT", "stop": "TERM"}
+NGINX_SIGNALS = {"reload": "HUP", "reopen": "USR1", "quit": "QUIT", "stop": "TERM"}
 
 
 def version_in(shell: Shell, image: str) -> str:
@@ -36,19 +36,12 @@ def version_in(shell: Shell, image: str) -> str:
     return known.version if known is not None else ""
 
 
-def version(text: str, image: str = "", otherwise: str = "") -> Tool:
-    """A program that only prints its version, which replaces {} in `text`; other arguments print `otherwise`."""
-
-    def run(shell: Shell, words: Sequence[str]) -> Result:
-        is_asked = any(word in VERSION_OPTIONS for word in words)
-        return Result(f"{text.format(version_in(shell, image))}\n" if is_asked else otherwise)
-
-    return plain(run)
-
-
 def nginx(shell: Shell, words: Sequence[str]) -> Program:
     """-v; -t and -T check the configuration; -s sends a signal to the server."""
-    if not {"-t", "-T", "-s"} & set(words):
+    options = options_of(words, "qtTvs:")
+    if not options.pairs:
+        raise NotSimulatedError("starting a server from `kubectl exec`", "Start it in the container's command.")
+    if "v" in options:
         yield Write(ERR, f"nginx version: nginx/{version_in(shell, 'nginx')}\n".encode())
         return 0
     try:
@@ -56,16 +49,18 @@ def nginx(shell: Shell, words: Sequence[str]) -> Program:
     except ConfigurationError as error:
         yield Write(ERR, f"nginx: [emerg] {error}\nnginx: configuration file {MAIN_CONFIG} test failed\n".encode())
         return 1
-    if "-s" in words:
+    if "s" in options:
+        if options.get("s") not in NGINX_SIGNALS:
+            raise ToolError(f'invalid option: "-s {options.get("s")}"')
         yield Write(ERR, f"{now(shell):%Y/%m/%d %H:%M:%S} [notice] 30#30: signal process started\n".encode())
-        yield Signal(SIGNALS[NGINX_SIGNALS.get(_value(words, "-s"), "USR1")], pid=0)
+        yield Signal(SIGNALS[NGINX_SIGNALS[options.get("s")]], pid=0)
         return 0
     said = (
         f"nginx: the configuration file {MAIN_CONFIG} syntax is ok\n"
         f"nginx: configuration file {MAIN_CONFIG} test is successful\n"
     )
     yield Write(ERR, said.encode())
-    for path, text in read.items() if "-T" in words else ():
+    for path, text in read.items() if "T" in options else ():
         yield Write(OUT, f"# configuration file {path}:\n{text}\n".encode())
     return 0
 
@@ -81,14 +76,14 @@ def is_simulated_script(known: KnownImage | None, words: Sequence[str]) -> bool:
 
 
 def perl(shell: Shell, words: Sequence[str]) -> Result:
-    """Simulates `perl`: its version, and `print bpi(2000)` from the Job in the Kubernetes documentation."""
+    """Simulates `print bpi(2000)` from the Job in the Kubernetes documentation."""
     if match := PI.search(" ".join(words)):
         digits = int(match[1])
         if digits > PI_DIGITS_MAX:
-            return Result("", f"kubesim: cannot compute more than {PI_DIGITS_MAX} digits of pi\n", 1)
+            raise NotSimulatedError(f"computing more than {PI_DIGITS_MAX} digits of pi")
         shell.work.add(digits * digits // 1000)
         return Result(f"{pi(digits)}\n")
-    return Result(f"This is perl 5 (v{version_in(shell, 'perl')}) built for x86_64-linux-gnu\n" * ("-v" in words))
+    raise NotSimulatedError("this Perl program")
 
 
 def pi(digits: int) -> str:
@@ -112,11 +107,11 @@ def pi(digits: int) -> str:
 
 def node(shell: Shell, words: Sequence[str]) -> Result:
     """Simulates `node`: --version, and -e with `console.log` of strings, variables and arithmetic."""
-    script = _value(words, "-e")
-    if not script:
-        return Result(f"v{version_in(shell, 'node')}\n" if set(words) & set(VERSION_OPTIONS) else "")
-    if len(script) > SCRIPT_LENGTH_MAX or PRINT.sub("", script):
-        return Result("", "kubesim: this JavaScript program cannot be simulated\n")
+    if list(words) in (["-v"], ["--version"]):
+        return Result(f"v{version_in(shell, 'node')}\n")
+    script = words[1] if len(words) == 2 and words[0] == "-e" else ""
+    if not script or len(script) > SCRIPT_LENGTH_MAX or PRINT.sub("", script):
+        raise NotSimulatedError("this JavaScript program")
     lines = [
         arithmetic(term, shell.lookup, shell.assign)
         if term
@@ -128,36 +123,14 @@ def node(shell: Shell, words: Sequence[str]) -> Result:
     return Result("".join(f"{line}\n" for line in lines))
 
 
-def _value(words: Sequence[str], option: str) -> str:
-    """The value of an option, given as the next word or attached to it."""
-    for place, word in enumerate(words):
-        if word == option:
-            return words[place + 1] if place + 1 < len(words) else ""
-        if word.startswith(option) and not word.startswith("--"):
-            return word[len(option) :]
-    return ""
-
-
-HEALTHY = "127.0.0.1:2379 is healthy: successfully committed proposal: took = 2.1ms\n"
 APPS: dict[str, Tool] = {
     **CLIENTS,
     **dict.fromkeys(PYTHONS, python),
-    "etcdctl": version("etcdctl version: {}", "etcd", HEALTHY),
-    "go": version("go version go{} linux/amd64", "golang"),
-    "httpd": version("Server version: Apache/{} (Unix)", "httpd"),
-    "java": version('openjdk version "{}"', "eclipse-temurin"),
     "nginx": nginx,
     "node": plain(node),
-    "npm": version("11.6.1"),
     "perl": plain(perl),
-    "php": version("PHP {} (cli) (NTS)", "php"),
     "pip": pip,
     "pip3": pip,
-    "postgres": version("postgres (PostgreSQL) {}", "postgres"),
-    "rabbitmq-diagnostics": version("{}", "rabbitmq", "Ping succeeded\n"),
-    "rabbitmqctl": version("{}", "rabbitmq", "Ping succeeded\n"),
-    "redis-server": version("Redis server v={} sha=00000000:0 malloc=jemalloc-5.3.0 bits=64", "redis"),
-    "ruby": version("ruby {} [x86_64-linux]", "ruby"),
 }
 
 

@@ -6,7 +6,7 @@ import re
 from collections.abc import Callable
 from functools import lru_cache
 
-from kubesim.containers.shell.errors import ScriptError
+from kubesim.containers.shell.errors import ScriptError, UnsupportedSyntaxError
 
 Lookup = Callable[[str], str]
 Assign = Callable[[str, str], None]
@@ -43,11 +43,13 @@ def _tokens(text: str) -> tuple[Token, ...]:
     place = 0
     if len(text) > LENGTH_MAX:
         raise ScriptError(f"the arithmetic expression is longer than {LENGTH_MAX} characters")
+    if re.search(r"\w\[|\d#", text):
+        raise UnsupportedSyntaxError("an array item or a base such as 10# in arithmetic")
     while place < len(text):
         match = TOKEN.match(text, place)
         if match is None:
             raise ScriptError("arithmetic syntax error")
-        kind = "number" if match[1] else "name" if match[2] else "sign"
+        kind = ("number", "name", "sign")[(match.lastindex or 1) - 1]
         found.append((kind, match[1] or match[2] or match[3]))
         place = match.end()
     return tuple(found)

@@ -20,6 +20,7 @@ from kubesim.api.regexp import PatternError
 from kubesim.api.regexp.searcher import Submatches, TooComplexError
 from kubesim.containers.program import ERR, KEPT_BYTES, OUT, Program, Write
 from kubesim.containers.shell.awk_grammar import Node, Rule, rules_of
+from kubesim.containers.shell.errors import NotSimulatedError
 from kubesim.containers.shell.patterns import Regex, substitute
 from kubesim.containers.shell.tools import (
     Input,
@@ -556,10 +557,14 @@ ARGUMENTS_MIN = {
 
 def awk(shell: Shell, words: Sequence[str]) -> Program:
     """`awk -F: '$3 > 10 {print $1}' FILE`."""
-    options = options_of(words, "F:v:f:", leading=True)
+    options = options_of(words, "F:v:", leading=True)
     if not options.words:
         raise ToolError("Usage: awk [OPTIONS] [AWK_PROGRAM] [FILE]...")
     text, *paths = options.words
+    if unknown := re.search(r"\b(?:ARG[CV]|IGNORECASE|RS)\b", " ".join([text, *options.all("v")])):
+        shell.notice(f"awk: the variable {unknown[0]}", "it has no effect")
+    if (len(paths) > 1 and "FNR" in text) or any("=" in path for path in paths):
+        raise NotSimulatedError("FNR with several files, or an assignment among the files,")
     variables: dict[str, Value] = {"FS": options.get("F", " ").replace("\\t", "\t")}
     variables |= {name: Field(value) for name, _, value in (each.partition("=") for each in options.all("v"))}
     yield from shell.work.spend(2 * len(text))

@@ -10,7 +10,7 @@ import re
 from functools import lru_cache
 from typing import Any, NamedTuple
 
-from kubesim.containers.shell.errors import ToolError
+from kubesim.containers.shell.errors import NotSimulatedError, ToolError
 
 TOKEN = re.compile(
     r"(?P<blank>(?:[ \t\r]|\\\n|\#[^\n]*)+)|(?P<number>(?:\d+\.?\d*|\.\d+)(?:[eE][-+]?\d+)?)"
@@ -132,7 +132,7 @@ class _Reader:
         if word == ";":
             return ("block", [])
         if word in ("getline", "function"):
-            raise ToolError(f"cmd. line:1: `{word}' is not supported by kubesim", 2)
+            raise NotSimulatedError(f"`{word}`")
         if word in KEYWORDS and word != "in":
             self._next()
             return self._keyword(word)
@@ -202,7 +202,7 @@ class _Reader:
         if grouped:
             self._expect(")")
         if self._peek() == "|":
-            raise ToolError("cmd. line:1: pipes are not supported by kubesim", 2)
+            raise NotSimulatedError("a pipe")
         if self._peek() in (">", ">>"):
             target = (self._next(), self._level(5))
         self._in_print = False
@@ -309,6 +309,8 @@ class _Reader:
             return found[0] if len(found) == 1 else ("joined", found)
         if text == "$":
             return ("field", self._postfix())
+        if text in ("getline", "function", "|"):
+            raise NotSimulatedError(f"`{text}`")
         if kind != "name" or text in KEYWORDS:
             raise ToolError(f"cmd. line:1: Unexpected token `{text}'", 2)
         if self._peek() == "(" and text in FUNCTIONS:
@@ -317,7 +319,7 @@ class _Reader:
             self._expect(")")
             return ("call", text, arguments)
         if self._peek() == "(":
-            raise ToolError(f"cmd. line:1: Call to undefined function `{text}'", 2)
+            raise NotSimulatedError(f"the function {text}")
         if text == "length":
             return ("call", text, [])
         return ("item", text, self._indexes()) if self._peek() == "[" else ("name", text)

@@ -3,17 +3,18 @@
 from __future__ import annotations
 
 import re
-from collections import deque
 from collections.abc import Sequence
 from functools import partial
-from string import ascii_letters
 
 from kubesim.containers.program import ERR, OUT, Program, Signal, Until, Write
 from kubesim.containers.shell.conditions import ConditionError, evaluate_test
-from kubesim.containers.shell.expand import WORDS_MAX
+from kubesim.containers.shell.errors import NotSimulatedError, ScriptError
+from kubesim.containers.shell.fields import WORDS_MAX
 from kubesim.containers.shell.files import PATH_LENGTH_MAX
 from kubesim.containers.shell.processes import OF_SIGNAL, Exit, LoopControl, Process, Return, format_job
 from kubesim.containers.shell.shell import NOT_FOUND, Shell, Tool
+from kubesim.containers.shell.shell_options import set_options
+from kubesim.containers.shell.tools import flags_of, ignore_options, options_of, without_arguments
 from kubesim.containers.shell.work import SCANNED_BYTES_PER_STEP
 
 SIGNALS = {
@@ -25,7 +26,7 @@ ENDING = (1, 2, 3, 6, 9, 10, 12, 13, 14, 15)  # Signals that terminate a process
 
 def cd(shell: Shell, words: Sequence[str]) -> Program:
     """Changes the directory; `cd -` goes back."""
-    word = words[0] if words else shell.home()
+    word = next(iter(flags_of(words, "LP")[1]), shell.home())
     path = shell.path(shell.variables.get("OLDPWD", shell.directory) if word == "-" else word)
     may_be_there = shell.unknown and len(path) <= PATH_LENGTH_MAX and shell.files.may_be_there(path)
     if not shell.files.is_directory(path) and not may_be_there:
@@ -42,83 +43,90 @@ def cd(shell: Shell, words: Sequence[str]) -> Program:
 def leave(kind: type[Exit | Return], shell: Shell, words: Sequence[str]) -> Program:
     """`exit CODE`, `return CODE`."""
     yield from ()
-    raise kind(int(words[0]) % 256 if words and words[0].isdigit() else shell.code)
+    raise kind(_number(words, shell.code) % 256)
+
+
+def _number(words: Sequence[str], otherwise: int) -> int:
+    """The optional argument of `exit`, `shift` and similar built-ins."""
+    if words and not re.fullmatch(r"-?\d{1,18}", words[0]):
+        raise ScriptError(f"Illegal number: {words[0]}")
+    return int(words[0]) if words else otherwise
 
 
 def skip(_shell: Shell, words: Sequence[str], *, continues: bool) -> Program:
     """`break N` leaves N loops; `continue N` starts the next iteration of the Nth enclosing loop."""
     yield from ()
-    raise LoopControl(depth=int(words[0]) if words and words[0].isdigit() else 1, continues=continues)
+    raise LoopControl(depth=_number(words, 1), continues=continues)
 
 
 def export(shell: Shell, words: Sequence[str]) -> Program:
     """Exports variables to child processes, or lists the exported ones."""
-    if not words or list(words) == ["-p"]:
+    letters, words = flags_of(words, "np")
+    if not words:
         for name in sorted(shell.exported):
             yield Write(OUT, f"export {name}='{shell.variables.get(name, '')}'\n".encode())
     for word in words:
         name, sign, value = word.partition("=")
-        if name.startswith("-"):
-            continue
         if not re.fullmatch(r"[A-Za-z_]\w*", name):
             yield shell.complaint(f"export: {name}: bad variable name")
             return 1
         if sign:
             shell.variables[name] = value
-        if "-n" in words:
+        if "n" in letters:
             shell.exported.pop(name, None)
         else:
             shell.exported[name] = None
     return 0
 
 
-def local(shell: Shell, words: Sequence[str]) -> Program:
+def local(shell: Shell, words: Sequence[str], *, is_read_only: bool = False) -> Program:
     """`local a=1`, `declare` and `readonly`: sets variables."""
     yield from ()
+    letters, words = flags_of(words, "arxAgilnu")
+    ignore_options(shell, "declare", letters, *"Agilnu")
+    if not words:
+        raise NotSimulatedError("listing the variables", "Use `set` or `env`.")
     for word in words:
         name, sign, value = word.partition("=")
         if sign:
             shell.variables[name] = value
-        elif not name.startswith("-") and name not in shell.arrays:
+        elif name not in shell.arrays:
             shell.variables.setdefault(name, "")
-    if "-x" in words:
-        shell.exported |= {word.partition("=")[0]: None for word in words if word != "-x"}
+    names = dict.fromkeys(word.partition("=")[0] for word in words)
+    if "x" in letters:
+        shell.exported |= names
+    if is_read_only or ("r" in letters and not shell.is_in_function):
+        shell.constants = shell.constants.union(names)
     return 0
 
 
 def unset(shell: Shell, words: Sequence[str]) -> Program:
     """Removes variables and functions."""
     yield from ()
+    letters, words = flags_of(words, "fv")
     for word in words:
+        if "[" in word:
+            raise NotSimulatedError("removing an item of an array")
         shell.variables.pop(word, None)
         shell.exported.pop(word, None)
         shell.arrays.pop(word, None)
-        if "-f" in words:
+        if "f" in letters:
             shell.functions.pop(word, None)
     return 0
 
 
 def read(shell: Shell, words: Sequence[str]) -> Program:
     """Reads a line into variables, splitting it at whitespace or $IFS; supports `-p PROMPT`, `-r` and `-a ARRAY`."""
-    names = list[str]()
-    queue = list(words)
-    is_raw = False
-    array = ""
-    while queue:
-        word = queue.pop(0)
-        if not word.startswith("-"):
-            names.append(word)
-        elif word[-1] in "pntdu" and queue:
-            value = queue.pop(0)
-            if word[-1] == "p" and shell.is_terminal:
-                yield Write(ERR, value.encode())
-        elif word[-1] == "a" and queue:
-            array = queue.pop(0)
-        is_raw |= word.startswith("-") and "r" in word
+    options = options_of(words, "ersa:p:d:n:t:u:")
+    ignore_options(shell, "read", options, *"dntu")
+    names = options.words
+    array = options.get("a")
+    if "p" in options and shell.is_terminal:
+        yield Write(ERR, options.get("p").encode())
     line = yield from shell.read_line()
     text = line.decode(errors="replace").rstrip("\n")
     between = shell.variables.get("IFS")
-    if not is_raw:
+    if "r" not in options:
         text = "\\".join(part.replace("\\", "") for part in text.split("\\\\"))
     count = WORDS_MAX if array else len(names or [""]) - 1
     if between is not None and between.strip():
@@ -140,22 +148,9 @@ def set_(shell: Shell, words: Sequence[str]) -> Program:
     if not words:
         for name, value in sorted(shell.variables.items()):
             yield Write(OUT, f"{name}='{value}'\n".encode())
-    rest = deque(words)
-    while rest:
-        word = rest.popleft()
-        if word == "--" or not word.startswith(("-", "+")):
-            shell.arguments = list(rest) if word == "--" else [word, *rest]
-            break
-        names = [flag for flag in dict.fromkeys(word[1:]) if flag in ascii_letters and flag != "o"]
-        yield from shell.work.spend(len(names) + 1)
-        if word.endswith("o") and rest:
-            name = rest.popleft()
-            names.append({"errexit": "e", "nounset": "u", "xtrace": "x"}.get(name, name))
-        for name in names:
-            if word[0] == "-":
-                shell.options[name] = None
-            else:
-                shell.options.pop(name, None)
+    rest = set_options(shell, words)[1]
+    if rest or "--" in words:
+        shell.arguments = rest
     return 0
 
 
@@ -171,8 +166,13 @@ def let(shell: Shell, words: Sequence[str]) -> Program:
 def trap(shell: Shell, words: Sequence[str]) -> Program:
     """`trap 'echo bye' EXIT`: registers a handler. See `sigterm.py` for how signals terminate process 1."""
     yield from ()
+    words = options_of(words, "", leading=True).words
+    if not words:
+        raise NotSimulatedError("listing the traps")
     for signal in words[1:]:
-        shell.traps["EXIT" if signal in ("0", "EXIT") else signal] = "" if words[0] == "-" else words[0]
+        if signal in ("DEBUG", "ERR", "RETURN"):
+            shell.notice(f"trap: the condition {signal}", "its handler never runs")
+        shell.traps["EXIT" if signal.upper() in ("0", "EXIT") else signal] = "" if words[0] == "-" else words[0]
     return 0
 
 
@@ -195,14 +195,14 @@ def _lookup_steps(shell: Shell) -> int:
 
 def wait(shell: Shell, words: Sequence[str]) -> Program:
     """Waits for all background jobs, or for the given ones. With `-n`, waits for the next one to exit."""
-    named = [word for word in words if not word.startswith("-")]
+    letters, named = flags_of(words, "n")
     processes = yield from shell.work.map(partial(job_of, shell), named, _lookup_steps(shell))
     found = dict(zip(named, processes, strict=True))
     if unknown := [word for word, process in found.items() if process is None]:
         yield shell.complaint(f"wait: {unknown[0]}: not a child of this shell")
         return NOT_FOUND
     waited = [process for process in found.values() if process is not None] or [job.process for job in shell.jobs]
-    if "-n" in words:
+    if letters:
         yield Until(lambda: any(process.code is not None for process in waited) or not waited)
     else:
         yield Until(lambda: all(process.code is not None for process in waited))
@@ -214,8 +214,9 @@ def wait(shell: Shell, words: Sequence[str]) -> Program:
 
 def jobs(shell: Shell, words: Sequence[str]) -> Program:
     """Lists background jobs."""
+    only_pids = without_arguments(words, "p")
     for job in shell.jobs:
-        text = f"{job.process.pid}\n" if "-p" in words else format_job(job, is_current=job is shell.jobs[-1])
+        text = f"{job.process.pid}\n" if only_pids else format_job(job, is_current=job is shell.jobs[-1])
         yield Write(OUT, text.encode())
     shell.jobs = [job for job in shell.jobs if job.process.code is None]
     return 0
@@ -223,6 +224,7 @@ def jobs(shell: Shell, words: Sequence[str]) -> Program:
 
 def fg(shell: Shell, words: Sequence[str]) -> Program:
     """Waits for a background job in the foreground, where Ctrl-C terminates it."""
+    words = flags_of(words)[1]
     process = job_of(shell, words[0] if words else "%%")
     if process is None:
         yield shell.complaint(f"fg: {words[0] if words else 'current'}: no such job")
@@ -245,8 +247,7 @@ def kill(shell: Shell, words: Sequence[str]) -> Program:
             name = rest.pop(0)
         found = SIGNALS.get(name.upper().removeprefix("SIG"), int(name) if name.isdigit() else None)
         if found is None:
-            yield shell.complaint(f"bad signal name '{name}'")
-            return 1
+            raise NotSimulatedError(f"the signal or option -{name}", "`kill -l` lists the signals.")
         number = found
     if not rest:
         yield shell.complaint("you need to specify whom to kill")
@@ -264,6 +265,8 @@ def _signal(shell: Shell, word: str, number: int) -> Program:
     if process is not None:
         if number in ENDING:
             process.end(OF_SIGNAL + number)
+        elif number in (SIGNALS["STOP"], SIGNALS["TSTP"]):
+            raise NotSimulatedError("stopping a process")
     elif word == str(shell.pid) and number in ENDING:
         raise Exit(OF_SIGNAL + number)
     elif word == "1" or any(word == str(each.pid) for each in shell.environment.running()):
@@ -287,7 +290,7 @@ def source(shell: Shell, words: Sequence[str]) -> Program:
             raise Exit((yield from shell.run_words([path], is_last=True)))
         name = words[0] if words else ""
         yield shell.complaint(f"can't open '{name}': No such file or directory")
-        if shell.name.endswith("bash"):
+        if shell.is_bash:
             return 1
         raise Exit(2)
     arguments = shell.arguments
@@ -303,7 +306,7 @@ def source(shell: Shell, words: Sequence[str]) -> Program:
 def type_(shell: Shell, words: Sequence[str]) -> Program:
     """Prints what each command name resolves to."""
     code = 0
-    for word in words:
+    for word in flags_of(words)[1]:
         yield from shell.visit_file()
         if word in shell.aliases:
             said = f"{word} is an alias for {shell.aliases[word]}"
@@ -324,17 +327,17 @@ def command(shell: Shell, words: Sequence[str]) -> Program:
     """`command -v NAME` prints a program's path; `command NAME …` runs it."""
     if words and not words[0].startswith("-"):
         return (yield from shell.run_words(words))
-    rest = [word for word in words if not word.startswith("-")]
-    for word in rest[:1]:
+    for word in flags_of(words, "v")[1][:1]:
         own = word if word in BUILTINS or word in shell.functions else ""
         if found := own or shell.programs.where(shell, word):
             yield Write(OUT, f"{found}\n".encode())
             return 0
-    return NOT_FOUND
+    return 1 if shell.is_bash else NOT_FOUND
 
 
 def exec_(shell: Shell, words: Sequence[str]) -> Program:
     """Replaces the shell with a program. The shell exits even if the program is not found."""
+    words = options_of(words, "", leading=True).words
     if not words:
         return 0
     if shell.programs.find(shell, words[0]) is None:
@@ -350,7 +353,7 @@ def eval_(shell: Shell, words: Sequence[str]) -> Program:
 
 def alias(shell: Shell, words: Sequence[str]) -> Program:
     """Defines aliases (`alias k=kubectl`). Without arguments, lists them."""
-    for word in words or shell.aliases:
+    for word in flags_of(words, "p")[1] or shell.aliases:
         name, sign, value = word.partition("=")
         if sign:
             shell.aliases[name] = value
@@ -365,27 +368,55 @@ def alias(shell: Shell, words: Sequence[str]) -> Program:
 def unalias(shell: Shell, words: Sequence[str]) -> Program:
     """Removes an alias."""
     yield from ()
-    for word in words:
+    for word in flags_of(words)[1]:
         shell.aliases.pop(word, None)
     return 0
 
 
-def history(shell: Shell, _: Sequence[str]) -> Program:
+def history(shell: Shell, words: Sequence[str]) -> Program:
     """Prints the command history."""
+    without_arguments(words)
     yield Write(OUT, "".join(f"{place:5}  {line}\n" for place, line in enumerate(shell.history, 1)).encode())
     return 0
 
 
-def pwd(shell: Shell, _: Sequence[str]) -> Program:
+def pwd(shell: Shell, words: Sequence[str]) -> Program:
     """Prints the working directory."""
-    yield Write(OUT, f"{shell.directory}\n".encode())
+    path = shell.files.real(shell.directory) if "P" in flags_of(words, "LP")[0] else shell.directory
+    yield Write(OUT, f"{path}\n".encode())
     return 0
 
 
-def nothing(_shell: Shell, _words: Sequence[str]) -> Program:
-    """A no-op for `:`, `umask` and similar built-ins."""
+def true(_shell: Shell, _words: Sequence[str]) -> Program:
+    """Exits with code 0."""
     yield from ()
     return 0
+
+
+def complete(_shell: Shell, words: Sequence[str]) -> Program:
+    """`complete -F FUNCTION NAME` has nothing to do, because kubectl and its aliases are always completed."""
+    yield from ()
+    options_of(words, "F:o:")
+    return 0
+
+
+def ignored(name: str, shell: Shell, _words: Sequence[str]) -> Program:
+    """A built-in that changes a setting which kubesim does not have."""
+    yield from ()
+    shell.notice(f"{shell.name}: the built-in {name}", "it has no effect")
+    return 0
+
+
+def unsupported(_shell: Shell, _words: Sequence[str]) -> Program:
+    """A built-in whose result kubesim cannot compute."""
+    yield from ()
+    raise NotSimulatedError("this built-in")
+
+
+def of_bash(name: str, builtin: Tool, shell: Shell, words: Sequence[str]) -> Program:
+    """A built-in that dash lacks."""
+    shell.uses_bash_feature(f"`{name}`", is_in_ash=name in ("let", "source"))
+    return builtin(shell, words)
 
 
 def false(_shell: Shell, _words: Sequence[str]) -> Program:
@@ -397,7 +428,9 @@ def false(_shell: Shell, _words: Sequence[str]) -> Program:
 def shift(shell: Shell, words: Sequence[str]) -> Program:
     """Drops the first arguments."""
     yield from ()
-    count = int(words[0]) if words and re.fullmatch(r"\d+", words[0]) else 1
+    count = _number(words, 1)
+    if not 0 <= count <= len(shell.arguments):
+        return 1
     shell.arguments = shell.arguments[count:]
     shell.work.add(len(shell.arguments) // 128)
     return 0
@@ -421,11 +454,20 @@ def bracket(shell: Shell, words: Sequence[str]) -> Program:
 
 
 BUILTINS: dict[str, Tool] = {
-    ".": source, ":": nothing, "[": bracket, "alias": alias, "break": partial(skip, continues=False), "cd": cd,
-    "command": command, "complete": nothing, "continue": partial(skip, continues=True), "declare": local, "eval": eval_,
-    "exec": exec_, "exit": partial(leave, Exit), "export": export, "false": false, "fg": fg, "history": history,
-    "jobs": jobs, "kill": kill, "let": let, "local": local, "pwd": pwd, "read": read, "readonly": local,
-    "return": partial(leave, Return), "set": set_, "shift": shift, "shopt": nothing, "source": source, "test": test,
-    "trap": trap, "true": nothing, "type": type_, "typeset": local, "ulimit": nothing, "umask": nothing,
-    "unalias": unalias, "unset": unset, "wait": wait,
+    ".": source, ":": true, "[": bracket, "alias": alias, "break": partial(skip, continues=False), "cd": cd,
+    "command": command, "complete": complete, "continue": partial(skip, continues=True), "eval": eval_, "exec": exec_,
+    "exit": partial(leave, Exit), "export": export, "false": false, "fg": fg, "history": history, "jobs": jobs,
+    "kill": kill, "local": local, "pwd": pwd, "read": read, "readonly": partial(local, is_read_only=True),
+    "return": partial(leave, Return), "set": set_, "shift": shift, "test": test, "trap": trap, "true": true,
+    "type": type_, "unalias": unalias, "unset": unset, "wait": wait,
+    **{
+        name: partial(of_bash, name, builtin)
+        for name, builtin in {"declare": local, "let": let, "source": source, "typeset": local}.items()
+    },
+    **{name: partial(ignored, name) for name in ("bind", "disown", "shopt", "ulimit", "umask")},
+    **dict.fromkeys(
+        ("bg", "builtin", "caller", "compgen", "dirs", "enable", "fc", "getopts", "hash", "help", "logout", "mapfile",
+         "popd", "pushd", "readarray", "suspend", "times"),
+        unsupported,
+    ),
 }  # fmt: skip

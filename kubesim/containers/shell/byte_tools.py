@@ -15,6 +15,7 @@ from functools import partial
 
 from kubesim.containers.environment import File, LargeFile, size_of
 from kubesim.containers.program import ERR, KEPT_BYTES, OUT, Program, ResourceUse, Write
+from kubesim.containers.shell.errors import NotSimulatedError
 from kubesim.containers.shell.file_tools import format_size, status_of, walk_tree
 from kubesim.containers.shell.files import (
     CONTENT_BYTES_MAX,
@@ -33,6 +34,7 @@ from kubesim.containers.shell.tools import (
     ToolError,
     append_to,
     flags_of,
+    ignore_options,
     input_of,
     number_of,
     options_of,
@@ -47,11 +49,13 @@ MEMBER_STEPS = 100
 TOO_LARGE = f"kubesim limits archives to {CONTENT_BYTES_MAX >> 20} MiB"
 ROW_BYTES = 16
 DUMP_BLOCK_BYTES = 1024
+DUMP_OPTIONS = {"hexdump": "Cn:v", "od": "cv", "xxd": ""}
+DD_OPERAND = re.compile(r"(?:if|of|bs|count|skip|status)=.*|conv=f(?:data)?sync|[io]flag=(?:direct|d?sync|fullblock)")
 
 
 def truncate(shell: Shell, words: Sequence[str]) -> Program:
     """`truncate -s 10M PATH`."""
-    options = options_of(words, "cs:", "size=")
+    options = options_of(words, "s:", "size=")
     text = options.get("s", options.get("size"))
     for path in options.words:
         yield from shell.visit_file()
@@ -64,7 +68,7 @@ def truncate(shell: Shell, words: Sequence[str]) -> Program:
 
 def fallocate(shell: Shell, words: Sequence[str]) -> Result:
     """`fallocate -l 10M PATH`."""
-    options = options_of(words, "l:o:n", "length=")
+    options = options_of(words, "l:", "length=")
     size = number_of(options.get("l", options.get("length")))
     for path in options.words[:1]:
         before = shell.files.status(shell.path(path)) or File()
@@ -75,6 +79,8 @@ def fallocate(shell: Shell, words: Sequence[str]) -> Result:
 
 def dd(shell: Shell, words: Sequence[str]) -> Program:
     """`dd if=/dev/zero of=PATH bs=1M count=10`."""
+    if unknown := [word for word in words if not DD_OPERAND.fullmatch(word)]:
+        raise NotSimulatedError(f"the operand {unknown[0]}")
     options = dict(word.partition("=")[::2] for word in words)
     size = number_of(options.get("bs", "512"))
     count = number_of(options["count"]) if "count" in options else None
@@ -140,7 +146,9 @@ def _copy_input(shell: Shell, source: str, target: str, skipped: int, limit: int
 
 def dump(name: str, shell: Shell, words: Sequence[str]) -> Program:
     """`hexdump -C`, `xxd`, `od -c`: prints 16 bytes per line."""
-    options = options_of(words, "Cn:s:cAt:vpxob")
+    options = options_of(words, DUMP_OPTIONS[name])
+    if name == "hexdump" and "C" not in options:
+        raise NotSimulatedError("the default format", "Add -C.")
     source = Input(shell, name, options.words)
     limit = number_of(options.get("n"), str(DISK_BYTES))
     offset = 0
@@ -179,7 +187,7 @@ def _row(name: str, offset: int, row: bytes, *, as_characters: bool) -> str:
 
 def cmp(shell: Shell, words: Sequence[str]) -> Result:
     """Prints the position of the first difference between two files."""
-    letters, paths = flags_of(words)
+    letters, paths = flags_of(words, "s", quiet="s", silent="s")
     if len(paths) != 2:
         raise ToolError("missing operand", 2)
     found = [input_of(shell, path) for path in paths]
@@ -207,14 +215,16 @@ def tar(shell: Shell, words: Sequence[str]) -> Program:
     spelt = [f"-{words[0]}", *words[1:]] if words and not words[0].startswith("-") else list(words)
     spelt = [re.sub(r"^-(\w{0,20})f(\w{1,20})$", r"-\1\2f", word) for word in spelt]
     options = options_of(
-        spelt, "cxtvzjJmpoOf:C:X:hk", "directory= strip-components= exclude= no-same-owner no-same-permissions"
+        spelt, "cxtvzjJmpof:C:hk", "directory= strip-components= exclude= no-same-owner no-same-permissions"
     )
+    ignore_options(shell, "tar", options, "h", "k", "strip-components", "exclude")
     name = options.get("f", "-")
     where = shell.path(options.get("C", options.get("directory", ".")))
     if not shell.files.is_directory(where):
         raise ToolError(f"can't change directory to '{options.get('C')}': {NO_SUCH}")
     err = ""
     if "c" in options:
+        ignore_options(shell, "tar", options, *"zjJ")
         data, err = yield from _pack(shell, where, options.words)
         if err:
             yield Write(ERR, err.encode())  # First, since readers of an archive stop at its end.
@@ -304,7 +314,7 @@ def _unpack(
 
 def digest(kind: str, shell: Shell, words: Sequence[str]) -> Program:
     """`sha256sum` and similar tools; -c verifies checksums."""
-    letters, paths = flags_of(words)
+    letters, paths = flags_of(words, "c", check="c")
     code = 0
     for path in paths or ["-"]:
         source = Input(shell, f"{kind}sum", [path])

@@ -2,7 +2,6 @@
 
 `test` and `[` are commands, so they receive expanded arguments. `[[` is syntax: it also sees how a word was written,
 which distinguishes an operator from a value, and a pattern from a quoted string.
-Not supported: `-nt`, `-ot` and `-ef`. In `[[`, both sides of `&&` and `||` are always evaluated.
 """
 
 from __future__ import annotations
@@ -10,13 +9,12 @@ from __future__ import annotations
 import operator
 import re
 from collections.abc import Callable, Sequence
-from typing import NamedTuple
 
 from kubesim.api.regexp import PatternError
 from kubesim.containers.environment import File, size_of
 from kubesim.containers.program import ERR, KEPT_BYTES, Program, Write
 from kubesim.containers.shell.errors import ScriptError
-from kubesim.containers.shell.expand import Variables, text_of
+from kubesim.containers.shell.expand import Variables, glob_of, regex_of, text_of
 from kubesim.containers.shell.files import EXECUTE, READ, WRITE, Files, absolute_from, is_link
 from kubesim.containers.shell.work import Working
 
@@ -28,7 +26,8 @@ INTEGER_OPERATORS: dict[str, Callable[[int, int], bool]] = {
     "-ge": operator.ge,
 }  # fmt: skip
 PERMISSION_OPERATORS = {"-r": READ, "-w": WRITE, "-x": EXECUTE}
-UNSIMULATED_FILE_OPERATORS = ("-S", "-p", "-b", "-k", "-u", "-g")  # Sockets, pipes, block devices and mode bits.
+# Special files, mode bits, owners, timestamps and shell options.
+UNSIMULATED_OPERATORS = ("-S", "-p", "-b", "-k", "-u", "-g", "-O", "-G", "-N", "-o", "-nt", "-ot", "-ef")
 PROGRAM_DIRECTORIES = ("/bin", "/usr/bin", "/sbin")
 INTEGER = re.compile(r"\s*[-+]?\d{1,100}\s*")
 ARGUMENTS_MAX = 200  # Limits the depth of the recursion.
@@ -50,9 +49,12 @@ def evaluate_test(arguments: Sequence[str], shell: Variables) -> bool:
             return bool(word)
         case ["!", *negated]:
             return not evaluate_test(negated, shell)
+        case [op, _] | [_, ("-nt" | "-ot" | "-ef") as op, _] if op in UNSIMULATED_OPERATORS:
+            shell.notice(f"test: the operator {op}", "it is false")
+            return False
         case [op, operand]:
             return _evaluate_unary(op, operand, shell)
-        case [left, op, right]:
+        case [left, op, right] if op not in ("-a", "-o") and (left, right) != ("(", ")"):
             return _evaluate_binary(left, op, right)
         case ["(", *inner, ")"]:
             return evaluate_test(inner, shell)
@@ -116,30 +118,14 @@ def _test_file(op: str, path: str, files: Files) -> bool:
         return True  # Simulated programs have no files.
     if op in PERMISSION_OPERATORS:
         return files.exists(path) and files.may(path, PERMISSION_OPERATORS[op])
-    if op in UNSIMULATED_FILE_OPERATORS:
-        return False
     raise ConditionError(f"{op}: unknown operand")
 
 
-class Word(NamedTuple):
-    """A word between `[[` and `]]`."""
-
-    source: str  # As written, with its quotes.
-    value: str  # After expansion.
-
-
 def run_double_bracket(tokens: Sequence[str], shell: Variables) -> Program:
-    """Expands and evaluates `[[ … ]]`. The exit code is 0 if it is true, 1 if it is false, and 2 if it is invalid."""
-    words: list[Word] = []
-    total_length = 0
-    for token in tokens:
-        value = yield from text_of(token, shell)
-        words.append(Word(token, value))
-        total_length += len(value)
-        if total_length > 2 * KEPT_BYTES:
-            yield from shell.work.run_out_of_memory()
+    """Evaluates `[[ … ]]`. The exit code is 0 if it is true, 1 if it is false, and 2 if it is invalid."""
+    shell.uses_bash_feature("[[ ]]", is_in_ash=True)
     try:
-        is_true = yield from DoubleBracket(words, shell).evaluate()
+        is_true = yield from DoubleBracket(tokens, shell).evaluate()
     except ConditionError as error:
         yield Write(ERR, f"{shell.name}: [[: {error}\n".encode())
         return 2
@@ -149,74 +135,90 @@ def run_double_bracket(tokens: Sequence[str], shell: Variables) -> Program:
 class DoubleBracket:
     """Evaluates `[[ … ]]` by recursive descent, with one method for each level of precedence: `||`, `&&` and terms.
 
-    The methods are generators because matching a pattern can take long, and other tasks run in the meantime.
+    With `skips`, a method only parses, because the result is already known. The methods are generators because
+    expanding a word or matching a pattern can take long, and other tasks run in the meantime.
     """
 
-    def __init__(self, words: Sequence[Word], shell: Variables) -> None:
-        self._words = words
+    def __init__(self, tokens: Sequence[str], shell: Variables) -> None:
+        self._tokens = tokens
         self._position = 0
         self._shell = shell
 
     def evaluate(self) -> Working[bool]:
         """Evaluates the whole condition."""
-        result = yield from self._or_expression()
-        if self._position != len(self._words):
+        result = yield from self._or_expression(skips=False)
+        if self._position != len(self._tokens):
             raise ScriptError(SYNTAX_ERROR)
         return result
 
-    def _or_expression(self) -> Working[bool]:
-        result = yield from self._and_expression()
+    def _or_expression(self, *, skips: bool) -> Working[bool]:
+        result = yield from self._and_expression(skips=skips)
         while self._accept("||"):
-            right = yield from self._and_expression()
-            result = result or right
+            result |= yield from self._and_expression(skips=skips or result)
         return result
 
-    def _and_expression(self) -> Working[bool]:
-        result = yield from self._term()
+    def _and_expression(self, *, skips: bool) -> Working[bool]:
+        result = yield from self._term(skips=skips)
         while self._accept("&&"):
-            right = yield from self._term()
-            result = result and right
+            result &= yield from self._term(skips=skips or not result)
         return result
 
-    def _term(self) -> Working[bool]:
+    def _term(self, *, skips: bool) -> Working[bool]:
         """Evaluates `! TERM`, `( EXPRESSION )`, a comparison, or anything else that `test` accepts."""
         if self._accept("!"):
-            return not (yield from self._term())
+            return not (yield from self._term(skips=skips))
         if self._accept("("):
-            result = yield from self._or_expression()
+            result = yield from self._or_expression(skips=skips)
             if not self._accept(")"):
                 raise ScriptError(SYNTAX_ERROR)
             return result
-        words = self._take_until("&&", "||", ")")
-        if len(words) == 3:
-            left, op, right = words
-            return (yield from self._compare(left.value, op.source, right))
-        return evaluate_test([word.value for word in words], self._shell)
+        tokens = self._take_until("&&", "||", ")")
+        if len(tokens) > 3:
+            raise ScriptError(SYNTAX_ERROR)
+        if skips:
+            return False
+        if len(tokens) == 3:
+            return (yield from self._compare((yield from text_of(tokens[0], self._shell)), tokens[1], tokens[2]))
+        if not tokens:
+            raise ScriptError(SYNTAX_ERROR)
+        return evaluate_test((*tokens[:-1], (yield from text_of(tokens[-1], self._shell))), self._shell)
 
-    def _compare(self, left: str, op: str, right: Word) -> Working[bool]:
-        patterns = self._shell.processes.patterns
+    def _compare(self, left: str, op: str, right: str) -> Working[bool]:
+        shell = self._shell
         if op == "=~":
-            try:
-                regex = patterns.posix(right.value, extended=True)
-            except PatternError:
-                raise ScriptError(f"invalid regular expression `{right.value}'") from None
-            return (yield from regex.contains(left))
-        is_quoted = right.source.startswith(("'", '"'))
-        if op in ("=", "==", "!=") and not is_quoted:  # An unquoted right side is a glob pattern.
-            matches = yield from patterns.matches_glob(left, right.value)
-            return not matches if op == "!=" else matches
-        return _evaluate_binary(left, op, right.value)
+            return (yield from self._match(left, (yield from regex_of(right, shell))))
+        if op in ("=", "==", "!="):
+            pattern = yield from glob_of(right, shell)
+            return (yield from shell.processes.patterns.matches_glob(left, pattern)) is not (op == "!=")
+        value = yield from text_of(right, shell)
+        if op in INTEGER_OPERATORS:
+            return INTEGER_OPERATORS[op](shell.calculate(left), shell.calculate(value))
+        return evaluate_test((left, op, value), shell)
+
+    def _match(self, text: str, pattern: str) -> Working[bool]:
+        """Matches a regular expression, and stores the match and its groups in BASH_REMATCH."""
+        try:
+            regex = self._shell.processes.patterns.posix(pattern, extended=True)
+        except PatternError:
+            raise ScriptError(f"invalid regular expression `{pattern}'") from None
+        found = yield from regex.search(text)
+        if found is not None and (found.end - found.start) * (regex.group_count + 1) > 2 * KEPT_BYTES:
+            yield from self._shell.work.run_out_of_memory()
+        self._shell.arrays["BASH_REMATCH"] = (
+            [] if found is None else list(map(found.group, range(regex.group_count + 1)))
+        )
+        return found is not None
 
     def _accept(self, op: str) -> bool:
-        """Consumes the next word if it is this operator."""
-        if self._position < len(self._words) and self._words[self._position].source == op:
+        """Consumes the next token if it is this operator."""
+        if self._position < len(self._tokens) and self._tokens[self._position] == op:
             self._position += 1
             return True
         return False
 
-    def _take_until(self, *operators: str) -> Sequence[Word]:
-        """Consumes the words before the next of these operators."""
+    def _take_until(self, *operators: str) -> Sequence[str]:
+        """Consumes the tokens before the next of these operators."""
         start = self._position
-        while self._position < len(self._words) and self._words[self._position].source not in operators:
+        while self._position < len(self._tokens) and self._tokens[self._position] not in operators:
             self._position += 1
-        return self._words[start : self._position]
+        return self._tokens[start : self._position]

@@ -1,11 +1,12 @@
 """A simulated `curl` with the options, messages and exit codes that lessons use.
 
-Upstream: curl 8.17 with OpenSSL. Not supported: HTTP/2, proxies, cookies, file uploads, parallel transfers. Client
-certificates (`--cert`) are accepted but never requested by a server.
+Upstream: curl 8.17 with OpenSSL. Not supported: HTTP/2, proxies, cookies, client certificates, file uploads.
 """
 
 from __future__ import annotations
 
+import re
+from base64 import b64encode
 from collections.abc import Generator, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
@@ -19,14 +20,17 @@ from kubesim.api.certificates import (
 )
 from kubesim.api.traffic import ANSWERED, CONNECTED, LOST, NO_TLS, UNTRUSTED, Addresses, HttpCall, Reply
 from kubesim.containers.program import ERR, OUT, Effect, Program, Sleep, Write
+from kubesim.containers.shell.errors import NotSimulatedError
 from kubesim.containers.shell.net_tools import REASONS, Url, dial, location_of, look_up, parse_url, seconds_of
 from kubesim.containers.shell.shell import Shell
+from kubesim.containers.shell.tools import ignore_options
 from kubesim.sim import NANOSECONDS_PER_SECOND
 from kubesim.sim.clock import date_of
 
 AGENT = "curl/8.17.0"
 REDIRECTS = (301, 302, 303, 307, 308)
 REDIRECTS_MAX = 50
+URL_RANGE = re.compile(r"\[\w+-\w+\]|\{[^{},]*,")
 METER = (
     "  % Total    % Received % Xferd  Average Speed   Time    Time     Time  Current\n"
     "                                 Dload  Upload   Total   Spent    Left  Speed\n"
@@ -57,7 +61,7 @@ class Transfer:
 def curl(shell: Shell, words: Sequence[str]) -> Program:
     """Fetches URLs."""
     if words[:1] in (["--version"], ["-V"]):
-        yield Write(OUT, b"curl 8.14.1 (x86_64-pc-linux-gnu)\nProtocols: http https\n")
+        yield Write(OUT, b"curl 8.17.0 (x86_64-pc-linux-gnu)\nProtocols: http https\n")
         return 0
     options = parse_options(words)
     if options.problem:
@@ -66,18 +70,20 @@ def curl(shell: Shell, words: Sequence[str]) -> Program:
     if not options.urls:
         yield Write(ERR, b"curl: (2) no URL specified\ncurl: try 'curl --help' for more information\n")
         return 2
+    ignore_options(shell, "curl", options.values, "cert", "interface", "referer")
     code = 0
     for text in options.urls:
         url = parse_url(text)
-        if url is None or url.scheme not in ("http", "https"):
-            problem = (
-                f'(1) Protocol "{url.scheme}" not supported'
-                if url
-                else "(3) URL rejected: Malformed input to a URL function"
-            )
-            yield from _complain(options, problem)
-            code = 1 if url else 3
+        if url is None:
+            yield from _complain(options, "(3) URL rejected: Malformed input to a URL function")
+            code = 3
             continue
+        if url.scheme not in ("http", "https"):
+            raise NotSimulatedError(f"the protocol {url.scheme}")
+        if "@" in url.host:
+            raise NotSimulatedError("a user in the URL", "Use --user.")
+        if "globoff" not in options.flags and URL_RANGE.search(text):
+            shell.notice("curl: a range or list in a URL", "one request is sent")
         transfer = yield from _with_retries(shell, options, url)
         code = yield from _show(shell, options, transfer)
     return code
@@ -183,10 +189,14 @@ def _request(shell: Shell, options: Options, url: Url, authorities: str) -> Http
     body = "&".join(options.data).encode()
     if options.data:
         headers |= {"content-length": str(len(body)), "content-type": "application/x-www-form-urlencoded"}
+    if "user" in options.values:
+        headers["authorization"] = f"Basic {b64encode(options.values['user'].encode()).decode()}"
     for header in options.headers:
         name, _, value = header.partition(":")
         headers[name.strip().lower()] = value.strip()
-    method = "HEAD" if "head" in options.flags else "POST" if options.data else "GET"
+    method = "POST" if options.data else "GET"
+    if "head" in options.flags:
+        method = "HEAD"
     now = _now(shell)
 
     def check(certificates: str) -> str:
@@ -352,6 +362,8 @@ def _write_out(text: str, transfer: Transfer) -> str:
         "errormsg": transfer.error,
         "url_effective": f"{transfer.url.scheme}://{transfer.url.authority}{transfer.url.path}",
     }
+    if unknown := [name for name in re.findall(r"%\{(\w+)\}", text) if name not in known]:
+        raise NotSimulatedError(f"the variable %{{{unknown[0]}}} of --write-out")
     for name, value in known.items():
         text = text.replace(f"%{{{name}}}", value)
     return text.replace("\\n", "\n").replace("\\t", "\t").replace("\\r", "\r")
@@ -421,7 +433,7 @@ def _long(options: Options, name: str, queue: list[str]) -> None:
     if name in LONG_FLAGS:
         options.flags.add(name)
     elif name not in LONG_VALUES:
-        options.problem = f"option --{name}: is unknown"
+        raise NotSimulatedError(f"the option --{name}")
     elif not queue:
         options.problem = f"option --{name}: requires parameter"
     else:
@@ -440,8 +452,7 @@ def _short(options: Options, letters: str, queue: list[str]) -> None:
                 _keep(options, VALUES[letter], rest or queue.pop(0))
             return
         else:
-            options.problem = f"option -{letters}: is unknown"
-            return
+            raise NotSimulatedError(f"the option -{letter}")
 
 
 def _keep(options: Options, name: str, value: str) -> None:
@@ -450,6 +461,8 @@ def _keep(options: Options, name: str, value: str) -> None:
     elif name == "resolve":
         options.resolve.append(value)
     elif name in ("data", "data-raw", "data-binary", "json"):
+        if value.startswith("@") and name != "data-raw":
+            raise NotSimulatedError("reading the request body from a file", 'Use --data "$(cat FILE)".')
         options.data.append(value)
         if name == "json":
             options.headers.append("Content-Type: application/json")

@@ -49,6 +49,12 @@ BASH = Dialect(
 PROMPTS = {"alpine": r"\s-\v\$ ", "redhat": r"[\u@\h \W]\$ "}  # The bash prompts that differ from Debian's.
 PROMPT_LENGTH_MAX = 1024
 VERSION = "5.2"
+# The variables that bash sets itself, and kubesim does not.
+UNSET_BASH_VARIABLES = re.compile(
+    r"BASH(?:OPTS|PID|_(?:ARG[CV]0?|COMMAND|EXECUTION_STRING|LINENO|SOURCE|SUBSHELL|VERSINFO|VERSION))?|DIRSTACK|"
+    r"EPOCH(?:REALTIME|SECONDS)|FUNCNAME|GROUPS|HISTCMD|(?:HOST|MACH|OS)TYPE|PIPESTATUS|SHELL|SHELLOPTS|SRANDOM"
+)
+UNSET_VARIABLES = ("_", "LINENO", "OPTARG", "OPTIND", "SHLVL")  # Every shell sets these.
 
 
 def dialect_of(name: str, base: str) -> Dialect:

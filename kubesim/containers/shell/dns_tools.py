@@ -18,11 +18,18 @@ from kubesim.api.traffic import Addresses, Record
 from kubesim.containers.environment import ContainerEnvironment
 from kubesim.containers.known_images import known_image
 from kubesim.containers.program import ERR, OUT, Effect, Lookup, Program, Write
+from kubesim.containers.shell.errors import NotSimulatedError
 from kubesim.containers.shell.net_tools import is_address, look_up
 from kubesim.containers.shell.shell import Shell
+from kubesim.containers.shell.tools import options_of
 from kubesim.sim.clock import date_of
 
 TYPES = ("A", "AAAA", "ANY", "CNAME", "MX", "NS", "PTR", "SOA", "SRV", "TXT")
+DIG_OPTIONS = (
+    "-4", "+answer", "+ignore", "+noall", "+nocmd", "+nosearch", "+notcp", "+retry", "+search", "+short", "+tcp",
+    "+time", "+timeout", "+tries",
+)  # fmt: skip
+NSLOOKUP_TYPES = ("-type", "-querytype", "-query", "-q", "-ty")
 BUSYBOX_USAGE = (
     "BusyBox v1.37.0 multi-call binary.\n\nUsage: nslookup [-type=QUERY_TYPE] [-debug] HOST [DNS_SERVER]\n\n"
     "Query DNS about HOST\n"
@@ -85,13 +92,18 @@ def question_of(words: Sequence[str]) -> Question:
         if word == "-x" and queue:
             name = reversed_name(queue.pop(0))
             type_ = "PTR"
-        elif word in ("-t", "-q", "-p", "-c", "-b") and queue:
-            name, type_ = (queue.pop(0), type_) if word == "-q" else (name, queue.pop(0) if word == "-t" else type_)
+        elif word == "-q" and queue:
+            name = queue.pop(0)
+        elif word == "-t" and queue:
+            type_ = queue.pop(0)
         elif word.startswith("@"):
             server = word[1:]
         elif word.upper() in TYPES:
             type_ = word
-        elif not word.startswith(("+", "-")):
+        elif word.startswith(("+", "-")):
+            if word.partition("=")[0] not in DIG_OPTIONS:
+                raise NotSimulatedError(f"the option {word}")
+        elif word.upper() != "IN":
             name = word
     options = frozenset(word.lstrip("+") for word in words if word.startswith("+"))
     return Question(name or ".", type_.upper(), server, options)
@@ -177,8 +189,9 @@ def _address_of(shell: Shell, server: str) -> Generator[Effect, bytes | None, tu
 
 def host(shell: Shell, words: Sequence[str]) -> Program:
     """`host [-t TYPE] NAME [SERVER]`."""
-    others = [word for place, word in enumerate(words) if not word.startswith("-") and words[place - 1] != "-t"]
-    type_ = question_of(words).type
+    options = options_of(words, "4t:W:")
+    others = options.words
+    type_ = options.get("t").upper()
     if not 0 < len(others) <= 2:
         yield Write(ERR, b"Usage: host [-aCdilrTvVw] [-c class] [-N ndots] [-t type] [-W time]\n")
         return 1
@@ -205,14 +218,15 @@ def host(shell: Shell, words: Sequence[str]) -> Program:
 
 def nslookup(shell: Shell, words: Sequence[str]) -> Program:
     """Runs the variant of nslookup that the container's image has: busybox or BIND."""
-    options = [word for word in words if word.startswith("-")]
+    options = dict(word.partition("=")[::2] for word in words if word.startswith("-"))
     others = [word for word in words if not word.startswith("-")]
-    type_ = next((value.upper() for name, _, value in (each.partition("=") for each in options)
-                  if value and name in ("-type", "-querytype", "-query", "-q", "-ty")), "")  # fmt: skip
+    if unknown := [name for name in options if name not in (*NSLOOKUP_TYPES, "-retry", "-timeout")]:
+        raise NotSimulatedError(f"the option {unknown[0]}")
+    type_ = next((value.upper() for name, value in options.items() if name in NSLOOKUP_TYPES), "")
     version = _busybox_version(shell.environment.image)
     if version is None:
         return (yield from _bind_nslookup(shell, others, type_))
-    if not 0 < len(others) <= 2 or any(not option.startswith(("-t", "-q", "-d", "-r", "-p")) for option in options):
+    if not 0 < len(others) <= 2:
         yield Write(ERR, BUSYBOX_USAGE.encode())
         return 1
     if type_ and type_ not in TYPES:
@@ -234,7 +248,7 @@ def _busybox_version(image: str) -> tuple[int, int] | None:
 
 def _bind_nslookup(shell: Shell, others: Sequence[str], type_: str) -> Program:
     if not others:
-        return 0  # Interactive mode is not simulated.
+        raise NotSimulatedError("the interactive mode")
     name = others[0]
     server = others[1] if len(others) > 1 else ""
     if is_address(name):
@@ -319,8 +333,7 @@ def _with_name(shell: Shell, address: str) -> Generator[Effect, bytes | None, st
 def getent(shell: Shell, words: Sequence[str]) -> Program:
     """`getent hosts NAME`: resolves a name as programs that use the C library do."""
     if len(words) != 2 or words[0] not in ("hosts", "ahosts", "ahostsv4"):
-        yield Write(ERR, b"Usage: getent hosts NAME\n")
-        return 1
+        raise NotSimulatedError("this lookup", "It supports only `getent hosts NAME`.")
     found = yield from look_up(shell, words[1])
     if not found.addresses:
         return 2

@@ -5,6 +5,10 @@ class ScriptError(Exception):
     """A syntax or expansion error in a script."""
 
 
+class UnsupportedSyntaxError(ScriptError):
+    """Syntax that a real shell accepts and kubesim does not; the text names it."""
+
+
 class ToolError(Exception):
     """Ends a program with an exit code and an error message that is prefixed with its name."""
 
@@ -21,6 +25,6 @@ class NotSimulatedError(Exception):
         self.subject = subject  # Such as "the option --zero".
         self.advice = advice  # A sentence that says what works instead.
 
-    def notice(self, program: str) -> bytes:
-        """The line for standard error."""
-        return f"kubesim: {program}: {self.subject} is not simulated. {self.advice}".rstrip().encode() + b"\n"
+    def notice(self, program: str) -> str:
+        """The text of the notice."""
+        return f"{program}: {self.subject} is not simulated. {self.advice}".rstrip()

@@ -1,4 +1,4 @@
-"""Shell word expansion: variables, arrays, quotes, arithmetic, command substitution and globbing.
+"""Shell word expansion: variables, arrays, quotes, arithmetic and command substitution.
 
 Upstream: POSIX, "Word Expansions". Associative arrays are not supported.
 """
@@ -7,19 +7,28 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Generator, Sequence
-from functools import partial
 from hashlib import sha256
 
 from kubesim.containers.environment import ContainerEnvironment
 from kubesim.containers.program import ERR, KEPT_BYTES, Effect, Write
 from kubesim.containers.shell.arithmetic import arithmetic
-from kubesim.containers.shell.dialects import Dialect, dialect_of, expand_prompt, format_error
-from kubesim.containers.shell.errors import ScriptError
-from kubesim.containers.shell.files import LISTING_STEPS, PATH_LENGTH_MAX, Files, absolute_from
-from kubesim.containers.shell.patterns import glob_regex, substitute
+from kubesim.containers.shell.dialects import (
+    ASH,
+    DASH,
+    UNSET_BASH_VARIABLES,
+    UNSET_VARIABLES,
+    Dialect,
+    dialect_of,
+    expand_prompt,
+    format_error,
+)
+from kubesim.containers.shell.errors import ScriptError, UnsupportedSyntaxError
+from kubesim.containers.shell.fields import BLANKS, BREAK, WORDS_MAX, Pieces, braces, fields
+from kubesim.containers.shell.files import Files, absolute_from
+from kubesim.containers.shell.patterns import PATTERN_LENGTH_MAX, glob_regex, substitute
 from kubesim.containers.shell.processes import Processes, Streams
 from kubesim.containers.shell.tokens import bracket_end, tokens_of
-from kubesim.containers.shell.work import BYTES_PER_STEP, ITEM_BYTES, SCANNED_BYTES_PER_STEP, Work, Working
+from kubesim.containers.shell.work import BYTES_PER_STEP, ITEM_BYTES, Work, Working
 from kubesim.sim import NANOSECONDS_PER_SECOND
 
 NAME = re.compile(r"[A-Za-z_]\w*|[0-9?$#@*!-]")
@@ -27,20 +36,20 @@ PLAIN = re.compile(r"[\w./:=,+%@^-]+|\[|\]")
 VARIABLE = re.compile(r'"?\$([A-Za-z_]\w*)"?')
 SUM = re.compile(r"\$\(\(([\w\s<>=!&|^*/%+-]*)\)\)")
 BRACED = re.compile(r"(!?)([A-Za-z_]\w*|[0-9]+|[?$#@*!])(?:\[([^\]]*)\])?(.*)", re.DOTALL)
+LIST_OPERATOR = re.compile(r"[#%/^,]|:(?![-=?+])")  # Those that apply to each item of `$@` or an array.
 TEXT = re.compile(r"""[^"'\\$`*?\[]+|.""", re.DOTALL)
-BRACES = re.compile(r"(?<!\$)\{(?:(-?\d{1,18})\.\.(-?\d{1,18})|([^{}\s,'\"]*,[^{}\s'\"]*))\}")
-BLANKS = " \t\n"
 DECLARING = ("declare", "export", "local", "readonly")
-WORDS_MAX = 500_000  # The limit for one command, loop or array.
-PATHS_MAX = 20_000  # The limit on matches of one glob pattern.
-SPLIT_LENGTH = 1 << 14  # A longer text is split piece by piece.
 # The value of a `$(…)` whose output was too large to store. A variable can hold it, to use up memory, but reading it
 # fails.
 NOT_KEPT = "\0kubesim: not kept\0"
 NOT_KEPT_ERROR = f"the output of a command substitution is larger than {KEPT_BYTES >> 20} MiB; use a pipe instead"
-BREAK = "\0"  # Between the words of a quoted "$@".
+SUBSCRIPT = re.compile(r"(\w+)\[(.+)\]")
+# A part of a pattern that is quoted or escaped, or else one that is not.
+PATTERN_PART = re.compile(r"""('[^']*'|"(?:\\.|[^"\\])*"|\\.)|(?:\$\{[^}]*\}|\$\([^)]*\)|[^'"\\])+""", re.DOTALL)
+WHOLE_LIST = re.compile(r'"\$(?:@|\{@\}|\{(\w+)\[@\]\})"')
+C_ESCAPE = re.compile(r"\\(.)")
+C_ESCAPES = {"n": "\n", "t": "\t", "r": "\r", "e": "\033", "\\": "\\"}  # In `$'…'`.
 
-Pieces = list[tuple[str, bool]]
 Expanded = Generator[Effect, bytes | None, str]
 
 
@@ -54,15 +63,18 @@ class Variables:
         self.environment = environment
         self.files = files
         self.unix_ns = unix_ns
-        self.name = name
+        self.name = name  # The shell's program.
+        self.script_name = ""  # `$0`, if that is not the shell's name.
         self.arguments = list(arguments)
         self.output = output
         self.processes = processes
         self.streams: Streams = {}  # The streams of the process that the shell runs in.
-        self._line = 1  # The line of the current command; 0 for interactive input.
+        self.line = 1  # The line of the current command; 0 for interactive input.
         self.variables = dict(environment.variables)
         self.arrays: dict[str, list[str]] = {}  # Child shells share the lists, so they are replaced and not changed.
         self.hidden: dict[str, str | None] = {}  # The values that the current function's locals shadow.
+        self.is_in_function = False
+        self.constants: frozenset[str] = frozenset()  # The names of read-only variables.
         self.exported = dict.fromkeys(environment.variables)
         self.options: dict[str, None] = {}  # Options of `set`: e, u, x, pipefail.
         self.directory = environment.working_dir
@@ -80,7 +92,31 @@ class Variables:
 
     def complaint(self, text: str) -> Write:
         """The shell's error message."""
-        return Write(ERR, format_error(self._dialect(), self.name, self._line, text))
+        return Write(ERR, format_error(self._dialect(), self.script_name or self.name, self.line, text))
+
+    def notice(self, subject: str, consequence: str = "") -> None:
+        """Reports that `subject` is not simulated, and what happens instead. The command continues."""
+        self.processes.notice(f"{subject} is not simulated{consequence and '; '}{consequence}.")
+
+    def report(self, error: Exception) -> tuple[Write, ...]:
+        """Reports the error that aborts a script. Yield the result."""
+        if isinstance(error, UnsupportedSyntaxError):
+            self.notice(f"{self.name}: {error}")
+            return ()
+        return (self.complaint(str(error)),)
+
+    def uses_bash_feature(self, feature: str, *, is_in_ash: bool = False) -> None:
+        """Reports a feature that kubesim runs in every shell, if the real shell of the image lacks it."""
+        dialect = self._dialect()
+        if self.base and (dialect is DASH or (dialect is ASH and not is_in_ash)):
+            real = "dash" if dialect is DASH else "BusyBox ash"
+            lacks = f"this image's sh is {real}, which does not support {feature}"
+            self.processes.notice(f"{lacks}; kubesim runs it as bash does.")
+
+    @property
+    def is_bash(self) -> bool:
+        """Whether the shell was started as bash."""
+        return self.name.endswith("bash")
 
     @property
     def base(self) -> str:
@@ -122,7 +158,9 @@ class Variables:
         """The value of a variable, "" if it has none; an error with `set -u`."""
         if name.isdigit():
             place = int(name)
-            return self.name if not place else (self.arguments[place - 1] if place <= len(self.arguments) else "")
+            if not place:
+                return self.script_name or self.name
+            return self.arguments[place - 1] if place <= len(self.arguments) else ""
         if name in self.variables:
             value = self.variables[name]
             if value is NOT_KEPT:
@@ -165,6 +203,9 @@ class Variables:
                 return str((self.unix_ns() - self._started_ns) // NANOSECONDS_PER_SECOND)
             case "RANDOM":
                 return str(self._random())
+        if name in UNSET_VARIABLES or (self.is_bash and UNSET_BASH_VARIABLES.fullmatch(name)):
+            self.notice(f"{self.name}: the variable {name}", "it is empty")
+            return ""
         return None
 
     def _random(self) -> int:
@@ -184,7 +225,9 @@ class Variables:
         """The values of an array; `@`: the arguments."""
         if name == "@":
             return self.arguments
-        return self.arrays.get(name, [self.variables[name]] if name in self.variables else [])
+        if name in self.arrays:
+            return self.arrays[name]
+        return [self.lookup(name)] if self.is_set(name) else []
 
     def assign(self, name: str, value: str) -> None:
         """Assigns a value to a variable."""
@@ -199,8 +242,10 @@ class Variables:
         name, sign, value = raw.partition("=")
         if not name.isidentifier():
             return (yield from self.words(raw))
-        if verb == "local":
-            self.hidden.setdefault(name, self.variables.get(name))
+        if verb in ("local", "declare") and self.is_in_function and name not in self.hidden:
+            self.hidden[name] = self.variables.get(name)
+            if self.is_bash and not sign:
+                self.variables.pop(name, None)
         if sign:
             yield from self.set(name, value)
         return [name]
@@ -218,21 +263,27 @@ class Variables:
         """Performs an unexpanded assignment (`a=1`, `a+=1`, `a=(1 2)`, `a[3]=x`) and returns the value."""
         adds = name.endswith("+")
         name = name.rstrip("+")
+        if name in self.constants:
+            raise ScriptError(f"{name}: is read only")
         if self.variables.get(name) is NOT_KEPT and (adds or f"${name}" in raw):
             yield from self.work.run_out_of_memory()
         if raw.startswith("(") and raw.endswith(")"):
-            values = yield from self.all_words([token for token in tokens_of(raw[1:-1]) if token != "\n"])
+            self.uses_bash_feature("arrays")
+            tokens = [token for token in tokens_of(raw[1:-1]) if token != "\n"]
+            if any(re.match(r"\[.+\]=", token) for token in tokens):
+                raise UnsupportedSyntaxError("an array with keys")
+            values = yield from self.all_words(tokens)
             self.variables.pop(name, None)
             yield from self._set_array(name, [*(self.arrays.get(name, ()) if adds else ()), *values])
             return ""
         value = yield from text_of(raw, self, is_assigned=True)
-        if match := re.fullmatch(r"(\w+)\[(\d+)\]", name):
-            if len(match[2]) > len(str(WORDS_MAX)) or int(match[2]) >= WORDS_MAX:
-                raise ScriptError(f"{name}: bad array subscript: the limit is {WORDS_MAX - 1}")
+        if match := SUBSCRIPT.fullmatch(name):
             before = self.arrays.get(match[1], [])
-            index = int(match[2])
+            index = self.calculate((yield from text_of(match[2], self)))
+            if not -len(before) <= index < WORDS_MAX:
+                raise ScriptError(f"{name}: bad array subscript: the limit is {WORDS_MAX - 1}")
             array = before + [""] * (index + 1 - len(before))
-            array[index] = _readable(value)
+            array[index] = _readable(array[index] + value if adds else value)
             yield from self._set_array(match[1], array)
             return value
         value = self.lookup(name) + value if adds else value
@@ -265,11 +316,12 @@ class Variables:
         """Expands one word."""
         if PLAIN.fullmatch(raw):
             return [raw]
-        if "{" in raw and self.name.endswith("bash") and BRACES.search(raw):
-            return (yield from self.all_words((yield from braces(raw, self.work))))
-        if raw in ('"$@"', '"${@}"'):
-            yield from self.work.spend(len(self.arguments) // 16)
-            return list(self.arguments)
+        if "{" in raw and self.is_bash and (expanded := (yield from braces(raw, self.work))):
+            return (yield from self.all_words(expanded))
+        if match := WHOLE_LIST.fullmatch(raw):
+            items = self.items(match[1] or "@")
+            yield from self.work.spend(len(items) // 16)
+            return list(items)
         pieces = yield from expand(raw, self)
         for text, _ in pieces:
             _readable(text)
@@ -296,6 +348,8 @@ def expand(raw: str, scope: Variables) -> Generator[Effect, bytes | None, Pieces
     if raw.startswith("<("):  # Process substitution.
         printed = yield from scope.output(raw[2:-1])
         return [(scope.files.stream(f"{_readable(printed)}\n".encode() if printed else b""), True)]
+    if raw.startswith(">("):
+        raise UnsupportedSyntaxError("the process substitution >(…)")
     if match := VARIABLE.fullmatch(raw):
         if raw[0] == '"' and raw[-1] == '"':
             return [(scope.lookup(match[1]), True)]
@@ -324,7 +378,7 @@ def expand(raw: str, scope: Variables) -> Generator[Effect, bytes | None, Pieces
             place += 2
         elif raw.startswith("$'", place) and not quoted:
             end = _index(raw, "'", place + 2)
-            pieces.append((raw[place + 2 : end].replace("\\n", "\n").replace("\\t", "\t"), True))
+            pieces.append((C_ESCAPE.sub(_c_escape, raw[place + 2 : end]), True))
             place = end + 1
         elif sign == "$" and place + 1 < len(raw):
             text, place = yield from _dollar(raw, place, scope, quoted=quoted)
@@ -343,6 +397,12 @@ def expand(raw: str, scope: Variables) -> Generator[Effect, bytes | None, Pieces
             yield from scope.work.run_out_of_memory()
         yield from scope.work.spend(2 + len(pieces[-1][0]) // BYTES_PER_STEP)
     return pieces
+
+
+def _c_escape(match: re.Match[str]) -> str:
+    if match[1] not in C_ESCAPES:
+        raise UnsupportedSyntaxError(f"the escape sequence {match[0]} in $'…'")
+    return C_ESCAPES[match[1]]
 
 
 def _readable(text: str) -> str:
@@ -367,6 +427,26 @@ def text_of(raw: str, scope: Variables, *, is_assigned: bool = False) -> Expande
     return word.replace("~", scope.home(), 1) if "~/" in raw and re.match(r"(\w+=)?~/", raw) else word
 
 
+def glob_of(raw: str, scope: Variables) -> Expanded:
+    """Expands a glob pattern, whose quoted parts match literally."""
+    return _pattern_of(raw, scope, r"[*?[]", r"[\g<0>]")
+
+
+def regex_of(raw: str, scope: Variables) -> Expanded:
+    """Expands an extended regular expression, whose quoted parts match literally."""
+    return _pattern_of(raw, scope, r"[][\\.^$*+?(){}|]", r"\\\g<0>")
+
+
+def _pattern_of(raw: str, scope: Variables, special: str, escaped: str) -> Expanded:
+    pattern = ""
+    for part in PATTERN_PART.finditer(raw):
+        text = yield from text_of(part[0], scope)
+        pattern += re.sub(special, escaped, text) if part[1] and len(text) <= PATTERN_LENGTH_MAX else text
+        if len(pattern) > KEPT_BYTES:
+            yield from scope.work.run_out_of_memory()
+    return pattern
+
+
 def _dollar(
     raw: str, place: int, scope: Variables, *, quoted: bool
 ) -> Generator[Effect, bytes | None, tuple[str, int]]:
@@ -374,7 +454,7 @@ def _dollar(
     if raw.startswith("$((", place):
         end = bracket_end(raw, place + 1)
         if raw[end - 2] == ")":
-            inside = yield from text_of(re.sub(r"[\"']", "", raw[place + 3 : end - 2]).replace("`", ""), scope)
+            inside = yield from text_of(re.sub(r"[\"']", "", raw[place + 3 : end - 2]), scope)
             return str(scope.calculate(inside)), end
     if raw.startswith("$(", place):
         end = bracket_end(raw, place + 1)
@@ -382,16 +462,21 @@ def _dollar(
     if raw.startswith("${", place):
         end = bracket_end(raw, place + 1)
         return (yield from _braced(raw[place + 2 : end - 1], scope, quoted=quoted)), end
+    if scope.is_bash and (raw[place + 1] == "[" or (raw[place + 1] == '"' and not quoted and place == 0)):
+        scope.notice(f"{scope.name}: the expansion {raw[place : place + 2]}", "it stays as it is")
     match = NAME.match(raw, place + 1)
     if match is None:
         return "$", place + 1
     if match[0] in ("@", "*"):
-        return _listed(scope.items("@"), match[0], quoted=quoted), match.end()
+        return _listed(scope.items("@"), match[0], scope, quoted=quoted), match.end()
     return scope.lookup(match[0]), match.end()
 
 
-def _listed(values: list[str], sign: str, *, quoted: bool) -> str:
-    return (BREAK if quoted and sign == "@" else " ").join(values)
+def _listed(values: list[str], sign: str, scope: Variables, *, quoted: bool) -> str:
+    separator = scope.variables.get("IFS", " ")[:1]
+    if quoted:
+        return (BREAK if sign == "@" else separator).join(values)
+    return (separator or " ").join(values)
 
 
 def _braced(inside: str, scope: Variables, *, quoted: bool) -> Expanded:
@@ -403,14 +488,18 @@ def _braced(inside: str, scope: Variables, *, quoted: bool) -> Expanded:
     name = match[2]
     place = match[3]
     rest = match[4]
+    is_list = place in ("@", "*") or name in ("@", "*")
+    lists_names = match[1] and (place or rest in ("@", "*"))
+    if lists_names or rest.startswith(("@", "/#", "/%")) or (is_list and LIST_OPERATOR.match(rest)):
+        raise UnsupportedSyntaxError(f"the expansion ${{{inside}}}")
     if match[1]:
         name = scope.lookup(name)
-    if place in ("@", "*") or name in ("@", "*"):
+    if is_list:
         values = scope.items("@" if name in ("@", "*") else name)
         if counts:
             return str(len(values))
         if values or not rest:
-            return _listed(values, place or name, quoted=quoted)
+            return _listed(values, place or name, scope, quoted=quoted)
         value = ""
     elif place:
         at = scope.calculate(place)
@@ -438,14 +527,17 @@ def _changed(name: str, value: str, rest: str, scope: Variables) -> Expanded:
             scope.assign(name, other)
         return other
     if match := re.fullmatch(r"(##?|%%?)(.*)", rest, re.DOTALL):
-        return (yield from _trimmed(value, match[1], (yield from text_of(match[2], scope)), scope))
+        return (yield from _trimmed(value, match[1], (yield from glob_of(match[2], scope)), scope))
     if match := re.fullmatch(r"/(/?)((?:\\.?|[^/\\])*)(?:/(.*))?", rest, re.DOTALL):
-        pattern, other = (yield from text_of(match[2], scope)), (yield from text_of(match[3] or "", scope))
+        scope.uses_bash_feature("${name/old/new}", is_in_ash=True)
+        pattern, other = (yield from glob_of(match[2], scope)), (yield from text_of(match[3] or "", scope))
         return (yield from _replaced(value, pattern, other, scope, everywhere=bool(match[1])))
     if rest in ("^^", ",,", "^", ","):
+        scope.uses_bash_feature(f"${{name{rest}}}")
         changed = value.upper() if rest[0] == "^" else value.lower()
         return changed if len(rest) == 2 else changed[:1] + value[1:]
     if rest.startswith(":"):
+        scope.uses_bash_feature("${name:offset}", is_in_ash=True)
         first, _, length = rest[1:].partition(":")
         begin = scope.calculate(first)
         value = value[begin:]
@@ -469,87 +561,3 @@ def _replaced(value: str, pattern: str, other: str, scope: Variables, *, everywh
         return value
     searcher = scope.processes.patterns.glob(glob_regex(pattern))
     return (yield from substitute(searcher, value, lambda _: other, scope.work, everywhere=everywhere))[0]
-
-
-def fields(pieces: Pieces, scope: Variables) -> Working[list[str]]:
-    """Splits unquoted pieces at the characters of $IFS, and expands glob patterns."""
-    whole = "".join([text for text, _ in pieces])
-    if pieces and BREAK not in whole and all(quoted for _, quoted in pieces):
-        return [whole]
-    if "IFS" not in scope.variables and whole.isalnum():  # A fast path for `$i`.
-        return [whole]
-    separators = dict.fromkeys(map(ord, set(scope.variables.get("IFS", BLANKS))), BREAK)
-    words: list[str] = []
-    word: list[str] = []  # The parts of the current word; none if it has not begun.
-    is_pattern = False
-    for text, quoted in pieces:
-        is_literal = quoted or text in ("*", "?", "[")
-        for start in range(0, len(text) or 1, SPLIT_LENGTH):
-            chunk = text[start : start + SPLIT_LENGTH]
-            first, *others = (chunk if is_literal else chunk.translate(separators)).split(BREAK)
-            word += [first] if first or is_literal else []
-            is_pattern |= is_literal and not quoted
-            if others:
-                words += yield from _finished(word, scope, is_pattern=is_pattern)
-                words += others[:-1] if is_literal else filter(None, others[:-1])
-                word = [others[-1]] if others[-1] or is_literal else []
-                is_pattern = False
-            if len(words) > WORDS_MAX:
-                yield from scope.work.run_out_of_memory()
-            yield from scope.work.spend(2 + len(chunk) // SCANNED_BYTES_PER_STEP)
-    return words + (yield from _finished(word, scope, is_pattern=is_pattern))
-
-
-def _finished(parts: list[str], scope: Variables, *, is_pattern: bool) -> Working[list[str]]:
-    if not parts:
-        return []
-    return (yield from _matching("".join(parts), scope)) if is_pattern else ["".join(parts)]
-
-
-def _matching(word: str, scope: Variables) -> Working[list[str]]:
-    """The paths that match a pattern, directory by directory; the pattern itself if there are none."""
-    if len(word) > PATH_LENGTH_MAX:
-        return [word]
-    found = [""]
-    parts = word.split("/")
-    first = next((place for place, part in enumerate(parts) if set(part) & set("*?]")), len(parts))
-    for place, part in enumerate(parts):
-        slash = "/" if place + 1 < len(parts) else ""
-        if place < first or not part:
-            found = [f"{folder}{part}{slash}" for folder in found]
-            yield from scope.work.spend(len(found) // 8)
-            continue
-        folders = found
-        found = []
-        for folder in folders:
-            yield from scope.work.spend(LISTING_STEPS + scope.files.access_steps())
-            for name in scope.files.entries(absolute_from(scope.directory, folder or ".")):
-                is_hidden = name.startswith(".") and not part.startswith(".")
-                if not is_hidden and (yield from scope.processes.patterns.matches_glob(name, part)):
-                    found.append(f"{folder}{name}{slash}")
-            if len(found) > PATHS_MAX:
-                raise ScriptError(f"{word}: Argument list too long")
-    return found or [word]
-
-
-def braces(raw: str, work: Work) -> Working[list[str]]:
-    """`{1..3}` and `{a,b}`, as bash expands them."""
-    found = [""]
-    place = 0
-    for match in BRACES.finditer(raw):
-        middles: Sequence[object] = (match[3] or "").split(",")
-        if match[3] is None:
-            first = int(match[1])
-            last = int(match[2])
-            step = 1 if first <= last else -1
-            middles = range(first, last + step, step)
-        count = len(found) * len(middles)
-        if count > WORDS_MAX or count * len(raw) > 2 * KEPT_BYTES:
-            raise ScriptError(f"brace expansion: too many words ({count}); use a loop or `seq` in a pipe")
-        starts = found
-        found = []
-        for start in starts:
-            prefix = start + raw[place : match.start()]
-            found += yield from work.map(partial("{}{}".format, prefix), middles)
-        place = match.end()
-    return (yield from work.map(lambda word: word + raw[place:], found))

@@ -14,6 +14,7 @@ from random import Random
 
 from kubesim.containers.environment import DIRECTORY, File, size_of
 from kubesim.containers.program import OUT, Program, Write
+from kubesim.containers.shell.errors import NotSimulatedError
 from kubesim.containers.shell.files import KIND, LISTING_STEPS, NAME_TOO_LONG, NO_SUCH, PATH_LENGTH_MAX, is_link
 from kubesim.containers.shell.tools import (
     Result,
@@ -23,6 +24,7 @@ from kubesim.containers.shell.tools import (
     all_plain,
     check_size,
     flags_of,
+    ignore_options,
     input_of,
     is_gnu,
     now,
@@ -68,7 +70,9 @@ def format_size(size: float) -> str:
 
 def ls(shell: Shell, words: Sequence[str]) -> Program:
     """Lists names, one per line. -l adds mode, owner and size, -n shows numeric IDs, and -R recurses."""
-    letters, paths = flags_of([word for word in words if not word.startswith("--")])
+    words = [word for word in words if not word.startswith("--color")]
+    letters, paths = flags_of(words, "1AFRSadhlnprList", all="a", almost_all="A", human_readable="h", recursive="R")
+    ignore_options(shell, "ls", letters, *"List")
     out = []
     err = []
     folders = []
@@ -168,7 +172,7 @@ def format_mode(mode: int, *, folder: bool) -> str:
 
 def stat(shell: Shell, words: Sequence[str]) -> Program:
     """`stat PATH`, `stat -c '%a %U' PATH`."""
-    options = options_of(words, "c:Lft", "format= printf= dereference")
+    options = options_of(words, "c:L", "format= printf= dereference")
     template = options.get("c", options.get("format", options.get("printf")))
     out = ""
     err = ""
@@ -195,12 +199,14 @@ def stat(shell: Shell, words: Sequence[str]) -> Program:
         shown = format_mode(file.mode, folder=folder)
         moment = now(shell)
         known = {"a": f"{mode:o}", "A": shown, "F": kind, "g": file.group, "G": group, "n": path, "s": size,
-                 "u": file.user, "U": user, "%": "%", "N": path, "Y": int(moment.timestamp()), "h": 1}  # fmt: skip
+                 "u": file.user, "U": user, "%": "%", "N": path, "h": 1}  # fmt: skip
         if template:
             check_size(len(out) + len(template) * max(len(path), 32))
             shell.work.add(len(template))
             signs = re.split(r"%(.)", template)
-            out += "".join(str(known.get(each, f"%{each}")) if place % 2 else each for place, each in enumerate(signs))
+            if unknown := [each for each in signs[1::2] if each not in known]:
+                raise NotSimulatedError(f"the format %{unknown[0]}")
+            out += "".join(str(known[each]) if place % 2 else each for place, each in enumerate(signs))
             out += "\n" * ("printf" not in options)
             continue
         date = f"{moment:%Y-%m-%d %H:%M:%S}.000000000 +0000"
@@ -229,7 +235,7 @@ def walk_tree(shell: Shell, path: str, *, follows: bool = False) -> Working[list
 
 def du(shell: Shell, words: Sequence[str]) -> Program:
     """Prints disk usage, counted in blocks of 4 KiB."""
-    options = options_of(words, "shakmd:cx", "summarize human-readable max-depth=")
+    options = options_of(words, "shakmd:x", "summarize human-readable max-depth=")
     out = ""
     depth = number_of(
         options.get("d", options.get("max-depth")),
@@ -270,13 +276,13 @@ def _parents(path: str, top: str) -> Iterator[str]:
 
 def path_tool(name: str, shell: Shell, words: Sequence[str]) -> Program:
     """`readlink -f`, `realpath`, `readlink` of a link."""
-    letters, paths = flags_of(words)
+    letters, paths = flags_of(words, "fm", canonicalize="f")
     out = ""
     code = 0
     for path in paths:
         yield from shell.visit_file()
         file = shell.files.status(shell.path(path), follows=False)
-        if name == "realpath" or "f" in letters:
+        if name == "realpath" or letters:
             out += f"{shell.files.real(shell.path(path))}\n"
         elif is_link(file) and file is not None:
             out += f"{file.data.decode(errors='replace')}\n"
@@ -287,13 +293,14 @@ def path_tool(name: str, shell: Shell, words: Sequence[str]) -> Program:
 
 def basename(_shell: Shell, words: Sequence[str]) -> Result:
     """The last part of a path."""
+    words = options_of(words, "", leading=True).words
     name = posixpath.basename(words[0].rstrip("/")) if words else ""
     return Result(f"{name.removesuffix(words[1]) if len(words) > 1 and name != words[1] else name or '/'}\n")
 
 
 def dirname(_shell: Shell, words: Sequence[str]) -> Result:
     """A path without its last part."""
-    return Result("".join(f"{posixpath.dirname(word.rstrip('/')) or '.'}\n" for word in words))
+    return Result("".join(f"{posixpath.dirname(word.rstrip('/')) or '.'}\n" for word in flags_of(words)[1]))
 
 
 # -- modifying files ------------------------------------------------------------------------------------
@@ -306,7 +313,7 @@ def report_errors(name: str, problems: Sequence[tuple[str, str]]) -> Result:
 
 def rm(shell: Shell, words: Sequence[str]) -> Program:
     """Removes files and directories."""
-    letters, paths = flags_of(words)
+    letters, paths = flags_of(words, "Rfrv", force="f", recursive="r", verbose="v")
     problems = []
     for path in paths:
         yield from shell.visit_file()
@@ -356,7 +363,9 @@ def mkdir(shell: Shell, words: Sequence[str]) -> Program:
 def touch(shell: Shell, words: Sequence[str]) -> Program:
     """Creates empty files."""
     problems = list[tuple[str, str]]()
-    for path in options_of(words, "acmt:d:r:h", "date=").words:
+    options = options_of(words, "amt:d:r:h", "date=")
+    ignore_options(shell, "touch", options, "d", "r", "t", "date")
+    for path in options.words:
         yield from shell.visit_file()
         problem = "" if shell.files.exists(shell.path(path)) else shell.files.write(shell.path(path), b"")
         problems += [(path, f"{{}}: {problem}")] if problem else []
@@ -365,9 +374,13 @@ def touch(shell: Shell, words: Sequence[str]) -> Program:
 
 def ln(shell: Shell, words: Sequence[str]) -> Result:
     """`ln -s TARGET NAME`; a hard link is a copy."""
-    letters, paths = flags_of(words)
+    letters, paths = flags_of(words, "fnsv", force="f", symbolic="s")
     if not paths:
         raise ToolError("missing file operand")
+    if len(paths) > 2:
+        raise NotSimulatedError("more than one target")
+    if "s" not in letters:
+        shell.notice("ln: a hard link", "the file is copied")
     target = paths[0]
     name = paths[1] if len(paths) > 1 else "."
     at = shell.path(name)
@@ -382,11 +395,15 @@ def ln(shell: Shell, words: Sequence[str]) -> Result:
 
 def copy(name: str, shell: Shell, words: Sequence[str]) -> Program:
     """`cp -r SOURCE… TARGET`, `mv SOURCE… TARGET`."""
-    letters, paths = flags_of([word for word in words if word != "-T"])
+    words = [word for word in words if not word.startswith(("--preserve", "--no-preserve"))]
+    letters, paths = flags_of(
+        words, "HLPRTadfprvinu", archive="a", dereference="L", force="f", no_clobber="n", recursive="r", verbose="v"
+    )
+    ignore_options(shell, name, letters, *"inu")
     if len(paths) < 2:
         raise ToolError("missing file operand")
     *sources, target = paths
-    into = shell.files.is_directory(shell.path(target)) and "-T" not in words
+    into = shell.files.is_directory(shell.path(target)) and "T" not in letters
     problems = []
     if len(sources) > 1 and not into:
         raise ToolError(f"target '{target}' is not a directory")
@@ -431,16 +448,18 @@ def _copy(shell: Shell, source: str, target: str) -> Working[str]:
 
 def chmod(shell: Shell, words: Sequence[str]) -> Program:
     """`chmod 640 PATH`, `chmod -R u+x,go-w PATH`."""
-    rest = [word for word in words if word not in ("-R", "-v", "-f", "--recursive")]
+    removals = [word for word in words if re.fullmatch(r"-[rwxXst]+", word)]  # `-x` is a mode, not an option.
+    letters, rest = flags_of([word for word in words if word not in removals[:1]], "Rcfv", recursive="R", verbose="v")
+    rest = removals[:1] + rest
     if len(rest) < 2:
         raise ToolError("missing operand")
     problems = []
-    for path in (yield from _named(shell, rest[1:], recursive="-R" in words or "--recursive" in words)):
+    for path in (yield from _named(shell, rest[1:], recursive="R" in letters)):
         yield from shell.visit_file()
         file, folder = status_of(shell, shell.files.real(shell.path(path)))
         mode = changed_mode(rest[0], file.mode, folder=folder)
         if mode is None:
-            raise ToolError(f"invalid mode '{rest[0]}'")
+            raise NotSimulatedError(f"the mode {rest[0]}", "Use one such as 640 or u+x,go-w.")
         problem = shell.files.change(shell.path(path), mode=mode)
         problems += [(path, f"{{}}: {problem}")] if problem else []
     return (yield from print_result(report_errors("chmod", problems)))
@@ -468,7 +487,7 @@ def changed_mode(text: str, mode: int, *, folder: bool) -> int | None:
 
 def chown(name: str, shell: Shell, words: Sequence[str]) -> Program:
     """`chown -R 1000:2000 PATH`, `chgrp 2000 PATH`."""
-    letters, rest = flags_of([word for word in words if not word.startswith("--")])
+    letters, rest = flags_of(words, "HLPRcfhv", recursive="R", verbose="v")
     if len(rest) < 2:
         raise ToolError("missing operand")
     user, _, group = rest[0].partition(":") if name == "chown" else ("", "", rest[0])
@@ -502,7 +521,7 @@ def _named(shell: Shell, paths: Sequence[str], *, recursive: bool) -> Working[li
 
 def mktemp(shell: Shell, words: Sequence[str]) -> Result:
     """Creates an empty file, or with `-d` a directory, with a unique name."""
-    options = options_of(words, "dqtp:u", "directory tmpdir=")
+    options = options_of(words, "dqtp:", "directory")
     template = options.words[0] if options.words else "tmp." + "X" * (10 if is_gnu(shell) else 6)
     folder = (
         options.get("p", shell.variables.get("TMPDIR", "/tmp"))

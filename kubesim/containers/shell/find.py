@@ -1,6 +1,6 @@
 """`find` and `xargs`.
 
-Upstream: findutils/find.c of busybox. `-regex` is not supported. Files have no timestamps, so all count as new.
+Upstream: findutils/find.c of busybox. Files have no timestamps, so all count as new.
 """
 
 from __future__ import annotations
@@ -13,6 +13,7 @@ from posixpath import basename
 
 from kubesim.containers.environment import File, size_of
 from kubesim.containers.program import ERR, OUT, Effect, Program, Write
+from kubesim.containers.shell.errors import NotSimulatedError
 from kubesim.containers.shell.file_tools import FOLDER_BYTES, entry, name_of, status_of, walk_tree
 from kubesim.containers.shell.files import NO_SUCH, PATH_LENGTH_MAX, is_link
 from kubesim.containers.shell.shell import ARGUMENTS_MAX
@@ -31,6 +32,7 @@ from kubesim.containers.shell.tools import (
 from kubesim.containers.shell.work import Working
 
 NAME_TESTS = ("-name", "-iname", "-path")
+TIME_TESTS = ("-mtime", "-mmin", "-ctime", "-atime")
 EXPRESSION_WORDS_MAX = 200
 WORD = re.compile(r"""(?:'[^']*'|"[^"]*"|[^\s'"]+|\S)+""")  # A word in the input of xargs.
 
@@ -78,7 +80,7 @@ class Finder:
             if not self._words or self._words.pop(0) != ")":
                 raise ToolError("unmatched '('")
             return test
-        if word in ("-exec", "-ok"):
+        if word == "-exec":
             ends = [place for place, each in enumerate(self._words) if each in (";", "+")]
             if not ends or not ends[0]:
                 raise ToolError("-exec requires an argument")
@@ -94,24 +96,24 @@ class Finder:
         if word in ("-print", "-print0", "-delete", "-ls"):
             self.acts = True
             return partial(_act, self.shell, word)
-        if word in ("-depth", "-xdev", "-mount", "-follow", "-prune", "-quit"):
+        if word in ("-depth", "-xdev", "-mount", "-follow"):
             return lambda *_: _yes()
         if word == "-empty":
             return lambda path, file, folder: _yes(holds=not (self._entries(path) if folder else size_of(file)))
         if word == "-executable":
             return lambda _path, file, _folder: _yes(holds=bool(file.mode & 0o111))
+        if word not in (*TESTS, *NAME_TESTS, "-maxdepth", "-mindepth"):
+            raise NotSimulatedError(f"the expression {word}")
         if not self._words:
-            raise ToolError(
-                f"{word}: requires an argument" if word in (*TESTS, *NAME_TESTS) else f"unrecognized: {word}"
-            )
+            raise ToolError(f"{word}: requires an argument")
         value = self._words.pop(0)
         if word in ("-maxdepth", "-mindepth"):
             self.depths[word == "-maxdepth"] = number_of(value)
             return lambda *_: _yes()
         if word in NAME_TESTS:
             return partial(_is_named, self.shell, word, value)
-        if word not in TESTS:
-            raise ToolError(f"unrecognized: {word}")
+        if word in TIME_TESTS:
+            self.shell.notice(f"find: the time of a file ({word})", "all files count as new")
         return lambda path, file, folder: _yes(holds=TESTS[word](self.shell, path, file, folder, value))
 
     def _entries(self, path: str) -> list[str]:
@@ -201,7 +203,7 @@ TESTS: dict[str, Callable[[Shell, str, File, bool, str], bool]] = {
         file.mode & 0o7777 & int(value.lstrip("-/"), 8) == int(value.lstrip("-/"), 8) if value[:1] == "-"
         else bool(file.mode & int(value.lstrip("-/"), 8)) if value[:1] == "/" else file.mode & 0o7777 == int(value, 8)
     ),
-    **dict.fromkeys(("-mtime", "-mmin", "-ctime", "-atime"), lambda *words: words[-1][:1] == "-"),
+    **dict.fromkeys(TIME_TESTS, lambda *words: words[-1][:1] == "-"),
 }  # fmt: skip
 
 
@@ -233,7 +235,7 @@ def find(shell: Shell, words: Sequence[str]) -> Program:
 
 def xargs(shell: Shell, words: Sequence[str]) -> Program:
     """Runs a command with arguments from standard input: N at a time with `-n N`, or per line with `-I {}`."""
-    options = options_of(words, "n:I:L:P:0rtd:a:", "null no-run-if-empty max-args= max-procs= delimiter=", leading=True)
+    options = options_of(words, "n:I:L:P:0rtd:a:", "null no-run-if-empty max-args= max-procs=", leading=True)
     data = (yield from Input(shell, "xargs", options.all("a")).all()).decode(errors="replace")
     command = options.words or ["echo"]
     place = options.get("I")
@@ -241,7 +243,7 @@ def xargs(shell: Shell, words: Sequence[str]) -> Program:
     most = max(1, len(values)) if command[0] == "echo" else ARGUMENTS_MAX // 2
     most = number_of(options.get("n", options.get("max-args", options.get("L"))), "1" if place else str(most))
     code = 0
-    if not values and (place or "r" in options or shell.base in ("alpine", "busybox")):
+    if not values and (place or "r" in options or "no-run-if-empty" in options or shell.base in ("alpine", "busybox")):
         return 0
     for start in range(0, max(1, len(values)), most):
         some = values[start : start + most]

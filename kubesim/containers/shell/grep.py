@@ -1,4 +1,4 @@
-"""`grep`: prints the lines that match, as they arrive. Upstream: POSIX, "grep". Left out: colours and `-z`."""
+"""`grep`: prints the lines that match, as they arrive. Upstream: POSIX, "grep"."""
 
 from __future__ import annotations
 
@@ -9,9 +9,20 @@ from functools import partial
 
 from kubesim.api.regexp import PatternError
 from kubesim.containers.program import OUT, Program, Write
+from kubesim.containers.shell.errors import NotSimulatedError
 from kubesim.containers.shell.file_tools import walk_tree
 from kubesim.containers.shell.patterns import Regex, posix_regex
-from kubesim.containers.shell.tools import Input, Options, Shell, Tool, ToolError, input_of, number_of, options_of
+from kubesim.containers.shell.tools import (
+    Input,
+    Options,
+    Shell,
+    Tool,
+    ToolError,
+    ignore_options,
+    input_of,
+    number_of,
+    options_of,
+)
 from kubesim.containers.shell.work import ITEM_BYTES, Working
 
 PATTERNS_MAX = 10_000
@@ -37,9 +48,10 @@ class Grep:
 
     def __init__(self, shell: Shell, words: Sequence[str], kind: str) -> None:
         spelt = [re.sub(r"^-(\d+)$", r"-C\1", word) for word in words if not re.fullmatch(r"--colou?r", word)]
-        found = options_of(spelt, "e:f:ivcnlLoqrRwxhHA:B:C:m:EFGPsayzU", GREP_NAMES)
+        found = options_of(spelt, "e:f:ivcnlLoqrRwxhHA:B:C:m:EFGPsayUI", GREP_NAMES)
         self.options = Options(((LONG.get(name, name), value) for name, value in found.pairs), found.words)
         self._shell = shell
+        ignore_options(shell, "grep", self.options, "exclude-dir")
         patterns = [line for text in self.options.all("e") for line in text.split("\n")]
         for path in self.options.all("f"):
             data, problem = input_of(shell, path)
@@ -96,6 +108,8 @@ class Grep:
             flags = "i" if "i" in self.options else ""
             return self._shell.processes.patterns.compile(text, flags, longest=self._kind != "P")
         except PatternError:
+            if self._kind == "P":
+                raise NotSimulatedError(f"the Perl pattern '{pattern}'") from None
             raise ToolError(f"bad regex '{pattern}'", 2) from None
 
     def _files_below(self, root: str) -> Working[list[str]]:

@@ -17,6 +17,7 @@ from typing import Any
 
 from kubesim.api.traffic import ANSWERED, HttpCall
 from kubesim.containers.program import ERR, Effect, Program, Sleep, Write
+from kubesim.containers.shell.errors import NotSimulatedError
 from kubesim.containers.shell.net_tools import dial
 from kubesim.containers.shell.shell import Shell
 
@@ -81,7 +82,9 @@ def certgen(shell: Shell, words: Sequence[str]) -> Program:
     options = _options(words)
     namespace = options.get("namespace", shell.environment.namespace or "default")
     name = options.get("secret-name", "")
-    if words[:1] == ["create"] or words[:1] == ("create",):
+    if not words or words[0] not in ("create", "patch"):
+        raise NotSimulatedError("this command", "It supports `create` and `patch`.")
+    if words[0] == "create":
         host = options.get("host", "")
         data = {
             "ca": fake_key("CERTIFICATE", "ca", host),
@@ -112,7 +115,7 @@ def certgen(shell: Shell, words: Sequence[str]) -> Program:
 def argocd(shell: Shell, words: Sequence[str]) -> Program:
     """`argocd admin redis-initial-password`."""
     if list(words[:2]) != ["admin", "redis-initial-password"]:
-        return 0
+        raise NotSimulatedError("this command", "It supports only `admin redis-initial-password`.")
     namespace = shell.environment.namespace or "default"
     password = sha256(f"argocd{namespace}".encode()).hexdigest()[:16]
     return (yield from _write_secret(shell, namespace, "argocd-redis", {"auth": password}))

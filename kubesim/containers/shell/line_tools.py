@@ -13,6 +13,7 @@ from random import Random
 from typing import TYPE_CHECKING
 
 from kubesim.containers.program import OUT, Program, Write
+from kubesim.containers.shell.errors import NotSimulatedError
 from kubesim.containers.shell.tools import (
     LINES_MAX,
     TOO_LARGE,
@@ -22,6 +23,7 @@ from kubesim.containers.shell.tools import (
     ToolError,
     check_size,
     flags_of,
+    is_gnu,
     number_of,
     options_of,
     print_lines,
@@ -48,9 +50,7 @@ def _holding(shell: Shell, lines: Sequence[str]) -> AbstractContextManager[None]
 
 def sort(shell: Shell, words: Sequence[str]) -> Program:
     """Sorts lines; supports `-n`, `-r`, `-u`, `-k 2`, `-t ,` and `-h`."""
-    options = options_of(
-        words, "nrufbhVk:t:o:cdis", "numeric-sort reverse unique key= field-separator= human-numeric-sort"
-    )
+    options = options_of(words, "nrufbhVk:t:o:", "numeric-sort reverse unique key= field-separator= human-numeric-sort")
     source = Input(shell, "sort", options.words)
     letters = {LONG_SORT.get(name, name) for name, _ in options.pairs}
     lines = yield from source.texts()
@@ -123,7 +123,7 @@ def tac(shell: Shell, words: Sequence[str]) -> Program:
 
 def shuf(shell: Shell, words: Sequence[str]) -> Program:
     """Shuffles lines, seeded by the Pod and the virtual time; supports `-n 1`, `-i 1-10` and `-e a b`."""
-    options = options_of(words, "n:i:er")
+    options = options_of(words, "n:i:e")
     lines: list[str] = []
     if "i" not in options:
         lines = options.words if "e" in options else (yield from Input(shell, "shuf", options.words).texts())
@@ -157,6 +157,8 @@ def paste(shell: Shell, words: Sequence[str]) -> Program:
     """Merges lines side by side. `-s` joins the lines of each file, and `-d,` sets the delimiter."""
     options = options_of(words, "d:s")
     between = options.get("d", "\t").replace("\\n", "\n")
+    if options.words.count("-") > 1:
+        raise NotSimulatedError("reading standard input twice")
     columns = list[list[str]]()
     size = 0
     with shell.work.holding(lambda: size * 8):
@@ -171,7 +173,7 @@ def paste(shell: Shell, words: Sequence[str]) -> Program:
 
 def diff(shell: Shell, words: Sequence[str]) -> Program:
     """Compares two files and prints a unified diff, like busybox."""
-    letters, paths = flags_of(words)
+    letters, paths = flags_of(words, "qu", brief="q")
     if len(paths) != 2:
         raise ToolError("missing operand", 2)
     texts = []
@@ -188,6 +190,8 @@ def diff(shell: Shell, words: Sequence[str]) -> Program:
         return 1
     if max(len(old), len(new)) > DIFF_LINES_MAX:
         raise ToolError(f"the files differ, but have more than {DIFF_LINES_MAX} lines; use `cmp` or `diff -q`", 2)
+    if is_gnu(shell) and "u" not in letters:
+        shell.notice("diff: the default format", "this is the output of `diff -u`")
     matcher = yield from _matcher(shell, old, new)
     yield from print_lines(shell, [f"--- {paths[0]}", f"+++ {paths[1]}", *_hunks(matcher, old, new)])
     return 1

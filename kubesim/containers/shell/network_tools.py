@@ -25,6 +25,7 @@ from kubesim.containers.program import (
     Sleep,
     Write,
 )
+from kubesim.containers.shell.errors import NotSimulatedError
 from kubesim.containers.shell.net_tools import REASONS, dial, look_up
 from kubesim.containers.shell.tools import (
     Input,
@@ -33,11 +34,13 @@ from kubesim.containers.shell.tools import (
     Tool,
     ToolError,
     flags_of,
+    ignore_options,
     is_gnu,
     number_of,
     options_of,
     plain,
     seconds_of,
+    without_arguments,
 )
 
 TROUBLE = {REFUSED: "Connection refused", LOST: "Connection timed out", UNREACHABLE: "Network is unreachable"}
@@ -48,7 +51,8 @@ LIKELY_PORTS = (
     22, 80, 443, 2379, 3000, 3306, 4222, 5000, 5432, 5672, 5678, 6379, 8000, 8080, 8081, 8443, 8888, 9000, 9090, 9092,
     9200, 9376, 9898, 11211, 27017,
 )  # fmt: skip
-SHOWS = ("", "show", "list", "ls", "s", "l", "get")
+SHOWS = ("", "show", "list", "ls", "s", "l")
+CHANGES = ("add", "change", "del", "delete", "flush", "replace", "set")
 LOOPBACK = (
     "1: lo: <LOOPBACK,UP,LOWER_UP> mtu 65536 qdisc noqueue qlen 1000\n"
     "    link/loopback 00:00:00:00:00:00 brd 00:00:00:00:00:00\n"
@@ -61,7 +65,7 @@ DEVICE = "2: eth0@if7: <BROADCAST,MULTICAST,UP,LOWER_UP,M-DOWN> mtu 1500 qdisc n
 
 def ping(shell: Shell, words: Sequence[str]) -> Program:
     """Checks whether a Pod or a node is reachable. Without `-c COUNT`, runs until Ctrl-C."""
-    options = options_of(words, "c:i:w:W:s:I:t:qn46vA")
+    options = options_of(words, "c:i:w:W:qn4v")
     if not options.words:
         raise ToolError("usage error: Destination address required" if is_gnu(shell) else "missing operand")
     name = options.words[0]
@@ -113,7 +117,7 @@ def _statistics(shell: Shell, name: str, sent: int, got: int, milliseconds: int)
 
 def traceroute(shell: Shell, words: Sequence[str]) -> Program:
     """Prints the route to a Pod or a node: directly, or through a node."""
-    options = options_of(words, "nIT46m:w:q:p:U")
+    options = options_of(words, "nI4m:w:q:")
     if not options.words:
         raise ToolError("missing operand")
     name = options.words[0]
@@ -157,7 +161,8 @@ def send_and_receive(
 
 def nc(shell: Shell, words: Sequence[str]) -> Program:
     """`nc -zv web 80`, `echo hostname | nc -u -w 1 web 8081`."""
-    options = options_of(words, "zvw:p:i:s:e:q:ulnkNtCd46X:x:T:")
+    options = options_of(words, "zvw:p:i:s:e:c:q:ulnkNtCd4")
+    ignore_options(shell, "nc", options, "c", "e")
     if "l" in options:
         return (
             yield from _listen(shell, options.get("p", (options.words or [""])[-1]), UDP if "u" in options else TCP)
@@ -258,7 +263,7 @@ def _typed(shell: Shell, address: str, port: int) -> Program:
 
 def telnet(shell: Shell, words: Sequence[str]) -> Program:
     """`telnet web 80`: connects to a server, sends the typed input and prints the responses."""
-    host, *ports = [word for word in words if not word.startswith("-")] or [""]
+    host, *ports = flags_of(words, "4")[1] or [""]
     if not host:
         raise ToolError("missing operand")
     found, port = (yield from look_up(shell, host)), number_of(ports[0] if ports else "23")
@@ -293,14 +298,17 @@ def mac_address(address: str) -> str:
 
 
 def ip(shell: Shell, words: Sequence[str]) -> Result:
-    """`ip addr`, `ip link`, `ip route`. A change requires NET_ADMIN, and has no effect."""
-    rest = [word for word in words if not word.startswith("-")]
+    """`ip addr`, `ip link`, `ip route` and `ip neigh`. A change requires NET_ADMIN."""
+    rest = flags_of(words, "4c")[1]
     what, verb = (*rest, "", "")[:2]
-    if not what or not any(name.startswith(what) for name in ("address", "link", "route", "neigh")):
+    if not what:
         return Result("", "BusyBox v1.37.0 multi-call binary.\n\nUsage: ip [OPTIONS] address|link|neigh|route ...\n", 1)
-    if verb not in SHOWS:
-        allowed = shell.environment.is_net_admin
-        return Result() if allowed else Result("", "ip: RTNETLINK answers: Operation not permitted\n", 2)
+    if verb in CHANGES and not shell.environment.is_net_admin:
+        return Result("", "ip: RTNETLINK answers: Operation not permitted\n", 2)
+    devices = [word for word in rest[2:] if word != "dev"] or ["lo", "eth0"]
+    is_known = any(name.startswith(what) for name in ("address", "link", "route", "neigh"))
+    if not is_known or verb not in SHOWS or not set(devices) <= {"lo", "eth0"}:
+        raise NotSimulatedError(" ".join(rest))
     address = shell.environment.pod_ip or "127.0.0.1"
     network = address.rpartition(".")[0]
     if "route".startswith(what):
@@ -308,20 +316,21 @@ def ip(shell: Shell, words: Sequence[str]) -> Result:
     if "neigh".startswith(what):
         return Result(f"{network}.1 dev eth0 lladdr {mac_address(f'{network}.1')} REACHABLE\n")
     device = f"{DEVICE}    link/ether {mac_address(address)} brd ff:ff:ff:ff:ff:ff\n"
-    if "link".startswith(what):
-        return Result(LOOPBACK + device)
-    valid = "       valid_lft forever preferred_lft forever\n"
-    return Result(
-        f"{LOOPBACK}    inet 127.0.0.1/8 scope host lo\n{valid}"
-        f"{device}    inet {address}/24 brd {network}.255 scope global eth0\n{valid}"
-    )
+    shown = {"lo": LOOPBACK, "eth0": device}
+    if not "link".startswith(what):
+        valid = "       valid_lft forever preferred_lft forever\n"
+        shown["lo"] += f"    inet 127.0.0.1/8 scope host lo\n{valid}"
+        shown["eth0"] += f"    inet {address}/24 brd {network}.255 scope global eth0\n{valid}"
+    return Result("".join(shown[name] for name in devices))
 
 
 def ifconfig(shell: Shell, words: Sequence[str]) -> Result:
     """The addresses of the container, as busybox and old net-tools show them."""
-    rest = [word for word in words if not word.startswith("-")]
+    rest = flags_of(words, "a")[1]
     if len(rest) > 1 and not shell.environment.is_net_admin:
         raise ToolError("SIOCSIFFLAGS: Operation not permitted")
+    if len(rest) > 1:
+        raise NotSimulatedError("changing an interface")
     address = shell.environment.pod_ip or "127.0.0.1"
     counted = (
         "          RX packets:16 errors:0 dropped:0 overruns:0 frame:0\n"
@@ -340,8 +349,9 @@ def ifconfig(shell: Shell, words: Sequence[str]) -> Result:
     return Result(shown[rest[0]] if rest else "".join(shown.values()))
 
 
-def route(shell: Shell, _: Sequence[str]) -> Result:
+def route(shell: Shell, words: Sequence[str]) -> Result:
     """The routing table."""
+    without_arguments(words, "n")
     network = (shell.environment.pod_ip or "127.0.0.1").rpartition(".")[0]
     row = "{:<15} {:<15} {:<15} {:<5} {:<6} {:<6} {:>2} {}\n"
     return Result(
@@ -351,8 +361,9 @@ def route(shell: Shell, _: Sequence[str]) -> Result:
     )
 
 
-def arp(shell: Shell, _: Sequence[str]) -> Result:
+def arp(shell: Shell, words: Sequence[str]) -> Result:
     """The gateway, the only neighbour of a Pod."""
+    without_arguments(words, "an")
     gateway = f"{(shell.environment.pod_ip or '127.0.0.1').rpartition('.')[0]}.1"
     return Result(f"? ({gateway}) at {mac_address(gateway)} [ether]  on eth0\n")
 
@@ -373,10 +384,12 @@ def open_ports(shell: Shell) -> Generator[Effect, bytes | None, list[int]]:
 
 def netstat(shell: Shell, words: Sequence[str]) -> Program:
     """`netstat -tlnp`: which ports are open; `-r`: the routes."""
-    letters = flags_of(words)[0]
+    letters = without_arguments(words, "4aelnprtuw")
     if "r" in letters:
-        return (yield from plain(route)(shell, words))
+        return (yield from plain(route)(shell, ()))
     is_only = "l" in letters
+    if not is_only:
+        shell.notice("netstat: the list of established connections")
     program = "PID/Program name" if "p" in letters else ""
     kind = "only servers" if is_only else "servers and established" if "a" in letters else "w/o servers"
     text = f"Active Internet connections ({kind})\n"
@@ -391,7 +404,9 @@ def netstat(shell: Shell, words: Sequence[str]) -> Program:
 
 def ss(shell: Shell, words: Sequence[str]) -> Program:
     """`ss -tlnp`: which ports are open."""
-    letters = flags_of(words)[0]
+    letters = without_arguments(words, "4alnptuw")
+    if "l" not in letters:
+        shell.notice("ss: the list of established connections")
     text = "State   Recv-Q  Send-Q   Local Address:Port    Peer Address:Port  Process\n"
     for port in (yield from open_ports(shell)) if "l" in letters or "a" in letters else ():
         text += f"LISTEN  0       511            0.0.0.0:{port:<10} 0.0.0.0:*\n"
@@ -401,6 +416,6 @@ def ss(shell: Shell, words: Sequence[str]) -> Program:
 
 NETWORK_TOOLS: dict[str, Tool] = {
     "arp": plain(arp), "ifconfig": plain(ifconfig), "ip": plain(ip), "nc": nc, "netcat": nc, "netstat": netstat,
-    "ping": ping, "ping6": ping, "route": plain(route), "ss": ss, "telnet": telnet, "traceroute": traceroute,
+    "ping": ping, "route": plain(route), "ss": ss, "telnet": telnet, "traceroute": traceroute,
     "tracepath": partial(traceroute),
 }  # fmt: skip

@@ -8,14 +8,16 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from kubesim.containers.program import ERR, OUT, Program, Sleep, Write
+from kubesim.containers.shell.errors import NotSimulatedError
 from kubesim.containers.shell.shell import Shell
-from kubesim.containers.shell.tools import Tool
+from kubesim.containers.shell.tools import Tool, options_of
 
 UPDATE_SECONDS = 2.0
 INSTALL_SECONDS = 3.0
 DEBIAN = "Hit:1 http://deb.debian.org/debian bookworm InRelease\n"
 UBUNTU = "Hit:1 http://archive.ubuntu.com/ubuntu noble InRelease\n"
 ALPINE = "fetch https://dl-cdn.alpinelinux.org/alpine/v3.22/main/x86_64/APKINDEX.tar.gz\n"
+VERBS = ("add", "install", "update", "clean", "upgrade")  # There is nothing to clean or upgrade.
 PROGRAMS_OF = {  # By a part of a package's name.
     "apache2-utils": "ab htpasswd", "bind": "dig host nslookup", "busybox-extras": "httpd telnet",
     "dnsutils": "dig host nslookup", "gettext": "envsubst", "iproute": "ip ss", "iputils": "ping tracepath",
@@ -27,8 +29,8 @@ PROGRAMS_OF = {  # By a part of a package's name.
 
 
 def apt_get(shell: Shell, words: Sequence[str]) -> Program:
-    """Simulates `update` and `install -y NAME`. Other subcommands do nothing."""
-    verb, *names = [word for word in words if not word.startswith("-")] or [""]
+    """Simulates `update` and `install -y NAME`."""
+    verb, names = _arguments(words, "qyf", "assume-yes no-install-recommends quiet yes")
     if verb == "update":
         yield Sleep(UPDATE_SECONDS)
         known = shell.environment.known
@@ -46,8 +48,8 @@ def apt_get(shell: Shell, words: Sequence[str]) -> Program:
 
 
 def apk(shell: Shell, words: Sequence[str]) -> Program:
-    """Simulates `update` and `add NAME`. Other subcommands do nothing."""
-    verb, *names = [word for word in words if not word.startswith("-")] or [""]
+    """Simulates `update` and `add NAME`."""
+    verb, names = _arguments(words, "Uqu", "no-cache quiet update update-cache")
     if shell.environment.user_id:
         yield Write(OUT, b"ERROR: Unable to lock database: Permission denied\n")
         return 99
@@ -60,8 +62,8 @@ def apk(shell: Shell, words: Sequence[str]) -> Program:
 
 
 def yum(shell: Shell, words: Sequence[str]) -> Program:
-    """Simulates `install -y NAME`. Other subcommands do nothing."""
-    verb, *names = [word for word in words if not word.startswith("-")] or [""]
+    """Simulates `install -y NAME`."""
+    verb, names = _arguments(words, "qy", "assumeyes nodocs quiet")
     if shell.environment.user_id:
         yield Write(ERR, b"Error: This command has to be run with superuser privileges.\n")
         return 1
@@ -70,6 +72,14 @@ def yum(shell: Shell, words: Sequence[str]) -> Program:
         _install(shell, names)
         yield Write(OUT, f"Installed:\n  {' '.join(names)}\n\nComplete!\n".encode())
     return 0
+
+
+def _arguments(words: Sequence[str], letters: str, names: str) -> tuple[str, list[str]]:
+    """The subcommand and the packages."""
+    verb, *packages = options_of(words, letters, names).words or ["without a subcommand"]
+    if verb not in VERBS:
+        raise NotSimulatedError(verb)
+    return verb, packages
 
 
 def _install(shell: Shell, packages: Sequence[str]) -> None:

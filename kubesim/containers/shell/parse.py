@@ -11,7 +11,7 @@ from collections.abc import Callable
 from functools import lru_cache
 from typing import NamedTuple
 
-from kubesim.containers.shell.errors import ScriptError
+from kubesim.containers.shell.errors import ScriptError, UnsupportedSyntaxError
 from kubesim.containers.shell.tokens import OPERATORS, REDIRECTION, tokens_of
 
 SEPARATORS = (";", "\n", "&")
@@ -71,6 +71,7 @@ class While(NamedTuple):
     condition: Body
     body: Body
     until: bool
+    step: Body = ()  # Runs after each iteration, also after `continue`.
 
 
 class For(NamedTuple):
@@ -229,6 +230,8 @@ class _Parser:
             "(": self.group, "case": self.case, "[[": self.condition, "function": self.function,
         }  # fmt: skip
         token = self.peek() or ""
+        if token in ("select", "coproc"):
+            raise UnsupportedSyntaxError(f"`{token}`")
         compound = compounds.get(token)
         if compound is None and token.startswith("((") and token.endswith("))"):
             compound = self.arithmetic
@@ -294,7 +297,7 @@ class _Parser:
         self.skip((";", "\n"))
         parts = (Arithmetic(part.strip() or "1") for part in (first, condition, step))
         start, test, end = (Joined(";", Pipeline((part,), negated=False)) for part in parts)
-        loop = While((test,), (*self.do(), end), until=False)
+        loop = While((test,), self.do(), until=False, step=(end,))
         return Group((start, Joined(";", Pipeline((loop,), negated=False))), subshell=False)
 
     def do(self) -> Body:
@@ -383,6 +386,8 @@ class _Parser:
                 words.append(token)
             self.next()
             redirects += self.redirects()
+        if token == "(" and words[-1:] == ["!"]:
+            raise UnsupportedSyntaxError("the extended pattern !(…)")
         if not (assignments or words or redirects):
             raise ScriptError(f'syntax error: unexpected "{self.peek() or "end of file"}"')
         return Simple(tuple(assignments), tuple(words), redirects, line)

@@ -20,6 +20,7 @@ from kubesim.containers.program import (
     FILL_SECONDS,
     FOR_EVER,
     KEPT_BYTES,
+    NOTICE,
     PREEMPT,
     Await,
     Dial,
@@ -52,6 +53,7 @@ INTERRUPT_SIGNAL = 2
 KILL_SIGNAL = 9
 PIPE_SIGNAL = 13
 OF_SIGNAL = 128  # A process killed by a signal exits with this code plus the signal's number.
+INTERRUPTED = OF_SIGNAL + INTERRUPT_SIGNAL
 NEVER = float("inf")
 TOO_DEEP = "nesting is too deep"
 PIDS_MAX = 1024  # Per container.
@@ -60,6 +62,8 @@ FORK_STEPS = 40
 # Output with more lines than this is written in chunks.
 OUTPUT_LINES_MAX = 2048
 OUTPUT_PIECE_BYTES = 2048
+NOTICES_MAX = 100  # For one script, or one line at a prompt.
+NOTICE_LENGTH_MAX = 400
 OUTSIDE = (Read, Lookup, Dial, Await, WaitAny)  # Effects whose duration is not known in advance.
 BLOCKING = (Sleep, *OUTSIDE)
 
@@ -249,6 +253,20 @@ class Processes:
         self._unix_ns = unix_ns
         self._now = 0.0  # Seconds since the session began; advances only while a process waits.
         self._last_pid = FIRST_PID
+        self._notices: set[str] = set()
+        self._unprinted: list[str] = []
+
+    def notice(self, text: str) -> None:
+        """Reports that something is not simulated, once. Redirections do not apply, so `2>/dev/null` cannot hide it."""
+        text = text[:NOTICE_LENGTH_MAX]
+        if text not in self._notices and len(self._notices) < NOTICES_MAX:
+            self._notices.add(text)
+            self._unprinted.append(text)
+
+    def begin_command(self) -> None:
+        """Starts counting the work and the notices of a new script or typed line."""
+        self.work.reset()
+        self._notices.clear()
 
     def start(self, program: Program, streams: Streams, text: str = "") -> Process:
         """Starts a program as a new process."""
@@ -302,7 +320,7 @@ class Processes:
     def run(self, program: Program, streams: Streams) -> Program:
         """Runs a program and its child processes. When the program exits, the others are terminated."""
         main = Process(1, program, streams, "", self._files)
-        self.work.reset()
+        self.begin_command()
         self._leak.reset()
         self.running.append(main)
         try:
@@ -370,6 +388,8 @@ class Processes:
         process.pending = None
         while process.is_runnable():
             effect = yield from self._resume(process)
+            while self._unprinted:
+                yield Write(ERR, f"{NOTICE}{self._unprinted.pop(0)}\n".encode())
             if effect is not None and effect is not PREEMPT:
                 yield from self._perform(process, effect)
             if self.work.spend(EFFECT_STEPS):

@@ -14,11 +14,11 @@ from functools import lru_cache, partial
 from kubesim.containers.commands import ASKED_ONLY
 from kubesim.containers.entrypoint import is_long_running, server_names
 from kubesim.containers.environment import ContainerEnvironment
-from kubesim.containers.image_programs import has_program, missing_program_error
+from kubesim.containers.image_programs import EVERYWHERE, has_program, missing_program_error
 from kubesim.containers.image_programs import words as words_of
 from kubesim.containers.known_images import KnownImage
-from kubesim.containers.program import ERR, MOMENT_SECONDS, SERVES, SUCCEEDS, Program, Sleep, Write
-from kubesim.containers.shell.apps import APPS, VERSION_OPTIONS, is_simulated_script, version
+from kubesim.containers.program import MOMENT_SECONDS, NOTICE, SERVES, SUCCEEDS, Program, Sleep
+from kubesim.containers.shell.apps import APPS, is_simulated_script
 from kubesim.containers.shell.awk import awk
 from kubesim.containers.shell.builtins import BUILTINS
 from kubesim.containers.shell.byte_tools import BYTE_TOOLS
@@ -69,6 +69,8 @@ SERVERS = words_of(
     """apache2-foreground caddy cassandra catalina.sh docker-entrypoint.sh etcd haproxy httpd-foreground java mariadbd
     memcached mongod mysqld nginx postgres redis-server redis-sentinel traefik valkey-server"""
 )
+SHEBANG_LENGTH_MAX = 256
+VERSION_OPTIONS = ("-v", "-V", "--version", "-version", "version")
 FOREGROUND = re.compile(r"-\w*f|-D")  # Otherwise httpd daemonizes, and its container exits.
 LANGUAGES = frozenset(("go", "java", "node", "npm", "perl", "php", "python", "python3", "ruby"))
 STARTERS = ("busybox", "docker-entrypoint.sh", "dumb-init", "tini")  # They run their arguments as a command.
@@ -101,24 +103,30 @@ def find(shell: Shell, word: str) -> Tool | None:
     name = word.rpartition("/")[2]
     environment = shell.environment
     path = shell.path(word) if "/" in word else f"/usr/bin/{name}"
-    if own := environment.programs.get(path):
+    if own := environment.programs.get(f"/usr/bin/{name}" if path.rpartition("/")[0] in PATH_FOLDERS else path):
         return own
     is_file = shell.files.status(path) is not None and not shell.files.is_directory(path)
     if is_file and not shell.files.may(path, EXECUTE):
         return None
     if is_file and (data := shell.files.read(path)):
-        return partial(_run_file, data.decode(errors="replace"))
+        return partial(_run_file, word, data)
     is_there = may_have_program(environment.known, word) if environment.image or shell.unknown else is_known(word)
-    if not is_file and not is_there:
+    if not (is_file or is_there or (word == "time" and shell.is_bash)):  # In bash, `time` is a keyword.
         return None
     if name in SHELLS:
         return partial(_run_shell, word)
     return partial(_run, PROGRAMS.get(name) or APPS.get(name), word)
 
 
-def _run_file(script: str, shell: Shell, words: Sequence[str]) -> Program:
-    """A script that is called by its path."""
-    return (yield from shell.start_shell("sh", ["-c", script, "sh", *words]))
+def _run_file(path: str, content: bytes, shell: Shell, words: Sequence[str]) -> Program:
+    """Runs a script that is called by its path, with the interpreter that its first line names."""
+    if b"\0" in content[:SHEBANG_LENGTH_MAX]:
+        return (yield from _run(None, path, shell, words))
+    first_line = content[:SHEBANG_LENGTH_MAX].partition(b"\n")[0].decode(errors="replace")
+    interpreter = first_line[2:].split() if first_line.startswith("#!") else []
+    if not interpreter:
+        return (yield from shell.start_shell(shell.name, [path, *words]))
+    return (yield from shell.run_program([*interpreter, path, *words]))
 
 
 def _run_shell(name: str, shell: Shell, words: Sequence[str]) -> Program:
@@ -133,23 +141,23 @@ def _run(tool: Tool | None, word: str, shell: Shell, words: Sequence[str]) -> Pr
         return (yield from shell.run_program(rest))
     if shell.unknown and (does := unknown_program(known, [word, *words], shell.unknown, is_last=shell.is_last)):
         shell.files.has_unknown_writer = True
-        if shell.environment.explains_empty_log and shell.is_last and _is_unknown_main(shell, word):
-            yield Write(ERR, f"{not_simulated(f'the program {word}')}\n".encode())
+        _report_assumption(shell, word)
         return (yield from does)
-    if tool is None and known is not None and known.version and len(words) == 1 and words[0] in VERSION_OPTIONS:
-        return (yield from version(f"{word.rpartition('/')[2]} {{}}")(shell, words))
     if tool is None:
-        yield Write(
-            ERR, f"kubesim: {word} may exist in this image but is not simulated; assuming exit code 0\n".encode()
-        )
+        shell.processes.notice(f"{word} may exist in this image but is not simulated; assuming exit code 0")
         return 0
     return (yield from tool(shell, words))
 
 
-def _is_unknown_main(shell: Shell, word: str) -> bool:
-    """Whether process 1, and not a probe or a hook, starts a program whose requests are not simulated either."""
+def _report_assumption(shell: Shell, word: str) -> None:
+    """Reports a program that process 1, a probe or a hook starts, unless the user has described the container."""
     name = word.rpartition("/")[2]
-    return shell.unknown != SUCCEEDS and name not in ("nginx", "httpd", "httpd-foreground", "pause")
+    if not shell.environment.explains_empty_log or name in ("nginx", "httpd", "httpd-foreground", "pause"):
+        return
+    if shell.is_last and shell.unknown != SUCCEEDS:
+        shell.processes.notice(not_simulated(f"the program {word}").removeprefix(NOTICE))
+    else:
+        shell.notice(f"the program {word}", "assuming exit code 0")
 
 
 def program_path(shell: Shell, word: str) -> str:
@@ -210,11 +218,12 @@ def unknown_program(known: KnownImage | None, words: Sequence[str], how: str, *,
     if is_server and not only_asks and how != SUCCEEDS:
         goes_aside = name == "nginx" and len(words) == 1 and not is_last  # It daemonizes.
         return _ending(0.0) if goes_aside else _serving()
-    if len(words) == 2 and words[1] in VERSION_OPTIONS and known is not None and name in server_names(known):
-        return None
+    is_own = name in SERVERS or name in LANGUAGES or (known is not None and name in server_names(known))
+    if name not in APPS and is_own and len(words) == 2 and words[1] in VERSION_OPTIONS:
+        return _ending(0.0)
     if name in APPS and (name not in LANGUAGES or only_asks or len(words) == 1):
         return None
-    if how == SUCCEEDS:
+    if how == SUCCEEDS or (name == "httpd" and not is_server) or (name in LANGUAGES and len(words) == 1):
         return _ending(0.0)
     keeps_running = how == SERVES or _is_known_server(known, words)
     return _serving() if is_last and keeps_running and not is_tool(known, name) else _ending()
@@ -243,8 +252,9 @@ def may_have_program(known: KnownImage | None, word: str) -> bool:
 
 
 def is_known(word: str) -> bool:
-    """Whether a word names a simulated program."""
-    return word in APPS or find_program(word) is not None
+    """Whether a word names a simulated program, or one that every Linux workstation has."""
+    folder, _, name = word.rpartition("/")
+    return word in APPS or find_program(word) is not None or (folder in ("", *PATH_FOLDERS) and name in EVERYWHERE)
 
 
 def is_tool(known: KnownImage | None, name: str) -> bool:

@@ -40,6 +40,9 @@ def redirect(shell: Variables, redirects: Sequence[Redirect]) -> Program:
             continue
         path = shell.path(word)
         problem = ""
+        if shell.is_bash and path.startswith(("/dev/tcp/", "/dev/udp/")):
+            shell.notice(f"{shell.name}: a connection through {path[:8]}", "use `nc` or `curl`")
+            return 1
         if path in STREAMS:
             shell.streams[number] = shell.streams.get(STREAMS[path], STREAMS[path])
         elif sign == "<":

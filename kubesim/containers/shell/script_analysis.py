@@ -79,7 +79,7 @@ def _inside(command: Command) -> Iterator[tuple[str, ...]]:
             yield words
         case If(branches, otherwise):
             bodies = (*(part for branch in branches for part in branch), otherwise)
-        case While(condition, body, _):
+        case While(condition, body):
             bodies = (condition, body)
         case For(_, _, body) | Group(body, _):
             bodies = (body,)

@@ -14,6 +14,7 @@ from typing import NamedTuple
 from kubesim.api.regexp import PatternError
 from kubesim.api.regexp.searcher import Submatches
 from kubesim.containers.program import KEPT_BYTES, OUT, Program, Write
+from kubesim.containers.shell.errors import NotSimulatedError
 from kubesim.containers.shell.patterns import SPECIAL, Patterns, Regex, substitute
 from kubesim.containers.shell.tools import (
     Input,
@@ -138,6 +139,8 @@ class _Script:
         second = self._address()
         if second is None:
             raise ToolError("unexpected ','")
+        if first == Address(0):
+            raise NotSimulatedError("a range from line 0")
         return (first, second)
 
     def _address(self) -> Address | None:
@@ -175,6 +178,8 @@ class _Script:
             return edit._replace(text=self._take(r"[^\n;}]*").strip())
         if name in ("q", "Q"):
             return edit._replace(text=self._take(r"\s*\d*").strip())
+        if name in tuple("eFlrRvWz"):
+            raise NotSimulatedError(f"the command {name}")
         if name not in tuple("{}dDpPnNgGhHx=#"):
             raise ToolError(f"unsupported command {name}" if name else "missing command")
         if name == "#":
@@ -401,10 +406,8 @@ def _inserted(parts: Sequence[str], work: Work, match: Submatches) -> str:
 
 def sed(shell: Shell, words: Sequence[str]) -> Program:
     """`sed s/a/b/g FILE`, `sed -n '2,4p'`, `sed /x/d`; -i writes the file."""
-    words = [
-        re.sub(r"^-i(\..*|[^nrEse].*)$", r"--in-place=\1", word) if word != "-i" else "--in-place=" for word in words
-    ]
-    options = options_of(words, "ne:f:rEsiuz", "in-place= expression= quiet silent regexp-extended")
+    words = [part for word in words for part in _with_long_in_place(word)]
+    options = options_of(words, "ne:f:rEu", "in-place= expression= quiet silent regexp-extended")
     scripts = options.all("e", "expression")
     for path in options.all("f"):
         scripts.append("\n".join((yield from Input(shell, "sed", [path]).texts())))
@@ -423,6 +426,14 @@ def sed(shell: Shell, words: Sequence[str]) -> Program:
     run = _Run(shell, edits, source, quiet=is_quiet, is_in_place=False)
     yield from run.run()
     return run.code or source.code
+
+
+def _with_long_in_place(word: str) -> list[str]:
+    """Rewrites `-Ei.bak` as `-E --in-place=.bak`, because getopt has no optional values."""
+    match = re.fullmatch(r"-([nrEu]*)i(.*)|--in-place()", word)
+    if match is None:
+        return [word]
+    return [*(f"-{letter}" for letter in match[1] or ""), f"--in-place={match[2] or ''}"]
 
 
 def _in_place(shell: Shell, options: Options, edits: Sequence[SedCommand], *, quiet: bool) -> Program:

@@ -9,7 +9,6 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Generator, Mapping, Sequence
 from copy import copy
-from functools import partial
 from typing import NamedTuple
 
 from kubesim.api.regexp.searcher import TooComplexError
@@ -22,8 +21,6 @@ from kubesim.containers.program import (
     SERVES,
     SUCCEEDS,
     Effect,
-    Interrupted,
-    LineEditing,
     Program,
     Read,
     Until,
@@ -31,8 +28,9 @@ from kubesim.containers.program import (
 )
 from kubesim.containers.shell.conditions import run_double_bracket
 from kubesim.containers.shell.errors import NotSimulatedError, ScriptError, ToolError
-from kubesim.containers.shell.expand import NOT_KEPT, Expanded, Variables, text_of
+from kubesim.containers.shell.expand import NOT_KEPT, Expanded, Variables, glob_of, text_of
 from kubesim.containers.shell.files import Files
+from kubesim.containers.shell.interactive import read_commands
 from kubesim.containers.shell.parse import (
     Arithmetic,
     Body,
@@ -52,7 +50,7 @@ from kubesim.containers.shell.parse import (
 )
 from kubesim.containers.shell.processes import (
     FIRST_PID,
-    INTERRUPT_SIGNAL,
+    INTERRUPTED,
     NEVER,
     OF_SIGNAL,
     PIDS_MAX,
@@ -68,10 +66,10 @@ from kubesim.containers.shell.processes import (
     Return,
     Streams,
     WriteError,
-    format_job,
 )
 from kubesim.containers.shell.redirections import nothing, redirect, redirected
 from kubesim.containers.shell.script_analysis import is_infinite, last_commands
+from kubesim.containers.shell.shell_options import set_options
 from kubesim.containers.shell.tokens import tokens_of
 from kubesim.containers.shell.work import BYTES_PER_STEP, SCANNED_BYTES_PER_STEP, OutOfMemoryError, Working
 
@@ -80,11 +78,9 @@ Tool = Callable[["Shell", Sequence[str]], Program]
 SHELLS = ("sh", "bash", "ash", "dash", "zsh")
 COMMAND_STEPS = 12
 FUNCTION_BYTES = 4096
-HISTORY_MAX = 1000
 DEPTH_MAX = 64  # The nesting limit for subshells, functions, `eval`, `sh -c` and similar commands.
 ARGUMENTS_MAX, ARGUMENT_BYTES_MAX = 5000, 2 << 20
 WITHOUT_ARGUMENT_LIMIT = (":", "echo", "printf", "set", "true")
-INTERRUPTED = OF_SIGNAL + INTERRUPT_SIGNAL
 NOT_EXECUTABLE, NOT_FOUND = 126, 127
 
 
@@ -169,20 +165,16 @@ class Shell(Variables):
 
     def shell(self, rest: Sequence[str]) -> Program:
         """`sh -c SCRIPT`, `sh FILE`, or a shell that reads commands."""
-        flags, words = "", list(rest)
-        while words and re.fullmatch(r"[-+][a-zA-Z-]+", words[0]):
-            word = words.pop(0)
-            if word.startswith("--"):
-                continue
-            flags += word[1:]
-            if word.endswith("o") and words:
-                self.options[words.pop(0)] = None
-        self.options |= dict.fromkeys(flag for flag in flags if flag in "eux")
+        try:
+            flags, words = set_options(self, rest, "cis")
+        except NotSimulatedError as error:
+            self.processes.notice(error.notice(self.name))
+            return 2
         if "c" in flags:
             if not words:
                 yield self.complaint("-c requires an argument")
                 return 2
-            self.name, self.arguments = words[1] if len(words) > 1 else self.name, words[2:]
+            self.script_name, self.arguments = "".join(words[1:2]), words[2:]
             return (yield from self.script(words[0]))
         if words and "s" not in flags:
             data = self.files.read(self.path(words[0]))
@@ -191,9 +183,10 @@ class Shell(Variables):
             if data is None:
                 yield self.complaint(f"can't open '{words[0]}': No such file or directory")
                 return 2
-            self.arguments = words[1:]
+            self.script_name, self.arguments = words[0], words[1:]
             return (yield from self.script(data.decode(errors="replace")))
-        return (yield from self.interactive(prompt=self.is_terminal or "i" in flags))
+        self.arguments = words
+        return (yield from read_commands(self, prompt=self.is_terminal or "i" in flags))
 
     def script(self, text: str) -> Program:
         """Runs a whole script, to its end or to `exit`."""
@@ -206,15 +199,18 @@ class Shell(Variables):
         except LoopControl:
             self.code = 0
         except (ScriptError, TooComplexError) as error:
-            yield self.complaint(str(error))
+            yield from self.report(error)
             self.code = 2
         except (Exit, Return) as leaving:
             self.code = leaving.code
+        return (yield from self._leave(self.code))
+
+    def _leave(self, code: int) -> Program:
+        """Runs the EXIT trap."""
+        self.code = code
         if handler := self.traps.pop("EXIT", ""):
-            code = self.code
             yield from self.script(handler)
-            return code
-        return self.code
+        return code
 
     def parse(self, text: str, *, is_partial: bool = False) -> Working[Body]:
         """Parses a script, and counts that work."""
@@ -226,49 +222,6 @@ class Shell(Variables):
         texts = (*self.aliases, *self.aliases.values(), *self.traps, *self.traps.values(), *self.functions)
         self.work.add(len(texts) // 16)
         return super().held_bytes() + sum(map(len, texts)) + len(self.functions) * FUNCTION_BYTES
-
-    def interactive(self, *, prompt: bool) -> Program:
-        """Reads lines and runs them until there are no more."""
-        pending = ""
-        self._line = int(not prompt)
-        while True:
-            try:
-                line = yield from (self._typed("> " if pending else self.prompt()) if prompt else self.read_line())
-                if not line:
-                    return self.code
-                pending += line.decode(errors="replace")
-                if pending.endswith("\\\n"):
-                    continue
-                try:
-                    body = yield from self.parse(pending, is_partial=True)
-                except ScriptError as error:
-                    if "end of file" in str(error) or "unterminated" in str(error):
-                        continue
-                    raise
-                self.history += [pending.rstrip("\n")] if body else []
-                del self.history[:-HISTORY_MAX]
-                pending = ""
-                with self.work.holding(self.held_bytes):
-                    yield from self.body(body)
-            except Interrupted:
-                pending, self.code = "", INTERRUPTED
-            except (ScriptError, TooComplexError, RecursionError) as error:
-                yield self.complaint(TOO_DEEP if isinstance(error, RecursionError) else str(error))
-                pending, self.code = "", 2
-            except (Return, LoopControl):
-                pending = ""
-            except Exit as leaving:
-                if prompt and self.name.endswith("bash"):
-                    yield Write(ERR, b"exit\n")
-                return leaving.code
-
-    def _typed(self, prompt: str) -> Generator[Effect, bytes | None, bytes]:
-        """Reads a line from the terminal."""
-        yield Write(ERR, self._finished_jobs() + prompt.encode())
-        line = yield Read(editing=LineEditing(prompt, self.history, partial(self.programs.complete, self)))
-        if self.streams.get(0, 0) == 0:
-            self.work.reset()
-        return line or b""
 
     # -- commands -------------------------------------------------------------------------------------
 
@@ -303,7 +256,7 @@ class Shell(Variables):
         number = self.jobs[-1].number + 1 if self.jobs else 1
         self.jobs.append(Job(number, process))
         self.last_job, self.code = str(process.pid), 0
-        if self.is_terminal and self.name.endswith("bash"):
+        if self.is_terminal and self.is_bash:
             yield Write(ERR, f"[{number}] {process.pid}\n".encode())
         return 0
 
@@ -312,12 +265,6 @@ class Shell(Variables):
         child = self._child()
         child.streams = streams
         return self.processes.start(child.subshell(body), streams, text)
-
-    def _finished_jobs(self) -> bytes:
-        """Reports the finished jobs, as an interactive shell does, and removes them from the job list."""
-        ended = [job for job in self.jobs if job.process.code is not None]
-        self.jobs = [job for job in self.jobs if job.process.code is None]
-        return "".join(format_job(job, is_current=job is ended[-1]) for job in ended).encode()
 
     def _condition(self, body: Body) -> Program:
         self._tested += 1
@@ -378,6 +325,7 @@ class Shell(Variables):
                 self.functions[name] = body
                 return 0
             case Arithmetic(text):
+                self.uses_bash_feature("(( ))")
                 inside = yield from text_of(text, self)
                 return int(not self.calculate(inside))
             case Condition():
@@ -396,6 +344,7 @@ class Shell(Variables):
             except LoopControl as leaving:
                 if leaving.ends_loop():
                     return 0
+            yield from self._condition(command.step)
             rounds += 1
             yield from self.processes.end_round(before, rounds, is_infinite(command), is_predicting=self.is_predicting)
 
@@ -415,7 +364,7 @@ class Shell(Variables):
         word = yield from text_of(command.word, self)
         for patterns, body in command.branches:
             for pattern in patterns:
-                if (yield from self.processes.patterns.matches_glob(word, (yield from text_of(pattern, self)))):
+                if (yield from self.processes.patterns.matches_glob(word, (yield from glob_of(pattern, self)))):
                     self.code = 0
                     return (yield from self.body(body))
         return 0
@@ -425,15 +374,15 @@ class Shell(Variables):
         before = dict(self.streams)
         try:
             with self.work.holding(self.held_bytes):
-                return (yield from self.body(body))
+                return (yield from self._leave((yield from self.body(body))))
         except (Exit, Return) as leaving:
-            return leaving.code
+            return (yield from self._leave(leaving.code))
         except LoopControl:
             return 0
         except (ScriptError, TooComplexError) as error:
             if isinstance(error, OutOfMemoryError):
                 raise
-            yield self.complaint(str(error))
+            yield from self.report(error)
             return 2
         finally:
             self.streams.clear()
@@ -469,7 +418,7 @@ class Shell(Variables):
             self.exported[name] = None
         if "x" in self.options:
             yield Write(ERR, f"+ {' '.join(words)}\n".encode())
-        self._line = command.line if self._line else 0
+        self.line = command.line if self.line else 0
         is_last = any(command is tail for tail in self._tails)
         try:
             return (yield from redirected(self, self.run_words(words, is_last=is_last), command.redirects))
@@ -527,8 +476,9 @@ class Shell(Variables):
         try:
             return (yield from tool(self, words[1:]))
         except NotSimulatedError as error:
-            yield Write(ERR, error.notice(name))
-            return 2
+            is_assumed = bool(self.unknown) and name not in self.programs.builtins
+            self.processes.notice(error.notice(name) + " Assuming exit code 0." * is_assumed)
+            return 0 if is_assumed else 2
         except ToolError as error:
             problem, code = str(error), error.code
         except WriteError as error:
@@ -555,18 +505,20 @@ class Shell(Variables):
         """Runs another shell as a child process, which inherits only exported variables."""
         child = self._child()
         child.name, child.functions, child.aliases, child.arrays, child.options = name, {}, {}, {}, {}
-        child.variables, child.code = self.environment_variables(), 0
+        child.variables, child.code, child.script_name = self.environment_variables(), 0, ""
+        child.constants, child.is_in_function = frozenset(), False
         return child.shell(words)
 
     def _call(self, function: Command, arguments: Sequence[str]) -> Program:
         before, self.arguments = self.arguments, list(arguments)
         outer, self.hidden = self.hidden, {}
+        was_in_function, self.is_in_function = self.is_in_function, True
         try:
             return (yield from self._command(function))
         except Return as leaving:
             return leaving.code
         finally:
-            self.arguments = before
+            self.arguments, self.is_in_function = before, was_in_function
             self.restore_shadowed(outer)
 
     # -- streams --------------------------------------------------------------------------------------

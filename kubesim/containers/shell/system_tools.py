@@ -12,10 +12,11 @@ from dataclasses import replace
 from functools import partial
 
 from kubesim.containers.behaviour import Behaviour
-from kubesim.containers.commands import with_stress
+from kubesim.containers.commands import stress_options, with_stress
 from kubesim.containers.environment import VARIABLE, ProcessInfo
 from kubesim.containers.program import ERR, OUT, Program, ResourceUse, Sleep, Until, Write
 from kubesim.containers.shell.builtins import SIGNALS, kill
+from kubesim.containers.shell.errors import NotSimulatedError
 from kubesim.containers.shell.file_tools import format_size, name_of
 from kubesim.containers.shell.files import NO_SUCH, mount_table
 from kubesim.containers.shell.processes import OF_SIGNAL
@@ -27,12 +28,14 @@ from kubesim.containers.shell.tools import (
     all_plain,
     check_size,
     flags_of,
+    ignore_options,
     is_gnu,
     now,
     number_of,
     options_of,
     print_result,
     seconds_of,
+    without_arguments,
 )
 
 MEMORY_KIB = 4028492
@@ -41,6 +44,7 @@ DISK_USED_KIB = 9188324
 MACHINE_IMAGE = "kicbase"  # The image that provides a node's general-purpose programs.
 SETTINGS = "/proc/sys/"
 TIMED_OUT = 124
+STRESS_OPTIONS = ("c", "cpu", "m", "q", "t", "timeout", "v", "verbose", "vm", "vm-bytes", "vm-hang", "vm-keep")
 
 
 # -- running other programs -----------------------------------------------------------------------------
@@ -49,7 +53,7 @@ TIMED_OUT = 124
 def env(shell: Shell, words: Sequence[str]) -> Program:
     """Prints the environment, or runs a command in a modified one: `env A=b CMD`, `env -i CMD`, `env -u A CMD`."""
     options = options_of(
-        [word if word != "-" else "-i" for word in words], "iu:0", "ignore-environment unset=", leading=True
+        [word if word != "-" else "-i" for word in words], "iu:", "ignore-environment unset=", leading=True
     )
     found = {} if "i" in options or "ignore-environment" in options else shell.environment_variables()
     for name in options.all("u", "unset"):
@@ -79,12 +83,15 @@ def getconf(_: Shell, words: Sequence[str]) -> Result:
     known = {"PAGE_SIZE": 4096, "PAGESIZE": 4096, "_PHYS_PAGES": 1007123, "_AVPHYS_PAGES": 402849, "LONG_BIT": 64}
     known |= {"_NPROCESSORS_ONLN": 2, "_NPROCESSORS_CONF": 2, "CLK_TCK": 100}
     name = " ".join(words)
-    return Result(f"{known[name]}\n") if name in known else Result("", f"getconf: Unrecognized variable `{name}'\n", 2)
+    if name not in known:
+        raise NotSimulatedError(f"the value of {name}")
+    return Result(f"{known[name]}\n")
 
 
 def printenv(shell: Shell, words: Sequence[str]) -> Result:
     """The environment, or the values of the variables that are named."""
     known = shell.environment_variables()
+    words = flags_of(words)[1]
     if not words:
         return Result("".join(f"{name}={value}\n" for name, value in known.items()))
     found = [known[word] for word in words if word in known]
@@ -135,19 +142,26 @@ def su(name: str, shell: Shell, words: Sequence[str]) -> Program:
     """`su USER -c SCRIPT`, `gosu USER CMD`: requires root. The command still runs with root's permissions."""
     if shell.environment.user_id:
         raise ToolError("Authentication failure" if name == "su" else "operation not permitted")
-    script = words[words.index("-c") :][:2] if "-c" in words else ()
-    return (yield from shell.run_program(["sh", *script] if name == "su" else words[1:] or ["false"]))
+    options = options_of(
+        [word for word in words if word != "-"] if name == "su" else words, "c:lmps:", leading=name != "su"
+    )
+    user, *command = options.words or ["root"]
+    if user.partition(":")[0] not in ("root", "0"):
+        shell.notice(f"{name}: changing the user", "the command runs as root")
+    if name == "su":
+        command = ["sh", "-c", options.get("c")] if "c" in options else ["sh"]
+    return (yield from shell.run_program(command or ["false"]))
 
 
 def time(shell: Shell, words: Sequence[str]) -> Program:
     """Runs a command and prints how long it took."""
     began = shell.unix_ns()
-    code = yield from shell.run_words([word for word in words if word != "-p"] or ["true"])
+    code = yield from shell.run_words(options_of(words, "p", leading=True).words or ["true"])
     seconds = (shell.unix_ns() - began) / 1e9
     minutes, rest = divmod(seconds, 60)
     form = (
         "\nreal\t{0}m{1:.3f}s\nuser\t0m0.001s\nsys\t0m0.001s\n"
-        if shell.name.endswith("bash")
+        if shell.is_bash
         else ("real\t{0}m {1:.2f}s\nuser\t0m 0.00s\nsys\t0m 0.00s\n")
     )
     yield Write(ERR, form.format(int(minutes), rest).encode())
@@ -156,7 +170,7 @@ def time(shell: Shell, words: Sequence[str]) -> Program:
 
 def watch(shell: Shell, words: Sequence[str]) -> Program:
     """Runs a command repeatedly: `watch -n 1 CMD`."""
-    options = options_of(words, "n:dtgx", "interval= differences no-title", leading=True)
+    options = options_of(words, "n:dtx", "interval= differences no-title", leading=True)
     seconds = seconds_of(options.get("n", options.get("interval", "2"))) or 2.0
     command = " ".join(options.words)
     while True:
@@ -168,6 +182,7 @@ def watch(shell: Shell, words: Sequence[str]) -> Program:
 
 def chroot(shell: Shell, words: Sequence[str]) -> Program:
     """`chroot DIRECTORY [PROGRAM…]`, as used with /host in `kubectl debug node/NODE`. Runs a shell by default."""
+    words = options_of(words, "", leading=True).words
     if not words:
         raise ToolError("Usage: chroot NEWROOT [PROG ARGS]")
     root = shell.path(words[0]).rstrip("/")
@@ -210,6 +225,8 @@ def sleep(_shell: Shell, words: Sequence[str]) -> Program:
 
 def stress(shell: Shell, words: Sequence[str]) -> Program:
     """Keeps cores busy and holds memory: `stress --cpu 2 --vm 1 --vm-bytes 200M --timeout 60`."""
+    given = stress_options(tuple(words))
+    ignore_options(shell, "stress", given, *(name for name in given if name not in STRESS_OPTIONS))
     asked = with_stress("stress", ("stress", *words), Behaviour())
     yield Write(OUT, f"stress: info: [{shell.pid}] dispatching hogs\n".encode())
     seconds = 0
@@ -224,6 +241,7 @@ def stress(shell: Shell, words: Sequence[str]) -> Program:
 
 def envsubst(shell: Shell, words: Sequence[str]) -> Program:
     """Substitutes variables in standard input: all of them, or those named in the argument."""
+    words = flags_of(words)[1]
     source = Input(shell, "envsubst", ())
     known = shell.environment_variables()
     named = {braced or bare for braced, bare in VARIABLE.findall(words[0])} if words else None
@@ -245,7 +263,7 @@ def envsubst(shell: Shell, words: Sequence[str]) -> Program:
 def hostname(shell: Shell, words: Sequence[str]) -> Result:
     """Prints the Pod's hostname; with -f its fully qualified name under its Service, with -i its IP address."""
     environment = shell.environment
-    letters = flags_of(words)[0]
+    letters = without_arguments(words, "Idfis", fqdn="f", ip_address="i", short="s")
     if "i" in letters.lower():
         return Result(f"{environment.pod_ip}\n")
     if "d" in letters:
@@ -256,11 +274,11 @@ def hostname(shell: Shell, words: Sequence[str]) -> Result:
 
 def id_(shell: Shell, words: Sequence[str]) -> Result:
     """Prints the current user and groups."""
-    letters, others = flags_of(words)
+    letters, others = flags_of(words, "Ggnru")
     user = shell.environment.user_id
     group = shell.environment.group_id
     if others and others[0] != name_of(shell, user):
-        raise ToolError(f"unknown user {others[0]}")
+        raise NotSimulatedError("showing another user")
     groups = sorted({group, *shell.environment.groups})
     if letters:
         numbers = groups if "G" in letters else [group if "g" in letters else user]
@@ -274,8 +292,9 @@ def id_(shell: Shell, words: Sequence[str]) -> Result:
     return Result(f"uid={shown[0]} gid={shown[1]} groups={','.join(shown[2:])}\n")
 
 
-def whoami(shell: Shell, _: Sequence[str]) -> Result:
+def whoami(shell: Shell, words: Sequence[str]) -> Result:
     """The user's name."""
+    without_arguments(words)
     name = name_of(shell, shell.environment.user_id, otherwise="?")
     if name == "?":
         raise ToolError(f"unknown uid {shell.environment.user_id}")
@@ -292,8 +311,8 @@ def uname(shell: Shell, words: Sequence[str]) -> Result:
         "m": "x86_64",
         "o": "GNU/Linux",
     }
-    letters = flags_of([word for word in words if not word.startswith("--")])[0] or "s"
-    if "a" in letters or "--all" in words:
+    letters = without_arguments(words, "amnorsv", all="a") or "s"
+    if "a" in letters:
         return Result(f"Linux {parts['n']} {parts['r']} #1 SMP x86_64 GNU/Linux\n")
     return Result(" ".join(parts[letter] for letter in parts if letter in letters) + "\n")
 
@@ -317,7 +336,9 @@ def processes_of(shell: Shell, own: str) -> list[ProcessInfo]:
 
 def ps(shell: Shell, words: Sequence[str]) -> Result:
     """Lists the visible processes, including process 1 and those of this session."""
-    letters = "".join(words).replace("-", "")
+    letters = without_arguments(
+        [word if "-" in word or not word.isalpha() else f"-{word}" for word in words], "Aaefuwx"
+    )
     rows = processes_of(shell, " ".join(["ps", *words]))
     if not is_gnu(shell):
         return Result(
@@ -348,7 +369,9 @@ def ps(shell: Shell, words: Sequence[str]) -> Result:
 
 def top(shell: Shell, words: Sequence[str]) -> Program:
     """Lists the running processes, repeatedly unless -n or -b is given."""
-    rounds = number_of(options_of(words, "bn:d:p:H").get("n"), "0")
+    options = options_of(words, "bn:d:")
+    rounds = number_of(options.get("n"), "0")
+    shell.notice("top: the use of CPU and memory", "the numbers are placeholders, and `kubectl top` has the real ones")
     number = 0
     while True:
         rows = "".join(
@@ -364,18 +387,21 @@ def top(shell: Shell, words: Sequence[str]) -> Program:
         number += 1
         if number == (rounds or (0 if shell.is_terminal else 1)):
             return 0
-        yield Sleep(3.0)
+        yield Sleep(seconds_of(options.get("d")) or 3.0)
 
 
 def by_name(name: str, shell: Shell, words: Sequence[str]) -> Program:
     """`pkill NAME`, `killall NAME`, `pgrep NAME`, `pidof NAME`."""
-    names = [word for word in words if not word.startswith("-")]
+    signals = [word for word in words[:1] if "kill" in name and re.fullmatch(r"-(\d+|[A-Z]{3,}\d?)", word)]
+    letters, names = flags_of(words[len(signals) :], "f", full="f")
     if not names:
         raise ToolError("missing operand")
+    if re.search(r"[][^$*+?|\\]", names[-1]):
+        raise NotSimulatedError("a regular expression")
     found = [
         str(pid)
         for pid, user, text in processes_of(shell, "")
-        if names[-1] in (text if "-f" in words else text.split(" ")[0])
+        if names[-1] in (text if letters else text.split(" ")[0])
     ]
     if name in ("pgrep", "pidof"):
         yield Write(
@@ -387,9 +413,7 @@ def by_name(name: str, shell: Shell, words: Sequence[str]) -> Program:
         if name == "killall":
             yield Write(ERR, f"killall: {names[0]}: no process killed\n".encode())
         return 1
-    return (
-        yield from kill(shell, [*(word for word in words[:1] if re.fullmatch(r"-\w+", word) and word != "-f"), *found])
-    )
+    return (yield from kill(shell, [*signals, *found]))
 
 
 # -- the node -------------------------------------------------------------------------------------------
@@ -397,7 +421,7 @@ def by_name(name: str, shell: Shell, words: Sequence[str]) -> Program:
 
 def df(shell: Shell, words: Sequence[str]) -> Result:
     """Prints the disk usage of the node and of the mounted file systems."""
-    letters, paths = flags_of(words)
+    letters, paths = flags_of(words, "Phk", human_readable="h")
     rows = [("overlay", DISK_KIB, DISK_USED_KIB, "/"), ("tmpfs", 65536, 0, "/dev"), ("shm", 65536, 0, "/dev/shm")]
     for place in shell.environment.mounts:
         kind = shell.files.file_system(place)
@@ -423,8 +447,8 @@ def df(shell: Shell, words: Sequence[str]) -> Result:
 
 def free(_shell: Shell, words: Sequence[str]) -> Result:
     """The node's memory."""
-    letters = flags_of(words)[0]
-    unit = 1024 if "m" in letters else 1024 * 1024 if "g" in letters else 1
+    letters = without_arguments(words, "ghkm", human="h")
+    unit = {"m": 1 << 10, "g": 1 << 20}.get(letters[-1:], 1)
     total = MEMORY_KIB
     used = MEMORY_KIB // 5
     cached = MEMORY_KIB // 2
@@ -434,8 +458,10 @@ def free(_shell: Shell, words: Sequence[str]) -> Result:
     return Result(f"      {head}\nMem:  {''.join(f'{cell:>12}' for cell in cells)}\nSwap: {0:>12}{0:>12}{0:>12}\n")
 
 
-def uptime(shell: Shell, _: Sequence[str]) -> Result:
+def uptime(shell: Shell, words: Sequence[str]) -> Result:
     """Prints a fixed uptime for the node."""
+    without_arguments(words)
+    shell.notice("uptime: the node's uptime and load", "the numbers are placeholders")
     return Result(f" {now(shell):%H:%M:%S} up 1 day,  0 users,  load average: 0.10, 0.08, 0.05\n")
 
 
@@ -444,52 +470,55 @@ def mount(shell: Shell, words: Sequence[str]) -> Result:
     options = options_of(words, "t:o:r", leading=False)
     if options.words and not shell.environment.is_privileged:
         raise ToolError("permission denied (are you root?)")
+    if options.words:
+        raise NotSimulatedError("mounting a file system")
     shown = [each for each in mount_table(shell.environment) if "t" not in options or each[2] == options.get("t")]
     return Result("".join(f"{source} on {place} type {kind} ({how},relatime)\n" for source, place, kind, how in shown))
 
 
 def dmesg(shell: Shell, _: Sequence[str]) -> Result:
-    """The kernel's messages, which only a privileged container may read."""
+    """Only a privileged container may read the kernel's messages."""
     if not shell.environment.is_privileged:
         raise ToolError(
             "klogctl: Operation not permitted"
             if not is_gnu(shell)
             else "read kernel buffer failed: Operation not permitted"
         )
-    return Result("[    0.000000] Linux version 6.8.0-kubesim\n[    1.204113] cgroup: Using the unified hierarchy\n")
+    raise NotSimulatedError("the kernel's log")
 
 
 def sysctl(shell: Shell, words: Sequence[str]) -> Program:
     """`sysctl NAME`, `sysctl -n NAME`, `sysctl -w NAME=VALUE`: only a privileged container may change a setting."""
     out = ""
     err = ""
-    for name in (word for word in words if not word.startswith("-")):
+    letters, names = flags_of(words, "enqw", write="w")
+    for name in names:
         yield from shell.visit_file()
         check_size(len(out))
         key, is_change, wanted = name.partition("=")
         path = SETTINGS + key.replace(".", "/")
         data = shell.files.read(path)
         if data is None:
-            err += f"sysctl: error: '{key}' is an unknown key\n"
-            continue
+            raise NotSimulatedError(f"the key {key}")
         problem = shell.files.write(path, data := f"{wanted}\n".encode()) if is_change else ""
         if problem:
             err += f"sysctl: error setting key '{key}': {problem}\n"
         else:
             value = data.decode().strip()
-            out += f"{value}\n" if "-n" in words else f"{key.replace('/', '.')} = {value}\n"
+            out += f"{value}\n" if "n" in letters else f"{key.replace('/', '.')} = {value}\n"
     return (yield from print_result(Result(out, err, int(bool(err)))))
 
 
 def which(shell: Shell, words: Sequence[str]) -> Program:
     """Prints the paths of programs."""
-    names = [word for word in words if not word.startswith("-")]
+    names = flags_of(words, "a")[1]
     found = yield from shell.work.map(partial(shell.programs.where, shell), names, shell.files.access_steps())
     return (yield from print_result(Result("".join(f"{path}\n" for path in found if path), code=int(not all(found)))))
 
 
-def constant_output(text: str, _shell: Shell, _words: Sequence[str]) -> Result:
-    """Creates a program that always prints the same text."""
+def constant_output(text: str, _shell: Shell, words: Sequence[str]) -> Result:
+    """A program without arguments that always prints the same text."""
+    without_arguments(words)
     return Result(text)
 
 
@@ -498,7 +527,7 @@ SYSTEM_TOOLS = all_plain({
     "clear": partial(constant_output, "\033[H\033[J"), "df": df, "dmesg": dmesg,
     "free": free, "getconf": getconf, "hostname": hostname, "id": id_, "mount": mount,
     "nproc": partial(constant_output, "2\n"), "printenv": printenv, "ps": ps,
-    "stty": partial(constant_output, ""), "sync": partial(constant_output, ""), "uname": uname, "uptime": uptime,
+    "sync": partial(constant_output, ""), "uname": uname, "uptime": uptime,
     "whoami": whoami,
 })  # fmt: skip
 SYSTEM_TOOLS |= {

@@ -15,6 +15,7 @@ from sys import maxsize
 
 from kubesim.containers.environment import LargeFile
 from kubesim.containers.program import KEPT_BYTES, OUT, Program, Sleep, Write
+from kubesim.containers.shell.errors import NotSimulatedError
 from kubesim.containers.shell.files import NOT_KEPT, is_truncated
 from kubesim.containers.shell.tools import (
     LINE_BLOCK_BYTES,
@@ -45,7 +46,7 @@ SET_LENGTH_MAX = 1024  # The limit for an argument of `tr` and for the list of `
 
 def cat(shell: Shell, words: Sequence[str]) -> Program:
     """Prints files. Standard input is streamed as it arrives."""
-    options = options_of(words, "nbvetAsETu", "number show-all")
+    options = options_of(words, "nbvetAETu", "number show-all")
     source = Input(shell, "cat", options.words)
     number = 0
     shows = {"v", "e", "t", "A", "E", "T", "show-all"} & {name for name, _ in options.pairs}
@@ -77,7 +78,7 @@ def _counted(name: str, words: Sequence[str]) -> tuple[str, str, Options]:
     ]
     if name == "tail":
         spelt = [re.sub(r"^\+(\d+)$", r"-n+\1", word) if not place else word for place, word in enumerate(spelt)]
-    options = options_of(spelt, "n:c:qvfFs:", "lines= bytes= follow quiet verbose retry pid=")
+    options = options_of(spelt, "n:c:qvfFs:", "lines= bytes= follow quiet verbose retry")
     size = next((pair for pair in reversed(options.pairs) if pair[0] in ("n", "c", "lines", "bytes")), ("n", "10"))
     return "c" if size[0] in ("c", "bytes") else "n", size[1], options
 
@@ -268,7 +269,7 @@ CLASSES = {
 
 def tr(shell: Shell, words: Sequence[str]) -> Program:
     """`tr a-z A-Z`, `tr -d '\\n'`, `tr -s ' '`, `tr -dc 'a-z0-9'`."""
-    options = options_of(words, "cCdst", "delete squeeze-repeats complement")
+    options = options_of(words, "cCds", "delete squeeze-repeats complement")
     deletes = "d" in options or "delete" in options
     squeezes = "s" in options or "squeeze-repeats" in options
     if not options.words:
@@ -310,6 +311,7 @@ def _signs(text: str) -> str:
     text = text.encode().decode("latin-1")
     for name, members in CLASSES.items():
         text = text.replace(f"[:{name}:]", members)
+    text = re.sub(r"\\([0-3][0-7]{2})", lambda match: chr(int(match[1], 8)), text)
     text = re.sub(
         r"\\(n|t|r|0|\\)", lambda match: {"n": "\n", "t": "\t", "r": "\r", "0": "\0"}.get(match[1], "\\"), text
     )
@@ -323,12 +325,11 @@ def _signs(text: str) -> str:
 
 def wc(shell: Shell, words: Sequence[str]) -> Program:
     """Counts lines, words and bytes."""
-    options = options_of(words, "lwcmL", "lines words bytes chars")
-    letters = [letter for letter in "lwcmL" if letter in options] or ["l", "w", "c"]
-    letters += [name[0] for name, _ in options.pairs if len(name) > 1]
+    given, paths = flags_of(words, "lwcmL", bytes="c", chars="m", lines="l", words="w")
+    letters = [letter for letter in "lwcmL" if letter in given] or ["l", "w", "c"]
     rows = []
     code = 0
-    for path in options.words or [""]:
+    for path in paths or [""]:
         source = Input(shell, "wc", [path] if path else [])
         file = shell.files.status(shell.path(path)) if path else None
         if letters == ["c"] and isinstance(file, LargeFile):
@@ -338,9 +339,9 @@ def wc(shell: Shell, words: Sequence[str]) -> Program:
         if not source.code:
             rows.append((numbers, path))
         code = code or source.code
-    if len(options.words) > 1:
+    if len(paths) > 1:
         rows.append(({letter: sum(row[0][letter] for row in rows) for letter in "lwcmL"}, "total"))
-    wide = len(options.words) > 1 or len(letters) > 1
+    wide = len(paths) > 1 or len(letters) > 1
     for numbers, path in rows:
         cells = [str(numbers[letter]) for letter in letters]
         shown = " ".join(f"{cell:>9}" for cell in cells) if wide else cells[0]
@@ -371,14 +372,15 @@ def _count(shell: Shell, source: Input, letters: Sequence[str]) -> Working[dict[
 
 def uniq(shell: Shell, words: Sequence[str]) -> Program:
     """Drops adjacent duplicate lines; -c counts them, -d prints only repeated lines, -u only unique ones."""
-    options = options_of(words, "cduif:", "count repeated unique")
-    letters = {name[0] for name, _ in options.pairs}
-    source = Input(shell, "uniq", options.words[:1])
+    letters, paths = flags_of(words, "cdui", count="c", repeated="d", unique="u")
+    if len(paths) > 1:
+        raise NotSimulatedError("an output file", "Use > instead.")
+    source = Input(shell, "uniq", paths)
     previous = b""
     count = 0
 
     def shown() -> bytes:
-        if not count or (letters & {"d", "r"} and count == 1) or ("u" in letters and count > 1):
+        if not count or ("d" in letters and count == 1) or ("u" in letters and count > 1):
             return b""
         return b"%7d %s\n" % (count, previous) if "c" in letters else previous + b"\n"
 
@@ -398,7 +400,7 @@ def uniq(shell: Shell, words: Sequence[str]) -> Program:
 
 def tee(shell: Shell, words: Sequence[str]) -> Program:
     """Copies standard input to files and to standard output."""
-    letters, paths = flags_of(words)
+    letters, paths = flags_of(words, "ai", append="a")
     code = 0
     for path in list(paths):
         yield from shell.visit_file()

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 
-from kubesim.containers.shell.errors import ScriptError
+from kubesim.containers.shell.errors import ScriptError, UnsupportedSyntaxError
 
 OPERATORS = ("&&", "||", "|&", ";;", ">>", ";", "&", "|", "(", ")", "<", ">", "\n")
 REDIRECTION = re.compile(r"(\d?)(?:([<>]&)(\d|-)|(&?>>|&>|<<<|<<-?|<|>\|?))")
@@ -13,7 +13,10 @@ BLANKS = " \t\r"
 ORDINARY = re.compile(r"""[^ \t\r\n;&|<>()\\'"$`]+""")  # Runs of ordinary characters: in a word,
 QUOTED = re.compile(r'[^\\"$]+')  # between double quotes,
 BRACKETED = re.compile(r"""[^\\'"(){}]+""")  # and between brackets.
+IN_DOCUMENT = re.compile(r'\\.|"|\$[({]')
 SPACES = re.compile(f"[{BLANKS}]+")
+# Fall-through in `case`, a descriptor for reading and writing, and one that is named by a variable.
+OTHER_OPERATOR = re.compile(r";;?&(?![>&])|\d?<>|\{\w+\}[<>]")
 # Parsing is not preempted, so its input is limited.
 SCRIPT_LENGTH_MAX = 1 << 20
 TOKENS_MAX = 20_000
@@ -47,6 +50,8 @@ def tokens_of(script: str, *, is_partial: bool = False) -> list[str]:
         elif sign == "\n" and awaited:
             tokens.append("\n")
             place = _read_documents(script, place + 1, awaited, tokens, is_partial=is_partial)
+        elif match := OTHER_OPERATOR.match(script, place):
+            raise UnsupportedSyntaxError(f"the operator {match[0]}")
         elif script.startswith(("<(", ">("), place) and _starts_word(script, place):
             end = bracket_end(script, place + 1)
             tokens.append(script[place:end])
@@ -93,9 +98,23 @@ def _read_documents(script: str, place: int, awaited: list[_Here], tokens: list[
                 raise ScriptError("unterminated here-document")
         text = "".join(lines)
         quoted = "'" + text.replace("'", "'\\''") + "'"
-        tokens[here.place] = quoted if here.is_quoted else '"' + text.replace('"', '\\"') + '"'
+        tokens[here.place] = quoted if here.is_quoted else _double_quoted(text)
     awaited.clear()
     return place
+
+
+def _double_quoted(text: str) -> str:
+    """A here-document as a word. Its double quotes are ordinary characters, except in `$(…)` and `${…}`."""
+    parts = ['"']
+    place = 0
+    while match := IN_DOCUMENT.search(text, place):
+        end = bracket_end(text, match.start() + 1) if match[0].startswith("$") else match.end()
+        special = text[match.start() : end]
+        parts += [text[place : match.start()], {'"': '\\"', '\\"': '\\\\\\"'}.get(special, special)]
+        place = end
+        if len(parts) > 2 * TOKENS_MAX:
+            raise ScriptError(f"the script is too long: the limits are {TOKENS_MAX} words and 1 MiB")
+    return "".join((*parts, text[place:], '"'))
 
 
 def _read_condition(script: str, place: int, tokens: list[str]) -> int:
@@ -106,7 +125,7 @@ def _read_condition(script: str, place: int, tokens: list[str]) -> int:
             continue
         is_pattern = tokens[-1] == "=~"
         sign = "" if is_pattern else next((each for each in CONDITION_SIGNS if script.startswith(each, place)), "")
-        end = place + len(sign) if sign else _pattern_end(script, place) if is_pattern else word_end(script, place)
+        end = place + len(sign) if sign else (_pattern_end if is_pattern else word_end)(script, place)
         tokens.append(script[place:end])
         place = max(end, place + 1)
         if tokens[-1] == "]]":
@@ -115,8 +134,12 @@ def _read_condition(script: str, place: int, tokens: list[str]) -> int:
 
 
 def _pattern_end(script: str, place: int) -> int:
-    while place < len(script) and script[place] not in " \t\n":
-        place = _after(script, script[place], place + 1) if script[place] in "'\"" else place + 1
+    """Where the regular expression after `=~` ends. It may contain spaces in quotes, in parentheses or escaped."""
+    depth = 0
+    while place < len(script) and (depth > 0 or script[place] not in " \t\n"):
+        sign = script[place]
+        depth += (sign == "(") - (sign == ")")
+        place = _after(script, sign, place + 1) if sign in "'\"" else place + 1 + (sign == "\\")
     return place
 
 
@@ -126,8 +149,11 @@ def _starts_word(script: str, place: int) -> bool:
 
 def word_end(script: str, place: int) -> int:
     """Where the word that begins at `place` ends."""
+    start = place
     while place < len(script):
         sign = script[place]
+        if sign == "(" and place > start and script[place - 1] in "?*+@!" and script[start:place] != "!":
+            raise UnsupportedSyntaxError(f"the extended pattern {script[place - 1]}(…)")
         if sign in " \t\r\n;&|<>()":
             return place
         if sign == "\\":

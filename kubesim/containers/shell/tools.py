@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import re
 from collections import deque
-from collections.abc import Callable, Generator, Iterable, Mapping, Sequence
+from collections.abc import Callable, Container, Generator, Iterable, Mapping, Sequence
 from datetime import datetime
 from functools import wraps
 from getopt import GetoptError, getopt, gnu_getopt
@@ -17,7 +17,7 @@ from typing import NamedTuple, NoReturn
 from kubesim.containers.commands import parse_interval
 from kubesim.containers.environment import LargeFile, size_of
 from kubesim.containers.program import ERR, FOR_EVER, KEPT_BYTES, OUT, Effect, Program, Read, ResourceUse, Sleep, Write
-from kubesim.containers.shell.errors import ToolError
+from kubesim.containers.shell.errors import NotSimulatedError, ToolError
 from kubesim.containers.shell.files import NO_SUCH, NOT_KEPT, is_truncated
 from kubesim.containers.shell.processes import OutputFile
 from kubesim.containers.shell.shell import Shell, Tool
@@ -93,7 +93,7 @@ class Options:
         self.words = words
         self._last = dict(self.pairs)
 
-    def __contains__(self, name: str) -> bool:
+    def __contains__(self, name: object) -> bool:
         return name in self._last
 
     def get(self, name: str, otherwise: str = "") -> str:
@@ -106,7 +106,7 @@ class Options:
 
 
 def options_of(words: Sequence[str], letters: str, names: str = "", *, leading: bool = False) -> Options:
-    """Parses options like getopt (`letters` "ab:", `names` "quiet count="); raises ToolError on an unknown one.
+    """Parses options like getopt (`letters` "ab:", `names` "quiet count="); any other one is not simulated.
 
     With `leading`, options end at the first positional argument, since the rest is another command.
     """
@@ -115,10 +115,9 @@ def options_of(words: Sequence[str], letters: str, names: str = "", *, leading: 
     try:
         pairs, rest = (getopt if leading else gnu_getopt)(list(words), letters, names.split())
     except GetoptError as error:
-        what = "requires an argument --" if "requires argument" in str(error) else "invalid option --"
-        if len(error.opt) > 1:
-            raise ToolError(f"unrecognized option '--{error.opt}'") from None
-        raise ToolError(f"{'option ' * ('requires' in what)}{what} '{error.opt}'") from None
+        if "requires argument" in error.msg:
+            raise ToolError(f"option requires an argument -- '{error.opt}'") from None
+        raise NotSimulatedError(f"the option {error.msg.split()[1]}") from None
     return Options(((name.lstrip("-"), value) for name, value in pairs), rest)
 
 
@@ -136,10 +135,29 @@ def seconds_of(text: str) -> float | None:
     return None if seconds is None else min(seconds, SECONDS_MAX)
 
 
-def flags_of(words: Sequence[str]) -> tuple[str, list[str]]:
-    """The letters of all options, and the positional arguments."""
-    letters = "".join(dict.fromkeys("".join(word[1:] for word in words if word.startswith("-") and len(word) > 1)))
-    return letters, [word for word in words if not (word.startswith("-") and len(word) > 1)]
+def flags_of(words: Sequence[str], letters: str = "", /, **names: str) -> tuple[str, list[str]]:
+    """Parses options without values; returns their letters and the positional arguments.
+
+    `names` maps long options to letters: `almost_all="A"`.
+    """
+    long = {name.replace("_", "-"): letter for name, letter in names.items()}
+    options = options_of(words, letters, " ".join(long))
+    return "".join(long.get(name, name) for name, _ in options.pairs), options.words
+
+
+def ignore_options(shell: Shell, program: str, given: Container[str], *names: str) -> None:
+    """Reports those of the options `names` that were given. The program runs without them."""
+    for name in names:
+        if name in given:
+            shell.notice(f"{program}: the option {'-' * min(2, len(name))}{name}", "it is ignored")
+
+
+def without_arguments(words: Sequence[str], letters: str = "", **names: str) -> str:
+    """Like `flags_of`, for a program whose positional arguments are not simulated."""
+    given, rest = flags_of(words, letters, **names)
+    if rest:
+        raise NotSimulatedError(f"the argument {rest[0]}")
+    return given
 
 
 def is_gnu(shell: Shell) -> bool:

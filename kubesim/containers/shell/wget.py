@@ -12,12 +12,14 @@ from dataclasses import dataclass, field
 from kubesim.api.certificates import curl_name_problem, openssl_problem
 from kubesim.api.traffic import ANSWERED, CONNECTED, LOST, NO_TLS, UNTRUSTED, HttpCall, Reply
 from kubesim.containers.program import ERR, OUT, Program, Write
+from kubesim.containers.shell.errors import NotSimulatedError
 from kubesim.containers.shell.net_tools import REASONS, Url, dial, location_of, look_up, parse_url, seconds_of
 from kubesim.containers.shell.network_tools import TROUBLE
 from kubesim.containers.shell.shell import Shell
 from kubesim.sim.clock import date_of
 
 REDIRECTS_MAX = 5
+LONG_VALUES = ("body-data", "header", "output-document", "post-data", "timeout", "tries", "user-agent")
 RESET_WORDS = "wget: error getting response: Connection reset by peer\n"
 BAD_RECORD = (  # wget prints the bytes that it received instead of the server's handshake.
     f"wget: got bad TLS record (len:24) while expecting handshake record\n {b'HTTP/1.1 400 Bad Request'.hex(' ')}\n"
@@ -50,6 +52,8 @@ def wget(shell: Shell, words: Sequence[str]) -> Program:
         return 1
     for text in options.urls:
         url = parse_url(text)
+        if url is not None and (url.scheme == "ftp" or "@" in url.host):
+            raise NotSimulatedError("FTP" if url.scheme == "ftp" else "a user in the URL")
         if url is None or url.scheme not in ("http", "https"):
             yield Write(ERR, f"wget: not an http or ftp url: {text}\n".encode())
             return 1
@@ -67,8 +71,10 @@ def parse_options(words: Sequence[str]) -> WgetOptions:
         word = queue.pop(0)
         if word.startswith("--"):
             name, equals, value = word[2:].partition("=")
-            if name in ("spider", "quiet", "server-response", "no-check-certificate"):
+            if name in ("spider", "quiet", "server-response", "no-check-certificate", "no-verbose"):
                 _flag(options, {"quiet": "q", "server-response": "S"}.get(name, name))
+            elif name not in LONG_VALUES:
+                raise NotSimulatedError(f"the option --{name}")
             elif equals or queue:
                 _value(options, name, value if equals else queue.pop(0))
         elif word.startswith("-") and len(word) > 1:
@@ -80,7 +86,7 @@ def parse_options(words: Sequence[str]) -> WgetOptions:
 
 def _letters(options: WgetOptions, letters: str, queue: list[str]) -> None:
     for place, letter in enumerate(letters):
-        if letter not in "OTtPUoY":
+        if letter not in "OTtUYn":
             _flag(options, letter)
             continue
         rest = letters[place + 1 :]
@@ -100,8 +106,8 @@ def _flag(options: WgetOptions, name: str) -> None:
         options.spider = True
     elif name == "no-check-certificate":
         options.trusts_all = True
-    elif name != "c":
-        options.problem = f"wget: unrecognized option: {name}\n"
+    elif name not in ("c", "no-verbose"):
+        raise NotSimulatedError(f"the option -{name}")
 
 
 def _value(options: WgetOptions, name: str, value: str) -> None:

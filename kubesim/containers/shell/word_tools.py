@@ -15,7 +15,7 @@ from io import StringIO
 from kubesim.api.regexp import PatternError
 from kubesim.containers.program import ERR, OUT, Program, Write
 from kubesim.containers.shell.arithmetic import arithmetic
-from kubesim.containers.shell.errors import ScriptError
+from kubesim.containers.shell.errors import NotSimulatedError, ScriptError
 from kubesim.containers.shell.tools import (
     Result,
     Shell,
@@ -92,10 +92,14 @@ def printf(shell: Shell, words: Sequence[str]) -> Program:
     rest = deque(words[1:] if words[:1] == ["--"] else words)
     if not rest:
         raise ToolError("usage: printf FORMAT [ARG]...")
+    if words[0] == "-v":
+        raise NotSimulatedError("the option -v", "Use NAME=$(printf …).")
     template = yield from expand_escapes(shell, rest.popleft())
     if template.count("%") > CONVERSIONS_MAX:
         raise ToolError(f"the format has more than {CONVERSIONS_MAX} conversions")
     parts = CONVERSION.split(template)  # Alternating literal text and conversions.
+    if any("%" in text for text in parts[::2]):
+        raise NotSimulatedError(f"the format {template!r}")
     out = ""
     code = 0
     while True:
@@ -168,8 +172,10 @@ def _evaluated(words: Sequence[str]) -> Result:
     if len(words) == 3 and words[1] in ("=", "!="):
         holds_so = (words[0] == words[2]) is (words[1] == "=")
         return Result(f"{int(holds_so)}\n", code=int(not holds_so))
-    if not words or any(re.search(r"[^\d+*/%<>=!()&| -]", word) for word in words):
+    if not words:
         raise ToolError("syntax error", 2)
+    if any(re.search(r"[^\d+*/%<>=!()&| -]", word) for word in words):
+        raise NotSimulatedError("this expression", "It supports integers, =, !=, :, length and substr.")
     try:
         value = arithmetic(" ".join(words), lambda _: "", lambda _name, _value: None)
     except ScriptError as error:
@@ -223,7 +229,11 @@ def _scaled(text: str, places: int) -> int:
 def date(shell: Shell, words: Sequence[str]) -> Result:
     """The virtual date; `-d @0`, `-d '2024-01-01'`, `-d '1 hour ago'`, `+FORMAT`, `-I`."""
     words = [re.sub(r"^-I(\w+)$", r"--iso-8601=\1", word) for word in words]
-    options = options_of(words, "ud:IRr:s:", "date= utc iso-8601= rfc-3339=")
+    options = options_of(words, "ud:IR", "date= utc iso-8601= rfc-3339=")
+    if options.words and not options.words[0].startswith("+"):
+        raise NotSimulatedError("setting the date")
+    if shell.variables.get("TZ", "") not in ("", "UTC", "Etc/UTC") and "u" not in options:
+        shell.notice("date: the time zone in TZ", "the time is in UTC")
     moment = now(shell)
     text = options.get("d", options.get("date"))
     if text:
@@ -260,7 +270,7 @@ def _dated(text: str, moment: datetime) -> datetime:
     try:
         found = datetime.fromisoformat(text.replace("Z", "+00:00").removesuffix(" UTC"))
     except ValueError:
-        raise ToolError(f"invalid date '{text}'") from None
+        raise NotSimulatedError(f"the date '{text}'", "Use one such as 2026-01-31, @0 or '1 hour ago'.") from None
     return found if found.tzinfo else found.replace(tzinfo=UTC)
 
 

@@ -21,6 +21,7 @@ from kubesim.containers.environment import ContainerEnvironment, File
 from kubesim.containers.program import ERR, KEPT_BYTES, OUT, Program, Write
 from kubesim.containers.shell import Interpreter, processes
 from kubesim.containers.shell.files import Files, absolute_from, is_link
+from kubesim.containers.shell.interactive import read_commands
 from kubesim.containers.shell.shell import Shell
 from kubesim.containers.sockets import ProgramNetwork
 from kubesim.containers.terminal import INTERRUPT, Runner
@@ -254,7 +255,7 @@ class Keyboard:
 
 def _logged_in(shell: Shell) -> Program:
     yield from shell.script("if [ -f ~/.bashrc ]; then . ~/.bashrc; fi")
-    return (yield from shell.interactive(prompt=shell.is_terminal))
+    return (yield from read_commands(shell, prompt=shell.is_terminal))
 
 
 async def _to_its_end(runner: Runner, program: Program) -> int:

@@ -26,7 +26,7 @@ def run(script: str, environment: ContainerEnvironment | None = None, files: Fil
         ("touch a; chmod 4750 a; stat -c '%a %A' a", "4750 -rwsr-x---\n"),
         ("mkdir d; chmod g+ws,o-rx d; stat -c '%a %A %F' d", "2770 drwxrws--- directory\n"),
         ("touch a; chmod u=rw,go= a; chown 1000:2000 a; stat -c '%a %u:%g' a", "600 1000:2000\n"),
-        ("touch a; chmod x a", "chmod: invalid mode 'x'\n"),
+        ("touch a; chmod x a", "kubesim: chmod: the mode x is not simulated. Use one such as 640 or u+x,go-w.\n"),
         ("stat -c %a /tmp", "1777\n"),
         ("printf 'hi' > a; chmod 700 a; cp a b; mv b c; stat -c '%a %s' c", "700 2\n"),
         ("printf 'ab\\n' | hexdump -C",

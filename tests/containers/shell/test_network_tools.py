@@ -84,8 +84,8 @@ async def test_the_server_log_shows_the_ip_of_the_client_pod(cluster: SimCluster
         ("curl -sSf web/nothing", 22, "curl: (22) The requested URL returned error: 404\n"),
         ("curl -sS https://kubernetes", 60, "curl: (60) SSL certificate problem: unable to get local issuer"),
         ("curl -sS https://web:80", 35, "curl: (35) TLS connect error: error:0A0000C6"),
-        ("curl -sS ftp://web", 1, 'curl: (1) Protocol "ftp" not supported\n'),
-        ("curl -sS --nonsense web", 2, "curl: option --nonsense: is unknown\n"),
+
+
         ("curl", 2, "curl: (2) no URL specified\n"),
         ("wget -qO- http://nosuch", 1, "wget: bad address 'nosuch'\n"),
         ("wget -qO- http://empty", 1, "wget: can't connect to remote host (10.96.8.8): Connection refused\n"),

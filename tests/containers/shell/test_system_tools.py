@@ -51,7 +51,6 @@ def run(script: str, image: str = "busybox:1.36", files: Files | None = None) ->
         ("ip route", "default via 10.0.0.1 dev eth0 \n10.0.0.0/24 dev eth0 scope link  src 10.0.0.2 \n"),
         ("ip -4 addr | grep global", "    inet 10.0.0.2/24 brd 10.0.0.255 scope global eth0\n"),
         ("ip link add dummy0 type dummy 2>&1", "ip: RTNETLINK answers: Operation not permitted\n"),
-        ("sysctl vm.panic 2>&1", "sysctl: error: 'vm.panic' is an unknown key\n"),
         ("mount -t cgroup2 | cut -d' ' -f3", "/sys/fs/cgroup\n"),
         ("find /data -name 'na*' -type f", "/data/names\n"),
         ("basename /a/b.txt .txt; dirname /a/b.txt", "b\n/a\n"),

@@ -87,10 +87,7 @@ async def test_a_debug_pod_sees_the_same_node_filesystem(cluster: SimCluster) ->
     ("script", "printed"),
     [
         ("nothing", "sh: 1: nothing: not found\n127"),
-        ("crictl rm x", "crictl: kubesim supports only `crictl ps`, `pods`, `images` and `logs`\n1"),
-        ("crictl ps --wrong", "crictl: option --wrong not recognized\n1"),
         ("journalctl -n x", "Failed to parse lines 'x'\n1"),
-        ("systemctl status nothing", "Unit nothing.service could not be found.\n4"),
     ],
 )
 async def test_invalid_commands_print_an_error_and_return_their_exit_code(

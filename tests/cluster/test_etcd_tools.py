@@ -1,0 +1,80 @@
+"""etcdctl and etcdutl in the etcd Pod use the cluster's etcd."""
+
+from __future__ import annotations
+
+import json
+from contextlib import asynccontextmanager
+
+from kubesim.api.session import session_pair
+from kubesim.cluster import SimCluster
+from kubesim.cluster.control_plane_pods import ControlPlanePods
+from kubesim.cluster.node_shell import run_shell
+from kubesim.kubelet import default_nodes
+
+
+@asynccontextmanager
+async def cluster_with_etcd_pod(members: int = 1):
+    pods = ControlPlanePods(default_nodes(1)[0])
+    async with SimCluster((pods.node,), seed=1, behavior="plausible", etcd_members=members) as cluster:
+        pods.follow(cluster)
+        await cluster.run_for(15)
+        yield cluster
+
+
+async def in_pod(cluster: SimCluster, command: str):
+    return await cluster.client.execute("etcd-node-1", command.split(), namespace="kube-system")
+
+
+async def on_node(cluster: SimCluster, script: str) -> str:
+    theirs, ours = session_pair()
+    await run_shell(cluster, cluster.nodes[0], ["sh", "-c", script], ours, tty=False)
+    printed = b""
+    while (frame := await theirs.receive()) is not None:
+        printed += frame.data
+    return printed.decode()
+
+
+async def test_the_etcd_pod_reads_keys_and_saves_a_snapshot_on_its_node() -> None:
+    async with cluster_with_etcd_pod() as cluster:
+        await cluster.kubectl.run("create configmap a --from-literal=k=v")
+        keys = await in_pod(cluster, "etcdctl get /registry/configmaps/default/a --prefix --keys-only")
+        assert keys.stdout == "/registry/configmaps/default/a\n\n"
+        value = await in_pod(cluster, "etcdctl --cacert=ca.crt get /registry/configmaps/default/a --print-value-only")
+        assert json.loads(value.stdout)["data"] == {"k": "v"}
+        assert "they are stored as JSON" in value.stderr
+
+        saved = await in_pod(cluster, "etcdctl snapshot save /var/lib/etcd/backup.db")
+        assert (saved.stdout, saved.code) == ("Snapshot saved at /var/lib/etcd/backup.db\n", 0)
+        status = await on_node(cluster, "etcdutl snapshot status /var/lib/etcd/backup.db")
+        assert int(status.split(", ")[2]) == len(cluster.etcd.store.current_kvs())
+
+        for command in (
+            "etcdctl defrag",
+            "etcdctl get a --sort-by=KEY",
+            "etcdutl snapshot restore var/lib/etcd/backup.db",
+        ):
+            ended = await in_pod(cluster, command)
+            assert (ended.stderr[:9], ended.code) == ("kubesim: ", 2)
+
+
+async def test_etcd_is_unhealthy_without_a_quorum() -> None:
+    async with cluster_with_etcd_pod(members=3) as cluster:
+        members = await in_pod(cluster, "etcdctl member list")
+        assert [line.split(", ")[2] for line in members.stdout.splitlines()] == ["etcd-0", "etcd-1", "etcd-2"]
+        assert "127.0.0.1:2379 is healthy" in (await in_pod(cluster, "etcdctl endpoint health")).stdout
+        for name in ("etcd/etcd-1", "etcd/etcd-2"):
+            cluster.faults.crash(name)
+        await cluster.run_for(10)
+        assert "is unhealthy: failed to commit proposal" in await on_node(cluster, "etcdctl endpoint health")
+        assert "Error: context deadline exceeded" in await on_node(cluster, "etcdctl get a")
+        for name in ("etcd/etcd-1", "etcd/etcd-2"):
+            cluster.faults.restart(name)
+        await cluster.run_for(30)
+
+
+async def test_the_programs_of_a_node_report_what_they_do_not_simulate() -> None:
+    async with cluster_with_etcd_pod() as cluster:
+        programs = ("crictl", "etcdctl", "etcdutl", "journalctl", "sudo", "systemctl")
+        others = ("systemctl status containerd", "journalctl -u containerd", "crictl rm a")
+        for script in (*(f"{name} --no-such-option" for name in programs), *others):
+            assert (await on_node(cluster, script)).startswith(f"kubesim: {script.split()[0]}: ")
