@@ -9,6 +9,7 @@ import re
 from collections.abc import Callable, Generator, Sequence
 from hashlib import sha256
 
+from kubesim.api.regexp.searcher import PATTERN_LENGTH_MAX
 from kubesim.containers.environment import ContainerEnvironment
 from kubesim.containers.program import ERR, KEPT_BYTES, Effect, Write
 from kubesim.containers.shell.arithmetic import arithmetic
@@ -25,7 +26,7 @@ from kubesim.containers.shell.dialects import (
 from kubesim.containers.shell.errors import ScriptError, UnsupportedSyntaxError
 from kubesim.containers.shell.fields import BLANKS, BREAK, WORDS_MAX, Pieces, braces, fields
 from kubesim.containers.shell.files import Files, absolute_from
-from kubesim.containers.shell.patterns import PATTERN_LENGTH_MAX, glob_regex, substitute
+from kubesim.containers.shell.patterns import glob_regex, substitute
 from kubesim.containers.shell.processes import Processes, Streams
 from kubesim.containers.shell.tokens import bracket_end, tokens_of
 from kubesim.containers.shell.work import BYTES_PER_STEP, ITEM_BYTES, Work, Working
