@@ -28,13 +28,15 @@ from kubesim.addons.dns import ClusterResolver, CoreDns
 from kubesim.addons.metrics_server import MANIFESTS, NAMESPACE, SERVICE
 from kubesim.api.errors import BadRequestError, NotFoundError
 from kubesim.api.resources import NODES, PODS, resource_of
+from kubesim.api.services import SHARED_STORAGE
 from kubesim.api.session import STDOUT
 from kubesim.api.stored import Object
 from kubesim.api.wire import ClientCertificate
 from kubesim.cluster import ADMIN, CONTROL_PLANE, Component, SimCluster
 from kubesim.cluster.metrics_server import MetricsServer
-from kubesim.containers.environment import ContainerEnvironment
+from kubesim.containers.environment import ContainerEnvironment, Folder
 from kubesim.runtime import SimulatedRuntime
+from kubesim.runtime.disks import locate
 from kubesim.sim import Simulation
 
 
@@ -59,9 +61,21 @@ def _metrics_server(cluster: SimCluster) -> Component:
 
 def _host_path(cluster: SimCluster) -> Component:
     account = ClientCertificate(f"system:serviceaccount:{NAMESPACE}:{host_path.NAME}", ("system:serviceaccounts",))
-    return host_path.make_program(
-        _machine(cluster), cluster.client_for(host_path.NAME, account, is_built_in=True), cluster.trust
-    )
+    client = cluster.client_for(host_path.NAME, account, is_built_in=True)
+    directories = host_path.Directories(partial(_on_each_node, cluster))
+    return host_path.make_program(_machine(cluster), client, cluster.trust, directories)
+
+
+def _on_each_node(cluster: SimCluster, path: str) -> list[tuple[Folder, str]]:
+    return [locate(cluster.runtimes[node.name].written_files, cluster.network_disks, path) for node in cluster.nodes]
+
+
+def _share_storage(cluster: SimCluster, on: bool) -> None:
+    """Mounts a shared file system on all nodes, or discards it."""
+    if on:
+        cluster.network_disks.setdefault(host_path.FOLDER, {})
+    else:
+        cluster.network_disks.pop(host_path.FOLDER, None)
 
 
 def _network_disk(cluster: SimCluster) -> Component:
@@ -144,6 +158,12 @@ _TABLE = (
         "provisions PersistentVolumes for the StorageClass standard",
         host_path.PROVISIONER_OBJECTS,
         _host_path,
+    ),
+    Addon(
+        SHARED_STORAGE,
+        "keeps those volumes on a file system that all nodes share, so data follows its Pod",
+        host_path.SHARED_OBJECTS,
+        switch=_share_storage,
     ),
     Addon("dns", "CoreDNS: DNS names for Services and Pods, with search paths", DNS_MANIFESTS, _dns, _resolve_by_dns),
     Addon("ingress", "an Ingress controller (nginx) for external HTTP traffic", ingress.OBJECTS, _ingress),

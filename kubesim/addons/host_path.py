@@ -1,17 +1,25 @@
 """minikube's default storage: the StorageClass `standard`, and a provisioner of hostPath volumes.
 
-As in minikube, the directory is on the node where the Pod runs, and nothing ties the Pod to that node.
+As in minikube, nothing ties a Pod to the node that has its volume's directory. The addon shared-storage mounts one file
+system on all nodes at the parent of these directories, so that the data follows the Pod (ADR 43).
 
 Upstream: minikube's deploy/addons/{storageclass,storage-provisioner} and pkg/storage.
 """
 
 from __future__ import annotations
 
+from collections.abc import Callable, Iterable
+
 from kubesim.addons.program import Program
 from kubesim.addons.provisioner import Provisioner, VolumeType
-from kubesim.api.stored import Object
+from kubesim.api.meta import field
+from kubesim.api.services import SHARED_STORAGE
+from kubesim.api.stored import Object, Stored
 from kubesim.api.tokens import Trust
 from kubesim.client.client import Client
+from kubesim.containers.environment import Folder
+from kubesim.runtime.cri import WORLD_WRITABLE
+from kubesim.runtime.disks import make_directory, remove_directory
 from kubesim.sim import Simulation
 
 PROVISIONER = "k8s.io/minikube-hostpath"
@@ -34,6 +42,18 @@ CLASS_OBJECTS: tuple[Object, ...] = (
             "labels": LABELS,
         },
         "provisioner": PROVISIONER,
+    },
+)
+
+SHARED_OBJECTS: tuple[Object, ...] = (
+    {
+        "apiVersion": "v1",
+        "kind": "ConfigMap",
+        "metadata": {"name": SHARED_STORAGE, "namespace": NAMESPACE},
+        "data": {
+            "path": FOLDER,
+            "note": "All nodes mount one shared file system at this path. Any other hostPath is local to its node.",
+        },
     },
 )
 
@@ -76,10 +96,46 @@ PROVISIONER_OBJECTS: tuple[Object, ...] = (
 )
 
 
-def make_program(sim: Simulation, client: Client, trust: Trust) -> Program:
+class Directories:
+    """Creates and removes the directories of volumes. `locate` finds a host path on each node, the first node first."""
+
+    def __init__(self, locate: Callable[[str], list[tuple[Folder, str]]]) -> None:
+        self._locate = locate
+
+    def create(self, volume: Object, others: Iterable[Stored]) -> None:
+        """Creates an empty directory on the first node. The data of a retained volume at the same path is kept."""
+        path = volume["spec"]["hostPath"]["path"]
+        if not any(field(each, "spec.persistentVolumeReclaimPolicy") == "Retain" for each in _at(path, others)):
+            self._remove(path)
+        for folder, inside in self._locate(path)[:1]:
+            make_directory(folder, inside, WORLD_WRITABLE)
+
+    def delete(self, volume: Object, others: Iterable[Stored]) -> None:
+        """Removes the directory, unless the volume of a newer PVC with the same name uses it."""
+        path = field(volume, "spec.hostPath.path")
+        if path and not _at(path, others):
+            self._remove(path)
+
+    def _remove(self, path: str) -> None:
+        for folder, inside in self._locate(path):
+            remove_directory(folder, inside)
+
+
+def _at(path: str, volumes: Iterable[Stored]) -> list[Object]:
+    return [each.object for each in volumes if (each.object["spec"].get("hostPath") or {}).get("path") == path]
+
+
+def make_program(sim: Simulation, client: Client, trust: Trust, directories: Directories) -> Program:
     """Creates the provisioner, with its own identity."""
     identity = sim.chance.uid()
-    kind = VolumeType(PROVISIONER, SECONDS, folder_of, lambda _claim: {"hostPathProvisionerIdentity": identity})
+    kind = VolumeType(
+        PROVISIONER,
+        SECONDS,
+        folder_of,
+        lambda _claim: {"hostPathProvisionerIdentity": identity},
+        create_storage=directories.create,
+        delete_storage=directories.delete,
+    )
     source = f"{PROVISIONER}_minikube_{identity}"
     return Program(sim, client, trust, [(lambda context: Provisioner(context, kind), source)])
 

@@ -12,7 +12,7 @@ Left out: leader election, capacity tracking, cloning and snapshots, a threshold
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
 import msgspec
@@ -43,6 +43,9 @@ class VolumeType(msgspec.Struct, frozen=True):
     annotations: Callable[[Object], dict[str, str]] = lambda _claim: {}
     has_finalizer: bool = False
     replaces: Callable[[str], bool] = lambda _provisioner: False  # Whether it also does another provisioner's work.
+    # Called with a volume that is about to be created or deleted, and all other PersistentVolumes.
+    create_storage: Callable[[Object, Iterable[Stored]], None] = lambda _volume, _others: None
+    delete_storage: Callable[[Object, Iterable[Stored]], None] = lambda _volume, _others: None
 
 
 class Provisioner(Controller):
@@ -94,6 +97,7 @@ class Provisioner(Controller):
         if zone := await self._zone_for(claim.object, class_.object):
             terms = [{"matchExpressions": [{"key": ZONE, "operator": "In", "values": [zone]}]}]
             volume = with_fields(volume, {"nodeAffinity": {"required": {"nodeSelectorTerms": terms}}}, "spec")
+        self._kind.create_storage(volume, self._other_volumes(name))
         try:
             with self.decide(claim, PROVISION(provisioner=self._kind.provisioner, volume=name)):
                 await self.client.create(PERSISTENT_VOLUMES, volume)
@@ -138,6 +142,7 @@ class Provisioner(Controller):
 
     async def _delete(self, volume: Stored) -> None:
         await asyncio.sleep(self._kind.seconds)
+        self._kind.delete_storage(volume.object, self._other_volumes(volume.name))
         try:
             remaining = await self.client.delete(PERSISTENT_VOLUMES, volume.name)
             if remaining is not None and FINALIZER in (remaining.object["metadata"].get("finalizers") or ()):
@@ -146,6 +151,9 @@ class Provisioner(Controller):
                 await self.client.update(PERSISTENT_VOLUMES, changed)
         except NotFoundError:
             return
+
+    def _other_volumes(self, name: str) -> Iterator[Stored]:
+        return (each for each in self._volumes.list() if each.name != name)
 
     def _is_asked(self, claim: Stored) -> bool:
         """Whether the binder has requested a volume and, for WaitForFirstConsumer, a node has been selected."""

@@ -39,6 +39,7 @@ RESTARTED_AT = "kubectl.kubernetes.io/restartedAt"
 INGRESS_CLASS_ANNOTATION = "kubernetes.io/ingress.class"
 STORAGE_CLASS_ANNOTATION = "volume.beta.kubernetes.io/storage-class"
 NO_PROVISIONER = "kubernetes.io/no-provisioner"
+SHARED_STORAGE = "shared-storage"  # An addon, and its ConfigMap in kube-system with the path that all nodes share.
 PROVISIONED_BY = "pv.kubernetes.io/provisioned-by"
 BIND_COMPLETED = "pv.kubernetes.io/bind-completed"
 BOUND_BY_CONTROLLER = "pv.kubernetes.io/bound-by-controller"

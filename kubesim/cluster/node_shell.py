@@ -23,6 +23,7 @@ from kubesim.containers.sockets import Sockets
 from kubesim.containers.terminal import Terminal
 from kubesim.kubelet import Kubelet, NodeConfig
 from kubesim.kubelet.node_files import PROGRAM, machine_environment, written_manifests
+from kubesim.runtime.disks import shared_mounts
 from kubesim.runtime.machine_programs import NAMES, systemctl_of
 from kubesim.runtime.streaming import end, exit_status
 from kubesim.sim import Tasks
@@ -34,7 +35,7 @@ async def run_shell(cluster: SimCluster, node: NodeConfig, words: list[str], ses
     """Runs a program on the host of `node` until it exits, the host is powered off or the session ends."""
     runtime = cluster.runtimes[node.name]
     host = cluster.faults.hosts[node.name]
-    files = Files((Volume("", runtime.written_files),))
+    files = Files([Volume("", runtime.written_files), *map(Volume._make, shared_mounts(cluster.network_disks))])
     manifests = written_manifests(runtime)
 
     def look_at_manifests() -> None:

@@ -83,8 +83,8 @@ class RuntimeCallbacks(Protocol):
         """Accounts for a served request, after which the container may exit."""
         ...
 
-    def volume(self, container: Container, name: str, sub_path: str = "") -> tuple[Folder, str]:
-        """The files written to a volume, and the subpath that the container mounts."""
+    def mounts(self, container: Container) -> list[tuple[str, Folder, str]]:
+        """The container's mount points, each with its file store and the mounted path within that store."""
         ...
 
     def sizes_changed(self, container: Container) -> None:
@@ -113,12 +113,7 @@ class RunningContainer:
         self._started_unix_ns = started_unix_ns
         from kubesim.containers.shell.files import Files, Volume
 
-        mounts = container.spec.volume_mounts if container.spec is not None else ()
-        volumes = (
-            Volume(each.mount_path.rstrip("/"), *runtime.volume(container, each.name, each.sub_path))
-            for each in mounts
-            if each.mount_path != TOKEN_FOLDER
-        )
+        volumes = (Volume(*each) for each in runtime.mounts(container) if each[0] != TOKEN_FOLDER)
         self.files = Files(tuple(volumes), lambda: runtime.sizes_changed(container))
         self.target_ports: tuple[int, ...] = ()  # Its Services' target ports, if its ports are otherwise unknown.
         self.forwarded_ports: set[int] = set()  # The ports of an unknown program that `kubectl port-forward` used.

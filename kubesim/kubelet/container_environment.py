@@ -32,7 +32,7 @@ from kubesim.kubelet.service_links import service_links
 from kubesim.kubelet.volume_files import VolumeFiles, entries, is_in_memory, is_kubelet_managed
 from kubesim.kubelet.volume_sources import TOKEN_VOLUME
 from kubesim.runtime import ContainerRuntime
-from kubesim.runtime.cri import LINK, ContainerEnvironment, File, Programs
+from kubesim.runtime.cri import LINK, ContainerEnvironment, File, Place, Programs
 
 # Namespaced sysctls, with their defaults.
 SYSCTLS = {
@@ -141,12 +141,12 @@ class ContainerEnvironments:
         roots = [path for path, volume in paths.items() if (volume.get("hostPath") or {}).get("path") == "/"]
         return {f"{root}{path}": each for root in roots for path, each in self._runtime.machine_programs().items()}
 
-    async def mount_volumes(self, pod: Stored, status: Object, spec: ContainerSpec) -> dict[str, str]:
-        """Mounts the volumes of a new container. Returns the locations of the volumes that outlive the Pod."""
+    async def mount_volumes(self, pod: Stored, status: Object, spec: ContainerSpec) -> dict[str, Place]:
+        """Mounts the volumes of a new container. Returns the places of the volumes that outlive the Pod."""
         with_sub_path = {mount.name for mount in spec.volume_mounts if mount.sub_path}
         if volumes := [each for each in pod.object["spec"].get("volumes") or () if each["name"] in with_sub_path]:
             await self._volumes.keep(pod, status, filter(is_kubelet_managed, volumes), spec.name)
-        return await self._volumes.host_locations(pod)
+        return await self._volumes.places(pod)
 
     async def startup_files(self, pod: Stored, status: Object, spec: ContainerSpec) -> dict[str, File]:
         """The mounted files that affect whether a container starts: its command, and mounts that hide image files."""

@@ -81,7 +81,7 @@ class Kubelet:
         self._statuses = StatusManager(sim, client, self._tasks)
         files = MountedFiles(sim.clock)
         environments = ContainerEnvironments(client, node, VolumeFiles(client, node, files, self.runtime), self.runtime)
-        sources = VolumeSources(client, self.runtime.socket, files, checks_host_paths=not self.runtime.assumes_healthy)
+        sources = VolumeSources(client, self.runtime, files)
         self._volumes = VolumeManager(sim, sources, events, self._decisions)
         self._create_pod_managers(client, events, environments)
         self._create_node_managers(client, events, environments)

@@ -22,7 +22,6 @@ from kubesim.api.resources import (
     SERVICE_ACCOUNTS,
     Resource,
 )
-from kubesim.api.services import PROVISIONED_BY
 from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import Request
 from kubesim.client.client import Client
@@ -30,13 +29,13 @@ from kubesim.kubelet.downward_api import field_of, resource_of
 from kubesim.kubelet.mounted_files import MountedFiles, Values
 from kubesim.kubelet.node_config import NodeConfig
 from kubesim.kubelet.node_files import node_files
+from kubesim.kubelet.volume_places import place_of_host_path, place_of_nfs, place_of_persistent_volume
 from kubesim.runtime import ContainerRuntime
-from kubesim.runtime.cri import File
+from kubesim.runtime.cri import DIRECTORY_BITS, WRITE_BITS, File, Place
 
 # Volume types with content from the kubelet. They are mounted read-only.
 WRITTEN = ("configMap", "secret", "downwardAPI", "projected", "image")
 IN_MEMORY = ("secret", "downwardAPI", "projected")
-NFS_LOCATION = "nfs:{server}:{path}"  # All volumes of one export share their files.
 FILE_MODE = 0o644
 TOKEN_MODE = 0o600
 # Modes of a volume's root directory.
@@ -44,10 +43,7 @@ DISK_MODE = 0o777
 MEMORY_MODE = 0o1777
 HOST_MODE = 0o755
 TEMPORARY_MODE = 0o1777
-# The permission bits that `fsGroup` adds.
-READ_BITS = 0o440
-WRITE_BITS = 0o660
-DIRECTORY_BITS = 0o2110
+READ_BITS = 0o440  # What `fsGroup` adds to the mode of a file that the kubelet writes.
 FilesByPath = dict[str, File]
 
 
@@ -91,34 +87,31 @@ class VolumeFiles:
         start = f"{path}/"
         return {name[len(start) :]: file for name, file in files.items() if name.startswith(start) and name != start}
 
-    async def host_locations(self, pod: Stored) -> dict[str, str]:
-        """The location of each volume that outlives the Pod: a host path, or the name of a network disk."""
+    async def places(self, pod: Stored) -> dict[str, Place]:
+        """The place of each volume that outlives the Pod."""
         found = {}
-        for volume in pod.object["spec"].get("volumes") or ():
+        fs_group = (pod.object["spec"].get("securityContext") or {}).get("fsGroup")
+        volumes = pod.object["spec"].get("volumes") or ()
+        on_node = node_files(self._node, self._runtime) if any("hostPath" in each for each in volumes) else {}
+        for volume in volumes:
             claim = (volume.get("persistentVolumeClaim") or {}).get("claimName")
             if "ephemeral" in volume:
                 claim = f"{pod.name}-{volume['name']}"
             if "hostPath" in volume:
-                found[volume["name"]] = volume["hostPath"]["path"]
+                found[volume["name"]] = place_of_host_path(volume["hostPath"], on_node)
             elif "nfs" in volume:
-                found[volume["name"]] = NFS_LOCATION.format_map(volume["nfs"])
-            elif claim and (place := await self._location_of(claim, pod.namespace)):
-                found[volume["name"]] = place
+                found[volume["name"]] = place_of_nfs(volume["nfs"])
+            elif claim and (bound := await self._persistent_volume(claim, pod.namespace)):
+                found[volume["name"]] = place_of_persistent_volume(bound, fs_group)
         return found
 
-    async def _location_of(self, claim: str, namespace: str) -> str:
-        """The location of a PVC's volume. A provisioned path includes the volume's UID, so it is never reused."""
+    async def _persistent_volume(self, claim: str, namespace: str) -> Object | None:
+        """The PersistentVolume that a PVC is bound to; None if it cannot be read."""
         try:
             name = (await self._client.get(PERSISTENT_VOLUME_CLAIMS, claim, namespace)).object["spec"]["volumeName"]
-            volume = (await self._client.get(PERSISTENT_VOLUMES, name)).object
+            return (await self._client.get(PERSISTENT_VOLUMES, name)).object
         except (ApiError, TransportError, KeyError):
-            return ""
-        if "nfs" in volume["spec"]:
-            return NFS_LOCATION.format_map(volume["spec"]["nfs"])
-        path = str((volume["spec"].get("hostPath") or volume["spec"].get("local") or {}).get("path", ""))
-        if path and PROVISIONED_BY in (volume["metadata"].get("annotations") or {}):
-            return f"{path}/{volume['metadata']['uid']}"
-        return path or str(name)
+            return None
 
     async def _source(
         self, pod: Stored, status: Object, source: Object, default: int | None, sub_path_user: str

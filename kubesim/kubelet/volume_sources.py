@@ -1,6 +1,6 @@
 """Sets up one volume: checks that its ConfigMap, Secret, host path or PersistentVolumeClaim is available.
 
-All nodes have the same host paths.
+All nodes have the same host paths, apart from those that were created on a node.
 
 Upstream: pkg/volume/{configmap,secret,projected,hostpath}. Left out: failing CSI drivers, and block devices.
 """
@@ -23,6 +23,7 @@ from kubesim.api.stored import Object, Stored
 from kubesim.client.client import Client
 from kubesim.kubelet.mounted_files import MountedFiles
 from kubesim.kubelet.volume_files import entries
+from kubesim.runtime import ContainerRuntime
 
 Spec = Mapping[str, Any]
 TOKEN_VOLUME = "kube-api-access-"  # Added to Pods by the API server. Its sources are assumed to exist.
@@ -65,10 +66,9 @@ class WaitsForAttachError(Exception):
 class VolumeSources:
     """Checks the sources of the volumes of one node's Pods."""
 
-    def __init__(self, client: Client, socket: str, files: MountedFiles, *, checks_host_paths: bool = True) -> None:
-        self._checks_host_paths = checks_host_paths
+    def __init__(self, client: Client, runtime: ContainerRuntime, files: MountedFiles) -> None:
         self._client = client
-        self._socket = socket
+        self._runtime = runtime
         self._files = files
         self.attached: Sequence[str] = ()  # `status.volumesAttached` of this node.
 
@@ -128,12 +128,13 @@ class VolumeSources:
 
     def _host_path(self, source: Spec) -> None:
         needed = HOST_PATH_CHECKS.get(source.get("type") or "")
-        if needed is None or not self._checks_host_paths:
+        if needed is None or self._runtime.assumes_healthy:
             return  # The type needs no check, or the path is created.
         existing, text = needed
         path = source["path"].rstrip("/") or "/"
-        sockets = (self._socket, "/var/run/docker.sock") if source["type"] == "Socket" else ()
-        if path not in existing and path not in sockets:
+        sockets = (self._runtime.socket, "/var/run/docker.sock") if source["type"] == "Socket" else ()
+        name = {"Directory": f"{path[1:]}/", "File": path[1:]}.get(source["type"], "")
+        if path not in existing and path not in sockets and self._runtime.written_files.get(name) is None:
             raise MountError(f"hostPath type check failed: {source['path']} {text}")
 
     async def _claim(self, pod: Stored, name: str) -> str:

@@ -142,6 +142,21 @@ class Sandbox:
     has_own_account: bool = False
 
 
+WORLD_WRITABLE = File(mode=0o777)
+# The permission bits that `fsGroup` adds.
+WRITE_BITS = 0o660
+DIRECTORY_BITS = 0o2110
+
+
+@dataclass(frozen=True, slots=True)
+class Place:
+    """Where a volume that outlives its Pod is stored."""
+
+    location: str  # A host path, or the name of a network disk.
+    root: File | None = None  # Its root directory, which is created if it is missing.
+    fs_group: int | None = None  # The group that gets its files when it is mounted.
+
+
 @dataclass(slots=True)
 class RuntimePod:
     """The sandboxes and containers of one Pod, oldest first."""

@@ -22,7 +22,7 @@ from kubesim.api.views import Container as ContainerSpec
 from kubesim.api.views.core_container import EphemeralContainer
 from kubesim.containers.behaviour import Behaviour
 from kubesim.containers.entrypoint import TERMINATION_LOG, MainProcess, has_termination_message, main_process
-from kubesim.containers.environment import File, Folder, size_of
+from kubesim.containers.environment import File, size_of
 from kubesim.containers.known_images import custom_image, known_image
 from kubesim.containers.listening import listener_of
 from kubesim.containers.prediction import StartContext
@@ -48,11 +48,12 @@ from kubesim.runtime.cri import (
     CriError,
     Listener,
     Peak,
+    Place,
     RuntimePod,
     Sandbox,
     SandboxConfig,
 )
-from kubesim.runtime.disks import Disks, WrittenVolumes
+from kubesim.runtime.disks import Disks, Mount, WrittenVolumes
 from kubesim.runtime.image_service import ImageService
 from kubesim.runtime.pod_network import PodNetwork
 from kubesim.runtime.processes import (
@@ -71,6 +72,7 @@ from kubesim.sim import Simulation
 
 HealthListener = Callable[[bool], None]
 NONE: Mapping[str, str] = MappingProxyType({})
+NO_PLACES: Mapping[str, Place] = MappingProxyType({})
 NO_FILES: Mapping[str, File] = MappingProxyType({})
 HANG_UP = 1
 KILL = 9
@@ -195,7 +197,7 @@ class RuntimeService(ImageService):
 
     async def create_container(
         self, sandbox: Sandbox, spec: ContainerSpec, attempt: int, annotations: Mapping[str, str] = NONE,
-        environment: Mapping[str, str] | None = None, *, ends: bool = False, places: Mapping[str, str] = NONE,
+        environment: Mapping[str, str] | None = None, *, ends: bool = False, places: Mapping[str, Place] = NO_PLACES,
         mounted: Mapping[str, File] = NO_FILES, plugins: Mapping[str, str] = NONE,
     ) -> Container:  # fmt: skip
         """Creates a container; raises CriError if its image is missing. `ends`: it is expected to exit."""
@@ -226,8 +228,7 @@ class RuntimeService(ImageService):
         for old in starts[:-1]:  # A kubelet keeps one dead container, for `lastState` and `logs --previous`.
             self.remove_container(old)
         pod.containers.append(container)
-        pod.places.update(places)
-        self._volumes.make_sub_paths(pod, container)
+        self._volumes.set_up(pod, container, places)
         return container
 
     def _plan(
@@ -416,9 +417,9 @@ class RuntimeService(ImageService):
             )
         return found
 
-    def volume(self, container: Container, name: str, sub_path: str = "") -> tuple[Folder, str]:
-        """Returns the file store that backs a volume of the container's Pod, and the mounted path within it."""
-        return self._volumes.find(self._pods.get(container.pod_uid) or RuntimePod(), name, sub_path)
+    def mounts(self, container: Container) -> list[Mount]:
+        """The container's volume mounts, each with the file store that backs it."""
+        return list(self._volumes.mounts(self._pods.get(container.pod_uid) or RuntimePod(), container))
 
     def container_stats(self, container: Container) -> ContainerStats:
         """The current resource usage of a container."""

@@ -126,7 +126,7 @@ class Volume(NamedTuple):
         """The paths of the volume's files, as seen from the container."""
         prefix = f"{self.sub_path}/" if self.sub_path else ""
         for name, file in self.folder.items():
-            if file is not None and name.startswith(prefix):
+            if file is not None and name.startswith(prefix) and name != "/":  # The mount point is listed already.
                 yield f"{self.mount}/{name[len(prefix) :]}"
             elif file is not None and name == self.sub_path:
                 yield self.mount

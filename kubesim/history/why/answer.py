@@ -43,6 +43,7 @@ from kubesim.history.why.standing import ROUTINE, Standing, standing_of
 from kubesim.history.why.state import describe_state, pods_on
 from kubesim.history.why.statement import Statement
 from kubesim.history.why.upcoming import Deadline, deadlines_of
+from kubesim.history.why.volumes import moved_host_paths
 from kubesim.sim import Effect
 
 OTHER_DECISIONS_MAX = 3
@@ -185,6 +186,7 @@ def _with_own_facts(past: History, stored: Stored, reasons: list[Statement]) -> 
     if stored.object["kind"] == "Pod":
         return [
             *reasons[:1],
+            *moved_host_paths(past, stored),
             *retention(past, stored),
             *ignored_cordon(past, stored),
             *preferences(stored),

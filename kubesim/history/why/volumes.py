@@ -1,0 +1,82 @@
+"""Explains what became of the data in a hostPath volume whose Pod now runs on another node."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from itertools import islice
+
+from kubesim.api.meta import controller_of, field
+from kubesim.api.services import SHARED_STORAGE
+from kubesim.api.stored import Object, Stored
+from kubesim.history.why.past import History
+from kubesim.history.why.statement import Statement
+
+PODS_MAX = 200  # How many Pods of the namespace are searched for an earlier user of the volume.
+
+
+def moved_host_paths(past: History, pod: Stored) -> Iterator[Statement]:
+    """Reports each writable hostPath of a Pod that an earlier Pod used on another node."""
+    node = field(pod.object, "spec.nodeName")
+    if not node or (controller_of(pod.object) or {}).get("kind") == "DaemonSet":
+        return
+    for volume in _writable_volumes(pod.object):
+        path = _host_path(past, pod.namespace, volume)
+        users = _users(past, pod, volume) if path else ()
+        earlier = next((each for each in users if field(each.object, "spec.nodeName") not in (None, node)), None)
+        if earlier is None:
+            continue
+        other = earlier.object["spec"]["nodeName"]
+        user = f"an earlier Pod {pod.name}" if earlier.name == pod.name else f"Pod {earlier.name}"
+        moved = f"Pod {pod.name} mounts the hostPath {path} on {node}, and {user} mounted it on {other}."
+        if _is_shared(past, path):
+            yield Statement(
+                f"{moved} Both see the same data only because the addon {SHARED_STORAGE} mounts one file system there "
+                "on all nodes. Any other hostPath is local to its node."
+            )
+        else:
+            yield Statement(
+                f"{moved} A hostPath is a separate directory on each node, so the data written on {other} stays there "
+                "and is missing here.",
+                "Use a PersistentVolume that all nodes can reach, or a `local` one, whose nodeAffinity keeps the Pod "
+                "on the node with the data. `kubesim addons enable network-disk` provides the first kind.",
+            )
+
+
+def _writable_volumes(pod: Object) -> list[Object]:
+    mounts = [mount for container in pod["spec"]["containers"] for mount in container.get("volumeMounts") or ()]
+    writable = {mount["name"] for mount in mounts if not mount.get("readOnly")}
+    return [volume for volume in pod["spec"].get("volumes") or () if volume["name"] in writable]
+
+
+def _host_path(past: History, namespace: str, volume: Object) -> str:
+    """The host path of a volume or of its PersistentVolume; "" if it has none."""
+    source = volume
+    if claim_name := field(volume, "persistentVolumeClaim.claimName"):
+        claim = past.get("PersistentVolumeClaim", f"{namespace}/{claim_name}")
+        bound = past.get("PersistentVolume", field(claim.object, "spec.volumeName") or "") if claim else None
+        source = bound.object["spec"] if bound else {}
+    return str(field(source, "hostPath.path") or "")
+
+
+def _is_shared(past: History, path: str) -> bool:
+    settings = past.get("ConfigMap", f"kube-system/{SHARED_STORAGE}")
+    return settings is not None and f"{path}/".startswith(f"{field(settings.object, 'data.path')}/")
+
+
+def _users(past: History, pod: Stored, volume: Object) -> Iterator[Stored]:
+    """Yields the last state of other Pods that had the same volume, beginning with an earlier Pod of the same name."""
+    for other in filter(None, _other_pods(past, pod)):
+        if any(_source(each) == _source(volume) for each in field(other.object, "spec.volumes") or ()):
+            yield other
+
+
+def _other_pods(past: History, pod: Stored) -> Iterator[Stored | None]:
+    name = f"Pod {pod.key}"
+    writes = filter(None, map(past.written, reversed(past.revisions(name))))
+    yield next((each.change.new for each in writes if each.change.new.uid != pod.uid), None)
+    for key in islice(past.keys("Pod", f"{pod.namespace}/"), PODS_MAX):
+        yield past.last_state("Pod", key) if key != pod.key else None
+
+
+def _source(volume: Object) -> tuple[str | None, str | None]:
+    return field(volume, "persistentVolumeClaim.claimName"), field(volume, "hostPath.path")
