@@ -12,12 +12,19 @@ from kubesim.cli.service_options import output_option, print_json, profile_optio
 from kubesim.serve.control.client import ask
 from kubesim.serve.profiles.profile import existing_profile
 
+AFTER_DISABLING = {
+    "dns": "The simulator now resolves Service names itself, which a real cluster does not. For a DNS outage, enable "
+    "the addon and run `kubectl -n kube-system scale deployment coredns --replicas=0`.",
+    "shared-storage": "The shared file system and its data are gone. A volume of the StorageClass standard is now a "
+    "separate directory on each node, as in a multi-node minikube.",
+}
+
 
 @click.group(short_help="List, enable and disable addons.", context_settings={"help_option_names": ["-h", "--help"]})
 def addons() -> None:
     """Manage addons: optional components that are not part of Kubernetes itself.
 
-    A new cluster has a default StorageClass and its provisioner.
+    A new cluster has CoreDNS and a default StorageClass.
 
     \b
     Example:
@@ -76,3 +83,5 @@ def disable(name: str, profile_name: str, home: Path) -> None:
         return
     ask(existing_profile(home, profile_name), "POST", f"addons/{name}/disable")
     click.echo(f"addon {name} is disabled")
+    if name in AFTER_DISABLING:
+        click.echo(AFTER_DISABLING[name], err=True)

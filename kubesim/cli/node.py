@@ -49,7 +49,7 @@ def list_(profile_name: str, home: Path, output: str) -> None:
 @click.argument("name", required=False, default="")
 @profile_options
 def add(name: str, profile_name: str, home: Path) -> None:
-    """Add a node. The default name is the next free node-N.
+    """Add a node. The default name is the next free node-N, or minikube-mNN in a cluster with minikube's names.
 
     \b
     Example:

@@ -13,7 +13,13 @@ from kubesim.cli.output import is_minikube, minikube_output_option, print_json
 from kubesim.cli.service_options import data_dir_option, print_table, profile_options
 from kubesim.serve.control.client import ask
 from kubesim.serve.errors import ServiceError
+from kubesim.serve.profiles.minikube_nodes import is_named
 from kubesim.serve.profiles.profile import DEFAULT_NAME, Profile, all_profiles, existing_profile
+
+UNREACHABLE = (
+    "This address is simulated: Pods can reach it, but this machine cannot. Use `kubesim service NAME` for a NodePort, "
+    "or `kubesim tunnel` for a LoadBalancer or an Ingress."
+)
 
 
 @click.group(
@@ -43,7 +49,7 @@ def active_name() -> str:
 def ip(node: str | None, profile_name: str, home: Path) -> None:
     """Print a node's IP address in the simulated network.
 
-    Only Pods can reach it. To connect from this machine, use `kubesim service`.
+    Only Pods can reach it. To connect from this machine, use `kubesim service` or `kubesim tunnel`.
 
     \b
     Example:
@@ -52,10 +58,12 @@ def ip(node: str | None, profile_name: str, home: Path) -> None:
     addresses = {
         one["name"]: one["address"] for one in ask(existing_profile(home, profile_name), "GET", "nodes")["nodes"]
     }
-    if not addresses or (node is not None and node not in addresses):
+    name = node if node in addresses else next((each for each in addresses if not node or is_named(each, node)), None)
+    if name is None:
         what = "there are no nodes" if node is None else f'there is no node "{node}"'
         raise ServiceError(f"{what}; `kubesim node list` lists the nodes")
-    click.echo(addresses[node or next(iter(addresses))])
+    click.echo(addresses[name])
+    click.echo(UNREACHABLE, err=True)
 
 
 @click.command("list", short_help="List the clusters.")

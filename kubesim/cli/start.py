@@ -19,11 +19,13 @@ from kubesim.cli.etcd_servers import check_etcd_servers, etcd_servers_options
 from kubesim.cli.main import INTERRUPTED
 from kubesim.cli.many_nodes import advise_numpy
 from kubesim.cli.minikube_commands import note_addon
+from kubesim.cli.output import is_minikube
 from kubesim.cli.service_options import SPEED, classroom_options, profile_options
 from kubesim.plurals import pluralize
 from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles import daemon, kubeconfig
-from kubesim.serve.profiles.profile import NEW_ADDONS, STARTING, Profile, Settings
+from kubesim.serve.profiles.minikube_nodes import node_name
+from kubesim.serve.profiles.profile import DEFAULT_NAME, NEW_ADDONS, STARTING, Profile, Settings
 
 if TYPE_CHECKING:
     from kubesim.lessons.scenario import Loaded
@@ -117,6 +119,9 @@ NODES_MAX = 5000
 HISTORY_BYTES_MIN = 10**6
 COMPONENTS = ("scheduler", "controller-manager", "kubelet", "proxy")
 WITHOUT_CHOICES = f"{', '.join(COMPONENTS)}, or a single controller such as replicaset-controller"
+# A node shares its name space with the components of the simulation.
+ENDPOINTS = re.compile(r"(apiserver|etcd)(-\d)?|control-plane|coredns|kube-proxy|kubectl|network-policy|observer")
+NODE_PREFIX_MAX = 53  # With its suffixes, a node name has at most 63 characters.
 HOST = "127.0.0.1"
 
 
@@ -164,7 +169,10 @@ def require_odd(_: click.Context, __: click.Parameter, members: int | None) -> i
 @click.command(short_help="Start a cluster and point kubectl at it.")
 @profile_options
 @click.option(
-    "--nodes", "-n", type=click.IntRange(0, NODES_MAX), help="The number of nodes of a new cluster (default 3)."
+    "--nodes",
+    "-n",
+    type=click.IntRange(0, NODES_MAX),
+    help="The number of nodes of a new cluster (default 3; 1 as minikube).",
 )
 @click.option(
     "--kubeconfig",
@@ -284,7 +292,7 @@ def start(
         checked_scenario(scenario)  # Its files may have changed since the last start.
     if changes["audit_log"]:
         changes["audit_log"] = str(writable(Path(changes["audit_log"]).absolute()))
-    settings = chosen_settings(profile, changes)
+    settings = chosen_settings(profile, changes, minikube_node_of(profile))
     settings = msgspec.structs.replace(settings, port=chosen_port(port, settings.port))
     path = kubeconfig.target(kubeconfig_file)
     kubeconfig.check(path, profile.name)
@@ -356,8 +364,8 @@ def checked_configuration(file: str) -> str:
     return str(path)
 
 
-def chosen_settings(profile: Profile, changes: dict[str, Any]) -> Settings:
-    """The profile's saved settings, overridden by the given options."""
+def chosen_settings(profile: Profile, changes: dict[str, Any], minikube_node: str = "") -> Settings:
+    """The profile's saved settings, overridden by the given options. `minikube_node` gives it minikube's nodes."""
     settings = profile.settings()
     wanted = changes.pop("nodes")
     names = changes.pop("names", None)
@@ -377,18 +385,45 @@ def chosen_settings(profile: Profile, changes: dict[str, Any]) -> Settings:
             )
     elif names is not None:
         settings = msgspec.structs.replace(settings, nodes=names)
-    elif wanted is not None:
-        settings = msgspec.structs.replace(settings, nodes=tuple(f"node-{n}" for n in range(1, wanted + 1)))
+    elif wanted is not None or minikube_node:
+        first = minikube_node or settings.minikube_node
+        numbers = range(1, (1 if wanted is None else wanted) + 1)
+        settings = msgspec.structs.replace(
+            settings, nodes=tuple(node_name(first, n) for n in numbers), minikube_node=first
+        )
     is_new = not profile.exists()
     asked = changes.pop("addons", None) or ()
     settings = msgspec.structs.replace(settings, **{key: value for key, value in changes.items() if value is not None})
     if is_new and settings.nodes and settings.behavior != "hollow" and not settings.scenario:
-        own = not settings.etcd_servers
-        single = settings.etcd_members == settings.apiservers == 1
-        pods = own and single and not settings.without
-        new = {"strict_images": own, "lifelike_images": own, "control_plane_pods": pods}
-        settings = msgspec.structs.replace(settings, addons=NEW_ADDONS, **new)
+        settings = with_new_defaults(settings)
     return msgspec.structs.replace(settings, addons=tuple(dict.fromkeys((*settings.addons, *asked))))
+
+
+def minikube_node_of(profile: Profile) -> str:
+    """The name of the first node of a new cluster under the name minikube; otherwise ""."""
+    if profile.exists() or not is_minikube():
+        return ""
+    if profile.name == DEFAULT_NAME:
+        return "minikube"
+    from kubesim.addons import ADDONS
+
+    name = profile.name[:NODE_PREFIX_MAX].rstrip("-")
+    is_taken = name in ADDONS or name in COMPONENTS or ENDPOINTS.fullmatch(name)
+    return f"{name}-m01" if is_taken else name
+
+
+def with_new_defaults(settings: Settings) -> Settings:
+    """Adds what only a new cluster gets. A stored profile lists its own addons, and so keeps its behaviour."""
+    has_own_etcd = not settings.etcd_servers
+    is_complete = has_own_etcd and not settings.without
+    can_run_dns = is_complete and not settings.scheduler_config  # Otherwise CoreDNS's Pods might never start.
+    return msgspec.structs.replace(
+        settings,
+        addons=(*NEW_ADDONS, *(["shared-storage"] if has_own_etcd else ()), *(["dns"] if can_run_dns else ())),
+        strict_images=has_own_etcd,
+        lifelike_images=has_own_etcd,
+        control_plane_pods=is_complete and settings.etcd_members == settings.apiservers == 1,
+    )
 
 
 def chosen_port(wanted: int | None, last: int) -> int:

@@ -13,7 +13,7 @@ separate host for its kubelet and container runtime, and so does each member of 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Coroutine, Sequence
+from collections.abc import Awaitable, Callable, Coroutine, Sequence
 from datetime import datetime
 from functools import partial
 from pathlib import Path
@@ -160,11 +160,12 @@ class SimCluster(ClusterReader):
 
     # -- lifecycle ------------------------------------------------------------------------------------
 
-    async def start(self, *, off: Sequence[str] = ()) -> None:
+    async def start(self, *, off: Sequence[str] = (), prepare: Callable[[], Awaitable[None]] | None = None) -> None:
         """Boots the cluster. Returns at the next multiple of ten virtual seconds after all nodes are Ready.
 
         Args:
             off: Names of hosts and processes that stay off. Nodes that stay off do not have to become Ready.
+            prepare: Runs as part of the boot, once the nodes are Ready.
         """
         for host in self.faults.hosts.values():
             if host.name in off:
@@ -181,6 +182,8 @@ class SimCluster(ClusterReader):
         await self.observer.wait_synced()
         if self.nodes:
             await self.run_until(self._is_booted, timeout_seconds=BOOT_SECONDS_MAX, what="all nodes to be Ready")
+        if prepare is not None:
+            await prepare()
         await asyncio.sleep(-self.sim.clock.now() % 10)
         self.booted_ns = self.sim.clock.now_ns()
         for booted in self.on_booted:

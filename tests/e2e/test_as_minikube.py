@@ -95,11 +95,13 @@ def test_a_script_for_minikube_runs(machine: Served) -> None:
     said = machine.run("minikube", "start", "-n", "2", "--force", "--wait=all", "--install-addons=false")
     assert said.count("has no effect") == 3
     assert machine.run("minikube", "status", "-f", "{{.APIServer}} ") == "Running Irrelevant "
-    assert machine.run("minikube", "ssh", "hostname") == "node-1\n"
-    assert machine.kubesim("ssh", "-n", "node-2", "--", "sudo", "hostname") == "node-2\n"
+    assert machine.run("minikube", "ssh", "hostname") == "minikube\n"
+    assert machine.kubesim("ssh", "-n", "m02", "--", "sudo", "hostname") == "minikube-m02\n"
+    assert machine.run("minikube", "node", "add") == "node minikube-m03 is added\n"
+    machine.run("minikube", "node", "delete", "m03")
     machine.kubesim("registry", "private", "example.com", "--username=team", "--password=wombat")
     assert machine.kubesim("registry", "list") == "NAME          STATE     DETAILS\nexample.com   private   for team\n"
     machine.run("minikube", "pause")
     assert machine.try_("minikube", "status").code == 2
-    machine.run("minikube", "node", "stop", "node-2")
+    machine.run("minikube", "node", "stop", "minikube-m02")
     assert machine.try_("minikube", "status").code == 7

@@ -302,3 +302,19 @@ def test_kubectl_works_at_any_simulation_speed(shell: Shell) -> None:
         assert shell.kubectl("get", "configmap", "x", "-o", "jsonpath={.data.speed}") == speed
         assert shell.kubectl("get", "nodes", "-o", "name") == "node/node-1\n", speed
         shell.kubectl("delete", "configmap", "x")
+
+
+def test_a_new_cluster_has_coredns_and_keeps_its_volumes(unstarted: Served) -> None:
+    unstarted.kubesim("start", "--speed", "20")
+    assert unstarted.kubectl("-n", "kube-system", "get", "deployment/coredns", "-o=jsonpath={.status.readyReplicas}")
+    unstarted.kubectl("run", "client", "--image=busybox", "--", "sleep", "1d")
+    unstarted.kubectl("wait", "--for=condition=Ready", "pod/client")
+    lookup = ("kubectl", "exec", "client", "--", "nslookup", "kubernetes.default.svc.cluster.local")
+    assert "10.96.0.1\n" in unstarted.run(*lookup)
+    unstarted.kubesim("ssh", "--", "echo kept > /tmp/hostpath-provisioner/a")
+    unstarted.kubectl("-n", "kube-system", "scale", "deployment/coredns", "--replicas=0")
+    unstarted.kubectl("-n", "kube-system", "wait", "--for=delete", "pod", "-l", "k8s-app=kube-dns")
+    unstarted.kubesim("stop")
+    unstarted.kubesim("start")
+    assert "no servers could be reached" in unstarted.try_(*lookup).output
+    assert unstarted.kubesim("ssh", "node-2", "cat", "/tmp/hostpath-provisioner/a") == "kept\n"

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 from contextlib import suppress
+from itertools import count
 from types import MappingProxyType
 
 import msgspec
@@ -15,6 +16,7 @@ from kubesim.api.resources import NODES
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
 from kubesim.kubelet import NodeConfig
+from kubesim.serve.profiles.minikube_nodes import is_named, node_labels, node_name
 from kubesim.sim import Host, State
 
 NODE_NAME = re.compile(r"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?")
@@ -26,17 +28,17 @@ def list_nodes(cluster: SimCluster) -> Object:
     return {"nodes": [_row(cluster, node) for node in cluster.nodes]}
 
 
-def add_node(cluster: SimCluster, body: Object) -> Object:
-    """Adds a node: {"name": …}. The default name is node-N."""
+def add_node(cluster: SimCluster, body: Object, minikube_node: str = "") -> Object:
+    """Adds a node: {"name": …}. The default name is node-N, or follows `minikube_node` as in minikube."""
     taken = cluster.faults.targets()
-    name = str(body.get("name") or free_name(taken))
+    name = str(body.get("name") or free_name(taken, minikube_node))
     if not NODE_NAME.fullmatch(name):
         raise BadRequestError(f'"{name}" is not a valid node name: use lowercase letters, digits and "-"')
     if name in taken:
         raise ConflictError(f'the name "{name}" is already in use')
     if len(cluster.nodes) >= NODES_MAX:
         raise BadRequestError(f"a cluster can have at most {NODES_MAX} nodes")
-    node = new_node(name, cluster.nodes)
+    node = new_node(name, cluster.nodes, minikube_node=minikube_node)
     cluster.add_node(node)
     return _row(cluster, node)
 
@@ -44,6 +46,7 @@ def add_node(cluster: SimCluster, body: Object) -> Object:
 async def switch_node(cluster: SimCluster, name: str, verb: str) -> Object:
     """Powers a node off or on, or crashes or restarts only its container runtime."""
     node = node_named(cluster, name)
+    name = node.name
     if verb == "stop":
         await cluster.faults.stop(name)
     elif verb == "start":
@@ -59,7 +62,8 @@ async def switch_node(cluster: SimCluster, name: str, verb: str) -> Object:
 
 async def delete_node(cluster: SimCluster, name: str) -> Object:
     """Removes the machine before its Node object, because a running kubelet would register the Node again."""
-    await cluster.remove_node(node_named(cluster, name).name)
+    name = node_named(cluster, name).name
+    await cluster.remove_node(name)
     with suppress(NotFoundError):
         await cluster.client.delete(NODES, name)
     return {"name": name, "machine": "deleted"}
@@ -74,8 +78,8 @@ def _row(cluster: SimCluster, node: NodeConfig) -> Object:
 
 def node_named(cluster: SimCluster, name: str) -> NodeConfig:
     """The node with this name. Raises NotFoundError if there is none."""
-    for node in cluster.nodes:
-        if node.name == name:
+    for node in sorted(cluster.nodes, key=lambda each: each.name != name):
+        if is_named(node.name, name):
             return node
     raise NotFoundError(
         f'there is no node "{name}"; available: {", ".join(each.name for each in cluster.nodes) or "none"}'
@@ -83,7 +87,11 @@ def node_named(cluster: SimCluster, name: str) -> NodeConfig:
 
 
 def new_node(
-    name: str, others: tuple[NodeConfig, ...], runtime: str = "", size: Mapping[str, str] = MappingProxyType({})
+    name: str,
+    others: tuple[NodeConfig, ...],
+    runtime: str = "",
+    size: Mapping[str, str] = MappingProxyType({}),
+    minikube_node: str = "",
 ) -> NodeConfig:
     """A node with unique addresses: those derived from its number, unless another node uses them.
 
@@ -96,9 +104,11 @@ def new_node(
         "memory": like.capacity["memory"],
         **size,
     }
-    node = NodeConfig(name=name, runtime=runtime or like.runtime, capacity=capacity)
+    node = NodeConfig(
+        name=name, runtime=runtime or like.runtime, capacity=capacity, labels=node_labels(minikube_node, name)
+    )
     taken = {other.internal_ip() for other in others}
-    if node.number and node.internal_ip() not in taken:
+    if node.number and name != minikube_node and node.internal_ip() not in taken:
         return node
     number = 1
     while NodeConfig(name=f"node-{number}").internal_ip() in taken:
@@ -107,12 +117,10 @@ def new_node(
     return msgspec.structs.replace(node, address=numbered.internal_ip(), pod_cidr=numbered.pod_network())
 
 
-def free_name(taken: list[str]) -> str:
-    """The first name node-N that is free."""
-    number = 1
-    while f"node-{number}" in taken:
-        number += 1
-    return f"node-{number}"
+def free_name(taken: list[str], minikube_node: str = "") -> str:
+    """The first node name that is free."""
+    names = (node_name(minikube_node, number) for number in count(1))
+    return next(name for name in names if name not in taken)
 
 
 def machine_state(host: Host) -> str:
@@ -125,6 +133,6 @@ def machine_state(host: Host) -> str:
 def machine_named(cluster: SimCluster, name: str) -> NodeConfig:
     """The node with this name. Raises ApiError if it does not exist or is powered off."""
     node = node_named(cluster, name)
-    if not cluster.faults.hosts[name].is_on:
+    if not cluster.faults.hosts[node.name].is_on:
         raise ConflictError(f"{name} is powered off; `kubesim node start {name}` powers it on")
     return node

@@ -38,10 +38,13 @@ def machines_of(settings: Settings, described: Described) -> list[NodeConfig]:
         if name in settings.machines:
             nodes.append(msgspec.convert({"name": name, **settings.machines[name]}, NodeConfig))
         else:
-            nodes.append(
-                described.get(name) or new_node(name, tuple(nodes), settings.container_runtime, settings.size())
-            )
+            nodes.append(described.get(name) or default_node(settings, name, tuple(nodes)))
     return nodes
+
+
+def default_node(settings: Settings, name: str, others: tuple[NodeConfig, ...] = ()) -> NodeConfig:
+    """A node with the runtime, size and labels that a profile gives its nodes."""
+    return new_node(name, others, settings.container_runtime, settings.size(), settings.minikube_node)
 
 
 def save_nodes_on_change(cluster: SimCluster, described: Described, keep: Callable[..., None]) -> None:

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import math
 from io import BytesIO
+from itertools import chain
 from pathlib import Path
 from typing import Any
 from zipfile import ZIP_DEFLATED, ZipFile, ZipInfo
@@ -20,6 +21,7 @@ from kubesim.api.meta import controller_of
 from kubesim.api.stored import Object, Stored
 from kubesim.cluster import SimCluster
 from kubesim.history.recording.moments import FAULT, Write
+from kubesim.history.recording.observer import Change
 from kubesim.history.scenario_writer import (
     MADE_ANEW,
     READY,
@@ -76,20 +78,29 @@ def read_user_actions(
     """Passes the users' actions to the writer, and returns the nodes that they removed."""
     machines = {node.name for node in cluster.nodes}
     gone = {}
-    own = {*MADE_ANEW, *((obj["kind"], obj["metadata"]["name"]) for addon in ADDONS.values() for obj in addon.objects)}
+    addon_of = {(obj["kind"], obj["metadata"]["name"]): name for name, addon in ADDONS.items() for obj in addon.objects}
+    edits: dict[tuple[str, str], list[tuple[float, Change]]] = {}  # To the objects of addons, since their creation.
     for moment in (each for each in past if isinstance(each, Write)):
         change = moment.change
         origin = moment.origin
         seconds = (moment.time_ns - cluster.booted_ns) / 1e9
         # An external client is not a cluster component, and its write is not caused by another change.
         is_users = origin.by == "kubectl" or (origin.by and origin.by not in components and not origin.causes)
-        if change.kind in LEFT_OUT or (change.kind, change.new.name) in own:
+        key = (change.kind, change.new.name)
+        if change.kind in LEFT_OUT or key in MADE_ANEW:
             continue
-        if is_made_by_a_user(change.new) if change.initial else is_users and seconds >= 0:
+        if key in addon_of:
+            if change.old is None:
+                edits[key] = []
+            elif is_users and seconds >= 0 and addon_of[key] in cluster.enabled_addons:
+                edits.setdefault(key, []).append((seconds, change))
+        elif is_made_by_a_user(change.new) if change.initial else is_users and seconds >= 0:
             if change.kind == "Node" and change.verb == "DELETED" and change.new.name not in machines:
                 gone[change.new.name] = node_spec(change.object)
                 writer.deeds.append(UserAction(seconds, other={"fault": {"stop": change.new.name}}))
             writer.change(seconds, change)
+    for seconds, change in chain.from_iterable(edits.values()):
+        writer.change(seconds, change)
     for record in past.records:  # Includes those from before the retained history: a node may still be off.
         if record.event in (FAULT, REGISTRY) and record.time_ns >= cluster.booted_ns:
             writer.deeds.append(UserAction((record.time_ns - cluster.booted_ns) / 1e9, other=step_of(record)))

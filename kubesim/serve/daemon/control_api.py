@@ -52,6 +52,7 @@ class Control:
         *,
         addons: Addons | None = None,
         name: str = "kubesim",
+        minikube_node: str = "",
         made_of: Callable[[], tuple[Object, dict[str, str]]] = lambda: ({}, {}),
         earlier: Callable[[], list[Object]] = list,
         exercise: ServedExercise | None = None,
@@ -64,6 +65,7 @@ class Control:
         self._exercise = exercise
         self._control_plane = control_plane
         self._name = name
+        self._minikube_node = minikube_node  # New nodes are named after it, if it is set.
         self._made_of = made_of
         self._earlier = earlier
         self._dashboard: Dashboard | None = None
@@ -89,7 +91,7 @@ class Control:
             "POST skip": self._time.skip,
             "POST speed": self._time.speed,
             "GET nodes": lambda _: nodes.list_nodes(cluster),
-            "POST nodes": lambda body: nodes.add_node(cluster, body),
+            "POST nodes": lambda body: nodes.add_node(cluster, body, self._minikube_node),
             "POST nodes/*/*": lambda _, name, verb: nodes.switch_node(cluster, name, verb),
             "DELETE nodes/*": lambda _, name: nodes.delete_node(cluster, name),
             "POST components/*/start": lambda body, name: components.switch(cluster, pods, name, "start", body),

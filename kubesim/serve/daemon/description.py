@@ -12,8 +12,7 @@ from kubesim.cluster import SimCluster
 from kubesim.scheduler import ConfigurationError, SchedulerConfiguration
 from kubesim.scheduler.config.file import read_configuration
 from kubesim.serve.control.images import change_registry
-from kubesim.serve.control.nodes import new_node
-from kubesim.serve.control.saved_nodes import described_nodes, machines_of
+from kubesim.serve.control.saved_nodes import default_node, described_nodes, machines_of
 from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles.profile import Profile, Settings
 
@@ -86,7 +85,7 @@ def control_plane_pods(settings: Settings) -> ControlPlanePods | None:
         return None
     from kubesim.cluster.control_plane_pods import ControlPlanePods
 
-    return ControlPlanePods(new_node(settings.nodes[0], (), settings.container_runtime, settings.size()))
+    return ControlPlanePods(default_node(settings, settings.nodes[0]))
 
 
 def loaded_scenario(name: str) -> Loaded | None:

@@ -1,26 +1,45 @@
-"""Reports boot progress (the number of Ready nodes), and checks that the API server responds over TLS."""
+"""Reports boot progress (the number of Ready nodes), and checks that CoreDNS and the API server are ready."""
 
 from __future__ import annotations
 
 import asyncio
 import ssl
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any
 
+from kubesim.addons.dns import manifests as dns
 from kubesim.api.conditions import is_ready
+from kubesim.api.meta import field
+from kubesim.api.resources import DEPLOYMENTS
+from kubesim.api.stored import Stored
 from kubesim.apiserver.http.listener import NO_TIMEOUT_SECONDS
-from kubesim.cluster import SimCluster
+from kubesim.cluster import NotReachedError, SimCluster
 from kubesim.history.recording.observer import Change
 from kubesim.serve.errors import ServiceError
 from kubesim.sim.wall_timers import WallTimers
 
 ANSWER_SECONDS_MAX = 30.0
 READY = b"HTTP/1.1 200 "
-
-
 PARTS = 10
+DNS_SECONDS_MAX = 8  # In virtual time. With a custom scheduler configuration, CoreDNS may never start.
+
+
+def coredns(cluster: SimCluster) -> Stored | None:
+    """The Deployment of CoreDNS, if the cluster has one."""
+    return cluster.get(DEPLOYMENTS, f"{dns.NAMESPACE}/{dns.NAME}")
+
+
+async def wait_for_dns(cluster: SimCluster) -> None:
+    """Returns once a Pod of CoreDNS is ready, or after `DNS_SECONDS_MAX`."""
+
+    def is_available() -> bool:
+        deployment = coredns(cluster)
+        return deployment is not None and bool(field(deployment.object, "status.readyReplicas"))
+
+    with suppress(NotReachedError):
+        await cluster.run_until(is_available, timeout_seconds=DNS_SECONDS_MAX, what="CoreDNS to be ready")
 
 
 async def check_ready(host: str, port: int, authority: Path, seconds: float = ANSWER_SECONDS_MAX) -> None:

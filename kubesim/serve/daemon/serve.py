@@ -24,15 +24,16 @@ import sys
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from datetime import timedelta
-from functools import cache
+from functools import cache, partial
 from pathlib import Path
 from pkgutil import resolve_name
 from typing import TYPE_CHECKING, Any, TextIO
 
 import msgspec
 
-from kubesim.addons import Addons
+from kubesim.addons import Addons, host_path
 from kubesim.addons.dns.manifests import SERVICE_WITHOUT_COREDNS
+from kubesim.api.services import SHARED_STORAGE
 from kubesim.api.session import Session
 from kubesim.api.wire import KubeletCall
 from kubesim.apiserver import ApiServer
@@ -44,7 +45,8 @@ from kubesim.serve.daemon.history_limit import enforce_history_limit
 from kubesim.serve.daemon.host_webhooks import IN_AN_EXERCISE, HostWebhooks
 from kubesim.serve.daemon.https_server import HOST, HttpsServer
 from kubesim.serve.daemon.log import Log
-from kubesim.serve.daemon.readiness import check_ready, follow_boot
+from kubesim.serve.daemon.readiness import check_ready, coredns, follow_boot, wait_for_dns
+from kubesim.serve.daemon.saved_volumes import load_volumes, save_volumes
 from kubesim.serve.daemon.signing import served_trust
 from kubesim.serve.daemon.state import State
 from kubesim.serve.daemon.supervisor import Supervisor
@@ -56,6 +58,7 @@ from kubesim.sim.clock import UNIX_EPOCH, wall_now
 from kubesim.system.processes import Signal, open_inherited
 from kubesim.system.streams import prepare_streams
 
+DNS = "dns"
 BOOT_SECONDS_MAX = 300  # In virtual time. Every boot ends, whatever the initial state.
 BOOT_SECONDS = 10  # How long a boot takes in virtual time, however many nodes there are.
 
@@ -134,6 +137,7 @@ class Service:
             await cluster.etcd.end()  # The next cluster reuses none of this state.
             return ended_by
         await state.end(cluster)
+        self._keep_volumes(cluster)
         await self._keep_story(cluster)
         return ended_by
 
@@ -166,6 +170,16 @@ class Service:
         except OSError as error:
             self._log.write("story_not_kept", error=str(error))
 
+    def _keep_volumes(self, cluster: SimCluster) -> None:
+        """Stores the data in shared volumes. The cluster's state is already saved, so a failure is only logged."""
+        try:
+            if SHARED_STORAGE in self._settings.addons:
+                save_volumes(self._profile.volumes_file, cluster.network_disks)
+            else:
+                self._profile.volumes_file.unlink(missing_ok=True)
+        except OSError as error:
+            self._log.write("volumes_not_kept", error=str(error))
+
     async def _state(self) -> AnyState:
         if not self._settings.etcd_servers:
             return State(self._profile, self._log)
@@ -178,10 +192,17 @@ class Service:
     async def _boot(self, cluster: SimCluster, state: AnyState) -> None:
         await state.install(cluster.etcd, survives_power_loss=self._settings.durability == "power-loss")
         first = self._exercise.play_start if self._exercise is not None and state.is_new else None
-        await boot(cluster, self._tell, off=self._settings.off, goes_on=not state.is_new, first=first)
-        is_described = self._exercise is not None or bool(self._settings.scenario)
-        if state.is_new and self._settings.control_plane_pods and not is_described:
+        is_plain = state.is_new and self._exercise is None and not self._settings.scenario
+        prepare = partial(self._install_addons, cluster) if is_plain and DNS in self._settings.addons else None
+        await boot(cluster, self._tell, off=self._settings.off, goes_on=not state.is_new, first=first, prepare=prepare)
+        if is_plain and self._settings.control_plane_pods and prepare is None:
             await cluster.apply(SERVICE_WITHOUT_COREDNS)  # Every Pod's resolv.conf names its address.
+
+    async def _install_addons(self, cluster: SimCluster) -> None:
+        """Enables a new cluster's addons in virtual time, so that names resolve as soon as it is served."""
+        await Addons(cluster).restore(self._settings.addons)
+        if cluster.nodes and not self._settings.without:
+            await wait_for_dns(cluster)
 
     def _make_cluster(self, state: AnyState) -> SimCluster:
         epoch = wall_now() - timedelta(seconds=BOOT_SECONDS) - (self._exercise.age if self._exercise else timedelta())
@@ -193,6 +214,8 @@ class Service:
         )  # A new seed at every start, so that names and UIDs do not repeat.
         trust = served_trust(self._profile.folder)
         cluster = self._described.cluster(seed, epoch=epoch, writes_policy=True, trust=trust, etcd=state.make_etcd)
+        if SHARED_STORAGE in self._settings.addons and not state.is_new:
+            cluster.network_disks.update({host_path.FOLDER: {}} | load_volumes(self._profile.volumes_file))
         cluster.sim.trace.subscribe(self._log.record(cluster.sim.clock))
         self._log.write("service_starts", nodes=len(cluster.nodes), seed=seed, restored=not state.is_new)
         for found in state.found:
@@ -201,13 +224,18 @@ class Service:
 
     async def _make_control(self, cluster: SimCluster) -> Control:
         addons = Addons(cluster, lambda names: self._keep(addons=names))
-        await addons.restore(self._settings.addons, as_they_are=bool(self._exercise and self._exercise.start))
+        is_exercise = bool(self._exercise and self._exercise.start)
+        for name in self._settings.addons:
+            # A restart keeps the user's changes to CoreDNS, such as an edited Corefile.
+            is_installed = name in cluster.enabled_addons or (name == DNS and coredns(cluster) is not None)
+            await addons.restore((name,), as_they_are=is_exercise or is_installed)
         if self._exercise is not None:
             await self._exercise.begin(cluster)
         control = Control(
             cluster,
             addons=addons,
             name=self._profile.name,
+            minikube_node=self._settings.minikube_node,
             made_of=lambda: self._described.made_of(self._settings),
             earlier=self._earlier_story,
             exercise=self._exercise,
@@ -320,15 +348,16 @@ async def boot(
     off: Sequence[str] = (),
     goes_on: bool = False,
     first: Callable[[SimCluster], Awaitable[None]] | None = None,
+    prepare: Callable[[], Awaitable[None]] | None = None,
 ) -> None:
     """Boots the cluster, and runs it until virtual time has caught up with real time.
 
-    `goes_on` is true for a restart from stored state. `first` runs before the cluster is served.
+    `goes_on` is true for a restart from stored state. `prepare` is part of the boot, and `first` follows it.
     """
     try:
         with follow_boot(cluster, tell):
             async with asyncio.timeout(BOOT_SECONDS_MAX):
-                await cluster.start(off=off)
+                await cluster.start(off=off, prepare=prepare)
     except NotReachedError as error:
         if not goes_on:
             raise ServiceError(f"the cluster failed to start: {error}") from None

@@ -8,6 +8,7 @@
     HOME/NAME/webhooks.json  the webhooks whose URLs the API server may call on the host's network
     HOME/NAME/browsers.json  the port of the dashboard, and the cookies of the authorized browsers
     HOME/NAME/etcd/          the store: a snapshot and a log, written continuously
+    HOME/NAME/volumes        the data in shared volumes at the last clean stop
     HOME/NAME/state          the store in the format of version 0.1.0, kept until the next clean stop
     HOME/NAME/*.crt, *.key   certificates
 
@@ -47,6 +48,7 @@ class Settings(msgspec.Struct, frozen=True, omit_defaults=False):
     """The configuration of a profile's cluster, which later starts reuse."""
 
     nodes: tuple[str, ...] = ("node-1", "node-2", "node-3")
+    minikube_node: str = ""  # The first node, if nodes have minikube's names and labels; otherwise "".
     behavior: str = "plausible"
     container_runtime: str = "containerd"  # The same on all nodes.
     without: tuple[str, ...] = ()
@@ -107,6 +109,7 @@ class Profile:
         self.pid_file = self.folder / "pid"
         self.log_file = self.folder / "service.log"
         self.state_file = self.folder / "state"
+        self.volumes_file = self.folder / "volumes"
         self.story_file = self.folder / "story.json"
         self.browsers_file = self.folder / "browsers.json"
         self.webhooks_file = self.folder / "webhooks.json"
@@ -154,6 +157,7 @@ class Profile:
         """Deletes the cluster's state and restores the exercise's initial settings. Keeps the port and certificates."""
         shutil.rmtree(self.etcd_folder, ignore_errors=True)
         self.state_file.unlink(missing_ok=True)
+        self.volumes_file.unlink(missing_ok=True)
         self.story_file.unlink(missing_ok=True)
         first = msgspec.json.decode(self.exercise_file.read_bytes(), type=Settings)
         self.save(msgspec.structs.replace(first, port=self.settings().port))

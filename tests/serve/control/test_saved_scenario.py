@@ -10,6 +10,7 @@ from zipfile import ZipFile
 import pytest
 import yaml
 
+from kubesim.addons import Addons
 from kubesim.apiserver.auth.users import MASTERS, User
 from kubesim.cluster import SimCluster
 from kubesim.lessons.scenario import load_scenario
@@ -127,3 +128,16 @@ def test_a_cluster_created_from_a_scenario_keeps_its_image_settings(name: str) -
     loaded = load_scenario(find_scenario(name))
     section, _ = section_of(Settings(), loaded)
     assert section.get("images", {}).keys() == loaded.scenario.spec.cluster.images.keys()
+
+
+async def test_changes_to_an_addon_are_saved_but_its_installation_is_not(cluster: SimCluster) -> None:
+    addons = Addons(cluster)
+    await addons.enable("ingress")
+    await addons.enable("dns")
+    await cluster.run_for(10)
+    await addons.disable("ingress")
+    await cluster.kubectl.run("scale deployment/coredns -n kube-system --replicas=0")
+    await cluster.run_for(10)
+    files = await saved_scenario(cluster, "outage", {"addons": ["dns"]}, {})
+    (step,) = yaml.safe_load(files["scenario.yaml"])["spec"]["steps"]
+    assert step["kubectl"] == "scale deployment/coredns -n kube-system --replicas=0"
