@@ -34,7 +34,7 @@ __all__ = [
     "DIRECTORY", "LINK", "NOTHING", "NO_TLS_STATUS", "Container", "ContainerEnvironment", "ContainerState",
     "ContainerStats", "Credentials", "CriError", "ExecError", "ExecResult", "File", "HttpAnswer", "HttpRequest",
     "Image", "KnownImage", "Listener", "Peak", "ExecProbeResult", "ProbeResponse", "Programs", "Resolver", "RuntimePod",
-    "Sandbox", "SandboxConfig", "generated_file",
+    "DIRECTORY_BITS", "WORLD_WRITABLE", "WRITE_BITS", "Place", "Sandbox", "SandboxConfig", "generated_file",
 ]  # fmt: skip
 NO_TLS_STATUS = -1  # The result of a TLS request to a port that does not serve TLS.
 REGISTRY_UNAVAILABLE = "RegistryUnavailable"  # The prefix of a pull error if the registry is unreachable.
