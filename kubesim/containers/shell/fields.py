@@ -8,15 +8,13 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 from functools import partial
-from typing import TYPE_CHECKING
+from typing import Protocol
 
 from kubesim.containers.program import KEPT_BYTES
 from kubesim.containers.shell.errors import ScriptError, UnsupportedSyntaxError
-from kubesim.containers.shell.files import LISTING_STEPS, PATH_LENGTH_MAX, absolute_from
+from kubesim.containers.shell.files import LISTING_STEPS, PATH_LENGTH_MAX, Files, absolute_from
+from kubesim.containers.shell.processes import Processes
 from kubesim.containers.shell.work import SCANNED_BYTES_PER_STEP, Work, Working
-
-if TYPE_CHECKING:
-    from kubesim.containers.shell.expand import Variables
 
 INTEGER = r"(0|-?[1-9]\d{0,17})"
 BRACES = re.compile(rf"(?<!\$)\{{(?:{INTEGER}\.\.{INTEGER}|([^{{}}\s,'\"]*,[^{{}}\s'\"]*))\}}")
@@ -31,7 +29,24 @@ SPLIT_LENGTH = 1 << 14  # A longer text is split piece by piece.
 Pieces = list[tuple[str, bool]]  # The parts of an expanded word, and whether each is quoted.
 
 
-def fields(pieces: Pieces, scope: Variables) -> Working[list[str]]:
+class Scope(Protocol):
+    """What splitting and globbing need of a shell."""
+
+    name: str
+    variables: dict[str, str]
+    directory: str
+    files: Files
+    processes: Processes
+
+    @property
+    def work(self) -> Work:
+        """The CPU time and memory of its session."""
+
+    def notice(self, subject: str, consequence: str = "") -> None:
+        """Reports that something is not simulated."""
+
+
+def fields(pieces: Pieces, scope: Scope) -> Working[list[str]]:
     """Splits unquoted pieces at the characters of $IFS, and expands glob patterns."""
     whole = "".join([text for text, _ in pieces])
     if pieces and BREAK not in whole and all(quoted for _, quoted in pieces):
@@ -62,13 +77,13 @@ def fields(pieces: Pieces, scope: Variables) -> Working[list[str]]:
     return words + (yield from _finished(word, scope, is_pattern=is_pattern))
 
 
-def _finished(parts: list[str], scope: Variables, *, is_pattern: bool) -> Working[list[str]]:
+def _finished(parts: list[str], scope: Scope, *, is_pattern: bool) -> Working[list[str]]:
     if not parts:
         return []
     return (yield from _matching("".join(parts), scope)) if is_pattern else ["".join(parts)]
 
 
-def _matching(word: str, scope: Variables) -> Working[list[str]]:
+def _matching(word: str, scope: Scope) -> Working[list[str]]:
     """The paths that match a pattern, directory by directory; the pattern itself if there are none."""
     if len(word) > PATH_LENGTH_MAX:
         return [word]

@@ -4,20 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Generator
 from functools import partial
-from typing import TYPE_CHECKING
 
 from kubesim.api.regexp.searcher import TooComplexError
 from kubesim.containers.program import ERR, Effect, Interrupted, LineEditing, Program, Read, Write
 from kubesim.containers.shell.errors import ScriptError
 from kubesim.containers.shell.processes import INTERRUPTED, TOO_DEEP, Exit, LoopControl, Return, format_job
-
-if TYPE_CHECKING:
-    from kubesim.containers.shell.shell import Shell
+from kubesim.containers.shell.shell import Shell
 
 HISTORY_MAX = 1000
 
 
-def read_commands(shell: Shell, *, prompt: bool) -> Program:
+def read_commands(shell: Shell, prompt: bool) -> Program:
     """Reads lines and runs them until there are no more."""
     pending = ""
     shell.line = int(not prompt)

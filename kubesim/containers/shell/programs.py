@@ -30,6 +30,7 @@ from kubesim.containers.shell.find import find as find_files
 from kubesim.containers.shell.find import xargs
 from kubesim.containers.shell.grep import GREP_TOOLS
 from kubesim.containers.shell.installers import INSTALLERS
+from kubesim.containers.shell.interactive import read_commands
 from kubesim.containers.shell.line_tools import LINE_TOOLS
 from kubesim.containers.shell.network_tools import NETWORK_TOOLS
 from kubesim.containers.shell.packages import PACKAGES
@@ -92,7 +93,7 @@ class Interpreter(Shell):
         unknown: str = "", is_predicting: bool = False,
     ) -> None:  # fmt: skip
         own = {**BUILTINS, "echo": PROGRAMS["echo"], "printf": PROGRAMS["printf"]}
-        programs = Programs(own, find, program_path, complete)
+        programs = Programs(own, find, program_path, complete, read_commands)
         super().__init__(
             environment, files, clock, programs, is_terminal=is_terminal, unknown=unknown, is_predicting=is_predicting
         )

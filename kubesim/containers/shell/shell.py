@@ -30,7 +30,6 @@ from kubesim.containers.shell.conditions import run_double_bracket
 from kubesim.containers.shell.errors import NotSimulatedError, ScriptError, ToolError
 from kubesim.containers.shell.expand import NOT_KEPT, Expanded, Variables, glob_of, text_of
 from kubesim.containers.shell.files import Files
-from kubesim.containers.shell.interactive import read_commands
 from kubesim.containers.shell.parse import (
     Arithmetic,
     Body,
@@ -85,12 +84,13 @@ NOT_EXECUTABLE, NOT_FOUND = 126, 127
 
 
 class Programs(NamedTuple):
-    """The functions with which a shell looks up commands."""
+    """The functions with which a shell looks up and reads commands."""
 
     builtins: Mapping[str, Tool]
     find: Callable[[Shell, str], Tool | None]
     where: Callable[[Shell, str], str]  # The path of a program; "" if there is none.
     complete: Callable[[Shell, str], list[str]]  # The completions for the last word of a typed line.
+    read_commands: Callable[[Shell, bool], Program]  # Runs the lines of standard input, with a prompt or without.
 
 
 class Shell(Variables):
@@ -186,7 +186,7 @@ class Shell(Variables):
             self.script_name, self.arguments = words[0], words[1:]
             return (yield from self.script(data.decode(errors="replace")))
         self.arguments = words
-        return (yield from read_commands(self, prompt=self.is_terminal or "i" in flags))
+        return (yield from self.programs.read_commands(self, self.is_terminal or "i" in flags))
 
     def script(self, text: str) -> Program:
         """Runs a whole script, to its end or to `exit`."""
