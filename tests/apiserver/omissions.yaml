@@ -61,6 +61,19 @@
   - spec: {driver: a.io, nodeName: node-1, pool: {name: a, generation: 1, resourceSliceCount: 1}}
 - [DeviceClass, DeviceClass, {spec: {}}]
 - [spec.limited, PriorityLevelConfiguration, {spec: {type: Limited, limited: {limitResponse: {type: Reject}}}}]
+- - spec.conversion.webhook
+  - CustomResourceDefinition
+  - metadata: {name: vases.example.com}
+    spec:
+      group: example.com
+      scope: Cluster
+      names: {plural: vases, kind: Vase}
+      versions:
+        - {name: v1, served: true, storage: true, schema: &schema {openAPIV3Schema: {type: object}}}
+        - {name: v2, served: true, storage: false, schema: *schema}
+      conversion:
+        strategy: Webhook
+        webhook: {clientConfig: {service: {name: convert, namespace: default}}, conversionReviewVersions: [v1]}
 - - spec.auditAnnotations
   - ValidatingAdmissionPolicy
   - spec:

@@ -44,11 +44,11 @@ async def test_every_row_produces_a_warning_and_a_sentence_in_why(cluster: SimCl
         obj = manifest(kind, f"example-{number}", fields)
         (row,) = {finding.omission for finding in find_omissions(obj)}
         matched.append(row)
-        assert f"{path} is not simulated: {row.effect}" in await warnings(cluster, "apply -f -", obj)
+        assert f"{path} is {row.negation} simulated: {row.effect}" in await warnings(cluster, "apply -f -", obj)
         await cluster.run_for(0.1)
         metadata = obj["metadata"]
         answer = ask(cluster, f"{kind}/{metadata['name']}", metadata.get("namespace", "default"))
-        assert any(text.startswith("kubesim does not simulate") and row.effect in text for text in answer["reasons"])
+        assert any(text.startswith("kubesim does not") and row.effect in text for text in answer["reasons"])
     assert matched == list(OMISSIONS)
 
 

@@ -5,6 +5,7 @@ import pytest
 from kubesim.api.resources import PERSISTENT_VOLUMES, PODS
 from kubesim.cluster import SimCluster
 from tests.decided import decided, deciding
+from tests.explained import ask, stated
 
 pytestmark = pytest.mark.cluster(nodes=1)
 SIZE = {"storage": "1Gi"}
@@ -48,7 +49,7 @@ async def test_a_recycled_volume_is_emptied_and_becomes_available(cluster: SimCl
         assert (await status(cluster))["phase"] == "Available"
         assert (await cluster.client.list(PODS)).items == []
     decided(cluster.sim, VOLUME, "pv.recycling", pod="recycler-for-reused")
-    decided(cluster.sim, VOLUME, "pv.recycled", claim="default/second")
+    stated(ask(cluster, "pv/reused"), "pv.recycler.finished", claim="default/second")
 
 
 async def test_a_volume_without_a_recycler_fails(cluster: SimCluster) -> None:

@@ -89,4 +89,4 @@ def omission_warnings(context: RequestContext, obj: Object, old: Object | None) 
     if found and old is not None and all(old.get(name) == obj.get(name) for name in ("spec", "data")):
         known = find_omissions(old)
         found = [each for each in found if each not in known]
-    return [f"{WARNING_PREFIX}{path or obj['kind']} is not simulated: {row.effect}" for path, row in found]
+    return [f"{WARNING_PREFIX}{path or obj['kind']} is {row.negation} simulated: {row.effect}" for path, row in found]

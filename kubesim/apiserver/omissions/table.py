@@ -39,6 +39,12 @@ class Omission(NamedTuple):
     applies: Callable[[Any, Object], bool] = lambda _value, _obj: True
     only: str = ""  # `applies` in words.
     title: str = ""  # The subject in the manual, if `path` is not readable enough.
+    is_partial: bool = False  # Whether the field has some of its effects.
+
+    @property
+    def negation(self) -> str:
+        """The words before "simulated"."""
+        return "not fully" if self.is_partial else "not"
 
 
 def _is_other_nginx_annotation(key: str, _ingress: Object) -> bool:
@@ -71,9 +77,9 @@ OMISSIONS = (
         "no storage server or driver is contacted, and the volume behaves like an emptyDir",
         title="`spec.volumes[].csi`, `iscsi` and the other network volumes",
     ),
-    Omission(POD, "spec.volumes[].nfs", NO_NFS_SERVER),
+    Omission(POD, "spec.volumes[].nfs", NO_NFS_SERVER, is_partial=True),
     *(
-        Omission(POD, f"{owner}.securityContext.{profile}.localhostProfile", NO_ENFORCEMENT)
+        Omission(POD, f"{owner}.securityContext.{profile}.localhostProfile", NO_ENFORCEMENT, is_partial=True)
         for owner in ("spec", "spec.containers[]")
         for profile in ("seccompProfile", "appArmorProfile")
     ),
@@ -97,7 +103,7 @@ OMISSIONS = (
         "no storage server is contacted, so the mount always succeeds, and the volume starts empty",
         title="`spec.iscsi` and the other network volumes",
     ),
-    Omission("PersistentVolume", "spec.nfs", NO_NFS_SERVER),
+    Omission("PersistentVolume", "spec.nfs", NO_NFS_SERVER, is_partial=True),
     Omission(
         "PersistentVolume",
         "spec.csi",
@@ -134,6 +140,7 @@ OMISSIONS = (
         "CoreDNS reads only the first server block, so stub domains have no effect",
         _has_more_server_blocks,
         only="of `kube-system/coredns`, with more than one server block",
+        is_partial=True,
     ),
     Omission(
         "Service",
@@ -152,7 +159,20 @@ OMISSIONS = (
     Omission("ResourceClaimTemplate", "", "no ResourceClaims are created from it"),
     Omission("ResourceSlice", "", "its devices are never allocated"),
     Omission("DeviceClass", "", "its devices are never allocated"),
-    Omission("PriorityLevelConfiguration", "spec.limited", "requests are classified, but never queued or rejected"),
+    Omission(
+        "PriorityLevelConfiguration",
+        "spec.limited",
+        "requests are classified, but never queued or rejected",
+        is_partial=True,
+    ),
+    Omission(
+        "CustomResourceDefinition",
+        "spec.conversion.webhook",
+        "the webhook is called, but objects are validated only against the schema of the storage version",
+        lambda _, obj: sum(bool(version.get("served")) for version in obj["spec"]["versions"]) > 1,
+        only="with several served versions",
+        is_partial=True,
+    ),
     Omission("ValidatingAdmissionPolicy", "spec.auditAnnotations", "they do not appear in the audit log"),
     Omission(
         "CertificateSigningRequest",
@@ -160,6 +180,7 @@ OMISSIONS = (
         "a kubelet's request is not approved automatically; use `kubectl certificate approve`",
         lambda signer, _: signer == "kubernetes.io/kube-apiserver-client-kubelet",
         only="`kubernetes.io/kube-apiserver-client-kubelet`",
+        is_partial=True,
     ),
     Omission(
         "Secret",

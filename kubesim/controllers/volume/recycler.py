@@ -76,7 +76,7 @@ RECYCLING = Rule(
     controlled_by="spec.persistentVolumeReclaimPolicy",
 )
 RECYCLED = Rule(
-    "pv.recycled",
+    "pv.recycler.finished",
     Effect.ACTS,
     brief="reclaim policy Recycle: Available again",
     text="The PersistentVolume controller made PersistentVolume {name} Available again, because its PVC {claim} had "

@@ -21,9 +21,9 @@ def omissions(past: History, stored: Stored) -> Iterator[Statement]:
         return
     for each in _with_used(past, stored):
         name = f"{each.object['kind']} {each.name}"
-        for finding in find_omissions(each.object):
-            subject = f"{finding.path} of {name}" if finding.path else name
-            yield Statement(f"kubesim does not simulate {subject}: {finding.omission.effect}.")
+        for path, row in find_omissions(each.object):
+            subject = f"{path} of {name}" if path else name
+            yield Statement(f"kubesim does {row.negation} simulate {subject}: {row.effect}.")
 
 
 def _with_used(past: History, stored: Stored | None) -> Iterator[Stored]:
