@@ -335,5 +335,5 @@ async def _send_http(network: Network, endpoint: Endpoint, call: HttpCall) -> Re
         await asyncio.Event().wait()  # The packet was dropped: block until the caller's timeout.
     if reply.outcome != ANSWERED:
         reason = f"dial tcp {endpoint.address}:{endpoint.port}: connect: connection refused"
-        raise NetworkError(reason, definite=True)
+        raise NetworkError(reply.notice or reason, definite=True)
     return reply

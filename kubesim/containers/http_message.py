@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import NamedTuple
 
+NOTICE_HEADER = "X-Kubesim-Notice"  # Marks a response that the real server may not give.
+
 
 class HttpRequest(NamedTuple):
     """An HTTP request."""

@@ -3,7 +3,7 @@
 Probes, `kubectl exec`, port forwarding and Services all use this module. A well-known server listens on its default
 port, or on the ports in its arguments, environment or configuration; `containerPort` does not open a port. Any other
 program is assumed to listen on the ports that its Pod declares or probes, or else on the `targetPort` of its
-Services. Shells, `sleep` and similar tools do not listen.
+Services. Shells, `sleep` and similar tools do not listen, and a script's ports open when it starts its server.
 """
 
 from __future__ import annotations
@@ -102,6 +102,34 @@ def _of_script(known: KnownImage | None, words: Words) -> Listener | None:
     except ScriptError:
         return None
     return max(reversed(found), key=lambda each: each.known is not None, default=None)
+
+
+def waits_for_script(container: Container) -> bool:
+    """Whether a container's ports stay closed until its script starts the server. A behaviour overrides this."""
+    main = container.main
+    return container.explains_empty_log and main.name in SHELLS and listener_of(main) is not None
+
+
+def starts_listener(main: MainProcess, words: Words, *, is_last: bool) -> bool:
+    """Whether a command that a script runs is the container's listener."""
+    listener = listener_of(main)
+    started = _started(main.known, words)
+    if listener is None or started is None:
+        return False
+    if is_last or started.known is not None or not listener.words:
+        return True
+    # The name of the server is not known in advance if it is in a variable or in another script.
+    expected = listener.words[0].strip("\"'").rpartition("/")[2]
+    return expected == words[0].rpartition("/")[2] or "$" in expected or expected.endswith(".sh")
+
+
+def configures_nginx(main: MainProcess, spec: ContainerSpec) -> bool:
+    """Whether a container runs nginx with a custom configuration, which may keep it from starting."""
+    is_mounted = any(mount.mount_path.startswith("/etc/nginx") for mount in spec.volume_mounts)
+    if not is_mounted and not any("proxy_pass" in word for word in main.words):
+        return False
+    listener = listener_of(main)
+    return listener is not None and listener.serves == "nginx"
 
 
 def _is_builtin(name: str) -> bool:

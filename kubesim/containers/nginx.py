@@ -1,8 +1,8 @@
 """A simulated nginx: serves requests according to its configuration, which `nginx_config.py` parses.
 
 Supported directives: `listen` (also with `ssl`), `ssl_certificate`, `server_name`, `root`, `alias`, `index`,
-`location`, `return`, `try_files`, `proxy_pass`, `add_header`, `default_type` and `include`. Others are ignored. A
-syntax error or a missing certificate makes nginx exit.
+`location`, `return`, `try_files`, `proxy_pass`, `add_header`, `default_type`, `set` and `include`. `nginx_startup.py`
+reports the others. A syntax error or a missing certificate makes nginx exit.
 Upstream: ngx_http_core_module.c, ngx_http_ssl_module.c.
 Not supported: `rewrite`, `if`, load balancing in `upstream` (the first server is used), caches, client certificates.
 """
@@ -17,8 +17,13 @@ from typing import NamedTuple
 from kubesim.api.regexp import PatternError
 from kubesim.api.regexp.limited import LimitedMatcher
 from kubesim.api.regexp.searcher import TooComplexError
+from kubesim.api.traffic import ANSWERED, LOST, HttpCall
+from kubesim.containers.bind_addresses import is_loopback
+from kubesim.containers.environment import ContainerEnvironment
 from kubesim.containers.http_message import HttpAnswer, HttpRequest
 from kubesim.containers.nginx_config import PREFIX, ConfigurationError, ConfigurationReader, Directive
+from kubesim.containers.program import HttpHandling
+from kubesim.containers.shell.net_tools import connect, is_address, parse_url, resolve
 from kubesim.containers.web_servers import NGINX_ERROR, NGINX_PAGE, REASONS, TYPES, Readable, Tls
 
 MAIN_CONFIG = "/etc/nginx/nginx.conf"
@@ -50,6 +55,11 @@ DEFAULT_SITE = """server {
 """
 SERVER_HEADER = "nginx"
 VARIABLE = re.compile(r"\$\{?(\w+)\}?")
+VARIABLES = (
+    "host", "hostname", "nginx_version", "remote_addr", "request_method", "request_uri", "scheme", "server_name",
+    "server_port", "uri",
+)  # fmt: skip
+PROXY_TIMEOUT_SECONDS = 60.0
 EXPANDED_LENGTH_MAX = 1 << 20
 INTERNAL_REDIRECTS_MAX = 5
 
@@ -85,11 +95,11 @@ class Nginx:
         self._files = files
         self._version = version
         reader = ConfigurationReader(files)
-        main = reader.read(path)
+        self.main = reader.read(path)
         self.texts = reader.texts  # The content of each configuration file, for `nginx -T`.
         self.sites = [
             Site(server, http, tuple(_listen_ports(server)) or (80,), tuple(_listen_ports(server, "ssl")))
-            for http in main.all("http")
+            for http in self.main.all("http")
             for server in http.all("server")
         ]
         for site in self.sites:
@@ -100,6 +110,27 @@ class Nginx:
     def ports(self) -> tuple[int, ...]:
         """The ports that it listens on."""
         return tuple(dict.fromkeys(port for site in self.sites for port in site.ports))
+
+    def binds_to_loopback(self, port: int) -> bool:
+        """Whether every `listen` directive for a port names a loopback address."""
+        hosts = [host for site in self.sites for host, number in _listen_addresses(site.server) if number == port]
+        return bool(hosts) and all(map(is_loopback, hosts))
+
+    def proxy(self, request: HttpRequest, upstream: str, environment: ContainerEnvironment) -> HttpHandling:
+        """Sends a request to the URL `upstream`, and returns the response."""
+        url = parse_url(upstream)
+        if url is None:
+            return error_page(502)
+        found = yield from resolve(self._files, environment, url.host, PROXY_TIMEOUT_SECONDS)
+        if not found.addresses:
+            return error_page(502)
+        url = url._replace(host=url.host.rstrip("."))
+        headers = {**request.headers, "host": url.authority}
+        call = HttpCall(request.method, url.path, headers, request.body, url.scheme == "https", url.host)
+        reply = yield from connect(environment, found.addresses[0], url.port, data=call, seconds=PROXY_TIMEOUT_SECONDS)
+        if reply.outcome != ANSWERED:
+            return error_page(504 if reply.outcome == LOST else 502)
+        return HttpAnswer(reply.code, dict(reply.headers), reply.body)
 
     def answer(self, request: HttpRequest, hostname: str, port: int) -> HttpAnswer:
         """Handles a request on a port."""
@@ -182,12 +213,14 @@ class _RequestHandler:
         except TooComplexError:
             return error_page(500)  # As nginx does at PCRE's match limit.
         self._scopes = [scope for scope in (location, self._site.server, self._site.http) if scope is not None]
+        for directive in (each for scope in reversed(self._scopes) for each in scope.all("set") if each.words[2:]):
+            self._variables[directive.words[1][1:]] = self._expand(directive.words[2])
         for scope in self._scopes[:-1]:  # `return` is not allowed in `http`.
             if returns := scope.all("return"):
                 return self._return(returns[0].words[1:])
         if location is not None:
             if url := location.value("proxy_pass"):
-                return HttpAnswer(0, {}, b"", self._upstream_url(url, location, path))  # The caller forwards it.
+                return self._proxy_pass(url, location, path)
             if location.all("stub_status"):
                 headers = {"Server": SERVER_HEADER, "Content-Type": "text/plain"}
                 return HttpAnswer(200, headers, b"Active connections: 1 \n")
@@ -248,18 +281,26 @@ class _RequestHandler:
             return error_page(code)
         return HttpAnswer(code, self._headers(self._default_type()), text.encode())
 
-    def _upstream_url(self, proxy_pass: str, location: Directive, path: str) -> str:
-        """The URL to which the request is proxied."""
-        scheme, _, rest = self._expand(proxy_pass).partition("://")
-        host, slash, base_path = rest.partition("/")
-        for upstream in self._site.http.all("upstream"):
-            if upstream.words[1:2] == (host,):
-                host = upstream.value("server", host)
+    def _proxy_pass(self, target: str, location: Directive, path: str) -> HttpAnswer:
+        """Names the URL to which the caller sends the request, with `Nginx.proxy`."""
+        scheme, _, rest = self._expand(target).partition("://")
+        authority, slash, base_path = rest.partition("/")
+        host, colon, port = authority.partition(":")
+        upstreams = [each for each in self._site.http.all("upstream") if each.words[1:2] == (authority,)]
+        if upstreams:
+            authority = upstreams[-1].value("server", authority)
+        elif "$" in target.partition("://")[2].partition("/")[0] or target.startswith("$"):
+            if not is_address(host) and not self._inherited("resolver"):
+                return error_page(502)
+            if not is_address(host):  # A `resolver` does not use the search path of /etc/resolv.conf.
+                authority = f"{host.rstrip('.')}.{colon}{port}"
         prefix = location.words[-1]
-        if slash and path.startswith(prefix):  # A path in `proxy_pass` replaces the location's prefix.
+        if slash and "$" in target:  # With variables, a path in `proxy_pass` replaces the whole path.
+            return HttpAnswer(0, {}, b"", f"{scheme}://{authority}/{base_path}")
+        if slash and path.startswith(prefix):  # Without them, it replaces the location's prefix.
             path = f"/{base_path}{path.removeprefix(prefix)}"
         _, question_mark, query = self._request.path.partition("?")
-        return f"{scheme}://{host}{path}{question_mark}{query}"
+        return HttpAnswer(0, {}, b"", f"{scheme}://{authority}{path}{question_mark}{query}")
 
     def _headers(self, content_type: str) -> dict[str, str]:
         headers = {"Server": SERVER_HEADER, "Content-Type": content_type}
@@ -313,11 +354,17 @@ def _matches_path(matcher: LimitedMatcher, location: Directive, path: str) -> bo
 
 def _listen_ports(server: Directive, parameter: str = "") -> Iterator[int]:
     """The ports of a server's `listen` directives; with `parameter`, only of those that have it."""
+    return (port for _, port in _listen_addresses(server, parameter))
+
+
+def _listen_addresses(server: Directive, parameter: str = "") -> Iterator[tuple[str, int]]:
+    """The hosts and ports of a server's `listen` directives. The host "" stands for all addresses."""
     for listen in server.all("listen"):
         if parameter and parameter not in listen.words:
             continue
-        port = listen.words[1].rpartition(":")[2] if len(listen.words) > 1 else ""
-        yield int(port) if port.isdigit() else 80
+        address = "".join(listen.words[1:2])
+        host, _, port = address.rpartition(":")
+        yield (host, int(port)) if port.isdecimal() else (address, 80)
 
 
 def error_page(code: int, headers: Mapping[str, str] | None = None, *, explanation: str = "") -> HttpAnswer:

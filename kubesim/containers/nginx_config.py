@@ -28,6 +28,7 @@ TOKEN = re.compile(
 ESCAPES = {"n": "\n", "t": "\t", "r": "\r"}
 MAY_HAVE_BLOCK = (
     "events", "http", "server", "location", "upstream", "map", "types", "if", "stream", "geo", "limit_except",
+    "charset_map", "mail", "split_clients",
 )  # fmt: skip
 NEEDS_BLOCK = ("server", "location", "http", "events")  # Only checked without arguments: `upstream` has `server HOST;`.
 INCLUDES_MAX = 20
@@ -42,7 +43,7 @@ class Directive(NamedTuple):
 
     words: tuple[str, ...]
     block: tuple[Directive, ...] = ()
-    position: str = ""  # FILE:LINE, for a block.
+    position: str = ""  # FILE:LINE.
 
     def all(self, name: str) -> list[Directive]:
         """The child directives with this name."""
@@ -134,7 +135,7 @@ def _parse_block(tokens: Iterator[Token], path: str, last_line: int, *, is_top_l
         elif token.text == ";" and words:
             if len(words) == 1 and words[0] in NEEDS_BLOCK:
                 raise ConfigurationError(f'directive "{words[0]}" has no opening "{{" in {position}')
-            directives.append(Directive(tuple(words)))
+            directives.append(Directive(tuple(words), position=position))
         else:
             raise ConfigurationError(f'unexpected "{token.text}" in {position}')
         words = []

@@ -27,10 +27,10 @@ from kubesim.api.image_names import repository_of, short_name
 from kubesim.api.quantity import value
 from kubesim.api.views import Container as ContainerSpec
 from kubesim.containers.behaviour import Behaviour, LogLine
-from kubesim.containers.commands import uses_network, with_keygen, with_stress
+from kubesim.containers.commands import SHELLS, uses_network, with_keygen, with_stress
 from kubesim.containers.entrypoint import MainProcess, interactive_command, is_long_running, main_process
 from kubesim.containers.known_images import KnownImage, known_image
-from kubesim.containers.listening import listener_of
+from kubesim.containers.listening import configures_nginx, listener_of
 from kubesim.containers.prediction import EMPTY_CONTEXT, StartContext, predict_exit
 from kubesim.containers.program import ENDS, MOMENT_SECONDS
 from kubesim.containers.sigterm import with_sigterm_handling
@@ -167,7 +167,7 @@ def is_live(spec: ContainerSpec, main: MainProcess, context: StartContext, *, is
     """Whether process 1 has to run step by step. `is_configured`: the user has set its behaviour."""
     if main.is_own or (spec.stdin and interactive_command(main)):
         return False
-    if uses_network(main.words):
+    if uses_network(main.words) or (not is_configured and main.name in SHELLS and configures_nginx(main, spec)):
         return True
     prediction = predict_exit(main.words, main.known, context)
     return prediction.serves if is_configured else prediction.is_live

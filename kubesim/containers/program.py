@@ -84,6 +84,7 @@ class Dial:
     data: HttpCall | bytes | None = None
     seconds: float = 0.0  # The timeout; 0 means the kernel's default.
     reply: Reply | None = None
+    loopback: bool = False  # Whether the program connects to 127.0.0.1. `address` is still that of its Pod.
 
 
 @dataclass(slots=True)
@@ -112,6 +113,7 @@ class ServeHttp:
     answer: Callable[[HttpRequest], HttpHandling]
     tls: bool = False
     certificates: str = ""  # Its certificates as PEM, if they are known.
+    host: str = ""  # The address that it binds to; "" for all.
 
 
 @dataclass(slots=True, frozen=True)
@@ -121,6 +123,7 @@ class ServeBytes:
     port: int
     answer: Callable[[bytes, str], Generator[Effect, bytes | None, bytes]]
     protocol: str = UDP
+    host: str = ""  # The address that it binds to; "" for all.
 
 
 class Exit(NamedTuple):

@@ -16,6 +16,7 @@ from typing import Any
 
 from kubesim.api.regexp.limited import LimitedMatcher, matching_names
 from kubesim.api.regexp.searcher import TooComplexError
+from kubesim.containers.bind_addresses import is_loopback
 from kubesim.containers.environment import ContainerEnvironment, expand_variables
 from kubesim.containers.program import KEPT_BYTES, PREEMPT, Dial, Effect, Lookup
 from kubesim.containers.shell.files import Files
@@ -104,6 +105,11 @@ class Redis:
             self._keys: dict[str, list[Any]] = dict(json.loads(files.read(self._dump) or b"{}"))  # Type, value, expiry.
         except (ValueError, TypeError):
             self._keys = {}
+
+    @property
+    def binds_to_loopback(self) -> bool:
+        """Whether only processes in its Pod can connect. A `-` marks an optional address."""
+        return all(is_loopback(host.lstrip("-")) for host in self.settings["bind"].split() or ("*",))
 
     def _configure(self, name: str, text: str) -> None:
         size = re.fullmatch(r"(\d+)([kmg]b?)", text.lower()) if name != "requirepass" else None

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Protocol
 
 from kubesim.api.traffic import TCP
 from kubesim.api.views import Container as ContainerSpec
-from kubesim.containers.behaviour import LogLine
+from kubesim.containers.bind_addresses import binds_to_loopback, is_loopback
 from kubesim.containers.cgroup import cgroup_files
 from kubesim.containers.container import Container
 from kubesim.containers.entrypoint import (
@@ -25,16 +25,27 @@ from kubesim.containers.environment import ContainerEnvironment, File, Folder, P
 from kubesim.containers.http_message import HttpAnswer, HttpRequest
 from kubesim.containers.image_programs import missing_program_error
 from kubesim.containers.known_images import KnownImage
-from kubesim.containers.listening import DATABASES, Listener, declared_ports, listener_of, listens_at, serves_files
+from kubesim.containers.listening import (
+    DATABASES,
+    Listener,
+    configures_nginx,
+    declared_ports,
+    listener_of,
+    listens_at,
+    serves_files,
+    starts_listener,
+    waits_for_script,
+)
 from kubesim.containers.log import ContainerLog, Source, behaviour_output, no_output, program_output
 from kubesim.containers.nginx import LOG_DIRECTORY, MAIN_CONFIG, SITES_DIRECTORY, TEMPLATES_DIRECTORY, Nginx
 from kubesim.containers.nginx_config import ConfigurationError
 from kubesim.containers.prediction import TOKEN_FOLDER
-from kubesim.containers.program import ENDS, ERR, OUT, SERVES, Effect, Program, ServeBytes, ServeHttp, run_immediately
-from kubesim.containers.unknown_program import UNKNOWN, not_simulated
+from kubesim.containers.program import ENDS, ERR, OUT, SERVES, Effect, Program, ServeBytes, ServeHttp
+from kubesim.containers.server_notices import empty_log_notice, unread_files_notice
+from kubesim.containers.unknown_program import UNKNOWN
 from kubesim.containers.web_servers import (
-    Answerer,
     Page,
+    Response,
     Tls,
     answer_of,
     combined,
@@ -50,6 +61,7 @@ from kubesim.sim.clock import date_of
 # The shell and its tools are imported on first use, because most runs never need them.
 if TYPE_CHECKING:
     from kubesim.containers.profile import Profile
+    from kubesim.containers.redis import Redis
     from kubesim.containers.shell import Interpreter
 
 HTDOCS = "/usr/local/apache2/htdocs"
@@ -127,7 +139,11 @@ class RunningContainer:
         self._programs = 0
         self._main_shell: Interpreter | None = None
         self._database: ServeBytes | None = None
+        self._redis: Redis | None = None
         self._reloads = 0
+        self.awaits_server = waits_for_script(container)  # Until its script starts the server.
+        self.on_server_start: Callable[[], None] = lambda: None
+        self._server_words: tuple[str, ...] = ()  # The command with which a script started it, expanded.
 
     def log(self, environment: ContainerEnvironment) -> ContainerLog:
         """The log up to now, or up to the container's exit. Callers that need all of it wait while it `is_behind`."""
@@ -210,7 +226,7 @@ class RunningContainer:
         before = self._nginx
         self._nginx = None
         try:
-            if self._site() is None:
+            if self.nginx() is None:
                 return
             self._reloads = self._reloads + 1
             said = "[notice] 1#1: signal 1 (SIGHUP) received, reconfiguring"
@@ -265,13 +281,13 @@ class RunningContainer:
         known = self.container.main.known
         if known is not None and known.replies and port == known.ports[0] and self.listens(port, protocol):
             return ServeBytes(port, partial(_reply, known), protocol)
-        return self._database if self._start_database() and self.listens(port, protocol) else None
+        return self._start_database() if self.listens(port, protocol) else None
 
     def _start_database(self) -> ServeBytes | None:
         """The container's database server, if it runs one. The server reads its configuration only once."""
         listener = listener_of(self.container.main)
         if self._database is None and listener is not None and listener.serves in DATABASES:
-            if serves_files(self.container) and self.environment is None:
+            if self.awaits_server or (serves_files(self.container) and self.environment is None):
                 return None
             from kubesim.containers.redis import Redis
             from kubesim.containers.sql import SqlServer
@@ -280,7 +296,8 @@ class RunningContainer:
             clock = self._clock.unix_ns
             if listener.serves == "redis":
                 words = listener.words or (listener.known.cmd if listener.known is not None else ())
-                self._database = ServeBytes(0, Redis(self.files, environment, words, clock).answer, TCP)
+                self._redis = Redis(self.files, environment, self._server_words or words, clock)
+                self._database = ServeBytes(0, self._redis.answer, TCP)
             else:
                 self._database = ServeBytes(0, SqlServer(listener.serves, self.files, environment, clock).answer, TCP)
         return self._database
@@ -294,6 +311,8 @@ class RunningContainer:
         server = self._servers.get((TCP, port))
         if isinstance(server, ServeHttp):
             return page_of(server, lambda: self._runtime.count_request(container))
+        if not self._has_started_server():
+            return None
         listener = listener_of(container.main)
         told = container.behaviour.http
         page = self._own_page(listener, port) if listener is not None else None
@@ -315,13 +334,13 @@ class RunningContainer:
                 self.files.write(f"{SITES_DIRECTORY}/{name.removesuffix('.template')}", filled.encode())
         self._start_database()
         try:
-            for name in ("access.log", "error.log") if self._site() and LOG_DIRECTORY in environment.mounts else ():
+            for name in ("access.log", "error.log") if self.nginx() and LOG_DIRECTORY in environment.mounts else ():
                 self.files.write(f"{LOG_DIRECTORY}/{name}", b"", append=True)
         except ConfigurationError as error:
             return str(error)
         return ""
 
-    def _site(self) -> Nginx | None:
+    def nginx(self) -> Nginx | None:
         """The active nginx configuration; None if nginx does not run. Raises ConfigurationError if it is invalid."""
         listener = listener_of(self.container.main)
         if self._nginx is None and listener is not None and listener.known is not None and listener.serves == "nginx":
@@ -332,7 +351,7 @@ class RunningContainer:
 
     def _working_site(self) -> Nginx | None:
         try:
-            return self._site()
+            return self.nginx()
         except ConfigurationError:
             return None
 
@@ -344,8 +363,9 @@ class RunningContainer:
         )
 
     def _nginx_page(self, site: Nginx, port: int) -> Page | None:
-        def answer(request: HttpRequest, hostname: str) -> HttpAnswer:
-            return site.answer(request, hostname, port)
+        def answer(request: HttpRequest, hostname: str) -> Response:
+            found = site.answer(request, hostname, port)
+            return site.proxy(request, found.upstream, self.environment or self.bare) if found.upstream else found
 
         return Page(answer, combined, tls=site.tls(port)) if port in site.ports else None
 
@@ -389,6 +409,8 @@ class RunningContainer:
             return False
         if (protocol, port) in self._servers:
             return True
+        if not self._has_started_server():
+            return False
         if self.container.behaviour.http and (port, protocol) in declared_ports(spec):
             return True
         if serves_files(self.container) and self.environment is None:
@@ -399,6 +421,42 @@ class RunningContainer:
         if listener is not None and listener.words and (asked := self._asked_page(listener)) is not None:
             return port == asked[1]
         return self._is_expected_at(port) or listens_at(self.container, port, protocol)
+
+    def binds_to_loopback(self, port: int, protocol: str = TCP) -> bool:
+        """Whether the server on an open port accepts connections only from its own Pod."""
+        server = self._servers.get((protocol, port))
+        if server is not None and server.host:
+            return is_loopback(server.host)
+        listener = listener_of(self.container.main)
+        if listener is None:
+            return False
+        if self._nginx is not None:
+            return self._nginx.binds_to_loopback(port)
+        if listener.serves == "redis" and self._start_database() and self._redis is not None:
+            return self._redis.binds_to_loopback
+        variables = (self.environment or self.bare).variables
+        words = self._server_words or [expand_variables(word, variables) for word in listener.words]
+        return bool(words) and binds_to_loopback(listener.known.name if listener.known else "", words, port)
+
+    @property
+    def is_starting(self) -> bool:
+        """Whether the container has only just started, and it is not known yet whether its server will."""
+        container = self.container
+        if self._clock.now_ns() > container.started_ns or container.spec is None:
+            return False
+        return (container.is_live and self.awaits_server) or configures_nginx(container.main, container.spec)
+
+    def _has_started_server(self) -> bool:
+        if self.awaits_server:
+            self.log(self.bare)  # Runs a lazy script up to now.
+        return not self.awaits_server
+
+    def _on_program(self, words: tuple[str, ...], is_last: bool) -> None:
+        if self.awaits_server and starts_listener(self.container.main, words, is_last=is_last):
+            self.awaits_server = False
+            self._server_words = words
+            self._nginx = None  # The script may have written the configuration.
+            self.on_server_start()
 
     def _is_expected_at(self, port: int) -> bool:
         return port in self.target_ports or port in self.forwarded_ports
@@ -415,11 +473,11 @@ class RunningContainer:
     def _age_seconds(self) -> float:
         return (self._clock.now_ns() - self.container.started_ns) / NANOSECONDS_PER_SECOND
 
-    def _answering(self, page: Page, port: int) -> Answerer:
+    def _answering(self, page: Page, port: int) -> Callable[[HttpRequest, str], Response]:
         """The HTTP handler: that of the Workload class, the behaviour or the image, in this order."""
         container = self.container
 
-        def answer(request: HttpRequest, hostname: str) -> HttpAnswer:
+        def answer(request: HttpRequest, hostname: str) -> Response:
             seconds = self._age_seconds()
             if container.workload is not None:
                 said = container.workload.answer(request, seconds)
@@ -447,6 +505,7 @@ class RunningContainer:
             environment.row = self.container.main.known
             environment.running = self._running
             environment.programs = {**environment.programs, **self.container.programs()}
+            environment.on_program = self._on_program
             environment.received_sigterm = lambda: self.container.received_sigterm
             environment.explains_empty_log = self.container.explains_empty_log
             environment.files = environment.files | cgroup_files(self.container) | self._files_of_others()
@@ -475,7 +534,8 @@ class RunningContainer:
             return elapsed.follow(program_output(self._main_shell.command(container.main.words)))
         known = container.main.known if container.main.is_own or listener_of(container.main) else None
         lines = known.lines(self.bare.variables.get("HOSTNAME", "")) if known is not None else ()
-        return behaviour_output(lines or empty_log_notice(container), self._started_unix_ns)
+        lines = (*lines, *unread_files_notice(container)) if lines else empty_log_notice(container)
+        return behaviour_output(lines or unread_files_notice(container), self._started_unix_ns)
 
     def _not_found(self, word: str) -> ExecError:
         self._programs += 1
@@ -499,26 +559,6 @@ def bare_environment(container: Container) -> ContainerEnvironment:
     )  # fmt: skip
 
 
-def empty_log_notice(container: Container) -> tuple[LogLine, ...]:
-    """The notice logged for a program that is not simulated; empty if the real program logs nothing either."""
-    main = container.main
-    known = main.known
-    image = container.spec.image if container.spec is not None else container.image
-    if not container.explains_empty_log:
-        return ()
-    if known is not None and (known.name == "pause" or (main.is_own and known.is_base and known.shell)):
-        return ()
-    if not main.is_own:
-        subject = f"the program {main.name}"
-    elif known is None:
-        subject = f"the program of the image {image}"
-    elif known.serves or known.logs_requests:
-        return ()
-    else:
-        subject = f"the output of the image {image}"
-    return (LogLine(not_simulated(subject), stream=ERR),)
-
-
 def _reply(known: KnownImage, data: bytes, _client: str) -> Generator[Effect, bytes | None, bytes]:
     yield from ()
     return (
@@ -527,9 +567,9 @@ def _reply(known: KnownImage, data: bytes, _client: str) -> Generator[Effect, by
 
 
 def page_of(server: ServeHttp, answered: Callable[[], None]) -> Page:
-    """The HTTP handler of a listening program. For a caller that cannot wait, it runs without effects."""
+    """The HTTP handler of a listening program."""
     tls = Tls(lambda _: server.certificates, GO_WANTS_TLS) if server.tls else None
-    return Page(lambda request, _: run_immediately(server.answer(request)), quiet, answered, server.answer, tls)
+    return Page(lambda request, _: server.answer(request), quiet, answered, tls)
 
 
 class _ReplayClock:

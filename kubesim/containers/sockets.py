@@ -58,7 +58,9 @@ class Sockets:
             return Addresses(reason="timeout")
 
     async def _dial(self, wanted: Dial) -> Reply:
-        connection = Connection(wanted.source, wanted.address, wanted.port, protocol=wanted.protocol, data=wanted.data)
+        connection = Connection(
+            wanted.source, wanted.address, wanted.port, wanted.protocol, wanted.data, loopback=wanted.loopback
+        )
         limit = wanted.seconds or CONNECT_SECONDS
         try:
             async with asyncio.timeout(limit):

@@ -15,7 +15,7 @@ from typing import NamedTuple, Protocol
 from urllib.parse import unquote
 
 from kubesim.containers.behaviour import Answer
-from kubesim.containers.http_message import HttpAnswer, HttpRequest
+from kubesim.containers.http_message import NOTICE_HEADER, HttpAnswer, HttpRequest
 from kubesim.containers.known_images import KnownImage
 from kubesim.containers.program import HttpHandling
 from kubesim.sim.clock import date_of
@@ -59,6 +59,7 @@ NGINX_ERROR = (
 
 
 Answerer = Callable[[HttpRequest, str], HttpAnswer]
+Response = HttpAnswer | HttpHandling  # A response, or a program that takes virtual time to compute it.
 
 
 class Readable(Protocol):
@@ -85,12 +86,11 @@ class Tls(NamedTuple):
 
 
 class Page(NamedTuple):
-    """A web server: its handler, which takes the request, the Pod's name and the port, and its access log format."""
+    """A web server: its handler, which takes the request and the Pod's name, and its access log format."""
 
-    answer: Callable[[HttpRequest, str], HttpAnswer]
+    answer: Callable[[HttpRequest, str], Response]
     log_line: Callable[[HttpRequest, HttpAnswer, int], str]
     answered: Callable[[], None] = lambda: None  # Called for every request that is not a probe.
-    program: Callable[[HttpRequest], HttpHandling] | None = None  # A handler that may take virtual time.
     tls: Tls | None = None  # None: it does not serve TLS.
 
 
@@ -175,8 +175,9 @@ def page_of_image(
 
     def answer(request: HttpRequest, hostname: str) -> HttpAnswer:
         found = answer_of(known.http, request.path, port, seconds, number())
+        notice = {} if _is_listed(found, request) else {NOTICE_HEADER: _placeholder_notice(known)}
         if found is None:
-            return HttpAnswer(404, {"Content-Type": "text/plain; charset=utf-8"}, b"404 page not found\n")
+            return HttpAnswer(404, {"Content-Type": "text/plain; charset=utf-8", **notice}, b"404 page not found\n")
         asked = "".join(f"{name.title()}: {value}\n" for name, value in request.headers.items())
         values = {
             "hostname": hostname, "version": known.version, "path": request.path, "method": request.method,
@@ -185,9 +186,22 @@ def page_of_image(
         body = PLACEHOLDER.sub(
             lambda match: values.get(match[1], variables.get(match[1], match[2] or match[0])), found.body
         )
-        return HttpAnswer(found.code, {"Content-Type": found.content_type}, body.encode())
+        return HttpAnswer(found.code, {"Content-Type": found.content_type, **notice}, body.encode())
 
     return Page(answer, combined if known.logs_requests else quiet)
+
+
+def _is_listed(answer: Answer | None, request: HttpRequest) -> bool:
+    """Whether an image's row describes the response to this request. A sample that shows its Pod serves any path."""
+    if answer is None:
+        return False
+    is_exact = request.path.partition("?")[0].rstrip("/") == answer.path.rstrip("/")
+    return (is_exact and request.method in ("GET", "HEAD")) or "{hostname}" in answer.body or "{path}" in answer.body
+
+
+def _placeholder_notice(known: KnownImage) -> str:
+    paths = ", ".join(dict.fromkeys(answer.path for answer in known.http))
+    return f"kubesim: {known.name}: this request is not simulated, only GET {paths}. The response is a placeholder."
 
 
 def answer_of(

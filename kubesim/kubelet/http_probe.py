@@ -2,7 +2,7 @@
 
 A redirect to another host is not followed. The probe passes, with a warning.
 
-Upstream: pkg/probe/http. Left out: `host` and `httpHeaders`.
+Upstream: pkg/probe/http.
 """
 
 from __future__ import annotations
@@ -10,7 +10,7 @@ from __future__ import annotations
 from typing import NamedTuple, Protocol
 from urllib.parse import urljoin, urlsplit
 
-from kubesim.runtime.cri import NO_TLS_STATUS, HttpAnswer
+from kubesim.runtime.cri import NO_TLS_STATUS, Deferred, HttpAnswer
 
 REQUESTS_MAX = 10
 BODY_BYTES_MAX = 10 * 1024
@@ -21,7 +21,7 @@ DEFAULT_PORTS = {"http": 80, "https": 443}
 class Get(Protocol):
     """Sends a request to the probed container."""
 
-    def __call__(self, port: int, path: str, *, tls: bool) -> HttpAnswer | None:
+    def __call__(self, port: int, path: str, *, tls: bool) -> HttpAnswer | Deferred[HttpAnswer | None] | None:
         """Returns the response, or None if the port's protocol is not simulated."""
         ...
 
@@ -33,25 +33,42 @@ class HttpProbeResult(NamedTuple):
     warning: str = ""
 
 
-def do_http_probe(get: Get, url: str) -> HttpProbeResult:
-    """Probes a URL of the Pod."""
+def do_http_probe(get: Get, url: str, requests: int = 1) -> HttpProbeResult | Deferred[HttpProbeResult]:
+    """Probes a URL. `requests` counts this request and those that redirected to it."""
     target = urlsplit(url)
-    for _ in range(REQUESTS_MAX):
-        port = target.port or DEFAULT_PORTS[target.scheme]
-        path = target._replace(scheme="", netloc="", fragment="").geturl() or "/"
-        response = get(port, path, tls=target.scheme == "https")
-        if response is None:
-            return HttpProbeResult()
-        if response.code == NO_TLS_STATUS:
-            return HttpProbeResult(f'Get "{url}": http: server gave HTTP response to HTTPS client')
-        if not response.code:
-            return HttpProbeResult(f'Get "{url}": dial tcp {target.hostname}:{port}: connect: connection refused')
-        location = response.headers.get("Location", "") if response.code in REDIRECTS else ""
-        url = _local_redirect(url, location) if location else ""
-        if not url:
-            return _result_of(response)
+    port = target.port or DEFAULT_PORTS[target.scheme]
+    path = target._replace(scheme="", netloc="", fragment="").geturl() or "/"
+    response = get(port, path, tls=target.scheme == "https")
+    if not callable(response):
+        return _handle_response(get, url, response, requests)
+
+    async def wait() -> HttpProbeResult:
+        result = _handle_response(get, url, await response(), requests)
+        return await result() if callable(result) else result
+
+    return wait
+
+
+def _handle_response(
+    get: Get, url: str, response: HttpAnswer | None, requests: int
+) -> HttpProbeResult | Deferred[HttpProbeResult]:
+    if response is None:
+        return HttpProbeResult()
+    if response.code == NO_TLS_STATUS:
+        return HttpProbeResult(f'Get "{url}": http: server gave HTTP response to HTTPS client')
+    if not response.code:
         target = urlsplit(url)
-    return HttpProbeResult(f'Get "{location}": stopped after {REQUESTS_MAX} redirects')
+        refused = (
+            f"dial tcp {target.hostname}:{target.port or DEFAULT_PORTS[target.scheme]}: connect: connection refused"
+        )
+        return HttpProbeResult(f'Get "{url}": {response.body.decode() or refused}')
+    location = response.headers.get("Location", "") if response.code in REDIRECTS else ""
+    redirect = _local_redirect(url, location) if location else ""
+    if not redirect:
+        return _result_of(response)
+    if requests == REQUESTS_MAX:
+        return HttpProbeResult(f'Get "{location}": stopped after {REQUESTS_MAX} redirects')
+    return do_http_probe(get, redirect, requests + 1)
 
 
 def _local_redirect(url: str, location: str) -> str:

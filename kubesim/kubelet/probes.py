@@ -24,12 +24,13 @@ from kubesim.kubelet.http_probe import HttpProbeResult, do_http_probe
 from kubesim.kubelet.pod_events import PodEvents
 from kubesim.kubelet.pod_state import PodState, Stage
 from kubesim.runtime import ContainerRuntime
-from kubesim.runtime.cri import Container, ContainerState, Sandbox
+from kubesim.runtime.cri import Container, ContainerState, Deferred, ExecProbeResult, Sandbox
 from kubesim.sim import NANOSECONDS_PER_SECOND, Decision, Simulation, because
 
 STARTUP = "startup"
 READINESS = "readiness"
 LIVENESS = "liveness"
+Result = ExecProbeResult | HttpProbeResult | bool  # A TCP or gRPC probe only reports whether it has connected.
 OnChange = Callable[[PodState], None]
 STATUS_CODES = {"startup": 503, "readiness": 503, "liveness": 500}
 
@@ -49,6 +50,8 @@ class ProbeWorker:
     error: str = ""  # Why the probe could not be run.
     is_waiting: bool = False  # Whether the last run has no result yet.
     is_postponed: bool = False  # Whether the probe is waiting for the container's simulated process to catch up.
+    deferred: Deferred[Result] | None = None  # Set if the last run had to wait for a program or for another Pod.
+    task: asyncio.Task[None] | None = None  # Waits for that run.
     is_up: bool = False  # Whether the container listened at the last probe.
     is_explained: bool = False  # Whether a decision about this probe must be replaced when it passes.
 
@@ -70,6 +73,13 @@ class ProbeWorker:
     def period_ns(self) -> int:
         """`periodSeconds` in nanoseconds."""
         return self.period_seconds * NANOSECONDS_PER_SECOND
+
+    def stop(self) -> None:
+        """Cancels the next run and the current one."""
+        if self.timer is not None:
+            self.timer.cancel()
+        if self.task is not None:
+            self.task.cancel()
 
     def count(self, *, succeeded: bool) -> bool | None:
         """Counts a result; returns it once the success or failure threshold is reached, else None."""
@@ -158,8 +168,7 @@ class ProbeManager:
         """Stops all probes."""
         for workers in self._workers.values():
             for worker in workers:
-                if worker.timer is not None:
-                    worker.timer.cancel()
+                worker.stop()
         self._workers.clear()
 
     def _previous_result(self, pod: PodState, name: str, kind: str) -> bool:
@@ -183,7 +192,7 @@ class ProbeManager:
 
     def _do_probe(self, worker: ProbeWorker) -> None:
         self._set_timer(worker, self._sim.clock.now_ns() + worker.period_ns)
-        if not worker.is_postponed:
+        if not worker.is_postponed and worker.task is None:
             self._probe(worker)
 
     def _retry(self, worker: ProbeWorker) -> None:
@@ -209,7 +218,23 @@ class ProbeManager:
             return
         if worker.error:
             self._record_errored(worker)
-            return
+        elif worker.deferred is not None and not timed_out:
+            work = self._wait_for_result(worker, worker.deferred)
+            worker.task = self._sim.loop.create_task(work, name=f"{worker.kind}-probe/{worker.container.name}")
+        else:
+            self._count_result(worker, failed=failed, timed_out=timed_out)
+
+    async def _wait_for_result(self, worker: ProbeWorker, deferred: Deferred[Result]) -> None:
+        timeout_seconds = worker.probe.timeout_seconds or 1
+        try:
+            async with asyncio.timeout(timeout_seconds):
+                failed, seconds = self._store_result(worker, await deferred())
+        except TimeoutError:
+            failed, seconds = True, float("inf")
+        worker.task = None
+        self._count_result(worker, failed=failed, timed_out=seconds > timeout_seconds)
+
+    def _count_result(self, worker: ProbeWorker, *, failed: bool, timed_out: bool) -> None:
         with because(f"timer kubelet/{worker.kind}-probe {worker.pod.stored.key}"):
             result = worker.count(succeeded=not (failed or timed_out))
             if failed or timed_out:
@@ -220,11 +245,12 @@ class ProbeManager:
                 self._apply_result(worker, result)
 
     def _run_probe(self, worker: ProbeWorker) -> tuple[bool, bool]:
-        """Runs the probe once: whether it failed, and whether it timed out."""
+        """Runs the probe once: whether it failed, and whether it timed out. A deferred run has not passed yet."""
         failed, seconds, worker.is_up = self._runtime.probe(worker.container, worker.kind)
         worker.output = ""
         worker.error = ""
         worker.is_waiting = False
+        worker.deferred = None
         action = worker.probe.http_get or worker.probe.tcp_socket
         spec = worker.container.spec
         port = resolve_container_port(action.port, spec.ports) if action is not None and spec is not None else None
@@ -235,27 +261,46 @@ class ProbeManager:
             worker.is_up = False
         elif worker.container.is_assumed_healthy:
             pass  # Only its behaviour decides.
-        elif worker.probe.exec is not None and not failed and not self._runtime.is_hollow:
-            outcome = self._runtime.probe_exec(worker.container, worker.probe.exec.command)
-            if outcome is not None:
-                failed = outcome.code != 0
-                seconds = seconds + outcome.seconds
-                worker.output = outcome.output
-                worker.error = outcome.error and f"rpc error: code = Unknown desc = {outcome.error}"
-                worker.is_waiting = outcome.is_waiting
         elif not failed and not self._runtime.is_hollow:
-            sandbox = self._runtime.pod_status(worker.pod.uid).sandbox()
-            address = sandbox.ip if sandbox is not None else ""
-            if worker.probe.http_get is not None:
-                result = run_http_probe(self._runtime, worker.container, worker.probe.http_get, address)
-                worker.output = result.failure
-                if result.warning:
-                    message = f"{worker.kind.capitalize()} probe warning: {result.warning}"
-                    self._events.warning(worker.pod, worker.container.name, "ProbeWarning", message)
-            else:
-                worker.output = port_failure(self._runtime, worker.container, worker.probe, address)
-            failed = bool(worker.output)
+            result = self._start_probe(worker, str(port))
+            if callable(result):
+                worker.deferred = result
+                failed = True
+            elif result is not None:
+                failed, own_seconds = self._store_result(worker, result)
+                seconds += own_seconds
         return failed, seconds > (worker.probe.timeout_seconds or 1)
+
+    def _start_probe(self, worker: ProbeWorker, port: str) -> Result | Deferred[Result] | None:
+        """Runs the probe's action as far as it can without waiting; None if the action is not simulated."""
+        probe = worker.probe
+        container = worker.container
+        if probe.exec is not None:
+            return self._runtime.probe_exec(container, probe.exec.command)
+        if probe.grpc is not None:
+            return self._runtime.probe_tcp(container, probe.grpc.port)
+        if not port.isdigit():
+            return None
+        if probe.http_get is None:
+            return self._runtime.probe_tcp(container, int(port), probe.tcp_socket.host if probe.tcp_socket else "")
+        sandbox = self._runtime.pod_status(worker.pod.uid).sandbox()
+        return run_http_probe(self._runtime, container, probe.http_get, sandbox.ip if sandbox is not None else "", port)
+
+    def _store_result(self, worker: ProbeWorker, result: Result) -> tuple[bool, float]:
+        """Stores the output of a run. Returns whether it failed, and the seconds for which a command slept."""
+        if isinstance(result, ExecProbeResult):
+            worker.output = result.output
+            worker.error = result.error and f"rpc error: code = Unknown desc = {result.error}"
+            worker.is_waiting = result.is_waiting
+            return result.code != 0, result.seconds
+        if isinstance(result, bool):
+            worker.is_up = result
+            return not result, 0.0
+        worker.output = result.failure
+        if result.warning:
+            message = f"{worker.kind.capitalize()} probe warning: {result.warning}"
+            self._events.warning(worker.pod, worker.container.name, "ProbeWarning", message)
+        return bool(result.failure), 0.0
 
     def _apply_result(self, worker: ProbeWorker, result: bool) -> None:
         """Acts on a probe's result after its threshold was reached."""
@@ -352,12 +397,12 @@ class ProbeManager:
         )
 
     def _keeps_passing(self, worker: ProbeWorker) -> bool:
-        """Whether a probe passes, and will until something else changes. The result of a command may change."""
+        """Whether a probe passes, and will until something else changes. A command or another Pod may change it."""
         if worker.successes < (worker.probe.success_threshold or 1) or worker.is_explained or worker.is_postponed:
             return False
         if worker.probe.exec is not None and not (self._runtime.is_hollow or worker.container.is_assumed_healthy):
             return False
-        if not self._sim.loop.idle.is_quiet_for(worker.period_seconds):
+        if worker.deferred is not None or not self._sim.loop.idle.is_quiet_for(worker.period_seconds):
             return False
         return self._runtime.has_constant_responses(worker.pod.uid, self._sim.clock.now_ns() - worker.period_ns)
 
@@ -368,8 +413,7 @@ class ProbeManager:
             return []
         taken = [worker for worker in workers if matches(worker)]
         for worker in taken:
-            if worker.timer is not None:
-                worker.timer.cancel()
+            worker.stop()
         kept = [worker for worker in workers if worker not in taken]
         if kept:
             self._workers[pod.uid] = kept
@@ -443,30 +487,17 @@ def failure_message(
     return ""
 
 
-def port_failure(runtime: ContainerRuntime, container: Container, probe: Probe, address: str) -> str:
-    """The error of a TCP or gRPC probe if no process listens on the port, or else ""."""
-    action = probe.tcp_socket or probe.grpc
-    ports = container.spec.ports if container.spec is not None else ()
-    port = str(resolve_container_port(action.port, ports)) if action else ""
-    if not port.isdigit() or (probe.tcp_socket is not None and probe.tcp_socket.host):
-        return ""
-    if runtime.listens(container, int(port)):
-        return ""
-    if probe.tcp_socket is not None:
-        return f"dial tcp {address}:{port}: connect: connection refused"
-    seconds = probe.timeout_seconds or 1
-    return f'timeout: failed to connect service "{address}:{port}" within {seconds}s: context deadline exceeded'
-
-
 def run_http_probe(
-    runtime: ContainerRuntime, container: Container, action: HTTPGetAction, address: str
-) -> HttpProbeResult:
-    """Probes a container of the Pod that has this IP address."""
-    port = str(resolve_container_port(action.port, container.spec.ports if container.spec is not None else ()))
-    if not port.isdigit() or action.host:
-        return HttpProbeResult()
-    url = f"{(action.scheme or 'HTTP').lower()}://{address}:{port}/{action.path.lstrip('/')}"
-    return do_http_probe(partial(runtime.probe_http, container), url)
+    runtime: ContainerRuntime, container: Container, action: HTTPGetAction, address: str, port: str
+) -> HttpProbeResult | Deferred[HttpProbeResult]:
+    """Probes a container of the Pod that has this IP address, or the action's `host`."""
+    host = f"[{action.host}]" if ":" in action.host else action.host
+    url = f"{(action.scheme or 'HTTP').lower()}://{host or address}:{port}/{action.path.lstrip('/')}"
+    headers = {each.name.lower(): each.value for each in action.http_headers}
+    try:
+        return do_http_probe(partial(runtime.probe_http, container, host=action.host, headers=headers), url)
+    except ValueError as error:  # `host` is not validated.
+        return HttpProbeResult(f'parse "{url}": {error}')
 
 
 def resolve_container_port(port: int | str | None, ports: Sequence[ContainerPort]) -> int | str | None:

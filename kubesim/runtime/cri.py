@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass, field, replace
 from types import MappingProxyType
-from typing import NamedTuple
+from typing import NamedTuple, TypeVar
 
 import msgspec
 
@@ -88,6 +88,11 @@ class ExecProbeResult(NamedTuple):
     seconds: float
     error: str = ""  # The runtime's error message if the command cannot be run.
     is_waiting: bool = False  # The result is pending until the volumes are written or the container has caught up.
+
+
+Result = TypeVar("Result")
+# The rest of a probe that has to wait for a program or for the network. It begins when it is called.
+Deferred = Callable[[], Awaitable[Result]]
 
 
 class ProbeResponse(NamedTuple):

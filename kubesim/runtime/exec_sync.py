@@ -2,20 +2,22 @@
 
 The command runs in the simulated shell and sees the files that process 1 has written so far, so `cat /tmp/healthy`
 works as in the Kubernetes documentation. An image's own program succeeds. A probe's command takes no virtual time to
-compute. If it checks a file that an unknown program may have written, or has to wait for another Pod, the
-container's behaviour decides the result.
+compute. If it checks a file that an unknown program may have written, the container's behaviour decides the result.
+If it has to wait for another program, the rest of it runs as virtual time passes.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from contextlib import closing
 from dataclasses import replace
+from functools import partial
 
-from kubesim.api.traffic import ANSWERED, CONNECTED, REFUSED, Addresses, HttpCall, Reply
+from kubesim.api.traffic import ANSWERED, CONNECTED, Addresses, HttpCall, Reply
 from kubesim.api.views import Container as ContainerSpec
 from kubesim.containers.container import Container
 from kubesim.containers.environment import ContainerEnvironment
-from kubesim.containers.http_message import HttpRequest
+from kubesim.containers.http_message import HttpAnswer, HttpRequest
 from kubesim.containers.prediction import TOKEN_FOLDER
 from kubesim.containers.program import (
     ERR,
@@ -26,6 +28,7 @@ from kubesim.containers.program import (
     SUCCEEDS,
     Control,
     Dial,
+    Effect,
     Lookup,
     Program,
     Read,
@@ -36,7 +39,8 @@ from kubesim.containers.program import (
 from kubesim.containers.running_container import ExecError, RunningContainer, bare_environment
 from kubesim.containers.sockets import Sockets
 from kubesim.containers.terminal import Runner
-from kubesim.runtime.cri import ExecProbeResult, ExecResult, Sandbox
+from kubesim.runtime.cri import Deferred, ExecProbeResult, ExecResult, Sandbox
+from kubesim.runtime.http_handler import page_for
 
 STEPS_MAX = 10_000
 OUTPUT_MAX = 10 << 10
@@ -48,7 +52,10 @@ async def exec_sync(
     control: Callable[[Control], None],
 ) -> ExecResult:  # fmt: skip
     """Runs a command to completion; raises ExecError if the program does not exist."""
-    program = inside.program(words, environment, tty=False, unknown=SUCCEEDS)
+    return await _run(inside.program(words, environment, tty=False, unknown=SUCCEEDS), sockets, control)
+
+
+async def _run(program: Program, sockets: Sockets, control: Callable[[Control], None]) -> ExecResult:
     printed = {OUT: bytearray(), ERR: bytearray()}
 
     def keep(written: Write) -> None:
@@ -61,9 +68,9 @@ async def exec_sync(
 
 
 def run_exec_probe(
-    inside: RunningContainer, container: Container, sandbox: Sandbox, words: Sequence[str]
-) -> ExecProbeResult | None:
-    """Runs a probe's command to completion immediately; None if its result cannot be computed now."""
+    inside: RunningContainer, container: Container, sandbox: Sandbox, words: Sequence[str], sockets: Sockets
+) -> ExecProbeResult | Deferred[ExecProbeResult] | None:
+    """Runs a probe's command until it ends or has to wait; None if its result cannot be computed."""
     spec = container.spec
     if spec is None or not words:
         return None
@@ -80,8 +87,13 @@ def run_exec_probe(
         return ExecProbeResult(0, "", 0.0, str(error))
     misses = inside.files.misses
     known = container.main.known
-    played = _played(inside, program, environment.pod_ip)
-    if played is not None and played.code and inside.files.misses > misses and not inside.simulates_entrypoint():
+    played = _played(inside, program, environment.pod_ip, sockets)
+    if (
+        isinstance(played, ExecProbeResult)
+        and played.code
+        and inside.files.misses > misses
+        and not inside.simulates_entrypoint()
+    ):
         # The image's entrypoint may have written that file.
         return None if known is None or not known.is_complete else played
     return played
@@ -100,10 +112,13 @@ def environment_in(container: Container, sandbox: Sandbox) -> ContainerEnvironme
     return replace(bare_environment(container), hostname=sandbox.name, pod_ip=sandbox.ip, namespace=sandbox.namespace)
 
 
-def _played(inside: RunningContainer, program: Program, address: str) -> ExecProbeResult | None:
+def _played(
+    inside: RunningContainer, program: Program, address: str, sockets: Sockets
+) -> ExecProbeResult | Deferred[ExecProbeResult] | None:
     printed = ""
     seconds = 0.0
     slices = 0
+    deferred = None
     try:
         for _ in range(STEPS_MAX):
             effect = program.send(None)
@@ -116,25 +131,45 @@ def _played(inside: RunningContainer, program: Program, address: str) -> ExecPro
                 seconds += effect.seconds if effect.seconds is not None else NEVER_SECONDS
             elif isinstance(effect, Lookup) and effect.name == "localhost":
                 effect.found = Addresses(("127.0.0.1",))
-            elif isinstance(effect, Dial) and effect.address in ("127.0.0.1", address):
-                effect.reply = _own_reply(inside, effect)
-            elif isinstance(effect, Lookup | Dial | Read):
-                return None  # It would have to wait for another program.
+            elif isinstance(effect, Lookup | Dial):
+                if isinstance(effect, Lookup) or not _connect_locally(inside, effect, address):
+                    deferred = partial(_finish_probe, program, effect, ExecProbeResult(0, printed, seconds), sockets)
+                    return deferred
+            elif isinstance(effect, Read):
+                return None
     except StopIteration as end:
         return ExecProbeResult(int(end.value), printed, seconds)
     finally:
-        program.close()  # Its processes count towards the limit of the container.
+        if deferred is None:
+            program.close()  # Its processes count towards the limit of the container.
     return None
 
 
-def _own_reply(inside: RunningContainer, dial: Dial) -> Reply:
-    """The container's reply to a connection from one of its own processes."""
-    if isinstance(dial.data, bytes) and (server := inside.bytes_server(dial.port, dial.protocol)) is not None:
-        return Reply(ANSWERED, body=run_immediately(server.answer(dial.data, dial.source)))
-    page = inside.page(dial.port)
-    if page is not None and isinstance(dial.data, HttpCall):
-        call = dial.data
-        answer = page.answer(HttpRequest(call.method, call.path, call.headers), "")
-        return Reply(ANSWERED, code=answer.code, headers=answer.headers, body=answer.body)
-    outcome = CONNECTED if inside.listens(dial.port) else REFUSED
-    return Reply(outcome, address=dial.address, port=dial.port)
+async def _finish_probe(
+    program: Program, pending: Effect, before: ExecProbeResult, sockets: Sockets
+) -> ExecProbeResult:
+    """Continues a command that is waiting for the network."""
+    with closing(program):
+        await Runner(sockets).perform(pending)
+        code, output, errors = await _run(program, sockets, lambda _: None)
+    printed = before.output + (output + errors).decode(errors="replace")
+    return before._replace(code=code, output=printed[:OUTPUT_MAX])
+
+
+def _connect_locally(inside: RunningContainer, dial: Dial, address: str) -> bool:
+    """Sets the reply to a connection if the container's own server gives it at once. Returns whether it does."""
+    if dial.address not in ("127.0.0.1", address) or not inside.listens(dial.port, dial.protocol):
+        return False
+    if not dial.loopback and inside.binds_to_loopback(dial.port, dial.protocol):
+        return False
+    call = dial.data
+    if call is None:
+        dial.reply = Reply(CONNECTED, address=dial.address, port=dial.port)
+    elif not isinstance(call, HttpCall):
+        if (server := inside.bytes_server(dial.port, dial.protocol)) is not None:
+            dial.reply = Reply(ANSWERED, body=run_immediately(server.answer(call, dial.source)))
+    elif not call.tls and (page := inside.page(dial.port)) is not None and (page := page_for(page, tls=False)):
+        request = HttpRequest(call.method, call.path, call.headers, body=call.body)
+        if isinstance(answer := page.answer(request, (inside.environment or inside.bare).hostname), HttpAnswer):
+            dial.reply = Reply(ANSWERED, code=answer.code, headers=answer.headers, body=answer.body)
+    return dial.reply is not None

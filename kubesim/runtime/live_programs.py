@@ -12,8 +12,9 @@ from contextvars import Context
 from functools import partial
 
 from kubesim.containers.environment import ContainerEnvironment
-from kubesim.containers.listening import serves_files
+from kubesim.containers.listening import configures_nginx, serves_files
 from kubesim.containers.program import ERR
+from kubesim.containers.server_notices import unread_files_notice
 from kubesim.containers.sockets import Sockets
 from kubesim.runtime.cri import Container, ContainerState, EnvironmentOf
 from kubesim.runtime.exec_sync import is_probed_with_volumes
@@ -44,7 +45,7 @@ class LivePrograms:
     def changed(self, pod_uid: str, container: Container) -> None:
         """Starts or cancels a container's tasks when it starts or exits."""
         if container.state is ContainerState.EXITED:
-            for key in (container.id, f"{container.id}/trap"):
+            for key in (container.id, f"{container.id}/trap", f"{container.id}/server"):
                 if (task := self._tasks.pop(key, None)) is not None:
                     task.cancel()
         elif container.is_live or container.is_operator or reads_volumes(container):
@@ -84,7 +85,7 @@ class LivePrograms:
         sandbox = self._runtime.pod_status(pod_uid).sandbox()
         environment.pod_ip = (sandbox.ip if sandbox is not None else "") or environment.pod_ip
         if not container.is_live:
-            self._show(container, inside.show(environment))
+            await self._start_server(container, environment)
             if container.is_operator:
                 await run_program(
                     self._sim.clock, self._runtime, container, inside.operator(environment), self._sockets
@@ -94,6 +95,7 @@ class LivePrograms:
         if sandbox is not None:
             TIMER_SUBJECT.set(f"the program in container {container.name} of pod/{sandbox.name}")
         inside.log(environment)
+        inside.on_server_start = partial(self._on_server_start, container)
         program = inside.entrypoint(environment)
         code = await run_program(
             self._sim.clock, self._runtime, container, program, self._sockets,
@@ -103,8 +105,26 @@ class LivePrograms:
         if code is not None and container.state is ContainerState.RUNNING:
             self._runtime.exit(container, code)
 
-    def _show(self, container: Container, problem: str) -> None:
-        """If a web server's configuration is invalid, logs the error and terminates the container."""
+    def _on_server_start(self, container: Container) -> None:
+        """Reads the configuration of a server that a script has started."""
+        inside = self._runtime.running_container(container)
+        for line in unread_files_notice(container):
+            inside.log(inside.bare).append(self._sim.clock.unix_ns(), ERR, f"{line.text}\n".encode())
+        if container.spec is not None and configures_nginx(container.main, container.spec):
+            work = self._start_server(container, inside.environment or inside.bare)
+            task = self._sim.loop.create_task(work, name=f"server/{container.name}", context=Context())
+            self._tasks[f"{container.id}/server"] = task
+            task.add_done_callback(partial(self._report_bug, container))
+
+    async def _start_server(self, container: Container, environment: ContainerEnvironment) -> None:
+        """Loads a server's files. If nginx cannot start, logs the error and terminates the container."""
+        inside = self._runtime.running_container(container)
+        problem = inside.show(environment)
+        if not problem and (nginx := inside.nginx()) is not None:
+            from kubesim.containers.nginx_startup import start_nginx
+
+            program = start_nginx(nginx, inside.files, environment)
+            problem = await run_program(self._sim.clock, self._runtime, container, program, self._sockets) or ""
         if problem and container.state is ContainerState.RUNNING:
             now_ns = self._sim.clock.unix_ns()
             date = date_of(now_ns)

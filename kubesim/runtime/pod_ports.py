@@ -29,10 +29,12 @@ from kubesim.api.traffic import (
     program_of,
 )
 from kubesim.containers.http_message import HttpRequest
+from kubesim.containers.listening import listener_of
+from kubesim.containers.server_notices import protocol_notice
 from kubesim.containers.sockets import Sockets
 from kubesim.containers.web_servers import Page
 from kubesim.runtime.cri import Container, ContainerState
-from kubesim.runtime.http_handler import answer_http
+from kubesim.runtime.http_handler import answer_http, page_for
 from kubesim.runtime.program_runner import run_program
 from kubesim.runtime.simulated_runtime import SimulatedRuntime
 from kubesim.sim import Simulation
@@ -61,6 +63,8 @@ class PodPorts:
 
     async def handle(self, connection: Connection) -> Reply:
         """Delivers a connection that has reached this node, and returns its outcome."""
+        if connection.destination == LOOPBACK:
+            connection = msgspec.structs.replace(connection, loopback=True)
         if connection.destination in (self._address, LOOPBACK):
             connection = self._by_host_port(connection)
         uids = self._pods_at(connection.destination)
@@ -103,7 +107,9 @@ class PodPorts:
                     if (port.host_port, port.protocol or "TCP") != (connection.port, connection.protocol):
                         continue
                     if port.host_ip in ("", ANY_ADDRESS, connection.destination):
-                        return msgspec.structs.replace(connection, destination=sandbox.ip, port=port.container_port)
+                        return msgspec.structs.replace(
+                            connection, destination=sandbox.ip, port=port.container_port, loopback=False
+                        )
         return msgspec.structs.replace(connection, destination=self._address)
 
     def _pods_at(self, address: str) -> list[str]:
@@ -127,6 +133,10 @@ class PodPorts:
     async def _try(self, connection: Connection, uid: str, container: Container) -> Reply | None:
         """The reply of one container; None if it does not listen there."""
         inside = self._runtime.running_container(container)
+        is_open = inside.listens(connection.port, connection.protocol)
+        if is_open and not connection.loopback and inside.binds_to_loopback(connection.port, connection.protocol):
+            reason = f"container {container.name} listens on port {connection.port} only at 127.0.0.1"
+            return self._without(connection, REFUSED, reason, uid)
         server = inside.bytes_server(connection.port, connection.protocol)
         if server is not None and isinstance(connection.data, bytes):
             program = server.answer(connection.data, connection.source)
@@ -134,12 +144,16 @@ class PodPorts:
             return self._reply(connection, uid, container, ANSWERED if body else CONNECTED, body=body or b"")
         page = inside.page(connection.port) if connection.protocol != UDP else None
         if page is None:
-            listens = inside.listens(connection.port, connection.protocol)
-            return self._reply(connection, uid, container, CONNECTED) if listens else None
+            is_unanswered = connection.data and server is None and not container.is_live
+            notice = protocol_notice(connection.port) if is_unanswered else ""
+            return self._reply(connection, uid, container, CONNECTED, notice=notice) if is_open else None
         if connection.data is None:
             return self._reply(connection, uid, container, CONNECTED)
         if not isinstance(connection.data, HttpCall):
-            return self._reply(connection, uid, container, ANSWERED, body=NO_HTTP)
+            listener = listener_of(container.main)
+            if container.is_live or (listener is not None and listener.serves in ("httpd", "nginx")):
+                return self._reply(connection, uid, container, ANSWERED, body=NO_HTTP)
+            return self._reply(connection, uid, container, CONNECTED, notice=protocol_notice(connection.port))
         if (addon := self._sim.network.handler(program_of(*self._name(uid)))) is not None:
             answered: Reply = await addon(connection)  # An addon runs in this Pod and handles the request.
             before = self._reply(connection, uid, container, CONNECTED).hops[:1]
@@ -150,19 +164,17 @@ class PodPorts:
         self, connection: Connection, uid: str, container: Container, page: Page, asked: HttpCall
     ) -> Reply:
         certificates = ""
-        if asked.tls:
-            if page.tls is None:
-                return self._without(connection, NO_TLS, f"port {connection.port} does not serve TLS", uid)
+        handler = page_for(page, tls=asked.tls)
+        if handler is None:
+            return self._without(connection, NO_TLS, f"port {connection.port} does not serve TLS", uid)
+        if asked.tls and page.tls is not None:
             certificates = page.tls.certificates(asked.server_name)
             if reason := asked.distrust(certificates):
                 refused = self._without(connection, UNTRUSTED, reason, uid)
                 return msgspec.structs.replace(refused, certificates=certificates)
-        elif page.tls is not None and page.tls.to_plain is not None:
-            to_plain = page.tls.to_plain
-            page = Page(lambda _request, _hostname: to_plain, page.log_line)
         request = HttpRequest(asked.method, asked.path, asked.headers, connection.source, asked.body)
         answer = await answer_http(
-            self._sim.clock, self._runtime, container, page, request, self._sockets, probing=connection.probing
+            self._sim.clock, self._runtime, container, handler, request, self._sockets, probing=connection.probing
         )
         if answer is None and container.state is ContainerState.RUNNING:
             return self._without(connection, LOST, "the program accepted the request but never responds")

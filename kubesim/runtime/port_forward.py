@@ -1,12 +1,13 @@
 """Port forwarding: parses a real client's bytes as HTTP and sends the requests to a simulated Pod.
 
 Requests take the same path as those from other Pods, so an ingress controller responds too. A real TLS client gets a
-self-signed copy of the server's certificate.
+self-signed copy of the server's certificate. Any other protocol gets a notice.
 Upstream: the port forwarding of containerd (internal/cri/server/sandbox_portforward.go).
 """
 
 from __future__ import annotations
 
+import re
 import ssl
 import tempfile
 from collections.abc import Awaitable, Callable
@@ -28,6 +29,11 @@ from kubesim.sim.clock import date_of
 REQUEST_BYTES_MAX = 1 << 20
 HANDSHAKE = b"\x16\x03"  # The first bytes of a TLS handshake.
 LOCAL = "127.0.0.1"
+HTTP_1 = re.compile(rb"[A-Z-]*|[A-Z-]+ [^\x00\n]*|[A-Z-]+ \S+ HTTP/1\.[01]\r\n")  # A request line, or the start of one.
+ONLY_HTTP = (
+    "kubesim: port {port} is open, but only HTTP/1 and HTTPS are forwarded, and {what} is not simulated. "
+    "Use `kubectl exec` to run a client in the cluster."
+)
 
 
 def page_at(runtime: RuntimeService, pod_uid: str, port: int) -> tuple[Container, Page] | None:
@@ -91,16 +97,36 @@ Ask = Callable[[Connection], Awaitable[Reply]]  # Delivers a connection and retu
 async def forward(clock: Clock, runtime: RuntimeService, pod_uid: str, port: int, session: Session, ask: Ask) -> None:
     """Serves one connection to a port of a Pod."""
     sandbox = runtime.pod_status(pod_uid).sandbox()
-    if page_at(runtime, pod_uid, port) is None or sandbox is None:
-        session.send(
-            ERROR, connection_refused_message(port, pod_uid, sandbox.id if sandbox is not None else "").encode()
-        )
-        return
-    await serve_http(clock, Connection(LOCAL, sandbox.ip, port), session, ask, keep_alive=True)
+    running = runtime.pod_status(pod_uid).running()
+    if sandbox is not None and page_at(runtime, pod_uid, port) is not None:
+        to_port = Connection(LOCAL, sandbox.ip, port, loopback=True)
+        notice = await serve_http(clock, to_port, session, ask, keep_alive=True)
+    elif any(runtime.running_container(each).listens(port) for each in running):
+        notice = ONLY_HTTP.format(port=port, what="this server's protocol")
+    else:
+        notice = connection_refused_message(port, pod_uid, sandbox.id if sandbox is not None else "")
+    if notice:
+        session.send(ERROR, notice.encode())
 
 
-async def serve_http(clock: Clock, to_port: Connection, session: Session, ask: Ask, *, keep_alive: bool) -> None:
-    """Parses the client's bytes as HTTP, with or without TLS, and sends each request as a copy of `to_port`."""
+def unsupported_input(buffer: bytes) -> str:
+    """What a client has begun to send if that is not a plain HTTP/1 request; "" if it is."""
+    first, newline, rest = buffer.partition(b"\n")
+    if not HTTP_1.fullmatch(first + newline):
+        return "this client's protocol"
+    headers = b"\n" + rest.partition(b"\r\n\r\n")[0].lower()
+    if b"\nupgrade: websocket" in headers:
+        return "WebSocket"
+    if b"\ntransfer-encoding: chunked" in headers:
+        return "a chunked request"
+    return ""
+
+
+async def serve_http(clock: Clock, to_port: Connection, session: Session, ask: Ask, *, keep_alive: bool) -> str:
+    """Parses the client's bytes as HTTP, with or without TLS, and sends each request as a copy of `to_port`.
+
+    Returns a notice if the client sends anything else.
+    """
     buffer = b""
     tls = None
     while (frame := await session.receive()) is not None:
@@ -111,12 +137,14 @@ async def serve_http(clock: Clock, to_port: Connection, session: Session, ask: A
             tls = await accept_tls(clock, data, to_port, ask)
             if tls is None:
                 session.send(STDOUT, serialize_response(HttpAnswer(400, {}, b""), "GET", clock, keeps=False))
-                return
+                return ""
         if tls is not None:
             data, handshake = tls.received(data)
             if handshake:
                 session.send(STDOUT, handshake)
         buffer += data
+        if what := unsupported_input(buffer):
+            return ONLY_HTTP.format(port=to_port.port, what=what)
         while (parsed := parse_request(buffer)) is not None:
             request, buffer, asks_to_keep = parsed
             keeps = keep_alive and asks_to_keep
@@ -124,15 +152,16 @@ async def serve_http(clock: Clock, to_port: Connection, session: Session, ask: A
             call = HttpCall(request.method, request.path, dict(request.headers), request.body, tls is not None, name)
             reply = await ask(msgspec.structs.replace(to_port, data=call))
             if reply.outcome != ANSWERED:
-                return
+                return reply.notice
             answer = serialize_response(
                 HttpAnswer(reply.code, reply.headers, reply.body), request.method, clock, keeps=keeps
             )
             session.send(STDOUT, answer if tls is None else tls.sent(answer))
             if not keeps:
-                return
+                return ""
         if len(buffer) > REQUEST_BYTES_MAX:
-            return
+            return ONLY_HTTP.format(port=to_port.port, what="a request of more than 1 MiB")
+    return ""
 
 
 async def accept_tls(clock: Clock, hello: bytes, to_port: Connection, ask: Ask) -> TlsServer | None:

@@ -7,22 +7,30 @@ but do not appear in a server's access log.
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from functools import partial
 from typing import NamedTuple
 
 from kubesim import KUBERNETES_MINOR
 from kubesim.api.session import Session
+from kubesim.api.traffic import ANSWERED, CONNECTED, NO_TLS, HttpCall
+from kubesim.containers.bind_addresses import is_loopback
 from kubesim.containers.environment import ContainerEnvironment, File, Folder, Programs
 from kubesim.containers.http_message import HttpAnswer, HttpRequest
 from kubesim.containers.listening import follows_services, is_unknown_without_ports, listener_of
 from kubesim.containers.profile import Profile
+from kubesim.containers.program import Dial, Lookup
 from kubesim.containers.running_container import RunningContainer
+from kubesim.containers.server_notices import protocol_notice
 from kubesim.containers.sockets import Sockets
+from kubesim.containers.web_servers import Response
 from kubesim.runtime.cri import (
     NO_TLS_STATUS,
     Container,
     ContainerState,
     Credentials,
+    Deferred,
     EnvironmentOf,
     ExecProbeResult,
     ExecResult,
@@ -31,7 +39,7 @@ from kubesim.runtime.cri import (
 )
 from kubesim.runtime.disks import Disks
 from kubesim.runtime.exec_sync import exec_sync, run_exec_probe
-from kubesim.runtime.http_handler import answer_http
+from kubesim.runtime.http_handler import answer_http, begin_response, finish_response, page_for
 from kubesim.runtime.journal import Journal
 from kubesim.runtime.layers import Manifest
 from kubesim.runtime.live_programs import LivePrograms, reads_volumes
@@ -43,6 +51,9 @@ from kubesim.runtime.streaming import StreamingServer
 from kubesim.sim import NANOSECONDS_PER_SECOND, Simulation
 
 REFRESH_NS = 10 * NANOSECONDS_PER_SECOND  # The kubelet does not update volumes more often than this.
+STARTUP_SECONDS = 0.001  # Until a container has read its configuration and run the first commands of its script.
+LOOPBACK = "127.0.0.1"
+REFUSED = HttpAnswer(0, {}, b"")
 HEADERS = {"user-agent": f"kube-probe/1.{KUBERNETES_MINOR}", "accept": "*/*", "connection": "close"}
 
 
@@ -86,39 +97,96 @@ class SimulatedRuntime(RuntimeService):
             return True
         return not any(self.running_container(each).simulates_entrypoint() for each in containers)
 
-    def probe_exec(self, container: Container, words: Sequence[str]) -> ExecProbeResult | None:
+    def probe_exec(
+        self, container: Container, words: Sequence[str]
+    ) -> ExecProbeResult | Deferred[ExecProbeResult] | None:
         """The result of an exec probe; None if its command cannot be simulated."""
         sandbox = self.pod_status(container.pod_uid).sandbox()
         if sandbox is None:
             return None
         inside = self.running_container(container)
         inside.files.saw_volume = False
-        played = run_exec_probe(inside, container, sandbox, words)
+        played = run_exec_probe(inside, container, sandbox, words, self._sockets)
         if inside.files.saw_volume:  # Refresh the volumes, so that the next probe sees changes.
             self._sim.loop.create_task(self.refresh(container.pod_uid), name=f"volumes/{container.name}")
         return played
 
     def postpone_probe(self, container: Container, retry: Callable[[], None]) -> bool:
-        """Whether the last probe found a container with a backlog. If so, `retry` is called when it has caught up."""
+        """Whether the last probe found a container that is starting or has a backlog. If so, calls `retry` later."""
         inside = self._running_containers.get(container.id)
+        if inside is not None and inside.is_starting:
+            self._sim.loop.call_later(STARTUP_SECONDS, retry)
+            return True
         log = inside.backlog() if inside is not None else None
         if log is not None:
             self.catch_up.start(log, retry, is_abandoned=lambda: container.state is not ContainerState.RUNNING)
         return log is not None
 
     def listens(self, container: Container, port: int) -> bool:
-        """Whether this container or another one in its Pod accepts connections on a port."""
-        return self.running_container(self._listening(container, port)).listens(port)
+        """Whether this container or another one in its Pod listens on a port, at any address."""
+        return self._listening(container, port).listens(port)
 
-    def _listening(self, container: Container, port: int) -> Container:
+    def _listening(self, container: Container, port: int) -> RunningContainer:
         """The container that a probe of this one reaches. All containers of a Pod share its IP address."""
         others = [each for each in self.pod_status(container.pod_uid).running() if each is not container]
         found = (each for each in (container, *others) if not others or self.running_container(each).listens(port))
-        return next(found, container)
+        return self.running_container(next(found, container))
 
-    def probe_http(self, container: Container, port: int, path: str, *, tls: bool = False) -> HttpAnswer | None:
-        """The response to a GET, with the code 0 if the port is closed; None if it does not serve HTTP."""
-        return http_get(self, self._listening(container, port), port, path, tls=tls)
+    def probe_tcp(self, container: Container, port: int, host: str = "") -> bool | Deferred[bool]:
+        """Whether the kubelet can connect to a port of a container's Pod, or of `host`."""
+        if self._is_another_host(container, host):
+
+            async def connect() -> bool:
+                response = await self._connect_from_node(host, port, None)
+                return response is None or response.code > 0
+
+            return connect
+        inside = self._listening(container, port)
+        return inside.listens(port) and _is_reachable(inside, port, host)
+
+    def probe_http(
+        self, container: Container, port: int, path: str, *, tls: bool = False, host: str = "",
+        headers: Mapping[str, str] | None = None,
+    ) -> HttpAnswer | Deferred[HttpAnswer | None] | None:  # fmt: skip
+        """The response to a GET, with the code 0 if the port is closed; None if its protocol is not simulated."""
+        headers = HEADERS | dict(headers) if headers else HEADERS
+        if self._is_another_host(container, host):
+            return partial(self._connect_from_node, host, port, HttpCall("GET", path, headers, tls=tls))
+        inside = self._listening(container, port)
+        page = inside.page(port)
+        if (page is None and not inside.listens(port)) or not _is_reachable(inside, port, host):
+            return REFUSED
+        if page is None:
+            return None
+        if (page := page_for(page, tls=tls)) is None:
+            return HttpAnswer(NO_TLS_STATUS, {}, b"")
+        response = begin_response(self, inside.container, page, HttpRequest("GET", path, headers))
+        return response if isinstance(response, HttpAnswer) else partial(self._wait_for, inside.container, response)
+
+    async def _wait_for(self, container: Container, response: Response) -> HttpAnswer:
+        answer = await finish_response(self._sim.clock, self, container, response, self._sockets)
+        if answer is None and container.state is ContainerState.RUNNING:
+            await asyncio.Event().wait()  # The server never responds, so the probe times out.
+        return answer or REFUSED
+
+    def _is_another_host(self, container: Container, host: str) -> bool:
+        """Whether a probe's `host` is outside the Pod. The loopback address is that of the node."""
+        sandbox = self.pod_status(container.pod_uid).sandbox() if host else None
+        return sandbox is not None and sandbox.ip not in ("", host)
+
+    async def _connect_from_node(self, host: str, port: int, call: HttpCall | None) -> HttpAnswer | None:
+        lookup = Lookup(host, LOOPBACK, "", asks_cluster=False)
+        await self._sockets.perform(lookup)
+        if lookup.found is None or not lookup.found.addresses:
+            return REFUSED._replace(body=f"dial tcp: lookup {host}: no such host".encode())
+        dial = Dial(LOOPBACK, lookup.found.addresses[0], port, data=call)
+        await self._sockets.perform(dial)
+        reply = dial.reply
+        if reply is None or reply.outcome not in (ANSWERED, CONNECTED, NO_TLS):
+            return REFUSED
+        if reply.outcome == CONNECTED:
+            return None
+        return HttpAnswer(NO_TLS_STATUS if reply.outcome == NO_TLS else reply.code, reply.headers, reply.body)
 
     # -- programs and terminals -----------------------------------------------------------------------
 
@@ -211,12 +279,19 @@ class SimulatedRuntime(RuntimeService):
         await self.refresh(pod_uid)
         await self.prepare_port(pod_uid, port)
         found = page_at(self, pod_uid, port)
-        return None if found is None else await answer_http(self._sim.clock, self, *found, request, self._sockets)
+        if found is None:
+            is_open = any(self.probe_tcp(each, port) for each in self.pod_status(pod_uid).running())
+            return HttpAnswer(501, {}, f"{protocol_notice(port)}\n".encode()) if is_open else None
+        if self.running_container(found[0]).binds_to_loopback(port):
+            return None
+        return await answer_http(self._sim.clock, self, *found, request, self._sockets)
 
     async def send_http(self, container: Container, port: int, request: HttpRequest) -> bool:
         """Sends a request to one container and ignores the response; False if the connection is refused."""
         await self._catch_up_server(container)
         inside = self.running_container(container)
+        if inside.listens(port) and inside.binds_to_loopback(port):
+            return False
         if (page := inside.page(port)) is not None:
             await answer_http(self._sim.clock, self, container, page, request, self._sockets)
             return True
@@ -299,15 +374,6 @@ def _fails(container: Container, kind: str, age_seconds: float) -> bool:
     return kind == "readiness" and ends is not None and age_seconds >= ends
 
 
-def http_get(runtime: RuntimeService, container: Container, port: int, path: str, *, tls: bool) -> HttpAnswer | None:
-    """The response to a GET request, with the code 0 if the port is closed; None if it does not serve HTTP."""
-    inside = runtime.running_container(container)
-    sandbox = runtime.pod_status(container.pod_uid).sandbox()
-    page = inside.page(port)
-    if page is None:
-        return None if inside.listens(port) else HttpAnswer(0, {}, b"")
-    if tls and page.tls is None:
-        return HttpAnswer(NO_TLS_STATUS, {}, b"")
-    if not tls and page.tls is not None and page.tls.to_plain is not None:
-        return page.tls.to_plain
-    return page.answer(HttpRequest("GET", path, HEADERS), sandbox.name if sandbox is not None else "")
+def _is_reachable(inside: RunningContainer, port: int, host: str) -> bool:
+    """Whether a probe reaches the server on an open port."""
+    return not inside.is_starting and (not inside.binds_to_loopback(port) or is_loopback(host))

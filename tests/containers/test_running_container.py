@@ -49,6 +49,7 @@ def ask(made: Containerd, container: Started, path: str = "/", port: int = 80) -
     if page is None:
         return None
     answer = page.answer(HttpRequest("GET", path, {}), "web")
+    assert isinstance(answer, HttpAnswer)
     page.answered()
     return answer
 

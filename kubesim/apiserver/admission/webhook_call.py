@@ -140,7 +140,7 @@ async def _post_to_service(
     if reply.outcome not in (ANSWERED, CONNECTED):
         raise CallError(f"dial tcp {endpoint.address}:{endpoint.port}: connect: connection refused")
     if reply.outcome == CONNECTED:
-        raise CallError("EOF")
+        raise CallError(reply.notice or "EOF")
     if reply.code != HTTP_OK:
         raise CallError(status_message(reply.code, reply.body), is_transport=False)
     return reply.body

@@ -21,7 +21,7 @@ class TCPServer:
     def server_close(self):
         pass
     def handle_request(self):
-        request = _container.accept(self.server_address[1])
+        request = _container.accept(self.server_address[1], self.server_address[0])
         handler = self.handler(request, (request[0], 40000), self)
         _container.reply(handler.code, handler.said, handler.wfile.data)
     def serve_forever(self, poll_interval=0.5):

@@ -104,7 +104,7 @@ class PythonProcess:
         effect, arguments = yield from self._until("accept", NOTHING)
         if effect != "accept":
             return int(arguments[0])
-        yield ServeHttp(arguments[0], self._answer)
+        yield ServeHttp(arguments[0], self._answer, host=str(arguments[-1]))
         yield Sleep(None)
         return 0
 
@@ -113,14 +113,20 @@ class PythonProcess:
         while self._is_busy:
             yield Sleep(BUSY_SECONDS)
         self._is_busy = True
+        idle_state = self._state
         asked = (request.client, request.method, request.path, dict(request.headers), request.body)
-        effect, said = yield from self._until("reply", {"return_value": asked})
-        if effect == "reply":
-            effect, arguments = yield from self._until("accept", NOTHING)
+        try:
+            effect, said = yield from self._until("reply", {"return_value": asked})
+            if effect == "reply":
+                effect, arguments = yield from self._until("accept", NOTHING)
+                self._is_busy = False
+                if effect == "accept":
+                    return HttpAnswer(said[0], dict(said[1]), said[2])
+                said = arguments
+        except GeneratorExit:  # The client has timed out. The server must accept the next request.
+            self._state = idle_state
             self._is_busy = False
-            if effect == "accept":
-                return HttpAnswer(said[0], dict(said[1]), said[2])
-            said = arguments
+            raise
         yield Exit(int(said[0]))
         return HttpAnswer(500, {}, b"")
 

@@ -12,6 +12,7 @@ from pkgutil import resolve_name
 from kubesim.containers.known_images import KnownImage, known_image
 from kubesim.containers.nginx import MAIN_CONFIG, Nginx
 from kubesim.containers.nginx_config import ConfigurationError
+from kubesim.containers.nginx_startup import start_nginx
 from kubesim.containers.program import ERR, OUT, Program, Signal, Write
 from kubesim.containers.python.command import NAMES as PYTHONS
 from kubesim.containers.python.command import is_runnable, pip, python
@@ -45,7 +46,9 @@ def nginx(shell: Shell, words: Sequence[str]) -> Program:
         yield Write(ERR, f"nginx version: nginx/{version_in(shell, 'nginx')}\n".encode())
         return 0
     try:
-        read = Nginx(shell.files).texts
+        server = Nginx(shell.files)
+        if problem := (yield from start_nginx(server, shell.files, shell.environment)):
+            raise ConfigurationError(problem)
     except ConfigurationError as error:
         yield Write(ERR, f"nginx: [emerg] {error}\nnginx: configuration file {MAIN_CONFIG} test failed\n".encode())
         return 1
@@ -60,7 +63,7 @@ def nginx(shell: Shell, words: Sequence[str]) -> Program:
         f"nginx: configuration file {MAIN_CONFIG} test is successful\n"
     )
     yield Write(ERR, said.encode())
-    for path, text in read.items() if "T" in options else ():
+    for path, text in server.texts.items() if "T" in options else ():
         yield Write(OUT, f"# configuration file {path}:\n{text}\n".encode())
     return 0
 

@@ -7,10 +7,13 @@ from collections.abc import Generator
 from typing import TYPE_CHECKING, NamedTuple
 
 from kubesim.api.traffic import TCP, Addresses, HttpCall, Reply
-from kubesim.containers.program import Dial, Effect, Lookup
+from kubesim.containers.environment import ContainerEnvironment
+from kubesim.containers.http_message import NOTICE_HEADER
+from kubesim.containers.program import ERR, Dial, Effect, Lookup, Write
 
 if TYPE_CHECKING:  # Web servers read URLs too, and need no shell.
     from kubesim.containers.shell.shell import Shell
+    from kubesim.containers.web_servers import Readable
 
 REASONS = {
     200: "OK", 201: "Created", 202: "Accepted", 204: "No Content", 206: "Partial Content", 301: "Moved Permanently",
@@ -53,11 +56,17 @@ def parse_url(text: str) -> Url | None:
 
 def look_up(shell: Shell, name: str, seconds: float = 0.0) -> Generator[Effect, bytes | None, Addresses]:
     """Resolves a name through /etc/hosts or DNS. A container without a network gets no addresses."""
-    for line in (shell.files.read("/etc/hosts") or b"").decode(errors="replace").splitlines():
+    return resolve(shell.files, shell.environment, name, seconds)
+
+
+def resolve(
+    files: Readable, environment: ContainerEnvironment, name: str, seconds: float = 0.0
+) -> Generator[Effect, bytes | None, Addresses]:
+    """`look_up` for a server, which has no shell."""
+    for line in (files.read("/etc/hosts") or b"").decode(errors="replace").splitlines():
         address, *names = line.partition("#")[0].split() or [""]
         if name in names and ":" not in address:
             return Addresses((address,), name)
-    environment = shell.environment
     wanted = Lookup(
         name, environment.pod_ip, environment.namespace, seconds, asks_cluster=environment.asks_cluster,
         searches=environment.resolver.searches, dots=environment.dots,
@@ -71,11 +80,21 @@ def dial(
     protocol: str = TCP,
 ) -> Generator[Effect, bytes | None, Reply]:  # fmt: skip
     """Opens a connection. If `seconds` is 0, the kernel's default timeout applies."""
-    environment = shell.environment
+    reply = yield from connect(shell.environment, address, port, data=data, seconds=seconds, protocol=protocol)
+    if notice := reply.notice or reply.headers.get(NOTICE_HEADER):
+        yield Write(ERR, f"{notice}\n".encode())
+    return reply
+
+
+def connect(
+    environment: ContainerEnvironment, address: str, port: int, *, data: HttpCall | bytes | None = None,
+    seconds: float = 0.0, protocol: str = TCP,
+) -> Generator[Effect, bytes | None, Reply]:  # fmt: skip
+    """`dial` for a server, which has no shell."""
     source = environment.pod_ip
-    if address.startswith("127."):
+    if loopback := address.startswith("127."):
         source = address = address if environment.host_network else source or address
-    wanted = Dial(source, address, port, protocol, data, seconds)
+    wanted = Dial(source, address, port, protocol, data, seconds, loopback=loopback)
     yield wanted
     return wanted.reply or Reply("unreachable", reason="Network is unreachable", address=address, port=port)
 

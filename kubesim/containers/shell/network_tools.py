@@ -368,8 +368,8 @@ def arp(shell: Shell, words: Sequence[str]) -> Result:
     return Result(f"? ({gateway}) at {mac_address(gateway)} [ether]  on eth0\n")
 
 
-def open_ports(shell: Shell) -> Generator[Effect, bytes | None, list[int]]:
-    """The Pod's open ports, among common ports and those named by its image, variables and command."""
+def open_ports(shell: Shell) -> Generator[Effect, bytes | None, list[str]]:
+    """The Pod's open ports as ADDRESS:PORT, among common ports and those named by its image, variables and command."""
     environment = shell.environment
     known = environment.known
     named = re.findall(r"\b\d{2,5}\b", " ".join([environment.main_command, *environment.variables.values()]))
@@ -378,7 +378,8 @@ def open_ports(shell: Shell) -> Generator[Effect, bytes | None, list[int]]:
     for port in sorted(each for each in likely if each < 65536):
         reply = yield from dial(shell, "127.0.0.1", port, seconds=1.0)
         if reply.outcome in (ANSWERED, CONNECTED):
-            found.append(port)
+            reply = yield from dial(shell, environment.pod_ip or "127.0.0.1", port, seconds=1.0)
+            found.append(f"{'127.0.0.1' if reply.outcome == REFUSED else '0.0.0.0'}:{port}")
     return found
 
 
@@ -397,7 +398,7 @@ def netstat(shell: Shell, words: Sequence[str]) -> Program:
     ports = (yield from open_ports(shell)) if is_only or "a" in letters else []
     owner = f"1/{(shell.environment.main_command or '-').split()[0].rpartition('/')[2]}" if program else ""
     for port in ports:
-        text += f"tcp        0      0 {f'0.0.0.0:{port}':<23} {'0.0.0.0:*':<23} {'LISTEN':<11} {owner}\n"
+        text += f"tcp        0      0 {port:<23} {'0.0.0.0:*':<23} {'LISTEN':<11} {owner}\n"
     yield Write(OUT, text.encode())
     return 0
 
@@ -409,7 +410,7 @@ def ss(shell: Shell, words: Sequence[str]) -> Program:
         shell.notice("ss: the list of established connections")
     text = "State   Recv-Q  Send-Q   Local Address:Port    Peer Address:Port  Process\n"
     for port in (yield from open_ports(shell)) if "l" in letters or "a" in letters else ():
-        text += f"LISTEN  0       511            0.0.0.0:{port:<10} 0.0.0.0:*\n"
+        text += f"LISTEN  0       511            {port:<18} 0.0.0.0:*\n"
     yield Write(OUT, text.encode())
     return 0
 

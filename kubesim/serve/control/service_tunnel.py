@@ -52,11 +52,15 @@ async def serve_connection(cluster: SimCluster, key: str, port: int, session: Se
         else:
             slices = [each.object for each in cluster.all(ENDPOINT_SLICES) if key in service_of_slice(each)]
             reply = await tunnel.connect(service.object, slices, connection)
-        if reply.outcome not in (ANSWERED, UNTRUSTED):  # UNTRUSTED is how the TLS handshake gets the certificate.
-            session.send(STDERR, (reply.reason or "the Pod does not serve HTTP on this port").encode())
+        # UNTRUSTED is how the TLS handshake gets the certificate.
+        if reply.outcome not in (ANSWERED, UNTRUSTED) and not reply.notice:
+            session.send(
+                STDERR, (reply.reason or "kubesim: this port does not serve HTTP, and only HTTP is forwarded").encode()
+            )
         return reply
 
     try:
-        await serve_http(cluster.sim.clock, Connection("", "", port), session, send, keep_alive=False)
+        if notice := await serve_http(cluster.sim.clock, Connection("", "", port), session, send, keep_alive=False):
+            session.send(STDERR, notice.encode())
     finally:
         session.finish()

@@ -1,0 +1,163 @@
+"""Servers fail as on a real cluster, and report what is not simulated."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+from kubesim.api.resources import EVENTS, PODS
+from kubesim.api.session import ERROR, STDIN, session_pair
+from kubesim.containers.bind_addresses import binds_to_loopback
+from tests.containers.conftest import Pods
+
+pytestmark = pytest.mark.cluster(nodes=1, behavior="plausible")
+HTTP_PROBE = {"httpGet": {"path": "/", "port": 80}}
+
+
+async def run_nginx(pods: Pods, name: str, site: str, pod: Any = None, **container: Any) -> None:
+    await pods.make("ConfigMap", name, data={"default.conf": site})
+    spec = {"volumes": [{"name": "site", "configMap": {"name": name}}], **(pod or {})}
+    mounts = [{"name": "site", "mountPath": "/etc/nginx/conf.d"}]
+    await pods.run(name, "nginx:1.27", pod=spec, volumeMounts=mounts, **container)
+
+
+def is_ready(pods: Pods, name: str) -> bool:
+    return all(each["ready"] for each in pods.status(name)["containerStatuses"])
+
+
+def events(pods: Pods) -> str:
+    return "\n".join(each.object["message"] for each in pods.cluster.all(EVENTS))
+
+
+@pytest.mark.parametrize(
+    ("image", "command", "port"),
+    [
+        ("python:3.12", "python -m http.server 8000 --bind 127.0.0.1", 8000),
+        ("redis:7", "redis-server --bind 127.0.0.1 -::1", 6379),
+        ("busybox", "httpd -f -p 127.0.0.1:8080", 8080),
+        ("busybox", "nc -l -s localhost -p 9000", 9000),
+    ],
+)
+async def test_only_its_own_pod_reaches_a_server_on_loopback(pods: Pods, image: str, command: str, port: int) -> None:
+    await pods.run("web", image, command=command.split(), readinessProbe={"tcpSocket": {"port": port}}, seconds=60,
+                   pod={"containers": [{"name": "side", "image": "busybox", "args": ["sleep", "999"]}]})  # fmt: skip
+    assert f"{port}: connect: connection refused" in events(pods)
+    script = f"nc -z localhost {port}; echo $?; nc -z {pods.status('web')['podIP']} {port}; echo $?; netstat -tl"
+    output = (await pods.cluster.client.execute("web", ["sh", "-c", script], container="side")).stdout
+    assert output.startswith("0\n1\n")
+    assert f" 127.0.0.1:{port} " in output
+
+
+def test_the_arguments_name_the_address_of_a_port() -> None:
+    assert binds_to_loopback("mysql", ["--bind-address=127.0.0.1"], 3306)
+    assert binds_to_loopback("postgres", ["-c", "listen_addresses='localhost'"], 5432)
+    assert binds_to_loopback("", ["/app", "--metrics-bind-address=127.0.0.1:8080"], 8080)
+    assert not binds_to_loopback("", ["/app", "--metrics-bind-address=127.0.0.1:8080"], 8081)
+    assert not binds_to_loopback("", ["/app", "--host=localhost", "--upstream=127.0.0.1:80"], 80)
+    assert not binds_to_loopback("etcd", ["--listen-client-urls=http://127.0.0.1:2379,http://10.0.0.1:2379"], 2379)
+
+
+async def test_nginx_proxies_a_service_to_a_server_on_loopback(pods: Pods) -> None:
+    site = """server { listen 127.0.0.1:81; return 200 inner; }
+              server { listen 80; location / { proxy_pass http://localhost:81; } }"""
+    await run_nginx(pods, "web", site)
+    await pods.expose("web", 80)
+    assert await pods.sh("web", f"curl -s web; curl -s {pods.status('web')['podIP']}:81; echo $?") == "inner7\n"
+
+
+@pytest.mark.parametrize(
+    ("site", "name", "command"),
+    [
+        ("server { location / { proxy_pass http://back:80; } }", "back", []),
+        ("upstream u { server back:80; } server { location / { proxy_pass http://u; } }", "back:80", []),
+        ("server { location / { proxy_pass http://back; } }", "back", ["sh", "-c", "sleep 1; nginx -g 'daemon off;'"]),
+    ],
+)
+async def test_nginx_crashes_until_its_upstream_exists(pods: Pods, site: str, name: str, command: list[str]) -> None:
+    await run_nginx(pods, "web", site, {"restartPolicy": "Always"}, command=command)
+    error = f'nginx: [emerg] host not found in upstream "{name}" in /etc/nginx/conf.d/default.conf:1'
+    assert error in await pods.log("web")
+    await pods.expose("back", 80)
+    await pods.cluster.run_for(60)
+    assert is_ready(pods, "web")
+
+
+async def test_nginx_resolves_a_variable_for_each_request(pods: Pods) -> None:
+    target = "set $back back.default.svc.cluster.local; proxy_pass http://$back;"
+    await run_nginx(pods, "web", f"server {{ resolver 10.96.0.10; location / {{ {target} }} }}")
+    assert "502 Bad Gateway" in await pods.sh("web", "curl -s localhost")
+    await pods.run("back", "nginx:1.27")
+    await pods.expose("back", 80)
+    assert "Welcome to nginx!" in await pods.sh("web", "curl -s localhost")
+    assert "kubesim:" not in await pods.log("web")
+
+
+async def test_nginx_logs_what_it_ignores(pods: Pods) -> None:
+    site = "server { gzip on;\n auth_basic x; location / { proxy_pass https://api.github.com; } }"
+    await run_nginx(pods, "web", site)
+    log = await pods.log("web")
+    assert "kubesim: nginx: not simulated, and ignored: auth_basic (/etc/nginx/conf.d/default.conf:2)\n" in log
+    assert "the internet is not simulated, so requests to api.github.com get 502" in log
+
+
+async def test_a_port_opens_when_the_script_starts_the_server(pods: Pods) -> None:
+    command = ["sh", "-c", "sleep 50; nginx -g 'daemon off;'"]
+    await pods.run("killed", "nginx:1.27", command=command, livenessProbe=HTTP_PROBE, seconds=0,
+                   pod={"terminationGracePeriodSeconds": 1})  # fmt: skip
+    await pods.run("web", "nginx:1.27", command=command, readinessProbe=HTTP_PROBE, seconds=45)
+    assert not is_ready(pods, "web")
+    await pods.cluster.run_for(30)
+    assert is_ready(pods, "web")
+    assert pods.state("killed")["exitCode"] == 137
+
+
+@pytest.mark.parametrize(
+    "probe",
+    [HTTP_PROBE, {"exec": {"command": ["curl", "-f", "localhost"]}}, {"exec": {"command": ["curl", "-f", "back"]}}],
+)
+async def test_a_probe_depends_on_the_pod_behind_a_proxy(pods: Pods, probe: Any) -> None:
+    await pods.run("back", "nginx:1.27")
+    await pods.expose("back", 80)
+    await run_nginx(pods, "web", "server { location / { proxy_pass http://back; } }", readinessProbe=probe)
+    await pods.cluster.run_for(900)
+    assert is_ready(pods, "web")
+    assert (await pods.log("back")).count('"GET / ') >= 90, "no probe is skipped"
+    await pods.cluster.kubectl.run("delete pod back")
+    await pods.cluster.run_for(45)
+    assert not is_ready(pods, "web")
+
+
+async def test_a_probe_uses_its_headers_and_its_host(pods: Pods) -> None:
+    site = "server { return 404; } server { server_name shop; return 200 ok; }"
+    probe = {"httpGet": {"port": 80, "httpHeaders": [{"name": "Host", "value": "shop"}]}}
+    await run_nginx(pods, "web", site, readinessProbe=probe)
+    await pods.run("local", "nginx:1.27", readinessProbe={"httpGet": {"port": 80, "host": "127.0.0.1"}})
+    assert is_ready(pods, "web")
+    assert not is_ready(pods, "local")
+    assert "dial tcp 127.0.0.1:80: connect: connection refused" in events(pods)
+
+
+@pytest.mark.parametrize(
+    ("image", "port", "error"),
+    [("redis:7", 6379, b"kubesim: port 6379 is open"), ("nginx", 80, b"kubesim: port 80 is open"),
+     ("nginx", 81, b"error forwarding port 81")],
+)  # fmt: skip
+async def test_port_forward_reports_another_protocol(pods: Pods, image: str, port: int, error: bytes) -> None:
+    await pods.run("web", image)
+    stored = pods.cluster.get(PODS, "default/web")
+    assert stored is not None
+    client, server = session_pair()
+    client.send(STDIN, b"*1\r\n$4\r\nPING\r\n")
+    await pods.cluster.runtimes[stored.object["spec"]["nodeName"]].port_forward(stored.uid, port, server)
+    frame = await client.receive()
+    assert frame is not None
+    assert (frame.channel, frame.data[: len(error)]) == (ERROR, error)
+
+
+async def test_a_server_reports_unread_files_and_placeholder_responses(pods: Pods) -> None:
+    mounts = [{"name": "v", "mountPath": "/etc/caddy"}]
+    await pods.run("web", "caddy", volumeMounts=mounts, pod={"volumes": [{"name": "v", "emptyDir": {}}]})
+    assert "kubesim: caddy: reading /etc/caddy is not simulated" in await pods.log("web")
+    assert "kubesim:" not in await pods.sh("web", "curl -s localhost")
+    assert "kubesim: caddy: this request is not simulated" in await pods.sh("web", "curl -s localhost/api")
