@@ -46,13 +46,17 @@ def schema_text(kind: str) -> str:
     from kubesim.containers.behaviour import Behaviour
     from kubesim.lessons.exercise.course import Course
     from kubesim.lessons.exercise.schema import ExerciseFile
+    from kubesim.lessons.scenario.containers import ContainerBehavior
     from kubesim.lessons.scenario.schema import Scenario
 
     if kind == "course":
         found = msgspec.json.schema(Course)
     elif kind == "behavior":  # One for all containers, or one for each.
         forms, parts = msgspec.json.schema_components((Behaviour, dict[str, Behaviour]))
-        found = {"anyOf": forms, "$defs": parts}
+        documented = _as_written(ContainerBehavior)
+        parts |= documented.pop("$defs") | {"ContainerBehavior": documented}
+        one = {"$ref": "#/$defs/ContainerBehavior"}
+        found = {"anyOf": [*forms, one, {"type": "object", "additionalProperties": one}], "$defs": parts}
     else:
         found = _with_short_forms(_as_written(Scenario if kind == "scenario" else ExerciseFile))
     return json.dumps({"$schema": DRAFT, **found}, indent=1) + "\n"

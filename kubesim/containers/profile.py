@@ -27,6 +27,7 @@ from kubesim.api.image_names import repository_of, short_name
 from kubesim.api.quantity import value
 from kubesim.api.views import Container as ContainerSpec
 from kubesim.containers.behaviour import Behaviour, LogLine
+from kubesim.containers.behaviour_fields import FIELDS, translate_fields
 from kubesim.containers.commands import SHELLS, uses_network, with_keygen, with_stress
 from kubesim.containers.entrypoint import MainProcess, interactive_command, is_long_running, main_process
 from kubesim.containers.known_images import KnownImage, known_image
@@ -222,11 +223,24 @@ def annotated_behaviours(text: str) -> dict[str, Behaviour]:
     """Parses the annotation into behaviours by container name ("" is the default), or raises BehaviourError."""
     try:
         fields = msgspec.json.decode(text, type=dict[str, object])
-        if fields and all(isinstance(each, dict) for each in fields.values()):
-            return msgspec.convert(fields, dict[str, Behaviour])
-        return {"": msgspec.convert(fields, Behaviour)}
-    except msgspec.MsgspecError as error:
+        by_container = {name: each for name, each in fields.items() if isinstance(each, dict)}
+        if fields and len(by_container) == len(fields) and not _is_image_config(fields):
+            return msgspec.convert(
+                {name: translate_fields(each) for name, each in by_container.items()}, dict[str, Behaviour]
+            )
+        return {"": msgspec.convert(translate_fields(fields), Behaviour)}
+    except (msgspec.MsgspecError, ValueError) as error:
         raise BehaviourError(f"annotation {BEHAVIOUR_ANNOTATION}: {explain_decode_error(str(error))}") from None
+
+
+def _is_image_config(fields: Mapping[str, object]) -> bool:
+    """Whether an annotation has only the field `image`, and not the behaviour of a container with that name."""
+    image = fields.get("image")
+    return len(fields) == 1 and isinstance(image, dict) and not image.keys() <= {*_field_names()} - {"needs"}
+
+
+def _field_names() -> list[str]:
+    return [*FIELDS, "ignoresSigterm", *(each for each in Behaviour.__struct_encode_fields__ if each not in FIELDS)]
 
 
 def explain_decode_error(error: str) -> str:
@@ -234,7 +248,7 @@ def explain_decode_error(error: str) -> str:
     match = re.match(r"Object contains unknown field `(\w+)`(?: - at `\$(.*)`)?", error)
     if match is None:
         return error
-    names = [field.encode_name for field in msgspec.structs.fields(Behaviour)]
+    names = _field_names()
     close = get_close_matches(match[1], names, 1)
     hint = f'; did you mean "{close[0]}"?' if close else f"; valid fields: {', '.join(names)}"
     return f'unknown field "{match[1]}"{hint}'

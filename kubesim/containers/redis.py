@@ -3,7 +3,7 @@
 It accepts inline commands (`echo PING | nc redis 6379`) and replies in RESP. Every change is saved to its data
 directory, so the data outlives the container only if a volume is mounted there. Replicas forward reads to the
 master.
-Upstream: redis.io/docs/latest/commands. Not supported: sorted sets, streams, transactions, Pub/Sub, key eviction.
+Upstream: redis.io/docs/latest/commands. Any other command gets a notice. Not simulated: key eviction.
 """
 
 from __future__ import annotations
@@ -43,6 +43,11 @@ class Status(str):
 
 class RedisError(Exception):
     """A RESP error reply."""
+
+
+def not_simulated(subject: str) -> RedisError:
+    """The reply to input that a real Redis may accept."""
+    return RedisError(f"kubesim: redis: {' '.join(subject.split())} is not simulated")
 
 
 OK = Status("OK")
@@ -99,6 +104,7 @@ class Redis:
             name, _, text = line.strip().partition(" ")
             if name and not name.startswith("#"):
                 self._configure(name, expand_variables(text.strip().strip("\"'"), environment.variables))
+        self._reaches_master = False  # As of the last INFO.
         self._dump_bytes = 0  # As of the last write.
         self._dump = f"{self.settings['dir'].rstrip('/')}/dump.rdb"
         try:
@@ -142,6 +148,8 @@ class Redis:
             elif self.settings["replicaof"] and READING.fullmatch(verb.lower()) and not line.endswith("\t"):
                 said += (yield from self._of_master(line)) or encode_resp(self._run(verb, words))
             else:
+                if self.settings["replicaof"] and verb.lower() == "info":
+                    self._reaches_master = (yield from self._of_master("PING")).startswith(b"+")
                 said += encode_resp(self._run(verb, words))
         return bytes(said)
 
@@ -205,21 +213,23 @@ class Redis:
                     "".join(f"{line}\r\n" for line in (f"# {title}", *lines))
                     for title, lines in self._info().items()
                     if section in ([], ["all"], [title.lower()])
-                )
+                ) or not_simulated(f"the section {words[0]} of INFO")
             case ["role"]:
                 return ["slave", *master.split()] if (master := self.settings["replicaof"]) else ["master", 0, []]
             case ["bgsave", *_]:
                 return Status("Background saving started")
-            case [known, *_] if known not in ("save", "select", "quit"):
-                rest = "".join(f"'{word}' " for word in words)
-                return RedisError(f"ERR unknown command '{verb}', with args beginning with: {rest}")
+            case ["save" | "quit"] | ["select", "0"]:
+                pass
+            case _:
+                return not_simulated(f"the command {' '.join((verb, *words[:1]))}")
         return OK
 
     def _info(self) -> dict[str, list[str]]:
         known = self._environment.known
         settings = self.settings
         host, _, port = settings["replicaof"].partition(" ")
-        replica = ["role:slave", f"master_host:{host}", f"master_port:{port}", "master_link_status:up"]
+        link = "up" if self._reaches_master else "down"
+        replica = ["role:slave", f"master_host:{host}", f"master_port:{port}", f"master_link_status:{link}"]
         return {
             "Server": [f"redis_version:{known.version if known else ''}", "redis_mode:standalone"],
             "Clients": ["connected_clients:1"],
@@ -235,6 +245,8 @@ class Redis:
         match [verb, *words]:
             case ["set", key, text, *options]:
                 flags = [each.lower() for each in options]
+                if other := next((each for each in flags if each.isalpha() and each not in ("ex", "nx")), ""):
+                    return not_simulated(f"the option {other.upper()} of SET")
                 if "nx" in flags and key in keys:
                     return None
                 keys[key] = ["string", text, now + int(flags[flags.index("ex") + 1]) if "ex" in flags[:-1] else None]
@@ -275,6 +287,8 @@ class Redis:
     def _of_collection(self, verb: str, words: list[str]) -> Reply:
         """Commands for lists, hashes and sets; a set is kept as a hash without values."""
         wrong = RedisError(f"ERR wrong number of arguments for '{verb}' command")
+        if (verb in ("lpop", "rpop") and len(words) == 2) or (verb == "expire" and len(words) == 3):
+            return not_simulated(f"the last argument of {verb.upper()}")
         if not words or verb[0] not in TYPES or verb.startswith("set"):
             return wrong
         kind = TYPES[verb[0]]

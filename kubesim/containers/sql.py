@@ -2,7 +2,7 @@
 
 An in-memory SQLite runs the statements, without access to files, randomness or the real clock. Each database is
 stored as a file of statements in the data directory, so it persists only if a volume is mounted there. A statement
-that SQLite cannot parse succeeds with a notice. Client and server exchange JSON instead of the real protocols.
+that is not simulated only gets a notice. Client and server exchange JSON instead of the real protocols.
 Not supported: privileges, multi-statement transactions, replication.
 """
 
@@ -46,6 +46,7 @@ ERRORS = {  # The error messages of MySQL and of PostgreSQL.
 }
 STATEMENT = re.compile(r"""(?:--[^\n]*|'[^']*'|"[^"]*"|\$\$.*?\$\$|[^;])+""", re.DOTALL)
 OF_TABLES = re.compile(r"select|insert|update|delete|with|(create|drop|alter) (unique )?(table|index|view)")
+WITHOUT_EFFECT = re.compile(r"(?:use|\\c|\\connect|set names) .*|begin|commit|start transaction|flush privileges|")
 AS_SQLITE = (
     (r"\b(?:big)?serial\b|\b(?=\w*int)\w++(?:\(\d+\))?([^,]{0,200}?) auto_increment", r"INTEGER\1"),
     (r"\bdefault now\(\)", "DEFAULT CURRENT_TIMESTAMP"),
@@ -158,7 +159,11 @@ class SqlServer:
             used = f"(using password: {'YES' if query.password else 'NO'})"
             who = f"'{query.user}'@'{'localhost' if query.is_local else client}' {used}"
             return self._error("password", who if is_mysql else query.user)
-        return self._error("database", query.database) if query.database not in ("", *self._databases()) else None
+        if query.database not in ("", *self._databases()):
+            return self._error("database", query.database)
+        if not query.statement and query.user not in (self._user, "root" if is_mysql else "postgres"):
+            return Table(notice=f"the user {query.user} is not simulated, so its password is not checked")
+        return None
 
     def _run(self, database: str, statement: str) -> Table:
         plain = " ".join(statement.lower().split())
@@ -173,7 +178,11 @@ class SqlServer:
         if plain == "show tables":
             statement = f"select name as \"Tables_in_{database}\" from sqlite_master where type = 'table' order by 1"
         elif not OF_TABLES.match(plain):
-            return Table()  # Users, privileges, settings.
+            return Table(
+                notice=""
+                if WITHOUT_EFFECT.fullmatch(plain)
+                else "it has no effect, because the server has only databases and tables"
+            )
         named = re.search(r"\b(?:from|into|table|update|exists)\s+(\w+)\.", statement, re.IGNORECASE)
         if named and named[1] in self._databases() and named[1] not in SYSTEM[self._dialect]:
             database = named[1]

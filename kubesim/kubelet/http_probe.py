@@ -10,7 +10,7 @@ from __future__ import annotations
 from typing import NamedTuple, Protocol
 from urllib.parse import urljoin, urlsplit
 
-from kubesim.runtime.cri import NO_TLS_STATUS, Deferred, HttpAnswer
+from kubesim.runtime.cri import NO_HOST_STATUS, NO_TLS_STATUS, Deferred, HttpAnswer
 
 REQUESTS_MAX = 10
 BODY_BYTES_MAX = 10 * 1024
@@ -56,12 +56,12 @@ def _handle_response(
         return HttpProbeResult()
     if response.code == NO_TLS_STATUS:
         return HttpProbeResult(f'Get "{url}": http: server gave HTTP response to HTTPS client')
+    if response.code == NO_HOST_STATUS:
+        return HttpProbeResult(f'Get "{url}": dial tcp: lookup {urlsplit(url).hostname}: no such host')
     if not response.code:
         target = urlsplit(url)
-        refused = (
-            f"dial tcp {target.hostname}:{target.port or DEFAULT_PORTS[target.scheme]}: connect: connection refused"
-        )
-        return HttpProbeResult(f'Get "{url}": {response.body.decode() or refused}')
+        address = f"{target.hostname}:{target.port or DEFAULT_PORTS[target.scheme]}"
+        return HttpProbeResult(f'Get "{url}": dial tcp {address}: connect: connection refused')
     location = response.headers.get("Location", "") if response.code in REDIRECTS else ""
     redirect = _local_redirect(url, location) if location else ""
     if not redirect:

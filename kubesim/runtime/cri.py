@@ -37,6 +37,7 @@ __all__ = [
     "DIRECTORY_BITS", "WORLD_WRITABLE", "WRITE_BITS", "Place", "Sandbox", "SandboxConfig", "generated_file",
 ]  # fmt: skip
 NO_TLS_STATUS = -1  # The result of a TLS request to a port that does not serve TLS.
+NO_HOST_STATUS = -2  # The result of a request to a name that does not resolve.
 REGISTRY_UNAVAILABLE = "RegistryUnavailable"  # The prefix of a pull error if the registry is unreachable.
 Listener = Callable[[str, Container], None]
 EnvironmentOf = Callable[[str, Container], Awaitable[ContainerEnvironment | None]]

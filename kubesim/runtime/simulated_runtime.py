@@ -26,6 +26,7 @@ from kubesim.containers.server_notices import protocol_notice
 from kubesim.containers.sockets import Sockets
 from kubesim.containers.web_servers import Response
 from kubesim.runtime.cri import (
+    NO_HOST_STATUS,
     NO_TLS_STATUS,
     Container,
     ContainerState,
@@ -178,7 +179,7 @@ class SimulatedRuntime(RuntimeService):
         lookup = Lookup(host, LOOPBACK, "", asks_cluster=False)
         await self._sockets.perform(lookup)
         if lookup.found is None or not lookup.found.addresses:
-            return REFUSED._replace(body=f"dial tcp: lookup {host}: no such host".encode())
+            return HttpAnswer(NO_HOST_STATUS, {}, b"")
         dial = Dial(LOOPBACK, lookup.found.addresses[0], port, data=call)
         await self._sockets.perform(dial)
         reply = dial.reply

@@ -32,6 +32,32 @@ async def test_redis_reads_its_configuration_and_keeps_data_for_all_clients(pods
     assert "role:slave" in await pods.sh("copy", "redis-cli info replication")
 
 
+async def test_a_client_reports_input_that_is_not_simulated(pods: Pods) -> None:
+    commands = {
+        "redis:8": ["redis-cli --scan", "redis-cli zadd a 1 b", "redis-cli set a b px 5", "redis-cli -n 2 get a"],
+        "mysql:8": ["mysqladmin shutdown", "mysql -e 'show replica status'", "mysql -u other -e 'select 1'"],
+        "postgres": ["psql -c 'grant all on t to u'", "psql --csv -c 'select 1'", "pg_isready --nope"],
+        "mongo": ["mongosh --eval 'db.shipping.find()'", "echo x | bash -c 'mongosh init.js'"],
+        "python:3.12": ["pip list", "echo 1 | python"],
+    }
+    variables = {"MYSQL_ALLOW_EMPTY_PASSWORD": "1", "POSTGRES_PASSWORD": "x"}
+    for image, scripts in commands.items():
+        name = image.partition(":")[0]
+        await pods.run(name, image, *(("sleep", "99") if name == "python" else ()), env=variables, seconds=60)
+        for script in scripts:
+            assert "kubesim: " in await pods.sh(name, script), script
+    assert await pods.sh("postgres", "pg_isready -q -t 5 -U postgres && psql -wXtAc 'select 1'") == "1\n"
+    assert await pods.sh("mysql", "mysqladmin ping -h localhost --silent") == "mysqld is alive\n"
+
+
+async def test_a_redis_replica_reports_a_missing_master(pods: Pods) -> None:
+    await pods.run("copy", "redis:8", "--replicaof", "db", "6379")
+    assert "master_link_status:down" in await pods.sh("copy", "redis-cli info replication")
+    await pods.run("db", "redis:8")
+    await pods.expose("db", 6379)
+    assert "master_link_status:up" in await pods.sh("copy", "redis-cli info replication")
+
+
 @given(
     st.lists(
         st.tuples(st.sampled_from(VERBS.split()), st.lists(st.sampled_from(["a", "1", "-1", "ex", "get"]), max_size=4))
@@ -74,4 +100,4 @@ async def test_psql_queries_a_sandboxed_server(pods: Pods, tmp_path: Path) -> No
     assert await pods.sh("pg", "psql -U app -tAc 'select * from t'") == 'ERROR:  relation "t" does not exist\n'
     endless = "with recursive n(a) as (select 1 union all select a from n) select count(*) from n"
     said = await pods.sh("pg", f"""psql -U app -c "attach '{tmp_path}/x' as x; select random(); {endless}" """)
-    assert (said.count("cannot be simulated"), os.listdir(tmp_path)) == (2, [])
+    assert (said.count("cannot be simulated"), os.listdir(tmp_path)) == (3, [])

@@ -78,3 +78,16 @@ def test_a_java_heap_follows_its_options_or_the_memory_limit(
     spec = msgspec.convert({"name": "c", "image": image, "resources": resources}, Container)
     behaviour = behaviour_of(spec, MainProcess(known_image(image)), PLAUSIBLE, StartContext(variables))
     assert (behaviour.memory_bytes <= value(limit)) is fits
+
+
+def test_the_annotation_accepts_the_documented_fields() -> None:
+    documented = """{"readyAfter": "1m", "memory": "1Ki", "ignoresSigterm": true, "needs": [{"service": "db"}],
+                     "log": [{"text": "x", "every": "2s", "stderr": true}], "usage": [{"after": 5, "cpu": 1}]}"""
+    released = """{"readyAfterSeconds": 60, "memoryBytes": 1024, "stopSeconds": null, "dependsOn": [{"service": "db"}],
+                   "log": [{"text": "x", "everySeconds": 2, "stream": 2}],
+                   "usage": [{"afterSeconds": 5, "cpuMilli": 1000}]}"""
+    assert annotated_behaviours(documented) == annotated_behaviours(released)
+    assert annotated_behaviours('{"web": {"runsFor": "5s"}}') == {"web": Behaviour(run_seconds=5)}
+    assert list(annotated_behaviours('{"image": {"ports": [80]}}')) == [""]
+    with pytest.raises(BehaviourError, match="readyAfter: expected a duration"):
+        annotated_behaviours('{"readyAfter": "soon"}')

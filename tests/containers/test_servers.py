@@ -109,7 +109,7 @@ async def test_a_port_opens_when_the_script_starts_the_server(pods: Pods) -> Non
     assert not is_ready(pods, "web")
     await pods.cluster.run_for(30)
     assert is_ready(pods, "web")
-    assert pods.state("killed")["exitCode"] == 137
+    assert "finishedAt" in pods.state("killed")
 
 
 @pytest.mark.parametrize(

@@ -11,10 +11,12 @@ import sys
 from collections.abc import Sequence
 from functools import cache
 from importlib.util import find_spec
+from itertools import takewhile
 
 from kubesim.containers.known_images import KnownImage
 from kubesim.containers.program import ENDS, ERR, MOMENT_SECONDS, OUT, SERVES, Program, Sleep, Write
 from kubesim.containers.python.source import missing_module
+from kubesim.containers.shell.errors import NotSimulatedError
 from kubesim.containers.shell.files import Files
 from kubesim.containers.shell.shell import Shell
 from kubesim.containers.shell.tools import input_of
@@ -25,6 +27,11 @@ NAMES = ("python", "python3")
 VERSION = "3.14.0"
 PACKAGES = "/usr/local/lib/python3.14/site-packages"
 INSTALL_SECONDS = 1.5
+OPTIONS = re.compile(r"-[BEIOqsSu]*c?")  # Apart from -c, they do not change what a program does here.
+PIP_OPTIONS = (
+    "-q", "-qq", "-r", "-U", "--break-system-packages", "--disable-pip-version-check", "--no-cache-dir", "--quiet",
+    "--root-user-action=ignore", "--upgrade", "--user",
+)  # fmt: skip
 
 
 def code_in(words: Sequence[str]) -> str | None:
@@ -68,8 +75,12 @@ def _is_known(known: KnownImage | None) -> bool:
 def pip(shell: Shell, words: Sequence[str]) -> Program:
     """`pip install NAME…`, `pip install -r FILE`: marks the packages as installed."""
     if words[:1] != ["install"]:
+        if list(words) not in (["--version"], ["-V"]):
+            raise NotSimulatedError(" ".join(words[:1]) or "the help text", "Only `pip install` is.")
         yield Write(OUT, f"pip 25.3 from {PACKAGES}/pip (python 3.14)\n".encode())
         return 0
+    if option := next((word for word in words if word.startswith("-") and word not in PIP_OPTIONS), ""):
+        raise NotSimulatedError(f"the option {option}")
     names = [word for word in words[1:] if not word.startswith("-")]
     if "-r" in words:
         data, problem = input_of(shell, names[0] if names else "")
@@ -94,11 +105,16 @@ def python(shell: Shell, words: Sequence[str]) -> Program:
         return 0
     if "-m" in words:
         return (yield from _without(shell, "this use of -m is not supported"))
+    options = list(takewhile(lambda word: word.startswith("-"), words))
+    if option := next((word for word in options if not OPTIONS.fullmatch(word)), ""):
+        return (yield from _without(shell, f"the option {option} is not simulated"))
     code = code_in(words)
     name = "<string>"
     if code is None:
         files = [word for word in words if not word.startswith("-")]
         if not files:
+            if shell.is_terminal or not isinstance(shell.streams.get(0, 0), int):
+                raise NotSimulatedError("a program on standard input", "Use `python -c` or a file.")
             return 0  # An interactive interpreter without input exits.
         name = files[0]
         data, problem = input_of(shell, name)

@@ -1,7 +1,8 @@
 """Database clients: redis-cli, mysql, psql, mongosh, and the health checks mysqladmin and pg_isready.
 
-They connect over the Pod network, even to a server in the same container (`redis.py`, `sql.py`). With a server that
-is not simulated, every command succeeds once the connection is open. Without a command, they read standard input.
+They connect over the Pod network, even to a server in the same container (`redis.py`, `sql.py`). Without a command,
+they read standard input. A command that the server does not simulate gets a notice and the exit code 0, so that a
+chart's script continues.
 """
 
 from __future__ import annotations
@@ -17,6 +18,7 @@ import msgspec
 from kubesim.api.traffic import ANSWERED, CONNECTED, LOST
 from kubesim.containers.program import ERR, OUT, Effect, Program, Write
 from kubesim.containers.redis import RedisError, Reply, Status, decode_resp
+from kubesim.containers.shell.errors import NotSimulatedError
 from kubesim.containers.shell.net_tools import dial, look_up
 from kubesim.containers.shell.tools import Shell, Tool, input_of
 from kubesim.containers.sql import Query, Table, statements_of
@@ -33,6 +35,7 @@ class Client(NamedTuple):
 
     port: int
     letters: str  # The options that take a value, as `letter:long-name` pairs.
+    switches: str  # Its other options. Those that do not change the result are accepted and not used.
     variables: str  # Environment variables that set options, as `VARIABLE:long-name` pairs.
     no_host: str
     no_server: str
@@ -45,28 +48,37 @@ class NotConnectedError(Exception):
 
 REDIS_FAILS = "Could not connect to Redis at {host}:{port}: "
 REDIS = Client(
-    6379, "h:host p:port a:pass n:db t:timeout u:url :user", "REDISCLI_AUTH:pass",
+    6379, "h:host p:port a:pass n:db t:timeout u:url :user", "c raw no-auth-warning", "REDISCLI_AUTH:pass",
     f"{REDIS_FAILS}Name or service not known", REDIS_FAILS + "{why}",
 )  # fmt: skip
 MYSQL = Client(
-    3306, "h:host P:port u:user e:execute D:database S:socket", "MYSQL_PWD:password MYSQL_HOST:host",
+    3306, "h:host P:port u:user e:execute D:database S:socket :protocol :connect-timeout :default-character-set",
+    "password B batch N skip-column-names s silent w wait connect_timeout no-defaults skip-ssl",
+    "MYSQL_PWD:password MYSQL_HOST:host",
     "ERROR 2005 (HY000): Unknown MySQL server host '{host}' (-2)",
     "ERROR 2003 (HY000): Can't connect to MySQL server on '{host}:{port}' (111)",
 )  # fmt: skip
 POSTGRES = Client(
     5432, "h:host p:port U:username d:dbname c:command f:file v:set",
+    "A no-align l list q quiet t tuples-only w no-password W password X no-psqlrc",
     "PGHOST:host PGPORT:port PGUSER:username PGPASSWORD:password PGDATABASE:dbname",
     'psql: error: could not translate host name "{host}" to address: Name or service not known',
     'psql: error: connection to server at "{host}", port {port} failed: {why}', 2,
 )  # fmt: skip
+PG_ISREADY = POSTGRES._replace(letters="h:host p:port U:username d:dbname t:timeout", switches="q quiet")
+SHORT_NAMES = {"list": "l", "no-align": "A", "quiet": "q", "tuples-only": "t"}
+MONGO_PING = re.compile(r"(?:run|admin)Command\(\W*ping\b")
 MONGO = Client(
-    27017, ":host :port :eval u:username p:password :authenticationDatabase", "",
+    27017, ":host :port :eval u:username p:password :authenticationDatabase", "quiet norc disableImplicitSessions", "",
     "MongoNetworkError: getaddrinfo ENOTFOUND {host}", "MongoNetworkError: connect ECONNREFUSED {host}:{port}",
 )  # fmt: skip
 
 
 def arguments_of(client: Client, words: Sequence[str]) -> Arguments:
-    """Parses a client's arguments: `-h db`, `-hdb`, `-tAc TEXT`, `--host=db`, `--host db`, or a URL."""
+    """Parses a client's arguments: `-h db`, `-hdb`, `-tAc TEXT`, `--host=db`, `--host db`, or a URL.
+
+    Raises NotSimulatedError for an option that the client does not list.
+    """
     pairs = [each.split(":") for each in client.letters.split()]
     names = dict(pairs)
     rest = list(words)
@@ -91,12 +103,16 @@ def arguments_of(client: Client, words: Sequence[str]) -> Arguments:
             text = word[place + 1 :]
         text = rest.pop(0) if not has_value and rest and any(name == long for _, long in pairs) else text
         found[name] = f"{found[name]};\n{text}" if name == "command" and name in found else text
+    for name in found:
+        if name not in (*(long for _, long in pairs), *client.switches.split()):
+            raise NotSimulatedError(f"the option {'-' if len(name) == 1 else '--'}{name}")
+    found |= {short: "" for name, short in SHORT_NAMES.items() if name in found}
     for word in (found.get("url", ""), found.get("dbname", ""), *(others[:1] if client is not REDIS else ())):
         if match := ADDRESS.fullmatch(word):
             parts = zip(("username", "password", "host", "port", "dbname"), match.groups(""), strict=True)
             found |= {name: text for name, text in parts if text or name == "dbname"}
             others = [each for each in others if each != word]
-        elif client is POSTGRES and "=" in word:  # "dbname=shop user=app"
+        elif client.port == POSTGRES.port and "=" in word:  # "dbname=shop user=app"
             found |= {"dbname": "", **dict(re.findall(r"\b(\w+)=(\S*)", word.replace("user=", "username=")))}
     return {**found, "": shlex.join(others)}
 
@@ -125,7 +141,7 @@ class Session:
         reply = yield from dial(self.shell, addresses[0], self.port, data=data, seconds=seconds)
         if reply.outcome not in (ANSWERED, CONNECTED):
             raise self.failure("Connection timed out" if reply.outcome == LOST else "Connection refused")
-        return b"" if reply.body.startswith(b"HTTP/") else reply.body  # An unknown program responds with HTTP.
+        return reply.body
 
     def failure(self, why: str) -> NotConnectedError:
         """The client's error message."""
@@ -143,6 +159,8 @@ def redis_cli(session: Session) -> Program:
     """Runs the command in the arguments, or the commands on standard input."""
     password = session.given.get("pass", session.given.get("password", ""))
     command = session.given[""]
+    if session.given.get("db", "0") != "0":
+        raise NotSimulatedError("a database other than 0")
     yield from session.send(None)
     while line := command or (yield from session.line(f"{session.host}:{session.port}> ")):
         if not line.strip():
@@ -150,14 +168,26 @@ def redis_cli(session: Session) -> Program:
         if line.lower().startswith("auth "):
             password = line.split()[-1]
         said = yield from session.send(f"AUTH {shlex.quote(password)}\n{line}\n".encode())
-        login, rest = decode_resp(said or b"+OK\r\n+%s\r\n" % (b"PONG" if line.lower().startswith("ping") else b"OK"))
-        if password and isinstance(login, RedisError):
-            yield Write(ERR, f"AUTH failed: {login}\n".encode())
-        is_raw = not session.shows or "raw" in session.given or line.lower().startswith("info")
-        yield Write(OUT, f"{_redis_text(decode_resp(rest)[0], is_raw=is_raw)}\n".encode())
+        # If the server is not simulated, a notice has been printed. It still passes a health check.
+        if said or line.lower().startswith("ping"):
+            yield from _print_redis_reply(session, line, said or b"+OK\r\n+PONG\r\n", has_password=bool(password))
         if command:
             break
     return 0
+
+
+def _print_redis_reply(
+    session: Session, line: str, data: bytes, *, has_password: bool
+) -> Generator[Effect, bytes | None, None]:
+    login, rest = decode_resp(data)
+    if has_password and isinstance(login, RedisError):
+        yield Write(ERR, f"AUTH failed: {login}\n".encode())
+    reply = decode_resp(rest)[0]
+    if isinstance(reply, RedisError) and str(reply).startswith("kubesim:"):
+        yield Write(ERR, f"{reply}\n".encode())
+        return
+    is_raw = not session.shows or "raw" in session.given or line.lower().startswith("info")
+    yield Write(OUT, f"{_redis_text(reply, is_raw=is_raw)}\n".encode())
 
 
 def _redis_text(reply: Reply, *, is_raw: bool) -> str:
@@ -181,8 +211,13 @@ def sql(session: Session) -> Program:
     if session.is_typed and not password and ("password" in given if is_mysql else not session.is_local):
         password = (yield from session.line("Enter password: " if is_mysql else f"Password for user {user}: ")).strip()
     query = Query(user, password, database, is_local=session.is_local)
-    if error := (yield from _ask(session, query)).error:
-        raise NotConnectedError(error) if is_mysql else session.failure(error)
+    if not given.get("set", "ON_ERROR_STOP").startswith("ON_ERROR_STOP"):
+        raise NotSimulatedError("a variable other than ON_ERROR_STOP")
+    login = yield from _ask(session, query)
+    if login.error:
+        raise NotConnectedError(login.error) if is_mysql else session.failure(login.error)
+    if login.notice:
+        yield Write(ERR, f"kubesim: {login.notice}\n".encode())
     script = given.get("execute") or given.get("command") or ("\\l" if "l" in given else "")
     if "file" in given:
         data, problem = input_of(session.shell, given["file"])
@@ -203,6 +238,7 @@ def sql(session: Session) -> Program:
             query = asked
             if table.notice:
                 yield Write(ERR, f"kubesim: this statement cannot be simulated: {table.notice}\n".encode())
+                continue
             yield Write(OUT, (_mysql_text if is_mysql else _psql_text)(session, statement, table).encode())
         if script:
             break
@@ -223,7 +259,7 @@ def _ask(session: Session, query: Query) -> Generator[Effect, bytes | None, Tabl
     try:
         return msgspec.json.decode((yield from session.send(msgspec.json.encode(query))), type=Table)
     except msgspec.DecodeError:
-        return Table()
+        return Table(notice="the server is not simulated" if query.statement else "")
 
 
 def _aligned(table: Table, null: str) -> tuple[list[int], list[str]]:
@@ -272,26 +308,35 @@ def mongosh(session: Session) -> Program:
     """Connects to the server. Only the commands `ping` and `show dbs` are supported."""
     yield from session.send(None)
     script = session.given.get("eval", "")
+    if session.given[""].endswith(".js"):
+        raise NotSimulatedError("a script file", "Only `ping` and `show dbs` are.")
+    if "username" in session.given:
+        yield Write(ERR, b"kubesim: MongoDB's users are not simulated, so the password is not checked\n")
     while line := script or (yield from session.line("test> ")):
-        if "ping" in line:
+        if MONGO_PING.search(line):
             yield Write(OUT, b"1\n" if ".ok" in line else b"{ ok: 1 }\n")
         elif re.match(r"show (dbs|databases)", line):
             yield Write(OUT, b"admin   40.00 KiB\nconfig  12.00 KiB\nlocal   40.00 KiB\n")
         elif "isWritablePrimary" in line or "ismaster" in line:
             yield Write(OUT, b"true\n")
         elif line.strip():
-            yield Write(ERR, b"kubesim: MongoDB keeps no data here: this command is not run\n")
+            yield Write(ERR, b"kubesim: this command is not simulated: MongoDB keeps no data here\n")
         if script:
             break
     return 0
 
 
 def mysqladmin(session: Session) -> Program:
-    """Checks whether the server is listening. Every subcommand is treated as `ping`."""
+    """Checks whether the server is listening. Charts also use `status` and `version` for that."""
+    command = session.given[""]
+    if command not in ("ping", "status", "version"):
+        raise NotSimulatedError(f"the command {command}".strip(), "Only `ping` is.")
     try:
         yield from session.send(None)
     except NotConnectedError:
         raise NotConnectedError(f"mysqladmin: connect to server at '{session.host}' failed") from None
+    if command != "ping":
+        yield Write(ERR, f"kubesim: the output of `{command}` is not simulated; it is treated as `ping`\n".encode())
     yield Write(OUT, b"mysqld is alive\n")
     return 0
 
@@ -317,7 +362,7 @@ KINDS = {  # By name: the client's options, its implementation and its version f
     "mariadb": (MYSQL, sql, "{name} from {version}-MariaDB"),
     "mariadb-admin": (MYSQL, mysqladmin, "{name} from {version}-MariaDB"),
     "psql": (POSTGRES, sql, "{name} (PostgreSQL) {version}"),
-    "pg_isready": (POSTGRES, pg_isready, "{name} (PostgreSQL) {version}"),
+    "pg_isready": (PG_ISREADY, pg_isready, "{name} (PostgreSQL) {version}"),
     **dict.fromkeys(("mongo", "mongosh"), (MONGO, mongosh, "2.5.9")),
 }
 
@@ -326,9 +371,12 @@ def is_interactive(name: str, words: Sequence[str]) -> bool:
     """Whether a program is a client that reads commands from standard input."""
     if name not in KINDS or KINDS[name][1] in (mysqladmin, pg_isready):
         return False
-    given = arguments_of(KINDS[name][0], words)
+    try:
+        given = arguments_of(KINDS[name][0], words)
+    except NotSimulatedError:
+        return False
     has_command = KINDS[name][0] is REDIS and given[""]
-    return not has_command and not {"command", "eval", "execute", "file", "l", "version", "V", "v"} & set(given)
+    return not has_command and not {"command", "eval", "execute", "file", "l"} & set(given)
 
 
 def _run(name: str, shell: Shell, words: Sequence[str]) -> Program:

@@ -7,8 +7,7 @@ from typing import Annotated, Literal
 import msgspec
 from pydantic import Field, field_validator, model_validator
 
-from kubesim.api.quantity import milli, value
-from kubesim.containers.behaviour import Answer, Dependency, ImageConfig, LogLine, Usage
+from kubesim.containers.behaviour_fields import translate_fields
 from kubesim.containers.known_images import known_image
 from kubesim.lessons.scenario.model import Model
 from kubesim.lessons.scenario.values import Quantity, Seconds
@@ -129,43 +128,4 @@ class ContainerBehavior(Model):
 
 def behaviour(found: ContainerBehavior) -> Behaviour:
     """Converts a scenario's container behaviour to the runtime's `Behaviour`."""
-    return Behaviour(
-        image=msgspec.convert(found.image.model_dump(by_alias=True), ImageConfig) if found.image else None,
-        start_seconds=found.start_delay,
-        start_jitter_seconds=found.start_jitter,
-        start_error=found.start_error,
-        run_seconds=found.runs_for,
-        exit_after_requests=found.exit_after_requests,
-        exit_code=found.exit_code,
-        failures=found.fails,
-        message=found.message,
-        ready_after_seconds=found.ready_after,
-        ready_for_seconds=found.ready_for,
-        live_for_seconds=found.healthy_for,
-        answer_seconds=found.answer_time,
-        stop_seconds=None if found.ignores_sigterm else found.stop_time,
-        stop_exit_code=found.stop_exit_code,
-        cpu_milli=milli(found.cpu),
-        memory_bytes=value(found.memory),
-        usage=tuple(
-            Usage(point.after, milli(point.cpu), None if point.memory is None else value(point.memory), point.ramp)
-            for point in found.usage
-        ),
-        leak_bytes_per_second=value(found.leak),
-        request_cpu_milliseconds=found.request_cpu * 1000,
-        request_leak_bytes=value(found.request_leak),
-        disk_bytes=value(found.disk),
-        disk_bytes_per_second=value(found.disk_growth),
-        disk_volume=found.disk_volume,
-        processes_per_second=found.forks,
-        http=tuple(
-            Answer(each.path, each.code, each.body, each.content_type, each.after, each.until, each.port, each.every)
-            for each in found.http
-        ),
-        depends_on=tuple(
-            Dependency(each.service, each.otherwise, each.patience, each.exit_code) for each in found.needs
-        ),
-        log=tuple(
-            LogLine(each.text, each.after, each.every, 2 if each.stderr else 1, each.dated) for each in found.log
-        ),
-    )
+    return msgspec.convert(translate_fields(found.model_dump(by_alias=True)), Behaviour)

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
+from kubesim.containers.shell.errors import NotSimulatedError
+
 TRUE = "true"
 FALSE = "false"
 LOGGING = {"v": "0", "alsologtostderr": FALSE, "logtostderr": TRUE, "stderrthreshold": "2", "vmodule": ""}
@@ -28,7 +30,7 @@ class Flags:
             name, equals, value = word.lstrip("-").partition("=")
             name = short.get(name, name) if not word.startswith("--") else name
             if name not in self._values:
-                raise FlagError(f"unknown flag: {word.partition('=')[0]}")
+                raise NotSimulatedError(f"the flag {word.partition('=')[0]}")
             if not equals and self._values[name] in (TRUE, FALSE):
                 value = TRUE
             elif not equals:

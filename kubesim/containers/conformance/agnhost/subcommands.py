@@ -20,6 +20,7 @@ from kubesim.containers.conformance.agnhost import (
 from kubesim.containers.conformance.agnhost.flags import FALSE, FlagError, Flags
 from kubesim.containers.conformance.agnhost.pause import pause
 from kubesim.containers.program import ERR, OUT, Program, Write
+from kubesim.containers.shell.errors import NotSimulatedError
 from kubesim.containers.shell.shell import Shell, Tool
 
 
@@ -29,6 +30,7 @@ class Subcommand(NamedTuple):
     run: Callable[[Shell, Flags], Program]
     flags: Mapping[str, str] = {}
     letters: Mapping[str, str] = {}
+    ignored: tuple[str, ...] = ()  # The flags that only get a notice.
 
 
 SUBCOMMANDS = {
@@ -38,13 +40,13 @@ SUBCOMMANDS = {
     "dns-suffix": Subcommand(printing.dns_suffix),
     "etc-hosts": Subcommand(printing.etc_hosts),
     "fake-gitserver": Subcommand(servers.fake_git_server),
-    "grpc-health-checking": Subcommand(health.grpc_health_checking, health.FLAGS),
+    "grpc-health-checking": Subcommand(health.grpc_health_checking, health.FLAGS, ignored=("tls-cert-file",)),
     "guestbook": Subcommand(guestbook.guestbook, guestbook.FLAGS),
     "inclusterclient": Subcommand(in_cluster.in_cluster_client, {"poll-interval": "30"}),
     "liveness": Subcommand(servers.liveness),
     "logs-generator": Subcommand(printing.logs_generator, printing.LOGS_GENERATOR, printing.LETTERS),
     "mounttest": Subcommand(mounttest.mounttest, mounttest.FLAGS),
-    "netexec": Subcommand(netexec.netexec, netexec.FLAGS),
+    "netexec": Subcommand(netexec.netexec, netexec.FLAGS, ignored=("udp-listen-addresses",)),
     "nettest": Subcommand(servers.nettest, servers.NETTEST),
     "nonewprivs": Subcommand(printing.no_new_privileges),
     "pause": Subcommand(pause),
@@ -68,13 +70,15 @@ def agnhost(name: str) -> Tool:
             return 0
         subcommand = SUBCOMMANDS.get(verb)
         if subcommand is None:
-            yield Write(ERR, f'Error: unknown command "{verb}" for "app"\n'.encode())
-            return 1
+            raise NotSimulatedError(f'the command "{verb}"', f"These are: {', '.join(SUBCOMMANDS)}.")
         try:
             flags = Flags(words[1:], subcommand.flags, subcommand.letters)
         except FlagError as error:
             yield Write(ERR, f"Error: {error}\n".encode())
             return 1
+        for flag in subcommand.ignored:
+            if flags.text(flag) != subcommand.flags[flag]:
+                yield Write(ERR, NotSimulatedError(f"the flag --{flag}", "It is ignored.").notice("agnhost"))
         return (yield from subcommand.run(shell, flags))
 
     return run
