@@ -17,13 +17,9 @@ from typing import NamedTuple
 from kubesim.api.regexp import PatternError
 from kubesim.api.regexp.limited import LimitedMatcher
 from kubesim.api.regexp.searcher import TooComplexError
-from kubesim.api.traffic import ANSWERED, LOST, HttpCall
 from kubesim.containers.bind_addresses import is_loopback
-from kubesim.containers.environment import ContainerEnvironment
 from kubesim.containers.http_message import HttpAnswer, HttpRequest
 from kubesim.containers.nginx_config import PREFIX, ConfigurationError, ConfigurationReader, Directive
-from kubesim.containers.program import HttpHandling
-from kubesim.containers.shell.net_tools import connect, is_address, parse_url, resolve
 from kubesim.containers.web_servers import NGINX_ERROR, NGINX_PAGE, REASONS, TYPES, Readable, Tls
 
 MAIN_CONFIG = "/etc/nginx/nginx.conf"
@@ -59,7 +55,7 @@ VARIABLES = (
     "host", "hostname", "nginx_version", "remote_addr", "request_method", "request_uri", "scheme", "server_name",
     "server_port", "uri",
 )  # fmt: skip
-PROXY_TIMEOUT_SECONDS = 60.0
+IP_ADDRESS = re.compile(r"[\d.]+")
 EXPANDED_LENGTH_MAX = 1 << 20
 INTERNAL_REDIRECTS_MAX = 5
 
@@ -115,22 +111,6 @@ class Nginx:
         """Whether every `listen` directive for a port names a loopback address."""
         hosts = [host for site in self.sites for host, number in _listen_addresses(site.server) if number == port]
         return bool(hosts) and all(map(is_loopback, hosts))
-
-    def proxy(self, request: HttpRequest, upstream: str, environment: ContainerEnvironment) -> HttpHandling:
-        """Sends a request to the URL `upstream`, and returns the response."""
-        url = parse_url(upstream)
-        if url is None:
-            return error_page(502)
-        found = yield from resolve(self._files, environment, url.host, PROXY_TIMEOUT_SECONDS)
-        if not found.addresses:
-            return error_page(502)
-        url = url._replace(host=url.host.rstrip("."))
-        headers = {**request.headers, "host": url.authority}
-        call = HttpCall(request.method, url.path, headers, request.body, url.scheme == "https", url.host)
-        reply = yield from connect(environment, found.addresses[0], url.port, data=call, seconds=PROXY_TIMEOUT_SECONDS)
-        if reply.outcome != ANSWERED:
-            return error_page(504 if reply.outcome == LOST else 502)
-        return HttpAnswer(reply.code, dict(reply.headers), reply.body)
 
     def answer(self, request: HttpRequest, hostname: str, port: int) -> HttpAnswer:
         """Handles a request on a port."""
@@ -282,18 +262,17 @@ class _RequestHandler:
         return HttpAnswer(code, self._headers(self._default_type()), text.encode())
 
     def _proxy_pass(self, target: str, location: Directive, path: str) -> HttpAnswer:
-        """Names the URL to which the caller sends the request, with `Nginx.proxy`."""
+        """Names the URL to which the caller sends the request, with `nginx_proxy.py`."""
         scheme, _, rest = self._expand(target).partition("://")
         authority, slash, base_path = rest.partition("/")
         host, colon, port = authority.partition(":")
         upstreams = [each for each in self._site.http.all("upstream") if each.words[1:2] == (authority,)]
         if upstreams:
             authority = upstreams[-1].value("server", authority)
-        elif "$" in target.partition("://")[2].partition("/")[0] or target.startswith("$"):
-            if not is_address(host) and not self._inherited("resolver"):
+        elif "$" in target.split("://")[-1].partition("/")[0] and not IP_ADDRESS.fullmatch(host):
+            if not self._inherited("resolver"):
                 return error_page(502)
-            if not is_address(host):  # A `resolver` does not use the search path of /etc/resolv.conf.
-                authority = f"{host.rstrip('.')}.{colon}{port}"
+            authority = f"{host.rstrip('.')}.{colon}{port}"  # A `resolver` does not use the search path.
         prefix = location.words[-1]
         if slash and "$" in target:  # With variables, a path in `proxy_pass` replaces the whole path.
             return HttpAnswer(0, {}, b"", f"{scheme}://{authority}/{base_path}")

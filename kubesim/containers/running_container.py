@@ -39,6 +39,7 @@ from kubesim.containers.listening import (
 from kubesim.containers.log import ContainerLog, Source, behaviour_output, no_output, program_output
 from kubesim.containers.nginx import LOG_DIRECTORY, MAIN_CONFIG, SITES_DIRECTORY, TEMPLATES_DIRECTORY, Nginx
 from kubesim.containers.nginx_config import ConfigurationError
+from kubesim.containers.nginx_proxy import proxy
 from kubesim.containers.prediction import TOKEN_FOLDER
 from kubesim.containers.program import ENDS, ERR, OUT, SERVES, Effect, Program, ServeBytes, ServeHttp
 from kubesim.containers.server_notices import empty_log_notice, unread_files_notice
@@ -365,7 +366,9 @@ class RunningContainer:
     def _nginx_page(self, site: Nginx, port: int) -> Page | None:
         def answer(request: HttpRequest, hostname: str) -> Response:
             found = site.answer(request, hostname, port)
-            return site.proxy(request, found.upstream, self.environment or self.bare) if found.upstream else found
+            return (
+                proxy(request, found.upstream, self.files, self.environment or self.bare) if found.upstream else found
+            )
 
         return Page(answer, combined, tls=site.tls(port)) if port in site.ports else None
 

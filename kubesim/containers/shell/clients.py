@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import re
 import shlex
+import textwrap
 from collections.abc import Generator, Sequence
 from functools import partial
 from typing import NamedTuple
@@ -16,7 +17,7 @@ from typing import NamedTuple
 import msgspec
 
 from kubesim.api.traffic import ANSWERED, CONNECTED, LOST
-from kubesim.containers.program import ERR, OUT, Effect, Program, Write
+from kubesim.containers.program import ERR, NOTICE, OUT, Effect, Program, Write
 from kubesim.containers.redis import RedisError, Reply, Status, decode_resp
 from kubesim.containers.shell.errors import NotSimulatedError
 from kubesim.containers.shell.net_tools import dial, look_up
@@ -183,8 +184,8 @@ def _print_redis_reply(
     if has_password and isinstance(login, RedisError):
         yield Write(ERR, f"AUTH failed: {login}\n".encode())
     reply = decode_resp(rest)[0]
-    if isinstance(reply, RedisError) and str(reply).startswith("kubesim:"):
-        yield Write(ERR, f"{reply}\n".encode())
+    if isinstance(reply, RedisError) and str(reply).startswith(NOTICE):
+        session.shell.processes.notice(str(reply).removeprefix(NOTICE))
         return
     is_raw = not session.shows or "raw" in session.given or line.lower().startswith("info")
     yield Write(OUT, f"{_redis_text(reply, is_raw=is_raw)}\n".encode())
@@ -217,7 +218,7 @@ def sql(session: Session) -> Program:
     if login.error:
         raise NotConnectedError(login.error) if is_mysql else session.failure(login.error)
     if login.notice:
-        yield Write(ERR, f"kubesim: {login.notice}\n".encode())
+        session.shell.processes.notice(login.notice)
     script = given.get("execute") or given.get("command") or ("\\l" if "l" in given else "")
     if "file" in given:
         data, problem = input_of(session.shell, given["file"])
@@ -237,7 +238,9 @@ def sql(session: Session) -> Program:
                 continue
             query = asked
             if table.notice:
-                yield Write(ERR, f"kubesim: this statement cannot be simulated: {table.notice}\n".encode())
+                session.shell.processes.notice(
+                    f"`{textwrap.shorten(statement, 60)}` cannot be simulated: {table.notice}"
+                )
                 continue
             yield Write(OUT, (_mysql_text if is_mysql else _psql_text)(session, statement, table).encode())
         if script:
@@ -311,7 +314,7 @@ def mongosh(session: Session) -> Program:
     if session.given[""].endswith(".js"):
         raise NotSimulatedError("a script file", "Only `ping` and `show dbs` are.")
     if "username" in session.given:
-        yield Write(ERR, b"kubesim: MongoDB's users are not simulated, so the password is not checked\n")
+        session.shell.processes.notice("MongoDB's users are not simulated, so the password is not checked")
     while line := script or (yield from session.line("test> ")):
         if MONGO_PING.search(line):
             yield Write(OUT, b"1\n" if ".ok" in line else b"{ ok: 1 }\n")
@@ -320,7 +323,7 @@ def mongosh(session: Session) -> Program:
         elif "isWritablePrimary" in line or "ismaster" in line:
             yield Write(OUT, b"true\n")
         elif line.strip():
-            yield Write(ERR, b"kubesim: this command is not simulated: MongoDB keeps no data here\n")
+            session.shell.processes.notice("this command is not simulated: MongoDB keeps no data here")
         if script:
             break
     return 0
@@ -336,7 +339,7 @@ def mysqladmin(session: Session) -> Program:
     except NotConnectedError:
         raise NotConnectedError(f"mysqladmin: connect to server at '{session.host}' failed") from None
     if command != "ping":
-        yield Write(ERR, f"kubesim: the output of `{command}` is not simulated; it is treated as `ping`\n".encode())
+        session.shell.processes.notice(f"the output of `{command}` is not simulated; it is treated as `ping`")
     yield Write(OUT, b"mysqld is alive\n")
     return 0
 

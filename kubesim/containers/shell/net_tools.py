@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from kubesim.api.traffic import TCP, Addresses, HttpCall, Reply
 from kubesim.containers.environment import ContainerEnvironment
 from kubesim.containers.http_message import NOTICE_HEADER
-from kubesim.containers.program import ERR, Dial, Effect, Lookup, Write
+from kubesim.containers.program import NOTICE, Dial, Effect, Lookup
 
 if TYPE_CHECKING:  # Web servers read URLs too, and need no shell.
     from kubesim.containers.shell.shell import Shell
@@ -82,7 +82,7 @@ def dial(
     """Opens a connection. If `seconds` is 0, the kernel's default timeout applies."""
     reply = yield from connect(shell.environment, address, port, data=data, seconds=seconds, protocol=protocol)
     if notice := reply.notice or reply.headers.get(NOTICE_HEADER):
-        yield Write(ERR, f"{notice}\n".encode())
+        shell.processes.notice(notice.removeprefix(NOTICE))
     return reply
 
 

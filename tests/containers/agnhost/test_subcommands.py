@@ -37,6 +37,6 @@ async def test_agnhost_without_arguments_pauses_until_it_is_stopped(agnhost: Any
 async def test_an_invalid_flag_makes_the_container_fail(agnhost: Any) -> None:
     await agnhost.start("web", "netexec", "--http-prot=80")
     assert (await agnhost.log("web"), agnhost.terminated("web")["exitCode"]) == (
-        ["kubesim: agnhost: the flag --http-prot is not simulated."],
-        2,
+        ["kubesim: agnhost: the flag --http-prot does not exist, or is not simulated"],
+        1,
     )

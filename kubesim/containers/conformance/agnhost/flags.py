@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
-from kubesim.containers.shell.errors import NotSimulatedError
-
 TRUE = "true"
 FALSE = "false"
 LOGGING = {"v": "0", "alsologtostderr": FALSE, "logtostderr": TRUE, "stderrthreshold": "2", "vmodule": ""}
@@ -13,6 +11,10 @@ LOGGING = {"v": "0", "alsologtostderr": FALSE, "logtostderr": TRUE, "stderrthres
 
 class FlagError(Exception):
     """A flag is invalid; the message is pflag's."""
+
+
+class UnknownFlagError(Exception):
+    """A flag is misspelt, or is not simulated."""
 
 
 class Flags:
@@ -30,7 +32,7 @@ class Flags:
             name, equals, value = word.lstrip("-").partition("=")
             name = short.get(name, name) if not word.startswith("--") else name
             if name not in self._values:
-                raise NotSimulatedError(f"the flag {word.partition('=')[0]}")
+                raise UnknownFlagError(word.partition("=")[0])
             if not equals and self._values[name] in (TRUE, FALSE):
                 value = TRUE
             elif not equals:

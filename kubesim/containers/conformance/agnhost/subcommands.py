@@ -17,7 +17,7 @@ from kubesim.containers.conformance.agnhost import (
     servers,
     webhook,
 )
-from kubesim.containers.conformance.agnhost.flags import FALSE, FlagError, Flags
+from kubesim.containers.conformance.agnhost.flags import FALSE, FlagError, Flags, UnknownFlagError
 from kubesim.containers.conformance.agnhost.pause import pause
 from kubesim.containers.program import ERR, OUT, Program, Write
 from kubesim.containers.shell.errors import NotSimulatedError
@@ -73,12 +73,15 @@ def agnhost(name: str) -> Tool:
             raise NotSimulatedError(f'the command "{verb}"', f"These are: {', '.join(SUBCOMMANDS)}.")
         try:
             flags = Flags(words[1:], subcommand.flags, subcommand.letters)
+        except UnknownFlagError as error:
+            shell.processes.notice(f"agnhost: the flag {error} does not exist, or is not simulated")
+            return 1
         except FlagError as error:
             yield Write(ERR, f"Error: {error}\n".encode())
             return 1
         for flag in subcommand.ignored:
             if flags.text(flag) != subcommand.flags[flag]:
-                yield Write(ERR, NotSimulatedError(f"the flag --{flag}", "It is ignored.").notice("agnhost"))
+                shell.processes.notice(f"agnhost: the flag --{flag} is not simulated, and is ignored")
         return (yield from subcommand.run(shell, flags))
 
     return run
