@@ -101,16 +101,11 @@ class Nginx:
         for site in self.sites:
             if site.tls_ports:
                 self._check_certificate(site)
-
-    @property
-    def ports(self) -> tuple[int, ...]:
-        """The ports that it listens on."""
-        return tuple(dict.fromkeys(port for site in self.sites for port in site.ports))
-
-    def binds_to_loopback(self, port: int) -> bool:
-        """Whether every `listen` directive for a port names a loopback address."""
-        hosts = [host for site in self.sites for host, number in _listen_addresses(site.server) if number == port]
-        return bool(hosts) and all(map(is_loopback, hosts))
+        self.ports = tuple(dict.fromkeys(port for site in self.sites for port in site.ports))
+        public = {port for site in self.sites for host, port in _listen_addresses(site.server) if not is_loopback(host)}
+        named = {port for site in self.sites for _, port in _listen_addresses(site.server)}
+        self.loopback_ports = named - public  # Only processes in its Pod can connect to these.
+        self._tls_ports = {port for site in self.sites for port in site.tls_ports}
 
     def answer(self, request: HttpRequest, hostname: str, port: int) -> HttpAnswer:
         """Handles a request on a port."""
@@ -135,7 +130,7 @@ class Nginx:
 
     def tls(self, port: int) -> Tls | None:
         """The TLS settings of a port; None if it serves plain HTTP."""
-        if not any(port in site.tls_ports for site in self.sites):
+        if port not in self._tls_ports:
             return None
 
         def certificates(server_name: str) -> str:
@@ -149,7 +144,7 @@ class Nginx:
     def _select_site(self, host: str, port: int) -> Site | None:
         """The server block with this name, or else the first one on the port."""
         on_port = [site for site in self.sites if port in site.ports]
-        named = [site for site in on_port if site.has_name(host)]
+        named = [site for site in on_port if site.has_name(host)] if len(on_port) > 1 else []
         return next(iter(named or on_port), None)
 
     def _with_version(self, response: HttpAnswer) -> HttpAnswer:
@@ -193,8 +188,10 @@ class _RequestHandler:
         except TooComplexError:
             return error_page(500)  # As nginx does at PCRE's match limit.
         self._scopes = [scope for scope in (location, self._site.server, self._site.http) if scope is not None]
-        for directive in (each for scope in reversed(self._scopes) for each in scope.all("set") if each.words[2:]):
-            self._variables[directive.words[1][1:]] = self._expand(directive.words[2])
+        for scope in reversed(self._scopes):
+            for directive in scope.block:
+                if directive.words[0] == "set" and directive.words[2:]:
+                    self._variables[directive.words[1][1:]] = self._expand(directive.words[2])
         for scope in self._scopes[:-1]:  # `return` is not allowed in `http`.
             if returns := scope.all("return"):
                 return self._return(returns[0].words[1:])
@@ -293,10 +290,16 @@ class _RequestHandler:
 
     def _inherited(self, name: str) -> list[Directive]:
         """The directives with this name in the innermost block that has any. They replace those of outer blocks."""
-        return next((directives for scope in self._scopes if (directives := scope.all(name))), [])
+        for scope in self._scopes:
+            if directives := scope.all(name):
+                return directives
+        return []
 
     def _inherited_value(self, name: str, default: str) -> str:
-        return next((value for scope in self._scopes if (value := scope.value(name))), default)
+        for scope in self._scopes:
+            if value := scope.value(name):
+                return value
+        return default
 
     def _expand(self, text: str) -> str:
         """Substitutes the variables in a text. Their total length is limited, since `try_files` can multiply it."""

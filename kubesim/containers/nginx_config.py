@@ -51,8 +51,10 @@ class Directive(NamedTuple):
 
     def value(self, name: str, default: str = "") -> str:
         """The first argument of the last child directive with this name, or `default`."""
-        found = self.all(name)
-        return found[-1].words[1] if found and len(found[-1].words) > 1 else default
+        for each in reversed(self.block):
+            if each.words[0] == name:
+                return each.words[1] if len(each.words) > 1 else default
+        return default
 
 
 class Token(NamedTuple):

@@ -343,8 +343,8 @@ class RunningContainer:
 
     def nginx(self) -> Nginx | None:
         """The active nginx configuration; None if nginx does not run. Raises ConfigurationError if it is invalid."""
-        listener = listener_of(self.container.main)
-        if self._nginx is None and listener is not None and listener.known is not None and listener.serves == "nginx":
+        listener = listener_of(self.container.main) if self._nginx is None else None
+        if listener is not None and listener.known is not None and listener.serves == "nginx":
             if not self.container.main.is_own:
                 self.log(self.bare)  # A script may have written it.
             self._nginx = Nginx(self.files, listener.known.version, options_of(listener.words).get("c") or MAIN_CONFIG)
@@ -430,11 +430,11 @@ class RunningContainer:
         server = self._servers.get((protocol, port))
         if server is not None and server.host:
             return is_loopback(server.host)
+        if self._nginx is not None:
+            return port in self._nginx.loopback_ports
         listener = listener_of(self.container.main)
         if listener is None:
             return False
-        if self._nginx is not None:
-            return self._nginx.binds_to_loopback(port)
         if listener.serves == "redis" and self._start_database() and self._redis is not None:
             return self._redis.binds_to_loopback
         variables = (self.environment or self.bare).variables

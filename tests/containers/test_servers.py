@@ -128,6 +128,20 @@ async def test_a_probe_depends_on_the_pod_behind_a_proxy(pods: Pods, probe: Any)
     assert not is_ready(pods, "web")
 
 
+async def test_a_slow_handler_makes_a_probe_time_out(pods: Pods) -> None:
+    program = """import time
+from http.server import BaseHTTPRequestHandler, HTTPServer
+class Handler(BaseHTTPRequestHandler):
+    def do_GET(self):
+        time.sleep(5 if self.path == "/" else 0)
+        self.send_response(204)
+        self.end_headers()
+HTTPServer(("", 80), Handler).serve_forever()"""
+    await pods.run("web", "python:3.12", "python", "-c", program, readinessProbe=HTTP_PROBE, seconds=65)
+    assert "Client.Timeout exceeded while awaiting headers" in events(pods)
+    assert " 204 " in await pods.sh("web", "curl -si -m 3 localhost/fast")
+
+
 async def test_a_probe_uses_its_headers_and_its_host(pods: Pods) -> None:
     site = "server { return 404; } server { server_name shop; return 200 ok; }"
     probe = {"httpGet": {"port": 80, "httpHeaders": [{"name": "Host", "value": "shop"}]}}
