@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import os
+import stat
 import sys
 from collections.abc import Iterator
 from concurrent.futures import Future
@@ -91,16 +92,23 @@ async def read_stdin() -> bytes:
             if msvcrt.kbhit():
                 return win32.read_console().encode(errors="replace")
             await asyncio.sleep(KEY_POLL_SECONDS)
-    loop = asyncio.get_running_loop()
     descriptor = sys.stdin.fileno()
-    is_readable = asyncio.Event()
-    with suppress(OSError):  # A regular file cannot be polled, and is always readable.
-        loop.add_reader(descriptor, is_readable.set)
-        try:
-            await is_readable.wait()
-        finally:
-            loop.remove_reader(descriptor)
+    if _can_block(descriptor):
+        loop = asyncio.get_running_loop()
+        is_readable = asyncio.Event()
+        with suppress(OSError):  # On macOS, kqueue rejects /dev/tty.
+            loop.add_reader(descriptor, is_readable.set)
+            try:
+                await is_readable.wait()
+            finally:
+                loop.remove_reader(descriptor)
     return os.read(descriptor, READ_BYTES)
+
+
+def _can_block(descriptor: int) -> bool:
+    """False for a regular file and for /dev/null, which must not be polled: kqueue never reports the end of a file."""
+    mode = os.fstat(descriptor).st_mode
+    return stat.S_ISFIFO(mode) or stat.S_ISSOCK(mode) or os.isatty(descriptor)
 
 
 def _read_in_thread(*, is_console: bool) -> asyncio.Future[bytes]:

@@ -15,6 +15,7 @@ from kubesim.serve.profiles.profile import Profile
 from kubesim.system import processes
 from kubesim.system.files import try_lock
 from kubesim.system.sockets import pair_over_loopback
+from kubesim.system.terminal import read_stdin
 from kubesim.system.windows_loop import WindowsEventLoop
 
 
@@ -67,3 +68,25 @@ def test_a_socket_that_is_paired_over_loopback_keeps_its_timeout() -> None:
         with pair_over_loopback(client, socket.socket.connect) as far:
             client.send(b"hello")
             assert (far.recv(5), client.gettimeout()) == (b"hello", 0)
+
+
+def test_standard_input_is_polled_only_if_reading_it_can_block(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Unlike epoll, the kqueue of macOS accepts a regular file, and then never reports its end."""
+    polled = []
+
+    class Loop(asyncio.SelectorEventLoop):
+        def add_reader(self, descriptor, callback):
+            polled.append(descriptor)
+            callback()
+
+    (tmp_path / "input").write_bytes(b"file")
+    pipe, writer = os.pipe()
+    os.write(writer, b"pipe")
+    os.close(writer)
+    pieces = []
+    with asyncio.Runner(loop_factory=Loop) as runner:
+        for source in (tmp_path / "input", os.devnull, pipe):
+            with open(source, "rb") as stdin:
+                monkeypatch.setattr(sys, "stdin", stdin)
+                pieces += [runner.run(read_stdin()), runner.run(read_stdin())]
+    assert (pieces, polled) == ([b"file", b"", b"", b"", b"pipe", b""], [pipe, pipe])
