@@ -114,6 +114,17 @@ def test_the_exports_of_several_assignments_make_one_table(tmp_path: Path) -> No
     )
 
 
+def test_the_students_of_an_anonymous_canvas_export_are_named_by_their_ids(tmp_path: Path) -> None:
+    files = {
+        "anon_aB3xZ_8811_solve.sh": SCRIPT,
+        "anon_aB3xZ_8812_old.yaml": MANIFEST,
+        "anon_23456_8813_a.yaml": MANIFEST,
+        "LATE_anon_Qr7Tm_8814_work.zip": zipped({"a.sh": SCRIPT}),
+    }
+    found = {each.student: work_of(each) for each in read(tmp_path, zipped(files))}
+    assert found == {"aB3xZ": [SCRIPT], "23456": [MANIFEST], "Qr7Tm": [SCRIPT]}
+
+
 def test_students_with_the_same_name_stay_apart_and_accents_survive(tmp_path: Path) -> None:
     """macOS writes decomposed UTF-8 names without setting the UTF-8 flag."""
     names = ("Li_1_assignsubmission_file_", "Li_2_assignsubmission_file_", "ZoeXX_3_assignsubmission_file_")

@@ -11,6 +11,8 @@ PLATFORM_NAMES = (
     re.compile(r"(?P<student>.+?)_(?P<id>\d+)_assignsubmission_[a-z]+_?(?P<file>.*)"),
     # Blackboard: "Lab 1_aruiz_attempt_2025-01-31-10-00-00_solve.sh". The word "attempt" is translated.
     re.compile(r"(?P<assignment>.+?)_(?P<student>.+)_[^\W\d_]+_(?P<attempt>\d{4}(?:-\d\d){5})(?:_(?P<file>.+)|\.txt)"),
+    # Canvas with anonymous grading: "LATE_anon_aB3xZ_56789_solve.sh". Ids that differ in letter case are different.
+    re.compile(r"(?:LATE_)?anon_(?P<student>[0-9A-Za-z]{5})_\d{3,}_(?P<file>.+)"),
     # Canvas: "ruizana_LATE_1234_56789_solve.sh".
     re.compile(r"(?P<student>[^_]+)_(?:(?:LATE|late)_)?(?P<id>\d+)_\d{3,}_(?P<file>.+)"),
 )
