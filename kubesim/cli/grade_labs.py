@@ -21,8 +21,9 @@ from kubesim.cli.trust import consent_for
 from kubesim.cli.visible import visible
 from kubesim.grading.attempts import Grade
 from kubesim.grading.labs.jobs import LabGrade, grade_submissions
-from kubesim.grading.labs.submissions import LabSubmission, prepare, read_student, read_students
+from kubesim.grading.labs.submissions import LabSubmission, prepare, read_student, read_students, skipped_metadata
 from kubesim.grading.labs.worker import Limits
+from kubesim.grading.submissions.entries import Ignored
 from kubesim.labs.checker import check_dependencies
 from kubesim.labs.library import LoadedLab, load_lab
 
@@ -64,18 +65,19 @@ def grade_labs(lab_files: Sequence[Path], options: LabOptions) -> list[Grade]:
 
 
 def read_submissions(labs: Sequence[LoadedLab], options: LabOptions, scratch: Path) -> list[LabSubmission]:
-    """A submission for each student and lab. Reports the files that belong to no student."""
+    """A submission for each student and lab. Reports metadata, and the files that belong to no student."""
     if options.is_one_student:
-        students = read_student(options.path)
+        students, ignored = read_student(options.path), list[Ignored]()
     else:
         students, ignored = read_students(options.path, labs)
-        for remark in ignored_remarks([each._asdict() for each in ignored]):
-            click.echo(visible(remark), err=True)
     graded = [lab.name for lab in labs]
-    return [
+    submissions = [
         prepare(name, students[name], lab, graded, scratch / str(number))
         for number, (name, lab) in enumerate(product(students, labs))
     ]
+    for remark in ignored_remarks([each._asdict() for each in (*ignored, *skipped_metadata(students))]):
+        click.echo(visible(remark), err=True)
+    return submissions
 
 
 def run(submissions: Sequence[LabSubmission], options: LabOptions) -> list[LabGrade]:

@@ -221,6 +221,42 @@ def test_what_cannot_be_read_is_reported_and_the_rest_is_graded(
     ]
 
 
+BULK = [f"m{number}.py" for number in range(30)]
+BESIDE_THE_SOLUTION = [
+    [f".venv/lib/{name}" for name in BULK],
+    [f"node_modules/{name}" for name in BULK],
+    ["env/pyvenv.cfg", "env/bin/pip", *(f"env/lib/{name}" for name in BULK)],
+    ["pyvenv.cfg", "Scripts/pip", *(f"Lib/{name}" for name in BULK)],
+    ["env/conda-meta/history", *(f"env/{name}" for name in BULK)],
+]
+
+
+def test_environments_and_dependencies_do_not_count_towards_the_limits(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("kubesim.grading.submissions.entries.STUDENT_ENTRIES_MAX", 20)
+    monkeypatch.setattr("kubesim.grading.submissions.entries.FILE_BYTES_MAX", 1000)  # Less than each archive.
+    files = {}
+    for number, names in enumerate(BESIDE_THE_SOLUTION):
+        project = {**dict.fromkeys(names, b"#!/bin/sh"), "work/fix.sh": SCRIPT}
+        files |= {f"directory-{number}/{name}": content for name, content in project.items()}
+        files[f"archive-{number}.zip"] = zipped(project)
+    assert [(work_of(each), each.ignored) for each in read(tmp_path, files)] == [([SCRIPT], [])] * 10
+
+
+def test_a_large_directory_is_read_last_and_its_unread_files_are_reported(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("kubesim.grading.submissions.entries.STUDENT_ENTRIES_MAX", 20)
+    files = {**{f"ana/data/{name}": b"" for name in BULK}, "ana/wrong-port/a.yaml": MANIFEST, "bo/a.sh": SCRIPT}
+    ana, _ = read(tmp_path, files)
+    assert work_of(ana) == [MANIFEST]
+    assert ana.ignored[-2:] == [
+        ("data/m5.py", "the submission has more than 20 files"),
+        ("data", "4 more of its entries were not read: the submission has more than 20 files"),
+    ]
+
+
 PARTS = ["..", "", "a", "A", "wrong-port", "solve.sh", "a.yaml", "..zip", "x" * 300, "C:\\", "a_1_234_..", "\n"]
 
 

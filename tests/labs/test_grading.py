@@ -103,6 +103,13 @@ def test_no_code_runs_without_consent(call: Call, tmp_path: Path) -> None:
     assert not (tmp_path / "ran").exists()
 
 
+def test_a_virtual_environment_is_skipped_and_reported(call: Call, tmp_path: Path) -> None:
+    write_tree(tmp_path, dict.fromkeys(["env/pyvenv.cfg", "env/lib/store.py"], ""))
+    _, _, err = call("grade", "store", "--submission", str(tmp_path))
+    assert "ignored env (metadata of an operating system or a tool)" in err
+    assert "no Python file was submitted" in err
+
+
 def test_an_empty_submission_has_no_points(call: Call, tmp_path: Path) -> None:
     (tmp_path / "ana").mkdir()
     code, out, _ = call("grade", "store", "--students", str(tmp_path), "--output", "csv")

@@ -57,6 +57,12 @@ def read_student(path: Path) -> dict[str, Student]:
     return {entry.name: Student([part], [])}
 
 
+def skipped_metadata(students: Mapping[str, Student]) -> list[Ignored]:
+    """The metadata and environments that were skipped when the students' files were read."""
+    entries = [part.entry for student in students.values() for part in student.parts]
+    return entries[0].skipped_metadata() if entries else []
+
+
 def prepare(name: str, student: Student, lab: LoadedLab, graded: Sequence[str], scratch: Path) -> LabSubmission:
     """Copies all of a student's files into `scratch`, because one lab may run the programs of another."""
     reader = StudentFiles()

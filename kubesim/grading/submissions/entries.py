@@ -25,7 +25,15 @@ FILE_BYTES_MAX = 30 * MEGABYTE
 STUDENT_ENTRIES_MAX = 1000
 DEPTH_MAX = 16
 NAME_LENGTH_MAX = 255
-METADATA = re.compile(r"__MACOSX|\.DS_Store|\._.*|Thumbs\.db|desktop\.ini|\.git|\.github|\.idea|\.vscode|__pycache__")
+UNREAD_NAMES_MAX = 10  # For each directory.
+METADATA = re.compile(
+    r"__MACOSX|\.DS_Store|\._.*|Thumbs\.db|desktop\.ini|\.(git|github|hg|svn|idea|vscode|ipynb_checkpoints)"
+    r"|__pycache__|\.(mypy_cache|pytest_cache|ruff_cache|hypothesis)"
+    r"|node_modules|site-packages|__pypackages__|\.(venv|tox|nox|pixi|direnv|terraform)"
+)
+VENV_MARKER = "pyvenv.cfg"
+VENV_PARTS = re.compile(r"pyvenv\.cfg|bin|Scripts|[Ll]ib|lib64|[Ii]nclude|share|etc|man|CACHEDIR\.TAG")
+CONDA_MARKER = "conda-meta"
 ZIP_ENCRYPTED_FLAG = 0x1
 ZIP_UTF8_FLAG = 0x800
 
@@ -50,7 +58,7 @@ class SubmittedFile(NamedTuple):
 
 
 class Entry(ABC):
-    """A file, a directory or an archive. `metadata` collects the names of operating system files that were skipped."""
+    """A file, a directory or an archive. `metadata` collects the names of skipped metadata and environments."""
 
     def __init__(self, name: str, origin: str, metadata: set[str]) -> None:
         self.name = name
@@ -105,9 +113,33 @@ class Entry(ABC):
         return self._without_metadata(zip_entries(self, archive, members))
 
     def _without_metadata(self, entries: list[Entry]) -> list[Entry]:
-        skipped = {each.name for each in entries if METADATA.fullmatch(each.name)}
+        skipped = {each.name for each in entries if METADATA.fullmatch(each.name) or each._is_environment()}
+        if any(each.name == VENV_MARKER for each in entries):  # After `python -m venv .`, the solution is here too.
+            skipped.update(each.name for each in entries if VENV_PARTS.fullmatch(each.name))
         self.metadata.update("._*" if name.startswith("._") else name for name in skipped)
         return sorted((each for each in entries if each.name not in skipped), key=lambda each: each.name)
+
+    def _is_environment(self) -> bool:
+        """Whether it is a conda environment, or a virtual environment without other files."""
+        try:
+            names = [each.name for each in self._list() if not each.name.startswith(".")] if self.is_directory else []
+        except UnreadableError:
+            return False
+        return CONDA_MARKER in names or (VENV_MARKER in names and all(map(VENV_PARTS.fullmatch, names)))
+
+    def count(self, limit: int) -> int:
+        """The number of entries at and below this one, or `limit` if there are more. An archive counts as one."""
+        waiting = [self]
+        for entry in waiting:
+            if len(waiting) >= limit:
+                return limit
+            with suppress(UnreadableError):
+                waiting.extend(entry.children() if entry.is_directory else ())
+        return len(waiting)
+
+    def skipped_metadata(self) -> list[Ignored]:
+        """What has been skipped so far in the whole tree, by name."""
+        return [Ignored(name, "metadata of an operating system or a tool") for name in sorted(self.metadata)]
 
 
 class DiskEntry(Entry):
@@ -211,6 +243,7 @@ class StudentFiles:
         self.files: list[SubmittedFile] = []
         self.ignored: list[Ignored] = []
         self._bytes_left = STUDENT_BYTES_MAX
+        self._archive_bytes_left = CLASS_BYTES_MAX  # Separate, because most of an archive may be skipped.
         self._entries_left = STUDENT_ENTRIES_MAX
 
     def add(self, entry: Entry, path: PurePosixPath) -> None:
@@ -227,14 +260,34 @@ class StudentFiles:
             self.ignored.append(Ignored(str(path) if path.name else entry.name, str(error)))
 
     def _add_children(self, entry: Entry, path: PurePosixPath) -> None:
-        children = entry.children() if entry.is_directory else entry.unzip(self._read(entry))
+        children = entry.children() if entry.is_directory else self._unzip(entry)
         if entry.is_archive and path.suffix.lower() == ".zip" and path.stem.strip("."):
             path = path.with_suffix("")
-        # Files come first, so that a large directory does not use up the limits before the solution is read.
-        for child in sorted(children, key=lambda each: each.is_container):
+        children = self._in_reading_order(children)
+        for index, child in enumerate(children):
             if self._entries_left <= 0:
-                raise UnreadableError(f"the submission has more than {STUDENT_ENTRIES_MAX} files")
+                self._report_unread(children[index:], path)
+                return
             self.add(child, path / child.name)
+
+    def _in_reading_order(self, children: list[Entry]) -> list[Entry]:
+        """Files come first. If not everything fits, large directories come last, so that the solution is read."""
+        counts = {each: each.count(self._entries_left) for each in children}
+        if sum(counts.values()) < self._entries_left:
+            return sorted(children, key=lambda each: each.is_container)
+        counts |= {each: self._entries_left - 1 for each in children if each.is_archive}  # Their size is unknown.
+        return sorted(children, key=lambda each: (each.is_container, counts[each]))
+
+    def _report_unread(self, entries: Sequence[Entry], directory: PurePosixPath) -> None:
+        reason = f"the submission has more than {STUDENT_ENTRIES_MAX} files"
+        self.ignored += [Ignored(str(directory / each.name), reason) for each in entries[:UNREAD_NAMES_MAX]]
+        if rest := entries[UNREAD_NAMES_MAX:]:
+            self.ignored.append(Ignored(str(directory), f"{len(rest)} more of its entries were not read: {reason}"))
+
+    def _unzip(self, entry: Entry) -> list[Entry]:
+        content = entry.read(self._archive_bytes_left)
+        self._archive_bytes_left -= len(content)
+        return entry.unzip(content)
 
     def _read(self, entry: Entry) -> bytes:
         content = entry.read(min(self._bytes_left, FILE_BYTES_MAX))

@@ -63,8 +63,7 @@ def read_submissions(path: Path, exercises: Sequence[Exercise | Task], scratch: 
             submission = prepare(name, exercise, assigned.files[exercise.name], scratch / str(len(submissions)))
             submission.ignored.extend(assigned.ignored)
             submissions.append(submission)
-    metadata = [Ignored(name, "metadata of an operating system or a tool") for name in sorted(root.metadata)]
-    return Submissions(submissions, [*roster.ignored, *metadata])
+    return Submissions(submissions, [*roster.ignored, *root.skipped_metadata()])
 
 
 def prepare(student: str, exercise: Exercise | Task, files: Sequence[SubmittedFile], scratch: Path) -> Submission:
