@@ -17,10 +17,14 @@ CALLS_URL = "calls a URL on the network of this machine"
 
 
 class Consent(NamedTuple):
-    """`ask` gets one of the actions above and its subject, and raises an exception to refuse."""
+    """`ask` gets one of the actions above and its subject, and raises an exception to refuse.
+
+    `warn` shows the user a problem in the files that does not prevent the run.
+    """
 
     directory: Path
     ask: Callable[[str, str], None]
+    warn: Callable[[str], None] = lambda _message: None
 
     def check_read(self, path: Path) -> None:
         """Call this before a file or directory is opened."""

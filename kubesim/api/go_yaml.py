@@ -57,6 +57,7 @@ class Loader(SafeConstructor):
     yaml_implicit_resolvers = resolvers(SCALARS)
     yaml_constructors: ClassVar[dict[str | None, Any]] = {}
     follows_go_syntax = True  # Go rejects some valid YAML; see `check_go_syntax`.
+    source = ""  # The name of the file, for warnings.
 
     def __init__(self, stream: str | bytes) -> None:
         super().__init__()
@@ -66,7 +67,7 @@ class Loader(SafeConstructor):
     def documents(self) -> Iterator[yaml.Node]:
         """The root node of each document."""
         roots = compose_all(self._text, self.yaml_implicit_resolvers)
-        return check_go_syntax(roots, self._text) if self.follows_go_syntax else roots
+        return check_go_syntax(roots, self._text, self.source) if self.follows_go_syntax else roots
 
     def single_document(self) -> yaml.Node | None:
         """The root node of the only document, or None if the text is empty."""

@@ -7,8 +7,9 @@ from __future__ import annotations
 
 import codecs
 import re
-from collections.abc import Iterator
-from contextlib import suppress
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+from contextvars import ContextVar
 from itertools import accumulate
 from typing import Any
 
@@ -26,6 +27,10 @@ DEPTH_MAX = 10_000
 TOO_DEEP = "exceeded max depth"
 BRACKET = re.compile(r"[\[\]{}]")
 DASHES = re.compile(rf"^ *(?:[-?:] +){{{DEPTH_MAX}}}", re.MULTILINE)
+QUESTION_MARK_WARNING = "kubectl rejects the unquoted ? in {!r}; put the value in quotes"
+ESCAPED_SLASH_WARNING = "kubectl rejects the escape \\/ in {!r}; write / instead"
+
+_warn: ContextVar[Callable[[str], None] | None] = ContextVar("warn", default=None)
 
 
 def decode(stream: str | bytes) -> str:
@@ -102,17 +107,37 @@ def check_depth(text: str) -> None:
             raise yaml.constructor.ConstructorError(None, None, TOO_DEEP, event.start_mark)  # type: ignore[arg-type]
 
 
-def check_go_syntax(roots: Iterator[yaml.Node], text: str) -> Iterator[yaml.Node]:
+@contextmanager
+def lenient_syntax(warn: Callable[[str], None]) -> Iterator[None]:
+    """Makes `check_go_syntax` warn instead of raising an error, for the files of a scenario or an exercise."""
+    token = _warn.set(warn)
+    try:
+        yield
+    finally:
+        _warn.reset(token)
+
+
+def check_go_syntax(roots: Iterator[yaml.Node], text: str, source: str = "") -> Iterator[yaml.Node]:
     r"""Yields the documents, but rejects the valid YAML that Go rejects: an unquoted `?` in [ ] or { }, and `\/`."""
     checks_escapes = "\\/" in text and not text.lstrip().startswith("{")  # kubectl reads such a text as JSON.
     needs_check = checks_escapes or "?" in text
     for root in roots:
         for scalar, bracket in _scalars(root) if needs_check else ():
             start = scalar.start_mark
+            error: yaml.YAMLError
             if bracket and not scalar.style and "?" in scalar.value:
-                raise ParserError(None, None, f"did not find expected ',' or '{bracket}'", start)
-            if checks_escapes and scalar.style == '"' and ESCAPED_SLASH.match(text, start.index, scalar.end_mark.index):
-                raise ScannerError(None, None, "found unknown escape character", start)
+                error = ParserError(None, None, f"did not find expected ',' or '{bracket}'", start)
+                warning = QUESTION_MARK_WARNING
+            elif (
+                checks_escapes and scalar.style == '"' and ESCAPED_SLASH.match(text, start.index, scalar.end_mark.index)
+            ):
+                error = ScannerError(None, None, "found unknown escape character", start)
+                warning = ESCAPED_SLASH_WARNING
+            else:
+                continue
+            if (warn := _warn.get()) is None:
+                raise error
+            warn((f"{source}, line {start.line + 1}: " if source else "") + warning.format(scalar.value))
         yield root
 
 

@@ -27,7 +27,8 @@ def consent_for(path: Path, *, refuses: bool = False) -> Consent:
     """The user's consent for the scenario or exercise at `path`. With `refuses` it is never given."""
     if any(is_inside(path.parent, library_folder(name)) for name in ("scenarios", "exercises", "courses", "labs")):
         return TRUSTED
-    return Consent(path.parent, Prompt(path, refuses=refuses).ask)
+    prompt = Prompt(path, refuses=refuses)
+    return Consent(path.parent, prompt.ask, prompt.warn)
 
 
 class Prompt:
@@ -49,8 +50,7 @@ class Prompt:
         if self._is_trusted or message in self._warned or str(folder) in trusted_directories(list_file):
             return
         if not has_terminal():
-            self._warned.add(message)
-            click.echo(f"Warning: {message}", err=True)
+            self.warn(message)
             return
         if self._is_trusted is None:
             scope = "If you trust it, it may run any Python and read any of your files."
@@ -58,6 +58,12 @@ class Prompt:
         if not self._is_trusted:
             raise ScenarioError(f"{message}, and you do not trust it")
         remember_trust(list_file, folder)
+
+    def warn(self, message: str) -> None:
+        """Prints a warning once."""
+        if message not in self._warned:
+            self._warned.add(message)
+            click.echo(f"Warning: {visible(message)}", err=True)
 
 
 def has_terminal() -> bool:

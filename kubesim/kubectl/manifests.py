@@ -126,6 +126,7 @@ def compose(text: str, source: str, loader: type[Loader] = StrictLoader) -> tupl
     try:
         for piece in json_pieces(text):
             reader = loader(piece)
+            reader.source = source
             for node in reader.documents():
                 if node.tag != NULL_TAG:
                     nodes.append(node)

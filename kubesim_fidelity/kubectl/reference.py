@@ -77,7 +77,8 @@ The help texts are shorter. `proxy`, `plugin`, `kuberc`, `alpha` and the flags m
 rejected with an error that names them. Other differences are listed with each verb.
 
 Manifests are parsed as kubectl parses them, on the command line and in the browser version. Like kubectl, kubesim
-rejects an unquoted `?` inside `[ ]` or `{{ }}`: write `[wget, "http://web/?q=1"]`.
+rejects an unquoted `?` inside `[ ]` or `{{ }}`: write `[wget, "http://web/?q=1"]`. In the steps and manifests of a
+scenario or an exercise, it is accepted with a warning.
 
 Of {recorded} commands recorded on a real control plane, {same} produce identical output
 (`kubesim fidelity kubectl --builtin tests/golden/kubectl/transcripts.json.gz`). They were recorded with kubectl 1.32;

@@ -69,7 +69,7 @@ def test_scenarios_and_exercises_may_have_an_unquoted_question_mark():
 
 
 @pytest.mark.usefixtures("host")
-def test_a_manifest_of_a_scenario_is_rejected_with_advice():
+def test_a_manifest_outside_a_scenario_is_rejected_with_advice():
     with pytest.raises(ManifestError, match=r"pod.yaml, line 5: .*an unquoted \? .* put the value in quotes"):
         parse_manifests(MANIFEST % "[wget, http://web/search?q=1]", "pod.yaml")
 

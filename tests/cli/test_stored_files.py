@@ -6,6 +6,7 @@ Never regenerate them. The stored cluster state is tested in tests/serve/daemon/
 from __future__ import annotations
 
 import json
+import shutil
 from pathlib import Path
 
 import pytest
@@ -24,6 +25,33 @@ def test_a_stored_scenario_runs_unchanged(call: Call) -> None:
     assert (done.code, done.err) == (0, "")
     assert "✔ node-1 is Ready all the time" in done.out
     assert "✔ the rollout succeeds, as far as the cluster can tell" in done.out
+
+
+def test_a_stored_manifest_with_an_unquoted_question_mark_gets_one_warning(call: Call) -> None:
+    done = call("run", str(STORED / "question-mark"))
+    assert (done.code, done.err) == (
+        0,
+        f"Warning: {STORED / 'question-mark' / 'start.yaml'}, line 8: kubectl rejects the unquoted ? in "
+        "'http://shop/items?page=1'; put the value in quotes\n",
+    )
+
+
+def test_static_pods_kustomizations_and_patches_may_also_have_syntax_that_kubectl_rejects(
+    call: Call, tmp_path: Path
+) -> None:
+    shutil.copy(STORED / "question-mark" / "start.yaml", tmp_path)
+    (tmp_path / "kustomization.yaml").write_text("resources: [start.yaml]")
+    (tmp_path / "patch.yaml").write_text(r'metadata: {annotations: {path: "a\/b"}}')
+    spec = {
+        "title": "Syntax",
+        "until": "1s",
+        "cluster": {"nodes": 1, "kubelet": {"staticPods": ["start.yaml"]}},
+        "steps": [{"kubectl": ["apply -k .", "patch pod a --patch-file patch.yaml"]}],
+    }
+    scenario = {"apiVersion": "kubesim.dev/v1alpha1", "kind": "Scenario", "metadata": {"name": "a"}, "spec": spec}
+    (tmp_path / "scenario.yaml").write_text(json.dumps(scenario))
+    done = call("run", str(tmp_path / "scenario.yaml"))
+    assert (done.code, done.err.count("Warning: ")) == (0, 3)
 
 
 def test_a_stored_recording_can_be_compared(call: Call) -> None:

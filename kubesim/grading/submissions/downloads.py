@@ -57,7 +57,7 @@ def exercise_of_download(content: bytes) -> str | None:
             return start.step.rpartition("/")[2] or None
         files = files_of(start.shared)
         text = next(files[path] for path in sorted(files) if re.fullmatch(r"[^/]+/exercise\.yaml", path))
-        name = go_yaml.load(text)["metadata"]["name"]
+        name = go_yaml.load(text, go_yaml.StrictLoader)["metadata"]["name"]
     except UNIDENTIFIABLE:
         return None
     return name if isinstance(name, str) else None

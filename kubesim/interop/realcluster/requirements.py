@@ -11,6 +11,7 @@ import msgspec
 
 from kubesim.api import json_codec
 from kubesim.api.stored import Object
+from kubesim.api.yaml_nodes import lenient_syntax
 from kubesim.history.picture import total_requests
 from kubesim.kubectl import KubectlError, ManifestError, parse_command
 from kubesim.kubectl.command import Command
@@ -54,7 +55,7 @@ def requirements_of(loaded: Loaded) -> Requirements:
 
 def manifests_of(loaded: Loaded, command: Command) -> list[Object]:
     """The objects in the files of a command. A step may expect an invalid file, and reports it when it runs."""
-    with suppress(KubectlError, ManifestError):
+    with suppress(KubectlError, ManifestError), lenient_syntax(loaded.consent.warn):
         return [each.object for each in step_manifests(command, StepTerminal(loaded.folder, None, loaded.consent))]
     return []
 

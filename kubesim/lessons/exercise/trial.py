@@ -10,6 +10,7 @@ from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import asynccontextmanager
 
 from kubesim.api.errors import ApiError, TransportError
+from kubesim.api.yaml_nodes import lenient_syntax
 from kubesim.cluster import SimCluster
 from kubesim.cluster.control_plane_pods import ControlPlanePods
 from kubesim.kubectl import Kubectl, KubectlError, ManifestError
@@ -157,7 +158,7 @@ async def solve(cluster: SimCluster, exercise: Exercise) -> list[str]:
     problems = []
     for line in exercise.spec.solution:
         try:
-            with because(f"kubectl {line}"):
+            with because(f"kubectl {line}"), lenient_syntax(exercise.start.consent.warn):
                 await kubectl.run(line)
         except (ApiError, KubectlError, ManifestError, TransportError) as error:
             problems.append(f'"kubectl {line}" failed: {error}')

@@ -8,6 +8,7 @@ from typing import Any, Self
 from pydantic import Field, model_validator
 
 from kubesim.api.consent import TRUSTED, Consent
+from kubesim.api.yaml_nodes import lenient_syntax
 from kubesim.kubelet import KubeletConfiguration, PriorityGrace
 from kubesim.kubelet.thresholds import RESOURCES, amount_is_valid
 from kubesim.lessons.scenario.model import Model
@@ -105,7 +106,8 @@ def manifest(path: Path, consent: Consent) -> dict[str, Any]:
     from kubesim.kubectl import ManifestError, read_manifests  # Few scenarios have static Pods.
 
     try:
-        found = read_manifests(path, consent)[0].object
+        with lenient_syntax(consent.warn):
+            found = read_manifests(path, consent)[0].object
     except ManifestError as error:
         raise ValueError(f"static Pod {path.name}: {error}") from None
     if found["kind"] != "Pod" or "name" not in found["metadata"]:

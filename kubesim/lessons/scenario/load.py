@@ -20,6 +20,7 @@ from pydantic import ValidationError
 from kubesim.api import go_yaml
 from kubesim.api.consent import TRUSTED, Consent
 from kubesim.api.schema import Schema
+from kubesim.api.yaml_nodes import lenient_syntax
 from kubesim.kubectl import Kubectl, KubectlError, Manifest, ManifestError, compose, parse_command
 from kubesim.kubectl.command import unknown
 from kubesim.kubectl.documents import step_manifests
@@ -299,7 +300,8 @@ def check_command(loaded: Loaded, line: str, *path: str | int) -> None:
         command = parse_command(line)
         Kubectl.check(command)
         # With -R, the step itself reports invalid files, because it may expect that error.
-        with suppress(KubectlError, ManifestError) if command.switch("recursive") else nullcontext():
+        ignoring = suppress(KubectlError, ManifestError) if command.switch("recursive") else nullcontext()
+        with ignoring, lenient_syntax(loaded.consent.warn):
             step_manifests(command, StepTerminal(loaded.folder, None, loaded.consent))
     except KubectlError as error:
         raise ScenarioError(f'{where}: {field}: "{line}": {error}') from None

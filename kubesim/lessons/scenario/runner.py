@@ -20,6 +20,7 @@ from kubesim.api.consent import CALLS_URL
 from kubesim.api.errors import ApiError, BadRequestError, TransportError
 from kubesim.api.resources import LEASES
 from kubesim.api.stored import Object
+from kubesim.api.yaml_nodes import lenient_syntax
 from kubesim.client.client import Client
 from kubesim.cluster import NotReachedError, SimCluster
 from kubesim.etcd.balancer import Balancer
@@ -255,7 +256,7 @@ class StagedRun:
                 await self._ask(question)
         for line in step.kubectl:
             self.narrator.say("you", f"kubectl {line}", "step")
-            with because(f"kubectl {line}"):
+            with because(f"kubectl {line}"), lenient_syntax(self.loaded.consent.warn):
                 await self._command(number, step, line)
         for action in step.registry:
             self.narrator.say("registry", self._act_on_registry(action), "fault")
