@@ -16,7 +16,8 @@ ROOT = Path(kubesim.__file__).parent
 POSIX_ONLY = re.compile(
     r"^\s*(import|from) (fcntl|termios|tty|pty|pwd|grp|resource)\b"
     r"|\bos\.(kill|killpg|fork|setsid|getuid|geteuid|fchmod|pread|pwrite|execvpe?|O_CLOEXEC|O_NOFOLLOW)\b"
-    r"|\bsignal\.(SIGHUP|SIGKILL|SIGUSR\d|SIGALRM|SIGWINCH|SIGPIPE)\b|\b(start_new_session|pass_fds|preexec_fn)="
+    r"|\bsignal\.(SIGHUP|SIGKILL|SIGUSR\d|SIGALRM|SIGWINCH|SIGPIPE)\b"
+    r"|\b(start_new_session|process_group|pass_fds|preexec_fn)="
     r"|\bsocket\.(AF_UNIX|SO_REUSEADDR)\b|\.read_text\(\)",
     re.MULTILINE,
 )

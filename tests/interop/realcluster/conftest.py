@@ -29,6 +29,7 @@ def stand_ins(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Callable[[], l
     monkeypatch.setenv("PATH", f"{tmp_path / 'bin'}:/usr/bin:/bin")
     monkeypatch.setenv("STAND_IN_LOG", str(log))
     monkeypatch.delenv("STAND_IN_PROFILE", raising=False)
+    monkeypatch.delenv("KIND_EXPERIMENTAL_PROVIDER", raising=False)
     return lambda: log.read_text().splitlines() if log.exists() else []
 
 
@@ -36,6 +37,7 @@ def stand_ins(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Callable[[], l
 def minikube(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Callable[[str], None]:
     """`minikube(driver)` writes the profile `minikube` as minikube does with that driver."""
     monkeypatch.setenv("MINIKUBE_HOME", str(tmp_path))
+    monkeypatch.delenv("MINIKUBE_ROOTLESS", raising=False)
 
     def make(driver: str) -> None:
         folder = tmp_path / ".minikube" / "profiles" / "minikube"

@@ -130,6 +130,38 @@ def test_a_minikube_node_is_paused_through_its_container_engine(
     assert choose("auto", access("minikube")).commands(freeze, "m02") == ([command.split()] if command else None)
 
 
+def command_for(context: str, what: str, verb: str) -> str:
+    commands = choose("auto", access(context)).commands(Operation(what, verb, "node-2"), "m02")
+    return " ".join(commands[0]) if commands else ""
+
+
+def test_podman_runs_without_sudo_if_it_is_rootless_or_not_on_linux(
+    minikube: Callable[[str], None], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    minikube("podman")
+    with monkeypatch.context() as patch:
+        patch.setattr("sys.platform", "darwin")
+        assert command_for("minikube", NODE, "pause") == "podman pause m02"
+    (tmp_path / ".minikube" / "config").mkdir()
+    (tmp_path / ".minikube" / "config" / "config.json").write_text('{"rootless": true}')
+    assert command_for("minikube", NODE, "pause") == "podman pause m02"
+    monkeypatch.setenv("MINIKUBE_ROOTLESS", "false")
+    assert command_for("minikube", NODE, "pause") == "sudo -n podman pause m02"
+
+
+def test_the_kind_driver_uses_the_same_container_engine_as_kind(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("PATH", str(tmp_path))
+    monkeypatch.delenv("KIND_EXPERIMENTAL_PROVIDER", raising=False)
+    for engine in ("podman", "nerdctl", "docker"):
+        (tmp_path / engine).touch(0o755)
+        assert command_for("kind-lab", NODE, "crash") == f"{engine} stop -t 0 m02"
+        assert bool(command_for("kind-lab", LINK, "partition")) == (engine != "nerdctl")
+    monkeypatch.setenv("KIND_EXPERIMENTAL_PROVIDER", "podman")
+    assert command_for("kind-lab", KUBELET, "stop") == "podman exec m02 systemctl stop kubelet"
+
+
 def test_a_failing_or_missing_program_is_quoted_in_the_error(stand_ins: Asked) -> None:
     async def main(_: Simulation) -> None:
         with pytest.raises(CommandFailedError, match=r"^`docker kill m02` failed with exit code 64: unknown command"):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import shutil
 import sys
 from pathlib import Path
 from typing import Any
@@ -36,9 +37,10 @@ def choose(wanted: str, access: Access) -> Driver:
     name = safety.kind_of(access) if wanted == "auto" else wanted
     if name == safety.MINIKUBE:
         machines = machines_of(access.context, os.environ)
-        return Driver(name, templates_for(machines), {"profile": access.context}, LIMITS.get(machines, ""))
+        templates = templates_for(machines, os.environ)
+        return Driver(name, templates, {"profile": access.context}, LIMITS.get(machines, ""))
     if name == safety.KIND:
-        return Driver(name, {**CONTAINERS, **kubeadm_templates("docker exec {node}")}, {"network": "kind"})
+        return kind_driver()
     if name == safety.K3D:
         return Driver(name, CONTAINERS, {"network": access.context})
     if name == safety.KUBESIM:
@@ -60,15 +62,36 @@ def choose(wanted: str, access: Access) -> Driver:
 # network may get a different address when it reconnects.
 # Upstream: `docker pause`, `docker stop`, `docker network`.
 
-CONTAINERS: Templates = {
-    (NODE, "crash"): ("docker stop -t 0 {node}",),
-    (NODE, "stop"): ("docker stop {node}",),
-    (NODE, "restart"): ("docker start {node}",),
-    (NODE, "pause"): ("docker pause {node}",),
-    (NODE, "resume"): ("docker unpause {node}",),
-    (LINK, "partition"): ("docker network disconnect {network} {node}",),
-    (LINK, "repair"): ("docker network connect {network} {node}",),
-}
+KIND_ENGINES = ("docker", "nerdctl", "finch", "podman")  # In the order in which kind looks for them.
+NERDCTL = ("nerdctl", "finch", "nerdctl.lima")
+
+
+def container_templates(engine: str) -> Templates:
+    """The commands for nodes that are containers. Podman and nerdctl have the same syntax as Docker."""
+    commands = {
+        (NODE, "crash"): "stop -t 0",
+        (NODE, "stop"): "stop",
+        (NODE, "restart"): "start",
+        (NODE, "pause"): "pause",
+        (NODE, "resume"): "unpause",
+    }
+    if engine not in NERDCTL:
+        commands[LINK, "partition"] = "network disconnect {network}"
+        commands[LINK, "repair"] = "network connect {network}"
+    return {operation: (f"{engine} {command} {{node}}",) for operation, command in commands.items()}
+
+
+def kind_driver() -> Driver:
+    """Uses the same engine as kind: the one in $KIND_EXPERIMENTAL_PROVIDER, or else the first that is installed."""
+    engine = os.environ.get("KIND_EXPERIMENTAL_PROVIDER", "")
+    if engine not in (*KIND_ENGINES, *NERDCTL):
+        engine = next(filter(shutil.which, KIND_ENGINES), "docker")
+    templates = {**container_templates(engine), **kubeadm_templates(f"{engine} exec {{node}}")}
+    limit = f"{engine} has no `network disconnect`" if engine in NERDCTL else ""
+    return Driver(safety.KIND, templates, {"network": "kind"}, limit)
+
+
+CONTAINERS = container_templates("docker")
 
 KUBESIM: Templates = {
     (NODE, "crash"): ("{python} -P -m kubesim.cli.main node stop {node} -p {profile} --data-dir {home}",),

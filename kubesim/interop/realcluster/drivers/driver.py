@@ -14,7 +14,7 @@ from typing import Any, NamedTuple
 import msgspec
 
 from kubesim.lessons.scenario.schema import Fault
-from kubesim.system.processes import split_command
+from kubesim.system.processes import detached, split_command
 
 OUTPUT_SHOWN = 300
 CONTROL_PLANE = "control-plane"
@@ -127,7 +127,7 @@ async def run_command(command: Sequence[str]) -> str:
     try:
         process = await asyncio.create_subprocess_exec(
             *command, stdin=asyncio.subprocess.DEVNULL, stdout=asyncio.subprocess.PIPE,
-            stderr=asyncio.subprocess.STDOUT, process_group=0,
+            stderr=asyncio.subprocess.STDOUT, **detached(),
         )  # fmt: skip
     except OSError as error:
         raise CommandFailedError(f"`{shown}` cannot be run ({error.strerror})") from None
