@@ -52,7 +52,9 @@ CPUCLOCK_SCHED = 2
 # System calls, as /proc/PID/task/TID/syscall numbers them.
 NANOSLEEP = b"35"
 FUTEX = b"202"
-EPOLL_WAITS = (b"232", b"281")
+EPOLL_PWAIT2 = b"441"  # Its timeout is a pointer to a timespec; that of the others is in milliseconds.
+EPOLL_WAITS = (b"232", b"281", EPOLL_PWAIT2)
+TIMESPEC = struct.Struct("<qq")
 MONITOR_THREAD = 1  # Go's sysmon, which runs no goroutines.
 
 ELF_MAGIC = b"\x7fELF"
@@ -136,7 +138,7 @@ class ChildClock:
             call, *arguments = read(f"{tasks}/{thread}/syscall").split()
             if call in EPOLL_WAITS:
                 self._poller = int(thread)
-                milliseconds = ctypes.c_int32(int(arguments[3], 16)).value
+                milliseconds = self._timeout_milliseconds(call, int(arguments[3], 16))
                 # Go rounds the timeout down to milliseconds.
                 self.timer_seconds = math.inf if milliseconds < 0 else (milliseconds + 1) / 1000
             elif call == NANOSLEEP:
@@ -149,6 +151,19 @@ class ChildClock:
                 is_in_other_call = True
         # Go's monitor thread naps until it has moved the goroutines of a blocked thread to another one.
         return not (is_napping and is_in_other_call)
+
+    def _timeout_milliseconds(self, call: bytes, argument: int) -> int:
+        """The timeout of an epoll call, rounded down; negative if it has none."""
+        if call != EPOLL_PWAIT2:
+            return ctypes.c_int32(argument).value
+        if not argument:
+            return -1
+        assert self._memory is not None, "it is not closed"
+        timespec = os.pread(self._memory, TIMESPEC.size, argument)
+        if len(timespec) < TIMESPEC.size:
+            raise ProcessLookupError
+        seconds, nanoseconds = TIMESPEC.unpack(timespec)
+        return int(seconds * 1000 + nanoseconds // 10**6)
 
     def close(self) -> None:
         """Releases the access to the process."""

@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
+import math
 import platform
 import sys
+import time
 from pathlib import Path
 
 import pytest
 
 from kubesim.system import child_clock
-from kubesim.system.child_clock import GO_MAGIC, why_unavailable
+from kubesim.system.child_clock import GO_MAGIC, ChildClock, why_unavailable
 
 on_linux = pytest.mark.skipif((sys.platform, platform.machine()) != ("linux", "x86_64"), reason="needs Linux on x86-64")
 
@@ -24,6 +26,30 @@ def binary(directory: Path, machine: bytes = b"\x3e\x00", rest: bytes = GO_MAGIC
 def test_a_child_reads_the_time_that_its_parent_sets(tmp_path: Path) -> None:
     assert child_clock.probe() == child_clock.PROBE_NS
     assert why_unavailable(binary(tmp_path)) == ""
+
+
+@on_linux
+@pytest.mark.parametrize(
+    ("number", "timeout", "seconds"),
+    [(281, "900_250", 900.251), (441, "(ctypes.c_long * 2)(900, 250_400_000)", 900.251), (441, "None", math.inf)],
+)
+def test_the_next_timer_is_read_from_epoll_pwait_and_epoll_pwait2(number: int, timeout: str, seconds: float) -> None:
+    code = (
+        "import ctypes, select; poll = select.epoll(); events = ctypes.create_string_buffer(12); "
+        f"ctypes.CDLL(None).syscall({number}, poll.fileno(), events, 1, {timeout}, None, ctypes.c_long(8))"
+    )
+    clock = ChildClock([sys.executable, "-ISc", code], 0)
+    with clock.process as process:
+        try:
+            while not clock.is_idle():
+                if process.poll() == 0:
+                    pytest.skip("the kernel does not have this system call")
+                assert process.returncode is None
+                time.sleep(0.01)
+            assert clock.timer_seconds == seconds
+        finally:
+            process.kill()
+            clock.close()
 
 
 @on_linux
