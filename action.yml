@@ -45,11 +45,14 @@ runs:
       run: |
         home="$RUNNER_TEMP/kubesim"
         "$PYTHON" -m venv "$home/venv"
-        pip=("$home/venv/bin/python" -m pip install --quiet --disable-pip-version-check --no-compile)
+        scripts="$home/venv/bin" exe=
+        if [ -d "$home/venv/Scripts" ]; then scripts="$home/venv/Scripts" exe=.exe; fi  # Windows.
+        pip=("$scripts/python$exe" -m pip install --quiet --disable-pip-version-check --no-compile)
         "${pip[@]}" --require-hashes -r "$GITHUB_ACTION_PATH/requirements/run.txt"
         "${pip[@]}" --no-deps --no-build-isolation "$GITHUB_ACTION_PATH"
         mkdir -p "$home/bin"  # Add only kubesim to PATH: the job keeps its own python and pip.
-        ln -sf "$home/venv/bin/kubesim" "$home/bin/"
+        kubesim="$home/bin/kubesim$exe"
+        ln -sf "$scripts/kubesim$exe" "$kubesim"
         echo "$home/bin" >> "$GITHUB_PATH"
         if [ -n "$MANIFESTS" ]; then
           results=$(mktemp -d "$home/test.XXXXXX")  # A job may test several applications.
@@ -62,11 +65,11 @@ runs:
             if [ -n "$path" ]; then arguments+=("$path"); fi
           done <<< "$MANIFESTS"
           code=0
-          "$home/bin/kubesim" test app "${arguments[@]}" 2>&1 | tee "$results/report.txt" || code=$?
+          "$kubesim" test app "${arguments[@]}" 2>&1 | tee "$results/report.txt" || code=$?
           { printf '### kubesim test app\n\n'; sed 's/^/    /' "$results/report.txt"; } >> "$GITHUB_STEP_SUMMARY"
           exit "$code"
         fi
         export KUBECONFIG="$home/kubeconfig" KUBESIM_HOME="$home/profiles"
-        "$home/bin/kubesim" start --nodes "$NODES" --speed "$SPEED" --addons "$ADDONS"
+        "$kubesim" start --nodes "$NODES" --speed "$SPEED" --addons "$ADDONS"
         printf '%s\n' "KUBECONFIG=$KUBECONFIG" "KUBESIM_HOME=$KUBESIM_HOME" >> "$GITHUB_ENV"
         echo "kubeconfig=$KUBECONFIG" >> "$GITHUB_OUTPUT"

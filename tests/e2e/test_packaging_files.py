@@ -40,7 +40,7 @@ def run_action(runner: Served, temp: Path, given: dict[str, str]) -> Done:
     action = yaml.safe_load((ROOT / "action.yml").read_text())
     inputs = {name: each["default"] for name, each in action["inputs"].items()}
     assert given.keys() <= inputs.keys()
-    inputs |= {**given, "python": sys.executable}
+    inputs |= {"python": sys.executable, **given}
     (step,) = action["runs"]["steps"]
     paths = {name: runner.home / name for name in ("GITHUB_PATH", "GITHUB_ENV", "GITHUB_OUTPUT", "GITHUB_STEP_SUMMARY")}
     paths |= {"RUNNER_TEMP": temp, "GITHUB_ACTION_PATH": ROOT, "HOME": Path.home()}  # pip's settings.
@@ -79,11 +79,21 @@ def test_the_example_of_the_action_passes(unstarted: Served, runner_temp: Path) 
     assert unstarted.run("bash", "-ec", later["run"]).endswith("node/node-2 condition met\n")
 
 
+def test_the_action_finds_the_programs_of_a_windows_environment(unstarted: Served, tmp_path: Path) -> None:
+    scripts = tmp_path / "kubesim" / "venv" / "Scripts"
+    scripts.mkdir(parents=True)
+    for name in ("python", "kubesim"):
+        (scripts / f"{name}.exe").write_text(f'#!/bin/sh\necho {name} "$1"\n')
+        (scripts / f"{name}.exe").chmod(0o755)
+    done = run_action(unstarted, tmp_path, {"python": "true"})
+    assert (done.code, done.output.splitlines()) == (0, ["python -m", "python -m", "kubesim start"])
+
+
 @pytest.mark.parametrize("kind", ["scenario", "exercise"])
 def test_a_hook_fails_when_a_lesson_does(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, kind: str) -> None:
     hooks = {hook["id"]: hook for hook in yaml.safe_load((ROOT / ".pre-commit-hooks.yaml").read_text())}
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setenv("PATH", str(Path(sys.executable).parent), prepend=os.pathsep)
+    monkeypatch.setenv("PATH", str(Path(sys.executable).parent))  # As on Windows, it has no `sh`.
     author, file = Served(tmp_path), Path("mine", f"{kind}.yaml")
     author.kubesim("new", kind, "mine")
     hook = (*shlex.split(hooks[f"kubesim-{kind}s"]["entry"]), str(file))

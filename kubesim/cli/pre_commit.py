@@ -1,0 +1,26 @@
+"""The hooks for pre-commit, which passes several files at once. They need no shell, because Windows has no `sh`.
+
+python -m kubesim.cli.pre_commit scenario|exercise FILE…
+"""
+
+from __future__ import annotations
+
+import os
+import subprocess
+import sys
+from collections.abc import Sequence
+
+COMMANDS = {"scenario": ("run", "--quiet", "--no-ask"), "exercise": ("exercise", "test")}
+
+
+def check_files(kind: str, files: Sequence[str]) -> int:
+    """Checks the files until one fails, and returns its exit code."""
+    for file in files:
+        path = os.path.join(os.curdir, file)  # Otherwise a name that starts with a dash would be an option.
+        if code := subprocess.call([sys.executable, "-P", "-m", "kubesim.cli.main", *COMMANDS[kind], path]):
+            return code
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(check_files(sys.argv[1], sys.argv[2:]))
