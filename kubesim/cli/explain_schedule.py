@@ -45,8 +45,8 @@ def explain_schedule(
 
     Rejected nodes are shown with the reason. Feasible nodes are shown with the score of each plugin, normalized and
     multiplied by its weight (the raw score is in brackets). Without POD, it lists the Pods that have scheduling
-    attempts. It reads the profile's running cluster, a recording or a scenario. docs/reference/scheduling.md explains
-    the table.
+    attempts. It reads the profile's running cluster, a recording or a scenario. docs/reference/scheduling.md in the
+    kubesim repository explains the table.
 
     \b
     Example:

@@ -43,8 +43,8 @@ def site(folder: Path | None, port: int, *, serve: bool, cdn: bool) -> None:
     """Build the browser version: a static site with all lessons, exercises and courses.
 
     The clusters run in the visitor's browser, so any web server can host it and no data is sent anywhere. The first
-    build needs Node.js, npm, pip and network access, and takes a minute or two. See docs/browser.md for links,
-    embedding and GitHub Pages.
+    build needs Node.js, npm, pip and network access, and takes a minute or two. See docs/browser.md in the kubesim
+    repository for links, embedding and GitHub Pages.
 
     \b
     Example:

@@ -77,8 +77,8 @@ def operator(ctx: click.Context, /, output: str, **options: Any) -> None:
     cluster, applies the files a minute apart, and deletes their objects. With crashes, lost responses or stale caches,
     the operator must reach the same state as without them. Without --apply, objects are generated from the CRDs.
 
-    The operator gets the simulated cluster's $KUBECONFIG; {kubeconfig} in COMMAND is that path. Go runs in virtual
-    time on Linux on x86-64, and elsewhere in slower, paced time. See docs/testing-operators.md.
+    The operator gets the simulated cluster's $KUBECONFIG; {kubeconfig} in COMMAND is that path. Go runs in virtual time
+    on Linux on x86-64, and elsewhere in slower, paced time. See docs/testing-operators.md in the kubesim repository.
 
     The exit code is 1 if there are findings, and 2 if the test cannot run.
 

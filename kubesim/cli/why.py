@@ -47,7 +47,7 @@ def why(
 
     KIND is as in kubectl (pod, deploy, svc, node, job …). NAME alone is a Pod, or the newest Pod with that prefix.
     `refusal` is the last request that was denied for lack of permissions. It reads the profile's running cluster, a
-    recording or a scenario. docs/why.md explains the output.
+    recording or a scenario. docs/why.md in the kubesim repository explains the output.
 
     \b
     Example:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+from collections.abc import Iterator
 from pathlib import Path
 
 import click
@@ -26,3 +28,16 @@ def test_every_command_has_help_with_an_example(name: str) -> None:
     for each in (command, *below):
         assert all(help_of(each)), each.name
         assert f"`kubesim {name}" in reference()
+
+
+def help_texts(command: click.Command) -> Iterator[str]:
+    context = click.Context(command)
+    yield from (getattr(each, "help", None) or "" for each in (command, *command.params))
+    for name in command.list_commands(context) if isinstance(command, click.Group) else ():
+        yield from help_texts(command.get_command(context, name))
+
+
+def test_a_help_text_that_names_a_page_of_the_manual_says_where_it_is() -> None:
+    """The wheel does not contain the manual."""
+    text = " ".join(" ".join(help_texts(kubesim)).split())
+    assert re.findall(r"docs/\S+\.md(?! in the kubesim repository)", text) == []

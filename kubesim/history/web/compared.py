@@ -105,7 +105,7 @@ def differences(report: Report, anchor: str = "differences") -> Iterator[str]:
     for noun, listed in (("difference", report.differences), ("note", report.notes)):
         for why, found in by_reason(listed).items():
             link = next(item.known.link for item in found if item.known is not None)
-            content = f"<p><small>{escape(link)}</small></p>{items(found)}"
+            content = f"<p><small>See {escape(link)} in the kubesim repository.</small></p>{items(found)}"
             yield render_details(f"{pluralize(len(found), noun)}: {why}", content)
     if report.varying:
         why = f"{pluralize(len(report.varying), 'detail')} vary: not all {report.pairs} pairs of runs show them"
