@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any, NoReturn
 import click
 
 from kubesim.cli.visible import visible
+from kubesim.system.interrupts import discard_output, termination_as_interrupt
 from kubesim.system.streams import prepare_streams
 
 if TYPE_CHECKING:
@@ -195,7 +196,7 @@ class Commands(click.Group):
         try:
             return super().invoke(ctx)
         except BrokenPipeError:
-            os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())  # Discards the buffered output.
+            discard_output([sys.stdout.fileno()])  # Otherwise Python flushes the buffered output at exit.
             return 0
 
 
@@ -254,7 +255,8 @@ def main(arguments: Sequence[str] | None = None) -> NoReturn:
     program = os.path.basename(sys.argv[0]).removesuffix(".exe")
     name = "minikube" if program == "minikube" else "kubesim"  # Via a symlink; see output.py.
     try:
-        code: Any = kubesim.main(args=arguments, prog_name=name, standalone_mode=False)
+        with termination_as_interrupt():
+            code: Any = kubesim.main(args=arguments, prog_name=name, standalone_mode=False)
         sys.exit(code if isinstance(code, int) else 0)
     except click.exceptions.NoArgsIsHelpError as error:
         error.show()

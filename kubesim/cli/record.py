@@ -79,8 +79,7 @@ def attach(
 
     async def main(sim: Simulation) -> NamespaceRecording:
         ending = sim.loop.create_future()
-        for number in (signal.SIGINT, signal.SIGTERM):
-            sim.loop.add_signal_handler(number, end, ending)
+        sim.loop.add_signal_handler(signal.SIGINT, end, ending)
         return await attach_to(
             sim, access, namespace, print_message, ending, seconds=seconds, any_version=options.any_version
         )

@@ -28,7 +28,7 @@ another. Commands that print a table take `--output json`.
 | 1 | an expectation failed, or something differs |
 | 2 | bad input, or a cluster that cannot be reached |
 | 3 | a bug in kubesim |
-| 130 | interrupted |
+| 130 | interrupted by Ctrl-C, SIGTERM or SIGHUP, after stopping the processes that the command started |
 """
 EXAMPLE = "\b\nExample:"
 

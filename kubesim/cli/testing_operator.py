@@ -21,7 +21,6 @@ from kubesim.cli.service_options import SPEED, Number
 from kubesim.cli.start import ComponentsType
 from kubesim.cli.visible import visible
 from kubesim.plurals import pluralize
-from kubesim.system.processes import termination_as_interrupt
 
 if TYPE_CHECKING:
     from kubesim.testing.failure_file import FailureFile
@@ -144,7 +143,7 @@ def searching(
         search = Search(test.subject(), test.exploration(), seconds, runs, workers=workers, on_progress=on_progress)
         if search.notice:
             click.echo(visible(search.notice), err=True)
-        with termination_as_interrupt(), collecting_rarely():
+        with collecting_rarely():
             yield search
     except MistakeError as error:
         raise click.ClickException(with_option_names(error.args[0])) from None

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import Future, ThreadPoolExecutor, wait
 from functools import partial
 from pathlib import Path
 from queue import SimpleQueue
@@ -14,6 +14,8 @@ from kubesim.grading.attempts import Grade, GradingAttempt, grade, not_graded, s
 from kubesim.grading.submissions.grading import Submission, grade_submission
 from kubesim.lessons.exercise import Exercise, Task
 from kubesim.serve.profiles.profile import Profile
+
+STOP_INTERVAL_SECONDS = 0.2
 
 
 class Job(NamedTuple):
@@ -63,13 +65,23 @@ def run_jobs(jobs: Sequence[Job], parallel: int, on_graded: Callable[[Grade, int
 
         grades = []
         pool = ThreadPoolExecutor(len(profiles))
+        results = [pool.submit(on_a_free_profile, job) for job in jobs]
         try:
-            for found in pool.map(on_a_free_profile, jobs):
-                grades.append(found)
-                on_graded(found, len(grades))
+            for result in results:
+                grades.append(result.result())
+                on_graded(grades[-1], len(grades))
         finally:
             pool.shutdown(wait=False, cancel_futures=True)
-            for profile in profiles:
-                stop(profile)
-            pool.shutdown()
+            stop_jobs([result for result in results if not result.cancelled()], profiles)
     return grades
+
+
+def stop_jobs(results: Sequence[Future[Grade]], profiles: Sequence[Profile]) -> None:
+    """Stops the profiles until all jobs have ended, because a running job can start another cluster or script."""
+    while True:
+        have_ended = all(result.done() for result in results)
+        for profile in profiles:
+            stop(profile)
+        if have_ended:
+            return
+        wait(results, STOP_INTERVAL_SECONDS)

@@ -10,6 +10,7 @@ from threading import Thread
 from typing import TypeVar
 
 from kubesim.sim.loop import Mode, SimLoop
+from kubesim.system.interrupts import restore_termination
 
 Result = TypeVar("Result")
 
@@ -31,6 +32,7 @@ def process_pool(workers: int) -> futures.ProcessPoolExecutor:
 
 
 def _end_with_parent() -> None:
+    restore_termination()
     Thread(target=_wait_for_parent, daemon=True).start()
 
 

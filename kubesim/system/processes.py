@@ -7,11 +7,10 @@ import shlex
 import shutil
 import signal
 import sys
-from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import contextmanager, suppress
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 from enum import IntEnum
 from pathlib import Path
-from types import FrameType
 from typing import Any
 
 from kubesim.system import IS_WINDOWS
@@ -39,21 +38,6 @@ def send_signal(pid: int, number: Signal) -> None:
             os.kill(pid, signal.SIGTERM)  # Calls TerminateProcess.
         return
     os.kill(pid, number)
-
-
-@contextmanager
-def termination_as_interrupt() -> Iterator[None]:
-    """Handles SIGTERM like Ctrl-C, so that cleanup code runs."""
-
-    def interrupt(_: int, frame: FrameType | None) -> None:
-        handler = signal.getsignal(signal.SIGINT)  # asyncio installs its own while a loop runs.
-        (handler if callable(handler) else signal.default_int_handler)(signal.SIGINT, frame)
-
-    before = signal.signal(signal.SIGTERM, interrupt)
-    try:
-        yield
-    finally:
-        signal.signal(signal.SIGTERM, before)
 
 
 def is_running(pid: int) -> bool:

@@ -59,6 +59,7 @@ def test_help_imports_no_command(tmp_path: Path) -> None:
         "kubesim.cli.main",
         "kubesim.cli.visible",
         "kubesim.system",
+        "kubesim.system.interrupts",
         "kubesim.system.streams",
     }
     assert among(modules, ("asyncio", "msgspec", "rich", "ssl", "yaml")) == []

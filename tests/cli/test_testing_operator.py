@@ -219,18 +219,14 @@ def is_alive(pid: str) -> bool:
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
-@pytest.mark.parametrize("name", ["SIGINT", "SIGTERM", "SIGKILL"])
-def test_no_child_process_outlives_the_command(name: str) -> None:
-    """Ctrl-C also stops the child's own children. After SIGKILL, the kernel stops the child."""
-    body = "echo $$ > new; mv new pids; exec sleep 600"
-    if name != "SIGKILL":
-        body = "sleep 600 & echo $$ $! > new; mv new pids; wait"
-    start = "import signal; signal.signal(2, signal.default_int_handler); from kubesim.cli.main import main; main()"
-    command = [sys.executable, "-c", start, "test", "operator", "--crd", CRD, script(body)]
+def test_the_operator_does_not_outlive_a_killed_command() -> None:
+    """tests/e2e/test_signals.py covers the signals that kubesim can handle."""
+    operator = script("echo $$ > new; mv new pids; exec sleep 600")
+    command = [sys.executable, "-m", "kubesim.cli.main", "test", "operator", "--crd", CRD, operator]
     with subprocess.Popen(command, env={**os.environ, "TMPDIR": str(Path.cwd())}) as process:
         while not Path("pids").exists() and process.poll() is None:
             time.sleep(0.05)
-        process.send_signal(getattr(signal, name))
-    assert process.returncode == (-9 if name == "SIGKILL" else 130)
+        process.kill()
+    assert process.returncode == -signal.SIGKILL
     while any(map(is_alive, Path("pids").read_text().split())):  # The test's timeout ends this.
         time.sleep(0.05)

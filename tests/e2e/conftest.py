@@ -77,6 +77,7 @@ PROGRAMS = {
     "test_view_scheduler": ("chromium",),
     "test_view_nodes": ("chromium",),
     "test_course": ("kubectl", "bash"),
+    "test_signals": ("kubectl", "bash"),
     "test_site": ("node", "npm", "chromium", "firefox-esr"),
     "test_site_course": ("node", "npm", "chromium"),
     "test_site_preload": ("node", "npm", "chromium"),

@@ -19,18 +19,18 @@ class InterruptedRunError(Exception):
 
 def run_until_interrupted(main: Callable[[Simulation], Coroutine[Any, Any, Result]]) -> Result:
     """Runs in real time. The first Ctrl-C stops it with cleanup, and a second one without."""
-    interrupted: list[int] = []
+    interrupted = False
 
     async def begin(sim: Simulation) -> Result:
         task = asyncio.current_task()
         assert task is not None
 
-        def interrupt(number: int) -> None:
-            interrupted.append(number)
+        def interrupt() -> None:
+            nonlocal interrupted
+            interrupted = True
             task.cancel()
 
-        for number in (signal.SIGINT, signal.SIGTERM):
-            sim.loop.add_signal_handler(number, interrupt, number)
+        sim.loop.add_signal_handler(signal.SIGINT, interrupt)
         try:
             return await main(sim)
         except asyncio.CancelledError:

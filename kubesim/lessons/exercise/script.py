@@ -126,7 +126,7 @@ class ScriptEnvironment(NamedTuple):
 
     def stop(self) -> None:
         """Kills the running script and all its child processes."""
-        with suppress(FileNotFoundError):
+        with suppress(FileNotFoundError, ValueError):  # The file is empty while another thread writes it.
             kill_group(int(self._pid_file.read_bytes()))
         self._pid_file.unlink(missing_ok=True)
 
