@@ -53,6 +53,7 @@ from kubesim.api.traffic import (
 from kubesim.api.views import EndpointSlice, Service
 from kubesim.client.client import Client
 from kubesim.client.informer import Informer
+from kubesim.containers.http_message import NOTICE_HEADER
 from kubesim.controllers.controller import Controller, ControllerContext
 from kubesim.sim import Simulation
 from kubesim.sim.clock import date_of
@@ -67,6 +68,7 @@ LABELS = {
     "app.kubernetes.io/instance": "ingress-nginx",
     "app.kubernetes.io/component": "controller",
 }
+EXTERNAL_NAME = "a backend Service of type ExternalName is not simulated"
 TRIES = 3
 CONNECT_SECONDS = 5.0
 PREFIX = "nginx.ingress.kubernetes.io/"  # The prefix of ingress-nginx annotations.
@@ -201,6 +203,11 @@ class IngressController(Controller):
         has_certificate = self._certificate_for(host.partition(":")[0]) is not None
         if not call.tls and (route.redirects == "force" or (route.redirects == "true" and has_certificate)):
             return self._page(pod, connection, 308, f"{route.ingress} requires TLS")
+        service = self._services.get(f"{route.namespace}/{route.service}")
+        if service is not None and service.view(Service).spec.type == "ExternalName":
+            page = self._page(pod, connection, 503, EXTERNAL_NAME)
+            notice = f"kubesim: {EXTERNAL_NAME}."
+            return msgspec.structs.replace(page, headers={NOTICE_HEADER: notice}, body=f"{notice}\n".encode())
         endpoint = self._endpoint(route)
         if endpoint is None:
             return self._page(pod, connection, 503, f"{route.namespace}/{route.service} has no ready endpoint")

@@ -7,6 +7,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
+from kubesim.containers.capabilities import DEFAULT_CAPABILITIES
 from kubesim.containers.known_images import KnownImage, known_image
 from kubesim.containers.program import Program
 
@@ -101,6 +102,7 @@ class ContainerEnvironment:
     user_id: int = 0
     group_id: int = 0
     groups: tuple[int, ...] = ()  # Supplementary groups.
+    capabilities: frozenset[str] = DEFAULT_CAPABILITIES  # The bounding set.
     host_network: bool = False  # Whether it shares the node's addresses, including 127.0.0.1.
     is_net_admin: bool = False  # Whether it may change the network configuration (NET_ADMIN).
     is_privileged: bool = False
@@ -126,6 +128,10 @@ class ContainerEnvironment:
     def known(self) -> KnownImage | None:
         """The image's row in the table of well-known images."""
         return self.row or known_image(self.image)
+
+    def has_capability(self, name: str) -> bool:
+        """Whether a capability is effective. Users other than root have none."""
+        return self.user_id == 0 and name in self.capabilities
 
     @property
     def asks_cluster(self) -> bool:

@@ -48,6 +48,7 @@ class ContainerLog:
         self.requested_ns = started_unix_ns  # The latest time up to which it was read.
         self.is_behind = False  # Whether `entries`, and the files of process 1, have not reached that time yet.
         self._pending: deque[Entry] = deque(maxlen=PENDING_MAX)  # Appended output that is ahead of the source.
+        self._added_once: deque[bytes] = deque(maxlen=PENDING_MAX)
         self._source = source
         self._started_ns = started_unix_ns
         self._size = 0
@@ -86,6 +87,12 @@ class ContainerLog:
         self.read_to(unix_ns)
         for listener in list(self.listeners):
             listener()
+
+    def append_once(self, unix_ns: int, stream: int, line: bytes) -> None:
+        """Adds a line, unless an earlier call has added it."""
+        if line not in self._added_once:
+            self._added_once.append(line)
+            self.append(unix_ns, stream, line)
 
     def next_unix_ns(self) -> int | None:
         """The time of the next output; None if the source is exhausted."""

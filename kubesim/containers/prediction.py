@@ -12,6 +12,7 @@ from functools import lru_cache
 from types import MappingProxyType
 from typing import NamedTuple
 
+from kubesim.containers.capabilities import DEFAULT_CAPABILITIES
 from kubesim.containers.commands import SHELLS, simple_outcome, uses_network
 from kubesim.containers.environment import ContainerEnvironment, File
 from kubesim.containers.known_images import KnownImage
@@ -58,6 +59,7 @@ class StartContext(NamedTuple):
     how: str = SERVES
     is_read_only: bool = False  # Whether it can write only to volumes.
     user: int = 0
+    capabilities: frozenset[str] = DEFAULT_CAPABILITIES
     working_dir: str = "/"
     mounted: Mapping[str, File] = MappingProxyType({})  # The files that the kubelet wrote, if startup depends on them.
     pod_uid: str = ""
@@ -81,14 +83,15 @@ def predict_exit(
     )  # fmt: skip
     folders = tuple(mount.rstrip("/") for mount in context.mounts if mount != TOKEN_FOLDER)
     return _predict(
-        tuple(words), known, named, folders, context.how, context.is_read_only, context.user, context.working_dir
-    )
+        tuple(words), known, named, folders, context.how, context.is_read_only, context.user, context.capabilities,
+        context.working_dir,
+    )  # fmt: skip
 
 
 @lru_cache(maxsize=4096)
 def _predict(
     words: tuple[str, ...], known: KnownImage | None, variables: tuple[tuple[str, str], ...], mounts: tuple[str, ...],
-    how: str, is_read_only: bool, user: int, working_dir: str,
+    how: str, is_read_only: bool, user: int, capabilities: frozenset[str], working_dir: str,
 ) -> Prediction:  # fmt: skip
     if uses_network(words):
         return LIVE
@@ -98,8 +101,9 @@ def _predict(
         return Prediction(simple.seconds, simple.code)
     read_only = ("/",) if is_read_only else ()
     environment = ContainerEnvironment(
-        variables=dict(variables), mounts=mounts, row=known, working_dir=working_dir, read_only=read_only, user_id=user
-    )
+        variables=dict(variables), mounts=mounts, row=known, working_dir=working_dir, read_only=read_only, user_id=user,
+        capabilities=capabilities,
+    )  # fmt: skip
     return _run_ahead(words, environment, how)
 
 

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Protocol
 from kubesim.api.traffic import TCP
 from kubesim.api.views import Container as ContainerSpec
 from kubesim.containers.bind_addresses import binds_to_loopback, is_loopback
+from kubesim.containers.capabilities import capabilities_of
 from kubesim.containers.cgroup import cgroup_files
 from kubesim.containers.container import Container
 from kubesim.containers.entrypoint import (
@@ -221,6 +222,10 @@ class RunningContainer:
             self.files.write(f"{LOG_DIRECTORY}/access.log", line, append=True)
         else:
             self.log(self.bare).append(self._clock.unix_ns(), OUT, line)
+
+    def log_notice(self, line: str) -> None:
+        """Writes a `kubesim:` notice to the log, unless it is already there."""
+        self.log(self.bare).append_once(self._clock.unix_ns(), ERR, f"{line}\n".encode())
 
     def reload(self) -> None:
         """Handles SIGHUP: nginx reloads its configuration and replaces its workers, unless it is invalid."""
@@ -558,6 +563,7 @@ def bare_environment(container: Container) -> ContainerEnvironment:
         variables=dict(container.environment or {}), image=spec.image, row=known,
         working_dir=spec.working_dir or (known.working_dir if known is not None else "/"),
         user_id=context.get("runAsUser", known.user_id if known is not None else 0),
+        capabilities=capabilities_of(context),
         read_only=("/",) if context.get("readOnlyRootFilesystem") else (),
     )  # fmt: skip
 

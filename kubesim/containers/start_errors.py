@@ -14,6 +14,7 @@ from itertools import accumulate
 from kubesim.api.quantity import value
 from kubesim.api.stored import Object
 from kubesim.api.views import Container as ContainerSpec
+from kubesim.containers.capabilities import capabilities_of
 from kubesim.containers.entrypoint import MainProcess
 from kubesim.containers.environment import File, Folder
 from kubesim.containers.image_files import files_of
@@ -128,12 +129,7 @@ def _error(spec: ContainerSpec, known: KnownImage, demand: Requirement) -> tuple
     context = spec.security_context or {}
     user = context.get("runAsUser", known.user_id)
     if demand.capability:
-        asked = context.get("capabilities") or {}
-        added, dropped = (
-            any(each.upper() in ("ALL", demand.capability) for each in asked.get(verb) or ())
-            for verb in ("add", "drop")
-        )
-        return NOT_PERMITTED if not user and dropped and not added and not context.get("privileged") else None
+        return NOT_PERMITTED if not user and demand.capability not in capabilities_of(context) else None
     if _is_mounted(spec, demand.folder):
         return None
     if context.get("readOnlyRootFilesystem"):

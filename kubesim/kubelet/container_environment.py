@@ -32,7 +32,7 @@ from kubesim.kubelet.service_links import service_links
 from kubesim.kubelet.volume_files import VolumeFiles, entries, is_in_memory, is_kubelet_managed
 from kubesim.kubelet.volume_sources import TOKEN_VOLUME
 from kubesim.runtime import ContainerRuntime
-from kubesim.runtime.cri import LINK, ContainerEnvironment, File, Place, Programs
+from kubesim.runtime.cri import LINK, ContainerEnvironment, File, Place, Programs, capabilities_of
 
 # Namespaced sysctls, with their defaults.
 SYSCTLS = {
@@ -117,6 +117,7 @@ class ContainerEnvironments:
             user_id=user,
             group_id=group,
             groups=groups,
+            capabilities=capabilities_of(context),
             is_net_admin=is_net_admin(context),
             is_privileged=bool(context.get("privileged")),
             may_become_root=context.get("allowPrivilegeEscalation") is not False,

@@ -1,7 +1,4 @@
-"""The files in /proc/1 of a container that show its user, groups and capabilities.
-
-The default capabilities are containerd's (pkg/oci/spec.go), and their numbers are from linux/capability.h.
-"""
+"""The files in /proc/1 of a container that show its user, groups and capabilities."""
 
 from __future__ import annotations
 
@@ -9,15 +6,8 @@ import hashlib
 from collections.abc import Collection
 
 from kubesim.api.stored import Object
-from kubesim.runtime.cri import File, KnownImage
+from kubesim.runtime.cri import CAPABILITIES, File, KnownImage, capabilities_of
 
-ALL = """CHOWN DAC_OVERRIDE DAC_READ_SEARCH FOWNER FSETID KILL SETGID SETUID SETPCAP LINUX_IMMUTABLE NET_BIND_SERVICE
-    NET_BROADCAST NET_ADMIN NET_RAW IPC_LOCK IPC_OWNER SYS_MODULE SYS_RAWIO SYS_CHROOT SYS_PTRACE SYS_PACCT SYS_ADMIN
-    SYS_BOOT SYS_NICE SYS_RESOURCE SYS_TIME SYS_TTY_CONFIG MKNOD LEASE AUDIT_WRITE AUDIT_CONTROL SETFCAP MAC_OVERRIDE
-    MAC_ADMIN SYSLOG WAKE_ALARM BLOCK_SUSPEND AUDIT_READ PERFMON BPF CHECKPOINT_RESTORE"""
-DEFAULT = """CHOWN DAC_OVERRIDE FOWNER FSETID KILL SETGID SETUID SETPCAP NET_BIND_SERVICE NET_RAW SYS_CHROOT MKNOD
-    AUDIT_WRITE SETFCAP"""
-CAPABILITIES = ALL.split()  # In the order of their numbers.
 # Values of the Seccomp field.
 FILTERED = 2
 OPEN = 0
@@ -33,21 +23,6 @@ def user_of(known: KnownImage | None, context: Object) -> tuple[int, int, tuple[
     user = context.get("runAsUser", of_image or (SOME_USER if context.get("runAsNonRoot") else 0))
     groups = [*(context.get("supplementalGroups") or ()), context.get("fsGroup")]
     return user, context.get("runAsGroup") or 0, tuple(sorted({each for each in groups if each is not None}))
-
-
-def capabilities_of(context: Object) -> set[str]:
-    """The capability bounding set that results from a security context."""
-    if context.get("privileged"):
-        return set(CAPABILITIES)
-    requested = context.get("capabilities") or {}
-    added, dropped = ({each.removeprefix("CAP_") for each in requested.get(verb) or ()} for verb in ("add", "drop"))
-    if "ALL" in dropped:
-        kept: set[str] = set()
-    elif "ALL" in added:
-        kept = set(CAPABILITIES)
-    else:
-        kept = set(DEFAULT.split()) - dropped
-    return kept | (added & set(CAPABILITIES))
 
 
 def mask(capabilities: Collection[str]) -> str:

@@ -15,6 +15,7 @@ from typing import NamedTuple, TypeVar
 
 import msgspec
 
+from kubesim.containers.capabilities import CAPABILITIES, capabilities_of
 from kubesim.containers.container import Container, ContainerState
 from kubesim.containers.environment import (
     DIRECTORY,
@@ -31,6 +32,7 @@ from kubesim.containers.known_images import KnownImage
 from kubesim.containers.running_container import ExecError
 
 __all__ = [
+"CAPABILITIES", "capabilities_of",
     "DIRECTORY", "LINK", "NOTHING", "NO_TLS_STATUS", "Container", "ContainerEnvironment", "ContainerState",
     "ContainerStats", "Credentials", "CriError", "ExecError", "ExecResult", "File", "HttpAnswer", "HttpRequest",
     "Image", "KnownImage", "Listener", "Peak", "ExecProbeResult", "ProbeResponse", "Programs", "Resolver", "RuntimePod",

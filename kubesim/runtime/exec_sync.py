@@ -22,6 +22,7 @@ from kubesim.containers.prediction import TOKEN_FOLDER
 from kubesim.containers.program import (
     ERR,
     KEPT_BYTES,
+    NOTICE,
     OUT,
     PREEMPT,
     SLICES_AT_ONCE_MAX,
@@ -52,7 +53,16 @@ async def exec_sync(
     control: Callable[[Control], None],
 ) -> ExecResult:  # fmt: skip
     """Runs a command to completion; raises ExecError if the program does not exist."""
-    return await _run(inside.program(words, environment, tty=False, unknown=SUCCEEDS), sockets, control)
+    result = await _run(inside.program(words, environment, tty=False, unknown=SUCCEEDS), sockets, control)
+    log_notices(inside, result.stderr.decode(errors="replace"))
+    return result
+
+
+def log_notices(inside: RunningContainer, output: str) -> None:
+    """Copies new `kubesim:` notices to the container's log, because the kubelet discards a command's output."""
+    for line in output.splitlines():
+        if line.startswith(NOTICE):
+            inside.log_notice(line)
 
 
 async def _run(program: Program, sockets: Sockets, control: Callable[[Control], None]) -> ExecResult:
@@ -88,6 +98,8 @@ def run_exec_probe(
     misses = inside.files.misses
     known = container.main.known
     played = _played(inside, program, environment.pod_ip, sockets)
+    if isinstance(played, ExecProbeResult):
+        log_notices(inside, played.output)
     if (
         isinstance(played, ExecProbeResult)
         and played.code
@@ -133,7 +145,8 @@ def _played(
                 effect.found = Addresses(("127.0.0.1",))
             elif isinstance(effect, Lookup | Dial):
                 if isinstance(effect, Lookup) or not _connect_locally(inside, effect, address):
-                    deferred = partial(_finish_probe, program, effect, ExecProbeResult(0, printed, seconds), sockets)
+                    before = ExecProbeResult(0, printed, seconds)
+                    deferred = partial(_finish_probe, inside, program, effect, before, sockets)
                     return deferred
             elif isinstance(effect, Read):
                 return None
@@ -146,13 +159,14 @@ def _played(
 
 
 async def _finish_probe(
-    program: Program, pending: Effect, before: ExecProbeResult, sockets: Sockets
+    inside: RunningContainer, program: Program, pending: Effect, before: ExecProbeResult, sockets: Sockets
 ) -> ExecProbeResult:
     """Continues a command that is waiting for the network."""
     with closing(program):
         await Runner(sockets).perform(pending)
         code, output, errors = await _run(program, sockets, lambda _: None)
     printed = before.output + (output + errors).decode(errors="replace")
+    log_notices(inside, printed)
     return before._replace(code=code, output=printed[:OUTPUT_MAX])
 
 

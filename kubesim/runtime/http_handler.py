@@ -5,7 +5,6 @@ from __future__ import annotations
 from contextlib import closing
 
 from kubesim.containers.http_message import NOTICE_HEADER, HttpAnswer, HttpRequest
-from kubesim.containers.program import ERR
 from kubesim.containers.sockets import Sockets
 from kubesim.containers.web_servers import Page, Response
 from kubesim.runtime.cri import Container
@@ -53,5 +52,5 @@ async def answer_http(
     if line := page.log_line(request, answer, clock.unix_ns()):
         inside.log_request(line.encode())
     if notice := answer.headers.get(NOTICE_HEADER):
-        inside.log(inside.bare).append(clock.unix_ns(), ERR, f"{notice}\n".encode())
+        inside.log_notice(notice)
     return answer

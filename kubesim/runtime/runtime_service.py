@@ -21,6 +21,7 @@ from kubesim.api.traffic import program_of
 from kubesim.api.views import Container as ContainerSpec
 from kubesim.api.views.core_container import EphemeralContainer
 from kubesim.containers.behaviour import Behaviour
+from kubesim.containers.capabilities import capabilities_of
 from kubesim.containers.entrypoint import TERMINATION_LOG, MainProcess, has_termination_message, main_process
 from kubesim.containers.environment import File, size_of
 from kubesim.containers.known_images import custom_image, known_image
@@ -262,6 +263,7 @@ class RuntimeService(ImageService):
                 mounts=(*message, *(mount.mount_path for mount in spec.volume_mounts)),
                 is_read_only=bool(security.get("readOnlyRootFilesystem")),
                 user=security.get("runAsUser", known.user_id if known is not None else 0),
+                capabilities=capabilities_of(security),
                 working_dir=spec.working_dir or (known.working_dir if known is not None else "/"),
             )
         if configured is not None and configured.image is None:

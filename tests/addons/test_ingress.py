@@ -114,6 +114,15 @@ async def test_external_requests_reach_the_pods_in_turn(cluster: SimCluster) -> 
     assert stored["status"]["loadBalancer"]["ingress"][0]["ip"].startswith("192.168.")
 
 
+@pytest.mark.cluster(nodes=1)
+async def test_an_external_name_backend_gets_a_notice(cluster: SimCluster) -> None:
+    await begin(cluster, ingress("web", rule("web.test", ("/", "Prefix", "alias"))))
+    await cluster.kubectl.run("create service externalname alias --external-name=web.default.svc.cluster.local")
+    await cluster.settle()
+    reply = await get(cluster, "web.test")
+    assert reply.body == b"kubesim: a backend Service of type ExternalName is not simulated.\n"
+
+
 @pytest.mark.cluster(nodes=3)
 async def test_an_unresponsive_endpoint_is_retried_on_the_next_one(cluster: SimCluster) -> None:
     """While the Pod of a failed node still shows as Ready, requests take 5 s longer but do not fail."""

@@ -175,3 +175,37 @@ async def test_a_server_reports_unread_files_and_placeholder_responses(pods: Pod
     assert "kubesim: caddy: reading /etc/caddy is not simulated" in await pods.log("web")
     assert "kubesim:" not in await pods.sh("web", "curl -s localhost")
     assert "kubesim: caddy: this request is not simulated" in await pods.sh("web", "curl -s localhost/api")
+
+
+async def test_the_notice_of_a_probe_or_a_hook_is_logged_once(pods: Pods) -> None:
+    probe = {"exec": {"command": ["sort", "-c", "/etc/hosts"]}, "periodSeconds": 1}
+    lifecycle = {"postStart": {"exec": {"command": ["uniq", "-z", "/etc/hosts"]}}}
+    await pods.run("app", "busybox", "sleep", "999", readinessProbe=probe, lifecycle=lifecycle)
+    assert is_ready(pods, "app")
+    assert sorted((await pods.log("app")).splitlines()) == [
+        "kubesim: sort: the option -c is not simulated. Assuming exit code 0.",
+        "kubesim: uniq: the option -z is not simulated. Assuming exit code 0.",
+    ]
+
+
+@pytest.mark.parametrize(
+    ("capabilities", "expected"),
+    [
+        ({}, "chown chmod write"),
+        ({"drop": ["ALL"]}, "chmod write"),
+        ({"drop": ["ALL"], "add": ["CHOWN"]}, "chown"),
+        ({"drop": ["FOWNER"]}, "chown write"),
+    ],
+)
+async def test_root_needs_capabilities_for_the_files_of_other_users(pods: Pods, capabilities, expected: str) -> None:
+    script = "touch f; chown 7 f && echo chown; chmod 644 f && echo chmod; echo x > f && echo write"
+    await pods.run(
+        "app", "busybox", "sh", "-c", f"({script}) 2>/dev/null", securityContext={"capabilities": capabilities}
+    )
+    assert (await pods.log("app")).split() == expected.split()
+
+
+async def test_a_container_exits_if_chown_lacks_its_capability(pods: Pods) -> None:
+    await pods.run("app", "busybox", "chown", "7", "/tmp", securityContext={"capabilities": {"drop": ["CHOWN"]}})
+    assert pods.state("app")["exitCode"] == 1
+    assert await pods.log("app") == "chown: /tmp: Operation not permitted\n"

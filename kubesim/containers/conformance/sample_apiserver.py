@@ -21,7 +21,7 @@ from kubesim.api.selectors import parse_label_selector
 from kubesim.api.stored import Object
 from kubesim.api.wire import MERGE_PATCH
 from kubesim.containers.http_message import HttpAnswer, HttpRequest
-from kubesim.containers.program import ERR, HttpHandling, Program, ServeHttp, Sleep, Write
+from kubesim.containers.program import ERR, NOTICE, HttpHandling, Program, ServeHttp, Sleep, Write
 from kubesim.containers.shell.shell import Shell
 from kubesim.containers.shell.tools import now
 
@@ -141,6 +141,8 @@ def sample_apiserver(shell: Shell, words: Sequence[str]) -> Program:
     """Listens until it is stopped."""
     options = dict(word.lstrip("-").partition("=")[::2] for word in words)
     port = options.get("secure-port", "")
+    if ignored := [f"--{name}" for name in options if name and name != "secure-port"]:
+        yield Write(ERR, f"{NOTICE}sample-apiserver ignores these options: {', '.join(ignored)}.\n".encode())
     api = SampleApi(shell)
 
     def answer(request: HttpRequest) -> HttpHandling:

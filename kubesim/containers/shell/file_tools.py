@@ -503,8 +503,6 @@ def chown(name: str, shell: Shell, words: Sequence[str]) -> Program:
     for path in (yield from _named(shell, rest[1:], recursive="R" in letters)):
         yield from shell.visit_file()
         problem = shell.files.change(shell.path(path), **fields)
-        if not problem and shell.environment.user_id:
-            problem = "Operation not permitted"
         problems += [(path, f"{{}}: {problem}")] if problem else []
     return (yield from print_result(report_errors(name, problems)))
 

@@ -274,7 +274,7 @@ class Files:
         """Whether the container's user may `READ`, `WRITE` or `EXECUTE` a path. In an unknown image, it owns /."""
         who = self._environment
         found = self.status(path) or (DIRECTORY if path == "/" and who.known is not None else None)
-        if who.user_id == 0 or found is None:
+        if who.has_capability("DAC_OVERRIDE") or found is None:
             return way != EXECUTE or found is None or bool(found.mode & 0o111)
         shift = 6 if found.user == who.user_id else 3 if found.group in (who.group_id, *who.groups) else 0
         return bool(found.mode >> shift & way)
@@ -397,7 +397,10 @@ class Files:
             return NO_SUCH
         if problem := self._closed(path):
             return problem
-        if self._environment.user_id not in (0, found.user):
+        who = self._environment
+        is_owner = who.user_id == found.user
+        keeps_owners = user in (None, found.user) and group in (None, found.group, who.group_id, *who.groups)
+        if not (is_owner and keeps_owners) and not who.has_capability("CHOWN" if mode is None else "FOWNER"):
             return "Operation not permitted"
         folder, inside = self._place(path)
         changed = File(

@@ -73,6 +73,7 @@ RECYCLING = Rule(
     brief="reclaim policy Recycle: Pod {pod} deletes the files",
     text="PersistentVolume {name} is Released and its reclaim policy is Recycle, so Pod {pod} deletes its files. "
     "After that, the volume becomes Available.",
+    remedy="Wait until Pod {pod} has completed.",
     controlled_by="spec.persistentVolumeReclaimPolicy",
 )
 RECYCLED = Rule(

@@ -23,7 +23,6 @@ TAKE_ANY_ARGUMENT = {":", "echo", "eval", "false", "let", "printf", "test", "tru
 REJECTIONS = {
     **dict.fromkeys(("break", "continue", "exit", "return", "shift"), f"Illegal number: {UNKNOWN}"),
     **dict.fromkeys((".", "source"), "No such file or directory"),
-    **dict.fromkeys(("agnhost", "agnhost-2"), "Error: unknown"),
     "[": "missing ]",
     "sleep": f"invalid number '{UNKNOWN}'",
 }
