@@ -44,6 +44,7 @@ MOVED = {
     "importing": "interop.importing",
     "interop.availability": "availability",
     "interop.what_if": "what_if",
+    "kubelet.process_status": "containers.process_status",
     "kubelet.runtime": "runtime",
     "kubelet.runtime.pages": "runtime",
     "labs.grading": "grading.labs",

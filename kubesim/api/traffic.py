@@ -21,6 +21,7 @@ SCTP = "SCTP"
 # The sites that lessons request to test whether a Pod can reach the internet. They serve a placeholder page.
 SITES = ("example.com", "example.org", "google.com", "info.cern.ch", "kubernetes.io", "neverssl.com")
 SITES_ADDRESS = "203.0.113.81"
+INTERNET_ADDRESS = "203.0.113.80"  # The address of most other external names; nothing responds there.
 # The trace records from which the picture draws kube-proxy's rules and the requests of the last seconds.
 PROXY_RULES = "proxy_rules"
 SERVICE_TRAFFIC = "service_traffic"

@@ -37,6 +37,15 @@ TEST_SERVER = {
     "/localhost.key": KEY,
     "/uploads/": b"",
 }
+USERS = "root:x:0:0:root:/root:/bin/sh\nnobody:x:65534:65534:nobody:/home:/bin/false\n"
+GROUPS = "root:x:0:\nnobody:x:65534:\n"
+# By image: the additional lines of /etc/passwd and /etc/group.
+OWN_ACCOUNTS = {
+    "agnhost": (
+        "user-defined-in-image:x:1000:1000::/home/user-defined-in-image:/bin/sh\n",
+        "user-defined-in-image:x:1000:\ngroup-defined-in-image:x:50000:user-defined-in-image\n",
+    ),
+}
 OWN_FILES = {
     "agnhost": TEST_SERVER,
     "httpd": {"/usr/local/apache2/htdocs/index.html": b"<html><body><h1>It works!</h1></body></html>\n"},
@@ -60,26 +69,44 @@ def with_directories(files: Mapping[str, File]) -> dict[str, File]:
 def files_of(known: KnownImage | None) -> Mapping[str, File]:
     """The files of an image by path; `known` is None for an unknown image."""
     files = {f"{path}/": File(mode=MODES.get(path, DIRECTORY.mode)) for path in FOLDERS}
-    users = "root:x:0:0:root:/root:/bin/sh\nnobody:x:65534:65534:nobody:/home:/bin/false\n"
+    users, groups = _accounts(known)
     release = OS_RELEASES[""]
     if known is not None:
-        name = known.user.partition(":")[0]
-        number = known.user_id
-        if name.isidentifier() and f"{name}:" not in users:
-            users += f"{name}:x:{number}:{number}::/home/{name}:/bin/sh\n"
         release = OS_RELEASES.get(known.name, OS_RELEASES.get(known.base, release))
         release = release.replace(b"{version}", known.version.encode())
         if known.working_dir != "/":
-            files.setdefault(f"{known.working_dir.rstrip('/')}/", DIRECTORY._replace(user=number))
+            files.setdefault(f"{known.working_dir.rstrip('/')}/", DIRECTORY._replace(user=known.user_id))
         files |= {path: _file(path, data) for path, data in _own_files(known).items()}
         files |= {path: _file(path, text.encode()) for path, text in known.files}
     files |= {
         **{f"/proc/sys/{name.replace('.', '/')}": File(f"{value}\n".encode()) for name, value in SETTINGS.items()},
-        "/etc/group": File(b"root:x:0:\nnobody:x:65534:\n"),
+        "/etc/group": File(groups.encode()),
         "/etc/os-release": File(release),
         "/etc/passwd": File(users.encode()),
     }
     return with_directories(files)
+
+
+@lru_cache(maxsize=256)
+def groups_of(known: KnownImage | None, user_id: int) -> tuple[int, tuple[int, ...]]:
+    """A user's primary and supplementary groups according to the image. A user that it lacks is in the group 0."""
+    users, groups = ([line.split(":") for line in text.splitlines()] for text in _accounts(known))
+    for name, _, number, primary, *_ in users:
+        if int(number) == user_id:
+            return int(primary), tuple(int(group) for _, _, group, members in groups if name in members.split(","))
+    return 0, ()
+
+
+def _accounts(known: KnownImage | None) -> tuple[str, str]:
+    """The content of /etc/passwd and /etc/group."""
+    if known is None:
+        return USERS, GROUPS
+    users, groups = OWN_ACCOUNTS.get(known.name, ("", ""))
+    name = known.user.partition(":")[0]
+    if name.isidentifier() and f"{name}:" not in USERS:
+        users += f"{name}:x:{known.user_id}:{known.user_id}::/home/{name}:/bin/sh\n"
+        groups += f"{name}:x:{known.user_id}:\n"
+    return USERS + users, GROUPS + groups
 
 
 def _file(path: str, data: bytes) -> File:

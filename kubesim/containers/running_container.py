@@ -44,7 +44,8 @@ from kubesim.containers.nginx_proxy import proxy
 from kubesim.containers.prediction import TOKEN_FOLDER
 from kubesim.containers.program import ENDS, ERR, OUT, SERVES, Effect, Program, ServeBytes, ServeHttp
 from kubesim.containers.server_notices import empty_log_notice, unread_files_notice
-from kubesim.containers.unknown_program import UNKNOWN
+from kubesim.containers.unknown_program import UNKNOWN, with_notice
+from kubesim.containers.visible_processes import PAUSE, process_files, processes_of
 from kubesim.containers.web_servers import (
     Page,
     Response,
@@ -67,10 +68,6 @@ if TYPE_CHECKING:
     from kubesim.containers.shell import Interpreter
 
 HTDOCS = "/usr/local/apache2/htdocs"
-PAUSE = ProcessInfo(1, "65535", "/pause")
-# The number of nginx workers, and the offset of their PIDs from the master's.
-WORKERS = 2
-WORKER_PIDS = 28
 TLS_PORT = 443  # Known servers use TLS on this port, and on 8443 and similar ports.
 KUBELET_PORT = 10250
 ANY = (80, 8080)  # The default ports of a program for which only responses are configured.
@@ -247,32 +244,27 @@ class RunningContainer:
         first = self._runtime.first_processes(self.container)
         found = [] if 1 in first else [PAUSE]
         for pid, inside in first.items():
-            text = main_command(inside.container.main, inside.container.image)
-            user = inside.bare.user_id
-            found.append(ProcessInfo(pid, str(user or "root"), text))
-            for number in range(WORKERS * text.startswith("nginx: master")):
-                worker = pid + WORKER_PIDS + WORKERS * inside._reloads + number
-                found.append(
-                    ProcessInfo(worker, str(user or ("nginx" if inside is self else 101)), "nginx: worker process")
-                )
+            found += processes_of(inside.container, pid, inside._reloads, is_own=inside is self)
         return found
 
-    def _files_of_others(self) -> dict[str, File]:
-        """The /proc/PID entries of the other visible containers, with their current files."""
+    def _process_files(self) -> dict[str, File]:
+        """The /proc/PID entries of the visible containers, with the current files of the others."""
         found = {}
         for pid, inside in self._runtime.first_processes(self.container).items():
-            if inside is not self:
-                text = main_command(inside.container.main, inside.container.image)
-                variables = "".join(f"{name}={value}\0" for name, value in inside.bare.variables.items())
-                found[f"/proc/{pid}/cmdline"] = File(text.replace(" ", "\0").encode())
-                found[f"/proc/{pid}/environ"] = File(variables.encode(), 0o400)
-                found |= {f"/proc/{pid}/root{path}": file for path, file in inside.files.everything().items()}
+            files = process_files(inside.container, pid)
+            if inside is self:
+                del files[f"/proc/{pid}/environ"]  # `Files` has it, with the variables for Services.
+            else:
+                files |= {f"/proc/{pid}/root{path}": file for path, file in inside.files.everything().items()}
+            found |= files
         return found
 
     def main_shell(self, environment: ContainerEnvironment) -> Program:
-        """The interactive shell that is process 1."""
+        """The interactive shell that is the container's main process."""
         assert self.container.spec is not None, "a started container has a specification"
         shell = self._interpreter(environment, self._clock.unix_ns, tty=self.container.spec.tty)
+        visible = self._runtime.first_processes(self.container)
+        shell.pid = next((pid for pid, inside in visible.items() if inside is self), shell.pid)
         return shell.command(interactive_command(self.container.main))
 
     def serve(self, server: ServeHttp | ServeBytes) -> None:
@@ -408,7 +400,8 @@ class RunningContainer:
             found = (self.files.read(f"{each.mount_path.rstrip('/')}/tls.crt") for each in mounts)
             return next((data.decode(errors="replace") for data in found if data), "")
 
-        return UNKNOWN._replace(tls=Tls(certificates))
+        page = with_notice(self.container.image) if self.container.explains_empty_log else UNKNOWN
+        return page._replace(tls=Tls(certificates))
 
     def listens(self, port: int, protocol: str = "TCP") -> bool:
         """Whether a port accepts connections."""
@@ -516,7 +509,7 @@ class RunningContainer:
             environment.on_program = self._on_program
             environment.received_sigterm = lambda: self.container.received_sigterm
             environment.explains_empty_log = self.container.explains_empty_log
-            environment.files = environment.files | cgroup_files(self.container) | self._files_of_others()
+            environment.files = environment.files | cgroup_files(self.container) | self._process_files()
         return Interpreter(environment, self.files, unix_ns, is_terminal=tty, unknown=unknown)
 
     def _as_main(self) -> str:

@@ -10,7 +10,7 @@ from __future__ import annotations
 import re
 
 from kubesim.api import json_codec
-from kubesim.containers.http_message import HttpAnswer, HttpRequest
+from kubesim.containers.http_message import NOTICE_HEADER, HttpAnswer, HttpRequest
 from kubesim.containers.web_servers import Page, quiet, text_page
 
 REVIEWS = (b'"AdmissionReview"', b'"ConversionReview"')
@@ -50,6 +50,18 @@ def answer(request: HttpRequest, hostname: str) -> HttpAnswer:
     except (ValueError, LookupError, TypeError):
         return HttpAnswer(400, {"Content-Type": "text/plain; charset=utf-8"}, b"no review\n")
     return HttpAnswer(200, {"Content-Type": "application/json"}, json_codec.dumps(answered))
+
+
+def with_notice(image: str) -> Page:
+    """Like `UNKNOWN`, but marks the response as a placeholder."""
+    notice = f"kubesim: the server in the image {image} is not simulated. It responds with the name of its Pod."
+
+    def marked(request: HttpRequest, hostname: str) -> HttpAnswer:
+        found = answer(request, hostname)
+        is_name = found.body == f"{hostname}\n".encode()
+        return found._replace(headers={**found.headers, NOTICE_HEADER: notice}) if is_name else found
+
+    return Page(marked, quiet)
 
 
 UNKNOWN = Page(answer, quiet)

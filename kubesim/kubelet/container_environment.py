@@ -27,12 +27,21 @@ from kubesim.kubelet.env_files import EnvFileError, value_from_file
 from kubesim.kubelet.mounted_files import Values
 from kubesim.kubelet.node_config import NodeConfig
 from kubesim.kubelet.pod_names import domain_of, host_aliases_of, hostname_of, resolver_of
-from kubesim.kubelet.process_status import id_map, process_status, user_of
 from kubesim.kubelet.service_links import service_links
 from kubesim.kubelet.volume_files import VolumeFiles, entries, is_in_memory, is_kubelet_managed
 from kubesim.kubelet.volume_sources import TOKEN_VOLUME
 from kubesim.runtime import ContainerRuntime
-from kubesim.runtime.cri import LINK, ContainerEnvironment, File, Place, Programs, capabilities_of
+from kubesim.runtime.cri import (
+    LINK,
+    ContainerEnvironment,
+    File,
+    Place,
+    Programs,
+    capabilities_of,
+    id_map,
+    process_status,
+    user_of,
+)
 
 # Namespaced sysctls, with their defaults.
 SYSCTLS = {

@@ -39,6 +39,7 @@ POD_LEVEL_SECURITY_FIELDS = (
     "runAsNonRoot",
     "fsGroup",
     "supplementalGroups",
+    "supplementalGroupsPolicy",
     "seccompProfile",
     "appArmorProfile",
 )

@@ -15,8 +15,7 @@ from typing import Any, NamedTuple
 from kubesim.api.views import Container as ContainerSpec
 from kubesim.api.views import PodSpec
 from kubesim.kubelet.pod_actions import is_sidecar, should_container_be_started
-from kubesim.kubelet.process_status import user_of
-from kubesim.runtime.cri import Container, ContainerState, RuntimePod
+from kubesim.runtime.cri import Container, ContainerState, RuntimePod, user_of
 
 Status = dict[str, Any]
 EXIT_CODE_LOST = 137

@@ -15,7 +15,7 @@ from typing import NamedTuple, TypeVar
 
 import msgspec
 
-from kubesim.containers.capabilities import CAPABILITIES, capabilities_of
+from kubesim.containers.capabilities import capabilities_of
 from kubesim.containers.container import Container, ContainerState
 from kubesim.containers.environment import (
     DIRECTORY,
@@ -29,14 +29,15 @@ from kubesim.containers.environment import (
 )
 from kubesim.containers.http_message import HttpAnswer, HttpRequest
 from kubesim.containers.known_images import KnownImage
+from kubesim.containers.process_status import id_map, process_status, user_of
 from kubesim.containers.running_container import ExecError
 
 __all__ = [
-"CAPABILITIES", "capabilities_of",
     "DIRECTORY", "LINK", "NOTHING", "NO_TLS_STATUS", "Container", "ContainerEnvironment", "ContainerState",
     "ContainerStats", "Credentials", "CriError", "ExecError", "ExecResult", "File", "HttpAnswer", "HttpRequest",
     "Image", "KnownImage", "Listener", "Peak", "ExecProbeResult", "ProbeResponse", "Programs", "Resolver", "RuntimePod",
     "DIRECTORY_BITS", "WORLD_WRITABLE", "WRITE_BITS", "Place", "Sandbox", "SandboxConfig", "generated_file",
+    "capabilities_of", "id_map", "process_status", "user_of",
 ]  # fmt: skip
 NO_TLS_STATUS = -1  # The result of a TLS request to a port that does not serve TLS.
 NO_HOST_STATUS = -2  # The result of a request to a name that does not resolve.

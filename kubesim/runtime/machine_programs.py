@@ -70,6 +70,8 @@ def machine_programs(runtime: RuntimeService, clock: Clock, journal: Journal) ->
 def sudo(shell: Shell, words: Sequence[str]) -> Program:
     """Runs a command; the user on a node is already root."""
     words = options_of(words, "EHins", leading=True).words
+    if words and "=" in words[0]:
+        words = ["env", *words]
     return (yield from shell.run_words(words or ["sh"]))
 
 
@@ -94,7 +96,7 @@ def crictl_of(runtime: RuntimeService, clock: Clock) -> Tool:
         is_named = partial(LimitedMatcher().contains, options.get("name", ""))
         verb, *rest = given.words or [""]
         if verb not in (*HEADS, "logs"):
-            raise NotSimulatedError("this command", CRICTL_ONLY)
+            raise NotSimulatedError(f"the command {verb}" if verb else "this usage", CRICTL_ONLY)
         if not runtime.is_up:
             return Result("", f"FATA[0000] {runtime.unavailable()}\n", 1)
         if verb == "logs":
@@ -225,7 +227,7 @@ def systemctl_of(journal: Journal) -> Tool:
     def systemctl(shell: Shell, words: Sequence[str]) -> Result:
         verb, *units = flags_of(words, "l", full="l", no_pager="l")[1] or [""]
         if verb not in ("status", "is-active") or len(units) != 1 or units[0] not in NAMES:
-            raise NotSimulatedError("this command", SYSTEMCTL_ONLY)
+            raise NotSimulatedError(f"`{' '.join([verb, *units])}`" if verb else "listing units", SYSTEMCTL_ONLY)
         code = 0 if journal.is_active else INACTIVE
         if verb == "is-active":
             return Result("active\n" if journal.is_active else "inactive\n", code=code)

@@ -34,6 +34,7 @@ ENDING_SIGNALS = (2, 3, 15)  # SIGINT, SIGQUIT, SIGTERM.
 OOM_KILLED = "OOMKilled"
 OOM_SECONDS_MIN = 0.05  # A process has to start before it can exceed its limit.
 RATE_SECONDS = 30  # The window over which the CPU usage rate is measured.
+REQUEST_CPU_MILLISECONDS = 0.5  # The default, unless the user has described the container.
 HORIZON_SECONDS = 1e6  # How far to look beyond the last change in any container's usage.
 PERIOD_SECONDS = 2.0
 PATIENCE_SECONDS = 1.0  # The timeout of one connection attempt.
@@ -225,8 +226,9 @@ class Processes:
         """Accounts for a served request: its CPU time, leaked memory and a possible exit."""
         behaviour = container.behaviour
         container.requests += 1
-        if behaviour.request_cpu_milliseconds:
-            self.count_cpu(container, behaviour.request_cpu_milliseconds)
+        typical = REQUEST_CPU_MILLISECONDS if container.explains_empty_log else 0.0
+        if milliseconds := behaviour.request_cpu_milliseconds or typical:
+            self.count_cpu(container, milliseconds)
         last = behaviour.exit_after_requests
         if last is not None and container.requests >= last:
             self._sim.loop.call_soon(self._exit_by_itself, container)  # The response is sent first.

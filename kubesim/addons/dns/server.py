@@ -22,6 +22,7 @@ from kubesim.api.stored import Stored
 from kubesim.api.traffic import (
     ANSWERED,
     CONNECTED,
+    INTERNET_ADDRESS,
     LOST,
     SITES,
     SITES_ADDRESS,
@@ -250,7 +251,6 @@ def _records(name: str, type_: str, found: Sequence[Target]) -> tuple[tuple[Reco
 
 RELOAD_SECONDS = 30.0
 CHAIN_MAX = 7  # The maximum length of a CNAME chain.
-OUTSIDE = "203.0.113.80"  # The address of most external names; nothing responds there.
 OUTSIDE_DOMAINS = ("com", "org", "net", "io", "dev", "local.test", "example")
 DOMAIN = "cluster.local"
 # The resolver's timeout and attempts for each query.
@@ -331,8 +331,8 @@ class CoreDns:
 
 def outside(name: str, type_: str) -> Answer:
     """Simulates external DNS: any name that looks like a public one resolves to an address."""
-    address = SITES_ADDRESS if name.removeprefix("www.") in SITES else OUTSIDE
-    if address == OUTSIDE and not name.endswith(tuple(f".{domain}" for domain in OUTSIDE_DOMAINS)):
+    address = SITES_ADDRESS if name.removeprefix("www.") in SITES else INTERNET_ADDRESS
+    if address == INTERNET_ADDRESS and not name.endswith(tuple(f".{domain}" for domain in OUTSIDE_DOMAINS)):
         return Answer(NXDOMAIN, is_authoritative=False)
     return Answer(NOERROR, (Record(name, A, address),) if type_ == A else (), is_authoritative=False)
 

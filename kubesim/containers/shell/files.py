@@ -2,7 +2,7 @@
 
 Written files are deleted with the container, except those in a volume, which the Pod's containers share. Every
 directory has an entry whose path ends with a slash, and a symbolic link is a file that contains its target.
-Permissions apply to all users except root. Not supported: hard links, the sticky bit.
+Permissions apply to root only if it has dropped capabilities. Not supported: hard links, the sticky bit.
 """
 
 from __future__ import annotations
@@ -26,6 +26,7 @@ from kubesim.containers.image_files import files_of, with_directories
 from kubesim.containers.name_files import hosts, resolver
 from kubesim.containers.program import KEPT_BYTES
 
+FIRST_PID = 7  # The shell of an exec session.
 KERNEL = ("/proc", "/sys")
 LIMITS = (
     "/proc/1/status",
@@ -171,6 +172,7 @@ class Files:
                                   b"MemAvailable:    3222792 kB\n", 0o444),
             "/proc/uptime": File(b"90061.21 178322.44\n", 0o444),
             "/proc/1/": DIRECTORY,
+            f"/proc/{FIRST_PID}": File(b"self", LINK),
             **dict.fromkeys(("/proc/mounts", "/proc/1/mounts", "/proc/self/mounts"), File(table.encode(), 0o444)),
             "/proc/1/environ": File(variables.encode(), 0o400, environment.user_id),
             "/proc/1/cmdline": File(environment.main_command.replace(" ", "\0").encode() + b"\0", 0o444),

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import re
 from collections.abc import Generator
+from ipaddress import IPv4Address
 from typing import TYPE_CHECKING, NamedTuple
 
-from kubesim.api.traffic import TCP, Addresses, HttpCall, Reply
+from kubesim.api.traffic import INTERNET_ADDRESS, LOST, SITES, TCP, Addresses, HttpCall, Reply
 from kubesim.containers.environment import ContainerEnvironment
 from kubesim.containers.http_message import NOTICE_HEADER
 from kubesim.containers.program import NOTICE, Dial, Effect, Lookup
@@ -83,7 +84,16 @@ def dial(
     reply = yield from connect(shell.environment, address, port, data=data, seconds=seconds, protocol=protocol)
     if notice := reply.notice or reply.headers.get(NOTICE_HEADER):
         shell.processes.notice(notice.removeprefix(NOTICE))
+    elif reply.outcome == LOST and _is_on_internet(address):
+        shell.processes.notice(f"the internet is not simulated. Only these sites respond: {', '.join(SITES)}.")
     return reply
+
+
+def _is_on_internet(address: str) -> bool:
+    try:
+        return address == INTERNET_ADDRESS or IPv4Address(address).is_global
+    except ValueError:
+        return False
 
 
 def connect(

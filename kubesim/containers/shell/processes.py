@@ -36,14 +36,13 @@ from kubesim.containers.program import (
     Write,
 )
 from kubesim.containers.shell.errors import ScriptError
-from kubesim.containers.shell.files import Files
+from kubesim.containers.shell.files import FIRST_PID, Files
 from kubesim.containers.shell.leak import LeakDetector
 from kubesim.containers.shell.patterns import Patterns
 from kubesim.containers.shell.work import BYTES_PER_STEP, MEMORY_BYTES_MAX, OutOfMemoryError, Work, Working
 from kubesim.sim import NANOSECONDS_PER_SECOND
 
 PIPE_BYTES = 1 << 16  # A writer blocks once a pipe holds this much.
-FIRST_PID = 7
 PREDICTION_ROUNDS = 30  # Iterations of a busy loop: enough to detect that it doubles a string each time.
 PREDICTION_GROWTH_BYTES = 20  # More than the digits that counters gain in those rounds.
 FREE_ROUNDS = 1000

@@ -38,6 +38,7 @@ from kubesim.containers.shell.sed import sed
 from kubesim.containers.shell.shell import SHELLS, Programs, Shell, Tool
 from kubesim.containers.shell.system_tools import SYSTEM_TOOLS
 from kubesim.containers.shell.text_tools import TEXT_TOOLS
+from kubesim.containers.shell.unlisted import is_node, node_program_notice
 from kubesim.containers.shell.wget import wget
 from kubesim.containers.shell.word_tools import WORD_TOOLS
 from kubesim.containers.unknown_program import not_simulated
@@ -145,6 +146,9 @@ def _run(tool: Tool | None, word: str, shell: Shell, words: Sequence[str]) -> Pr
         shell.files.has_unknown_writer = True
         _report_assumption(shell, word)
         return (yield from does)
+    if tool is None and is_node(shell.environment):
+        shell.processes.notice(node_program_notice(word))
+        return 2
     if tool is None:
         shell.processes.notice(f"{word} may exist in this image but is not simulated; assuming exit code 0")
         return 0

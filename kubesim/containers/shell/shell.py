@@ -29,7 +29,7 @@ from kubesim.containers.program import (
 from kubesim.containers.shell.conditions import run_double_bracket
 from kubesim.containers.shell.errors import NotSimulatedError, ScriptError, ToolError
 from kubesim.containers.shell.expand import NOT_KEPT, Expanded, Variables, glob_of, text_of
-from kubesim.containers.shell.files import Files
+from kubesim.containers.shell.files import FIRST_PID, Files
 from kubesim.containers.shell.parse import (
     Arithmetic,
     Body,
@@ -48,7 +48,6 @@ from kubesim.containers.shell.parse import (
     parse,
 )
 from kubesim.containers.shell.processes import (
-    FIRST_PID,
     INTERRUPTED,
     NEVER,
     OF_SIGNAL,
@@ -70,6 +69,7 @@ from kubesim.containers.shell.redirections import nothing, redirect, redirected
 from kubesim.containers.shell.script_analysis import is_infinite, last_commands
 from kubesim.containers.shell.shell_options import set_options
 from kubesim.containers.shell.tokens import tokens_of
+from kubesim.containers.shell.unlisted import is_node, missing_file_notice, node_program_notice
 from kubesim.containers.shell.work import BYTES_PER_STEP, SCANNED_BYTES_PER_STEP, OutOfMemoryError, Working
 
 Tool = Callable[["Shell", Sequence[str]], Program]
@@ -455,11 +455,16 @@ class Shell(Variables):
         if program is None:
             is_file = "/" in words[0] and self.files.exists(self.path(words[0]))
             yield self.complaint(f"{words[0]}: {'Permission denied' if is_file else 'not found'}")
+            if is_node(self.environment) and "/" not in words[0]:
+                self.processes.notice(node_program_notice(words[0]))
             return NOT_EXECUTABLE if is_file else NOT_FOUND
         self.is_last = is_last
         self._descend()
         try:
-            return (yield from self._run_tool(program, words))
+            code = yield from self._run_tool(program, words)
+            if code and (notice := missing_file_notice(self.environment, self.files, words[1:])):
+                self.processes.notice(notice)
+            return code
         except BrokenPipe:
             return OF_SIGNAL + PIPE_SIGNAL
         finally:

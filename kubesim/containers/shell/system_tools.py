@@ -37,11 +37,11 @@ from kubesim.containers.shell.tools import (
     seconds_of,
     without_arguments,
 )
+from kubesim.containers.shell.unlisted import NODE_IMAGE, NODE_PROCESSES, is_node
 
 MEMORY_KIB = 4028492
 DISK_KIB = 61255492
 DISK_USED_KIB = 9188324
-MACHINE_IMAGE = "kicbase"  # The image that provides a node's general-purpose programs.
 SETTINGS = "/proc/sys/"
 TIMED_OUT = 124
 STRESS_OPTIONS = ("c", "cpu", "m", "q", "t", "timeout", "v", "verbose", "vm", "vm-bytes", "vm-hang", "vm-keep")
@@ -200,7 +200,7 @@ def chroot(shell: Shell, words: Sequence[str]) -> Program:
         mounts=(),
         read_only=tuple(each[len(root) :] for each in environment.read_only if f"{each}/".startswith(f"{root}/")),
         working_dir="/",
-        image=MACHINE_IMAGE if programs else environment.image,
+        image=NODE_IMAGE if programs else environment.image,
         row=None if programs else environment.row,
         programs=programs,
     )
@@ -324,7 +324,9 @@ def processes_of(shell: Shell, own: str) -> list[ProcessInfo]:
     """The visible processes: process 1, those of other containers and this session, and the caller."""
     user = name_of(shell, shell.environment.user_id)
     found = list(shell.environment.running()) or [ProcessInfo(1, user, shell.environment.main_command or "/pause")]
-    if shell.pid != 1 and not shell.is_last:
+    if is_node(shell.environment):
+        shell.processes.notice(NODE_PROCESSES)
+    if not shell.is_last and all(each.pid != shell.pid for each in found):
         found.append(ProcessInfo(shell.pid, user, shell.name))
     found += [
         ProcessInfo(each.pid, user, each.text) for each in shell.processes.running if each.text and each.code is None
@@ -360,6 +362,9 @@ def ps(shell: Shell, words: Sequence[str]) -> Result:
             head
             + "".join(f"{user:<8} {pid:>7} {0:>7}  0 {clock} ?        00:00:00 {text}\n" for pid, user, text in rows)
         )
+    if any(word.isalpha() for word in words):  # BSD syntax.
+        head = "    PID TTY      STAT   TIME COMMAND\n"
+        return Result(head + "".join(f"{pid:>7} ?        Ss     0:00 {text}\n" for pid, _, text in rows))
     rows = rows if set(letters) & set("aeAx") else rows[1:]
     head = "    PID TTY          TIME CMD\n"
     return Result(

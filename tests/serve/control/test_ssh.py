@@ -141,3 +141,22 @@ async def test_the_kubelet_runs_the_static_pods_in_its_manifest_directory(cluste
     assert await running_after(f"mv {file} /tmp", f"mv /tmp/a.yaml {file}") == ["nginx:1.28"]
     assert await running_after(f"sed -i s/containers/container/ {file}") == []
     assert "Could not process manifest file" in await ssh(cluster, "journalctl -u kubelet")
+
+
+@pytest.mark.parametrize(
+    ("script", "notice"),
+    [
+        ("ps aux | grep kube-proxy", "the processes of a node are not simulated."),
+        ("sudo iptables-save", "the program iptables-save is not simulated on a node. `kubesim proxy rules`"),
+        ("iptables -t nat -L", "the program iptables is not simulated on a node. `kubesim proxy rules`"),
+        ("nano /etc/hosts", "the program nano is not simulated on a node. Edit files with"),
+        ("ls /etc/cni/net.d", "/etc/cni/net.d: only some files of a node are simulated."),
+        ("crictl stop abc", "crictl: the command stop is not simulated."),
+    ],
+)
+async def test_what_a_real_node_has_gets_a_notice(cluster: SimCluster, script: str, notice: str) -> None:
+    assert f"kubesim: {notice}" in await ssh(cluster, script)
+
+
+async def test_sudo_sets_variables(cluster: SimCluster) -> None:
+    assert await ssh(cluster, "sudo ETCDCTL_API=3 printenv ETCDCTL_API") == "3\n"

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from kubesim.api.stored import Object
-from kubesim.kubelet.process_status import id_map, process_status
+from kubesim.containers.process_status import id_map, process_status
 
 
 @pytest.mark.parametrize(

@@ -1,0 +1,51 @@
+"""Notices for files and programs that are missing here, but that a real container or node may have."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from kubesim.containers.environment import ContainerEnvironment
+from kubesim.containers.shell.files import KERNEL, Files
+
+NODE_IMAGE = "kicbase"  # The image that provides a node's general-purpose programs.
+NODE_DIRECTORIES = ("/etc/", "/lib/", "/opt/", "/run/", "/usr/", "/var/lib/", "/var/log/", "/var/run/")
+COMPLETE_DIRECTORIES = ("/etc/kubernetes/manifests/", "/var/log/pods/")
+PACKET_FILTERS = ("conntrack", "ip6tables", "ipset", "iptables", "ipvsadm", "nft")
+EDITORS = ("emacs", "nano", "vi", "vim")
+ARGUMENTS_CHECKED = 20
+NODE_PROCESSES = (
+    "the processes of a node are not simulated. Use `systemctl status kubelet` and `crictl ps`, and "
+    "`kubesim proxy rules` for kube-proxy."
+)
+
+
+def is_node(environment: ContainerEnvironment) -> bool:
+    """Whether a process runs on a node rather than in a container."""
+    return environment.image == NODE_IMAGE
+
+
+def missing_file_notice(environment: ContainerEnvironment, files: Files, arguments: Sequence[str]) -> str:
+    """The notice for a failed command with an argument that names a file which kubesim may lack; "" if none does."""
+    known = environment.known
+    for path in arguments[:ARGUMENTS_CHECKED]:
+        if not path.startswith("/") or files.status(path) is not None:
+            continue
+        if f"{path}/".startswith(tuple(f"{each}/" for each in KERNEL)):
+            return f"{path}: only a few files in /proc and /sys are simulated."
+        if is_node(environment):
+            if f"{path}/".startswith(NODE_DIRECTORIES) and not path.startswith(COMPLETE_DIRECTORIES):
+                return f"{path}: only some files of a node are simulated. A real node may have this one."
+        elif environment.image and not (known is not None and known.is_complete) and files.may_be_there(path):
+            return f"{path}: the files of the image {environment.image} are not simulated. It may have this one."
+    return ""
+
+
+def node_program_notice(word: str) -> str:
+    """The notice for a program that is not simulated on a node."""
+    name = word.rpartition("/")[2]
+    hint = ""
+    if name.startswith(PACKET_FILTERS):
+        hint = " `kubesim proxy rules` prints the rules of kube-proxy."
+    elif name in EDITORS:
+        hint = " Edit files with `sed -i` or `cat > FILE`."
+    return f"the program {name} is not simulated on a node.{hint}"
