@@ -57,6 +57,8 @@ COMMANDS = {
     "component": Command("component scheduler", "component_starts", SERVER),
     "replay": Command("replay scale-up-and-down --context kubesim", "kubectl"),
     "record": Command("record --attach --context kubesim -o recording.jsonl", "Ctrl-C", (0, 0, 0)),
+    "compare": Command("compare scenario scale-up-and-down --context kubesim", "pulling"),
+    "service": Command("service kube-dns -n kube-system --url", "http://"),
     "watch": Command("watch", "Ctrl-C"),
     "logs": Command("logs --follow", "service_is_ready"),
     "tunnel": Command("tunnel", "Ctrl-C"),
