@@ -14,7 +14,7 @@ the `defaultBackend` of the first Ingress with this host. An Ingress without rul
 `rewrite-target` or `use-regex`, all paths of the host are regular expressions.
 
 Upstream: k8s.io/api/networking/v1/types.go, github.com/kubernetes/ingress-nginx, minikube's deploy/addons/ingress. Left
-out: most annotations (`kubesim.apiserver.omissions.table` warns about them), the admission webhook.
+out: the admission webhook; most annotations and all ConfigMap entries, which `kubesim.apiserver.omissions.table` lists.
 """
 
 from __future__ import annotations
@@ -51,6 +51,7 @@ from kubesim.api.traffic import (
     program_of,
 )
 from kubesim.api.views import EndpointSlice, Service
+from kubesim.apiserver.omissions.table import NGINX_CONFIG_MAPS
 from kubesim.client.client import Client
 from kubesim.client.informer import Informer
 from kubesim.containers.http_message import NOTICE_HEADER
@@ -85,6 +86,11 @@ TITLES = {308: "308 Permanent Redirect", 400: "400 The plain HTTP request was se
 
 OBJECTS: tuple[Object, ...] = (
     {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": NAMESPACE}},
+    # They have no `data`, so applying them again keeps a user's entries.
+    *(
+        {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name, "namespace": NAMESPACE, "labels": LABELS}}
+        for name in NGINX_CONFIG_MAPS
+    ),
     {
         "apiVersion": "networking.k8s.io/v1",
         "kind": "IngressClass",
@@ -97,6 +103,8 @@ OBJECTS: tuple[Object, ...] = (
         "metadata": {"name": NAME, "namespace": NAMESPACE, "labels": LABELS},
         "spec": {
             "replicas": 1,
+            # The old Pod must release its host ports before the new one can run on the same node.
+            "strategy": {"type": "RollingUpdate", "rollingUpdate": {"maxUnavailable": 1}},
             "selector": {"matchLabels": LABELS},
             "template": {
                 "metadata": {"labels": LABELS},

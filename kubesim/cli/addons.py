@@ -12,6 +12,11 @@ from kubesim.cli.service_options import output_option, print_json, profile_optio
 from kubesim.serve.control.client import ask
 from kubesim.serve.profiles.profile import existing_profile
 
+AFTER_ENABLING = {
+    "ingress": "kubesim: the admission webhook of ingress-nginx and its two Jobs are not simulated.",
+    "metallb": "kubesim: the controller and speaker Pods of MetalLB are not simulated. Services get their addresses "
+    "from the pool in the ConfigMap metallb-system/config.",
+}
 AFTER_DISABLING = {
     "dns": "The simulator now resolves Service names itself, which a real cluster does not. For a DNS outage, enable "
     "the addon and run `kubectl -n kube-system scale deployment coredns --replicas=0`.",
@@ -67,6 +72,8 @@ def enable(name: str, profile_name: str, home: Path) -> None:
         return
     ask(existing_profile(home, profile_name), "POST", f"addons/{name}/enable")
     click.echo(f"addon {name} is enabled")
+    if name in AFTER_ENABLING:
+        click.echo(AFTER_ENABLING[name], err=True)
 
 
 @addons.command("disable")

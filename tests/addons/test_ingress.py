@@ -12,6 +12,7 @@ from kubesim.api.resources import INGRESSES, PODS
 from kubesim.api.stored import Object
 from kubesim.api.traffic import ANSWERED, Connection, HttpCall, Reply, kernel_of
 from kubesim.cluster import SimCluster
+from kubesim.kubelet import default_nodes
 
 
 def ingress(name: str, *rules: Object, **spec: Any) -> Object:
@@ -151,3 +152,17 @@ async def test_the_controller_itself_returns_404_503_and_308(cluster: SimCluster
     await cluster.kubectl.run("scale deployment web --replicas=0")
     await cluster.settle()
     assert (await get(cluster, "web.test")).code == 503
+
+
+async def test_the_controller_can_be_patched_on_one_node_and_keeps_the_entries_of_its_config_maps() -> None:
+    async with SimCluster(default_nodes(1), seed=1, behavior="plausible") as cluster:
+        await Addons(cluster).enable("ingress")
+        await cluster.run_for(30)
+        for name in ("tcp-services", "udp-services", "ingress-nginx-controller"):
+            await cluster.kubectl(f"""-n ingress-nginx patch configmap {name} -p '{{"data": {{"6379": "a/b:1"}}}}'""")
+        await cluster.kubectl("-n ingress-nginx set env deployment/ingress-nginx-controller A=b")
+        await cluster.run_for(60)
+        assert await cluster.kubectl("-n ingress-nginx get pods -o jsonpath={..phase},{..env[0].name}") == "Running,A"
+
+        await Addons(cluster).enable("ingress")
+        assert (await cluster.kubectl("-n ingress-nginx get configmaps -o jsonpath={..data}")).count("a/b:1") == 3
