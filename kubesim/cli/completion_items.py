@@ -52,15 +52,16 @@ def names_in(path: str) -> Callable[[Any, Any, str], list[str]]:
     """The names in the list that a running cluster returns for a path of its control API or the Kubernetes API."""
 
     def names(context: Any, _parameter: Any, incomplete: str) -> list[str]:
+        from kubesim.cli.default_profile import default_name, uses_default
         from kubesim.serve.control.client import ask
         from kubesim.serve.errors import ServiceError
         from kubesim.serve.profiles.home import home_folder
-        from kubesim.serve.profiles.profile import DEFAULT_NAME, existing_profile
+        from kubesim.serve.profiles.profile import existing_profile
 
         home = home_folder(context.params.get("data_dir"))
-        name = context.params.get("profile_name")
+        name = None if uses_default(context) else context.params.get("profile_name")
         try:
-            listed = ask(existing_profile(home, name or DEFAULT_NAME), "GET", path)
+            listed = ask(existing_profile(home, name or default_name(home, context)), "GET", path)
         except ServiceError:
             return []
         found = [each.get("name") or each["metadata"]["name"] for each in listed.get(path) or listed["items"]]

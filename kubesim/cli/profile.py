@@ -9,12 +9,14 @@ import click
 
 from kubesim import KUBERNETES_VERSION
 from kubesim.cli.completion_items import names_in
+from kubesim.cli.default_profile import default_name
 from kubesim.cli.output import is_minikube, minikube_output_option, print_json
 from kubesim.cli.service_options import data_dir_option, print_table, profile_options
 from kubesim.serve.control.client import ask
 from kubesim.serve.errors import ServiceError
+from kubesim.serve.profiles.home import home_of_environment
 from kubesim.serve.profiles.minikube_nodes import is_named
-from kubesim.serve.profiles.profile import DEFAULT_NAME, Profile, all_profiles, existing_profile
+from kubesim.serve.profiles.profile import Profile, all_profiles, existing_profile
 
 UNREACHABLE = (
     "This address is simulated: Pods can reach it, but this machine cannot. Use `kubesim service NAME` for a NodePort, "
@@ -35,12 +37,13 @@ def profile() -> None:
       kubesim profile list
     """
     if click.get_current_context().invoked_subcommand is None:
-        click.echo(f"* {active_name()}" if is_minikube() else active_name())
+        name = active_name(home_of_environment())
+        click.echo(f"* {name}" if is_minikube() else name)
 
 
-def active_name() -> str:
+def active_name(home: Path) -> str:
     """The profile that is used without -p."""
-    return os.environ.get("KUBESIM_PROFILE") or DEFAULT_NAME
+    return os.environ.get("KUBESIM_PROFILE") or default_name(home, click.get_current_context())
 
 
 @click.command(short_help="Print a node's IP address.")
@@ -105,7 +108,7 @@ def as_minikube(found: Profile) -> dict[str, object]:
     ]
     config = {"Name": found.name, "Driver": "kubesim", "KubernetesConfig": software, "Nodes": nodes}
     state = "Stopped" if found.pid() is None else "OK"
-    return {"Name": found.name, "Status": state, "Config": config, "Active": found.name == active_name()}
+    return {"Name": found.name, "Status": state, "Config": config, "Active": found.name == active_name(found.home)}
 
 
 profile.add_command(list_profiles)

@@ -12,6 +12,7 @@ import click
 from click.core import ParameterSource
 
 from kubesim.cli.completion_items import profile_names
+from kubesim.cli.default_profile import default_name, uses_default
 from kubesim.cli.output import is_minikube
 from kubesim.cli.output import output_option as output_option
 from kubesim.cli.output import print_json as print_json
@@ -80,6 +81,13 @@ def data_dir_option(command: Command) -> Command:
 
 def profile_options(command: Command) -> Command:
     """Adds -p as the parameter `profile_name`, and --data-dir."""
+
+    @functools.wraps(command)
+    def wrapper(*args: Any, profile_name: str, home: Path, **options: Any) -> Any:
+        ctx = click.get_current_context()
+        name = default_name(home, ctx) if uses_default(ctx) else profile_name
+        return command(*args, profile_name=name, home=home, **options)
+
     option = click.option(
         "-p",
         "--profile",
@@ -91,7 +99,7 @@ def profile_options(command: Command) -> Command:
         shell_complete=profile_names,
         help="The profile of the cluster.",
     )
-    return option(data_dir_option(command))
+    return option(data_dir_option(wrapper))
 
 
 def each_profile(command: Command, *, may_be_missing: bool = False) -> Command:

@@ -14,6 +14,7 @@ import msgspec
 
 from kubesim import KUBERNETES_VERSION
 from kubesim.cli.completion_items import scenario_names
+from kubesim.cli.default_profile import print_minikube_notes, profile_to_start
 from kubesim.cli.etcd_options import etcd_port_option
 from kubesim.cli.etcd_servers import check_etcd_servers, etcd_servers_options
 from kubesim.cli.main import INTERRUPTED
@@ -272,7 +273,7 @@ def start(
       kubesim start --cpus 4 --memory 8g --addons metrics-server,ingress
       kubectl get nodes
     """
-    profile = Profile(home, profile_name)
+    profile = profile_to_start(home, profile_name, kubeconfig_file)
     if profile.is_ending():
         daemon.wait_until_gone(profile)
     if changes["scheduler_config"]:
@@ -465,6 +466,7 @@ def already_running(profile: Profile, pid: int, kubeconfig_file: Path | None) ->
     if settings.port:
         write_kubeconfig(profile, settings.port, path)
         profile.save(msgspec.structs.replace(settings, kubeconfig=str(path)))
+    print_minikube_notes(profile)
     return 0
 
 
@@ -517,6 +519,7 @@ def report(profile: Profile, settings: Settings, path: Path, ready: dict[str, An
     nodes = pluralize(count, "node")
     click.echo(f'"{profile.name}" is up: Kubernetes {KUBERNETES_VERSION}, {nodes}, https://{HOST}:{ready["port"]}')
     click.echo(f'kubectl uses context "{profile.name}" in {path}')
+    print_minikube_notes(profile)
     if settings.etcd_port:
         click.echo(f"etcd: etcdctl --endpoints={HOST}:{settings.etcd_port} get /registry/ --prefix --keys-only")
     if settings.speed != 1:
