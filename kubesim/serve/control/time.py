@@ -18,11 +18,11 @@ from kubesim.cluster import SimCluster
 from kubesim.history.recording import Change
 from kubesim.serve.profiles.profile import SPEED_MAX, SPEED_MIN, STEP_SECONDS_MAX
 from kubesim.sim import NANOSECONDS_PER_SECOND, Mode, SimLoop
+from kubesim.sim.idle import QUIET_NS
 from kubesim.sim.tasks import settle
 
 EVENT_SECONDS_MAX = 3600  # Even an idle cluster with running nodes writes more often.
 DONE = {"create": "created", "delete": "deleted", "deletecollection": "deleted"}
-RECENT_NS = 120 * NANOSECONDS_PER_SECOND  # A write that is older is not why idle time cannot be skipped.
 
 
 class Step(NamedTuple):
@@ -42,6 +42,7 @@ class TimeControl:
         self._loop = loop
         self._cluster = cluster
         self._steps: list[Step] = []
+        self._last_change: Change | None = None  # The last one during a step.
         self._goes_on = False  # Whether the clock resumes after these steps.
 
     async def clock(self, _: Object) -> Object:
@@ -99,14 +100,24 @@ class TimeControl:
         return {
             "seconds": (step.end_ns - step.start_ns) / NANOSECONDS_PER_SECOND,
             "done": (self._loop.now_ns - step.start_ns) / NANOSECONDS_PER_SECOND,
-            "obstacles": self._loop.skip_obstacles() or self._recent_writer(),
+            "obstacles": self._loop.skip_obstacles() or self._recently_changed(),
         }
 
-    def _recent_writer(self) -> list[str]:
-        change = self._cluster.sim.trace.last_change
-        if change is None or self._loop.now_ns - change.time_ns > RECENT_NS:
+    def _recently_changed(self) -> list[str]:
+        """The object whose change has started the current quiet period. An Event stands for its involved object."""
+        change = self._last_change
+        if change is None or self._loop.now_ns - change.time_ns > QUIET_NS:
             return []
-        return [f"the writes of {change.by}"]
+        target = change.object.get("involvedObject") or {"kind": change.resource.kind, **change.object["metadata"]}
+        namespace = target.get("namespace") or "default"
+        place = "" if namespace == "default" else f" in namespace {namespace}"
+        what = "Events about" if change.kind == "Event" else "changes to"
+        return [f"recent {what} {target.get('kind', '').lower()}/{target.get('name')}{place}"]
+
+    def _see(self, change: Change) -> None:
+        trace = self._cluster.sim.trace
+        if trace.origins.get(change.revision) is trace.last_change:  # A heartbeat is never the last change.
+            self._last_change = change
 
     async def skip(self, body: Object) -> Object:
         """Fast-forwards by some virtual seconds, then resumes the previous speed. While paused, this is a step."""
@@ -138,9 +149,11 @@ class TimeControl:
         self._steps.append(step)
         self._loop.step(step_ns)
         timer = self._loop.call_at_ns(step.end_ns, settle, step.over)
+        unsubscribe = self._cluster.observer.listen(self._see, needs_heartbeats=False)
         try:
             await step.over
         finally:
+            unsubscribe()
             timer.cancel()
             self._steps.remove(step)
             if step.over.cancelled() and self._is_paused():

@@ -235,3 +235,18 @@ async def test_a_step_reports_its_progress_and_what_prevents_skipping(
     await ask("resume")
     await step
     loop.virtual()
+
+
+async def test_a_step_names_the_object_that_keeps_changing(cluster: SimCluster) -> None:
+    ask, loop = asking(cluster), cluster.sim.loop
+    await cluster.kubectl("create configmap a -n kube-system")
+    await cluster.run_for(60)
+    await ask("pause")
+    step = loop.create_task(ask("step", seconds=1000))
+    await loop.sleep_period(100, lambda: False)
+    await cluster.kubectl("label configmap a b=c -n kube-system")
+    await loop.sleep_period(15, lambda: False)  # Heartbeats are written in the meantime.
+    assert (await ask("progress"))["obstacles"] == ["recent changes to configmap/a in namespace kube-system"]
+    await ask("resume")
+    await step
+    loop.virtual()
