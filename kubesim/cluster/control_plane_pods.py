@@ -6,7 +6,7 @@ component is running, and logs the component's events. Powering off the first no
 
 Once a manifest has been edited on the node, the dependency is reversed: the component runs only while its container
 does, and etcd starts from the snapshot that was restored into its data directory. Flags other than --data-dir are
-ignored.
+ignored, with a notice in the Pod's log and in the shell that edited them.
 
 Upstream: cmd/kubeadm/app/phases/controlplane/manifests.go.
 """
@@ -25,51 +25,106 @@ from kubesim.api.klog import event_line
 from kubesim.api.resources import PODS
 from kubesim.api.session import STDERR
 from kubesim.api.stored import Object
+from kubesim.apiserver.boot import SECURE_PORT
 from kubesim.cluster.sim_cluster import SimCluster
 from kubesim.containers.container import Container, ContainerState
-from kubesim.containers.environment import ContainerEnvironment, Programs
+from kubesim.containers.environment import ContainerEnvironment, File, Programs
 from kubesim.etcd.balancer import Balancer
 from kubesim.history.recording.observer import Change
 from kubesim.kubelet import Kubelet, NodeConfig
-from kubesim.kubelet.node_files import static_manifests, written_manifests
+from kubesim.kubelet.node_files import MANIFEST_ERRORS, PKI, parse_manifest, static_manifests, written_manifests
+from kubesim.runtime import ContainerRuntime
 from kubesim.runtime.simulated_runtime import SimulatedRuntime
 
 NAMESPACE = "kube-system"
 ETCD_VERSION = "3.6.8-0"
 REVISIONS_BUMPED = 1_000_000_000  # Like `etcdutl snapshot restore --bump-revision`, this restarts every watch.
+ETCD_DATA = "/var/lib/etcd"
 SERVICES = "10.96.0.0/12"
 PODS_CIDR = "10.244.0.0/16"
 # By component: the host directories and files that it mounts.
-CERTIFICATES = {"ca-certs": "/etc/ssl/certs", "k8s-certs": "/etc/kubernetes/pki"}
+CERTIFICATES = {"ca-certs": "/etc/ssl/certs", "k8s-certs": PKI}
 HOST_PATHS = {
-    "etcd": {"etcd-certs": "/etc/kubernetes/pki/etcd", "etcd-data": "/var/lib/etcd"},
+    "etcd": {"etcd-certs": f"{PKI}/etcd", "etcd-data": ETCD_DATA},
     "kube-apiserver": CERTIFICATES,
     "kube-controller-manager": {**CERTIFICATES, "kubeconfig": "/etc/kubernetes/controller-manager.conf"},
     "kube-scheduler": {"kubeconfig": "/etc/kubernetes/scheduler.conf"},
 }
 
 
-def manifests() -> dict[str, Object]:
-    """Component → its manifest, without the parts that only a real host needs."""
+def manifests(node: NodeConfig) -> dict[str, Object]:
+    """Component → its manifest, with those of kubeadm's flags that tutorials read."""
+    address = node.internal_ip()
+    etcd = f"""
+        --advertise-client-urls=https://{address}:2379 --cert-file={PKI}/etcd/server.crt --client-cert-auth=true
+        --data-dir={ETCD_DATA} --initial-advertise-peer-urls=https://{address}:2380
+        --initial-cluster={node.name}=https://{address}:2380 --key-file={PKI}/etcd/server.key
+        --listen-client-urls=https://127.0.0.1:2379,https://{address}:2379 --listen-peer-urls=https://{address}:2380
+        --name={node.name} --peer-cert-file={PKI}/etcd/peer.crt --peer-client-cert-auth=true
+        --peer-key-file={PKI}/etcd/peer.key --peer-trusted-ca-file={PKI}/etcd/ca.crt
+        --trusted-ca-file={PKI}/etcd/ca.crt"""
+    apiserver = f"""
+        --allow-privileged=true --authorization-mode=Node,RBAC
+        --client-ca-file={PKI}/ca.crt --enable-admission-plugins=NodeRestriction --etcd-cafile={PKI}/etcd/ca.crt
+        --etcd-certfile={PKI}/apiserver-etcd-client.crt --etcd-keyfile={PKI}/apiserver-etcd-client.key
+        --etcd-servers=https://127.0.0.1:2379 --kubelet-client-certificate={PKI}/apiserver-kubelet-client.crt
+        --kubelet-client-key={PKI}/apiserver-kubelet-client.key --secure-port={SECURE_PORT}
+        --service-account-key-file={PKI}/sa.pub --service-account-signing-key-file={PKI}/sa.key
+        --service-cluster-ip-range={SERVICES} --tls-cert-file={PKI}/apiserver.crt
+        --tls-private-key-file={PKI}/apiserver.key"""
+    manager = f"""
+        --allocate-node-cidrs=true --cluster-cidr={PODS_CIDR} --cluster-signing-cert-file={PKI}/ca.crt
+        --cluster-signing-key-file={PKI}/ca.key --leader-elect=true --v=3"""
     return {
-        "etcd": _manifest("etcd", ETCD_VERSION, {"cpu": "100m", "memory": "100Mi"}, "--data-dir=/var/lib/etcd"),
-        "apiserver": _manifest(
-            "kube-apiserver", KUBERNETES_VERSION, {"cpu": "250m"}, "--authorization-mode=Node,RBAC",
-            "--etcd-servers=https://127.0.0.1:2379", f"--service-cluster-ip-range={SERVICES}",
-        ),
-        "controller-manager": _manifest(
-            "kube-controller-manager", KUBERNETES_VERSION, {"cpu": "200m"}, "--allocate-node-cidrs=true",
-            f"--cluster-cidr={PODS_CIDR}", "--leader-elect=true", "--v=3",
-        ),
-        "scheduler": _manifest("kube-scheduler", KUBERNETES_VERSION, {"cpu": "100m"}, "--leader-elect=true", "--v=3"),
-    }  # fmt: skip
+        "etcd": _manifest("etcd", ETCD_VERSION, {"cpu": "100m", "memory": "100Mi"}, etcd),
+        "apiserver": _manifest("kube-apiserver", KUBERNETES_VERSION, {"cpu": "250m"}, apiserver),
+        "controller-manager": _manifest("kube-controller-manager", KUBERNETES_VERSION, {"cpu": "200m"}, manager),
+        "scheduler": _manifest("kube-scheduler", KUBERNETES_VERSION, {"cpu": "100m"}, "--leader-elect=true --v=3"),
+    }
 
 
-def _manifest(name: str, version: str, requests: Mapping[str, str], *arguments: str) -> Object:
+def flag_notices(node: NodeConfig, runtime: ContainerRuntime) -> dict[str, str]:
+    """A notice for each component whose manifest on the node has edited flags that have no effect, by its name."""
+    originals = {each["metadata"]["name"]: each for each in node.configuration.static_pods}
+    notices = {}
+    for content in filter(None, written_manifests(runtime).values()):
+        try:
+            pod = parse_manifest(content)
+        except MANIFEST_ERRORS:
+            continue  # The kubelet reports it.
+        name = pod["metadata"]["name"]
+        if name not in HOST_PATHS or name not in originals:
+            continue
+        old, new = _flags(originals[name]), _flags(pod)
+        changed = {flag for flag in old | new if old.get(flag) != new.get(flag)}
+        if name == "etcd":
+            directory = data_directory(pod)
+            changed.discard("--data-dir")
+            if directory != ETCD_DATA and _database(runtime, directory) is None:
+                changed.add("--data-dir (it has no restored snapshot)")
+        if changed:
+            flags = ", ".join(sorted(changed))
+            notices[name] = f"kubesim: the flags of {name} are not simulated; these changes have no effect: {flags}.\n"
+    return notices
+
+
+def _flags(pod: Mapping[str, Any]) -> dict[str, str]:
+    container = pod["spec"]["containers"][0]
+    words = (*(container.get("command") or ()), *(container.get("args") or ()))
+    return dict(word.partition("=")[::2] for word in map(str, words) if word.startswith("-"))
+
+
+def _database(runtime: ContainerRuntime, directory: str) -> File | None:
+    from kubesim.cluster.etcd_tools import DATABASE  # A cluster starts without a shell.
+
+    return runtime.written_files.get(f"{directory.strip('/')}/{DATABASE}")
+
+
+def _manifest(name: str, version: str, requests: Mapping[str, str], flags: str) -> Object:
     container = {
         "name": name,
         "image": f"registry.k8s.io/{name}:{version}",
-        "command": [name, *arguments],
+        "command": [name, *flags.split()],
         "resources": {"requests": dict(requests)},
         "volumeMounts": [
             {"name": volume, "mountPath": path, **({} if name == "etcd" else {"readOnly": True})}
@@ -95,13 +150,14 @@ class ControlPlanePods:
     """The static Pods of a cluster's first node. Their directory belongs to `node`, so it survives kubelet restarts."""
 
     def __init__(self, node: NodeConfig) -> None:
-        self._manifests = manifests()
+        self._manifests = manifests(node)
         self._folder = list(self._manifests.values())
         images = [each["spec"]["containers"][0]["image"] for each in self._folder]
         configuration = msgspec.structs.replace(node.configuration, static_pods=self._folder)
         self.node = msgspec.structs.replace(node, configuration=configuration, images=(*node.images, *images))
         self._cluster: SimCluster | None = None
         self._data_directory = ""  # The directory that etcd was last restored from.
+        self._noticed: dict[str, str] = {}  # By component: the last container whose log got a notice.
         self._restoring: asyncio.Task[None] | None = None
 
     def follow(self, cluster: SimCluster) -> None:
@@ -142,19 +198,29 @@ class ControlPlanePods:
             return
         process = container.name.removeprefix("kube-")
         runs = container.state is ContainerState.RUNNING
+        if runs:
+            self._log_flag_notice(cluster, container)
         if process == "etcd":
             if runs:
                 self._restore_etcd(cluster)
         elif process in cluster.faults.targets() and runs != (cluster.running(process) is not None):
             (cluster.faults.restart if runs else cluster.faults.crash)(process)
 
+    def _log_flag_notice(self, cluster: SimCluster, container: Container) -> None:
+        runtime = cluster.runtimes[self.node.name]
+        notice = flag_notices(self.node, runtime).get(container.name)
+        if notice and self._noticed.get(container.name) != container.id:
+            self._noticed[container.name] = container.id
+            log = runtime.running_container(container).log(ContainerEnvironment())
+            log.append(cluster.sim.clock.unix_ns(), STDERR, notice.encode())
+
     def _restore_etcd(self, cluster: SimCluster) -> None:
-        from kubesim.cluster.etcd_tools import DATABASE, snapshot_in  # A cluster starts without a shell.
+        from kubesim.cluster.etcd_tools import snapshot_in  # A cluster starts without a shell.
 
         runtime = cluster.runtimes[self.node.name]
         pods = (each for each in static_manifests(self.node, runtime) if each["metadata"]["name"] == "etcd")
         directory = next(map(data_directory, pods), "")
-        file = runtime.written_files.get(f"{directory.strip('/')}/{DATABASE}")
+        file = _database(runtime, directory)
         state = None if file is None or directory == self._data_directory else snapshot_in(file.data)
         if state is not None and isinstance(cluster.etcd, Balancer):
             self._data_directory = directory
@@ -193,10 +259,9 @@ def _etcd_programs(cluster: SimCluster) -> Programs:
 def data_directory(etcd: Mapping[str, Any]) -> str:
     """The host path of etcd's --data-dir; "" if no hostPath volume is mounted there."""
     container = etcd["spec"]["containers"][0]
-    flags = dict(word.partition("=")[::2] for word in container.get("command") or ())
     mounts = {each.get("mountPath"): each.get("name") for each in container.get("volumeMounts") or ()}
     paths = {each.get("name"): (each.get("hostPath") or {}).get("path") for each in etcd["spec"].get("volumes") or ()}
-    return str(paths.get(mounts.get(flags.get("--data-dir"))) or "")
+    return str(paths.get(mounts.get(_flags(etcd).get("--data-dir"))) or "")
 
 
 def _source(event: Object) -> str:

@@ -9,6 +9,7 @@ from __future__ import annotations
 import zlib
 from collections.abc import Sequence
 from functools import partial
+from itertools import pairwise
 from pathlib import PurePosixPath
 
 import msgspec
@@ -17,7 +18,16 @@ from kubesim.cluster.sim_cluster import CONTROL_PLANE, SimCluster
 from kubesim.containers.program import OUT, Program, Write
 from kubesim.containers.shell.errors import NotSimulatedError
 from kubesim.containers.shell.shell import Shell
-from kubesim.containers.shell.tools import Options, Result, Tool, number_of, options_of, plain, print_result
+from kubesim.containers.shell.tools import (
+    Options,
+    Result,
+    Tool,
+    ignore_options,
+    number_of,
+    options_of,
+    plain,
+    print_result,
+)
 from kubesim.etcd import EtcdError, RangeRequest, prefix_end
 from kubesim.etcd.balancer import Balancer, current_state
 from kubesim.etcd.snapshot import StoreState
@@ -27,6 +37,9 @@ ENDPOINT = "127.0.0.1:2379"
 CONNECTION_OPTIONS = "cacert= cert= endpoints= key= write-out="
 GET_OPTIONS = "keys-only limit= prefix print-value-only rev="
 RESTORE_OPTIONS = "bump-revision= data-dir= mark-compacted"
+MEMBER_OPTIONS = ("initial-advertise-peer-urls", "initial-cluster", "initial-cluster-token", "name")
+KUBEADM_PATHS = "kubesim has kubeadm's paths: /etc/kubernetes/pki/etcd and /var/lib/etcd."
+RESTORE_ADVICE = "Use `kubesim etcd snapshot save` and `restore` on your computer, or the exercise back-to-last-night."
 MEMBER_COLUMNS = ("ID", "STATUS", "NAME", "PEER ADDRS", "CLIENT ADDRS", "IS LEARNER")
 SNAPSHOT_COLUMNS = ("HASH", "REVISION", "TOTAL KEYS", "TOTAL SIZE")
 TIMEOUT = "context deadline exceeded"
@@ -41,6 +54,10 @@ def etcd_programs(cluster: SimCluster) -> dict[str, Tool]:
 
 def etcdctl(cluster: SimCluster, shell: Shell, words: Sequence[str]) -> Program:
     """Reads keys, lists the members, checks their health, or saves a snapshot."""
+    for verb in ("restore", "status"):
+        if ("snapshot", verb) in pairwise(words):
+            shell.processes.notice(f"etcd 3.6 removed `etcdctl snapshot {verb}`; use `etcdutl snapshot {verb}`.")
+            return 1
     options = options_of(words, "w:", f"{CONNECTION_OPTIONS} {GET_OPTIONS}")
     endpoint = options.get("endpoints", ENDPOINT)
     hosts = ("127.0.0.1", "[127.0.0.1]", "localhost", shell.environment.pod_ip, *member_addresses(cluster).values())
@@ -59,6 +76,9 @@ def etcdctl(cluster: SimCluster, shell: Shell, words: Sequence[str]) -> Program:
         case _:
             raise NotSimulatedError("this command", ETCDCTL_ONLY)
     shell.notice("etcdctl: TLS", "a real cluster needs valid --cacert, --cert and --key")
+    for path in (options.get(name) for name in ("cacert", "cert", "key") if name in options):
+        if not shell.files.exists(shell.path(path)):
+            shell.processes.notice(f"etcdctl: {path} does not exist, so a real etcdctl would fail. {KUBEADM_PATHS}")
     return (yield from program)
 
 
@@ -139,7 +159,7 @@ def snapshot_save(cluster: SimCluster, shell: Shell, file: str) -> Result:
 
 def etcdutl(cluster: SimCluster, shell: Shell, words: Sequence[str]) -> Result:
     """Describes a snapshot, or restores it into a new data directory."""
-    options = options_of(words, "w:", f"{CONNECTION_OPTIONS} {RESTORE_OPTIONS}")
+    options = options_of(words, "w:", f"{CONNECTION_OPTIONS} {RESTORE_OPTIONS} {'= '.join(MEMBER_OPTIONS)}=")
     if len(options.words) != 3 or options.words[:2] not in (["snapshot", "status"], ["snapshot", "restore"]):
         raise NotSimulatedError("this command", ETCDUTL_ONLY)
     _, verb, file = options.words
@@ -152,7 +172,10 @@ def etcdutl(cluster: SimCluster, shell: Shell, words: Sequence[str]) -> Result:
         row = (f"{zlib.crc32(content):x}", str(state.revision), str(len(state.kvs)), f"{len(content) // 1000} kB")
         return Result(_formatted(options, SNAPSHOT_COLUMNS, [row]))
     if not isinstance(cluster.etcd, Balancer):
-        raise NotSimulatedError("restoring a single member", "Start the cluster with --etcd-members 3.")
+        raise NotSimulatedError("restoring a single member", RESTORE_ADVICE)
+    if not any(node.configuration.static_pods for node in cluster.nodes):
+        shell.processes.notice(f"this cluster has no etcd.yaml, so etcd cannot use the restored data. {RESTORE_ADVICE}")
+    ignore_options(shell, "etcdutl", options, *MEMBER_OPTIONS)
     directory = options.get("data-dir", "default.etcd")
     database = PurePosixPath(shell.path(directory), DATABASE)
     if shell.files.exists(str(database)):

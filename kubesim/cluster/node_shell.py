@@ -10,7 +10,8 @@ from collections.abc import Sequence
 from dataclasses import replace
 from functools import partial
 
-from kubesim.api.session import Session
+from kubesim.api.session import STDERR, STDOUT, Session
+from kubesim.cluster.control_plane_pods import flag_notices
 from kubesim.cluster.etcd_tools import etcd_programs
 from kubesim.cluster.sim_cluster import SimCluster
 from kubesim.containers.environment import ContainerEnvironment
@@ -22,7 +23,7 @@ from kubesim.containers.shell.tools import Tool
 from kubesim.containers.sockets import Sockets
 from kubesim.containers.terminal import Terminal
 from kubesim.kubelet import Kubelet, NodeConfig
-from kubesim.kubelet.node_files import PROGRAM, machine_environment, written_manifests
+from kubesim.kubelet.node_files import PROGRAM, ignored_kubelet_settings, machine_environment, written_manifests
 from kubesim.runtime.disks import shared_mounts
 from kubesim.runtime.machine_programs import NAMES, systemctl_of
 from kubesim.runtime.streaming import end, exit_status
@@ -37,12 +38,17 @@ async def run_shell(cluster: SimCluster, node: NodeConfig, words: list[str], ses
     host = cluster.faults.hosts[node.name]
     files = Files([Volume("", runtime.written_files), *map(Volume._make, shared_mounts(cluster.network_disks))])
     manifests = written_manifests(runtime)
+    notices = flag_notices(node, runtime)
 
     def look_at_manifests() -> None:
-        nonlocal manifests
-        before = manifests
-        manifests = written_manifests(runtime)
-        if manifests != before and isinstance(kubelet := cluster.running(f"kubelet/{node.name}"), Kubelet):
+        nonlocal manifests, notices
+        if manifests == (current := written_manifests(runtime)):
+            return
+        earlier = notices
+        manifests, notices = current, flag_notices(node, runtime)
+        for text in (text for name, text in notices.items() if text != earlier.get(name)):
+            session.send(STDOUT if tty else STDERR, (text.replace("\n", "\r\n") if tty else text).encode())
+        if isinstance(kubelet := cluster.running(f"kubelet/{node.name}"), Kubelet):
             kubelet.read_manifests()
 
     async def keep_looking() -> None:
@@ -58,7 +64,9 @@ async def run_shell(cluster: SimCluster, node: NodeConfig, words: list[str], ses
         unsubscribe = runtime.subscribe(lambda *_: files.show(environment()))  # Log files appear and disappear.
         host.on_power_off.append(terminal.hang_up)
         try:
-            end(session, exit_status(await terminal.run(shell.command(words))))
+            code = await terminal.run(shell.command(words))
+            look_at_manifests()  # Its notices must be sent before the session ends.
+            end(session, exit_status(code))
         finally:
             host.on_power_off.remove(terminal.hang_up)
             unsubscribe()
@@ -89,6 +97,8 @@ def systemctl(cluster: SimCluster, node: NodeConfig, tasks: Tasks, shell: Shell,
         yield Await(lambda: tasks.spawn(cluster.faults.stop(process), "stop"))
     starts = verb in ("start", "restart") or (verb == "enable" and "--now" in words)
     if starts and cluster.running(process) is None:
+        for setting in ignored_kubelet_settings(node, cluster.runtimes[node.name]):
+            shell.notice("reading the kubelet's configuration", f"the changes to {setting} have no effect")
         cluster.faults.restart(process)
         yield Sleep(0)  # Lets the kubelet start before the next command runs.
     return 0

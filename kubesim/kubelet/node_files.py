@@ -1,7 +1,8 @@
 """The node's own filesystem, as seen through `kubesim ssh` and `hostPath` volumes.
 
-It has the machine's identity, the kubelet's binary and configuration, static Pod manifests, and container logs. Of the
-files that users change there, the kubelet reads only the manifests.
+It has the machine's identity, the kubelet's binary and configuration, static Pod manifests, placeholders for the
+certificates that these name, and container logs. Of the files that users change there, the kubelet reads only the
+manifests.
 """
 
 from __future__ import annotations
@@ -25,6 +26,15 @@ from kubesim.runtime import ContainerRuntime
 from kubesim.runtime.cri import DIRECTORY, ContainerEnvironment, File, Resolver, generated_file
 
 MANIFESTS = "/etc/kubernetes/manifests"
+PKI = "/etc/kubernetes/pki"
+CONFIG = "/var/lib/kubelet/config.yaml"
+MANIFEST_ERRORS = (yaml.YAMLError, ValueError, TypeError, ApiError)
+PLACEHOLDER = "kubesim: the content of this file is not simulated. The cluster's CA is in the profile's directory.\n"
+# The kubelet's systemd unit, its drop-ins, the files with its flags, and its kubeconfig.
+KUBELET_FILES = re.compile(
+    r"(etc|run|lib|usr/lib)/systemd/system/kubelet\.service(\.d/.+\.conf)?|etc/(default|sysconfig)/kubelet"
+    r"|etc/kubernetes/kubelet(\.conf|\.env)?|var/lib/kubelet/kubeadm-flags\.env"
+)
 PROGRAM = File(mode=0o755)
 PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 IMAGE = "kicbase"  # The image that provides the node's other files and programs.
@@ -39,9 +49,10 @@ def node_files(node: NodeConfig, runtime: ContainerRuntime) -> dict[str, File]:
         "/etc/machine-id": f"{machine}\n",
         "/etc/os-release": os_release(node.os_image),
         "/etc/resolv.conf": "".join(f"nameserver {server}\n" for server in NODE_SERVERS),
+        **dict.fromkeys(certificate_paths(node), PLACEHOLDER),
     }
     documents = {
-        "/var/lib/kubelet/config.yaml": configuration(node, runtime),
+        CONFIG: configuration(node, runtime),
         **{f"{MANIFESTS}/{each['metadata']['name']}.yaml": each for each in node.configuration.static_pods},
     }
     return {
@@ -52,6 +63,41 @@ def node_files(node: NodeConfig, runtime: ContainerRuntime) -> dict[str, File]:
         **dict.fromkeys((f"{MANIFESTS}/", "/var/log/pods/"), DIRECTORY),
         **runtime.log_files(),
     }
+
+
+def certificate_paths(node: NodeConfig) -> list[str]:
+    """The certificates and keys that the flags of the node's initial static Pods name."""
+    containers = (each for pod in node.configuration.static_pods for each in pod["spec"]["containers"])
+    values = (word.partition("=")[2] for each in containers for word in each.get("command") or ())
+    return [value for value in values if value.startswith(f"{PKI}/")]
+
+
+def ignored_kubelet_settings(node: NodeConfig, runtime: ContainerRuntime) -> list[str]:
+    """What a user has changed in the kubelet's files, as `PATH (KEY, …)`. The kubelet reads none of them."""
+    found = []
+    for path, file in sorted(runtime.written_files.items()):
+        if f"/{path}" == CONFIG:
+            names = ["removed"] if file is None else _changed_keys(configuration(node, runtime), file.data)
+            if not names:
+                continue
+        elif file is not None and KUBELET_FILES.fullmatch(path):
+            names = re.findall(
+                r"(?<![\w-])--[a-z][\w-]*", re.sub(r"(?m)^\s*#.*", "", file.data.decode(errors="replace"))
+            )
+        else:
+            continue
+        found.append(f"/{path} ({', '.join(dict.fromkeys(names))})" if names else f"/{path}")
+    return found
+
+
+def _changed_keys(original: Object, content: bytes) -> list[str]:
+    try:
+        edited = go_yaml.load(content)
+    except (yaml.YAMLError, ValueError):
+        edited = None
+    if not isinstance(edited, dict):
+        return ["not a valid configuration"]
+    return [str(key) for key in original | edited if original.get(key) != edited.get(key)]
 
 
 def written_manifests(runtime: ContainerRuntime) -> dict[str, bytes | None]:
@@ -72,7 +118,7 @@ def static_manifests(node: NodeConfig, runtime: ContainerRuntime) -> list[Mappin
         try:
             if content is not None:
                 found[name] = parse_manifest(content)
-        except (yaml.YAMLError, ValueError, TypeError, ApiError) as error:
+        except MANIFEST_ERRORS as error:
             why = " ".join(str(error).split())
             runtime.journal.complain(f'"Could not process manifest file" err="{why}" path="{MANIFESTS}/{name}"')
     return list(found.values())

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from contextlib import asynccontextmanager
 
 from kubesim.api.session import session_pair
@@ -78,3 +79,41 @@ async def test_the_programs_of_a_node_report_what_they_do_not_simulate() -> None
         others = ("systemctl status containerd", "journalctl -u containerd", "crictl rm a")
         for script in (*(f"{name} --no-such-option" for name in programs), *others):
             assert (await on_node(cluster, script)).startswith(f"kubesim: {script.split()[0]}: ")
+
+
+async def test_the_certificates_that_the_manifests_name_exist_and_other_paths_get_a_notice() -> None:
+    async with cluster_with_etcd_pod() as cluster:
+        paths = re.findall(r"=(/etc/kubernetes/pki/\S+)", await on_node(cluster, "cat /etc/kubernetes/manifests/*"))
+        assert "No such file" not in await on_node(cluster, f"ls {' '.join(paths)}")
+        flags = "--cacert={0}/ca.crt --cert={0}/server.crt --key={0}/server.key"
+        for directory, missing in (("/etc/kubernetes/pki/etcd", 0), ("/var/lib/minikube/certs/etcd", 3)):
+            ended = await in_pod(cluster, f"etcdctl {flags.format(directory)} endpoint health")
+            assert (ended.code, ended.stderr.count("does not exist")) == (0, missing)
+
+
+async def test_an_edited_flag_gets_a_notice_in_the_shell_and_in_the_log() -> None:
+    async with cluster_with_etcd_pod() as cluster:
+        notice = "kubesim: the flags of etcd are not simulated; these changes have no effect: --key-file.\n"
+        assert notice in await on_node(cluster, "sed -i s/server.key/other.key/ /etc/kubernetes/manifests/etcd.yaml")
+        assert "kubesim" not in await on_node(cluster, "true")
+        await cluster.run_for(60)
+        assert (await cluster.client.logs("etcd-node-1", "kube-system")).count(notice) == 1
+
+
+async def test_the_commands_that_moved_to_etcdutl_name_it() -> None:
+    async with cluster_with_etcd_pod() as cluster:
+        for words in ("snapshot restore a --data-dir b", "--data-dir=b snapshot restore a", "snapshot status a"):
+            ended = await in_pod(cluster, f"etcdctl {words}")
+            assert (ended.code, "; use `etcdutl snapshot " in ended.stderr) == (1, True)
+
+
+async def test_a_restart_of_the_kubelet_names_the_settings_that_have_no_effect() -> None:
+    async with cluster_with_etcd_pod() as cluster:
+        config, restart = "/var/lib/kubelet/config.yaml", "systemctl restart kubelet"
+        assert "kubesim" not in await on_node(cluster, f"echo '# a comment' >> {config}; {restart}")
+        for edit, named in (
+            (f"echo 'staticPodURL: a' >> {config}", f"{config} (staticPodURL)"),
+            (f"echo '[' >> {config}", f"{config} (not a valid configuration)"),
+            ("mkdir -p /etc/default; echo A=--max-pods=5 > /etc/default/kubelet", "/etc/default/kubelet (--max-pods)"),
+        ):
+            assert f"the changes to {named} have no effect" in await on_node(cluster, f"{edit}; {restart}")
