@@ -129,6 +129,7 @@ def test_every_module_is_used() -> None:
     used = {
         "kubesim.cli.site_compiling",
         "kubesim.cli.main",
+        "kubesim.cli.pre_commit",
         "kubesim.cli.reference",
         "kubesim.labs.cri",
         "kubesim.notebook",

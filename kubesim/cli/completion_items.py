@@ -61,7 +61,7 @@ def names_in(path: str) -> Callable[[Any, Any, str], list[str]]:
         home = home_folder(context.params.get("data_dir"))
         name = None if uses_default(context) else context.params.get("profile_name")
         try:
-            listed = ask(existing_profile(home, name or default_name(home, context)), "GET", path)
+            listed = ask(existing_profile(home, name or default_name(home)), "GET", path)
         except ServiceError:
             return []
         found = [each.get("name") or each["metadata"]["name"] for each in listed.get(path) or listed["items"]]

@@ -43,7 +43,7 @@ def profile() -> None:
 
 def active_name(home: Path) -> str:
     """The profile that is used without -p."""
-    return os.environ.get("KUBESIM_PROFILE") or default_name(home, click.get_current_context())
+    return os.environ.get("KUBESIM_PROFILE") or default_name(home)
 
 
 @click.command(short_help="Print a node's IP address.")

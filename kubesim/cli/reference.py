@@ -19,9 +19,8 @@ INTRODUCTION = """\
 a command, with an example; `source <(kubesim completion bash)` enables completion in a shell.
 This page is generated: `make reference`.
 
-Commands that act on a running cluster use the profile `kubesim` or
-[`minikube`](../tools.md#tools-that-start-minikube), unless `-p PROFILE` or `$KUBESIM_PROFILE` names another.
-Commands that print a table take `--output json`.
+Commands that act on a running cluster use the profile `kubesim`, unless `-p PROFILE` or `$KUBESIM_PROFILE` names
+another. Commands that print a table take `--output json`.
 
 | exit code | meaning |
 |---|---|

@@ -84,8 +84,7 @@ def profile_options(command: Command) -> Command:
 
     @functools.wraps(command)
     def wrapper(*args: Any, profile_name: str, home: Path, **options: Any) -> Any:
-        ctx = click.get_current_context()
-        name = default_name(home, ctx) if uses_default(ctx) else profile_name
+        name = default_name(home) if uses_default(click.get_current_context()) else profile_name
         return command(*args, profile_name=name, home=home, **options)
 
     option = click.option(

@@ -14,7 +14,7 @@ import msgspec
 
 from kubesim import KUBERNETES_VERSION
 from kubesim.cli.completion_items import scenario_names
-from kubesim.cli.default_profile import print_minikube_notes, profile_to_start
+from kubesim.cli.default_profile import print_minikube_notes
 from kubesim.cli.etcd_options import etcd_port_option
 from kubesim.cli.etcd_servers import check_etcd_servers, etcd_servers_options
 from kubesim.cli.main import INTERRUPTED
@@ -273,7 +273,7 @@ def start(
       kubesim start --cpus 4 --memory 8g --addons metrics-server,ingress
       kubectl get nodes
     """
-    profile = profile_to_start(home, profile_name, kubeconfig_file)
+    profile = Profile(home, profile_name)
     if profile.is_ending():
         daemon.wait_until_gone(profile)
     if changes["scheduler_config"]:

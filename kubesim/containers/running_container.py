@@ -249,7 +249,7 @@ class RunningContainer:
 
     def _process_files(self) -> dict[str, File]:
         """The /proc/PID entries of the visible containers, with the current files of the others."""
-        found = {}
+        found: dict[str, File] = {}
         for pid, inside in self._runtime.first_processes(self.container).items():
             files = process_files(inside.container, pid)
             if inside is self:

@@ -85,17 +85,6 @@ def check(path: Path, name: str) -> None:
         raise ServiceError(f"the kubeconfig {path} cannot be written; choose another with --kubeconfig")
 
 
-def is_taken(path: Path, name: str) -> bool:
-    """Whether this file or one of $KUBECONFIG has an entry with this name that kubesim did not write."""
-    for file in (path, *listed_files()):
-        with suppress(ServiceError):  # `check` reports it if the file is to be written.
-            root = read(file)
-            entries = ((item, section) for section in SECTIONS for item in items(root, section))
-            if any(text_of(item, "name") == name and owner_of(item, section) is None for item, section in entries):
-                return True
-    return False
-
-
 def merge(path: Path, access: Access) -> None:
     """Adds or replaces kubesim's entries, and makes its context current."""
     with locked(path):
