@@ -46,13 +46,14 @@ def bundle(visit: Path, progress: Progress) -> bytes:
     for name, code in in_node(joined(files), visit.read_text("utf-8")).items():
         del files[f"/{name.removesuffix('c')}"]
         files[f"/{name}"] = code
-    for name in [name for name in files if name.endswith(".py") and "/kubesim" not in name]:
+    # The docstrings of the command line are its help text.
+    for name in [name for name in files if name.endswith(".py") and "/kubesim/cli/" not in name]:
         files[name] = without_documentation(files[name])
     return joined(files)
 
 
 def without_documentation(source: bytes) -> bytes:
-    """Removes the comments of a library's module and empties its docstrings, which shortens the download."""
+    """Removes the comments of a module and empties its docstrings, which shortens the download."""
     try:
         tree = ast.parse(source)
     except SyntaxError:  # Pyodide's Python is newer than this one.
