@@ -48,4 +48,4 @@ def node_program_notice(word: str) -> str:
         hint = " `kubesim proxy rules` prints the rules of kube-proxy."
     elif name in EDITORS:
         hint = " Edit files with `sed -i` or `cat > FILE`."
-    return f"the program {name} is not simulated on a node.{hint}"
+    return f"{name}: only some programs of a node are simulated.{hint}"

@@ -86,7 +86,7 @@ async def test_a_debug_pod_sees_the_same_node_filesystem(cluster: SimCluster) ->
 @pytest.mark.parametrize(
     ("script", "printed"),
     [
-        ("nothing", "sh: 1: nothing: not found\n127"),
+        ("nothing", "sh: 1: nothing: not found\nkubesim: nothing: only some programs of a node are simulated.\n127"),
         ("journalctl -n x", "Failed to parse lines 'x'\n1"),
     ],
 )
@@ -147,9 +147,9 @@ async def test_the_kubelet_runs_the_static_pods_in_its_manifest_directory(cluste
     ("script", "notice"),
     [
         ("ps aux | grep kube-proxy", "the processes of a node are not simulated."),
-        ("sudo iptables-save", "the program iptables-save is not simulated on a node. `kubesim proxy rules`"),
-        ("iptables -t nat -L", "the program iptables is not simulated on a node. `kubesim proxy rules`"),
-        ("nano /etc/hosts", "the program nano is not simulated on a node. Edit files with"),
+        ("sudo iptables-save", "iptables-save: only some programs of a node are simulated. `kubesim proxy rules`"),
+        ("iptables -t nat -L", "iptables: only some programs of a node are simulated. `kubesim proxy rules`"),
+        ("nano /etc/hosts", "nano: only some programs of a node are simulated. Edit files with"),
         ("ls /etc/cni/net.d", "/etc/cni/net.d: only some files of a node are simulated."),
         ("crictl stop abc", "crictl: the command stop is not simulated."),
     ],
