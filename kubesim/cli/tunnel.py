@@ -22,7 +22,7 @@ INGRESS_CONTROLLER = ("ingress-nginx", "ingress-nginx-controller")
 def tunnel(profile_name: str, home: Path) -> None:
     """Open the ports of all LoadBalancer Services and of the Ingress controller on 127.0.0.1, until Ctrl-C.
 
-    Services that are created later are opened too. A port that is taken or privileged is replaced by a free one. The
+    Services that are created later are opened too. A port that cannot be opened is replaced by a free one. The
     addon metallb is enabled, so that the Services get an external IP; that address is reachable only in the cluster.
 
     \b

@@ -26,6 +26,7 @@ NETWORK_WORD = re.compile(rf"(?:^|[\s;&|(`!])(?:{'|'.join(NETWORK_TOOLS)})\s")
 UNITS = {"": 1.0, "s": 1.0, "m": 60.0, "h": 3600.0, "d": 86400.0}
 STRESS_NAMES = ("stress", "stress-ng")
 STRESS_UNITS = {"": 1, "b": 1, "k": 1 << 10, "m": 1 << 20, "g": 1 << 30}
+STRESS_HANGING_MILLI = 50  # A worker that sleeps between its allocations.
 STRESS_OWN_BYTES = 1 << 20
 KEY_SECONDS = 3.0  # For one RSA key of 4096 bits.
 STRESS_FILL_SECONDS = 0.5  # The time until all its memory is in use.
@@ -104,15 +105,14 @@ def with_stress(image: str, words: tuple[str, ...], behaviour: Behaviour) -> Beh
     workers = int(options.get("vm", options.get("m", "0")) or 0)
     total = size_of(options.get("mem-total", "0")) + workers * size_of(options.get("vm-bytes", "256M"))
     timeout = parse_interval(options.get("timeout", options.get("t", "")))
+    cpu_milli = round(1000 * cores) + workers * (STRESS_HANGING_MILLI if "vm-hang" in options else 1000)
     return msgspec.structs.replace(
         behaviour,
         start_error="",
         run_seconds=timeout,
-        cpu_milli=round(1000 * (cores + workers)),
+        cpu_milli=cpu_milli,
         memory_bytes=STRESS_OWN_BYTES,
-        usage=(Usage(STRESS_FILL_SECONDS, round(1000 * (cores + workers)), STRESS_OWN_BYTES + total, ramp=True),)
-        if total
-        else (),
+        usage=(Usage(STRESS_FILL_SECONDS, cpu_milli, STRESS_OWN_BYTES + total, ramp=True),) if total else (),
     )
 
 

@@ -58,8 +58,12 @@ def with_notice(image: str) -> Page:
 
     def marked(request: HttpRequest, hostname: str) -> HttpAnswer:
         found = answer(request, hostname)
-        is_name = found.body == f"{hostname}\n".encode()
-        return found._replace(headers={**found.headers, NOTICE_HEADER: notice}) if is_name else found
+        if found.body != f"{hostname}\n".encode():
+            return found
+        # A browser does not show the header, and a write must not look as if it had succeeded.
+        is_in_body = "text/html" in request.headers.get("accept", "") or request.method not in ("GET", "HEAD")
+        body = found.body + f"{notice}\n".encode() * is_in_body
+        return found._replace(headers={**found.headers, NOTICE_HEADER: notice}, body=body)
 
     return Page(marked, quiet)
 

@@ -3,7 +3,7 @@
 For a Service with externalTrafficPolicy Local, a load balancer polls the healthCheckNodePort of each node. It sends
 traffic only to the nodes that respond with 200, which are those with a local endpoint.
 
-Upstream: pkg/proxy/healthcheck/service_health.go, proxy_health.go. Left out: metrics (port 10249).
+Upstream: pkg/proxy/healthcheck/service_health.go, proxy_health.go. Left out: metrics.
 """
 
 from __future__ import annotations
@@ -16,6 +16,7 @@ from kubesim.api.traffic import HttpCall
 from kubesim.proxy.rules import NodeRules
 
 HEALTHZ_PORT = 10256
+METRICS_PORT = 10249  # Only on the loopback interface.
 
 
 class HealthResponse(msgspec.Struct, frozen=True):
@@ -35,6 +36,14 @@ def handle_health_check(rules: NodeRules, port: int, call: HttpCall, now: str) -
             local = [one for one in entry.endpoints(each) if one.ready and one.node == rules.node.name]
             return _service_health(each.namespace, each.service, len(local))
     return None
+
+
+def handle_metrics(mode: str, call: HttpCall) -> HealthResponse:
+    """Returns the response on the metrics port, which also reports the proxy mode."""
+    headers = {"Content-Type": "text/plain; charset=utf-8"}
+    if call.path == "/proxyMode":
+        return HealthResponse(200, headers, mode.encode())
+    return HealthResponse(501, headers, b"kubesim: only /proxyMode is simulated on kube-proxy's metrics port.\n")
 
 
 def _proxy_health(call: HttpCall, now: str) -> HealthResponse:

@@ -39,7 +39,7 @@ from kubesim.api.traffic import (
 )
 from kubesim.api.wire import Transport
 from kubesim.proxy.apiserver_port import certificate_of, handle_request
-from kubesim.proxy.config import ProxyConfig, ProxyNode
+from kubesim.proxy.config import IPTABLES, ProxyConfig, ProxyNode
 from kubesim.proxy.feed import ServiceFeed
 from kubesim.proxy.network_policy import EGRESS, INGRESS
 from kubesim.proxy.packet import ACCEPT, DROP, REJECT, ConnectionState, Packet, Verdict
@@ -166,11 +166,19 @@ class Kernel:
         """Routes a connection to its destination and returns the outcome."""
         if connection.translated:  # The previous node has already chosen the endpoint.
             return await self._deliver(connection, ())
+        if connection.destination.startswith("127.") and self._is_localhost_node_port(connection):
+            connection = msgspec.structs.replace(connection, source=self.address, destination=self.address)
         verdict = self.evaluate(connection)
         is_request = connection.trace or not connection.probing
         if is_request and not connection.hidden and self._shared.traffic_reporter.wants(verdict.service):
             return await self._apply_and_count(connection, verdict)
         return await self._apply(connection, verdict)
+
+    def _is_localhost_node_port(self, connection: Connection) -> bool:
+        """Only in iptables mode does a node serve its node ports on 127.0.0.1 too."""
+        return self.config.mode == IPTABLES and any(
+            port.node_port == connection.port for _, port in self.rules().ports()
+        )
 
     async def _apply_and_count(self, connection: Connection, verdict: Verdict) -> Reply:
         service = verdict.service.partition(":")[0]
@@ -247,12 +255,15 @@ class Kernel:
 
     def _health_check_reply(self, connection: Connection) -> Reply | None:
         """kube-proxy's response on one of its health check ports, or None if it does not listen on that port."""
-        if connection.destination != self.address or not self.has_kube_proxy:
+        is_loopback = connection.destination.startswith("127.")
+        if not (is_loopback or connection.destination == self.address) or not self.has_kube_proxy:
             return None
         from kubesim.proxy import health
 
         call = connection.data if isinstance(connection.data, HttpCall) else HttpCall("HEAD")
         response = health.handle_health_check(self.rules(), connection.port, call, self._sim.clock.timestamp())
+        if is_loopback and connection.port == health.METRICS_PORT:
+            response = health.handle_metrics(self.config.mode, call)
         if response is None:
             return None
         hops = (Hop("answer", self.name, f"kube-proxy: HTTP {response.code}"),) if connection.trace else ()

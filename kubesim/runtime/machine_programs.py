@@ -51,7 +51,7 @@ INACTIVE = 3
 STATUS_LINES = 10
 COMMAND = "/usr/bin/kubelet --kubeconfig=/etc/kubernetes/kubelet.conf --config=/var/lib/kubelet/config.yaml"
 SYSTEMCTL_ONLY = (
-    "It supports `status kubelet` and `is-active kubelet`, and in `kubesim ssh` also start, stop and restart."
+    "The only unit is kubelet. It supports status and is-active, and in `kubesim ssh` also start, stop and restart."
 )
 FOLDER = "/var/log/pods"
 INCOMPLETE = b"kubesim: the rest of this log is still being computed; read the file again, or use `crictl logs`\n"

@@ -83,6 +83,7 @@ async def test_port_forward_listens_on_the_localhost_of_the_shell(cluster: SimCl
         assert "address already in use" in await press("kubectl port-forward web 8080:80\r")
         await press("kill %1\r")
         assert "\n7\n" in await press("curl -s localhost:8080; echo $?\r")
+        assert "kubesim: this shell reaches only the ports" in await press("curl -s 192.168.49.2:30080\r")
 
 
 async def test_the_home_directory_is_saved_with_its_kubeconfig(cluster: SimCluster) -> None:

@@ -62,6 +62,8 @@ async def test_the_response_of_an_unknown_image_is_marked_as_a_placeholder(pods:
         "shop",
         "kubesim: the server in the image example.com/shop:1 is not simulated. It responds with the name of its Pod.",
     ]
+    for options in ("--header 'Accept: text/html'", "--post-data x"):
+        assert (await pods.sh("client", f"wget -qO- {options} shop | grep -c kubesim:")).startswith("1\n")
 
 
 async def test_load_raises_the_cpu_usage_of_a_web_server(pods: Pods) -> None:

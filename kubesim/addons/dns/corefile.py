@@ -8,7 +8,7 @@ The simulated plugins are kubernetes, hosts, forward, and the rewrite rules that
         answer auto
     }
 
-Other CoreDNS plugins are accepted. Most do not affect answers; those that would (`ANSWERING`) are listed in `ignored`.
+Other CoreDNS plugins are accepted. Those that would change answers or the log (`VISIBLE`) are listed in `ignored`.
 As in CoreDNS, an unknown directive makes the file invalid.
 
 Upstream: github.com/coredns/coredns, plugin.cfg and plugin/rewrite/name.go. Left out of rewrite: types, classes,
@@ -27,14 +27,13 @@ from kubesim.api.regexp.limited import LimitedMatcher
 from kubesim.api.regexp.searcher import TooComplexError
 
 SILENT = frozenset(
-    ("acl", "any", "autopath", "bind", "bufsize", "cache", "cancel", "chaos", "debug", "dns64", "dnssec", "dnstap",
-     "errors", "geoip", "header", "health", "lameduck", "loadbalance", "local", "log", "loop", "metadata", "minimal",
-     "multisocket", "nsid", "pprof", "prometheus", "quic", "ready", "reload", "root", "sign", "timeouts", "tls",
-     "trace", "transfer", "tsig", "view")
+    ("bind", "bufsize", "cache", "cancel", "chaos", "dnssec", "dnstap", "errors", "geoip", "header", "health",
+     "lameduck", "loadbalance", "local", "loop", "metadata", "minimal", "multisocket", "nsid", "pprof", "prometheus",
+     "quic", "ready", "reload", "root", "sign", "timeouts", "tls", "trace", "transfer", "tsig")
 )  # fmt: skip
-ANSWERING = frozenset(
-    ("auto", "azure", "clouddns", "erratic", "etcd", "file", "grpc", "k8s_external", "nomad", "on", "route53",
-     "secondary", "template", "whoami")
+VISIBLE = frozenset(
+    ("acl", "any", "auto", "autopath", "azure", "clouddns", "debug", "dns64", "erratic", "etcd", "file", "grpc",
+     "k8s_external", "log", "nomad", "on", "route53", "secondary", "template", "view", "whoami")
 )  # fmt: skip
 KINDS = ("exact", "prefix", "suffix", "substring", "regex")  # The match types of `rewrite name`.
 NAME_LENGTH_MAX = 255
@@ -93,7 +92,8 @@ class Corefile:
     hosts: Hosts | None = None
     rewrites: list[Rewrite] = field(default_factory=list)
     forwards: bool = False
-    ignored: list[str] = field(default_factory=list)  # Plugins that would affect answers but are not simulated.
+    ignored: list[str] = field(default_factory=list)  # Plugins with a visible effect that is not simulated.
+    has_more_blocks: bool = False
 
 
 def parse(text: str) -> Corefile:
@@ -106,6 +106,7 @@ def parse(text: str) -> Corefile:
     for number, words in enumerate(lines[1:], 2):
         if words == ["}"]:
             if not within:
+                found.has_more_blocks = number < len(lines)
                 return found
             within.pop()
             continue
@@ -133,7 +134,7 @@ def _plugin(found: Corefile, words: Sequence[str]) -> None:
     elif plugin == "rewrite" and arguments and words[-1] != "{":
         if (rule := rule_of(arguments)) is not None:
             found.rewrites.append(rule)
-    elif plugin in ANSWERING:
+    elif plugin in VISIBLE:
         found.ignored.append(plugin)
     elif plugin not in SILENT and plugin != "rewrite":
         raise ValueError(f"Unknown directive '{plugin}'")

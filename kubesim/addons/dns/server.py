@@ -251,7 +251,7 @@ def _records(name: str, type_: str, found: Sequence[Target]) -> tuple[tuple[Reco
 
 RELOAD_SECONDS = 30.0
 CHAIN_MAX = 7  # The maximum length of a CNAME chain.
-OUTSIDE_DOMAINS = ("com", "org", "net", "io", "dev", "local.test", "example")
+OUTSIDE_DOMAINS = ("ai", "cn", "com", "de", "dev", "edu", "example", "gov", "io", "local.test", "net", "org", "uk")
 DOMAIN = "cluster.local"
 # The resolver's timeout and attempts for each query.
 TIMEOUT_SECONDS = 5.0
@@ -327,6 +327,8 @@ class CoreDns:
             return
         for plugin in self._corefile.ignored:
             self._print(f"[WARNING] plugin/{plugin}: not simulated by kubesim, so it has no effect")
+        if self._corefile.has_more_blocks:
+            self._print("[WARNING] kubesim simulates only the first server block, so the others have no effect")
 
 
 def outside(name: str, type_: str) -> Answer:

@@ -11,6 +11,7 @@ from kubesim.containers.program import ERR, OUT, Program, Sleep, Write
 from kubesim.containers.shell.errors import NotSimulatedError
 from kubesim.containers.shell.shell import Shell
 from kubesim.containers.shell.tools import Tool, options_of
+from kubesim.containers.shell.unlisted import UPGRADE_LESSON, is_node
 
 UPDATE_SECONDS = 2.0
 INSTALL_SECONDS = 3.0
@@ -18,6 +19,8 @@ DEBIAN = "Hit:1 http://deb.debian.org/debian bookworm InRelease\n"
 UBUNTU = "Hit:1 http://archive.ubuntu.com/ubuntu noble InRelease\n"
 ALPINE = "fetch https://dl-cdn.alpinelinux.org/alpine/v3.22/main/x86_64/APKINDEX.tar.gz\n"
 VERBS = ("add", "install", "update", "clean", "upgrade")  # There is nothing to clean or upgrade.
+APT_OPTIONS = "allow-change-held-packages assume-yes no-install-recommends quiet yes"
+NODE_SOFTWARE = ("containerd", "cri-", "docker", "kube")
 PROGRAMS_OF = {  # By a part of a package's name.
     "apache2-utils": "ab htpasswd", "bind": "dig host nslookup", "busybox-extras": "httpd telnet",
     "dnsutils": "dig host nslookup", "gettext": "envsubst", "iproute": "ip ss", "iputils": "ping tracepath",
@@ -30,7 +33,7 @@ PROGRAMS_OF = {  # By a part of a package's name.
 
 def apt_get(shell: Shell, words: Sequence[str]) -> Program:
     """Simulates `update` and `install -y NAME`."""
-    verb, names = _arguments(words, "qyf", "assume-yes no-install-recommends quiet yes")
+    verb, names = _arguments(shell, words, "qyf", APT_OPTIONS)
     if verb == "update":
         yield Sleep(UPDATE_SECONDS)
         known = shell.environment.known
@@ -49,7 +52,7 @@ def apt_get(shell: Shell, words: Sequence[str]) -> Program:
 
 def apk(shell: Shell, words: Sequence[str]) -> Program:
     """Simulates `update` and `add NAME`."""
-    verb, names = _arguments(words, "Uqu", "no-cache quiet update update-cache")
+    verb, names = _arguments(shell, words, "Uqu", "no-cache quiet update update-cache")
     if shell.environment.user_id:
         yield Write(OUT, b"ERROR: Unable to lock database: Permission denied\n")
         return 99
@@ -63,7 +66,7 @@ def apk(shell: Shell, words: Sequence[str]) -> Program:
 
 def yum(shell: Shell, words: Sequence[str]) -> Program:
     """Simulates `install -y NAME`."""
-    verb, names = _arguments(words, "qy", "assumeyes nodocs quiet")
+    verb, names = _arguments(shell, words, "qy", "assumeyes nodocs quiet")
     if shell.environment.user_id:
         yield Write(ERR, b"Error: This command has to be run with superuser privileges.\n")
         return 1
@@ -74,11 +77,13 @@ def yum(shell: Shell, words: Sequence[str]) -> Program:
     return 0
 
 
-def _arguments(words: Sequence[str], letters: str, names: str) -> tuple[str, list[str]]:
+def _arguments(shell: Shell, words: Sequence[str], letters: str, names: str) -> tuple[str, list[str]]:
     """The subcommand and the packages."""
     verb, *packages = options_of(words, letters, names).words or ["without a subcommand"]
     if verb not in VERBS:
         raise NotSimulatedError(verb)
+    if is_node(shell.environment) and any(name.startswith(NODE_SOFTWARE) for name in packages):
+        raise NotSimulatedError("changing the Kubernetes software of a node", UPGRADE_LESSON)
     return verb, packages
 
 

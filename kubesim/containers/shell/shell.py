@@ -69,7 +69,7 @@ from kubesim.containers.shell.redirections import nothing, redirect, redirected
 from kubesim.containers.shell.script_analysis import is_infinite, last_commands
 from kubesim.containers.shell.shell_options import set_options
 from kubesim.containers.shell.tokens import tokens_of
-from kubesim.containers.shell.unlisted import is_node, missing_file_notice, node_program_notice
+from kubesim.containers.shell.unlisted import etcd_data_notice, is_node, missing_file_notice, node_program_notice
 from kubesim.containers.shell.work import BYTES_PER_STEP, SCANNED_BYTES_PER_STEP, OutOfMemoryError, Working
 
 Tool = Callable[["Shell", Sequence[str]], Program]
@@ -462,7 +462,8 @@ class Shell(Variables):
         self._descend()
         try:
             code = yield from self._run_tool(program, words)
-            if code and (notice := missing_file_notice(self.environment, self.files, words[1:])):
+            notice = missing_file_notice(self.environment, self.files, words[1:]) if code else ""
+            if notice := notice or etcd_data_notice(self.environment, words):
                 self.processes.notice(notice)
             return code
         except BrokenPipe:

@@ -9,10 +9,12 @@ from kubesim.containers.shell.files import KERNEL, Files
 
 NODE_IMAGE = "kicbase"  # The image that provides a node's general-purpose programs.
 NODE_DIRECTORIES = ("/etc/", "/lib/", "/opt/", "/run/", "/usr/", "/var/lib/", "/var/log/", "/var/run/")
-COMPLETE_DIRECTORIES = ("/etc/kubernetes/manifests/", "/var/log/pods/")
+COMPLETE_DIRECTORIES = ("/etc/kubernetes/manifests/", "/var/lib/etcd", "/var/log/pods/")
+ETCD_DATA = "/var/lib/etcd"
 PACKET_FILTERS = ("conntrack", "ip6tables", "ipset", "iptables", "ipvsadm", "nft")
 EDITORS = ("emacs", "nano", "vi", "vim")
 ARGUMENTS_CHECKED = 20
+UPGRADE_LESSON = "The lesson cluster-upgrade shows an upgrade."
 NODE_PROCESSES = (
     "the processes of a node are not simulated. Use `systemctl status kubelet` and `crictl ps`, and "
     "`kubesim proxy rules` for kube-proxy."
@@ -40,12 +42,21 @@ def missing_file_notice(environment: ContainerEnvironment, files: Files, argumen
     return ""
 
 
+def etcd_data_notice(environment: ContainerEnvironment, words: Sequence[str]) -> str:
+    """The notice for a command that would destroy etcd's data on a real node; otherwise ""."""
+    if words[0] in ("mv", "rm") and is_node(environment) and any(word.startswith(ETCD_DATA) for word in words):
+        return f"etcd does not store its data in {ETCD_DATA} here, so this has no effect on the cluster."
+    return ""
+
+
 def node_program_notice(word: str) -> str:
     """The notice for a program that is not simulated on a node."""
     name = word.rpartition("/")[2]
     hint = ""
     if name.startswith(PACKET_FILTERS):
         hint = " `kubesim proxy rules` prints the rules of kube-proxy."
+    elif name == "kubeadm":
+        hint = f" {UPGRADE_LESSON}"
     elif name in EDITORS:
         hint = " Edit files with `sed -i` or `cat > FILE`."
     return f"{name}: only some programs of a node are simulated.{hint}"

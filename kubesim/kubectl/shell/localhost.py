@@ -11,13 +11,29 @@ from contextlib import asynccontextmanager
 from itertools import count
 
 from kubesim.api.session import STDIN, Session, session_pair
-from kubesim.api.traffic import ANSWERED, CONNECTED, LOST, NO_TLS, REFUSED, RESET, Addresses, HttpCall, Reply
+from kubesim.api.traffic import (
+    ANSWERED,
+    CONNECTED,
+    LOST,
+    NO_TLS,
+    REFUSED,
+    RESET,
+    UNREACHABLE,
+    Addresses,
+    HttpCall,
+    Reply,
+)
 from kubesim.containers.program import Dial, Lookup
+from kubesim.containers.shell.net_tools import is_address
 from kubesim.containers.sockets import CONNECT_SECONDS, ProgramNetwork
 from kubesim.kubectl.terminal import Serve
 from kubesim.sim import Tasks
 
 FIRST_FREE_PORT = 32768
+ONLY_LOCALHOST = (
+    "kubesim: this shell reaches only the ports that `kubectl port-forward` opens in it. For a node port or a Pod's "
+    "address, use `kubesim ssh` or `kubectl exec`."
+)
 
 
 class Localhost:
@@ -47,10 +63,14 @@ class Localhost:
                     wanted.reply = await self._dial(wanted)
             except TimeoutError:
                 wanted.reply = Reply(LOST, reason="timeout")
+        elif isinstance(wanted, Lookup) and is_address(wanted.name):
+            wanted.found = Addresses((wanted.name,), wanted.name)
         elif self._beyond is not None:
             await self._beyond.perform(wanted)
         elif isinstance(wanted, Lookup):
             wanted.found = Addresses(reason="NXDOMAIN")  # As on a laptop: only Pods can resolve Service names.
+        else:
+            wanted.reply = Reply(UNREACHABLE, reason="Network is unreachable", notice=ONLY_LOCALHOST)
 
     async def _dial(self, wanted: Dial) -> Reply:
         call = wanted.data

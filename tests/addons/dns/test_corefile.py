@@ -26,7 +26,13 @@ def test_other_coredns_plugins_are_accepted() -> None:
     parsed = parse(
         ".:53 {\n bufsize 1232\n autopath @kubernetes\n template IN A {\n  rcode NXDOMAIN\n }\n kubernetes\n}\n"
     )
-    assert (parsed.domain, parsed.ignored) == ("cluster.local", ["template"])
+    assert (parsed.domain, parsed.ignored) == ("cluster.local", ["autopath", "template"])
+    assert not parsed.has_more_blocks
+
+
+def test_the_log_plugin_and_a_stub_domain_are_reported_as_not_simulated() -> None:
+    parsed = parse(".:53 {\n log\n kubernetes\n}\nconsul.local:53 {\n forward . 10.150.0.1\n}\n")
+    assert (parsed.ignored, parsed.has_more_blocks) == (["log"], True)
 
 
 def test_a_rewrite_may_have_a_block() -> None:

@@ -209,3 +209,10 @@ def test_a_skipped_week_is_replayed_exactly_after_a_reload_and_by_a_teacher(visi
     assert again.tab.running.digest() == page.tab.running.digest()
     code, output = graded(tmp_path, page.ask("journal"))
     assert (code, "differs" in output) == (0, False)
+
+
+def test_curl_reaches_a_node_port_by_its_address(visit: Visit) -> None:
+    page = visit()
+    page.type("kubectl create deploy web --image=nginx; kubectl create svc nodeport web --tcp=80 --node-port=30080")
+    page.type("sleep 30")
+    assert page.type("curl -s 192.168.49.2:30080 | grep title") == "<title>Welcome to nginx!</title>"

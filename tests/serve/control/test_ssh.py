@@ -151,11 +151,24 @@ async def test_the_kubelet_runs_the_static_pods_in_its_manifest_directory(cluste
         ("iptables -t nat -L", "iptables: only some programs of a node are simulated. `kubesim proxy rules`"),
         ("nano /etc/hosts", "nano: only some programs of a node are simulated. Edit files with"),
         ("ls /etc/cni/net.d", "/etc/cni/net.d: only some files of a node are simulated."),
+        ("apt install kubelet=1.18.6-00", "apt: changing the Kubernetes software of a node is not simulated."),
+        ("rm -rf /var/lib/etcd", "etcd does not store its data in /var/lib/etcd here"),
+        ("curl -s localhost:10249/metrics", "only /proxyMode is simulated"),
         ("crictl stop abc", "crictl: the command stop is not simulated."),
     ],
 )
 async def test_what_a_real_node_has_gets_a_notice(cluster: SimCluster, script: str, notice: str) -> None:
     assert f"kubesim: {notice}" in await ssh(cluster, script)
+
+
+async def test_kube_proxy_and_node_ports_are_reachable_on_localhost(cluster: SimCluster) -> None:
+    await cluster.kubectl.run("create deployment web --image=nginx")
+    await cluster.kubectl.run("create service nodeport web --tcp=80 --node-port=30080")
+    await cluster.run_for(30)
+    assert await ssh(cluster, "curl -s localhost:10249/proxyMode") == "iptables"
+    assert "nodeEligible" in await ssh(cluster, "curl -s localhost:10256/healthz")
+    for node in ("node-1", "node-2"):
+        assert "Welcome to nginx" in await ssh(cluster, "curl -s localhost:30080", node)
 
 
 async def test_sudo_sets_variables(cluster: SimCluster) -> None:
