@@ -126,10 +126,16 @@ def starts_listener(main: MainProcess, words: Words, *, is_last: bool) -> bool:
 def configures_nginx(main: MainProcess, spec: ContainerSpec) -> bool:
     """Whether a container runs nginx with a custom configuration, which may keep it from starting."""
     is_mounted = any(mount.mount_path.startswith("/etc/nginx") for mount in spec.volume_mounts)
-    if not is_mounted and not any("proxy_pass" in word for word in main.words):
+    if not is_mounted and not _has_proxy_pass(main):
         return False
     listener = listener_of(main)
     return listener is not None and listener.serves == "nginx"
+
+
+def _has_proxy_pass(main: MainProcess) -> bool:
+    """Whether the command or the image has a configuration that makes nginx a proxy."""
+    files = main.known.files if main.known is not None else ()
+    return any("proxy_pass" in word for word in main.words) or any("proxy_pass" in text for _, text in files)
 
 
 def _is_builtin(name: str) -> bool:
@@ -183,8 +189,8 @@ def is_unknown_without_ports(container: Container) -> bool:
 
 
 def serves_files(container: Container) -> bool:
-    """Whether a server's pages or configuration may be mounted, so that its responses depend on volumes."""
-    if container.spec is None or not _mounts_volumes(container.spec):
+    """Whether a server's responses depend on its environment: on mounted files, or on the Pod network for a proxy."""
+    if container.spec is None or not (_mounts_volumes(container.spec) or _has_proxy_pass(container.main)):
         return False
     listener = listener_of(container.main)
     return listener is not None and (listener.serves in READERS or bool({"httpd", "http.server"} & {*listener.words}))

@@ -61,7 +61,8 @@ async def test_an_unknown_program_listens_on_the_target_port_of_its_service(pods
     await pods.expose("silent", 80, 3000)
     await pods.expose("declares", 80, 3000)
     await pods.run("x", BUSYBOX, "sleep", "1d")
-    assert await pods.sh("x", f"wget -qO- {pods.status('silent')['podIP']}:3000; wget -qO- silent") == "silent\n" * 2
+    printed = await pods.sh("x", f"wget -qO- {pods.status('silent')['podIP']}:3000; wget -qO- silent")
+    assert printed.startswith("silent\nsilent\nkubesim: the server in the image")
     assert "refused" in await pods.sh("x", "wget -qO- declares")
 
 

@@ -209,3 +209,15 @@ async def test_a_container_exits_if_chown_lacks_its_capability(pods: Pods) -> No
     await pods.run("app", "busybox", "chown", "7", "/tmp", securityContext={"capabilities": {"drop": ["CHOWN"]}})
     assert pods.state("app")["exitCode"] == 1
     assert await pods.log("app") == "chown: /tmp: Operation not permitted\n"
+
+
+async def test_a_proxy_in_an_image_resolves_names_in_its_own_namespace(pods: Pods) -> None:
+    for line in (
+        "create namespace shop",
+        "run hello -n shop --image=gcr.io/google-samples/hello-go-gke:1.0 --port=80 --expose",
+        "run frontend -n shop --image=gcr.io/google-samples/hello-frontend:1.0 --port=80 --expose",
+    ):
+        await pods.cluster.kubectl.run(line)
+        await pods.cluster.run_for(20)
+    await pods.run("client", "busybox", "sleep", "1h")
+    assert (await pods.sh("client", "wget -qO- frontend.shop")).strip() == '{"message":"Hello"}'

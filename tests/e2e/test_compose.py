@@ -27,4 +27,4 @@ def test_a_compose_file_starts_a_cluster_and_comes_up_on_it(unstarted: Served) -
         "secret/db configured",
     ]
     answer = unstarted.kubectl("exec", "deployment/frontend", "--", "wget", "-qO-", "http://backend:5000")
-    assert answer.startswith("backend-")
+    assert sorted(line[:8] for line in answer.splitlines()) == ["backend-", "kubesim:"]

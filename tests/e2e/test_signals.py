@@ -21,6 +21,7 @@ pytestmark = [pytest.mark.e2e, pytest.mark.skipif(sys.platform != "linux", reaso
 ROOT = Path(__file__).parents[2]
 KUBESIM = (sys.executable, "-m", "kubesim.cli.main")
 SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
+DEFAULT_SIGNALS = ("env", "--default-signal")  # The test run itself may ignore some, as under nohup.
 SECONDS_MAX = 90
 EXERCISE = "service-without-an-answer"
 CRD = ROOT / "examples" / "go-operators" / "crd.yaml"
@@ -97,7 +98,7 @@ def running(command: Command, served, directory: Path, *prefix: str, **streams):
         (directory / name).chmod(0o700)
     with socket.create_server(("127.0.0.1", 0)) as unused:
         port = unused.getsockname()[1]
-    words = [*prefix, *KUBESIM, *shlex.split(command.line.format(directory=directory, port=port))]
+    words = [*DEFAULT_SIGNALS, *prefix, *KUBESIM, *shlex.split(command.line.format(directory=directory, port=port))]
     environment = {**served.environment, "TMPDIR": str(temporary), "PYTHONUNBUFFERED": "1"}
     if command.line.startswith("start"):
         environment |= {"KUBESIM_HOME": str(directory / "profiles"), "KUBECONFIG": str(directory / "kubeconfig")}

@@ -191,6 +191,9 @@ def test_a_service_is_opened_through_the_simulated_network(shell: Shell) -> None
     shell.kubesim("kubectl", "--", "create", "deployment", "web", "--image=nginx")
     shell.kubesim("kubectl", "--", "expose", "deployment", "web", "--port=80")
     shell.kubesim("kubectl", "--", "rollout", "status", "deployment/web", "--timeout=60s")
+    shell.kubesim("pause")
+    shell.kubesim("step", "5")  # Until kube-proxy has the endpoint.
+    shell.kubesim("resume")
     listed = [line.split()[:2] for line in shell.kubesim("service", "list").splitlines()[1:]]
     assert listed == [["default", "kubernetes"], ["default", "web"], ["kube-system", "kube-dns"]]
     command = [sys.executable, "-m", "kubesim.cli.main", "service", "web", "--url"]
