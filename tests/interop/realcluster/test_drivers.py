@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Callable
 from pathlib import Path
 
@@ -229,3 +230,15 @@ def test_an_invalid_driver_file_is_rejected(text: str, words: str, tmp_path: Pat
         choose(f"exec:{file}", access("lab"))
     with pytest.raises(RealClusterError, match=r"cannot be read \(No such file or directory\)"):
         choose("exec:/no/file", access("lab"))
+
+
+def test_a_command_that_is_cancelled_while_it_starts_runs_to_its_end(tmp_path: Path) -> None:
+    async def main() -> None:
+        running = asyncio.ensure_future(run_command(["sh", "-c", f"sleep 0.05; touch {tmp_path}/done"]))
+        await asyncio.sleep(0)
+        running.cancel()
+        with pytest.raises(asyncio.CancelledError):
+            await running
+
+    asyncio.run(main())
+    assert (tmp_path / "done").exists()

@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import shlex
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from typing import Any, NamedTuple
 
 import msgspec
@@ -123,6 +124,17 @@ async def run_command(command: Sequence[str]) -> str:
     Ctrl-C does not reach the command, and the first cancellation waits for it to finish. An interrupted `minikube node
     stop` would leave a node that still looks as if it were running, and that powers off after the cleanup.
     """
+    # The shield includes the start, because asyncio kills a process whose creation is cancelled.
+    running = asyncio.ensure_future(_run_to_end(command))
+    try:
+        return await asyncio.shield(running)
+    except asyncio.CancelledError:
+        with suppress(CommandFailedError):
+            await running
+        raise
+
+
+async def _run_to_end(command: Sequence[str]) -> str:
     shown = shlex.join(command)
     try:
         process = await asyncio.create_subprocess_exec(
@@ -131,17 +143,12 @@ async def run_command(command: Sequence[str]) -> str:
         )  # fmt: skip
     except OSError as error:
         raise CommandFailedError(f"`{shown}` cannot be run ({error.strerror})") from None
-    output = asyncio.ensure_future(process.communicate())
     try:
-        printed, _ = await asyncio.shield(output)
-    except asyncio.CancelledError:
-        try:
-            await output
-        finally:
-            if process.returncode is None:
-                process.terminate()
-                await process.wait()
-        raise
+        printed, _ = await process.communicate()
+    finally:
+        if process.returncode is None:
+            process.terminate()
+            await process.wait()
     text = printed.decode(errors="replace").strip()
     if process.returncode:
         said = f": {text[-OUTPUT_SHOWN:]}" if text else ""
