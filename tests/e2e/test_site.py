@@ -46,7 +46,10 @@ def test_an_exercise_is_solved_and_its_state_is_restored_offline(site: Path, tmp
         student.sees("Solved.")
         student.until(f"{SCREEN}.includes('requirements updated') && {PODS}.includes('report')")
         student.type("tr a-z A-Z < why.txt", "INSUFFICIENT MEMORY")
-        browser.run("void (window.confirm = () => true)")
+        # Nothing is removed, as when the worker finishes a last save after Reset has removed the cluster.
+        browser.run(
+            "void (window.confirm = () => true, IDBObjectStore.prototype.delete = IDBObjectStore.prototype.get)"
+        )
         student.click("Reset")
         student.until(f"{READY} && {SCREEN} === '~ $' && !document.body.innerText.includes('Solved.')")
         assert browser.complaints == []

@@ -1,18 +1,22 @@
 // The page's end of the worker in which the cluster runs.
 
 import { $ } from "../dom.js";
-import { KEY, SITE, link, note } from "./link.js";
+import { KEY, SITE, link, listed, note } from "./link.js";
 import { tell } from "./panels.js";
 import { storage } from "./storage.js";
 
 const LOCK_SECONDS = 5; // The page before a reload lets go within a moment.
+const REMOVE_SECONDS = 3; // An unfinished transaction of the worker blocks the removal until the page is unloaded.
 const asked = new Map();
 let worker, count = 0, keeps = false;
 
 // What the worker says unasked, by its name: { out(text), edit(file), news(news), … }.
 export const hearers = {
   progress: ({ text, share }) => tell(text, share ?? NaN),
-  kept: () => note("kept", KEY),
+  kept() {
+    note("kept", KEY);
+    note("reset", KEY, false);
+  },
   trouble: tell,
 };
 
@@ -43,7 +47,7 @@ export function ask(path, body = {}) {
 export async function open(start) {
   const key = link.embed === null ? KEY : undefined;
   keeps = Boolean(key) && await isOnlyTab();
-  await ask("open", { start, key, keeps });
+  await ask("open", { start, key, keeps, isReset: listed("reset").includes(KEY) });
   tell(key && !keeps ? "This cluster is also open in another tab. Changes in this tab are not saved." : "");
 }
 
@@ -55,13 +59,17 @@ function isOnlyTab() {
   });
 }
 
-// It asks nothing of the worker, which may be stuck.
+// It asks nothing of the worker, which may be stuck. A terminated worker can still finish saving the cluster after it
+// was removed here, so the list "reset" makes the next page ignore what is stored.
 async function startAgain() {
   if (!confirm("Delete this cluster and your files, and start over?")) return;
+  worker.onmessage = null;
   worker.terminate();
   if (keeps) {
     note("kept", KEY, false);
-    await storage(SITE).remove(KEY).catch(() => {});
+    note("reset", KEY);
+    const timeout = new Promise((resolve) => setTimeout(resolve, REMOVE_SECONDS * 1000));
+    await Promise.race([storage(SITE).remove(KEY).catch(() => {}), timeout]);
   }
   location.reload();
 }

@@ -17,7 +17,7 @@ export const KEY = shared ? `shared/${shared.length}-${shared.slice(-32)}` : lin
 export const fileOf = (name) => new URL(`../${name}`, import.meta.url).href;
 export const fetched = (name) => fetch(fileOf(name)).then((response) => response.json());
 
-// A list in the browser's storage: "done" steps, "kept" clusters. A browser may refuse storage, in an iframe above all.
+// A list in the browser's storage: "done" steps, "kept" and "reset" clusters. A browser may refuse storage, in an iframe above all.
 export function listed(list) {
   try { return [...JSON.parse(localStorage.getItem(`${SITE} ${list}`))]; } catch { return []; }
 }

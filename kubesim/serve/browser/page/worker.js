@@ -28,7 +28,7 @@ async function download() {
 
 async function open(wanted) {
   const { openTab, remember } = await loadOnce();
-  const kept = wanted.key && await clusters.get(wanted.key).catch(() => undefined);
+  const kept = wanted.key && !wanted.isReset ? await clusters.get(wanted.key).catch(() => undefined) : undefined;
   say({ progress: { text: kept ? "Restoring your cluster …" : "Booting the cluster …" } });
   const opened = openTab(JSON.stringify(wanted.start), kept ?? new Uint8Array());
   remember().then(() => say({ remembered: true }), () => {}); // Without room it is loaded again next time.
