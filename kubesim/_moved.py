@@ -49,6 +49,7 @@ MOVED = {
     "kubelet.runtime.pages": "runtime",
     "labs.grading": "grading.labs",
     "lessons.exercise.workplace": "lessons.exercise.goal_shell",
+    "lessons.scenario.comparisons": "history.where",
     "protobuf": "api.protobuf",
     "realcluster": "interop.realcluster",
     "recording": "history.recording",

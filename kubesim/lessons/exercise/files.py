@@ -11,9 +11,9 @@ from typing import Any
 import yaml
 
 from kubesim.api import go_yaml
+from kubesim.history.where import Where
 from kubesim.lessons.exercise.schema import File, Value
 from kubesim.lessons.scenario.check import World, parse_check, value_at
-from kubesim.lessons.scenario.comparisons import Where
 from kubesim.lessons.scenario.schema import Check
 
 FILE_BYTES_MAX = 1_000_000

@@ -8,12 +8,12 @@ from typing import Any, NamedTuple
 
 from kubesim.api.consent import TRUSTED, Consent
 from kubesim.api.schema import Schema
+from kubesim.history.where import CheckError, Where
 from kubesim.kubectl import KubectlError
 from kubesim.kubectl.command import resource_named
 from kubesim.lessons.exercise.files import check_of
 from kubesim.lessons.exercise.schema import ExerciseFile, ExerciseSpec
 from kubesim.lessons.scenario import Loaded, Scenario, ScenarioError
-from kubesim.lessons.scenario.comparisons import CheckError, Where
 from kubesim.lessons.scenario.load import (
     check_check,
     check_command,

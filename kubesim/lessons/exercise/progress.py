@@ -16,12 +16,12 @@ from kubesim.apiserver.auth.attributes import Attributes
 from kubesim.apiserver.auth.users import User
 from kubesim.cluster import SimCluster
 from kubesim.history.recording import Change
+from kubesim.history.where import ANY_OF, Where, show
 from kubesim.kubectl.command import resource_named
 from kubesim.lessons.exercise.files import Workspace, check_of, judge, judge_objects, quoted
 from kubesim.lessons.exercise.load import Exercise
 from kubesim.lessons.exercise.schema import Access, Command, Goal, Request
 from kubesim.lessons.scenario.check import MISSING, ParsedCheck, World, parse_check, value_at
-from kubesim.lessons.scenario.comparisons import ANY_OF, Where, show
 from kubesim.sim import Clock
 
 COMMAND_SECONDS = 10

@@ -12,7 +12,7 @@ import msgspec
 from kubesim.api.resources import Resource
 from kubesim.api.selectors import Selector, parse_label_selector
 from kubesim.api.stored import Stored
-from kubesim.lessons.scenario.comparisons import ANY_OF, MISSING, CheckError, Where, World, show, target_of, value_at
+from kubesim.history.where import ANY_OF, MISSING, CheckError, Where, World, show, target_of, value_at
 from kubesim.lessons.scenario.schema import Check, Count
 from kubesim.sim.clock import Clock
 

@@ -12,8 +12,8 @@ from typing import Any
 from kubesim.api.resources import Resource
 from kubesim.api.schema import Schema
 from kubesim.api.schema.node import ANY, BOOL, INT32, INT64, LIST, MAP, OBJECT, SCHEMA_OR_OTHER, STRING
+from kubesim.history.where import ANY_OF, QUANTIFIERS, STEP, is_reference, target_of
 from kubesim.kubectl.command import unknown
-from kubesim.lessons.scenario.comparisons import ANY_OF, QUANTIFIERS, STEP, is_reference, target_of
 
 PART = r"[^.\[\]]+(?:\[[^\[\]]+\])*"
 PATH = re.compile(rf"{PART}(?:\.{PART})*")

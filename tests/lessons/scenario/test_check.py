@@ -10,8 +10,8 @@ import pytest
 from kubesim.api.resources import PODS
 from kubesim.api.schema import Schema
 from kubesim.api.stored import Stored
+from kubesim.history.where import MISSING, CheckError, Where, value_at
 from kubesim.lessons.scenario.check import parse_check
-from kubesim.lessons.scenario.comparisons import MISSING, CheckError, Where, value_at
 from kubesim.lessons.scenario.paths import problem_with
 from kubesim.lessons.scenario.schema import Check, Count
 from kubesim.sim import Simulation
