@@ -50,7 +50,7 @@ def describe_decision(record: DecisionRecord, now_ns: int | None = None) -> Deci
         fields["wait"] = format_seconds(max(0, record.until_ns - since_ns) / 1e9)
     values = {**fields, **record.values}
     rule = record.rule
-    formatter = _TemplateFormatter()
+    formatter = TemplateFormatter()
     return DecisionText(*(formatter.fill(each, values) for each in (rule.brief, rule.text, rule.remedy)))
 
 
@@ -84,7 +84,7 @@ def format_seconds(seconds: float) -> str:
     return " ".join(f"{amount} {unit}" for amount, unit in units[first : first + 2] if amount)
 
 
-class _TemplateFormatter(Formatter):
+class TemplateFormatter(Formatter):
     """Fills in templates. They can come from a recording, so a field is only a name: no attributes and no indexes."""
 
     def fill(self, template: str, values: Mapping[str, Any]) -> str:

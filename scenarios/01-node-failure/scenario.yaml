@@ -19,6 +19,22 @@ spec:
       open: controller-manager
       say: A Deployment runs six replicas of a web server. The scheduler spreads them over three nodes.
       kubectl: apply -f manifests/web.yaml
+      stops:
+        - see: deployment.complete
+          after: 8s
+          figure: node-failure
+          mark: replicas
+          title: A healthy cluster
+          say: >-
+            {replicas:#Pod} of a web server run on {nodes:#node}. The upper half shows what the control plane knows,
+            and the lower half what is really on the machines.
+        - after: 21s
+          mark: heartbeats
+          title: Heartbeats
+          say: >-
+            Each node's agent, the **kubelet**, renews a **Lease** every few seconds. This heartbeat restarts a grace
+            period of {grace:duration}.
+          note: The node lifecycle controller watches the Leases and keeps these timers.
     - at: 1m
       say: node-2 is powered off. Watch how long the control plane takes to react.
       fault:
@@ -53,6 +69,84 @@ spec:
               say: The kubelet would have to report that phase, and it is down.
             - text: Nothing, they were removed
               say: They are marked for deletion, but the objects still exist.
+      stops:
+        - see: fault
+          mark: machine
+          title: The node fails
+          say: >-
+            {failed_node} is powered off, and {failed_pods:?Pod|Pods} {failed_pods} {failed_pods:?stops|stop}. The API
+            still shows everything as Ready.
+          ask:
+            question: When {failed_pods:?is the Pod|are the Pods} replaced?
+            choices:
+              - text: Within a few seconds
+                say: A node without power cannot report its failure.
+              - text: When the grace period ends
+                say: By then the failure is only detected.
+              - text: Later than that
+                right: true
+                say: A second timer starts after the grace period.
+        - after: 25s
+          mark: timer
+          title: The grace period
+          say: >-
+            No heartbeat arrives, so the **grace period** runs down. The Service still sends connections to
+            {endpoints:#Pod}, of which {failed_endpoints} cannot answer.
+        - see: condition_changed node
+          where: {status: Unknown}
+          title: Ready=Unknown
+          say: The Lease is {lease_age:duration} old, so the controller marks {name} as **Ready=Unknown**.
+          note: The control plane cannot distinguish a failed node from a network partition.
+        - see: endpoints_counted endpointslice
+          mark: endpoints
+          title: The endpoints change
+          say: >-
+            {failed_pods:?Pod|Pods} {failed_pods} {failed_pods:?is|are} marked as not ready. The Service now sends
+            connections only to its {endpoints} ready **endpoints**.
+        - see: node_tainted node
+          where: {effect: NoExecute}
+          mark: taint
+          title: The taint
+          say: The node also gets a NoExecute **taint**. A Pod may stay on the node only while it tolerates this taint.
+        - see: taint-eviction.countdown
+          after: 20s
+          mark: timer
+          title: The toleration
+          say: >-
+            These Pods **tolerate** the taint for {seconds:duration}. The ReplicaSet still counts them, so it creates
+            no replacements.
+          note: If {failed_node} returns in time, nothing is evicted.
+        - see: deleted pod
+          all: true
+          title: Eviction
+          say: >-
+            The toleration expires, and {pods:?Pod|Pods} {pods} {pods:?is|are} **evicted**. A terminating Pod does not
+            count, so the ReplicaSet is short of {pods:#Pod}.
+          ask:
+            question: What happens to the evicted Pods?
+            choices:
+              - text: They move to other nodes
+                say: A Pod is bound to its node for its whole life.
+              - text: New Pods replace them
+                right: true
+                say: Kubernetes never moves a Pod.
+        - see: created pod
+          all: true
+          title: Replacement
+          say: >-
+            The ReplicaSet controller creates {pods:?Pod|Pods} {pods}. {pods:?It has|They have} no node yet.
+        - see: pod_bound pod
+          all: true
+          title: Scheduling
+          say: >-
+            The scheduler binds {pods:?the new Pod|each new Pod} to a node that is Ready, and that node's kubelet starts
+            it.
+        - see: endpoints_counted endpointslice
+          all: true
+          mark: timeline
+          title: Recovery
+          say: The Service has {endpoints:#endpoint} again, **{since_failure:duration}** after the failure.
+          note: The evicted Pods stay Terminating until their kubelet returns or the Node object is deleted.
   expect:
     - eventually:
         get: deployment/web

@@ -53,12 +53,13 @@ def recorded_decisions(rows: Iterable[Mapping[str, Any]]) -> Iterator[DecisionRe
     rules: dict[str, Rule] = {}
     for row in rows:
         if "rule" in row:
-            rules[row["rule"]["id"]] = _rule_of(row["rule"])
+            rules[row["rule"]["id"]] = rule_of(row["rule"])
         elif (fields := row.get("decision")) and fields["rule"] in rules:
-            yield _record_of(fields, rules[fields["rule"]], round(row["t"] * 1e9))
+            yield decision_of(fields, rules[fields["rule"]], round(row["t"] * 1e9))
 
 
-def _rule_of(fields: Mapping[str, Any]) -> Rule:
+def rule_of(fields: Mapping[str, Any]) -> Rule:
+    """Restores a rule from the value of its row."""
     return Rule(
         fields["id"],
         Effect(fields["effect"]),
@@ -70,7 +71,8 @@ def _rule_of(fields: Mapping[str, Any]) -> Rule:
     )
 
 
-def _record_of(fields: Mapping[str, Any], rule: Rule, time_ns: int) -> DecisionRecord:
+def decision_of(fields: Mapping[str, Any], rule: Rule, time_ns: int) -> DecisionRecord:
+    """Restores a decision from the value of its row."""
     waits_for = tuple(fields.get("waitsFor", ()))
     return DecisionRecord(
         number=fields["n"],

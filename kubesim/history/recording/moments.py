@@ -89,7 +89,7 @@ def recorded(rows: Iterable[Row]) -> list[Moment]:
             revision = row.get("rev", revision + 1)
             decision = decisions.get(row.get("decided", 0))
             origin = Origin(time_ns, row.get("by", ""), tuple(row.get("cause", ())), decision, row.get("request", ""))
-            others.append(_written(row, origin, revision, latest))
+            others.append(write_of(row, origin, revision, latest))
         elif "decision" in row:
             decided = row["decision"]["n"]
         elif "attempt" in row:
@@ -113,7 +113,8 @@ def beginning(rows: Iterable[Row]) -> int:
     return parse_timestamp_ns(start) if start else 0
 
 
-def _written(row: Row, origin: Origin, revision: int, latest: dict[tuple[str, str, str], Stored]) -> Write:
+def write_of(row: Row, origin: Origin, revision: int, latest: dict[tuple[str, str, str], Stored]) -> Write:
+    """Restores a write from its row, and updates `latest`, which holds the current version of each object."""
     time_ns = origin.time_ns
     obj: Object = row["object"]
     resource = BY_KIND.get((obj.get("apiVersion", ""), row["kind"])) or resource_made_up(obj, row["kind"])

@@ -19,6 +19,7 @@ from kubesim.history.picture import show
 from kubesim.history.picture.view_model import Detail, ViewModel, apply_views, in_order, position_of
 from kubesim.history.recording.decisions import recorded_decisions
 from kubesim.history.recording.moments import Heartbeat, Write, recorded
+from kubesim.history.web.lesson_data import stop_rows
 from kubesim.history.web.markdown import render_line
 
 END_OF_INSTANT = 2**63  # Sorts after every revision.
@@ -56,6 +57,7 @@ def data_of(rows: Iterable[Object]) -> Object:
         "end": max((row["t"] for row in rows), default=0.0),
         "shown": shown,
         "views": views,
+        "stops": stop_rows(rows),
         "lines": lines,
         "changes": changes,
         "details": sorted(details, key=first_component),  # Similar rows compress better side by side.

@@ -17,7 +17,7 @@ from kubesim.kubectl import Manifest
 PLACEHOLDER = re.compile(r"\$\{(\w+)\}")
 STEPS_MAX = 10_000
 BEGINS_A_LOOP = ("at", "after", "when", "timeout", "say")
-AFTER_THE_FAULTS = ("etcd", "packet")
+AFTER_THE_FAULTS = ("etcd", "packet", "stops")
 LOOP = "a loop is `forEach: {NODE: nodes}` or `forEach: {NAME: [a, b]}`, with a list of `steps`"
 Placed = tuple[Any, yaml.Node]  # A step and its YAML node.
 
@@ -111,6 +111,8 @@ def _one_fault_each(step: dict[str, Any], node: yaml.Node) -> Iterator[Placed]:
         is_first = index == 0
         is_last = index == len(step["fault"]) - 1
         rest = {key: value for key, value in step.items() if (is_last if key in AFTER_THE_FAULTS else is_first)}
+        if "stops" in step and not is_last:
+            rest["stops"] = []  # Otherwise it would get automatic stops.
         own = _child(_child(node, "fault"), index)
         yield rest | {"fault": fault}, _with_child(node, "fault", own) if isinstance(node, yaml.MappingNode) else node
 

@@ -34,6 +34,7 @@ from kubesim.lessons.scenario.nodes import scheduler_of
 from kubesim.lessons.scenario.paths import problem_with
 from kubesim.lessons.scenario.problems import problems_of
 from kubesim.lessons.scenario.schema import Check, ClusterSpec, Expectation, Metadata, Scenario, Spec, Step
+from kubesim.lessons.scenario.stops import Stop, problem_with_stop
 from kubesim.scheduler import ConfigurationError
 
 AnyModel = TypeVar("AnyModel", bound=Model)
@@ -177,8 +178,14 @@ def _checks(loaded: Loaded, schema: Schema, *, runs_code: bool) -> Iterator[Call
     if runs_code:
         yield partial(_check_scheduler, loaded)
     yield partial(_check_static_pods, loaded)
+    figure = ""
     for index, step in enumerate(loaded.scenario.spec.steps):
         yield partial(_check_time, loaded, index, step)
+        if step.stops is None:
+            figure = ""
+        for place, stop in enumerate(step.stops or ()):
+            figure = stop.figure or figure
+            yield partial(_check_stop, loaded, index, place, stop, figure)
         for place, line in enumerate(step.kubectl):
             own = [place] if len(step.kubectl) > 1 else []
             yield partial(check_command, loaded, line, "steps", index, "kubectl", *own)
@@ -191,6 +198,12 @@ def _checks(loaded: Loaded, schema: Schema, *, runs_code: bool) -> Iterator[Call
     for index, expectation in enumerate(loaded.scenario.spec.expect):
         yield partial(check_check, loaded, schema, expectation.check, "spec", "expect", index, expectation.kinds[0])
         yield partial(_check_deadline, loaded, index, expectation)
+
+
+def _check_stop(loaded: Loaded, index: int, place: int, stop: Stop, figure: str) -> None:
+    if problem := problem_with_stop(stop, figure):
+        where = loaded.locate("spec", "steps", index, "stops", place)
+        raise ScenarioError(f"{where}: steps.{index}.stops.{place}.{problem}")
 
 
 def _check_static_pods(loaded: Loaded) -> None:

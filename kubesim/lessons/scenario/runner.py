@@ -241,8 +241,10 @@ class StagedRun:
 
     async def _take(self, number: int, step: Step, tasks: Tasks) -> None:
         if self._writer is not None:
-            shown = step.model_dump(exclude_defaults=True, by_alias=True, exclude={"ask", "open", "hide"})
+            shown = step.model_dump(exclude_defaults=True, by_alias=True, exclude={"ask", "open", "hide", "stops"})
             row = {"step": shown, "n": number, "after": self.stage.sim.trace.decisions.revision}
+            if step.stops is not None and self.seed != NO_SEED:  # A real cluster records no decisions to select.
+                row["stops"] = [stop.model_dump(exclude_defaults=True) for stop in step.stops]
             self._writer.line(self._since(self.stage.sim.clock.now_ns()), row)
         if (layout := self.scenario.spec.layout_at(number)) != self._layout:
             self._layout = layout
@@ -494,6 +496,7 @@ class ScenarioRun(StagedRun):
 @cache
 def recorded_events() -> frozenset[str]:
     """The trace events that a recording needs. Faults are recorded with their steps."""
-    from kubesim.history.picture.view_model import EVENTS  # A run without a recording needs no picture.
+    from kubesim.history.figures.catalog import FIGURE_EVENTS  # A run without a recording needs neither.
+    from kubesim.history.picture.view_model import EVENTS
 
-    return (EVENTS | {ATTEMPT}) - {FAULT}
+    return (EVENTS | FIGURE_EVENTS | {ATTEMPT}) - {FAULT}

@@ -21,6 +21,7 @@ from kubesim.lessons.scenario.packets import PacketStep
 from kubesim.lessons.scenario.questions import Questions
 from kubesim.lessons.scenario.registries import RegistryActions
 from kubesim.lessons.scenario.replay import ReplaySettings
+from kubesim.lessons.scenario.stops import Stop
 from kubesim.lessons.scenario.values import Lines, Quantity, Seconds
 
 NODE_NAME = r"^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$"
@@ -212,7 +213,7 @@ class Step(Model):
     timeout: Seconds | None = Field(
         None, description="With `when`: run the step anyway after this long. Without it, an unmet `when` fails the run."
     )
-    say: str = Field("", description="The teacher's commentary. It starts a chapter.")
+    say: str = Field("", description="The teacher's commentary.")
     ask: Questions = Field(default=[], description="Questions at which a terminal or a page waits.")
     kubectl: Lines = Field(default=[], description="kubectl commands, without the word kubectl.")
     fault: Fault | None = Field(None, description="A fault to inject or repair, or a list of them.")
@@ -223,6 +224,11 @@ class Step(Model):
     )
     packet: PacketStep | None = Field(None, description="Test connections, and how many must succeed.")
     refused: str = Field("", description="The command must fail, with this text in its error or output.")
+    stops: list[Stop] | None = Field(
+        None,
+        description="The stops that the page and `run` show for this step, instead of its `say` and `ask`; `[]` shows "
+        "none. Default: its `say`, its questions, and automatic stops.",
+    )
     open: OpenComponent | None = Field(
         None,
         description="The component that the picture shows in detail from this step on: `controller-manager`, "
@@ -239,8 +245,9 @@ class Step(Model):
             raise ValueError("a step can have only one of at, after and when")
         if self.timeout is not None and self.when is None:
             raise ValueError("timeout requires when")
-        if not (self.say or self.ask or self.kubectl or self.fault or self.registry or self.etcd or self.packet):
-            raise ValueError("a step needs an action: say, ask, kubectl, fault, registry, etcd or packet")
+        acts = self.kubectl or self.fault or self.registry or self.etcd or self.packet
+        if not (acts or self.say or self.ask or self.stops):
+            raise ValueError("a step needs an action: say, ask, stops, kubectl, fault, registry, etcd or packet")
         return self
 
 

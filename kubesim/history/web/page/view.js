@@ -243,7 +243,7 @@ export function playButton(isPlaying, play, pause) {
 export function listen(keys) {
   addEventListener("keydown", (event) => {
     const target = /** @type {Element} */ (event.target);
-    if (event.ctrlKey || event.metaKey || event.altKey) return;
+    if (event.ctrlKey || event.metaKey || event.altKey || $("rooms").hidden) return;
     if (target.closest("select, pre, input:not(#scrub), dialog, .asked, #task, #terminal")) return;
     if (event.key === " " && target.closest("button, summary")) return; // It presses that button.
     if (!keys[event.key]) return;

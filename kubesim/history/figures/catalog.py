@@ -1,0 +1,17 @@
+"""All figures by name, and the trace records that they need."""
+
+from __future__ import annotations
+
+from kubesim.history.figures.figure import Figure
+from kubesim.history.figures.node_failure import NodeFailureFigure
+from kubesim.history.figures.whole_cluster import ClusterFigure
+
+FIGURES: dict[str, type[Figure]] = {
+    each.name: each
+    for each in (
+        ClusterFigure,
+        NodeFailureFigure,
+    )
+}
+DEFAULT_FIGURE = ClusterFigure.name
+FIGURE_EVENTS = frozenset(event for figure in FIGURES.values() for event in figure.events)

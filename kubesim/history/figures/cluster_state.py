@@ -1,0 +1,198 @@
+"""The cluster at one moment of a recording, as all figures see it: its objects, faults and the letters of its Pods."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from string import ascii_uppercase
+from typing import Literal
+
+import msgspec
+
+from kubesim.api.conditions import is_ready
+from kubesim.api.stored import Object
+from kubesim.api.wire import ADDED, DELETED
+from kubesim.history.moment_order import Moment
+from kubesim.history.narration.events import Line, name_of
+from kubesim.history.picture.entries import TROUBLE, app_of, by_number, is_of_system, owner_of, reason_of, short
+from kubesim.history.picture.overview import LINK, POWER
+from kubesim.history.picture.revisions import REVISION_KINDS, Revisions
+from kubesim.history.recording.moments import Write
+from kubesim.sim import DecisionRecord
+
+WORKLOAD_KINDS = ("Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "ReplicationController", "Job", "CronJob")
+OTHER_WORKLOAD = 0  # The colour of Pods that a figure is not about.
+OWNERS_MAX = 4
+
+PodState = Literal["ready", "starting", "notReady", "terminating", "stopped", "completed"]
+
+
+class View(msgspec.Struct, frozen=True, rename="camel", omit_defaults=True):
+    """The base class of what a figure sends to the page. Fields with their default value are left out."""
+
+
+class PodView(View, frozen=True):
+    """A Pod as every figure draws it: the letter is its identity, the colour its revision, and the shape its state."""
+
+    key: str  # `Pod default/web-f5cd4cc65-krrfl`.
+    letter: str
+    suffix: str  # The end of its name: `krrfl`.
+    state: PodState
+    caption: str  # `Ready`, `Pending`, `CrashLoopBackOff`.
+    colour: int
+
+
+class ClusterState:
+    """Follows the moments of a recording. Objects are keyed as `Pod default/web-1` and `Node node-1`."""
+
+    def __init__(self) -> None:
+        self.now = 0.0
+        self.stopped: set[str] = set()  # Hosts and processes that a fault has stopped: `node-2`, `kubelet/node-1`.
+        self.partitions: set[frozenset[str]] = set()
+        self.latest_workload = ""  # The workload that was created or had its spec changed last.
+        self._objects: dict[str, dict[str, Object]] = {}  # By kind, in the order of their creation.
+        self._names: dict[str, tuple[str, str]] = {}  # The letter and suffix of each Pod, also after its deletion.
+        self._letters_used = 0
+        self._colours: dict[str, int] = {}
+        self._revisions = Revisions()
+        self._decisions: dict[tuple[str, str], DecisionRecord] = {}
+
+    def observe(self, moment: Moment) -> None:
+        """Advances to a moment."""
+        self.now = moment.seconds
+        source = moment.source
+        if isinstance(source, Write):
+            self._store(source)
+        elif isinstance(source, DecisionRecord):
+            self._decisions[source.subject, source.rule.topic] = source
+        elif isinstance(source, Line) and source.verb in POWER:
+            (self.stopped.discard if POWER[source.verb] else self.stopped.add)(source.target)
+        elif isinstance(source, Line) and source.verb in LINK:
+            link = frozenset((source.target, source.peer))
+            (self.partitions.discard if LINK[source.verb] else self.partitions.add)(link)
+
+    def get(self, key: str) -> Object | None:
+        """Returns an object, or None if it does not exist now."""
+        return self._objects.get(kind_of(key), {}).get(key)
+
+    def all(self, kind: str) -> dict[str, Object]:
+        """Returns the objects of a kind outside the system namespaces, oldest first."""
+        return {key: each for key, each in self._objects.get(kind, {}).items() if not is_of_system(key)}
+
+    def node_keys(self) -> list[str]:
+        """Returns the keys of all Nodes, with node-2 before node-10."""
+        return sorted(self._objects.get("Node", ()), key=by_number)
+
+    def decision(self, key: str, topic: str) -> DecisionRecord | None:
+        """Returns the latest decision about an object among the rules of a topic, such as `taint-eviction`."""
+        return self._decisions.get((key, topic))
+
+    def is_partitioned(self, one: str, other: str) -> bool:
+        """Whether a fault drops the messages between two hosts or components."""
+        return frozenset((one, other)) in self.partitions
+
+    def workload_of(self, key: str) -> str:
+        """Returns the topmost owner of an object, or the object itself if it has no owner."""
+        for _ in range(OWNERS_MAX):
+            owner = owner_of(found) if (found := self.get(key)) else ""
+            if kind_of(owner) not in WORKLOAD_KINDS:
+                break
+            key = owner
+        return key
+
+    def main_workload(self, objects: Iterable[str]) -> str:
+        """Returns the workload that one of the objects belongs to; otherwise the latest one, or ""."""
+        owners = (self.workload_of(key) for key in objects)
+        return next((key for key in owners if kind_of(key) in WORKLOAD_KINDS), self.latest_workload)
+
+    def pods_of(self, workload: str) -> list[str]:
+        """Returns the keys of a workload's Pods, oldest first."""
+        return [key for key in self.all("Pod") if self.workload_of(key) == workload]
+
+    def letter_of(self, key: str) -> str:
+        """Returns the letter of a Pod; "" for a system Pod or any other key."""
+        return self._names.get(key, ("", ""))[0]
+
+    def suffix_of(self, key: str) -> str:
+        """Returns the end of a Pod's name, or all of it if no controller generated it."""
+        return self._names.get(key, ("", short(key)))[1]
+
+    def pod_view(self, key: str, pod: Object | None = None) -> PodView:
+        """Describes a Pod as it is now, or in the version `pod`, such as the one in a cache."""
+        state, caption = state_of(pod or self._objects["Pod"][key])
+        colour = self._colours.get(key, OTHER_WORKLOAD)
+        return PodView(key, self.letter_of(key), self.suffix_of(key), state, caption, colour)
+
+    def _store(self, write: Write) -> None:
+        change = write.change
+        if change.kind == "Event":
+            return
+        key = key_of(write)
+        known = self._objects.setdefault(change.kind, {})
+        current = None if change.verb == DELETED else change.object
+        if current is None:
+            known.pop(key, None)
+        else:
+            known[key] = current
+        if is_of_system(key):
+            return
+        if change.kind in REVISION_KINDS:
+            for pod in self._revisions.update(key, current):
+                self._colour_pod(pod)
+        if change.kind == "Pod":
+            if change.verb == ADDED:
+                self._names[key] = letter_for(self._letters_used), app_of(change.object)[1] or change.new.name
+                self._letters_used += 1
+            self._colour_pod(key)
+        elif change.kind in WORKLOAD_KINDS and current is not None and not owner_of(current):
+            is_new_spec = change.old is None or change.old.object.get("spec") != current.get("spec")
+            self.latest_workload = key if is_new_spec else self.latest_workload
+
+    def _colour_pod(self, key: str) -> None:
+        pod = self.get(key)
+        revision = self._revisions.track_pod(key, pod)
+        if pod is not None:
+            self._colours[key] = 1 + self._revisions.colour_of(app_of(pod)[0], revision)
+
+
+def key_of(write: Write) -> str:
+    """Returns the key of the object that was written."""
+    return name_of(write.change.kind, write.change.new.name, write.change.new.namespace)
+
+
+def kind_of(key: str) -> str:
+    """`Pod` for `Pod default/web`."""
+    return key.partition(" ")[0]
+
+
+def node_of(pod: Object) -> str:
+    """Returns the key of a Pod's Node; "" if it is not scheduled."""
+    name = (pod.get("spec") or {}).get("nodeName")
+    return f"Node {name}" if name else ""
+
+
+def letter_for(number: int) -> str:
+    """`A` to `Z` for the first Pods, then `A2` to `Z2`, and so on."""
+    round_number, place = divmod(number, len(ascii_uppercase))
+    return f"{ascii_uppercase[place]}{round_number + 1 if round_number else ''}"
+
+
+def state_of(pod: Object) -> tuple[PodState, str]:
+    """Returns the state of a Pod according to the API, and a caption in kubectl's words."""
+    status = pod.get("status") or {}
+    waiting = reason_of(status)
+    if pod["metadata"].get("deletionTimestamp"):
+        return "terminating", "Terminating"
+    if status.get("phase") == "Succeeded":
+        return "completed", "Completed"
+    if status.get("phase") == "Failed":
+        return "stopped", str(status.get("reason") or reason_of(status, "terminated") or "Failed")
+    if is_ready(pod):
+        return "ready", "Ready"
+    if TROUBLE.search(waiting):
+        return "stopped", waiting
+    if status.get("phase") != "Running":
+        return "starting", "starting" if node_of(pod) else "Pending"
+    if failure := reason_of(status, "terminated"):
+        return "stopped", failure
+    is_overruled = all(each.get("ready") for each in status.get("containerStatuses") or ())
+    return "notReady" if is_overruled else "starting", "not ready"

@@ -1,0 +1,89 @@
+"""Fills in the sentences of a stop. They are Markdown, with the placeholders of history/decision_text.py."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any
+
+import msgspec
+from typing_extensions import override
+
+from kubesim.history.decision_text import TemplateFormatter
+from kubesim.history.stops.selection import StopSpec
+from kubesim.kubectl.command import unknown
+
+CODE_SPAN = re.compile(r"(`[^`]*`)")
+MARKUP = re.compile(r"[\\`*_\[\]<>&~]")
+QUESTION_TEXTS = ("question", "answer", "text", "say")
+
+
+class SentenceError(ValueError):
+    """A placeholder does not fit the values of its moment."""
+
+
+class Words(msgspec.Struct, frozen=True):
+    """The texts of a stop. `title` is plain text, and the others are Markdown."""
+
+    title: str
+    say: str
+    note: str = ""
+    ask: dict[str, Any] | None = None
+
+
+def escape_markdown(text: str) -> str:
+    """Returns Markdown that is displayed as the text itself."""
+    return MARKUP.sub(r"\\\g<0>", text)
+
+
+def fill_words(spec: StopSpec, values: Mapping[str, Any], name_pod: Callable[[str], str]) -> Words:
+    """Fills in all texts of a stop. `name_pod` returns what is shown for a Pod's key, and any other text unchanged."""
+    values = {name: _with_pod_names(value, name_pod) for name, value in values.items()}
+    plain = _Formatter(lambda text: text)
+    in_code = _Formatter(lambda text: text.replace("`", "'"))
+    in_prose = _Formatter(escape_markdown)
+
+    def fill(template: str) -> str:
+        parts = enumerate(CODE_SPAN.split(template))
+        return "".join((in_code if index % 2 else in_prose).fill_strictly(part, values) for index, part in parts)
+
+    def fill_question(part: dict[str, Any]) -> dict[str, Any]:
+        filled = part | {name: fill(part[name]) for name in QUESTION_TEXTS if name in part}
+        return filled | {"choices": list(map(fill_question, part["choices"]))} if "choices" in part else filled
+
+    ask = fill_question(spec.ask) if spec.ask else None
+    return Words(plain.fill_strictly(spec.title, values), fill(spec.say), fill(spec.note), ask)
+
+
+def _with_pod_names(value: Any, name_pod: Callable[[str], str]) -> Any:
+    if isinstance(value, list | tuple):
+        return [_with_pod_names(each, name_pod) for each in value]
+    return name_pod(value) if isinstance(value, str) else value
+
+
+class _Formatter(TemplateFormatter):
+    def __init__(self, escape: Callable[[str], str]) -> None:
+        self._escape = escape
+
+    def fill_strictly(self, template: str, values: Mapping[str, Any]) -> str:
+        try:
+            return self.vformat(template, (), values)
+        except SentenceError:
+            raise
+        except (LookupError, TypeError, ValueError, OverflowError) as error:
+            raise SentenceError(f'a placeholder in "{template.strip()}" does not fit its value ({error})') from None
+
+    @override
+    def get_field(self, field_name: str, args: Sequence[Any], kwargs: Any) -> tuple[Any, str]:
+        if kwargs.get(field_name) in (None, ""):
+            known = [name for name, value in kwargs.items() if value not in (None, "")]
+            raise SentenceError(f"{unknown(f'value {{{field_name}}}', field_name, known)} (it has {', '.join(known)})")
+        return super().get_field(field_name, args, kwargs)
+
+    @override
+    def format_field(self, value: Any, format_spec: str) -> str:
+        if not format_spec and isinstance(value, list):
+            format_spec = "list"
+        if format_spec == "list" and not value:
+            raise ValueError("the list is empty")
+        return self._escape(super().format_field(value, format_spec))

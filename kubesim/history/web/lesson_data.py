@@ -1,0 +1,35 @@
+"""The stops of a recording as the page needs them: with rendered Markdown, and the frames of their figures."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+import msgspec
+
+from kubesim.api.stored import Object
+from kubesim.history.stops.storyboard import Stop, stops_of
+from kubesim.history.web.markdown import render_inline, render_question
+
+
+def stop_rows(rows: Iterable[Object]) -> list[Object]:
+    """Returns the data of every stop of a recording."""
+    stops, _ = stops_of(rows)
+    return [stop_row(stop) for stop in stops]
+
+
+def stop_row(stop: Stop) -> Object:
+    """Returns the data of one stop; see `Stop` in page/figure_types.js."""
+    words = stop.words
+    return {
+        "seconds": stop.seconds,
+        "title": words.title,
+        "say": render_inline(words.say),
+        "note": render_inline(words.note),
+        "ask": words.ask and render_question(words.ask),
+        "command": stop.command,
+        "output": list(stop.output),
+        "figure": stop.figure,
+        "highlighted": list(stop.highlighted),
+        "description": stop.description,
+        "frames": msgspec.to_builtins(stop.frames),
+    }

@@ -1,0 +1,228 @@
+// @ts-check
+// The whole cluster: the control plane above the nodes. See kubesim/history/figures/whole_cluster.py.
+
+/** @import { Pod, Point, Scene, SentMessage } from "./figure_types.js" */
+
+import { otherNodes, STATUS_COLOURS } from "./figure_nodes.js";
+import { box, card, END, label, MIDDLE, NARROW_WIDTH, OFF, path, text, title, WIDE } from "./figure_shapes.js";
+import { badge, messages, NARROW_TOKEN_SCALE, pod } from "./figure_symbols.js";
+
+/** @typedef {{key: string, name: string, status: string, machine: string, remark: string, pods: (Pod | null)[], hiddenPods: number, problem: string}} Node */
+/** @typedef {{key: string, kind: string, name: string, summary: string, isShort: boolean}} ObjectCard */
+/**
+ * @typedef {object} State
+ * @property {string[]} stopped
+ * @property {string} controller
+ * @property {(ObjectCard | null)[]} objects
+ * @property {number} hiddenWorkloads
+ * @property {(Pod | null)[]} unscheduled
+ * @property {number} unscheduledCount
+ * @property {Node[]} nodes
+ * @property {string[]} otherNodes
+ */
+/** @typedef {{x: number, y: number, width: number, height: number}} Area */
+
+/** @type {Record<string, string>} */
+const CLIENTS = { clients: "kubectl", scheduler: "Scheduler", "controller-manager": "Controller manager" };
+const GAP = 12;
+
+/** @param {State} state @param {boolean} isNarrow */
+function layoutOf(state, isNarrow) {
+  const count = Math.max(1, state.nodes.length + (state.otherNodes.length ? 1 : 0));
+  if (isNarrow) {
+    /** @type {(index: number) => Area} */
+    const node = (index) => ({ x: (index % 2) * 190, y: 316 + Math.floor(index / 2) * 192, width: 184, height: 186 });
+    return {
+      isNarrow,
+      width: NARROW_WIDTH,
+      height: node(count - 1).y + 186,
+      font: 13,
+      heading: 14,
+      padding: 8,
+      pod: 30,
+      client: (/** @type {number} */ index) => ({
+        x: [0, 92, 200][index],
+        y: 0,
+        width: [86, 102, 174][index],
+        height: 46,
+      }),
+      api: { x: 0, y: 98, width: 374, height: 168 },
+      etcd: { x: 296, y: 104, width: 70, height: 24 },
+      object: (/** @type {number} */ index) => ({ x: 7 + index * 122, y: 134, width: 116, height: 66 }),
+      unscheduled: { x: 7, y: 206, width: 360, height: 54 },
+      node,
+    };
+  }
+  const width = Math.min(312, (WIDE.width - GAP * (count - 1)) / count);
+  const left = (WIDE.width - count * width - (count - 1) * GAP) / 2;
+  return {
+    isNarrow,
+    ...WIDE,
+    font: 16,
+    heading: 20,
+    padding: 14,
+    pod: 46,
+    client: (/** @type {number} */ index) => ({ x: index * 285, y: 0, width: 262, height: 58 }),
+    api: { x: 0, y: 124, width: 832, height: 148 },
+    etcd: { x: 868, y: 160, width: 92, height: 76 },
+    object: (/** @type {number} */ index) => ({ x: 14 + index * 204, y: 168, width: 194, height: 90 }),
+    unscheduled: { x: 626, y: 168, width: 192, height: 90 },
+    node: (/** @type {number} */ index) => ({ x: left + index * (width + GAP), y: 340, width, height: 280 }),
+  };
+}
+/** @typedef {ReturnType<typeof layoutOf>} Layout */
+
+/** @param {State} state @param {Scene} scene */
+export function drawCluster(state, scene) {
+  const layout = layoutOf(state, scene.isNarrow);
+  const { width, height, font, isNarrow } = layout;
+  const rest = layout.node(state.nodes.length);
+  const shapes = [
+    Object.keys(CLIENTS).map((name, index) => client(name, layout.client(index), state, scene, layout)),
+    apiServer(state, layout),
+    state.objects.map((object, index) => object && objectCard(object, layout.object(index), layout)),
+    state.nodes.map((node, index) => nodeCard(node, layout.node(index), layout)),
+    otherNodes(state.otherNodes, rest.x, rest.y, rest.width, rest.height, font),
+    unscheduled(state, layout),
+    state.nodes.map((node, index) => pods(node, layout.node(index), layout)),
+    messages(
+      scene.messages.slice(isNarrow ? -1 : 0),
+      routesOf(state, layout),
+      width,
+      isNarrow ? NARROW_TOKEN_SCALE : 1,
+    ),
+  ];
+  return { width, height, shapes };
+}
+
+/** @param {State} state @param {Layout} layout */
+function routesOf({ nodes }, layout) {
+  const { api } = layout;
+  return (/** @type {SentMessage} */ { route, target, kind }) => {
+    const isOfNode = route === "node";
+    const place = nodes.findIndex(({ key }) => key === target);
+    const area = isOfNode
+      ? layout.node(place < 0 ? nodes.length : place)
+      : layout.client(Object.keys(CLIENTS).indexOf(route));
+    const x = Math.min(area.x + area.width / 2, api.width - 24);
+    const [from, to] = isOfNode ? [layout.node(0).y, api.y + api.height] : [area.y + area.height, api.y];
+    /** @type {Point[]} */
+    const points = [
+      [x, from],
+      [x, to],
+    ];
+    const towardsEnd = (kind === "error") === isOfNode ? 1 : -1;
+    /** @type {Point} */
+    const rest = [x, (from + to) / 2 - 4 * towardsEnd];
+    return { points: kind === "error" ? points.toReversed() : points, rest };
+  };
+}
+
+/** @param {string} name @param {Area} area @param {State} state @param {Scene} scene @param {Layout} layout */
+function client(name, { x, y, width, height }, state, scene, { font, heading }) {
+  const isStopped = state.stopped.includes(name);
+  const isActive = scene.messages.some(({ route }) => route === name);
+  const controller = name === "controller-manager" && isActive ? state.controller : "";
+  const detail = isStopped ? "stopped" : controller;
+  const middle = x + width / 2;
+  return [
+    box(name, x, y, width, height, { ...(isStopped && OFF), part: name }),
+    title(middle, y + height / 2 - (detail ? font * 0.7 : 0), CLIENTS[name], {
+      size: heading - 1,
+      key: `${name} title`,
+      ...MIDDLE,
+    }),
+    detail &&
+      text(middle, y + height / 2 + font * 0.8, detail, {
+        size: font,
+        colour: isStopped ? "failed" : "quiet",
+        fit: width - 10,
+        ...MIDDLE,
+      }),
+  ];
+}
+
+/** @param {State} state @param {Layout} layout */
+function apiServer({ stopped, hiddenWorkloads }, { api, etcd, padding, font, heading, isNarrow }) {
+  const y = api.y + (isNarrow ? 18 : 24);
+  const isStopped = stopped.includes("apiserver");
+  const isEtcdStopped = stopped.includes("etcd");
+  const remark = isStopped ? "stopped" : hiddenWorkloads > 0 && `+${hiddenWorkloads} more workloads`;
+  const etcdY = etcd.y + etcd.height / 2;
+  return [
+    box("apiserver", api.x, api.y, api.width, api.height, { ...(isStopped && OFF), part: "apiserver" }),
+    title(padding + 2, y, "API server", { size: heading }),
+    remark && text(heading * 7, y, remark, { size: font, colour: isStopped ? "failed" : "quiet" }),
+    !isNarrow && path("storage", `M${api.width} ${etcdY}H${etcd.x}`),
+    box("etcd", etcd.x, etcd.y, etcd.width, etcd.height, { ...(isEtcdStopped && OFF), part: "etcd" }),
+    title(etcd.x + etcd.width / 2, etcdY, "etcd", { size: heading, ...MIDDLE }),
+    isEtcdStopped && badge("etcd stopped", etcd.x + etcd.width - 8, etcd.y + 4, "cross"),
+  ];
+}
+
+/** @param {ObjectCard} object @param {Area} area @param {Layout} layout */
+function objectCard({ key, kind, name, summary, isShort }, { x, y, width, height }, { padding, font }) {
+  const options = { size: font, fit: width - 2 * padding };
+  const line = (/** @type {number} */ number) => y + height / 2 + (number - 1) * font * 1.5;
+  return [
+    card(key, x, y, width, height, { part: key, object: key, name: `${kind} ${name}` }),
+    label(x + padding, line(0), kind, options),
+    text(x + padding, line(1), name, { ...options, bold: true }),
+    text(x + padding, line(2), summary, { ...options, colour: isShort ? "waiting" : "text" }),
+  ];
+}
+
+/** @param {State} state @param {Layout} layout */
+function unscheduled({ unscheduled: places, unscheduledCount }, { unscheduled: area, padding, font, isNarrow }) {
+  if (!unscheduledCount) return [];
+  const size = isNarrow ? 30 : 40;
+  const [left, y] = isNarrow ? [area.x + 170, area.y + 27] : [area.x + padding + size / 2 + 2, area.y + 59];
+  return [
+    card("unscheduled", area.x, area.y, area.width, area.height, { part: "unscheduled" }),
+    label(area.x + padding, isNarrow ? y : area.y + 20, `${unscheduledCount} without a node`, { size: font }),
+    places.map(
+      (view, index) => view && pod(view.key, left + index * (size + 16), y, view, { size, motion: "travels" }),
+    ),
+  ];
+}
+
+/** @param {Node} node @param {Area} area @param {Layout} layout */
+function nodeCard(node, { x, y, width, height }, { padding, font, heading }) {
+  const { key, machine, status } = node;
+  const inner = width - 2 * padding;
+  const isStale = machine === "powered off" && status === "Ready";
+  const remarks = [machine === "running" ? "" : machine, node.remark].filter(Boolean).join(", ");
+  const footer = [node.problem, node.hiddenPods ? `+${node.hiddenPods} Pods` : ""].filter(Boolean).join(", ");
+  const top = y + heading + 3;
+  return [
+    box(key, x, y, width, height, {
+      ...(machine === "powered off" && OFF),
+      part: key,
+      object: key,
+      name: `Node ${node.name}`,
+    }),
+    title(x + padding, top, node.name, { size: heading, fit: inner - font * 5 }),
+    text(x + width - padding, top, status, { size: font, bold: true, colour: STATUS_COLOURS[status], ...END }),
+    isStale && badge(`stale ${key}`, x + width - 10, y + 2, "stale"),
+    text(x + padding, top + font * 1.5, remarks, {
+      size: font,
+      colour: machine === "running" ? "quiet" : "failed",
+      fit: inner,
+    }),
+    text(x + padding, y + height - font - 2, footer, {
+      size: font,
+      colour: node.problem ? "failed" : "quiet",
+      fit: inner,
+    }),
+  ];
+}
+
+/** @param {Node} node @param {Area} area @param {Layout} layout */
+function pods(node, area, { pod: size, isNarrow }) {
+  const top = area.y + (isNarrow ? 66 : 94);
+  const step = Math.min(size * 1.7, (area.width - 20) / 3);
+  return node.pods.map((view, index) => {
+    const x = area.x + area.width / 2 + ((index % 3) - 1) * step;
+    return view && pod(view.key, x, top + Math.floor(index / 3) * size * 1.26, view, { size, motion: "travels" });
+  });
+}

@@ -1,0 +1,107 @@
+// @ts-check
+// Updates an SVG element from shapes. An element with the same key is kept, so CSS transitions animate its changes.
+
+/** @import { Drawing, Shape, Shapes } from "./figure_types.js" */
+
+import { flatten } from "./figure_shapes.js";
+
+const SVG_NAMESPACE = "http://www.w3.org/2000/svg";
+const FADE_MILLISECONDS = 200;
+
+/** @typedef {{element: SVGElement, children: Map<string, Drawn>, style?: string, text?: string, fades: boolean}} Drawn */
+
+export class FigureCanvas {
+  /** @type {Map<string, Drawn>} */ #drawn = new Map();
+  /** @type {string[]} */ #highlighted = [];
+  #isAnimated = false;
+
+  /** @param {SVGSVGElement} svg */
+  constructor(svg) {
+    this.svg = svg;
+  }
+
+  /** Removes everything, before another figure or another layout is drawn. */
+  clear() {
+    this.#drawn.clear();
+    this.svg.replaceChildren();
+  }
+
+  /** @param {Drawing} drawing @param {string[]} highlighted @param {boolean} isAnimated */
+  draw({ width, height, shapes }, highlighted, isAnimated) {
+    this.#highlighted = highlighted;
+    this.#isAnimated = isAnimated;
+    this.svg.classList.toggle("is-animated", isAnimated);
+    this.svg.setAttribute("viewBox", `-4 -4 ${width + 8} ${height + 8}`); // Outlines extend beyond their shapes.
+    this.#drawn = this.#patch(this.svg, this.#drawn, shapes, isAnimated && this.#drawn.size > 0);
+  }
+
+  /** @param {SVGElement} parent @param {Map<string, Drawn>} before @param {Shapes} shapes @param {boolean} fades */
+  #patch(parent, before, shapes, fades) {
+    /** @type {Map<string, Drawn>} */
+    const after = new Map();
+    /** @type {SVGElement | undefined} */
+    let previous;
+    for (const shape of flatten(shapes)) {
+      const key = `${shape.tag} ${shape.key}`;
+      if (after.has(key)) throw new Error(`two shapes have the key "${shape.key}"`);
+      const known = before.get(key);
+      const drawn = known ?? { element: createElement(shape.tag), children: new Map(), fades };
+      if (!known) parent.insertBefore(drawn.element, previous ? previous.nextSibling : parent.firstChild);
+      this.#update(drawn, shape, Boolean(known));
+      before.delete(key);
+      after.set(key, drawn);
+      previous = drawn.element;
+    }
+    for (const { element } of before.values()) this.#remove(element);
+    return after;
+  }
+
+  /** @param {Drawn} drawn @param {Shape} shape @param {boolean} isKnown */
+  #update(drawn, shape, isKnown) {
+    const { element } = drawn;
+    drawn.fades &&= this.#isAnimated;
+    const isHighlighted = [shape.part].flat().some((part) => part && this.#highlighted.includes(part));
+    const classes = [shape.attributes.class, drawn.fades && "enters", isHighlighted && "is-highlighted"];
+    const attributes = {
+      ...shape.attributes,
+      class: classes.filter(Boolean).join(" "),
+      ...(shape.object !== undefined && { "data-object": shape.object, role: "button", tabindex: 0 }),
+      ...(shape.name && { "aria-label": shape.name }),
+      ...(shape.tag === "text" && { "aria-hidden": "true" }), // The figure's description covers it.
+    };
+    for (const [name, value] of Object.entries(attributes)) {
+      if (element.getAttribute(name) !== String(value)) element.setAttribute(name, String(value));
+    }
+    // The Content Security Policy forbids the attribute `style`, but not this property.
+    if (drawn.style !== shape.style) element.style.cssText = shape.style ?? "";
+    drawn.style = shape.style;
+    if (typeof shape.children !== "string") {
+      drawn.children = this.#patch(element, drawn.children, shape.children, isKnown && this.#isAnimated);
+    } else if (drawn.text !== shape.children) {
+      drawn.text = shape.children;
+      setText(/** @type {SVGTextElement} */ (element), shape.children, shape.fit);
+    }
+  }
+
+  /** @param {SVGElement} element */
+  #remove(element) {
+    if (!this.#isAnimated) return element.remove();
+    element.classList.add("leaves");
+    setTimeout(() => element.remove(), FADE_MILLISECONDS);
+  }
+}
+
+/** @param {string} tag */
+const createElement = (tag) => /** @type {SVGElement} */ (document.createElementNS(SVG_NAMESPACE, tag));
+
+/** Sets a text, and shortens it to a width. @param {SVGTextElement} element @param {string} words @param {number} [width] */
+function setText(element, words, width) {
+  element.textContent = words;
+  if (width === undefined) return;
+  const characters = [...words];
+  let length = characters.length;
+  while (length > 1 && element.getComputedTextLength() > width) {
+    length = Math.min(length - 1, Math.floor((length * width) / element.getComputedTextLength()));
+    element.textContent = `${characters.slice(0, length).join("").trimEnd()}…`;
+  }
+}

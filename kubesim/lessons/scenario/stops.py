@@ -1,0 +1,67 @@
+"""The stops that an author writes for a step. `kubesim.history.stops` resolves them from the recording."""
+
+from __future__ import annotations
+
+from string import Formatter
+from typing import Any, Self
+
+from pydantic import Field, model_validator
+
+from kubesim.lessons.scenario.model import Model
+from kubesim.lessons.scenario.questions import Question
+from kubesim.lessons.scenario.values import Seconds
+
+
+class Stop(Model):
+    """A moment at which the lesson pauses, with its sentences and its figure. See [Stops](../stops.md)."""
+
+    title: str = Field(min_length=1, description="A few words.")
+    say: str = Field(min_length=1, description="One or two sentences, with placeholders such as `{count}`.")
+    note: str = Field("", description="A detail, shown in smaller text.")
+    see: str = Field(
+        "",
+        description="`TYPE [KIND[/NAME]]`: the first such moment after the previous stop. `kubesim narrate --moments` "
+        "lists them. Default: the moment of the previous stop, or the start of the step.",
+    )
+    where: dict[str, Any] = Field(default={}, description="Tests of the moment's values, as in a check.")
+    all: bool = Field(False, description="Run to the last such moment in the step.")
+    after: Seconds | None = Field(None, description="Then run on for this long. `0s` finishes the instant.")
+    figure: str = Field("", description="The figure. Default: that of the previous stop, and at first `cluster`.")
+    mark: str = Field("", description="The highlighted part of the figure. Default: the moment's object.")
+    output: bool = Field(False, description="Show the output of the latest kubectl command on the page.")
+    ask: Question | None = Field(None, description="A question about what happens next.")
+
+    @model_validator(mode="after")
+    def _consistent(self) -> Self:
+        if not self.see and (self.where or self.all):
+            raise ValueError("where and all require see")
+        if self.ask is not None and self.ask.after:
+            raise ValueError("a stop's question is asked at the stop, so it cannot have after")
+        for text in (self.title, self.say, self.note):
+            try:
+                list(Formatter().parse(text))
+            except ValueError:
+                raise ValueError("a brace is not part of a placeholder; write {{ or }} for a literal one") from None
+        return self
+
+
+def problem_with_stop(stop: Stop, figure: str) -> str:
+    """Returns what is wrong with a stop's selector, figure or mark, or "". `figure` is the figure that it shows."""
+    # Imported here, because most scenarios have no stops.
+    from kubesim.history.figures.catalog import DEFAULT_FIGURE, FIGURES
+    from kubesim.history.stops.selection import Selector
+    from kubesim.history.where import CheckError
+    from kubesim.kubectl.command import unknown
+
+    figure = figure or DEFAULT_FIGURE
+    if figure not in FIGURES:
+        return f"figure: {unknown(f'figure {figure!r}', figure, list(FIGURES))} (there are {', '.join(FIGURES)})"
+    marks = FIGURES[figure].marks
+    if stop.mark and stop.mark not in marks:
+        return f"mark: {unknown(f'part {stop.mark!r}', stop.mark, marks)} ({figure} has {', '.join(marks)})"
+    try:
+        if stop.see:
+            Selector(stop.see, stop.where).check_type()
+    except CheckError as error:
+        return str(error)
+    return ""

@@ -1,0 +1,60 @@
+// @ts-check
+// Measures the lesson page that is shown. The result is a list of problems in words.
+
+/** @param {number} sizeMin The minimum size of a figure's text, in pixels. */
+// biome-ignore lint/correctness/noUnusedVariables: The tests call it.
+function lessonProblems(sizeMin) {
+  const TOLERANCE = 1.5;
+  const figure = /** @type {SVGSVGElement} */ (document.querySelector("#figure"));
+  const area = figure.getBoundingClientRect();
+  const problems = [];
+  /** @param {DOMRect} inner @param {DOMRect} outer */
+  const isInside = (inner, outer) =>
+    inner.left >= outer.left - TOLERANCE &&
+    inner.right <= outer.right + TOLERANCE &&
+    inner.top >= outer.top - TOLERANCE &&
+    inner.bottom <= outer.bottom + TOLERANCE;
+  /** @param {DOMRect} a @param {DOMRect} b */
+  const overlap = (a, b) =>
+    Math.min(a.right, b.right) - Math.max(a.left, b.left) > TOLERANCE &&
+    Math.min(a.bottom, b.bottom) - Math.max(a.top, b.top) > TOLERANCE;
+
+  const texts = [...figure.querySelectorAll("text")].filter((each) => each.textContent);
+  // The box of a text includes its line spacing, which may overlap.
+  const inks = texts.map((element) => {
+    const { x, y, width, height } = element.getBoundingClientRect();
+    return new DOMRect(x, y + height * 0.15, width, height * 0.7);
+  });
+  const rectangles = [...figure.querySelectorAll("rect")].filter((each) => getComputedStyle(each).fill !== "none");
+  texts.forEach((element, index) => {
+    const words = `"${element.textContent}"`;
+    const size = Number.parseFloat(getComputedStyle(element).fontSize) * (element.getScreenCTM()?.a ?? 0);
+    if (size < sizeMin - 0.05) problems.push(`${words} has only ${size.toFixed(1)} px`);
+    if (/undefined|NaN|null|\[object/.test(words)) problems.push(`${words} is not a value`);
+    for (const other of texts.slice(0, index)) {
+      if (overlap(inks[index], inks[texts.indexOf(other)])) problems.push(`${words} overlaps "${other.textContent}"`);
+    }
+    for (const rectangle of rectangles) {
+      const box = rectangle.getBoundingClientRect();
+      const isOnTop = element.compareDocumentPosition(rectangle) & Node.DOCUMENT_POSITION_FOLLOWING;
+      if (!overlap(inks[index], box)) continue;
+      if (isOnTop) problems.push(`${words} is covered by a box`);
+      else if (!isInside(inks[index], box) && !element.closest("g")?.querySelector(":scope > rect")) {
+        problems.push(`${words} crosses the edge of a box`);
+      }
+    }
+  });
+  for (const element of figure.querySelectorAll("text, rect, circle, path")) {
+    const box = element.getBoundingClientRect();
+    if (box.width && !isInside(box, area)) problems.push(`a ${element.tagName} "${element.textContent}" is clipped`);
+  }
+  const highlighted = [...figure.querySelectorAll(".is-highlighted")];
+  if (!highlighted.some((each) => each.getBoundingClientRect().width > 0)) problems.push("nothing is highlighted");
+
+  const current = /** @type {HTMLElement} */ (document.querySelector("#stops > [aria-current]"));
+  const list = /** @type {HTMLElement} */ (current.parentElement).getBoundingClientRect();
+  if (!isInside(current.getBoundingClientRect(), list)) problems.push("the text of the stop does not fit");
+  if (document.documentElement.scrollWidth > innerWidth) problems.push("the page scrolls sideways");
+  if (innerWidth > 900 && area.bottom > innerHeight) problems.push("the figure does not fit the window");
+  return problems;
+}

@@ -1,0 +1,33 @@
+"""Runs lessons in this process, and returns their stops."""
+
+from functools import cache
+from io import BytesIO
+
+from kubesim.history.recording import decode_lines
+from kubesim.history.stops.storyboard import stops_of
+from kubesim.lessons.scenario import find_scenario, load_scenario, run_scenario
+from kubesim.sim import run
+
+
+def rows_of(path, *overrides, seed=None):
+    """The recording of a scenario file. `overrides` are those of `kubesim run --set`."""
+    loaded = load_scenario(path, overrides)
+    recording = BytesIO()
+    run(lambda: run_scenario(loaded, lambda _: None, seed=seed, trace_to=recording))
+    return list(decode_lines(recording.getvalue().splitlines()))
+
+
+@cache
+def lesson_stops(name, *overrides, seed=None):
+    """The stops of a built-in lesson by their titles, and the warnings about omitted ones."""
+    stops, warnings = stops_of(rows_of(find_scenario(name), *overrides, seed=seed))
+    return {stop.words.title: stop for stop in stops}, warnings
+
+
+def final_state(stop):
+    return stop.frames[-1].state
+
+
+def labels_of(stop):
+    """The labels of the messages that travel during a stop."""
+    return [message.label for frame in stop.frames for message in frame.messages]
