@@ -46,6 +46,7 @@ class ClusterState:
 
     def __init__(self) -> None:
         self.now = 0.0
+        self.revision = 0  # Of the latest write.
         self.stopped: set[str] = set()  # Hosts and processes that a fault has stopped: `node-2`, `kubelet/node-1`.
         self.partitions: set[frozenset[str]] = set()
         self.latest_workload = ""  # The workload that was created or had its spec changed last.
@@ -124,6 +125,7 @@ class ClusterState:
 
     def _store(self, write: Write) -> None:
         change = write.change
+        self.revision = change.revision
         if change.kind == "Event":
             return
         key = key_of(write)

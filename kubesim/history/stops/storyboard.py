@@ -37,6 +37,7 @@ class Stop(msgspec.Struct, frozen=True):
     highlighted: Sequence[str] = ()
     description: str = ""
     frames: Sequence[Frame] = ()
+    revision: int = 0  # Of the last write before it. Several stops can share an instant.
 
 
 class Storyboard:
@@ -124,6 +125,7 @@ class Storyboard:
             figure.highlighted(focus) if self._draws else (),
             figure.describe(focus) if self._draws else "",
             frames,
+            self._cluster.revision,
         )
 
     def _observe(self, moments: Sequence[Moment], drawn: Figure, focus: Focus, seconds: float) -> list[Frame]:
