@@ -23,8 +23,7 @@ spec:
     kubectl get nodes
     ```
 
-    **Watch:** It still shows as Ready. Under **Timers and back-offs**, the node controller waits until the Lease is 50
-    seconds old.
+    **Watch:** It still shows as Ready. The ring of node-2 shows what is left of its grace period of 50 seconds.
 
     **Predict:** Is the Pod on node-2 evicted as soon as that timer expires?
 
@@ -33,13 +32,14 @@ spec:
     kubesim why node/node-2
     ```
 
-    **Watch:** No. The node is marked `Ready=Unknown` and gets a taint. A new timer runs: the Pod tolerates the taint for
+    **Watch:** No. The node is marked `Ready=Unknown` and gets a taint. A new ring runs down: the Pod tolerates the taint for
     300 seconds, and is then evicted. The container is still running, but the control plane cannot know that.
 
     **Your turn:** Make node-2 Ready again before its Pod is evicted. The cluster is paused, so finish with
     `kubesim resume`.
   steps:
-    - open: controller-manager
+    - figure: node-failure
+      open: controller-manager
       hide: [scheduler, etcd, clients]
       kubectl: create deployment web --image=nginx:1.27 --replicas=3
   expect:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Iterable
 from string import ascii_uppercase
 from typing import Literal
@@ -22,6 +23,7 @@ from kubesim.sim import DecisionRecord
 WORKLOAD_KINDS = ("Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "ReplicationController", "Job", "CronJob")
 OTHER_WORKLOAD = 0  # The colour of Pods that a figure is not about.
 OWNERS_MAX = 4
+DELETED_MAX = 2000  # The letters and decisions of this many deleted objects are remembered.
 
 PodState = Literal["ready", "starting", "notReady", "terminating", "stopped", "completed"]
 
@@ -55,7 +57,8 @@ class ClusterState:
         self._letters_used = 0
         self._colours: dict[str, int] = {}
         self._revisions = Revisions()
-        self._decisions: dict[tuple[str, str], DecisionRecord] = {}
+        self._decisions: dict[str, dict[str, DecisionRecord]] = {}  # By object and topic.
+        self._deleted: deque[str] = deque()
 
     def observe(self, moment: Moment) -> None:
         """Advances to a moment."""
@@ -64,7 +67,7 @@ class ClusterState:
         if isinstance(source, Write):
             self._store(source)
         elif isinstance(source, DecisionRecord):
-            self._decisions[source.subject, source.rule.topic] = source
+            self._decisions.setdefault(source.subject, {})[source.rule.topic] = source
         elif isinstance(source, Line) and source.verb in POWER:
             (self.stopped.discard if POWER[source.verb] else self.stopped.add)(source.target)
         elif isinstance(source, Line) and source.verb in LINK:
@@ -85,7 +88,7 @@ class ClusterState:
 
     def decision(self, key: str, topic: str) -> DecisionRecord | None:
         """Returns the latest decision about an object among the rules of a topic, such as `taint-eviction`."""
-        return self._decisions.get((key, topic))
+        return self._decisions.get(key, {}).get(topic)
 
     def is_partitioned(self, one: str, other: str) -> bool:
         """Whether a fault drops the messages between two hosts or components."""
@@ -133,6 +136,7 @@ class ClusterState:
         current = None if change.verb == DELETED else change.object
         if current is None:
             known.pop(key, None)
+            self._remember_deleted(key)
         else:
             known[key] = current
         if is_of_system(key):
@@ -148,6 +152,12 @@ class ClusterState:
         elif change.kind in WORKLOAD_KINDS and current is not None and not owner_of(current):
             is_new_spec = change.old is None or change.old.object.get("spec") != current.get("spec")
             self.latest_workload = key if is_new_spec else self.latest_workload
+
+    def _remember_deleted(self, key: str) -> None:
+        self._deleted.append(key)
+        if len(self._deleted) > DELETED_MAX and self.get(oldest := self._deleted.popleft()) is None:
+            for known in (self._names, self._colours, self._decisions):
+                known.pop(oldest, None)
 
     def _colour_pod(self, key: str) -> None:
         pod = self.get(key)

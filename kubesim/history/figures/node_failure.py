@@ -9,7 +9,7 @@ from msgspec.structs import replace
 from typing_extensions import override
 
 from kubesim.history.figures.cluster_state import ClusterState, PodView, View, key_of, node_of
-from kubesim.history.figures.figure import Figure, Focus, Message
+from kubesim.history.figures.figure import Figure, Focus, Message, Places
 from kubesim.history.figures.node_views import (
     POWERED_OFF,
     RUNNING,
@@ -105,7 +105,7 @@ class NodeFailureFigure(Figure):
         super().__init__(cluster)
         self._selection = NodeSelection(cluster, NODES_MAX)
         self._pods = PodPlaces(PODS_MAX)
-        self._endpoints = PodPlaces(ENDPOINTS_MAX)
+        self._endpoints = Places(ENDPOINTS_MAX)
         self._unscheduled = PodPlaces(UNSCHEDULED_MAX)
         self._renewed: dict[str, float] = {}
         self._last_reported: dict[str, dict[str, PodView]] = {}  # The Pods of each node that has lost contact.
@@ -170,8 +170,9 @@ class NodeFailureFigure(Figure):
 
     @override
     def messages(self, moment: Moment, focus: Focus) -> Sequence[Message]:
-        is_reaction = self._outage is not None and isinstance(moment.source, Write)
-        request = self._request_of(moment.source) if is_reaction and isinstance(moment.source, Write) else None
+        if self._outage is None or not isinstance(moment.source, Write):
+            return ()
+        request = self._request_of(moment.source)
         return (request,) if request else ()
 
     @override
@@ -188,13 +189,18 @@ class NodeFailureFigure(Figure):
             by_node.setdefault(node_of(pod), []).append(cluster.pod_view(key))
         shown, others = self._selection.choose([*focus.objects, self._failed_node()])
         served = {key for each in cluster.all("EndpointSlice").values() for key in slice_of(each).pods}
-        endpoints = [replace(cluster.pod_view(key), state="ready", caption="Ready") for key in pods if key in served]
+        candidates = [key for key, pod in pods.items() if key in served or not pod["metadata"].get("deletionTimestamp")]
+        # A Pod has its place among the endpoints before it is ready, so that they appear in the order of their letters.
+        endpoints = [
+            replace(cluster.pod_view(key), state="ready", caption="Ready") if key and key in served else None
+            for key in self._endpoints.assign(candidates)
+        ]
         return NodeFailure(
             [self._column(key, by_node.get(key, []), focus) for key in shown],
             others,
             GRACE_SECONDS,
-            self._endpoints.assign("", endpoints, ()),
-            len(endpoints),
+            endpoints,
+            len(served.intersection(pods)),
             ((cluster.get(workload) or {}).get("spec") or {}).get("replicas", len(pods)),
             sum(not pod["metadata"].get("deletionTimestamp") for pod in pods.values()),
             self._unscheduled.assign("", by_node.get("", []), focus.objects),

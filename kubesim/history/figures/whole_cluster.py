@@ -91,9 +91,8 @@ class ClusterFigure(Figure):
     @override
     def observe(self, moment: Moment) -> None:
         write = moment.source
-        is_of_controller = isinstance(write, Write) and component_of(write.origin.by) == CONTROLLER_MANAGER
-        if isinstance(write, Write) and is_of_controller and label_of(write, self.cluster):
-            self._controller = write.origin.by
+        if isinstance(write, Write) and component_of(write.origin.by) == CONTROLLER_MANAGER:
+            self._controller = write.origin.by if label_of(write, self.cluster) else self._controller
 
     @override
     def messages(self, moment: Moment, focus: Focus) -> Sequence[Message]:

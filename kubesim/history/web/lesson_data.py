@@ -2,19 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
-
 import msgspec
 
 from kubesim.api.stored import Object
-from kubesim.history.stops.storyboard import Stop, stops_of
+from kubesim.history.stops.storyboard import Stop
 from kubesim.history.web.markdown import render_inline, render_question
-
-
-def stop_rows(rows: Iterable[Object]) -> list[Object]:
-    """Returns the data of every stop of a recording."""
-    stops, _ = stops_of(rows)
-    return [stop_row(stop) for stop in stops]
 
 
 def stop_row(stop: Stop) -> Object:
@@ -29,6 +21,7 @@ def stop_row(stop: Stop) -> Object:
         "command": stop.command,
         "output": list(stop.output),
         "figure": stop.figure,
+        "namesPods": bool(stop.output),
         "highlighted": list(stop.highlighted),
         "description": stop.description,
         "frames": msgspec.to_builtins(stop.frames),

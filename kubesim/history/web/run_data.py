@@ -19,7 +19,9 @@ from kubesim.history.picture import show
 from kubesim.history.picture.view_model import Detail, ViewModel, apply_views, in_order, position_of
 from kubesim.history.recording.decisions import recorded_decisions
 from kubesim.history.recording.moments import Heartbeat, Write, recorded
-from kubesim.history.web.lesson_data import stop_rows
+from kubesim.history.stops.storyboard import stops_of
+from kubesim.history.web.explanations import explain_stops
+from kubesim.history.web.lesson_data import stop_row
 from kubesim.history.web.markdown import render_line
 
 END_OF_INSTANT = 2**63  # Sorts after every revision.
@@ -50,6 +52,7 @@ def data_of(rows: Iterable[Object]) -> Object:
             lines.append(render_line(model.line(each)))
         elif row := model.detail(each):
             details.append(row)
+    stops, _ = stops_of(rows)
     return {
         "name": scenario.get("name", ""),
         "title": scenario.get("about", ""),
@@ -57,7 +60,9 @@ def data_of(rows: Iterable[Object]) -> Object:
         "end": max((row["t"] for row in rows), default=0.0),
         "shown": shown,
         "views": views,
-        "stops": stop_rows(rows),
+        "stops": [stop_row(stop) for stop in stops],
+        "failures": [line["text"] for line in lines if line["style"] == "failed"],
+        "explanations": explain_stops(rows, stops, changes),
         "lines": lines,
         "changes": changes,
         "details": sorted(details, key=first_component),  # Similar rows compress better side by side.

@@ -34,7 +34,7 @@ from kubesim.lessons.scenario.nodes import scheduler_of
 from kubesim.lessons.scenario.paths import problem_with
 from kubesim.lessons.scenario.problems import problems_of
 from kubesim.lessons.scenario.schema import Check, ClusterSpec, Expectation, Metadata, Scenario, Spec, Step
-from kubesim.lessons.scenario.stops import Stop, problem_with_stop
+from kubesim.lessons.scenario.stops import Stop, problem_with_figure, problem_with_stop
 from kubesim.scheduler import ConfigurationError
 
 AnyModel = TypeVar("AnyModel", bound=Model)
@@ -181,6 +181,8 @@ def _checks(loaded: Loaded, schema: Schema, *, runs_code: bool) -> Iterator[Call
     figure = ""
     for index, step in enumerate(loaded.scenario.spec.steps):
         yield partial(_check_time, loaded, index, step)
+        if step.figure:
+            yield partial(_check_figure, loaded, index, step.figure)
         if step.stops is None:
             figure = ""
         for place, stop in enumerate(step.stops or ()):
@@ -198,6 +200,11 @@ def _checks(loaded: Loaded, schema: Schema, *, runs_code: bool) -> Iterator[Call
     for index, expectation in enumerate(loaded.scenario.spec.expect):
         yield partial(check_check, loaded, schema, expectation.check, "spec", "expect", index, expectation.kinds[0])
         yield partial(_check_deadline, loaded, index, expectation)
+
+
+def _check_figure(loaded: Loaded, index: int, name: str) -> None:
+    if problem := problem_with_figure(name):
+        raise ScenarioError(f"{loaded.locate('spec', 'steps', index, 'figure')}: steps.{index}.{problem}")
 
 
 def _check_stop(loaded: Loaded, index: int, place: int, stop: Stop, figure: str) -> None:

@@ -29,7 +29,7 @@ from kubesim.history.imported import IMPORTED, IMPORTED_ABOUT, Source
 from kubesim.history.narration.events import Line, What
 from kubesim.history.narration.narrator import Narrator
 from kubesim.history.picture.heartbeats import HEARTBEAT, HEARTBEAT_NODES_MAX, is_heartbeat
-from kubesim.history.picture.layout import announce_layout
+from kubesim.history.picture.layout import announce_figure, announce_layout
 from kubesim.history.recording import ATTEMPT, Change, Lines, Observer, RecordingWriter
 from kubesim.history.recording.moments import FAULT, follow
 from kubesim.kubectl import Kubectl, KubectlError, ManifestError
@@ -241,7 +241,9 @@ class StagedRun:
 
     async def _take(self, number: int, step: Step, tasks: Tasks) -> None:
         if self._writer is not None:
-            shown = step.model_dump(exclude_defaults=True, by_alias=True, exclude={"ask", "open", "hide", "stops"})
+            shown = step.model_dump(
+                exclude_defaults=True, by_alias=True, exclude={"ask", "open", "hide", "stops", "figure"}
+            )
             row = {"step": shown, "n": number, "after": self.stage.sim.trace.decisions.revision}
             if step.stops is not None and self.seed != NO_SEED:  # A real cluster records no decisions to select.
                 row["stops"] = [stop.model_dump(exclude_defaults=True) for stop in step.stops]
@@ -249,6 +251,8 @@ class StagedRun:
         if (layout := self.scenario.spec.layout_at(number)) != self._layout:
             self._layout = layout
             announce_layout(self.stage.sim.trace, layout)
+        if figure := step.figure or (step.stops[0].figure if step.stops else ""):
+            announce_figure(self.stage.sim.trace, figure)
         if step.say:
             self.narrator.say("", step.say, "say")
         for question in step.ask:

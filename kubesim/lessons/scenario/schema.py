@@ -229,14 +229,19 @@ class Step(Model):
         description="The stops that the page and `run` show for this step, instead of its `say` and `ask`; `[]` shows "
         "none. Default: its `say`, its questions, and automatic stops.",
     )
+    figure: str = Field(
+        "",
+        description="The [figure](../stops.md#figures) that a live cluster shows from this step on. Default: that of "
+        "the step's first stop, or of the previous step.",
+    )
     open: OpenComponent | None = Field(
         None,
-        description="The component that the picture shows in detail from this step on: `controller-manager`, "
+        description="The component that Details shows from this step on: `controller-manager`, "
         "`scheduler`, `apiserver`, `etcd`, `node/NAME` or `none`. Default: that of the previous step, and for the "
         "first step the component that `unfold` names.",
     )
     hide: list[HiddenComponent] | None = Field(
-        None, description="The components that the picture hides from this step on; `[]` shows all of them again."
+        None, description="The components that Details hides from this step on; `[]` shows all of them again."
     )
 
     @model_validator(mode="after")

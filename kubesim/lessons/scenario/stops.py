@@ -7,6 +7,8 @@ from typing import Any, Self
 
 from pydantic import Field, model_validator
 
+from kubesim.history.where import CheckError
+from kubesim.kubectl.command import unknown
 from kubesim.lessons.scenario.model import Model
 from kubesim.lessons.scenario.questions import Question
 from kubesim.lessons.scenario.values import Seconds
@@ -45,17 +47,24 @@ class Stop(Model):
         return self
 
 
+def problem_with_figure(name: str) -> str:
+    """Returns what is wrong with the name of a figure, or ""."""
+    from kubesim.history.figures.catalog import FIGURES  # Most scenarios name none.
+
+    if name in FIGURES:
+        return ""
+    return f"figure: {unknown(f'figure {name!r}', name, list(FIGURES))} (there are {', '.join(FIGURES)})"
+
+
 def problem_with_stop(stop: Stop, figure: str) -> str:
     """Returns what is wrong with a stop's selector, figure or mark, or "". `figure` is the figure that it shows."""
     # Imported here, because most scenarios have no stops.
     from kubesim.history.figures.catalog import DEFAULT_FIGURE, FIGURES
     from kubesim.history.stops.selection import Selector
-    from kubesim.history.where import CheckError
-    from kubesim.kubectl.command import unknown
 
     figure = figure or DEFAULT_FIGURE
-    if figure not in FIGURES:
-        return f"figure: {unknown(f'figure {figure!r}', figure, list(FIGURES))} (there are {', '.join(FIGURES)})"
+    if problem := problem_with_figure(figure):
+        return problem
     marks = FIGURES[figure].marks
     if stop.mark and stop.mark not in marks:
         return f"mark: {unknown(f'part {stop.mark!r}', stop.mark, marks)} ({figure} has {', '.join(marks)})"

@@ -14,6 +14,7 @@ from typing import Any
 
 from kubesim.api.errors import ConflictError
 from kubesim.cluster import NotReachedError, SimCluster
+from kubesim.history.picture.layout import announce_figure
 from kubesim.history.web.markdown import render, render_line, render_question
 from kubesim.lessons.scenario import Line, Loaded, ScenarioError
 from kubesim.lessons.scenario.questions import Question
@@ -72,6 +73,7 @@ class Player:
 
     async def play_first(self, loaded: Loaded) -> None:
         """Runs the scenario that a cluster was started with. A failure is only logged."""
+        announce_figure(self._cluster.sim.trace, "cluster")
         try:
             await self.play(loaded)
         except (ScenarioError, NotReachedError, SimulationError) as error:

@@ -325,7 +325,7 @@ function timeline({ outage }, now, { timeline: line, font, isNarrow }) {
   const bar = (key, from, to, alpha) =>
     box(key, x(from), line.y - 6, x(to) - x(from), 12, { stroke: "none", fill: "waiting", radius: 0, alpha });
   const clock = `${Math.floor(elapsed / 60)}:${String(elapsed % 60).padStart(2, "0")}`;
-  const hasRoom = tainted !== undefined && x(tainted) - line.x > (isNarrow ? 36 : 84);
+  const hasRoom = tainted !== undefined && x(tainted) - line.x > (isNarrow ? 38 : 52);
   const captionY = line.y + font + 4;
   return [
     region("timeline", 2, line.y - 18, line.x + line.width + (isNarrow ? 0 : 8), 50, { part: "timeline" }),
@@ -333,13 +333,11 @@ function timeline({ outage }, now, { timeline: line, font, isNarrow }) {
     !isNarrow && label(96, line.y + 6, "since the failure", { size: font }),
     box("track", line.x, line.y - 6, line.width, 12, { stroke: "none", fill: "line", alpha: 0.6, radius: 0 }),
     bar("undetected", began, noticed ?? now, 1),
-    now > began &&
-      (tainted === undefined || hasRoom) &&
-      label(line.x, captionY, isNarrow ? "grace" : "undetected", { size: font }),
+    now > began && (tainted === undefined || hasRoom) && label(line.x, captionY, "grace", { size: font }),
     tainted !== undefined &&
       now > tainted && [
         bar("tolerated", tainted, evicted ?? now, 0.55),
-        label(Math.min(x(tainted) + 4, line.x + line.width - 80), captionY, "tolerated", { size: font }),
+        label(Math.min(x(tainted) + 4, line.x + line.width - 90), captionY, "toleration", { size: font }),
       ],
   ];
 }

@@ -38,18 +38,14 @@
 /** @typedef {(state: any, scene: Scene) => Drawing} Figure */
 
 /**
- * @typedef {object} Stop
- * @property {number} seconds
- * @property {string} title
- * @property {any[]} say
- * @property {any[]} note
- * @property {any} ask
- * @property {string} command
- * @property {string[]} output
+ * A figure with its movements.
+ * @typedef {object} Sequence
  * @property {string} figure
+ * @property {boolean} namesPods The reader also sees kubectl's output, so the legend lists the Pods' names.
  * @property {string[]} highlighted
  * @property {string} description
  * @property {Frame[]} frames The first is the state from which the stop starts.
  */
+/** @typedef {Sequence & {seconds: number, title: string, say: any[], note: any[], ask: any, command: string, output: string[]}} Stop */
 
 export {};

@@ -1,238 +1,115 @@
 // @ts-check
-// The inspector of a recorded run, behind "Details". Everything is drawn from the playhead: the position in the playback.
+// The inspector of a recorded run, behind "Details": the tables of each component, the full log and the timeline.
 
 /** @import { Moment } from "./types.js" */
 
-import { $, isStill, make } from "./dom.js";
-import { proseElements } from "./prose.js";
-import { questionCard } from "./question.js";
+import { $ } from "./dom.js";
 import { Run } from "./run.js";
-import { View, listen, playButton } from "./view.js";
+import { listen, View } from "./view.js";
 import { recordedEncoder } from "./yaml.js";
 
-const SPEEDS = [0.5, 1, 2, 4];
+const ADDRESS_DELAY_MILLISECONDS = 300; // Browsers limit how often a page may change its URL.
 
-/** @type {Run} */ let run;
-/** @type {View} */ let view;
-/** @type {{line: any, playhead: number}[]} The questions that have not been asked yet. */ let questions;
-/** @type {(shown: Record<string, string>) => void} */ let setAddress;
-const player = {
-  playhead: 0,
-  stop: /** @type {Moment | undefined} Set while the user steps inside a component. */ (undefined),
-  stopAt: /** @type {number | undefined} */ (undefined),
-  isPlaying: false,
-  speed: 1,
-  asks: true,
-  before: 0, // The time of the last frame.
-  beforePrint: 0,
-  urlTimer: 0,
-};
+export class Inspector {
+  #playhead = 0;
+  /** @type {Moment | undefined} Set while the user steps inside a component. */ #stop;
+  #addressTimer = 0;
 
-/** Places a question at its time, before the next beat. @param {any} line */
-function placeQuestion(line) {
-  const next = run.beats.find((beat) => beat.line.number > line.number);
-  return { line, playhead: Math.max(0, Math.min(run.playheadAt(line.seconds), (next?.from ?? run.length) - 0.03)) };
-}
-
-/** @param {{line: any, playhead: number}} question */
-function putQuestion(question) {
-  const { line } = question;
-  const before = run.lines[line.number - 1];
-  const { stopAt } = player;
-  questions.splice(questions.indexOf(question), 1);
-  Object.assign(player, { playhead: question.playhead, stop: undefined });
-  const card = questionCard(line.ask, () => {
-    play(stopAt);
-    $("play").focus({ preventScroll: true });
-  });
-  if (before?.style === "say") card.prepend(make("p", {}, ...proseElements(before.prose)));
-  $("question").replaceChildren(card);
-  pause();
-  card.focus();
-}
-
-function show(isMoving = false) {
-  const moment = player.stop ?? run.at(player.playhead);
-  view.show(moment, { isMoving, isFast: player.isPlaying });
-  const hasQuestionsAhead = player.asks && questions.some(({ playhead }) => playhead >= player.playhead);
-  document.documentElement.classList.toggle("has-questions-ahead", hasQuestionsAhead);
-  document.documentElement.dataset.seconds = String(moment.t); // The browser version starts its cluster at this time.
-  $("pace").textContent = player.isPlaying && moment.isSilent ? "idle time runs at 30× speed" : "";
-}
-
-/** @param {number} now */
-function frame(now) {
-  if (!player.isPlaying) return;
-  const passed = Math.min(100, now - player.before) / 1000;
-  player.before = now;
-  const until = Math.min(player.stopAt ?? run.length, player.playhead + Math.max(0, passed) * player.speed);
-  const due = player.asks && questions.find(({ playhead }) => player.playhead <= playhead && playhead <= until);
-  if (due) {
-    putQuestion(due);
-    return;
-  }
-  player.playhead = until;
-  const isDone = player.playhead >= (player.stopAt ?? run.length);
-  if (isDone) pause();
-  show(true);
-  if (!isDone) requestAnimationFrame(frame);
-}
-
-/** @param {number} [stopAt] */
-function play(stopAt) {
-  $("question").replaceChildren();
-  if (player.playhead >= run.length - 0.01) player.playhead = 0;
-  Object.assign(player, { isPlaying: true, stop: undefined, stopAt, before: performance.now() });
-  buttons();
-  requestAnimationFrame(frame);
-}
-
-function pause() {
-  Object.assign(player, { isPlaying: false, stopAt: undefined });
-  buttons();
-  show(true);
-  remember();
-}
-
-/** @param {number} playhead @param {Moment} [stop] */
-function seek(playhead, stop) {
-  player.stop = stop;
-  $("question").replaceChildren();
-  player.playhead = Math.min(run.length, Math.max(0, playhead));
-  if (player.isPlaying) player.stopAt = undefined;
-  show();
-  if (!player.isPlaying) remember();
-}
-
-/** Plays the next beat, or jumps to the previous one. @param {number} direction */
-function step(direction) {
-  if (run.steps.has(view.layout.open)) return stepInside(direction);
-  const { beat, isSilent } = run.at(player.playhead);
-  const isStepping = player.stopAt !== undefined;
-  const next = run.beats[beat.number + (direction < 0 && isSilent ? 0 : direction)];
-  if (player.isPlaying) pause();
-  const due =
-    direction > 0 &&
-    player.asks &&
-    questions.find(({ playhead }) => player.playhead <= playhead && playhead <= (next?.from ?? run.length));
-  if (due) return putQuestion(due);
-  if (!next) return seek(direction > 0 ? run.length : 0);
-  if (direction < 0 || isStill() || isStepping) return seek(next.to - 0.01);
-  player.playhead = next.from;
-  play(next.to - 0.01);
-}
-
-/** While a component is open, stepping also stops at each of its own steps. @param {number} direction */
-function stepInside(direction) {
-  if (player.isPlaying) pause();
-  const stop = run.stepFrom(player.stop ?? run.at(player.playhead), view.layout.open, direction);
-  const playhead = stop?.playhead ?? (direction > 0 ? run.length : 0);
-  const due =
-    direction > 0 &&
-    player.asks &&
-    questions.find((each) => player.playhead <= each.playhead && each.playhead < playhead);
-  return due ? putQuestion(due) : seek(playhead, stop);
-}
-
-function buttons() {
-  playButton(player.isPlaying, "Play (space)", "Pause (space)");
-  $("speed").textContent = `${player.speed}×`.replace("0.5", "½");
-  $("speed").setAttribute("aria-label", `Speed ${player.speed}`);
-}
-
-function faster() {
-  player.speed = SPEEDS[(SPEEDS.indexOf(player.speed) + 1) % SPEEDS.length];
-  buttons();
-}
-
-// The URL names what is shown, so that a teacher can send it.
-function remember() {
-  clearTimeout(player.urlTimer);
-  player.urlTimer = setTimeout(() => {
-    setAddress({
-      at: player.playhead.toFixed(2),
-      ...view.layoutParameters(),
-      ...(player.stop && { open: view.layout.open, step: String(player.stop.stop) }),
-      ...(view.chosen && { show: view.chosen }),
+  /**
+   * Create it when its elements are visible.
+   * @param {any} data See kubesim/history/web/run_data.py.
+   * @param {(shown: Record<string, string>) => void} setAddress Called with the URL parameters that name what is shown.
+   */
+  constructor(data, setAddress) {
+    this.setAddress = setAddress;
+    this.run = new Run(data);
+    this.view = new View(this.run, { seek: (playhead) => this.#seek(playhead), encode: recordedEncoder(data) });
+    this.view.onChoice = () => this.#remember();
+    listen({
+      " ": () => this.#step(1),
+      ArrowRight: () => this.#step(1),
+      ArrowLeft: () => this.#step(-1),
+      Home: () => this.#seek(0),
+      End: () => this.#seek(this.run.length),
+      Escape: () => this.view.choose(),
     });
-  }, 300);
-}
+    $("play").hidden = $("speed").hidden = true;
+    $("back").onclick = () => this.#step(-1);
+    $("next").onclick = () => this.#step(1);
+    $("scrub").oninput = () => this.#seek(Number(/** @type {HTMLInputElement} */ ($("scrub")).value));
+    $("title").textContent = this.run.title;
+    $("seed").textContent = this.run.seed < 0 ? "" : `seed ${this.run.seed}`;
+    this.view.timeline.draw();
+  }
 
-// Applies the parameters of the URL (docs/dashboard.md). By default, the page shows the end of the run.
-function recall() {
-  const wanted = new URLSearchParams(location.hash.slice(1));
-  const isEmbedded = wanted.has("embed");
-  player.asks = wanted.has("ask") ? wanted.get("ask") !== "0" : !isEmbedded;
-  const start = isEmbedded || wanted.has("play") ? 0 : run.length;
-  const playhead = wanted.has("t") ? run.playheadAt(Number(wanted.get("t"))) : Number(wanted.get("at") ?? start);
-  player.playhead = Math.min(run.length, Math.max(0, playhead || 0));
-  view.readLayout();
-  if (wanted.has("step")) player.stop = run.atStop(wanted.get("open") ?? "", Number(wanted.get("step")));
-  player.playhead = player.stop?.playhead ?? player.playhead;
-  const shown = run.changes.find((change) => change.key === wanted.get("show"));
-  if (shown) view.choose(shown.key);
-}
+  /** Shows what the parameters of a URL name (docs/dashboard.md); by default, the end. @param {URLSearchParams} wanted */
+  recall(wanted) {
+    const { run, view } = this;
+    const at = wanted.has("t") ? run.playheadAt(Number(wanted.get("t"))) : Number(wanted.get("at") ?? run.length);
+    view.readLayout();
+    const stop = wanted.has("step") ? run.atStop(wanted.get("open") ?? "", Number(wanted.get("step"))) : undefined;
+    this.#show(stop?.playhead ?? (at || 0), stop);
+    const shown = run.changes.find((change) => change.key === wanted.get("show"));
+    if (shown) view.choose(shown.key, true);
+  }
 
-const KEYS = {
-  " ": () => (player.isPlaying ? pause() : play()),
-  ArrowRight: () => step(1),
-  ArrowLeft: () => step(-1),
-  Home: () => seek(0),
-  End: () => seek(run.length),
-  Escape: () => view.choose(),
-};
+  /** @param {number} seconds */
+  showTime(seconds) {
+    this.#seek(this.run.playheadAt(seconds));
+  }
 
-/** A printout shows the end of the run, with a timeline as wide as the paper. @param {boolean} isOn */
-function paper(isOn) {
-  document.documentElement.classList.toggle("paper", isOn);
-  view.timeline.draw();
-}
+  /** A printout shows the end of the run, with a timeline as wide as the paper. Returns a function that undoes this. */
+  prepareForPrint() {
+    const [playhead, stop] = [this.#playhead, this.#stop];
+    const layOut = (/** @type {boolean} */ isPaper) => {
+      document.documentElement.classList.toggle("paper", isPaper);
+      this.view.timeline.draw();
+      this.#show(isPaper ? this.run.length : playhead, isPaper ? undefined : stop);
+    };
+    layOut(true);
+    return () => layOut(false);
+  }
 
-function connectControls() {
-  listen(KEYS);
-  $("play").onclick = KEYS[" "];
-  $("back").onclick = () => step(-1);
-  $("next").onclick = () => step(1);
-  $("speed").onclick = faster;
-  $("scrub").oninput = () => seek(Number(/** @type {HTMLInputElement} */ ($("scrub")).value));
-  addEventListener("beforeprint", () => {
-    pause();
-    player.beforePrint = player.playhead;
-    paper(true);
-    seek(run.length);
-  });
-  addEventListener("pause", pause); // Sent by the browser version.
-  addEventListener("afterprint", () => {
-    paper(false);
-    seek(player.beforePrint);
-  });
-}
+  /** @param {number} playhead @param {Moment} [stop] */
+  #show(playhead, stop) {
+    this.#playhead = Math.min(this.run.length, Math.max(0, playhead));
+    this.#stop = stop;
+    const moment = stop ?? this.run.at(this.#playhead);
+    this.view.show(moment);
+    document.documentElement.dataset.seconds = String(moment.t); // The browser version starts its cluster at this time.
+  }
 
-/** Shows a time, and an object if `key` names one. @param {number} seconds @param {string} key */
-function showMoment(seconds, key) {
-  player.asks = false; // The lesson asks the questions.
-  seek(run.playheadAt(seconds));
-  view.choose(key || undefined, true);
-}
+  /** @param {number} playhead @param {Moment} [stop] */
+  #seek(playhead, stop) {
+    this.#show(playhead, stop);
+    this.#remember();
+  }
 
-/**
- * Draws the inspector as the URL describes it. Call it once, when its elements are visible.
- * @param {any} data See kubesim/history/web/run_data.py.
- * @param {typeof setAddress} onChange Called with the URL parameters that name what is shown.
- */
-export function startInspector(data, onChange) {
-  setAddress = onChange;
-  run = new Run(data);
-  view = new View(run, { seek, encode: recordedEncoder(data) });
-  view.onChoice = remember;
-  questions = run.lines.filter((line) => line.ask).map(placeQuestion);
-  connectControls();
-  $("title").textContent = run.title;
-  $("seed").textContent = run.seed < 0 ? "" : `seed ${run.seed}`;
-  buttons();
-  recall();
-  view.timeline.draw();
-  show();
-  if (new URLSearchParams(location.hash.slice(1)).has("play") && !isStill()) play();
-  return { showMoment, pause };
+  /** Goes to the next or the previous line. While a component is open, it also stops at that component's steps. @param {number} direction */
+  #step(direction) {
+    const { run } = this;
+    const { open } = this.view.layout;
+    const moment = this.#stop ?? run.at(this.#playhead);
+    const end = direction > 0 ? run.length : 0;
+    if (run.steps.has(open)) {
+      const stop = run.stepFrom(moment, open, direction);
+      return this.#seek(stop?.playhead ?? end, stop);
+    }
+    const isBetweenBeats = direction < 0 ? moment.isSilent : !moment.hasLanded;
+    const next = run.beats[moment.beat.number + (isBetweenBeats ? 0 : direction)];
+    this.#seek(next ? next.to - 0.01 : end);
+  }
+
+  #remember() {
+    clearTimeout(this.#addressTimer);
+    this.#addressTimer = setTimeout(() => {
+      const { view } = this;
+      this.setAddress({
+        at: this.#playhead.toFixed(2),
+        ...view.layoutParameters(),
+        ...(this.#stop && { open: view.layout.open, step: String(this.#stop.stop) }),
+        ...(view.chosen && { show: view.chosen }),
+      });
+    }, ADDRESS_DELAY_MILLISECONDS);
+  }
 }

@@ -15,11 +15,11 @@ export class Lesson {
   /** @type {Map<number, HTMLElement>} The questions that have been shown, which keep their answers. */
   #questions = new Map();
 
-  /** @param {Stop[]} stops @param {{select: (key: string) => void, onChange: () => void}} handlers */
+  /** @param {Stop[]} stops @param {{select: (key: string, letter: string) => void, onChange: () => void}} handlers */
   constructor(stops, { select, onChange }) {
     this.stops = stops;
     this.onChange = onChange;
-    this.stage = new Stage((key) => !this.isWaitingForAnswer && select(key));
+    this.stage = new Stage((key, letter) => !this.isWaitingForAnswer && select(key, letter));
     $("stop-back").onclick = () => this.back();
     $("stop-replay").onclick = () => this.stage.show(this.stop, true);
     $("stop-next").onclick = () => this.next();
@@ -65,7 +65,7 @@ export class Lesson {
   }
 
   #offerDetails() {
-    $("details-button").hidden = this.isWaitingForAnswer;
+    $("lesson").classList.toggle("is-asking", this.isWaitingForAnswer);
   }
 
   /** @param {number} index */

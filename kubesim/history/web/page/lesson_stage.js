@@ -1,7 +1,7 @@
 // @ts-check
 // Shows the figure of a stop, and animates its frames.
 
-/** @import { Stop } from "./figure_types.js" */
+/** @import { Sequence } from "./figure_types.js" */
 
 import { $, isStill } from "./dom.js";
 import { FIGURES } from "./figure_catalog.js";
@@ -14,17 +14,18 @@ const NARROW = matchMedia("(max-width: 40rem)");
 
 export class Stage {
   #canvas = new FigureCanvas(/** @type {any} */ ($("figure")));
-  /** @type {Stop | undefined} */ #stop;
+  /** @type {Sequence | undefined} */ #stop;
   #layout = "";
   #animation = 0;
 
-  /** @param {(key: string) => void} select Called with the key of the object that the user selects. */
+  /** @param {(key: string, letter: string) => void} select Called with the object that the user selects. */
   constructor(select) {
     const selectTarget = (/** @type {Event} */ event) => {
       const shape = /** @type {Element} */ (event.target).closest("[data-object]");
       if (!shape) return;
       event.stopPropagation();
-      select(shape.getAttribute("data-object") ?? "");
+      event.preventDefault();
+      select(shape.getAttribute("data-object") ?? "", shape.getAttribute("data-letter") ?? "");
     };
     $("figure").addEventListener("click", selectTarget);
     $("figure").addEventListener("keydown", (event) => ["Enter", " "].includes(event.key) && selectTarget(event));
@@ -36,7 +37,7 @@ export class Stage {
     return this.#animation !== 0;
   }
 
-  /** Shows a stop: its movements if `isAnimated`, and otherwise only its end. @param {Stop} stop @param {boolean} isAnimated */
+  /** Shows a stop: its movements if `isAnimated`, and otherwise only its end. @param {Sequence} stop @param {boolean} isAnimated */
   show(stop, isAnimated) {
     cancelAnimationFrame(this.#animation);
     this.#stop = stop;
@@ -48,7 +49,7 @@ export class Stage {
     const end = sceneAt(phases, Infinity);
     const shapes = allShapes(draw(end.state, { ...end, isNarrow }).shapes);
     $("figure").setAttribute("aria-label", stop.description);
-    $("figure-legend").replaceChildren(...(stop.output.length ? podNamesOf(shapes) : legendOf(shapes)));
+    $("figure-legend").replaceChildren(...(stop.namesPods ? podNamesOf(shapes) : legendOf(shapes)));
 
     const moves = isAnimated && !isStill();
     const began = performance.now();
@@ -59,6 +60,15 @@ export class Stage {
       $("figure").classList.toggle("is-moving", this.isMoving);
     };
     paint(moves ? 0 : Infinity);
+  }
+
+  /** Draws the end of the stop at a later time, for a cluster that keeps running. @param {number} now */
+  showTime(now) {
+    const figure = FIGURES[this.#stop?.figure ?? ""];
+    if (!this.#stop || !figure.hasClock) return;
+    const end = sceneAt(phasesOf(this.#stop.frames, true), Infinity);
+    const scene = { ...end, now: Math.max(now, end.now), isNarrow: NARROW.matches };
+    this.#canvas.draw(figure.draw(end.state, scene), this.#stop.highlighted, !isStill());
   }
 
   /** Skips to the end of the movement. */

@@ -5,6 +5,7 @@ import { events, placement, printed, reasons, way } from "./answers.js";
 import { showPath } from "./course.js";
 import { $, isStill, make } from "./dom.js";
 import { showExercise } from "./exercise.js";
+import { LiveFigure } from "./live_figure.js";
 import { nameOf } from "./objects.js";
 import { Run } from "./run.js";
 import { ask, follow } from "./server.js";
@@ -30,6 +31,7 @@ const FAST = 5; // At such a speed the seconds of a countdown are no longer read
 const terminal = window === parent ? new Terminal($("terminal"), ask) : undefined;
 
 let data, clock, run, view;
+const figure = new LiveFigure((key) => view.choose(key, true), () => show());
 const place = { playhead: 0, stop: undefined, isPast: false, before: 0, drawn: 0, cost: 0 }; // Which moment is shown.
 
 const answered = { key: undefined, box: undefined }; // Why the object that is shown is as it is.
@@ -61,6 +63,7 @@ const say = (text) => { $("trouble").textContent = text; };
 async function begin() {
   data = await ask("cluster");
   read(data.clock);
+  figure.receive(data.clock.figure);
   beginDay(data.unixSeconds);
   const heading = (text) => ({ seconds: data.began, text, style: "say" });
   const earlier = data.earlier.map((line) => ({ ...line, seconds: data.began, style: "before" }));
@@ -108,6 +111,7 @@ function notice(what, why) {
 function hear({ lines, changes, details, clock: now }) {
   read(now);
   run.heartbeats = now.heartbeats;
+  figure.receive(now.figure);
   data.lines.push(...lines);
   data.changes.push(...changes);
   data.details.push(...details);
@@ -148,6 +152,7 @@ function show(isMoving = false) {
   const isPresent = !place.isPast && place.playhead >= end - 0.01;
   if (isPresent) place.arrived ??= performance.now();
   else place.arrived = undefined;
+  figure.show(secondsNow(), Boolean(view.notice || view.chosen || place.isPast));
   const isFast = !place.isPast && !clock.isPaused && clock.speed > FAST;
   view.show(isPresent ? present() : (place.stop ?? run.at(Math.min(place.playhead, end - 0.01))), { isMoving, isFast });
 }
@@ -330,7 +335,11 @@ await keepTrying();
 $("title").textContent = `Cluster ${data.title}`;
 $("seed").textContent = "";
 view.readLayout();
-view.onChoice = () => history.replaceState(null, "", `#${new URLSearchParams(view.layoutParameters())}`);
+figure.wantsDetails = Object.keys(view.layoutParameters()).length > 0;
+view.onChoice = () => {
+  history.replaceState(null, "", `#${new URLSearchParams(view.layoutParameters())}`);
+  show();
+};
 listen(KEYS);
 $("play").onclick = toggle;
 $("back").onclick = () => step(-1);

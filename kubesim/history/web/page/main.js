@@ -3,9 +3,10 @@
 
 /** @import { Stop } from "./figure_types.js" */
 
-import { $, enlarge, theme, unpacked } from "./dom.js";
-import { startInspector } from "./inspector.js";
+import { $, enlarge, make, theme, unpacked } from "./dom.js";
+import { Inspector } from "./inspector.js";
 import { Lesson } from "./lesson.js";
+import { showLoadError, showSelection } from "./lesson_selection.js";
 
 const KEPT_PARAMETERS = ["embed", "ask", "theme", "wall"];
 const INSPECTOR_PARAMETERS = ["details", "at", "open", "hide", "show", "step"];
@@ -15,17 +16,18 @@ const root = document.documentElement;
 const data = await unpacked($("data"));
 /** @type {Stop[]} */
 const stops = data.stops;
-const lesson = new Lesson(stops, { select: showDetails, onChange: remember });
-/** @type {ReturnType<typeof startInspector> | undefined} */
+const lesson = new Lesson(stops, { select, onChange: remember });
+// A report contains all of its data. In the browser version, all but the stops is loaded when it is needed.
+let details = data.detailsAddress ? undefined : data;
+/** @type {Inspector | undefined} */
 let inspector;
 
 const parameters = () => new URLSearchParams(location.hash.slice(1));
 const isLessonShown = () => !$("lesson").hidden;
 
-/** @param {boolean} isLesson */
-function showView(isLesson) {
-  $("lesson").hidden = !isLesson;
-  $("rooms").hidden = isLesson;
+async function loadDetails() {
+  details ??= await (await fetch(data.detailsAddress)).json();
+  return details;
 }
 
 /** The URL names what is shown, so that a teacher can send it. @param {Record<string, string>} shown */
@@ -44,39 +46,67 @@ function remember() {
   root.dataset.stop = String(lesson.index + 1);
 }
 
-function openInspector() {
-  showView(false);
-  inspector ??= startInspector(data, (shown) => !isLessonShown() && setAddress(shown));
-  return inspector;
-}
-
-/** Opens the inspector at the time of the stop. @param {string} key The object to show, or "". */
-function showDetails(key) {
+/** @param {string} key "" for the summary of the objects that a figure has no room for. @param {string} letter */
+function select(key, letter) {
   lesson.stage.finish();
-  openInspector().showMoment(lesson.stop.seconds, key);
-  if (!key) $("lesson-button").focus();
+  return key ? showSelection(key, letter, loadDetails(), lesson.index) : showDetails();
 }
 
 /** @param {number} index */
 function showLesson(index) {
-  inspector?.pause();
-  showView(true);
+  $("rooms").hidden = true;
+  $("lesson").hidden = false;
   lesson.go(index);
+}
+
+/** Call it once the details are loaded. */
+function showInspector() {
+  $("lesson").hidden = true;
+  $("rooms").hidden = false;
+  inspector ??= new Inspector(details, (shown) => !isLessonShown() && setAddress(shown));
+  return inspector;
+}
+
+async function showDetails() {
+  lesson.stage.finish();
+  try {
+    await loadDetails();
+  } catch (error) {
+    return showLoadError(error);
+  }
+  showInspector().showTime(lesson.stop.seconds);
+  $("lesson-button").focus();
 }
 
 /** @param {number} seconds */
 const stopAt = (seconds) => stops.findLastIndex((stop) => stop.seconds <= seconds + SAME_TIME_SECONDS);
 
 // Applies the parameters of the URL (docs/dashboard.md).
-function recall() {
+async function recall() {
   const wanted = parameters();
   const wantedTheme = wanted.get("theme");
   if (wantedTheme === "light" || wantedTheme === "dark") root.dataset.theme = wantedTheme;
   const isEmbedded = root.classList.toggle("embed", wanted.has("embed"));
   if (wanted.has("wall")) enlarge($("wall"), true);
   lesson.asks = wanted.has("ask") ? wanted.get("ask") !== "0" : !isEmbedded;
-  if (!stops.length || INSPECTOR_PARAMETERS.some((name) => wanted.has(name))) openInspector();
-  else showLesson(wanted.has("t") ? stopAt(Number(wanted.get("t"))) : (Number(wanted.get("stop")) || 1) - 1);
+  if (stops.length && !INSPECTOR_PARAMETERS.some((name) => wanted.has(name))) {
+    const number = Math.floor(Number(wanted.get("stop"))) || 1;
+    return showLesson(wanted.has("t") ? stopAt(Number(wanted.get("t"))) : number - 1);
+  }
+  await loadDetails();
+  showInspector().recall(wanted);
+}
+
+/** A printout is the inspector's, which has the whole run. */
+function print() {
+  if (!details) return;
+  const wasLessonShown = isLessonShown();
+  const restore = showInspector().prepareForPrint();
+  const afterwards = () => {
+    restore();
+    if (wasLessonShown) showLesson(lesson.index);
+  };
+  addEventListener("afterprint", afterwards, { once: true });
 }
 
 /** @type {Record<string, () => void>} */
@@ -89,18 +119,21 @@ const KEYS = {
 };
 addEventListener("keydown", (event) => {
   const target = /** @type {Element} */ (event.target);
-  const isForTarget = target.closest?.(event.key === " " ? "button, input" : "input");
+  const isForTarget = target.closest?.(event.key === " " ? "button, input, dialog" : "input, dialog");
   if (!isLessonShown() || !KEYS[event.key] || isForTarget || event.ctrlKey || event.metaKey || event.altKey) return;
   event.preventDefault();
   KEYS[event.key]();
 });
 addEventListener("hashchange", recall);
-$("details-button").onclick = () => showDetails("");
+addEventListener("beforeprint", print);
+$("details-button").onclick = showDetails;
 $("lesson-theme").onclick = theme;
+$("selection-close").onclick = () => /** @type {HTMLDialogElement} */ ($("selection")).close();
 $("lesson-button").hidden = !stops.length;
 $("lesson-button").onclick = () => {
   showLesson(lesson.index < 0 ? stopAt(Number(root.dataset.seconds)) : lesson.index);
   $("stop-next").focus();
 };
 $("lesson-title").textContent = data.title || data.name;
-recall();
+$("lesson-failures").replaceChildren(...data.failures.map((/** @type {string} */ text) => make("li", {}, text)));
+await recall();

@@ -62,15 +62,5 @@ function ending(run, { ready, wanted }) {
   const held = verdicts.length ? `${verdicts.length - failed.length} of ${many(verdicts.length, "expectation")} met.` : "";
   if (failed.length) return { what: `${failed.length} of ${many(verdicts.length, "expectation")} not met.`, why: failed[0].text.slice(2) };
   if (!wanted) return { what: "The run has finished.", why: held };
-  const fault = run.beats.find((beat) => beat.line.style === "fault");
-  const after = (beat) => run.pictures[beat.number + 1];
-  const before = fault && run.pictures[fault.number].ready; // Who asks for more Pods has not lost any.
-  const noticed = fault && run.beats.find((beat) => beat.number >= fault.number && after(beat).ready < before && after(beat).ready < after(beat).wanted);
-  const again = noticed && run.beats.find((beat) => beat.number > noticed.number && after(beat).ready >= after(beat).wanted);
-  if (!again || ready < wanted) return { what: `The run has finished: ${ready} of ${many(wanted, "Pod")} ${ready === 1 ? "is" : "are"} ready.`, why: held };
-  const struck = fault.lines.length > 1 ? `${fault.lines.length} faults` : `“${fault.line.text}”`;
-  return {
-    what: `${span(again.t - fault.t)} after ${struck}, ${wanted === 1 ? "the Pod is" : `all ${wanted} Pods are`} ready again.`,
-    why: noticed.t - fault.t < 1 ? held : `For ${span(noticed.t - fault.t)} the ready count did not show the failure. ${held}`,
-  };
+  return { what: `The run has finished: ${ready} of ${many(wanted, "Pod")} ${ready === 1 ? "is" : "are"} ready.`, why: held };
 }

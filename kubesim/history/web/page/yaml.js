@@ -7,23 +7,32 @@
 const hasPrevious = (/** @type {Change} */ change) => Boolean(change.object && change.old && !change.initial);
 
 /**
- * For a recording, whose `manifests` come from history/web/manifests.py or are the address of a file with them.
+ * Returns a function from the index of a change to its YAML. A recording's `manifests` come from
+ * history/web/manifests.py, or are the address of a file with them, which is then loaded once.
+ * @param {{manifests: any}} data
+ */
+export async function recordedManifests(data) {
+  if (typeof data.manifests === "string") data.manifests = await (await fetch(data.manifests)).json();
+  /** @type {{pieces: string[], revisions: number[][]}} */
+  const { pieces, revisions } = data.manifests;
+  return (/** @type {number} */ index) => revisions[index].map((piece) => pieces[piece]).join("");
+}
+
+/**
  * @param {{changes: Change[], manifests: any}} data
  * @returns {Encoder}
  */
-export function recordedEncoder({ changes, manifests }) {
-  /** @type {{pieces: string[], revisions: number[][]} | undefined} */
-  let loaded = typeof manifests === "string" ? undefined : manifests;
+export function recordedEncoder(data) {
+  const { changes } = data;
   return async (change) => {
-    const { pieces, revisions } = loaded ?? (await (await fetch(manifests)).json());
-    loaded = { pieces, revisions };
+    const textOf = await recordedManifests(data);
     const index = changes.indexOf(change);
     const previous = changes
       .slice(0, index)
       .map(({ key }) => key)
       .lastIndexOf(change.key);
     const indices = hasPrevious(change) ? [index, previous] : [index];
-    return indices.map((each) => revisions[each].map((/** @type {number} */ piece) => pieces[piece]).join(""));
+    return indices.map(textOf);
   };
 }
 

@@ -6,7 +6,7 @@ const kind = shared ? undefined : ["lesson", "exercise", "practice"].find((each)
 
 export const link = {
   kind, shared, name: query.get(kind) ?? "", step: kind ? `${kind}/${query.get(kind)}` : "",
-  course: query.get("course"), embed: query.get("embed"), seconds: Number(query.get("t")) || 0, theme: query.get("theme"),
+  course: query.get("course"), embed: query.get("embed"), seconds: Number(query.get("t")) || 0, stop: Number(query.get("stop")) || 0, theme: query.get("theme"),
 };
 
 // Several sites may share a host, as on GitHub Pages, and so its storage.

@@ -41,6 +41,7 @@ function connect(cluster) {
 
 async function goLive(seconds) {
   $("take").hidden = true;
+  $("bar").classList.remove("has-recording");
   tell("Loading the cluster …", NaN);
   try {
     const [{ open }, { furnish }] = await Promise.all([import("./cluster.js").then(connect), import("./workspace.js")]);
@@ -52,15 +53,36 @@ async function goLive(seconds) {
 
 function showRecording({ title, text }) {
   entitle(title);
-  offer(isEmbedded ? ["cluster"] : ["cluster", "text"], "cluster");
-  const player = frame(fileOf(`film-${link.name}.html#${link.seconds ? `t=${link.seconds}` : "at=0"}&play${isEmbedded ? "&embed" : ""}`), "Recording of the lesson");
+  offer(isEmbedded || !text.length ? ["cluster"] : ["cluster", "text"], "cluster");
+  const place = link.seconds && !link.stop ? `t=${link.seconds}` : `stop=${link.stop || 1}`;
+  const player = frame(fileOf(`film-${link.name}.html#${place}${isEmbedded ? "&embed" : ""}`), "Recording of the lesson");
   $("take").hidden = false;
+  $("bar").classList.add("has-recording");
   $("take").onclick = () => {
-    player.contentWindow.dispatchEvent(new Event("pause"));
     goLive(Number(player.contentDocument.documentElement?.dataset.seconds ?? link.seconds) || 0);
   };
-  afterFirstPicture(player, () => preload("load"));
+  afterFirstPicture(player, () => {
+    preload("load");
+    if (!isEmbedded) followStops(player); // An embed must not take the focus from the page around it.
+  });
   if (!isEmbedded) read(text);
+}
+
+// The keys reach the lesson at once, and this page's URL names its stop.
+function followStops(player) {
+  const { dataset } = player.contentDocument.documentElement;
+  player.contentWindow.focus();
+  addEventListener("keydown", (event) => {
+    if (event.target !== document.body || !player.isConnected || !player.offsetWidth) return;
+    const { key, ctrlKey, metaKey, altKey } = event;
+    player.contentWindow.dispatchEvent(new KeyboardEvent("keydown", { key, ctrlKey, metaKey, altKey }));
+  });
+  new MutationObserver(() => {
+    const address = new URL(location);
+    address.searchParams.delete("t");
+    address.searchParams.set("stop", dataset.stop);
+    history.replaceState(null, "", address);
+  }).observe(player.contentDocument.documentElement, { attributeFilter: ["data-stop"] });
 }
 
 // A recording unpacks its data asynchronously, so its first picture may come after the load event.

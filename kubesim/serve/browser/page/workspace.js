@@ -67,7 +67,7 @@ async function download(name) {
 // Gives the service worker this build's small files, then the page, and only then takes an older build's away.
 async function keepOffline() {
   const cache = await caches.open(SITE), have = (await cache.keys()).map((request) => request.url);
-  const home = new URL(".", location).href, lessonFiles = link.kind === "lesson" ? [`film-${link.name}.html`, `lesson-${link.name}.json`] : [];
+  const home = new URL(".", location).href, lessonFiles = link.kind === "lesson" ? [`film-${link.name}.html`, `lesson-${link.name}.json`, `details-${link.name}.json`] : [];
   const missing = [...(await fetched("site.json")).offline, ...lessonFiles].map(fileOf).filter((address) => !have.includes(address));
   const old = have.filter((address) => address !== home && !address.startsWith(fileOf("")));
   if (missing.length || old.length) await cache.addAll([...missing, home]);

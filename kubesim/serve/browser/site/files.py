@@ -3,8 +3,9 @@
     index.html, offline.js      the only stable file names
     kubesim-HASH/               everything else; the name is a content hash, so browsers cache it forever
         *.js, dashboard.html    the dashboard, as `kubesim dashboard` serves it but for server.js
-        film-NAME.html          a recorded lesson
+        film-NAME.html          the stops of a recorded lesson
         lesson-NAME.json        its title and text
+        details-NAME.json       the rest of its recording, loaded when the reader selects Details or an object
         manifests-NAME.json     the YAML of its objects, loaded when one is opened
         tab/                    the page around them (kubesim/serve/browser/page)
         others/                 Pyodide, xterm.js, CodeMirror, and the decoder of xz
@@ -183,12 +184,21 @@ def step_files(player_data: Files) -> Files:
     found = {}
     for name, path in library().items():
         title = title_in(path)
-        text = lesson_text(path.parent)
+        # A lesson whose author has written stops needs no other text.
+        has_stops = any(step.stops for step in load_scenario(path).scenario.spec.steps)
+        text = [] if has_stops else lesson_text(path.parent)
         found[f"lesson-{name}.json"] = json.dumps({"title": title, "text": text}).encode()
         data = json.loads(player_data[name])
-        manifests = f"manifests-{name}.json"
+        manifests, details = f"manifests-{name}.json", f"details-{name}.json"
+        first = {
+            "title": data["title"],
+            "stops": data.pop("stops"),
+            "failures": data["failures"],
+            "detailsAddress": details,
+        }
         found[manifests] = msgspec.json.encode(manifests_of(data["changes"]))
-        found[f"film-{name}.html"] = live_page(title, module="film.js", data=data | {"manifests": manifests}).encode()
+        found[details] = msgspec.json.encode(data | {"manifests": manifests})
+        found[f"film-{name}.html"] = live_page(title, module="film.js", data=first).encode()
     return found
 
 
