@@ -17,8 +17,9 @@ from typing import Protocol
 from kubesim.api.errors import ApiError, ExpiredError, TransportError
 from kubesim.api.resources import Resource
 from kubesim.api.stored import Stored
-from kubesim.api.wire import Options, PushingStream, WatchEvent, as_pushing
+from kubesim.api.wire import Options, WatchEvent, as_pushing
 from kubesim.client.client import Client, ListResult
+from kubesim.client.reflector_tracing import ReflectorTracer
 from kubesim.sim import Simulation
 
 BACKOFF_SECONDS = 0.8
@@ -71,11 +72,6 @@ def is_unavailable(error: ApiError) -> bool:
     return isinstance(error, ExpiredError) or any(each.get("reason") == "ResourceVersionTooLarge" for each in causes)
 
 
-async def receive_pushed_events(stream: PushingStream, cache: Cache) -> None:
-    """Lets `stream` call `cache.apply` directly. Returns when the stream has to be read with `next` again."""
-    await stream.push_to(cache.apply, lambda: True)
-
-
 class Reflector:
     """Keeps `cache` in sync with the objects of one resource, optionally filtered by namespace and selectors."""
 
@@ -100,6 +96,7 @@ class Reflector:
         self._label_selector = label_selector
         self._random = random
         self._back_off = BackOff(sim, random)
+        self._tracer = ReflectorTracer(sim.trace, client.name, resource.kind)
 
     async def run(self) -> None:
         """Lists and watches until cancelled."""
@@ -124,6 +121,7 @@ class Reflector:
             if not is_unavailable(error):
                 raise
             result = await self._list_from("")
+        self._tracer.listed(result.items, result.revision)
         self._cache.replace(result.items, result.revision)
 
     async def _list_from(self, resource_version: str) -> ListResult:
@@ -160,14 +158,24 @@ class Reflector:
             label_selector=self._label_selector,
         )
         stream = await self._client.watch(self._resource, self._namespace, options)
+        self._tracer.watch_started(cache.revision)
         pushing = as_pushing(stream)
+        apply = self._trace_and_apply if self._tracer.has_contents else cache.apply
         try:
             while True:
                 if pushing is not None:
                     # Fast path: the same effect as the lines below, without waking this task for every batch.
-                    await receive_pushed_events(pushing, cache)
+                    await pushing.push_to(apply, lambda: True)
                 if not (events := await stream.next()):
+                    self._tracer.watch_ended()
                     return
-                cache.apply(events)
+                apply(events)
+        except (ApiError, TransportError) as error:
+            self._tracer.watch_ended(error)
+            raise
         finally:
             stream.close()
+
+    def _trace_and_apply(self, events: Sequence[WatchEvent]) -> None:
+        self._tracer.received(events)
+        self._cache.apply(events)

@@ -23,6 +23,31 @@ spec:
       say: You declare a desired state of three Pods. Controllers compare it with the actual state, in the box at
         the top. They reach the nodes only through the API server.
       kubectl: create deployment web --image=nginx:1.27 --replicas=3
+      stops:
+        - see: created replicaset
+          figure: control-loop
+          mark: spec
+          title: Desired state
+          say: >-
+            You declare that {desired:#Pod} should run. This **desired state** is an object, a **ReplicaSet**. The
+            **API server** stores all objects.
+          note: The command creates a Deployment, which creates the ReplicaSet. Deployments have their own chapter.
+        - mark: pods
+          title: Actual state
+          say: The Pods that really exist are the **actual state**. There are none yet.
+        - see: created pod
+          all: true
+          mark: controller
+          title: A controller
+          say: >-
+            A **controller** is a program that makes the actual state match the desired state. This one creates
+            {active_pods:?Pod|Pods} {active_pods}.
+        - see: replicaset.availability.available
+          mark: compare
+          title: The states match
+          say: >-
+            The {actual:?Pod starts and becomes|Pods start and become} ready. The two states match, so the controller
+            has nothing to do.
     - at: 20s
       say: You delete the Pod on node-2.
       kubectl: delete pods --field-selector spec.nodeName=node-2 --wait=false
@@ -36,13 +61,74 @@ spec:
               say: A controller finds 3 desired and 2 actual Pods, and creates one. This is called reconciling.
             - text: The same three as before
               say: A deleted Pod never returns. Its replacement has a new name.
+      stops:
+        - see: deleted pod
+          mark: pods
+          title: A Pod is deleted
+          say: You delete Pod {pod}. It is **terminating**, which means that it is shutting down.
+          ask:
+            question: What runs a few seconds later?
+            choices:
+              - text: Only the remaining Pods
+                say: You have changed the actual state. The desired state is still {desired:#Pod}.
+              - text: A new Pod as well
+                right: true
+                say: The controller replaces the Pod in three steps.
+              - text: Pod {pod} again
+                say: A deleted Pod never returns.
+        - see: watch_event pod
+          where: {by: controller-manager}
+          mark: observe
+          title: Observe
+          say: The API server sends the change to the controller as a **watch event**.
+        - see: replicaset.scale-up
+          mark: compare
+          title: Compare
+          say: >-
+            The controller counts the Pods that are not terminating. It finds only {actual}, but {desired}
+            {desired:?is|are} desired.
+        - see: created pod
+          mark: act
+          title: Act
+          say: The controller creates Pod {pod} to remove the difference. This is called **reconciling**.
+        - see: replicaset.in-sync
+          mark: controller
+          title: The loop closes
+          say: >-
+            The controller observes the result of its own action, and the states match again. This cycle is a
+            **control loop**.
+        - see: replicaset.availability.available
+          mark: pods
+          title: The replacement runs
+          say: The deleted Pod is removed, and Pod {newest_pod} becomes ready. It is a new Pod with a new name.
+          note: The controller only creates the Pod object. Other components choose a node and start the containers.
     - at: 40s
       say: The controller manager stops. It is the process that runs the controllers.
       fault:
         crash: controller-manager
+      stops:
+        - see: fault
+          mark: controller
+          title: The controller stops
+          say: The controller crashes, and loses all that it has observed. The Pods keep running.
+          note: It is one of many controllers in a process called the controller manager.
     - at: 50s
       say: You delete the Pod on node-1. No controller is running, so only two Pods remain.
       kubectl: delete pods --field-selector spec.nodeName=node-1 --wait=false
+      stops:
+        - see: gone pod
+          after: 15s
+          mark: api
+          title: The difference remains
+          say: You delete Pod {pod}. No controller receives the watch event, so the Pod is not replaced.
+          ask:
+            question: The controller starts again. Does it replace the Pod?
+            choices:
+              - text: Yes, it counts the Pods
+                right: true
+                say: It needs no record of what has happened.
+              - text: No, it missed the event
+                say: A controller compares states, so it does not depend on any event.
     - at: 1m10s
       say: The controller manager starts again.
       fault:
@@ -55,6 +141,19 @@ spec:
             - text: Yes, it counts the Pods
               right: true
               say: It finds 3 desired and 2 actual Pods, as before, and makes the same decision.
+      stops:
+        - see: replicaset.scale-up
+          mark: compare
+          title: The same comparison
+          say: >-
+            The restarted controller **lists** the current objects. It has no record of the deletion, but it finds
+            {desired} desired and {actual} actual.
+        - see: replicaset.availability.available
+          mark: controller
+          title: The same result
+          say: >-
+            It creates Pod {newest_pod}. A control loop removes a difference whatever caused it, and however long ago.
+          note: Such a controller is called level-triggered.
   expect:
     - eventually: {get: pods, where: {status.phase: Running, metadata.deletionTimestamp: {exists: false}}, count: 3}
       from: 21s

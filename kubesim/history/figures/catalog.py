@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from kubesim.history.figures.control_loop import ControlLoopFigure
 from kubesim.history.figures.figure import Figure
 from kubesim.history.figures.node_failure import NodeFailureFigure
 from kubesim.history.figures.whole_cluster import ClusterFigure
@@ -10,6 +11,7 @@ FIGURES: dict[str, type[Figure]] = {
     each.name: each
     for each in (
         ClusterFigure,
+        ControlLoopFigure,
         NodeFailureFigure,
     )
 }

@@ -2,6 +2,7 @@
 // All figures, by the names in kubesim/history/figures/catalog.py.
 
 import { drawCluster } from "./figure_cluster.js";
+import { drawControlLoop } from "./figure_control_loop.js";
 import { drawNodeFailure } from "./figure_node_failure.js";
 
 /**
@@ -10,5 +11,6 @@ import { drawNodeFailure } from "./figure_node_failure.js";
  */
 export const FIGURES = {
   cluster: { draw: drawCluster },
+  "control-loop": { draw: drawControlLoop },
   "node-failure": { draw: drawNodeFailure, hasClock: true },
 };
