@@ -89,10 +89,8 @@ class ControlLoopFigure(Figure):
         sets = cluster.all("ReplicaSet")
         named = (owner_of(cluster.get(key) or {"metadata": {}}) if key not in sets else key for key in focus.objects)
         workload = cluster.main_workload(focus.objects)
-        ranked = sorted(
-            reversed(sets), key=lambda key: (cluster.workload_of(key) != workload, not replicas_of(sets[key]))
-        )
-        return next((key for key in (*named, *ranked) if key in sets), "")
+        ranked = sorted(sets, key=lambda key: (cluster.workload_of(key) == workload, bool(replicas_of(sets[key]))))
+        return next((key for key in (*named, *reversed(ranked)) if key in sets), "")
 
     @override
     def messages(self, moment: Moment, focus: Focus) -> Sequence[Message]:
