@@ -97,6 +97,7 @@
 - name: scheduling
   title: Resources and scheduling
   levels:
+    lesson/choosing-a-node: 1
     lesson/pending-for-lack-of-cpu: 1
     practice/filter-and-score: 2
     lesson/quota: 1

@@ -26,7 +26,7 @@ chapters:
   - title: Filter and score
     minutes: 20
     steps:
-      - lesson/pending-for-lack-of-cpu
+      - lesson/choosing-a-node
       - practice/filter-and-score
   - title: Heartbeats and node failure
     minutes: 15

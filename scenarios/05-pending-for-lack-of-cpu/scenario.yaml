@@ -31,6 +31,32 @@ spec:
               say: Each node has 400m free, and a Pod runs on a single node.
             - text: The scheduler has stopped retrying
               say: It retries whenever resources are freed.
+      stops:
+        - see: attempt
+          figure: scheduler
+          mark: filter
+          title: Requests
+          say: >-
+            Pod {pod} **requests** {request}, which is drawn as its width. The requests of a node's Pods must fit to the
+            left of the line.
+          note: In a manifest, CPU is often written in thousandths, so 500m is 0.5 CPU.
+        - see: attempt
+          where: {feasible: 0}
+          after: 5s
+          mark: filter
+          title: Insufficient CPU
+          say: >-
+            The cluster has {total_free} free, but no node has more than {most_free}. A Pod runs on a single node, so
+            Pod {pod} stays **Pending**.
+          note: The scheduler adds up requests, not what the Pods really use.
+          ask:
+            question: You remove one replica. Which Pod is deleted?
+            choices:
+              - text: The oldest one
+                say: Old, healthy Pods are deleted last.
+              - text: The Pending one
+                right: true
+                say: The ReplicaSet controller deletes unscheduled Pods first.
     - at: 1m30s
       say: You scale down to four replicas.
       kubectl: scale deployment/batch --replicas=4
@@ -44,10 +70,29 @@ spec:
             - text: The Pending one
               right: true
               say: The ReplicaSet controller deletes unscheduled Pods first.
+      stops:
+        - see: gone pod
+          mark: queue
+          title: Scale down
+          say: The ReplicaSet controller deletes Pod {pod}, which had no node. No running Pod is affected.
     - at: 2m
       say: You return to five replicas, with lower requests. The workers ignore SIGTERM and take 30 s to stop.
       kubectl:
         - patch deployment batch -p '{"spec":{"replicas":5,"template":{"spec":{"containers":[{"name":"worker","resources":{"requests":{"cpu":"600m"}}}]}}}}'
+      stops:
+        - see: deleted pod
+          all: true
+          after: 1s
+          mark: nodes
+          title: Lower requests
+          say: >-
+            You lower the request, so the Deployment recreates its Pods. The old Pods' requests count until they have
+            stopped.
+        - see: pod_ready pod
+          all: true
+          mark: nodes
+          title: All Pods fit
+          say: Each new Pod requests only {request}, so all {pods:#Pod} fit on the same nodes.
   expect:
     - eventually:
         get: pods

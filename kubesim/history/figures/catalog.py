@@ -5,6 +5,7 @@ from __future__ import annotations
 from kubesim.history.figures.control_loop import ControlLoopFigure
 from kubesim.history.figures.figure import Figure
 from kubesim.history.figures.node_failure import NodeFailureFigure
+from kubesim.history.figures.scheduler import SchedulerFigure
 from kubesim.history.figures.whole_cluster import ClusterFigure
 
 FIGURES: dict[str, type[Figure]] = {
@@ -13,6 +14,7 @@ FIGURES: dict[str, type[Figure]] = {
         ClusterFigure,
         ControlLoopFigure,
         NodeFailureFigure,
+        SchedulerFigure,
     )
 }
 DEFAULT_FIGURE = ClusterFigure.name

@@ -4,6 +4,7 @@
 import { drawCluster } from "./figure_cluster.js";
 import { drawControlLoop } from "./figure_control_loop.js";
 import { drawNodeFailure } from "./figure_node_failure.js";
+import { drawScheduler } from "./figure_scheduler.js";
 
 /**
  * A figure with `hasClock` has timers, so the page lets time pass between its frames.
@@ -13,4 +14,5 @@ export const FIGURES = {
   cluster: { draw: drawCluster },
   "control-loop": { draw: drawControlLoop },
   "node-failure": { draw: drawNodeFailure, hasClock: true },
+  scheduler: { draw: drawScheduler },
 };

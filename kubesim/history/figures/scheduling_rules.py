@@ -1,0 +1,100 @@
+"""A Pod's requests and affinity rules, and the results of a scheduling attempt, in a few words."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from kubesim.api.quantity import milli
+from kubesim.api.selectors import Selector, label_selector
+from kubesim.api.stored import Object
+
+CPU = "cpu"
+FIT = "NodeResourcesFit"
+REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
+PLUGINS_MAX = 3
+# A part of a rejection's reason, the mark that selects it, and its heading. Stops reveal rejections in this order.
+REASONS = (
+    ("Insufficient", "resources", ""),
+    ("node affinity/selector", "node-affinity", "Node affinity"),
+    ("anti-affinity", "anti-affinity", "Pod anti-affinity"),
+    ("pod affinity", "filter", "Pod affinity"),
+    ("taint", "filter", "Untolerated taint"),
+    ("were unschedulable", "filter", "Cordoned"),
+    ("topology spread", "filter", "Topology spread"),
+    ("Too many pods", "filter", ""),
+)
+
+
+def classify(rejection: Object) -> tuple[str, str]:
+    """Returns the mark and the heading of an entry of an attempt's `rejected`."""
+    reason = next(iter(rejection["reasons"]), "")
+    found = ((mark, heading or reason) for part, mark, heading in REASONS if part in reason)
+    return next(found, ("filter", rejection["plugin"]))
+
+
+def allocatable_of(node: Object, resource: str) -> int:
+    """Returns what a Node offers, in thousandths."""
+    return milli(((node.get("status") or {}).get("allocatable") or {}).get(resource, 0))
+
+
+def format_amount(thousandths: int, resource: str) -> str:
+    """`0.5 CPU`, `2 CPUs`, `1.5 GiB`."""
+    if resource == CPU:
+        return f"{thousandths / 1000:g} {'CPUs' if thousandths > 1000 else 'CPU'}"
+    mebibytes = thousandths / 1000 / 2**20
+    return f"{mebibytes:.0f} MiB" if mebibytes < 1024 else f"{round(mebibytes / 1024, 1):g} GiB"
+
+
+def required_labels(spec: Object) -> tuple[list[str], str]:
+    """Returns the keys of the node labels that a Pod tests, and the condition, such as `disk=ssd`."""
+    selector = spec.get("nodeSelector") or {}
+    required = ((spec.get("affinity") or {}).get("nodeAffinity") or {}).get(REQUIRED) or {}
+    keys = list(selector)
+    alternatives = []
+    for term in required.get("nodeSelectorTerms") or ():
+        tests = [*(term.get("matchExpressions") or ()), *(term.get("matchFields") or ())]
+        keys += [each["key"] for each in tests]
+        alternatives.append(", ".join(map(_format_test, tests)))
+    return keys, ", ".join(filter(None, [*map("=".join, selector.items()), " or ".join(alternatives)]))
+
+
+def _format_test(test: Object) -> str:
+    values: Sequence[str] = test.get("values") or ()
+    if test["operator"] == "In" and len(values) == 1:
+        return f"{test['key']}={values[0]}"
+    return f"{test['key']} {test['operator']} {', '.join(values)}".strip()
+
+
+def pod_terms(spec: Object, field: str) -> list[tuple[Selector, str]]:
+    """Returns the selector and the domain, such as `node`, of each required term of `podAffinity` or its opposite."""
+    terms = ((spec.get("affinity") or {}).get(field) or {}).get(REQUIRED) or ()
+    return [
+        (label_selector(term.get("labelSelector")), term["topologyKey"].rpartition("/")[2].replace("hostname", "node"))
+        for term in terms
+    ]
+
+
+def describe_needs(letter: str, request: int, resource: str, spec: Object) -> list[str]:
+    """Returns one line for a Pod's request, and one for each kind of required affinity."""
+    amount = format_amount(request, resource) + ("" if resource == CPU else " of memory")
+    lines = [f"Pod {letter} requests {amount if request else 'no CPU'}"]
+    labels = required_labels(spec)[1]
+    lines += [f"{'Node selector' if spec.get('nodeSelector') else 'Node affinity'}: {labels}"] if labels else []
+    for field, words in (("podAntiAffinity", "Anti-affinity: no"), ("podAffinity", "Affinity: needs")):
+        lines += [f"{words} {each} Pod on the {domain}" for each, domain in pod_terms(spec, field)[:1]]
+    return lines
+
+
+def deciding_scores(table: Object) -> tuple[list[str], list[list[int]]]:
+    """Returns the plugins whose scores differ between nodes, and their points for each entry of `feasible`."""
+    feasible: Sequence[Object] = table.get("feasible", ())
+    if not feasible or "weighted" not in feasible[0]:
+        return [], [[] for _ in feasible]
+    columns = dict(zip(table["plugins"], zip(*(each["weighted"] for each in feasible), strict=True), strict=True))
+    names = [name for name, column in columns.items() if len(set(column)) > 1] or [FIT if FIT in columns else ""]
+    names.sort(key=lambda name: name != FIT)
+    shown = {name: columns.get(name) or [each["total"] for each in feasible] for name in names}
+    if len(shown) > PLUGINS_MAX:
+        rest = [shown.pop(name) for name in names[PLUGINS_MAX - 1 :]]
+        shown["other plugins"] = list(map(sum, zip(*rest, strict=True)))
+    return [name or "all plugins" for name in shown], list(map(list, zip(*shown.values(), strict=True)))
