@@ -20,6 +20,7 @@ from kubesim.history.recording.moments import Write, write_of
 from kubesim.sim import DecisionRecord, Origin, Record, Rule
 
 LINE_DELAY_SECONDS = 1.0  # The narrator holds lines back to merge them, so their rows come up to this much later.
+DECISIONS_KEPT = 20_000  # A write follows its decision closely, and a long run must not keep them all.
 END_OF_INSTANT = 2**63  # Sorts after every revision.
 
 Position = tuple[int, int, int, int]  # Microseconds, revision, 0 for a write or else 1, and the number of the row.
@@ -59,7 +60,7 @@ class MomentOrder:
         """Processes the next row."""
         self._rows += 1
         microseconds = round(row["t"] * 1e6)
-        after = row.get("after", 0)
+        after = row.get("after", self._revision)  # Older recordings have only the order of the file.
         source: Source
         if "verb" in row:
             source = self._write(row)
@@ -74,6 +75,7 @@ class MomentOrder:
                 fields, self._rules[fields["rule"]], microseconds * 1000
             )
             after = source.after
+            self._decisions.pop(fields["n"] - DECISIONS_KEPT, None)
         elif "attempt" in row:
             source = Record(microseconds * 1000, ATTEMPT, row["attempt"], after)
         elif isinstance(row.get("record"), str):  # Lines saved from MQTT have an object there.
@@ -98,6 +100,11 @@ class MomentOrder:
             moments.append(Moment(self._seconds, source))
         del self._pending[: len(moments)]
         return moments
+
+    @property
+    def due(self) -> float | None:
+        """A time after which `take` returns the next moment; None if there is none."""
+        return self._pending[0][0][0] / 1e6 + LINE_DELAY_SECONDS if self._pending else None
 
     def _write(self, row: Mapping[str, Any]) -> Write:
         self._revision = row.get("rev", self._revision + 1)

@@ -2,15 +2,18 @@
 
 from __future__ import annotations
 
-from bisect import bisect_right
+from bisect import bisect_left, bisect_right
 from collections.abc import Sequence
 from fnmatch import fnmatchcase
-from operator import attrgetter
+from itertools import islice, takewhile
+from operator import itemgetter
 from typing import Any
 
 import msgspec
 
 from kubesim.history.moment_order import Moment
+from kubesim.history.narration.events import What
+from kubesim.history.recording.moments import Write
 from kubesim.history.stops.occurrences import Occurrence, known_types, occurrences_of
 from kubesim.history.where import CheckError, Where, target_of
 from kubesim.kubectl.command import unknown
@@ -44,6 +47,17 @@ class Cue(msgspec.Struct, frozen=True):
     place: int | None = None  # Its index among the written stops. An automatic stop has none, and is not a template.
 
 
+class Omission(msgspec.Struct, frozen=True):
+    """A written stop that does not resolve."""
+
+    place: int
+    reason: str
+    step: int = -1
+
+    def __str__(self) -> str:
+        return f"steps.{self.step}.stops.{self.place} is omitted: {self.reason}"
+
+
 class Selector:
     """`see: TYPE [KIND[/NAME]]` with its `where`. Raises CheckError if it is invalid."""
 
@@ -52,6 +66,11 @@ class Selector:
         resource, self._name = target_of(target.strip(), "see") if target.strip() else (None, "")
         self._kind = resource.kind if resource else ""
         self._where = Where(where)
+
+    @property
+    def type(self) -> str:
+        """The type of the moments that it selects."""
+        return self._type
 
     def check_type(self) -> None:
         """Raises CheckError if this version of kubesim never records the type."""
@@ -68,35 +87,116 @@ class Selector:
         return is_named and self._where.holds(occurrence.fields, {})
 
 
-def select_stops(specs: Sequence[StopSpec], moments: Sequence[Moment], end: float) -> list[Cue | str]:
-    """Returns each stop's cue, or the reason why it is omitted. The step's moments last until the time `end`.
+Match = tuple[int, Occurrence]  # With the index of its moment.
+
+
+class WrittenStops:
+    """Follows the moments of one step, and resolves each of its stops as soon as later moments cannot change it.
 
     A stop selects the first match after the previous stop. If its only matches are earlier, the stops in between have
     probably selected the wrong moments, so they are omitted as well.
     """
-    occurrences = [(index, each) for index, moment in enumerate(moments) for each in occurrences_of(moment)]
-    results: list[Cue | str] = []
-    for place, spec in enumerate(specs):
-        previous = _last_cue(results) or Cue(spec, 0, moments[0].seconds)
+
+    def __init__(self, specs: Sequence[StopSpec]) -> None:
+        self._specs = specs
+        self._selectors = {place: Selector(spec.see, spec.where) for place, spec in enumerate(specs) if spec.see}
+        self._types = {selector.type for selector in self._selectors.values()}
+        self._selects_writes = not self._types.isdisjoint(What)
+        self._matches: list[list[Match]] = [[] for _ in specs]
+        self._times: list[float] = []  # Of each moment.
+        self._taken = 0
+        self.settled = 0  # The index before which no further cue can be.
+        self.due: float | None = None  # When the next stop's `after` has passed.
+
+    def add(self, index: int, moment: Moment) -> None:
+        """Processes the next moment. `index` counts from the start of the step."""
+        if self._taken == len(self._specs):
+            self.settled = index
+            return
+        self._times.append(moment.seconds)
+        if isinstance(moment.source, Write) and not self._selects_writes:
+            return
+        for occurrence in occurrences_of(moment):
+            for place, selector in self._selectors.items() if occurrence.type in self._types else ():
+                if selector.matches(occurrence):
+                    self._matches[place].append((index, occurrence))
+
+    def take(self, now: float) -> list[Cue]:
+        """Returns the cues that are certain if all moments before `now` have been added."""
+        cues: list[Cue] = []
+        if self._taken == len(self._specs):
+            return cues
+        self.due = None
+        chain: list[Cue] = []  # The stops that later moments cannot move, though they may still be omitted.
+        for place, spec in enumerate(self._specs):
+            previous = chain[-1] if chain else None
+            cue = None if spec.all else self._cue_of(place, previous)
+            if cue is None:
+                break
+            if spec.after is not None and cue.seconds + spec.after + SAME_INSTANT_SECONDS >= now:
+                self.due = cue.seconds + spec.after + SAME_INSTANT_SECONDS
+                break
+            chain.append(self._run_on(cue))
+        cues = list(takewhile(lambda cue: not self._may_be_overtaken(cue, chain), chain[self._taken :]))
+        self._taken += len(cues)
+        self.settled = chain[self._taken - 1].index if self._taken else 0
+        if self._taken == len(chain) and all(spec.see for spec in self._specs[self._taken : self._taken + 1]):
+            ahead = (_after(each, self.settled) for each in self._matches[self._taken :])
+            self.settled = min((each[0][0] for each in ahead if each), default=len(self._times) - 1)
+        return cues
+
+    def end_step(self, end: float) -> list[Cue | Omission]:
+        """Returns the cue of each remaining stop, or the reason why it is omitted. The step lasts until `end`."""
+        if self._taken == len(self._specs):
+            return []
+        results: list[Cue | str] = []
+        for place, spec in enumerate(self._specs):
+            matches = self._matches[place]
+            cue = self._cue_of(place, _last_cue(results))
+            if not spec.see and results and isinstance(results[-1], str):
+                results.append("the stop before it is omitted")
+            elif cue is None and matches:
+                results.append(_omit_overtaken(results, spec, *matches[-1]))
+            elif cue is None:
+                results.append(f'no "{spec.see}"{" with these values" if spec.where else ""} happens in this step')
+            elif cue.seconds + (spec.after or 0) > end + SAME_INSTANT_SECONDS:
+                results.append(f"the step ends before another {spec.after:g} s have passed")
+            else:
+                results.append(self._run_on(cue))
+        remaining = list(enumerate(results))[self._taken :]
+        return [Omission(place, each) if isinstance(each, str) else each for place, each in remaining]
+
+    def _cue_of(self, place: int, previous: Cue | None) -> Cue | None:
+        """Returns the moment that a stop selects, before its `after`."""
+        spec = self._specs[place]
+        previous = previous or Cue(spec, 0, self._times[0])
         if not spec.see:
-            is_orphan = bool(results) and isinstance(results[-1], str)
-            cue = Cue(spec, previous.index, previous.seconds, previous.selected, place)
-            results.append("the stop before it is omitted" if is_orphan else _run_on(cue, moments, end))
-            continue
-        selector = Selector(spec.see, spec.where)
-        matches = [(index, each) for index, each in occurrences if selector.matches(each)]
-        if not matches:
-            results.append(f'no "{spec.see}"{" with these values" if spec.where else ""} happens in this step')
-            continue
-        later = [(index, each) for index, each in matches if _is_after(index, each, previous)]
-        if not later:
-            results.append(_omit_overtaken(results, spec, *matches[-1]))
-            continue
-        later = later if spec.all else later[:1]
-        index = later[-1][0]
-        cue = Cue(spec, index, moments[index].seconds, [each for _, each in later], place)
-        results.append(_run_on(cue, moments, end))
-    return results
+            return Cue(spec, previous.index, previous.seconds, previous.selected, place)
+        later = (each for each in _after(self._matches[place], previous.index) if _is_after(*each, previous))
+        chosen = list(later if spec.all else islice(later, 1))
+        if not chosen:
+            return None
+        index = chosen[-1][0]
+        return Cue(spec, index, max(previous.seconds, self._times[index]), [each for _, each in chosen], place)
+
+    def _run_on(self, cue: Cue) -> Cue:
+        if cue.spec.after is None:
+            return cue
+        seconds = cue.seconds + cue.spec.after
+        index = bisect_right(self._times, seconds + SAME_INSTANT_SECONDS) - 1
+        return msgspec.structs.replace(cue, index=index, seconds=seconds)
+
+    def _may_be_overtaken(self, cue: Cue, chain: Sequence[Cue]) -> bool:
+        """Whether an unresolved stop has so far matched only before the cue, and would then have it omitted."""
+        last_matches = (each[-1] for each in self._matches[len(chain) :] if each)
+        earlier = [each for each in chain if each.index <= cue.index]
+        return any(
+            index < cue.index and not any(match in each.selected for each in earlier) for index, match in last_matches
+        )
+
+
+def _after(matches: list[Match], index: int) -> list[Match]:
+    return matches[bisect_left(matches, index, key=itemgetter(0)) :]
 
 
 def _last_cue(results: Sequence[Cue | str]) -> Cue | None:
@@ -116,13 +216,3 @@ def _omit_overtaken(results: list[Cue | str], spec: StopSpec, index: int, match:
         if isinstance(each, Cue) and each.index > index:
             results[place] = f'its moment comes after "{spec.see}", but it is written first'
     return f'"{spec.see}" happens only before the previous stop'
-
-
-def _run_on(cue: Cue, moments: Sequence[Moment], end: float) -> Cue | str:
-    if cue.spec.after is None:
-        return cue
-    seconds = cue.seconds + cue.spec.after
-    if seconds > end + SAME_INSTANT_SECONDS:
-        return f"the step ends before another {cue.spec.after:g} s have passed"
-    index = bisect_right(moments, seconds + SAME_INSTANT_SECONDS, key=attrgetter("seconds")) - 1
-    return msgspec.structs.replace(cue, index=index, seconds=seconds)

@@ -36,16 +36,33 @@ def escape_markdown(text: str) -> str:
     return MARKUP.sub(r"\\\g<0>", text)
 
 
+def code_span(text: str) -> str:
+    """Returns Markdown that displays the text as code."""
+    fence = "`" * (1 + max(map(len, re.findall("`+", text)), default=0))
+    return f"{fence} {text} {fence}" if "`" in text else f"`{text}`"
+
+
+def fill_markdown(template: str, values: Mapping[str, Any], *, allows_empty: bool = False) -> str:
+    """Fills in a Markdown template. Values are displayed as they are, never as markup."""
+    in_code = _Formatter(lambda text: text.replace("`", "'"), allows_empty=allows_empty)
+    in_prose = _Formatter(escape_markdown, allows_empty=allows_empty)
+    parts: list[tuple[bool, str]] = []
+    for index, part in enumerate(CODE_SPAN.split(template)):
+        is_in_placeholder = bool(parts) and parts[-1][1].count("{") > parts[-1][1].count("}")
+        if is_in_placeholder and not parts[-1][0] and "{{" not in parts[-1][1]:  # As in {count:?`a`|`b`}.
+            parts[-1] = False, parts[-1][1] + part
+        else:
+            parts.append((index % 2 == 1, part))
+    return "".join((in_code if is_code else in_prose).fill_strictly(part, values) for is_code, part in parts)
+
+
 def fill_words(spec: StopSpec, values: Mapping[str, Any], name_pod: Callable[[str], str]) -> Words:
     """Fills in all texts of a stop. `name_pod` returns what is shown for a Pod's key, and any other text unchanged."""
     values = {name: _with_pod_names(value, name_pod) for name, value in values.items()}
     plain = _Formatter(lambda text: text)
-    in_code = _Formatter(lambda text: text.replace("`", "'"))
-    in_prose = _Formatter(escape_markdown)
 
     def fill(template: str) -> str:
-        parts = enumerate(CODE_SPAN.split(template))
-        return "".join((in_code if index % 2 else in_prose).fill_strictly(part, values) for index, part in parts)
+        return fill_markdown(template, values)
 
     def fill_question(part: dict[str, Any]) -> dict[str, Any]:
         filled = part | {name: fill(part[name]) for name in QUESTION_TEXTS if name in part}
@@ -62,7 +79,8 @@ def _with_pod_names(value: Any, name_pod: Callable[[str], str]) -> Any:
 
 
 class _Formatter(TemplateFormatter):
-    def __init__(self, escape: Callable[[str], str]) -> None:
+    def __init__(self, escape: Callable[[str], str], *, allows_empty: bool = False) -> None:
+        self._missing = () if allows_empty else (None, "")
         self._escape = escape
 
     def fill_strictly(self, template: str, values: Mapping[str, Any]) -> str:
@@ -75,7 +93,7 @@ class _Formatter(TemplateFormatter):
 
     @override
     def get_field(self, field_name: str, args: Sequence[Any], kwargs: Any) -> tuple[Any, str]:
-        if kwargs.get(field_name) in (None, ""):
+        if field_name not in kwargs or kwargs[field_name] in self._missing:
             known = [name for name, value in kwargs.items() if value not in (None, "")]
             raise SentenceError(f"{unknown(f'value {{{field_name}}}', field_name, known)} (it has {', '.join(known)})")
         return super().get_field(field_name, args, kwargs)
@@ -84,6 +102,11 @@ class _Formatter(TemplateFormatter):
     def format_field(self, value: Any, format_spec: str) -> str:
         if not format_spec and isinstance(value, list):
             format_spec = "list"
-        if format_spec == "list" and not value:
-            raise ValueError("the list is empty")
-        return self._escape(super().format_field(value, format_spec))
+        if format_spec == "list" and not (isinstance(value, list | tuple) and (value or not self._missing)):
+            raise ValueError("it is not a list, or it is empty")
+        if format_spec.startswith(("#", "?")) and self._missing and not isinstance(value, int | float | list | tuple):
+            raise ValueError("it is neither a number nor a list")
+        if not format_spec and isinstance(value, float):
+            return f"{value:.3f}".rstrip("0").removesuffix(".")
+        text = super().format_field(value, format_spec)
+        return text if format_spec.startswith("?") else self._escape(text)  # Those words are the author's.

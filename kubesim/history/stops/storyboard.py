@@ -2,24 +2,37 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+import re
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from typing import Any
 
 import msgspec
 
+from kubesim.api.wire import ADDED
+from kubesim.history.decision_text import format_seconds
 from kubesim.history.figures.catalog import DEFAULT_FIGURE, FIGURES
 from kubesim.history.figures.cluster_state import ClusterState
 from kubesim.history.figures.figure import Figure, Focus, Frame
-from kubesim.history.moment_order import Moment, MomentOrder, StepStart
-from kubesim.history.narration.events import Line
-from kubesim.history.stops.automatic import automatic_stops
+from kubesim.history.moment_order import LINE_DELAY_SECONDS, Moment, MomentOrder, StepStart
+from kubesim.history.narration.events import Line, What
+from kubesim.history.narration.old_recordings import with_typed_lines
+from kubesim.history.picture.actors import component_of
+from kubesim.history.recording.moments import Write
+from kubesim.history.stops.automatic import INSTANT_SECONDS, AutomaticStops
 from kubesim.history.stops.frames import FrameRecorder
-from kubesim.history.stops.selection import Cue, StopSpec, select_stops
+from kubesim.history.stops.news import REFUSED, is_command_output
+from kubesim.history.stops.selection import Cue, Omission, StopSpec, WrittenStops
 from kubesim.history.stops.sentences import SentenceError, Words, fill_words
+from kubesim.history.where import CheckError
+from kubesim.sim import DecisionRecord
 
 # Computing a figure takes time in proportion to the cluster, so only the last moments before a stop become frames.
 DRAWN_MOMENTS_MAX = 1500
 DRAWN_OBJECTS_MAX = 30_000  # Moments times Pods and nodes.
+OUTPUT_LINES_MAX = 16  # Of an automatic stop.
+NAME = r"[a-z0-9](?:[-.a-z0-9]*[a-z0-9])?"
+POD_KEY = re.compile(rf"Pod {NAME}/({NAME})")
+POD_NAMES = re.compile(rf"\b(Pods? (?:such as )?)({NAME}(?:(?:, | and ){NAME})*)")
 
 
 class Stop(msgspec.Struct, frozen=True):
@@ -41,152 +54,252 @@ class Stop(msgspec.Struct, frozen=True):
 
 
 class Storyboard:
-    """Takes rows one by one, and returns the stops of each step when it has ended. Without `draws`, it omits frames."""
+    """Takes rows one by one, and returns each stop as soon as later rows cannot change it.
 
-    def __init__(self, *, draws: bool = True) -> None:
-        self.warnings: list[str] = []  # One for each written stop that is omitted.
+    Without `draws`, stops have no frames. Then `figures` may name the only figures whose values the stops use.
+    """
+
+    def __init__(self, *, draws: bool = True, figures: Collection[str] = FIGURES) -> None:
+        self.omissions: list[Omission] = []
         self.lines: list[Line] = []  # The narration since the last stop.
         self._draws = draws
         self._order = MomentOrder()
         self._cluster = ClusterState()
-        self._figures = {name: figure(self._cluster) for name, figure in FIGURES.items()}
+        self._figures = {name: FIGURES[name](self._cluster) for name in FIGURES if draws or name in figures}
         self._figure = DEFAULT_FIGURE
-        self._step: list[Moment] = []  # The moments of the current step.
-        self._observed = 0  # How many of them the figures have observed.
-        self._skipped: list[Moment] = []  # Moments after the last stop of earlier steps, which the next stop shows.
-        self._command = ""
+        self._automatic = AutomaticStops()
+        self._chooser: AutomaticStops | WrittenStops = self._automatic  # Of the current step.
+        self._step = -1
+        self._began = 0.0
+        self._count = 0  # The number of moments in the step.
+        self._unobserved: list[Moment] = []  # The latest moments, which the figures have not observed yet.
+        self._printed: list[tuple[int, Line]] = []  # The commands of the step and their output, with their indexes.
+        self._command = self._earlier_command = ""  # The latest command now, and at the previous stop.
         self._seconds = 0.0
+        self._has_stop = self._has_lines = False
+
+    @property
+    def warnings(self) -> list[str]:
+        """One for each written stop that is omitted."""
+        return list(map(str, self.omissions))
+
+    @property
+    def due(self) -> float | None:
+        """After `take`, the time after which it may return more, even if no row is added until then."""
+        chosen = self._chooser.due
+        times = (self._order.due, None if chosen is None else chosen + LINE_DELAY_SECONDS)
+        return min((each for each in times if each is not None), default=None)
 
     def add(self, row: Mapping[str, Any]) -> None:
         """Processes the next row of the recording."""
         self._order.add(row)
-        self._seconds = max(self._seconds, row["t"])
+        self._has_lines |= "line" in row
+        self.advance(row["t"])
+
+    def advance(self, seconds: float) -> None:
+        """Notes that the run has reached a time."""
+        self._seconds = max(self._seconds, seconds)
 
     def take(self, *, is_complete: bool = False) -> list[Stop]:
         """Returns the stops that have become known since the last call. `is_complete` says that no rows follow."""
         stops: list[Stop] = []
         for moment in self._order.take(None if is_complete else self._seconds):
-            if isinstance(moment.source, StepStart):
-                stops += self._end_step(moment.seconds)
-            self._step.append(moment)
-        if is_complete:
-            stops += self._end_step(self._seconds)
-            self.lines += [each.source for each in self._skipped if isinstance(each.source, Line)]
+            if isinstance(start := moment.source, StepStart):
+                stops += self._end_step(moment.seconds, continues=start.stops is None)
+                self._begin_step(start, moment.seconds)
+            elif isinstance(line := moment.source, Line) and (line.style == "step" or is_command_output(line)):
+                self._printed.append((self._count, line))
+            self._chooser.add(self._count, moment)
+            self._unobserved.append(moment)
+            self._count += 1
+        if not is_complete:
+            stops += self._stops_of(self._chooser.take(self._seconds - LINE_DELAY_SECONDS))
+            self._observe(self._moments_before(self._chooser.settled - (DRAWN_MOMENTS_MAX if self._draws else 0)))
+            return stops
+        stops += self._end_step(self._seconds, continues=False)
+        if self._has_lines and not self._has_stop:
+            spec = StopSpec("The end", f"The run ends after {format_seconds(self._seconds)}.")
+            stops += self._stops_of([Cue(spec, self._count - 1, self._seconds)])
+        self.lines += [each.source for each in self._moments_before(self._count) if isinstance(each.source, Line)]
         return stops
 
-    def _end_step(self, end: float) -> list[Stop]:
-        if not self._step:
-            return []
-        start = self._step[0].source
-        number = start.number if isinstance(start, StepStart) else -1
-        results: Sequence[Cue | str]
-        if isinstance(start, StepStart) and start.stops is not None:
-            results = select_stops(msgspec.convert(start.stops, list[StopSpec]), self._step, end)
-        else:
-            results = automatic_stops(self._step)
+    def _begin_step(self, start: StepStart, seconds: float) -> None:
+        self._step, self._began, self._count, self._printed = start.number, seconds, 0, []
+        if start.stops is None:
+            self._chooser, self._figure = self._automatic, DEFAULT_FIGURE
+            return
+        try:
+            self._chooser = WrittenStops(msgspec.convert(start.stops, list[StopSpec]))
+        except (msgspec.ValidationError, CheckError) as error:  # Another release has written the recording.
+            self.omissions += [Omission(place, str(error), start.number) for place in range(len(start.stops))]
+            self._chooser, self._figure = self._automatic, DEFAULT_FIGURE
+
+    def _end_step(self, end: float, *, continues: bool) -> list[Stop]:
+        if isinstance(self._chooser, WrittenStops):
+            return self._stops_of(self._chooser.end_step(end))
+        return self._stops_of(self._chooser.end_step(end, continues=continues))
+
+    def _stops_of(self, results: Iterable[Cue | Omission]) -> list[Stop]:
         stops = []
-        for place, result in enumerate(results):
-            stop = result if isinstance(result, str) else self._run_to(result, number)
-            if isinstance(stop, str):
-                self.warnings.append(f"steps.{number}.stops.{place} is omitted: {stop}")
+        for result in results:
+            stop = result if isinstance(result, Omission) else self._run_to(result)
+            if isinstance(stop, Omission):
+                self.omissions.append(msgspec.structs.replace(stop, step=self._step))
             else:
                 stops.append(stop)
-        self._skipped += self._step[self._observed :]
-        self._step = []
-        self._observed = 0
+                self._has_stop = True
         return stops
 
-    def _run_to(self, cue: Cue, step: int) -> Stop | str:
+    def _moments_before(self, index: int) -> list[Moment]:
+        """Removes and returns the unobserved moments before an index of the current step."""
+        moments = self._unobserved[: max(0, len(self._unobserved) - self._count + index)]
+        del self._unobserved[: len(moments)]
+        return moments
+
+    def _run_to(self, cue: Cue) -> Stop | Omission:
         """Advances the figures to a cue. Returns its stop, or the reason why it is omitted."""
         spec = cue.spec
-        self._figure = spec.figure or (self._figure if cue.place is not None else DEFAULT_FIGURE)
-        figure = self._figures.get(self._figure) or self._figures[DEFAULT_FIGURE]
-        focus = Focus(self._objects_of(cue), spec.mark, spec.ask is not None)
-        moments = self._skipped + self._step[self._observed : cue.index + 1]
-        self._skipped = []
-        self._observed = max(self._observed, cue.index + 1)
-        frames = self._observe(moments, figure, focus, cue.seconds)
+        self._figure = spec.figure or self._figure
+        name = self._figure if self._figure in FIGURES and cue.place is not None else DEFAULT_FIGURE
+        figure = self._figures.get(name)
+        moments = self._moments_before(cue.index + 1)
+        focus = self._focus_of(cue, moments)
+        frames: Sequence[Frame] = ()
+        if self._draws and figure:
+            frames = self._draw(moments, figure, focus, cue.seconds)
+        else:
+            self._observe(moments)
+        self._cluster.now = cue.seconds
         try:
             words, named_words = self._words(cue, figure, focus)
         except SentenceError as error:
-            return str(error)
+            return Omission(cue.place or 0, str(error))
         lines, self.lines = self.lines, []
-        is_new_command = any(line.style == "step" for line in lines)
+        command, output = self._command_of(cue, lines)
+        self._earlier_command = self._command
         return Stop(
             cue.seconds,
-            step,
+            self._step,
             cue.selected[-1].by if cue.selected and (spec.see or cue.place is None) else "",
             words,
             named_words,
             lines,
-            self._command if is_new_command or spec.output else "",
-            self._output_at(cue.index) if spec.output else (),
-            figure.name,
-            figure.highlighted(focus) if self._draws else (),
-            figure.describe(focus) if self._draws else "",
+            command,
+            output,
+            name,
+            self._highlighted(cue, figure, focus) if self._draws and figure else (),
+            figure.describe(focus) if self._draws and figure else "",
             frames,
             self._cluster.revision,
         )
 
-    def _observe(self, moments: Sequence[Moment], drawn: Figure, focus: Focus, seconds: float) -> list[Frame]:
-        size = len(self._cluster.all("Pod")) + len(self._cluster.node_keys()) + 1 if self._draws else 1
-        is_booting = (isinstance(each.source, StepStart) and each.source.number == 0 for each in moments)
-        boot = next((index for index, is_first in enumerate(is_booting) if is_first), 0)
-        first = max(boot, len(moments) - min(DRAWN_MOMENTS_MAX, DRAWN_OBJECTS_MAX // size))
-        recorder = None
-        for index, moment in enumerate(moments):
-            if self._draws and index == first:
-                recorder = FrameRecorder(drawn, focus)
+    def _observe(self, moments: Iterable[Moment], recorder: FrameRecorder | None = None) -> None:
+        for moment in moments:
+            source = moment.source
+            if isinstance(source, DecisionRecord) and not self._figures:
+                continue
             self._cluster.observe(moment)
             for figure in self._figures.values():
                 figure.observe(moment)
-            if isinstance(moment.source, Line):
-                self.lines.append(moment.source)
-                self._command = moment.source.text if moment.source.style == "step" else self._command
+            if isinstance(source, Line):
+                self.lines.append(source)
+                self._command = source.text if source.style == "step" else self._command
             if recorder is not None:
                 recorder.add(moment)
-        if self._draws and recorder is None:
-            recorder = FrameRecorder(drawn, focus)
+
+    def _draw(self, moments: Sequence[Moment], figure: Figure, focus: Focus, seconds: float) -> list[Frame]:
+        is_booted = (isinstance(each.source, StepStart) and each.source.number == 0 for each in moments)
+        boot = next((index for index, is_first in enumerate(is_booted) if is_first), 0)
+        while boot < len(moments) and isinstance(write := moments[boot].source, Write) and write.change.initial:
+            boot += 1
+        first = max(boot, len(moments) - DRAWN_MOMENTS_MAX)
+        self._observe(moments[:first])
+        changes = (each.source.change for each in moments[first:] if isinstance(each.source, Write))
+        size = sum(change.verb == ADDED and change.kind in ("Pod", "Node") for change in changes)
+        size += len(self._cluster.all("Pod")) + len(self._cluster.node_keys()) + 1
+        drawn = max(first, len(moments) - DRAWN_OBJECTS_MAX // size)
+        self._observe(moments[first:drawn])
+        recorder = FrameRecorder(figure, focus)
+        self._observe(moments[drawn:], recorder)
         self._cluster.now = seconds
-        return recorder.finish(seconds) if recorder else []
+        return recorder.finish(seconds)
 
-    def _objects_of(self, cue: Cue) -> tuple[str, ...]:
+    def _focus_of(self, cue: Cue, moments: Sequence[Moment]) -> Focus:
         keys = [each.key for each in cue.selected]
-        for each in cue.selected:  # A fault names hosts and processes, such as `node-2` or `kubelet/node-2`.
-            hosts = (str(each.values.get(end, "")).rpartition("/")[2] for end in ("target", "peer"))
-            keys += [f"Node {host}" for host in hosts if "verb" in each.values and self._cluster.get(f"Node {host}")]
-        return tuple(dict.fromkeys(filter(None, keys)))
+        if hosts := _fault_targets(cue):
+            changes = (each.source.change for each in moments if isinstance(each.source, Write))
+            new = {change.new.name for change in changes if change.kind == "Node"}
+            keys += [f"Node {host}" for host in hosts if host in new or self._cluster.get(f"Node {host}")]
+        return Focus(tuple(dict.fromkeys(filter(None, keys))), cue.spec.mark, cue.spec.ask is not None)
 
-    def _words(self, cue: Cue, figure: Figure, focus: Focus) -> tuple[Words, Words]:
-        spec = cue.spec
-        if cue.place is None:
-            words = Words(spec.title, spec.say, spec.note, spec.ask)
-            return words, words
-        values = values_of(cue, figure, focus) | {"elapsed": cue.seconds - self._step[0].seconds}
+    def _highlighted(self, cue: Cue, figure: Figure, focus: Focus) -> Sequence[str]:
+        """An automatic stop about nothing that exists, such as a refused Pod, highlights the component that acts."""
+        if cue.place is not None or any(map(self._cluster.get, focus.objects)):
+            return figure.highlighted(focus)
+        actors = [*_fault_targets(cue), *(each.by.partition("/")[0] for each in cue.selected if each.by)]
+        return [each for each in map(component_of, actors) if each in figure.marks][:1]
+
+    def _words(self, cue: Cue, figure: Figure | None, focus: Focus) -> tuple[Words, Words]:
         cluster = self._cluster
 
+        def letter(key: str) -> str:
+            return cluster.letter_of(key) or (found[1] if (found := POD_KEY.fullmatch(key)) else key)
+
         def with_name(key: str) -> str:
-            return f"{letter} ({cluster.suffix_of(key)})" if (letter := cluster.letter_of(key)) else key
+            return f"{letter(key)} ({cluster.suffix_of(key)})" if cluster.letter_of(key) else letter(key)
 
-        return fill_words(spec, values, lambda key: cluster.letter_of(key) or key), fill_words(spec, values, with_name)
+        if cue.place is None:
+            return _with_letters(cue, letter), _with_letters(cue, with_name)
+        values = values_of(cue, figure, focus) | {"elapsed": cue.seconds - self._began}
+        return fill_words(cue.spec, values, letter), fill_words(cue.spec, values, with_name)
 
-    def _output_at(self, index: int) -> list[str]:
-        """Returns the output of the step's latest command. kubectl prints it after the writes that a stop selects."""
-        output: list[str] = []
-        for place, moment in enumerate(self._step):
-            line = moment.source
-            if isinstance(line, Line) and line.style == "step":
-                if place > index:
-                    break
+    def _command_of(self, cue: Cue, lines: Sequence[Line]) -> tuple[str, Sequence[str]]:
+        """Returns the command that a stop shows, and its output."""
+        if cue.place is not None:
+            is_shown = cue.spec.output or any(line.style == "step" for line in lines)
+            return self._command if is_shown else "", self._output_at(cue) if cue.spec.output else ()
+        printed = [line for line in lines if line.style == "step" or is_command_output(line)]
+        if not printed:
+            return "", ()
+        command = printed.pop(0).text if printed[0].style == "step" else self._earlier_command
+        output = [f"$ {line.text}" if line.style == "step" else line.text.removeprefix(REFUSED) for line in printed]
+        return command, output if len(output) <= OUTPUT_LINES_MAX else [*output[: OUTPUT_LINES_MAX - 1], "…"]
+
+    def _output_at(self, cue: Cue) -> list[str]:
+        """Returns what the step's latest command has printed. kubectl prints after the writes that a stop selects."""
+        output: list[Line] = []
+        for index, line in self._printed:
+            if line.style == "step" and index > cue.index:
+                break
+            if line.style == "step":
                 output = []
-            elif isinstance(line, Line) and line.style == "output" and not line.actor and not line.due:
-                output.append(line.text.removeprefix("refused, as expected: "))
-        return output
+            elif not output or line.seconds <= max(cue.seconds, output[0].seconds) + INSTANT_SECONDS:
+                output.append(line)
+        return [line.text.removeprefix(REFUSED) for line in output]
 
 
-def values_of(cue: Cue, figure: Figure, focus: Focus) -> dict[str, Any]:
+def _fault_targets(cue: Cue) -> list[str]:
+    """Returns the hosts and components of the selected faults: `node-2` for `node-2` and for `kubelet/node-2`."""
+    ends = (each.values.get(end) for each in cue.selected if each.type == What.FAULT for end in ("target", "peer"))
+    return [str(end).rpartition("/")[2] for end in ends if end]
+
+
+def _with_letters(cue: Cue, name_pod: Callable[[str], str]) -> Words:
+    """Replaces the names of Pods in the sentences of an automatic stop. An author's text stays as it is."""
+    spec = cue.spec
+    if any(each.type == What.REMARK for each in cue.selected):
+        return Words(spec.title, spec.say, spec.note, spec.ask)
+    namespace = next((each.namespace for each in cue.selected if each.namespace), "default")
+
+    def replace(found: re.Match[str]) -> str:
+        return found[1] + re.sub(NAME, lambda name: name_pod(f"Pod {namespace}/{name[0]}"), found[2])
+
+    return Words(spec.title, POD_NAMES.sub(replace, spec.say), POD_NAMES.sub(replace, spec.note))
+
+
+def values_of(cue: Cue, figure: Figure | None, focus: Focus) -> dict[str, Any]:
     """Returns the values of the figure, and over them those of the selected moment."""
-    values = figure.values(focus)
+    values = dict(figure.values(focus)) if figure else {}
     if not cue.selected:
         return values
     values |= {name: value for name, value in cue.selected[-1].fields.items() if value != ""}
@@ -199,6 +312,6 @@ def values_of(cue: Cue, figure: Figure, focus: Focus) -> dict[str, Any]:
 def stops_of(rows: Iterable[Mapping[str, Any]], *, draws: bool = True) -> tuple[list[Stop], list[str]]:
     """Returns the stops of a whole recording, and a warning for each written stop that is omitted."""
     storyboard = Storyboard(draws=draws)
-    for row in rows:
+    for row in with_typed_lines(list(rows)):
         storyboard.add(row)
     return storyboard.take(is_complete=True), storyboard.warnings

@@ -6,15 +6,14 @@ rather than with every heartbeat. Changes and lines also carry their updates to 
 
 from __future__ import annotations
 
-import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable
 from operator import itemgetter
 from typing import Any
 
 from kubesim.api.manifest import without
 from kubesim.api.stored import Object
-from kubesim.history.narration.events import TYPE_OF_STYLE, What
 from kubesim.history.narration.narrator import narrate_moments
+from kubesim.history.narration.old_recordings import add_line_types
 from kubesim.history.picture import show
 from kubesim.history.picture.view_model import Detail, ViewModel, apply_views, in_order, position_of
 from kubesim.history.recording.decisions import recorded_decisions
@@ -26,7 +25,6 @@ from kubesim.history.web.markdown import render_line
 
 END_OF_INSTANT = 2**63  # Sorts after every revision.
 LEFT_OUT = ("Event",)  # The narration already covers Events.
-OLD_FAULT = re.compile(r"(?P<verb>\S+) (?P<target>\S+)(?: [↔→] (?P<peer>\S+))?")
 Key = tuple[str, str, str]  # Kind, namespace and name.
 
 
@@ -98,32 +96,6 @@ def position_of_line(line: Object, after: int) -> tuple[int, int, int]:
     if line.get("due"):
         after = END_OF_INSTANT
     return round(line.get("seconds", 0) * 1e6), min(line.get("revisions") or [after]), 2
-
-
-def add_line_types(lines: Iterable[Object]) -> Iterator[Object]:
-    """Adds the fields that the picture needs to lines from older recordings.
-
-    Only this function parses a line's text.
-    """
-    nodes: list[str] = []  # The nodes of the previous line.
-    due = What.LOSS_DUE  # The type of a deadline that follows that line.
-    for line in lines:
-        actor = line.get("actor", "")
-        found = {"type": TYPE_OF_STYLE.get(line["style"], "")}
-        if "type" in line:
-            yield line
-        elif line.get("due"):
-            yield line | {"type": due, "nodes": nodes}
-        elif actor.startswith("kubelet/") and not line.get("revisions"):
-            nodes = [actor.removeprefix("kubelet/")]
-            due = What.LOSS_DUE
-            yield line | {"type": What.HEARTBEAT_RESUMED if line["style"] == "fault" else What.HEARTBEAT_MISSED}
-        elif actor == "fault" and (fault := OLD_FAULT.match(line["text"])):
-            yield line | found | fault.groupdict("")
-        else:
-            nodes = [each.removeprefix("Node ") for each in line.get("objects", ())]
-            due = What.EVICTION_DUE
-            yield line | found
 
 
 def change_of(written: Write, known: dict[Key, Object]) -> Object:
