@@ -16,7 +16,8 @@ PYTEST_BY_FILE := $(BIN)/pytest -q -n 3 --dist loadfile --no-loadscope-reorder -
 CORE_TESTS := $(addprefix tests/,apiserver etcd scheduler controllers kubelet proxy cluster sim)
 DEPENDENCY_TESTS := tests/api tests/apiserver/http tests/cli tests/client tests/kubectl tests/serve
 JS_BIN := tools/js/node_modules/.bin
-CHECKED_JS = $(shell git grep --untracked -l '^// @ts-check' -- '*.js')
+CHECKED_JS = $(shell git ls-files --cached --others --exclude-standard '*.js' '*.mjs' | grep -vxFf tools/js/unchecked.txt)
+TSC = $(JS_BIN)/tsc --allowJs --noEmit --strict --target es2024 --module es2022 --moduleResolution bundler
 
 # Tests start thousands of commands, each of which would compile kubesim again.
 unexport PYTHONDONTWRITEBYTECODE
@@ -72,10 +73,13 @@ slow: $(VENV)/.dev  ## The tests that tests/durations.txt lists as slow
 $(JS_BIN): tools/js/package-lock.json
 	npm ci --silent --prefix tools/js
 
-js: $(JS_BIN)  ## Check the format, lint and types of the JavaScript files that begin with `// @ts-check` (needs Node.js)
+js: $(JS_BIN)  ## Check the format, lint and types of the JavaScript, and run its unit tests (needs Node.js 20.19 or later)
+	@! grep -L '^// @ts-check' $(CHECKED_JS) | sed 's|$$|: the first line must be // @ts-check|' | grep .
 	$(JS_BIN)/biome format $(CHECKED_JS)
 	$(JS_BIN)/biome lint --error-on-warnings $(CHECKED_JS)
-	$(JS_BIN)/tsc --allowJs --noEmit --strict --target es2024 --module es2022 --moduleResolution bundler $(CHECKED_JS)
+	$(TSC) $(filter-out tests/js/%,$(CHECKED_JS))
+	$(TSC) --typeRoots tools/js/node_modules/@types --types node $(filter tests/js/%,$(CHECKED_JS))
+	node --test --test-reporter=dot $(filter tests/js/%,$(CHECKED_JS))
 
 e2e: $(VENV)/.dev  ## Tests with real programs: kubectl, helm, etcd, browsers
 	$(PYTEST_BY_FILE) -m e2e tests/e2e

@@ -106,6 +106,9 @@ class Browser:
         size = {"width": width, "height": height}
         self._call("Emulation.setDeviceMetricsOverride", **size, deviceScaleFactor=1, mobile=False)
 
+    def prefer_reduced_motion(self) -> None:
+        self._call("Emulation.setEmulatedMedia", features=[{"name": "prefers-reduced-motion", "value": "reduce"}])
+
     def press(self, key: str) -> None:
         """A key, as somebody without a mouse uses it."""
         code = {"Tab": 9, "Enter": 13, "Escape": 27, " ": 32, "End": 35, "Home": 36, "ArrowLeft": 37, "ArrowRight": 39}[

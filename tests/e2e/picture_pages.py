@@ -25,9 +25,9 @@ def record_lesson(name: str) -> list[dict[str, Any]]:
 
 
 def open_picture(browser: Browser, page: Path, fragment: str = "") -> None:
-    """Opens a report without its questions, and adds the functions of picture_checks.js as `checks`."""
+    """Opens the details of a report, and adds the functions of picture_checks.js as `checks`."""
     browser.open("about:blank")
-    browser.open(f"{page.as_uri()}#ask=0&details&{fragment}")
+    browser.open(f"{page.as_uri()}#details&{fragment}")
     browser.until("document.querySelector('#headline').dataset.text")
     browser.run((Path(__file__).parent / "picture_checks.js").read_text("utf-8"))
 

@@ -12,6 +12,7 @@ import pytest
 from kubesim.history.web import live_page
 from kubesim.history.web.report import bundle_modules, bundle_styles, file_of
 from kubesim.lessons.scenario.library import library
+from kubesim.serve.browser.site.files import first_page_data
 from tests.e2e.browser import Browser
 from tests.e2e.built_site import artifacts
 from tests.e2e.picture_pages import open_picture
@@ -42,7 +43,7 @@ def test_actors_counters_and_arrows_are_right_and_the_page_is_small(
     window: Browser, script_and_style_bytes: int, name: str, tmp_path: Path
 ) -> None:
     data = json.loads(artifacts().player_data[name])
-    page_bytes = gzipped_bytes(live_page(name, module="film.js", data=data))
+    page_bytes = gzipped_bytes(live_page(name, module="film.js", data=first_page_data(name, data)))
     assert page_bytes + script_and_style_bytes < FIRST_PICTURE_BYTES_MAX
     page = tmp_path / "lesson.html"
     page.write_text(file_of("index.html", "main.js", data, title=name), encoding="utf-8")

@@ -23,12 +23,12 @@ def report_url(tmp_path_factory: pytest.TempPathFactory) -> str:
     return page.as_uri()
 
 
-def test_the_page_shows_a_node_failure(browser: Any, report_url: str) -> None:
-    browser.open(report_url)
+def test_details_shows_a_node_failure(browser: Any, report_url: str) -> None:
+    browser.open(f"{report_url}#details")
     browser.until("document.title.startsWith('Node failure') && document.querySelectorAll('.node').length === 3")
     browser.until("document.querySelectorAll('.lanes .bar').length > 6")
     text = browser.text()
-    assert "5 min 46 s after “crash node-2”, all 6 Pods are ready again." in text
+    assert "The run has finished: 6 of 6 Pods are ready." in text
     assert "7 of 7 expectations met." in text
     for line in ("kubectl apply -f manifests/web.yaml", "Node node-2 is now Ready=Unknown", "node-2 is powered off"):
         assert line in text
@@ -52,21 +52,6 @@ def test_two_runs_are_drawn_on_one_scale(browser: Any, tmp_path: Path) -> None:
     assert browser.complaints == []
 
 
-def test_playback_pauses_at_a_question(browser: Any, report_url: str) -> None:
-    browser.open(f"{report_url}#t=55&play")
-    browser.reads("#question", "When will its two Pods be replaced on other nodes?")
-    assert browser.run("document.querySelectorAll('.has-no-power').length") == 0
-    browser.push("Within a few seconds")
-    browser.reads(
-        "#question .reply",
-        "Not quite. A node without power cannot report its failure. The control plane has to wait for a timeout. "
-        "The answer: After",
-    )
-    browser.push("Continue")
-    browser.until("document.querySelector('.has-no-power')")
-    assert browser.complaints == []
-
-
 def test_headlines_are_plain_language_and_waits_are_drawn_to_scale(browser: Any, report_url: str) -> None:
     """The node is Ready=Unknown for five of the run's eight minutes."""
     browser.open(f"{report_url}#at=0&ask=0")
@@ -79,13 +64,13 @@ def test_headlines_are_plain_language_and_waits_are_drawn_to_scale(browser: Any,
     )
 
 
-@pytest.mark.parametrize("fragment", ["t=95", "t=95&embed"])
+@pytest.mark.parametrize("fragment", ["details&t=95", "details&t=95&embed"])
 def test_in_a_frame_nothing_covers_the_controls(browser: Any, report_url: str, fragment: str) -> None:
     browser.open(f"{report_url}#{fragment}")
     for size in ((720, 480), (720, 600), (640, 360), (375, 500)):
         browser.resize(*size)
         browser.until(
-            "document.querySelector('.pod') && [...document.querySelectorAll('#play, .node .pod')].every((each) => {"
+            "document.querySelector('.pod') && [...document.querySelectorAll('#next, .node .pod')].every((each) => {"
             " const { x, y, width, height } = each.getBoundingClientRect();"
             " return each.contains(document.elementFromPoint(x + width / 2, y + height / 2)); })"
         )
@@ -102,12 +87,12 @@ def test_a_long_word_does_not_widen_the_page(browser: Any, tmp_path: Path) -> No
         f"cluster.nodes=[name: {name}]",
     )
     kubesim("run", "node-failure", "--report", str(page), *(f"--set={field}" for field in fields))
-    for fragment in ("", "#play", f"#show=Pod default/{name}"):
+    for fragment in ("", "#stop=2", "#details", f"#show=Pod default/{name}"):
         browser.open("about:blank")
         browser.open(page.as_uri() + fragment)
         for size in ((1400, 900), (640, 360), (390, 844)):
             browser.resize(*size)
             browser.until(
-                "document.querySelector('.node') && [...document.querySelectorAll('html, .page, section')]"
+                "document.querySelector('.node, .say') && [...document.querySelectorAll('html, main, .page, section')]"
                 ".every((each) => each.matches('.time') || each.scrollWidth <= each.clientWidth + 1)"
             )

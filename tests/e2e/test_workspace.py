@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-from pathlib import Path
 
 import pytest
 
@@ -57,22 +56,4 @@ def test_an_object_is_edited_with_vi_keys_and_shown_as_kubectl_prints_it(unstart
     printed = unstarted.kubectl("get", "deployment", "greeter", "-o", "yaml")
     rows = "[...document.querySelectorAll('.manifest pre > :not(del)')]"
     browser.until(f"{rows}.map((row) => row.textContent.slice(2)).join('') === {json.dumps(printed)}")
-    assert browser.complaints == []
-
-
-def test_a_recording_hides_later_events_until_its_question_is_answered(
-    unstarted: Served, browser: Browser, tmp_path: Path
-) -> None:
-    unstarted.kubesim("run", "node-failure", "--no-ask", "--report", str(report := tmp_path / "report.html"))
-    browser.resize(1366, 768)
-    browser.open(f"{report.as_uri()}#t=55&play")
-    browser.until("document.querySelector('#question .asked')")
-    clipped = "getComputedStyle(document.querySelector('.lanes')).clipPath !== 'none'"
-    headline = "document.querySelector('#headline').checkVisibility({visibilityProperty: true})"
-    assert (browser.run(clipped), browser.run(headline)) == (True, False)
-    browser.push("Show answer")
-    assert browser.run(headline)
-    browser.run("document.activeElement.blur()")
-    browser.press("End")
-    assert not browser.run(clipped)
     assert browser.complaints == []

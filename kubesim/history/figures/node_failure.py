@@ -34,6 +34,7 @@ PODS_MAX = 3  # On each node.
 ENDPOINTS_MAX = 8
 UNSCHEDULED_MAX = 2
 GRACE_SECONDS = GRACE_NS / 1e9
+API_SLICE = "EndpointSlice default/kubernetes"
 COUNTDOWN = "taint-eviction.countdown"
 # The writers whose requests are drawn, and the routes of those requests.
 ROUTES = {
@@ -86,7 +87,7 @@ class NodeFailure(View, frozen=True):
     other_nodes: list[str]
     grace: float
     endpoints: list[PodView | None]
-    endpoint_count: int
+    endpoint_count: int | None  # None if there is no Service.
     desired: int
     actual: int
     unscheduled: list[PodView | None]
@@ -200,7 +201,7 @@ class NodeFailureFigure(Figure):
             others,
             GRACE_SECONDS,
             endpoints,
-            len(served.intersection(pods)),
+            len(served.intersection(pods)) if cluster.all("EndpointSlice").keys() - {API_SLICE} else None,
             ((cluster.get(workload) or {}).get("spec") or {}).get("replicas", len(pods)),
             sum(not pod["metadata"].get("deletionTimestamp") for pod in pods.values()),
             self._unscheduled.assign("", by_node.get("", []), focus.objects),
@@ -285,7 +286,6 @@ class NodeFailureFigure(Figure):
             if node.toleration is not None:
                 sentences.append(f"Its Pods are evicted in {node.toleration.due - self.cluster.now:.0f} s.")
         sentences += [f"Not shown: {', '.join(state.other_nodes)}."] if state.other_nodes else []
-        sentences.append(
-            f"Ready endpoints: {state.endpoint_count}. Pods: {state.desired} desired, {state.actual} actual."
-        )
+        sentences += [] if state.endpoint_count is None else [f"Ready endpoints: {state.endpoint_count}."]
+        sentences.append(f"Pods: {state.desired} desired, {state.actual} actual.")
         return " ".join(sentences)

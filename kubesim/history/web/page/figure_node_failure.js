@@ -27,7 +27,7 @@ import { badge, messages, NARROW_TOKEN_SCALE, pod, timer, token } from "./figure
  * @property {string[]} otherNodes
  * @property {number} grace
  * @property {(Pod | null)[]} endpoints
- * @property {number} endpointCount
+ * @property {number | null} endpointCount
  * @property {number} desired
  * @property {number} actual
  * @property {(Pod | null)[]} unscheduled
@@ -163,10 +163,12 @@ function routesOf({ nodes }, { api, column, isNarrow, width }) {
 
 /** @param {State} state @param {Layout} layout */
 function endpoints(state, { endpoints: area, padding, font, isNarrow }) {
+  if (state.endpointCount === null) return [];
   const top = area.y + (isNarrow ? 42 : 56);
+  const count = `${state.endpointCount} ready ${state.endpointCount === 1 ? "endpoint" : "endpoints"}`;
   return [
     card("endpoints", area.x, area.y, area.width, area.height, { part: "endpoints" }),
-    label(area.x + padding, area.y + font + 2, `${state.endpointCount} ready endpoints`, { size: font }),
+    label(area.x + padding, area.y + font + 2, count, { size: font }),
     state.endpoints.map((view, index) => {
       const x = area.x + padding + area.pod / 2 + 2 + (index % area.perRow) * area.step;
       const y = top + Math.floor(index / area.perRow) * (area.pod + 6);

@@ -10,7 +10,7 @@ import { allShapes } from "./figure_shapes.js";
 import { phasesOf, sceneAt } from "./figure_timing.js";
 import { legendOf, podNamesOf } from "./lesson_legend.js";
 
-const NARROW = matchMedia("(max-width: 40rem)");
+const NARROW = matchMedia("(max-width: 40rem), (max-width: 56rem) and (max-height: 32rem)");
 
 export class Stage {
   #canvas = new FigureCanvas(/** @type {any} */ ($("figure")));

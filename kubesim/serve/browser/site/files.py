@@ -30,6 +30,7 @@ from pathlib import Path
 
 import msgspec
 
+from kubesim.api.stored import Object
 from kubesim.history.recording import decode_lines
 from kubesim.history.web import data_of, live_page
 from kubesim.history.web.manifests import manifests_of
@@ -189,17 +190,17 @@ def step_files(player_data: Files) -> Files:
         text = [] if has_stops else lesson_text(path.parent)
         found[f"lesson-{name}.json"] = json.dumps({"title": title, "text": text}).encode()
         data = json.loads(player_data[name])
-        manifests, details = f"manifests-{name}.json", f"details-{name}.json"
-        first = {
-            "title": data["title"],
-            "stops": data.pop("stops"),
-            "failures": data["failures"],
-            "detailsAddress": details,
-        }
-        found[manifests] = msgspec.json.encode(manifests_of(data["changes"]))
-        found[details] = msgspec.json.encode(data | {"manifests": manifests})
+        first = first_page_data(name, data)
+        manifests = f"manifests-{name}.json"
         found[f"film-{name}.html"] = live_page(title, module="film.js", data=first).encode()
+        found[first["detailsAddress"]] = msgspec.json.encode(data | {"stops": [], "manifests": manifests})
+        found[manifests] = msgspec.json.encode(manifests_of(data["changes"]))
     return found
+
+
+def first_page_data(name: str, data: Object) -> Object:
+    """The part of a lesson's data that its stops need."""
+    return {field: data[field] for field in ("title", "stops", "failures")} | {"detailsAddress": f"details-{name}.json"}
 
 
 def below(found: Files, folder: str) -> Files:

@@ -1,0 +1,173 @@
+"""The page of a lesson in a real browser: its stops, keys, URL, questions and figures."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import cache
+from pathlib import Path
+
+import pytest
+
+from kubesim.history.web.report import report_of
+from kubesim.lessons.exercise.course import read_course
+from kubesim.lessons.scenario import find_scenario
+from tests.e2e.browser import Browser
+from tests.e2e.conftest import Served
+from tests.e2e.lesson_pages import STOP, open_lesson, problems_of_stop, visit_stops
+from tests.e2e.picture_pages import serious_violations
+from tests.history.stops.lessons import rows_of
+
+pytestmark = [pytest.mark.e2e, pytest.mark.timeout(300)]
+
+COURSE = [step.removeprefix("lesson/") for step in read_course("control-plane").steps if step.startswith("lesson/")]
+MOVING = "document.querySelector('#figure').classList.contains('is-moving')"
+FIGURE = "document.querySelector('#figure')"
+Report = Callable[..., Path]
+
+
+@pytest.fixture(scope="module")
+def report(tmp_path_factory: pytest.TempPathFactory) -> Report:
+    @cache
+    def write(name: str, *overrides: str) -> Path:
+        page = tmp_path_factory.mktemp("report") / "lesson.html"
+        page.write_text(report_of(rows_of(find_scenario(name), *overrides)), encoding="utf-8")
+        return page
+
+    return write
+
+
+@pytest.mark.parametrize("name", COURSE)
+def test_every_stop_of_the_course_is_readable(browser: Browser, report: Report, name: str) -> None:
+    problems = []
+    for size, theme in (((1366, 768), "light"), ((390, 844), "dark")):
+        browser.resize(*size)
+        for number in visit_stops(browser, report(name), f"theme={theme}"):
+            found = problems_of_stop(browser) + serious_violations(browser)
+            problems += [f"stop {number} at {size[0]} px: {problem}" for problem in found]
+    assert problems == []
+    assert browser.complaints == []
+
+
+@pytest.mark.parametrize("name", COURSE)
+def test_every_movement_of_the_course_can_be_drawn(browser: Browser, report: Report, name: str) -> None:
+    browser.before_every_page("{ let time = 0; performance.now = () => (time += 400); }")
+    browser.resize(1366, 768)
+    for _ in visit_stops(browser, report(name)):
+        browser.run("document.querySelector('#stop-replay').click()")
+        browser.until(f"!{MOVING}")
+    assert browser.complaints == []
+
+
+def test_the_checks_find_a_text_that_is_small_clipped_or_overlapping(browser: Browser, report: Report) -> None:
+    browser.resize(1366, 768)
+    open_lesson(browser, report("node-failure"))
+    texts = f"[...{FIGURE}.querySelectorAll(':scope > text')]"
+    browser.run(f"{texts}[0].style.fontSize = '10px'; {texts}[1].setAttribute('x', 2000)")
+    browser.run(f"{FIGURE}.append({texts}[2].cloneNode(true)); document.querySelector('.is-highlighted').remove()")
+    problems = " ".join(problems_of_stop(browser))
+    assert all(word in problems for word in ("has only", "is clipped", "overlaps", "nothing is highlighted"))
+
+
+def test_the_page_waits_for_the_keys_and_its_url_names_the_stop(browser: Browser, report: Report) -> None:
+    browser.resize(1366, 768)
+    open_lesson(browser, report("node-failure"))
+    assert (browser.run(STOP), browser.run(MOVING)) == (1, False)
+    for key, number in (("ArrowRight", 2), (" ", 3), ("ArrowLeft", 2), ("End", 12), ("Home", 1)):
+        browser.press(key)
+        assert (browser.run(STOP), browser.run("location.hash")) == (number, f"#stop={number}")
+    for fragment, title in (("stop=8", "The toleration"), ("t=95", "The grace period"), ("play", "A healthy cluster")):
+        open_lesson(browser, report("node-failure"), fragment)
+        browser.reads("#stops h2", title)
+    assert browser.complaints == []
+
+
+def test_a_request_travels_before_the_change_that_it_causes(browser: Browser, report: Report) -> None:
+    browser.before_every_page("window.time = 0; performance.now = () => time")
+    browser.resize(1366, 768)
+    open_lesson(browser, report("node-failure"), "stop=6")
+    browser.press("ArrowRight")
+    browser.run("time = 500")
+    browser.reads("#figure", "add NoExecute taint")
+    assert "taint: unreachable" not in browser.text()
+    browser.run("time = 5000")
+    browser.reads("#figure", "taint: unreachable")
+
+
+def test_with_reduced_motion_a_stop_shows_its_end_at_once(browser: Browser, report: Report) -> None:
+    browser.prefer_reduced_motion()
+    browser.resize(1366, 768)
+    open_lesson(browser, report("node-failure"), "stop=6")
+    browser.press("ArrowRight")
+    assert not browser.run(MOVING)
+    assert all(words in browser.text() for words in ("add NoExecute taint", "taint: unreachable"))
+
+
+def test_a_question_hides_what_would_answer_it(browser: Browser, report: Report) -> None:
+    browser.resize(1366, 768)
+    open_lesson(browser, report("node-failure"), "stop=3")
+    browser.run("document.querySelector('[data-letter=C]').dispatchEvent(new Event('click', {bubbles: true}))")
+    assert not any(words in browser.text() for words in ("Details", "toleration", "Eviction", "Manifest"))
+    browser.push("Within a few seconds")
+    browser.reads(".reply", "Not quite. A node without power cannot report its failure. The answer: Later than that.")
+    assert "Details" in browser.text()
+    browser.press("Enter")
+    assert browser.run(STOP) == 4
+
+
+def test_selecting_a_pod_shows_its_name_its_manifest_and_why_at_that_stop(browser: Browser, report: Report) -> None:
+    browser.resize(1366, 768)
+    open_lesson(browser, report("node-failure"), "stop=8")
+    browser.run("document.querySelector('[data-letter=C]').focus()")
+    browser.press("Enter")
+    browser.reads("#selection h2", "Pod C web-")
+    browser.reads("#selection", "is evicted in 4 min 40 s, because Node node-2 has the taint")
+    manifest = browser.run("document.querySelector('#selection pre').textContent")
+    assert "nodeName: node-2" in manifest
+    assert "deletionTimestamp" not in manifest
+    assert serious_violations(browser) == []
+
+
+def test_details_opens_at_the_time_of_the_stop_and_leads_back(browser: Browser, report: Report) -> None:
+    browser.resize(1366, 768)
+    open_lesson(browser, report("node-failure"), "stop=8")
+    browser.push("Details")
+    browser.reads("#clock", "2:05")
+    browser.push("Back to the lesson")
+    browser.reads("#stops h2", "The toleration")
+    assert browser.complaints == []
+
+
+def test_a_report_names_the_expectations_that_were_not_met(browser: Browser, report: Report) -> None:
+    open_lesson(browser, report("node-failure", "expect=[{never: {get: pods}, say: there is no Pod}]"))
+    browser.reads("#lesson-failures", "✘ there is no Pod")
+
+
+def test_a_large_cluster_is_summarised(browser: Browser, report: Report) -> None:
+    browser.resize(1366, 768)
+    for number in visit_stops(browser, report("node-failure", "cluster.nodes=200", "until=70s", "expect=[]")):
+        assert "+198 nodes" in browser.text()
+        assert [each for each in problems_of_stop(browser) if "highlighted" not in each] == [], number
+
+
+@pytest.mark.parametrize("size", [(720, 480), (640, 360), (375, 500)], ids=str)
+def test_in_a_frame_the_sentence_the_figure_and_next_are_visible(
+    browser: Browser, report: Report, size: tuple[int, int]
+) -> None:
+    browser.resize(*size)
+    open_lesson(browser, report("node-failure"), "embed&stop=4")
+    assert browser.out_of_view("#stop-next, .say, #figure") == []
+
+
+def test_a_practice_shows_the_figure_of_its_live_cluster(unstarted: Served, browser: Browser) -> None:
+    unstarted.kubesim("course", "start", "control-plane", "heartbeats")
+    browser.resize(1366, 768)
+    browser.open(unstarted.kubesim("dashboard", "--url", "-p", "exercise").strip())
+    browser.reads("#figure", "3 desired")
+    browser.run("document.querySelectorAll('[data-command]').forEach((each) => each.click())")
+    browser.reads("#figure", "until eviction")
+    browser.reads("#figure-legend", "…-")
+    assert browser.out_of_view("#figure, #play") == []
+    assert serious_violations(browser) == []
+    browser.push("Details")
+    browser.reads("#cluster", "Timers and back-offs")
+    assert browser.complaints == []

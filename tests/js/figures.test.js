@@ -1,0 +1,131 @@
+// @ts-check
+// The pure parts of the figures: their timing, geometry and symbols. `make js` runs this file with `node --test`.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { allShapes, arrow, flatten, pointAlong, text } from "../../kubesim/history/web/page/figure_shapes.js";
+import { messages, pod, timer } from "../../kubesim/history/web/page/figure_symbols.js";
+import { phasesOf, sceneAt } from "../../kubesim/history/web/page/figure_timing.js";
+
+/** @import { Frame, Message, Point, Shapes } from "../../kubesim/history/web/page/figure_types.js" */
+
+/** @type {(label: string, route?: string) => Message} */
+const request = (label, route = "up") => ({ route, kind: "request", label });
+/** @param {Shapes} shapes */
+const wordsOf = (shapes) => allShapes(shapes).flatMap(({ children }) => (typeof children === "string" ? children : []));
+/** @param {Frame[]} frames */
+const lengthOf = (frames, hasClock = false) =>
+  phasesOf(frames, hasClock).reduce((sum, { milliseconds }) => sum + milliseconds, 0);
+
+test("a change is shown only after its message has arrived", () => {
+  const frames = [
+    { now: 0, state: "before" },
+    { now: 0, state: "after", messages: [request("create")] },
+  ];
+  const [halfway, arrived] = [500, 1001].map((time) => sceneAt(phasesOf(frames, false), time));
+  assert.deepEqual([halfway.state, halfway.messages[0].progress], ["before", 0.5]);
+  assert.deepEqual([arrived.state, arrived.messages[0].progress], ["after", 1]);
+});
+
+test("the end of a stop has the last state, and the last message on each route", () => {
+  const frames = [
+    { now: 0, state: 0 },
+    { now: 1, state: 1, messages: [request("first"), request("other", "down")] },
+    { now: 2, state: 2, messages: [request("second")] },
+  ];
+  const end = sceneAt(phasesOf(frames, true), Infinity);
+  assert.deepEqual([end.state, end.now, end.isOver], [2, 2, true]);
+  assert.deepEqual(
+    end.messages.map(({ label }) => label),
+    ["other", "second"],
+  );
+});
+
+test("a stop without changes is over at once", () => {
+  assert.deepEqual(sceneAt(phasesOf([{ now: 7, state: 0 }], true), 0), {
+    state: 0,
+    now: 7,
+    messages: [],
+    isOver: true,
+  });
+});
+
+test("the clock runs with the earlier state, and only in a figure with timers", () => {
+  const frames = [
+    { now: 0, state: "waiting" },
+    { now: 300, state: "expired", isRoutine: true },
+  ];
+  const halfway = sceneAt(phasesOf(frames, true), lengthOf(frames, true) / 2);
+  assert.deepEqual([halfway.state, halfway.now], ["waiting", 150]);
+  assert.equal(lengthOf(frames, false), 0);
+});
+
+test("the clock does not run over frames that were left out", () => {
+  const frames = [
+    { now: 0, state: 0 },
+    { now: 300, state: 1, isRoutine: true, isJump: true },
+  ];
+  assert.equal(lengthOf(frames, true), 0);
+});
+
+test("many changes and a long wait take about ten seconds at most", () => {
+  const frames = Array.from({ length: 40 }, (_, now) => ({ now: now * 1000, state: now, messages: [request("x")] }));
+  assert.ok(lengthOf(frames, true) <= 10_501);
+});
+
+test("a point moves along a line with corners", () => {
+  /** @type {Point[]} */
+  const points = [
+    [0, 0],
+    [10, 0],
+    [10, 30],
+  ];
+  assert.deepEqual(
+    [0, 0.25, 0.5, 1].map((share) => pointAlong(points, share)),
+    [points[0], points[1], [10, 10], points[2]],
+  );
+});
+
+test("an arrow with repeated points has no invalid coordinates", () => {
+  /** @type {Point[]} */
+  const points = [
+    [5, 0],
+    [5, 10],
+    [5, 10],
+    [5, 20],
+  ];
+  assert.doesNotMatch(JSON.stringify(arrow("arrow", points)), /NaN|Infinity/);
+});
+
+test("falsy items in nested lists of shapes are skipped", () => {
+  assert.equal(flatten([false, [text(0, 0, "a"), [0, "", null, text(1, 1, "b")]], undefined]).length, 2);
+});
+
+test("a timer rounds up, ends at zero, and counts minutes for a long wait", () => {
+  const shown = [49.2, 50, -3, 3600].flatMap((left) => wordsOf(timer("timer", 0, 0, left, 3600)));
+  assert.deepEqual(shown, ["50 s", "50 s", "0 s", "60 m"]);
+});
+
+test("every state of a Pod has a shape of its own, whatever its colour", () => {
+  const states = /** @type {const} */ (["ready", "starting", "notReady", "terminating", "stopped", "completed"]);
+  const outlines = states.map((state) => {
+    const view = { key: "Pod default/a", letter: "A", suffix: "a", caption: "", colour: 1, state };
+    return JSON.stringify(allShapes(pod("pod", 0, 0, view)).map(({ key, attributes }) => [key, attributes]));
+  });
+  assert.equal(new Set(outlines).size, states.length);
+});
+
+test("a token stays inside the figure, and a message without a route is not drawn", () => {
+  const sent = [request("a label of some length"), request("lost", "none")].map((each) => ({ ...each, progress: 1 }));
+  /** @type {Point[]} */
+  const points = [
+    [0, 0],
+    [0, 100],
+  ];
+  const [, tokens] = messages(sent, ({ route }) => (route === "up" ? { points } : undefined), 960);
+  const [token] = flatten(tokens);
+  const pill = flatten(/** @type {Shapes} */ (token.children))[0];
+  assert.deepEqual(wordsOf(tokens), ["a label of some length"]);
+  assert.match(token.style ?? "", new RegExp(`translate\\(${-pill.attributes.x}px,50px\\)`));
+});
