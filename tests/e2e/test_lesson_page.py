@@ -132,7 +132,7 @@ def test_details_opens_at_the_time_of_the_stop_and_leads_back(browser: Browser, 
     open_lesson(browser, report("node-failure"), "stop=8")
     browser.push("Details")
     browser.reads("#clock", "2:05")
-    browser.push("Back to the lesson")
+    browser.push("Lesson")
     browser.reads("#stops h2", "The toleration")
     assert browser.complaints == []
 
@@ -163,6 +163,7 @@ def test_a_practice_shows_the_figure_of_its_live_cluster(unstarted: Served, brow
     browser.resize(1366, 768)
     browser.open(unstarted.kubesim("dashboard", "--url", "-p", "exercise").strip())
     browser.reads("#figure", "3 desired")
+    browser.reads(".screen", "$ ")
     browser.run("document.querySelectorAll('[data-command]').forEach((each) => each.click())")
     browser.reads("#figure", "until eviction")
     browser.reads("#figure-legend", "…-")

@@ -57,16 +57,12 @@ def test_an_exercise_is_solved_and_its_state_is_restored_offline(site: Path, tmp
 
 def test_an_embedded_recording_is_small_and_can_be_taken_over_at_the_moment_shown(site: Path, student: Student) -> None:
     with serving(site, SiteHandler) as (root, sent):
-        student.browser.open(f"{root}class/?lesson=node-failure&embed&t=50")
-        student.until(f"{MOMENT} >= 60")
+        student.browser.open(f"{root}class/?lesson=node-failure&embed&t=60")
+        student.sees("The node fails", FRAME)
         assert sum(sent) <= 200_000
-        student.click("Pause", FRAME)
-        student.click("Step to the next", FRAME)
-        stepped = student.until(
-            f"{FRAME}.getElementById('play').ariaLabel.startsWith('Play') && {FRAME}.getElementById('scrub').value"
-        )
-        student.click("Step back", FRAME)
-        student.until(f"{FRAME}.getElementById('scrub').value < {stepped}")
+        student.click("Next", FRAME)
+        student.until(f"{MOMENT} === 85")
+        student.click("Details", FRAME)
         pods, moment = student.until(PODS), student.until(MOMENT)
         student.click("Take over")
         student.until(f"{READY} && {PODS} === {json.dumps(pods)}")
@@ -75,10 +71,21 @@ def test_an_embedded_recording_is_small_and_can_be_taken_over_at_the_moment_show
         student.click("Terminal")
         student.type("kubesim pause; kubectl create deployment mine --image=nginx", "mine created")
         student.click("Cluster")
+        student.until(f"{FRAME}.querySelector('#figure [data-letter]')")
+        student.click("Details", FRAME)
         student.click("Step to the next write", FRAME)
         student.sees("ReplicaSet mine-", FRAME)
         student.click("Step back", FRAME)
         student.sees("Back to live", FRAME)
+
+
+def test_the_keys_reach_a_lesson_at_once_and_the_address_names_its_stop(address: str, student: Student) -> None:
+    student.browser.open(f"{address}?lesson=node-failure&stop=7")
+    student.sees("The taint 7 of", FRAME)
+    student.browser.press("ArrowRight")
+    student.until("location.search === '?lesson=node-failure&stop=8'")
+    student.browser.run(f"{FRAME}.querySelector('[data-letter=C]').dispatchEvent(new Event('click', {{bubbles: true}}))")
+    student.sees("nodeName: node-2", FRAME)
 
 
 def test_a_shared_exercise_is_repaired_in_the_editor_and_graded_by_its_teacher(

@@ -22,7 +22,7 @@ def test_the_first_class_runs_from_its_first_step_to_its_last(address: str, stud
     for step in steps:
         student.until(f"location.search.startsWith('?{step.replace('/', '=')}&')")
         if step.startswith("lesson/"):
-            student.until(f"{FRAME}.querySelector('#cluster .node') && {MOMENT} >= 0")
+            student.until(f"{FRAME}.querySelector('#figure text') && {MOMENT} >= 0")
         else:
             solve(student, step)
         student.click("Next")

@@ -2,11 +2,16 @@
 
 from __future__ import annotations
 
+import re
+
 import msgspec
 
 from kubesim.api.stored import Object
 from kubesim.history.stops.storyboard import Stop
 from kubesim.history.web.markdown import render_inline, render_question
+
+# A line must not break inside "5 min 46 s" or "Pod B".
+JOINING_SPACE = re.compile(r"(?<=\d) (?=(?:ms|s|min|h)\b)|(?<=\d min) (?=\d+ s\b)|(?<=\bPod) (?=[A-Z]\d*\b)")
 
 
 def stop_row(stop: Stop) -> Object:
@@ -15,7 +20,7 @@ def stop_row(stop: Stop) -> Object:
     return {
         "seconds": stop.seconds,
         "title": words.title,
-        "say": render_inline(words.say),
+        "say": render_inline(JOINING_SPACE.sub("\N{NO-BREAK SPACE}", words.say)),
         "note": render_inline(words.note),
         "ask": words.ask and render_question(words.ask),
         "command": stop.command,

@@ -1,0 +1,31 @@
+"""The written stops of the built-in lessons."""
+
+import re
+
+import pytest
+
+from kubesim.lessons.exercise.course import read_course
+from kubesim.lessons.scenario import find_scenario, load_scenario
+from tests.history.stops.lessons import lesson_stops
+
+COURSE = [step.removeprefix("lesson/") for step in read_course("control-plane").steps if step.startswith("lesson/")]
+
+
+@pytest.mark.parametrize("seed", [1, 2, 3])
+@pytest.mark.parametrize("name", COURSE)
+def test_every_stop_of_the_course_resolves(name, seed):
+    written = [stop for step in load_scenario(find_scenario(name)).scenario.spec.steps for stop in step.stops]
+    stops, warnings = lesson_stops(name, seed=seed)
+    assert warnings == []
+    assert 8 <= len(written) == len(stops) <= 15
+    for stop in stops.values():
+        assert stop.highlighted, stop.words.title
+        assert stop.description, stop.words.title
+        assert len(re.findall(r"[.?!](?:\s|$)", stop.words.say)) <= 2, stop.words.say
+    assert 2 <= sum(stop.words.ask is not None for stop in stops.values()) <= 3
+
+
+def test_the_course_has_eight_lessons_with_a_figure_each():
+    figures = [{stop.figure for stop in lesson_stops(name, seed=1)[0].values()} - {"cluster"} for name in COURSE]
+    assert all(figures)
+    assert len(set().union(*figures)) == len(COURSE) == 8
