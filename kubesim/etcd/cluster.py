@@ -18,6 +18,7 @@ from contextvars import Context
 from typing import Any
 
 from kubesim.etcd.member_tracer import MemberTracer
+from kubesim.etcd.message_tracer import MessageTracer
 from kubesim.etcd.messages import WriteRequest
 from kubesim.etcd.raft import (
     ConfChange,
@@ -25,6 +26,7 @@ from kubesim.etcd.raft import (
     ConfChangeType,
     HardState,
     Message,
+    Raft,
     RaftError,
     Snapshot,
     is_quiesced,
@@ -109,6 +111,7 @@ class Cluster:
         sim.network.subscribe(self.wake)
         self._tracer = MemberTracer(sim, self.disks, self.replicas, TICK_SECONDS)
         sim.network.subscribe(self._tracer.on_change)
+        self._messages = MessageTracer(sim.trace, self.name_of)
 
     def processes(self) -> list[Process]:
         """The processes of all members, running or not."""
@@ -225,6 +228,14 @@ class Cluster:
         """Called before a member handles its work, and when it `is_done`."""
         self._tracer.on_progress(is_done=is_done)
 
+    def on_received(self, message: Message, raft: Raft) -> None:
+        """Called when a member has handled a message, before it responds."""
+        self._messages.on_message(message, raft)
+
+    def on_write(self, name: str, request: WriteRequest, stage: str) -> None:
+        """Called when a member receives a client's `write`, and when that is `done` or ends in a `timeout`."""
+        self._messages.on_write(name, request, stage)
+
     # -- Raft ticks -------------------------------------------------------------------------------------
 
     def wake(self) -> None:
@@ -337,6 +348,8 @@ class Cluster:
     def send(self, source: str, message: Message) -> None:
         """Sends a message to another member. Network faults may delay or drop it."""
         name = self._names[message.to]
+        if self._messages.is_enabled and (name not in self.replicas or self._network.is_cut(source, f"etcd/{name}")):
+            self._messages.on_message(message, None)
         if self._network.is_free or self._is_open(source, f"etcd/{name}"):
             self._deliver(name, message)
             return

@@ -14,6 +14,8 @@ from kubesim.etcd.replica_disk import ReplicaDisk
 from kubesim.sim import Simulation
 
 EVENT = "etcd_members"
+EMPTY_ENTRY = "empty entry of a new leader"
+ROUTINE_KEYS = ("/registry/leases/", "/registry/masterleases/", "/registry/events/", "/registry/minions/")
 TERMS_MAX = 4
 MISSED_TICKS = 2  # A follower of a healthy leader never counts this far.
 ROLES = {
@@ -73,14 +75,15 @@ class MemberTracer:
         self._last = (members, is_transient)
         rafts = {name: each.raft for name, each in self._replicas.items() if _is_timing_out(each)}
         left = {name: self._seconds(raft.election_timeout - raft.election_elapsed) for name, raft in rafts.items()}
-        self._sim.trace.emit(EVENT, members=members, seconds_left=left, is_transient=is_transient)
+        timeouts = {name: self._seconds(each.raft.election_timeout) for name, each in self._replicas.items()}
+        self._sim.trace.emit(EVENT, members=members, seconds_left=left, timeouts=timeouts, is_transient=is_transient)
 
     def _describe(self, name: str) -> Fields:
         disk = self._disks[name]
         replica = self._replicas.get(name)
         if replica is None or self._sim.network.is_down(replica.name):
             fields = {"role": "stopped", "term": disk.hard_state.term}
-            fields |= _describe_log(disk.entries, disk.snapshot.index, disk.hard_state.commit)
+            fields |= describe_log(disk.entries, disk.snapshot.index, disk.hard_state.commit)
         else:
             fields = self._describe_running(replica)
         return {"name": name, **fields} | ({"alarm": "NOSPACE"} if disk.is_full else {})
@@ -100,7 +103,7 @@ class MemberTracer:
             ],
         }
         fields = {"role": ROLES[raft.role], "term": raft.term, "revision": replica.store.revision}
-        fields |= _describe_log(raft.log.entries, raft.log.offset, raft.log.committed)
+        fields |= describe_log(raft.log.entries, raft.log.offset, raft.log.committed)
         return fields | {key: value for key, value in optional.items() if value}
 
     def _seconds(self, ticks: int) -> float:
@@ -112,7 +115,7 @@ def _is_timing_out(replica: Replica) -> bool:
     return not replica.is_leader and (raft.leader == NONE or raft.election_elapsed >= MISSED_TICKS)
 
 
-def _describe_log(entries: Sequence[Entry], offset: int, commit: int) -> Fields:
+def describe_log(entries: Sequence[Entry], offset: int, commit: int) -> Fields:
     """The end of a log. `terms` has the first index and the term of each of its last terms."""
     terms: list[list[int]] = []
     end = len(entries)
@@ -120,19 +123,28 @@ def _describe_log(entries: Sequence[Entry], offset: int, commit: int) -> Fields:
         term = entries[end - 1].term
         end = bisect_left(entries, term, hi=end, key=attrgetter("term"))
         terms.insert(0, [entries[end].index, term])
-    newest = _describe_entry(entries[-1]) if entries else ""
+    newest = describe_entry(entries[-1]) if entries else ""
     return {"commit": max(commit, offset), "last": offset + len(entries), "terms": terms, "newest": newest}
 
 
-def _describe_entry(entry: Entry) -> str:
+def describe_entry(entry: Entry) -> str:
     """`put /registry/pods/default/web`."""
     if entry.type is EntryType.CONF_CHANGE:
         return "membership change"
     if not isinstance(entry.data, Proposal):
-        return "empty entry of a new leader"
-    request: object = entry.data.request
+        return EMPTY_ENTRY
+    return describe_request(entry.data.request)
+
+
+def describe_request(request: object) -> str:
+    """`put /registry/pods/default/web`, or the type of a request without a key."""
     if isinstance(request, TxnRequest) and request.success:
         request = request.success[0]
     if isinstance(request, PutRequest | DeleteRangeRequest):
         return f"{'put' if isinstance(request, PutRequest) else 'delete'} {request.key.decode(errors='replace')}"
     return type(request).__name__
+
+
+def is_routine(entry: str) -> bool:
+    """Whether an entry with this description is bookkeeping, such as the renewal of a Lease."""
+    return entry != EMPTY_ENTRY and ("/" not in entry or any(key in entry for key in ROUTINE_KEYS))

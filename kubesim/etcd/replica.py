@@ -74,6 +74,14 @@ class Peers(Protocol):
         """Called before a member handles its work, and when it `is_done`."""
         ...
 
+    def on_received(self, message: Message, raft: Raft) -> None:
+        """Called when a member has handled a message, before it responds."""
+        ...
+
+    def on_write(self, name: str, request: WriteRequest, stage: str) -> None:
+        """Called when a member receives a client's `write`, and when that is `done` or ends in a `timeout`."""
+        ...
+
     def wake(self) -> None:
         """Starts Raft's ticks, because the leader or the membership has changed."""
         ...
@@ -124,6 +132,7 @@ class Replica(Member):
         """Handles a Raft message from another member."""
         if not self.is_crashed:
             self.raft.step(message)
+            self._peers.on_received(message, self.raft)
             self.process_ready()
 
     def tick(self) -> None:
@@ -252,7 +261,15 @@ class Replica(Member):
     async def _commit(self, request: WriteRequest) -> Any:
         if self._peers.is_full or (self._peers.has_alarm and needs_space(request)):
             raise NoSpaceError
-        return await self._submit(lambda number: self.raft.propose(Proposal(self.raft.id, number, request)))
+        name = self._peers.name_of(self.raft.id)
+        self._peers.on_write(name, request, "write")
+        try:
+            response = await self._submit(lambda number: self.raft.propose(Proposal(self.raft.id, number, request)))
+        except RequestTimedOutError:
+            self._peers.on_write(name, request, "timeout")
+            raise
+        self._peers.on_write(name, request, "done")
+        return response
 
     async def _range(self, request: RangeRequest) -> RangeResponse:
         if not request.serializable:

@@ -26,6 +26,43 @@ spec:
       open: etcd
       say: Three web servers receive ten requests per second.
       kubectl: apply -f manifests/web.yaml
+      stops:
+        - figure: raft
+          mark: members
+          title: Three copies
+          say: >-
+            etcd runs as {members} **members** on separate machines, each with all the data. One is the **leader**, and
+            the others are its **followers**.
+          note: They keep their copies identical with the **Raft** algorithm.
+        - see: raft_message
+          where: {type: MsgProp, entry: {contains: deployments}}
+          mark: logs
+          title: A write
+          say: >-
+            You create a Deployment. {by} forwards the write to the leader, which appends it to its **log** as entry
+            {last}.
+          ask:
+            question: When does the API server get its response?
+            choices:
+              - text: Immediately
+                say: The write would be lost if the leader failed now.
+              - text: When most members have it
+                right: true
+                say: Then it survives the failure of any one member.
+              - text: Only when all members have it
+                say: Then one failed member would block every write.
+        - see: raft_message
+          where: {type: MsgApp}
+          mark: logs
+          title: Replication
+          say: The leader sends the entry to its followers. {name} is the first to append it to its own log.
+        - see: raft_message
+          where: {type: done}
+          mark: quorum
+          title: Commit
+          say: >-
+            An entry is **committed** when a **quorum**, {quorum} of the {members} members, has stored it. Only then
+            does the API server get its response.
     - at: 1m
       say: The machine of the leader, etcd-2, is powered off.
       fault:
@@ -48,17 +85,99 @@ spec:
             - text: The outcome is unknown
               right: true
               say: It may have been committed with only the response lost. Read the object before you retry.
+      stops:
+        - see: raft.stopped
+          title: The leader fails
+          say: The machine of the leader, {name}, is powered off. The followers do not know that yet.
+          note: Running Pods do not depend on etcd, so the web servers keep answering.
     - after: 0s
       say: At the same moment, you scale the Deployment. The write is forwarded to the failed leader.
       kubectl: scale deployment/web --replicas=5
       refused: "etcdserver: request timed out, possibly due to previous leader failure"
+      stops:
+        - see: raft_message
+          where: {type: MsgProp, entry: {contains: deployments}, is_lost: true}
+          mark: client
+          title: A lost write
+          say: At that moment, you scale the Deployment. {by} still forwards the write to {name}.
+          ask:
+            question: What happens to this write?
+            choices:
+              - text: The next leader commits it
+                say: No running member has it in its log.
+              - text: "{by} commits it"
+                say: Only a leader can add entries to the log.
+              - text: It times out
+                right: true
+                say: A follower does not forward a write again.
+        - after: 0.7s
+          mark: timers
+          title: Election timers
+          say: >-
+            A leader sends **heartbeats**, which reset each follower's **election timer**. No heartbeat arrives now, so
+            the timers run down.
+          note: Each timeout is random, between 1 and 2 s, so that the timers rarely expire together.
+        - see: raft.campaign
+          title: A candidate
+          say: >-
+            The timer of {name} expires. It becomes a **candidate** and starts **term** {term}. Each term has at most
+            one leader.
+          note: First it checks in a **pre-vote** that it could win.
+        - see: raft.elected
+          title: The election
+          say: >-
+            {name} votes for itself and requests the other votes. {votes} of {voters} votes are a quorum, so it is the
+            new leader.
+          note: A member votes once per term, and never for a candidate whose log is behind its own.
+        - see: raft_message
+          where: {type: MsgHeartbeat}
+          all: true
+          mark: logs
+          title: Writes continue
+          say: >-
+            {leader} commits an empty entry for its term, and sends heartbeats. etcd was without a leader for only
+            **{leaderless:.1f} s**.
+        - see: raft_message
+          where: {type: timeout, entry: {contains: deployments}}
+          mark: client
+          title: The timeout
+          say: >-
+            After {elapsed:duration}, the lost write times out. A timeout does not tell a client whether its write was
+            committed, so check before you retry.
+          note: The newer log entries are routine writes, such as the nodes' Leases.
     - at: 1m10s
       say: After a timeout, check whether the write was applied and then retry. There is a new leader by now.
       kubectl: scale deployment/web --replicas=5
+      stops:
+        - see: raft_message
+          where: {type: done, entry: {contains: deployments}}
+          mark: quorum
+          title: The retry
+          say: You retry. The {running} running members are a quorum, so they commit the write without {stopped}.
+          ask:
+            question: What will {stopped} do when it restarts?
+            choices:
+              - text: Follow the new leader
+                right: true
+                say: A member follows the leader of the highest term.
+              - text: Lead again
+                say: Its term is over, and its log is incomplete.
     - at: 1m30s
       say: The machine is back. etcd-2 rejoins as a follower and receives the log entries that it missed.
       fault:
         restart: etcd-2
+      stops:
+        - see: raft.started
+          title: The restart
+          say: "{name} restarts as a follower. It is still in term {term}, and its log is {behind} entries behind."
+        - see: raft_message
+          where: {type: MsgApp, entries: {above: 1}}
+          after: 0s
+          mark: logs
+          title: Catching up
+          say: >-
+            A heartbeat brings {name} the new term. The leader then sends the {entries} missing entries, and all logs
+            are identical again.
   expect:
     - always:
         get: deployment/web

@@ -18,9 +18,44 @@ spec:
       open: apiserver
       hide: [controller-manager, scheduler, etcd, nodes]
       say: Every change to a cluster is an HTTP request to the API server. Watch the stages that a request passes.
+      stops: []
     - at: 8s
       say: kubectl sends a Pod to the API server. This is a dry run, which passes every stage but stores nothing.
       kubectl: run hello --image=nginx:1.27 --dry-run=server
+      stops:
+        - see: request pod
+          figure: request
+          mark: client
+          title: A request
+          say: >-
+            {client} asks to create a Pod. Like every change to a cluster, this is an HTTP request to the API server,
+            which checks it in five stages.
+        - mark: authentication
+          title: Authentication
+          say: First, **authentication** establishes who sent the request. This client's certificate belongs to {user}.
+        - mark: authorization
+          title: Authorization
+          say: "**Authorization** decides whether this user may create Pods here. An administrator may do everything."
+          note: Other users get their permissions from the rules of **RBAC**, role-based access control.
+        - mark: mutating
+          title: Mutating admission
+          say: >-
+            **Mutating admission** can change the object. Its plugins add fields that you did not write, such as the
+            green ones here.
+        - mark: validation
+          title: Validation
+          say: "**Validation** checks that every field is well formed, and that no required field is missing."
+        - mark: validating
+          title: Validating admission
+          say: >-
+            **Validating admission** enforces the cluster's policies, such as a limit on the number of Pods. It can
+            refuse the object, but not change it.
+        - mark: etcd
+          title: A dry run
+          say: >-
+            The next step would store the Pod in **etcd**, the cluster's database. This request is a **dry run**, so it
+            only gets its response.
+          note: A dry run returns the same status as the real request would.
     - at: 20s
       say: The user jane sends the same request. She has no permissions.
       kubectl: run hello --image=nginx:1.27 --as=jane
@@ -35,6 +70,26 @@ spec:
               say: No RBAC rule allows jane to create Pods. The later stages do not run.
             - text: Validation
               say: The Pod is valid, but the request does not get that far.
+      stops:
+        - see: request pod
+          mark: client
+          title: Another user
+          say: Now {user} asks to create the same Pod. The API server knows her, but no RBAC rule mentions her.
+          ask:
+            question: Which stage refuses her request?
+            choices:
+              - text: Authentication
+                say: It only establishes who she is, and that succeeds.
+              - text: Authorization
+                right: true
+                say: Without a rule, a user may not create anything.
+              - text: Validating admission
+                say: The request does not get that far.
+        - mark: authorization
+          title: Forbidden
+          say: >-
+            Authorization refuses whatever no rule allows, with **{status}**. The later stages do not run.
+          note: A request with invalid credentials already fails authentication, with 401 Unauthorized.
     - at: 40s
       say: You send a Pod with the name Hello_World. A name must not contain capital letters or underscores.
       kubectl: run Hello_World --image=nginx:1.27
@@ -47,14 +102,62 @@ spec:
               say: Validation comes later, so that it also checks the fields that admission added.
             - text: No, validation runs first
               say: Then an admission plugin could make a Pod invalid without being noticed.
+      stops:
+        - see: request pod
+          mark: client
+          title: An invalid name
+          say: The administrator sends a Pod named {name}. A Pod's name cannot have capitals or underscores.
+          ask:
+            question: Does mutating admission still add its fields?
+            choices:
+              - text: "Yes"
+                right: true
+                say: It runs first, so its changes are validated too.
+              - text: "No"
+                say: The name is checked only after mutating admission.
+        - mark: validation
+          title: Validation refuses
+          say: >-
+            Mutating admission adds its fields. Then validation refuses the Pod with **{status}**, and names the wrong
+            field.
     - at: 1m
       hide: [controller-manager, scheduler, nodes]
       say: A ConfigMap passes every stage. The API server stores it in etcd, the cluster's database.
       kubectl: create configmap settings --from-literal=color=blue
+      stops:
+        - see: request configmap
+          mark: etcd
+          title: Stored
+          say: >-
+            Every kind of object takes this path. A ConfigMap, which holds settings, passes all stages, and the API
+            server stores it in etcd.
+          note: Only the API server connects to etcd.
     - at: 1m20s
       hide: [scheduler]
       say: You create a Deployment. The requests that follow come from other components, and pass the same stages.
       kubectl: create deployment web --image=nginx:1.27
+      stops:
+        - see: request pod
+          where: {verb: create, by: replicaset-controller}
+          mark: client
+          title: A controller's request
+          say: You create a Deployment, so the ReplicaSet controller creates a Pod. It is part of Kubernetes itself.
+          ask:
+            question: Which stages does its request skip?
+            choices:
+              - text: The first two
+                say: A controller has an identity and limited permissions.
+              - text: All five
+                say: Then a Deployment could bypass every policy.
+              - text: None
+                right: true
+                say: A controller is a client like any other.
+        - mark: etcd
+          title: The same stages
+          say: >-
+            The controller's request passes the same five stages. Pod {pod} is now stored, but not running: it does not
+            have a node yet.
+          note: "{status} only means that the object is stored. No stage checks that its image exists."
   expect:
     - never: {get: pods}
       by: 1m19s

@@ -5,6 +5,8 @@ from __future__ import annotations
 from kubesim.history.figures.control_loop import ControlLoopFigure
 from kubesim.history.figures.figure import Figure
 from kubesim.history.figures.node_failure import NodeFailureFigure
+from kubesim.history.figures.raft import RaftFigure
+from kubesim.history.figures.request import RequestFigure
 from kubesim.history.figures.scheduler import SchedulerFigure
 from kubesim.history.figures.whole_cluster import ClusterFigure
 
@@ -15,6 +17,8 @@ FIGURES: dict[str, type[Figure]] = {
         ControlLoopFigure,
         NodeFailureFigure,
         SchedulerFigure,
+        RaftFigure,
+        RequestFigure,
     )
 }
 DEFAULT_FIGURE = ClusterFigure.name

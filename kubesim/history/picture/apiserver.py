@@ -85,9 +85,9 @@ def step_of(fields: Fields) -> Step:
     """Builds the step of a request."""
     group = fields["api"].rpartition("/")[0]
     view = RequestView(
-        client=_name_client(fields),
+        client=name_client(fields),
         method=METHODS.get(fields["verb"], "GET"),
-        path=_path_of(fields),
+        path=path_of(fields),
         status=status_of(fields),
         resource=fields.get("watched") or f"{fields['resource']}.{group}".removesuffix("."),
         stages=stages_of(fields),
@@ -103,7 +103,7 @@ def step_of(fields: Fields) -> Step:
     return Step(APISERVER, what, why, view, revisions=revisions, arrows=list(_arrows_of(fields, view)))
 
 
-def _name_client(fields: Fields) -> str:
+def name_client(fields: Fields) -> str:
     """Returns the user agent; for an application in a Pod, its ServiceAccount, which says more than `curl/8.17.0`."""
     user: str = fields.get("user", "")
     if fields.get("credential") == "token" and user.startswith(SERVICE_ACCOUNT_PREFIX):
@@ -111,7 +111,8 @@ def _name_client(fields: Fields) -> str:
     return str(fields.get("by", "a client"))
 
 
-def _path_of(fields: Fields) -> str:
+def path_of(fields: Fields) -> str:
+    """Returns the path of a request's URL."""
     is_collection = fields["verb"] == "create" and "subresource" not in fields
     parts = [
         "apis" if "/" in fields["api"] else "api",

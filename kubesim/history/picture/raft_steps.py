@@ -41,7 +41,7 @@ FOLLOWED_WRITE_SECONDS = 5.0  # Of a burst of writes, only the first one gets st
 
 def cluster_status(members: Sequence[Object]) -> Object:
     """Whether the cluster can commit writes, as a state and a phrase."""
-    quorum = _quorum(members)
+    quorum = quorum_of(members)
     able = [each for each in members if each["role"] != "stopped" and len(_reachable(each, members)) + 1 >= quorum]
     leader = max((each for each in able if each["role"] == "leader"), key=lambda each: each["term"], default=None)
     status = {"quorum": f"a quorum is {quorum} of {len(members)}"}
@@ -105,10 +105,10 @@ class RaftSteps:
             return None
         name = leader["name"]
         index = leader["last"]
-        quorum = _quorum(self._members)
+        quorum = quorum_of(self._members)
         if self._followed == (name, index) and leader["commit"] == index:
             self._followed = None
-            holders = [each["name"] for each in self._members if _term_at(each, index) == leader["term"]]
+            holders = [each["name"] for each in self._members if term_at(each, index) == leader["term"]]
             why = f"{format_list(holders)} have stored it, and the quorum is {quorum}. Now the members can apply it."
             messages = [_message(other, name, "stored") for other in holders if other != name]
             return Step(ETCD, f"{name} commits entry {index}", why, {"member": name, "messages": messages})
@@ -138,7 +138,7 @@ def _repaired(old: Object, new: Object, before: Sequence[Object]) -> Step | None
         return None
     name = new["name"]
     data = {"member": name, "messages": [_message(new["leader"], name, "AppendEntries")], "index": old["last"] + 1}
-    if old["commit"] < old["last"] and new["terms"] and _term_at(new, old["last"]) != _term_at(old, old["last"]):
+    if old["commit"] < old["last"] and new["terms"] and term_at(new, old["last"]) != term_at(old, old["last"]):
         why = (
             f"Its entry {old['last']} was never committed, so the log of the new leader, {new['leader']}, replaces it."
         )
@@ -162,7 +162,8 @@ def _message(sender: str, receiver: str, label: str) -> Object:
     return {"from": sender, "to": receiver, "label": label}
 
 
-def _quorum(members: Sequence[Object]) -> int:
+def quorum_of(members: Sequence[object]) -> int:
+    """The number of members that form a quorum."""
     return len(members) // 2 + 1
 
 
@@ -172,7 +173,7 @@ def _reachable(member: Object, members: Sequence[Object]) -> list[str]:
     return [name for name in running if name not in member.get("cut", ())]
 
 
-def _term_at(member: Object, index: int) -> int:
+def term_at(member: Object, index: int) -> int:
     """The term of a log entry; 0 if the member does not have it."""
     terms = [term for first, term in member["terms"] if first <= index <= member["last"]]
     return terms[-1] if terms else 0

@@ -5,14 +5,19 @@ import { drawCluster } from "./figure_cluster.js";
 import { drawControlLoop } from "./figure_control_loop.js";
 import { drawNodeFailure } from "./figure_node_failure.js";
 import { drawScheduler } from "./figure_scheduler.js";
+import { drawRaft, raftSlowdown } from "./figure_raft.js";
+import { drawRequest } from "./figure_request.js";
 
 /**
- * A figure with `hasClock` has timers, so the page lets time pass between its frames.
- * @type {Record<string, {draw: import("./figure_types.js").Figure, hasClock?: boolean}>}
+ * A figure with `hasClock` has timers, so the page lets time pass between its frames. Timers of a second or two
+ * need a `slowdown`.
+ * @type {Record<string, {draw: import("./figure_types.js").Figure, hasClock?: boolean, slowdown?: (state: any) => number}>}
  */
 export const FIGURES = {
   cluster: { draw: drawCluster },
   "control-loop": { draw: drawControlLoop },
   "node-failure": { draw: drawNodeFailure, hasClock: true },
   scheduler: { draw: drawScheduler },
+  raft: { draw: drawRaft, hasClock: true, slowdown: raftSlowdown },
+  request: { draw: drawRequest },
 };

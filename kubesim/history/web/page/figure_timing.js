@@ -19,10 +19,15 @@ const CLOCK_MILLISECONDS_MAX = 4000;
  * @property {Message} [travelling]
  */
 
-/** `hasClock` says whether the figure shows time passing. @param {Frame[]} frames @param {boolean} hasClock @returns {Phase[]} */
-export function phasesOf(frames, hasClock) {
+/**
+ * `hasClock` says whether the figure shows time passing, and `slowdown` how many times longer that takes in a state.
+ * @param {Frame[]} frames @param {boolean} hasClock @param {(state: any) => number} slowdown @returns {Phase[]}
+ */
+export function phasesOf(frames, hasClock, slowdown = () => 1) {
   const later = frames.slice(1);
-  const waits = later.map((frame, index) => (hasClock && !frame.isJump ? frame.now - frames[index].now : 0));
+  const waits = later.map((frame, index) =>
+    hasClock && !frame.isJump ? (frame.now - frames[index].now) * slowdown(frames[index].state) : 0,
+  );
   const changes = later.map((frame) => (frame.messages?.length ?? 0) * MESSAGE_MILLISECONDS + pauseAfter(frame));
   const perSecond = Math.min(CLOCK_MILLISECONDS_PER_SECOND, CLOCK_MILLISECONDS_MAX / sum(waits));
   const pace = Math.min(1, CHANGES_MILLISECONDS_MAX / sum(changes));

@@ -41,11 +41,11 @@ export class Stage {
   show(stop, isAnimated) {
     cancelAnimationFrame(this.#animation);
     this.#stop = stop;
-    const { draw, hasClock = false } = FIGURES[stop.figure];
+    const { draw, hasClock = false, slowdown } = FIGURES[stop.figure];
     const isNarrow = NARROW.matches;
     if (this.#layout !== `${stop.figure} ${isNarrow}`) this.#canvas.clear();
     this.#layout = `${stop.figure} ${isNarrow}`;
-    const phases = phasesOf(stop.frames, hasClock);
+    const phases = phasesOf(stop.frames, hasClock, slowdown);
     const end = sceneAt(phases, Infinity);
     const shapes = allShapes(draw(end.state, { ...end, isNarrow }).shapes);
     $("figure").setAttribute("aria-label", stop.description);
