@@ -7,6 +7,7 @@ from collections import deque
 from collections.abc import Iterable, Sequence
 from typing import Any, Literal
 
+from msgspec.structs import replace
 from typing_extensions import override
 
 from kubesim.api.wire import DELETED
@@ -55,10 +56,11 @@ class RequestState(View, frozen=True):
     details: Sequence[str] = ()
     outcome: Literal["", "refused", "answered", "stored"] = ""
     pod: PodView | None = None  # As it was stored.
+    reply: Message | None = None  # For a request that is shown all at once.
 
 
 class RequestFigure(Figure):
-    """Shows the request that a stop selects, as far as the stage that it marks. Otherwise it shows the latest one."""
+    """Shows the request that a stop selects, as far as the stage that it marks. Otherwise it shows a user's latest."""
 
     name = "request"
     events = (REQUEST,)
@@ -67,6 +69,7 @@ class RequestFigure(Figure):
     def __init__(self, cluster: ClusterState) -> None:
         super().__init__(cluster)
         self._requests: deque[tuple[int, Fields]] = deque(maxlen=RECENT_MAX)
+        self._latest_of_user: tuple[int, Fields] | None = None
         self._writes: deque[Write] = deque(maxlen=RECENT_MAX)  # A request is recorded after its write.
         self._shown = RequestState(["closed"] * len(GATES))
         self._reached = (0, 0)  # The number of the request that is shown, and the index of its mark.
@@ -78,8 +81,12 @@ class RequestFigure(Figure):
             self._writes.append(source)
         elif isinstance(source, Record) and source.event == REQUEST:
             self._requests.append((self._requests[-1][0] + 1 if self._requests else 1, source.fields))
+            if source.fields.get("by") == "kubectl" or not source.fields.get("user", "").startswith("system:"):
+                self._latest_of_user = self._requests[-1]
 
     def _selected(self, focus: Focus) -> tuple[int, Fields]:
+        if not focus.mark and not focus.objects and self._latest_of_user:
+            return self._latest_of_user
         named = (each for each in reversed(self._requests) if _key_of(each[1]) in focus.objects)
         return next(named, self._requests[-1] if self._requests else (0, {}))
 
@@ -87,7 +94,8 @@ class RequestFigure(Figure):
     def state(self, focus: Focus) -> RequestState:
         if focus.mark or focus.objects or not self._requests:
             return self._shown  # The requests before the selected one are not drawn.
-        return self._state_at(*self._requests[-1], END)
+        number, fields = self._selected(focus)
+        return replace(self._state_at(number, fields, END), reply=_reply(fields))
 
     @override
     def closing_frames(self, focus: Focus) -> Iterable[Frame]:
@@ -100,9 +108,8 @@ class RequestFigure(Figure):
         self._shown = states[-1]
         self._reached = (number, last)
         frames = [Frame(self.cluster.now, state) for state in states if focus.mark or focus.objects]
-        if self._shown.outcome:
-            reply = Message("reply", "error" if "refused_at" in fields else "response", status_of(fields))
-            frames.append(Frame(self.cluster.now, self._shown, [reply]))
+        if frames and self._shown.outcome:
+            frames.append(Frame(self.cluster.now, self._shown, [_reply(fields)]))
         return frames
 
     def _state_at(self, number: int, fields: Fields, mark: int) -> RequestState:
@@ -175,6 +182,10 @@ def _key_of(fields: Fields) -> str:
 def _client_of(fields: Fields) -> str:
     is_impersonated = fields.get("credential") == "impersonation" and "user" in fields
     return str(fields["user"]) if is_impersonated else name_client(fields)
+
+
+def _reply(fields: Fields) -> Message:
+    return Message("reply", "error" if "refused_at" in fields else "response", status_of(fields))
 
 
 def _last_mark(fields: Fields) -> int:

@@ -17,7 +17,7 @@ def last_stop(tmp_path, before, command, refused="", **stop):
     steps = [{"kubectl": before, "stops": []}, {"at": "10s", "kubectl": command, "refused": refused, "stops": [stop]}]
     scenario = {"apiVersion": "kubesim.dev/v1alpha1", "kind": "Scenario", "metadata": {"name": "request"}}
     path = tmp_path / "scenario.yaml"
-    path.write_text(json.dumps(scenario | {"spec": {"until": "12s", "steps": steps}}))
+    path.write_text(json.dumps(scenario | {"spec": {"title": "A request", "until": "12s", "steps": steps}}))
     (found,), warnings = stops_of(rows_of(path))
     assert not warnings
     return found
@@ -80,3 +80,9 @@ def test_a_recording_without_requests_has_closed_gates():
     assert (list(figure.closing_frames(focus)), figure.values(focus)) == ([], {})
     assert set(figure.state(focus).gates) == {"closed"}
     assert figure.describe(focus) == "No request has been recorded."
+
+
+def test_without_a_selection_the_latest_request_of_a_user_is_shown_with_its_response(tmp_path):
+    stop = last_stop(tmp_path, ["create configmap a"], "run a --image=nginx:1.27", see="", mark="", after="1s")
+    state = final_state(stop)
+    assert (state.client, state.kind, state.reply.label) == ("kubectl", "Pod", "201 Created")

@@ -1,7 +1,7 @@
 // @ts-check
 // One request on its way through the five gates of the API server. See kubesim/history/figures/request.py.
 
-/** @import { Pod, Point, Scene } from "./figure_types.js" */
+/** @import { Message, Pod, Point, Scene } from "./figure_types.js" */
 
 import {
   box,
@@ -36,6 +36,7 @@ import { badge, messages, NARROW_TOKEN_SCALE, pod, token } from "./figure_symbol
  * @property {string[]} [details]
  * @property {"refused" | "answered" | "stored"} [outcome]
  * @property {Pod} [pod]
+ * @property {Message} [reply]
  */
 
 const GATES = [
@@ -52,7 +53,8 @@ const LINES_MAX = 5;
 
 /** @param {State} state @param {Scene} scene */
 export function drawRequest(state, scene) {
-  return scene.isNarrow ? drawNarrow(state, scene) : drawWide(state, scene);
+  const draw = scene.isNarrow ? drawNarrow : drawWide;
+  return draw(state, state.reply ? { ...scene, messages: [{ ...state.reply, progress: 1 }] } : scene);
 }
 
 /** The request travels from left to right. @param {State} state @param {Scene} scene */
