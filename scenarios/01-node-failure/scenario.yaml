@@ -95,7 +95,7 @@ spec:
         - see: condition_changed node
           where: {status: Unknown}
           title: Ready=Unknown
-          say: The Lease is {lease_age:duration} old, so the controller marks {name} as **Ready=Unknown**.
+          say: After {grace:duration} without a heartbeat, the controller marks {name} as **Ready=Unknown**.
           note: The control plane cannot distinguish a failed node from a network partition.
         - see: endpoints_counted endpointslice
           mark: endpoints

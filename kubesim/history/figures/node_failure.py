@@ -270,7 +270,6 @@ class NodeFailureFigure(Figure):
             "failed_pods": lost,
             "failed_endpoints": len(served.intersection(lost)),
             "since_failure": self.cluster.now - outage.began,
-            "lease_age": self.cluster.now - self._renewed[outage.node] if outage.node in self._renewed else None,
         }
 
     @override
