@@ -26,6 +26,7 @@ SETTLE_SECONDS = 10
 IDLE_SECONDS = 5
 IDLE_CPU_SECONDS_MAX = 0.1
 # The page's own milliseconds at which something is first true.
+FIRST_STOP = "querySelector('#figure text, .pod')"  # Earlier releases draw no figure.
 WHEN = """new Promise((end) => { const look = () => {
   try { if (%s) return end(performance.now()); } catch {} setTimeout(look, 20); }; look(); })"""
 KEY_TO_TEXT = """void (window.took = new Promise((end) => addEventListener("keydown", () => {
@@ -65,10 +66,10 @@ def visits(site: Path, profile: Path, slower: int) -> Iterator[Figure]:
         with throttled(chromium.pid, slower):
             student, link = Student(chromium), f"{root}?lesson=node-failure&t=30"
             chromium.open(f"{link}&embed")
-            yield Figure("tab: a film plays", chromium.run(WHEN % f"{FRAME}.querySelector('.pod')"), "ms", "≤", 500)
+            yield Figure("tab: a film plays", chromium.run(WHEN % f"{FRAME}.{FIRST_STOP}"), "ms", "≤", 500)
             yield Figure("tab: an embed's download", sum(sent) / 1e3, "KB", "≤", 200)
             chromium.open(link)
-            student.until(f"{FRAME}.querySelector('.pod') !== null")
+            student.until(f"{FRAME}.{FIRST_STOP} !== null")
             used = processor_seconds(chromium.pid)
             clicked = chromium.run("take.click(), performance.now()")
             yield Figure("tab: click to a ready cluster", (chromium.run(ready) - clicked) / 1e3, "s", "≤", 6.5)
@@ -99,8 +100,7 @@ def take_over_after_watching(site: Path, profile: Path) -> Figure:
 
     with serving(site, SiteHandler) as (root, _), closing(Browser(profile)) as chromium:
         chromium.open(f"{root}?lesson=node-failure&t=30")
-        chromium.run(WHEN % f"{FRAME}.querySelector('.pod')")
-        chromium.run("void document.querySelector('iframe').contentWindow.dispatchEvent(new Event('pause'))")
+        chromium.run(WHEN % f"{FRAME}.{FIRST_STOP}")
         before = processor_seconds_when_idle(chromium.pid)
         chromium.run("take.click()")
         chromium.run(WHEN % f"{READY} && {FRAME}.querySelector('.pod')")

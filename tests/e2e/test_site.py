@@ -84,7 +84,9 @@ def test_the_keys_reach_a_lesson_at_once_and_the_address_names_its_stop(address:
     student.sees("The taint 7 of", FRAME)
     student.browser.press("ArrowRight")
     student.until("location.search === '?lesson=node-failure&stop=8'")
-    student.browser.run(f"{FRAME}.querySelector('[data-letter=C]').dispatchEvent(new Event('click', {{bubbles: true}}))")
+    student.browser.run(
+        f"{FRAME}.querySelector('[data-letter=C]').dispatchEvent(new Event('click', {{bubbles: true}}))"
+    )
     student.sees("nodeName: node-2", FRAME)
 
 

@@ -9,7 +9,6 @@ from typing import Any
 from msgspec.structs import replace
 from typing_extensions import override
 
-from kubesim.api.conditions import is_ready
 from kubesim.history.figures.cluster_state import WORKLOAD_KINDS, ClusterState, PodView, View, kind_of, node_of
 from kubesim.history.figures.figure import Figure, Focus, Message, Places
 from kubesim.history.figures.node_views import (
@@ -58,6 +57,7 @@ class ObjectCard(View, frozen=True):
     name: str
     summary: str  # `2 of 3 ready`.
     is_short: bool
+    colour: int = 0  # That of its newest Pod.
 
 
 class WholeCluster(View, frozen=True):
@@ -145,11 +145,11 @@ class ClusterFigure(Figure):
         done, desired = counts(kind, self.cluster.get(key) or {})
         if kind == "CronJob":
             return ObjectCard(key, kind, short(key), f"{done} active", False)
+        pods = [self.cluster.pod_view(each) for each in self.cluster.pods_of(key)]
         if kind != "Job":  # The status lags behind the Pods that are drawn beside it.
-            pods = (self.cluster.get(each) or {} for each in self.cluster.pods_of(key))
-            done = sum(is_ready(pod) and not pod["metadata"].get("deletionTimestamp") for pod in pods)
+            done = sum(pod.state == "ready" for pod in pods)
         summary = f"{done} of {desired} {'completed' if kind == 'Job' else 'ready'}"
-        return ObjectCard(key, kind, short(key), summary, done < desired)
+        return ObjectCard(key, kind, short(key), summary, done < desired, pods[-1].colour if pods else 0)
 
     def _node_card(self, key: str, pods: list[PodView], focus: Focus) -> NodeCard:
         taint = taint_of(self.cluster, key, "NoExecute") or taint_of(self.cluster, key, "NoSchedule")

@@ -8,7 +8,7 @@ import { box, card, END, label, MIDDLE, NARROW_WIDTH, OFF, path, text, title, WI
 import { badge, messages, NARROW_TOKEN_SCALE, pod } from "./figure_symbols.js";
 
 /** @typedef {{key: string, name: string, status: string, machine: string, remark: string, pods: (Pod | null)[], hiddenPods: number, problem: string}} Node */
-/** @typedef {{key: string, kind: string, name: string, summary: string, isShort: boolean}} ObjectCard */
+/** @typedef {{key: string, kind: string, name: string, summary: string, isShort: boolean, colour?: number}} ObjectCard */
 /**
  * @typedef {object} State
  * @property {string[]} stopped
@@ -31,15 +31,15 @@ function layoutOf(state, isNarrow) {
   const count = Math.max(1, state.nodes.length + (state.otherNodes.length ? 1 : 0));
   if (isNarrow) {
     /** @type {(index: number) => Area} */
-    const node = (index) => ({ x: (index % 2) * 190, y: 316 + Math.floor(index / 2) * 192, width: 184, height: 186 });
+    const node = (index) => ({ x: (index % 2) * 190, y: 316 + Math.floor(index / 2) * 140, width: 184, height: 134 });
     return {
       isNarrow,
       width: NARROW_WIDTH,
-      height: node(count - 1).y + 186,
+      height: node(count - 1).y + 134,
       font: 13,
       heading: 14,
       padding: 8,
-      pod: 30,
+      pod: 29,
       client: (/** @type {number} */ index) => ({
         x: [0, 92, 200][index],
         y: 0,
@@ -104,8 +104,9 @@ function routesOf({ nodes }, layout) {
     const area = isOfNode
       ? layout.node(place < 0 ? nodes.length : place)
       : layout.client(Object.keys(CLIENTS).indexOf(route));
+    if (area.y > layout.node(0).y) return undefined; // Its arrow would cross the nodes above it.
     const x = Math.min(area.x + area.width / 2, api.width - 24);
-    const [from, to] = isOfNode ? [layout.node(0).y, api.y + api.height] : [area.y + area.height, api.y];
+    const [from, to] = isOfNode ? [area.y, api.y + api.height] : [area.y + area.height, api.y];
     /** @type {Point[]} */
     const points = [
       [x, from],
@@ -161,13 +162,20 @@ function apiServer({ stopped, hiddenWorkloads }, { api, etcd, padding, font, hea
 }
 
 /** @param {ObjectCard} object @param {Area} area @param {Layout} layout */
-function objectCard({ key, kind, name, summary, isShort }, { x, y, width, height }, { padding, font }) {
+function objectCard({ key, kind, name, summary, isShort, colour }, { x, y, width, height }, { padding, font }) {
   const options = { size: font, fit: width - 2 * padding };
+  const indent = colour ? font + 6 : 0;
   const line = (/** @type {number} */ number) => y + height / 2 + (number - 1) * font * 1.5;
   return [
     card(key, x, y, width, height, { part: key, object: key, name: `${kind} ${name}` }),
     label(x + padding, line(0), kind, options),
-    text(x + padding, line(1), name, { ...options, bold: true }),
+    colour &&
+      box(`colour ${key}`, x + padding, line(1) - font / 2, font, font, {
+        fill: `pod-${colour}`,
+        stroke: "none",
+        radius: 4,
+      }),
+    text(x + padding + indent, line(1), name, { size: font, bold: true, fit: options.fit - indent }),
     text(x + padding, line(2), summary, { ...options, colour: isShort ? "waiting" : "text" }),
   ];
 }
@@ -209,7 +217,7 @@ function nodeCard(node, { x, y, width, height }, { padding, font, heading }) {
       colour: machine === "running" ? "quiet" : "failed",
       fit: inner,
     }),
-    text(x + padding, y + height - font - 2, footer, {
+    text(x + padding, y + height - font * 0.9, footer, {
       size: font,
       colour: node.problem ? "failed" : "quiet",
       fit: inner,
@@ -219,10 +227,17 @@ function nodeCard(node, { x, y, width, height }, { padding, font, heading }) {
 
 /** @param {Node} node @param {Area} area @param {Layout} layout */
 function pods(node, area, { pod: size, isNarrow }) {
-  const top = area.y + (isNarrow ? 66 : 94);
-  const step = Math.min(size * 1.7, (area.width - 20) / 3);
+  const top = area.y + (isNarrow ? 62 : 94);
+  const perRow = isNarrow ? 5 : 3;
+  const step = Math.min(size * 1.7, (area.width - (isNarrow ? 6 : 20)) / perRow);
   return node.pods.map((view, index) => {
-    const x = area.x + area.width / 2 + ((index % 3) - 1) * step;
-    return view && pod(view.key, x, top + Math.floor(index / 3) * size * 1.26, view, { size, motion: "travels" });
+    const x = area.x + area.width / 2 + ((index % perRow) - (perRow - 1) / 2) * step;
+    return (
+      view &&
+      pod(view.key, x, top + Math.floor(index / perRow) * size * (isNarrow ? 1.15 : 1.26), view, {
+        size,
+        motion: "travels",
+      })
+    );
   });
 }

@@ -47,6 +47,7 @@ export class FigureCanvas {
       const known = before.get(key);
       const drawn = known ?? { element: createElement(shape.tag), children: new Map(), fades };
       if (!known) parent.insertBefore(drawn.element, previous ? previous.nextSibling : parent.firstChild);
+      else if (previous) keepAfter(previous, drawn.element);
       this.#update(drawn, shape, Boolean(known));
       before.delete(key);
       after.set(key, drawn);
@@ -90,6 +91,14 @@ export class FigureCanvas {
     element.classList.add("leaves");
     setTimeout(() => element.remove(), FADE_MILLISECONDS);
   }
+}
+
+/** Later shapes are painted over earlier ones. Unlike `after`, `moveBefore` keeps transitions and the focus. @param {Element} previous @param {Element} element */
+function keepAfter(previous, element) {
+  if (previous.compareDocumentPosition(element) & Node.DOCUMENT_POSITION_FOLLOWING) return;
+  const parent = /** @type {Element & {moveBefore?: Element["insertBefore"]}} */ (previous.parentElement);
+  if (parent.moveBefore) parent.moveBefore(element, previous.nextSibling);
+  else previous.after(element);
 }
 
 /** @param {string} tag */
