@@ -72,6 +72,7 @@
   title: Services, DNS and Ingress
   levels:
     practice/service: 1
+    lesson/path-of-a-packet: 1
     practice/service-rules: 2
     lesson/service-without-endpoints: 1
     lesson/load-balancer: 1

@@ -36,8 +36,8 @@ chapters:
   - title: Services and kube-proxy
     minutes: 15
     steps:
+      - lesson/path-of-a-packet
       - practice/service-rules
-      - lesson/stale-proxy
   - title: etcd, Raft and quorum
     minutes: 15
     steps:

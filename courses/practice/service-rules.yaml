@@ -17,8 +17,8 @@ spec:
     kubectl get endpointslices -l kubernetes.io/service-name=web
     ```
 
-    **Watch:** In node-1, kube-proxy lists both endpoints. Every node needs the rules, because the client's node chooses
-    the Pod.
+    **Watch:** kube-proxy on node-1 writes a rule for each endpoint. Every node needs the rules, because the client's
+    node chooses the Pod.
 
     **Predict:** Does a packet to the Service pass through the kube-proxy process?
 
@@ -26,13 +26,14 @@ spec:
     kubesim trace-packet node-1 web
     ```
 
-    **Watch:** No, it only passes the iptables rules that the terminal lists. One rule picks an endpoint at random, and a
-    DNAT rule replaces the Service's address with the Pod's.
+    **Watch:** No, it only passes the rules in the kernel of node-1, which the terminal lists. One rule picks an endpoint
+    at random, and a DNAT rule replaces the Service's address with the Pod's.
 
     **Your turn:** The Pod `canary` receives no traffic. Make it the third endpoint without changing the Service, and
     watch it appear in the rules of node-1.
   steps:
-    - open: node/node-1
+    - figure: service
+      open: node/node-1
       hide: [controller-manager, scheduler, etcd, clients]
       kubectl:
         - cordon node-1

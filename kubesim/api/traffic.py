@@ -25,6 +25,9 @@ INTERNET_ADDRESS = "203.0.113.80"  # The address of most other external names; n
 # The trace records from which the picture draws kube-proxy's rules and the requests of the last seconds.
 PROXY_RULES = "proxy_rules"
 SERVICE_TRAFFIC = "service_traffic"
+PACKET = "packet"  # One connection to a Service, with the endpoint that the rules chose.
+PROXY_STALE = "proxy_stale"  # A node's rules for a Service begin to differ from those of the connected nodes.
+PROXY_CURRENT = "proxy_current"  # They are up to date again.
 TRAFFIC_WINDOW_SECONDS = 5
 REPORTED_SERVICES_MAX = 20  # Per table.
 # The outcomes of a connection. LOST: there is no response, and the client waits for its timeout. UNTRUSTED: the client

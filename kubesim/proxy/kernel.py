@@ -196,6 +196,8 @@ class Kernel:
             return reply
         finally:  # Also when the client stops waiting.
             self._shared.traffic_reporter.count(path)
+            chosen = verdict.address if verdict.action == ACCEPT else ""
+            self._shared.traffic_reporter.report_packet(self.name, connection, chosen, path)
 
     async def _apply(self, connection: Connection, verdict: Verdict) -> Reply:
         hops = self._rules_hop(connection, verdict) if connection.trace else ()

@@ -1,7 +1,8 @@
 """Reports kube-proxy's rules and the traffic to Services as trace records, while a viewer has asked for them.
 
 The records are bounded. The shared table is reported once and not for each node. Requests are counted per path over
-the last few seconds, and the counts are reported when a path appears or disappears, and otherwise rarely.
+the last few seconds, and the counts are reported when a path appears or disappears, and otherwise rarely. Single
+connections are reported only up to a limit per minute.
 
 Upstream has no counterpart: kube-proxy only exports metrics.
 """
@@ -17,7 +18,16 @@ from typing import NamedTuple
 import msgspec
 
 from kubesim.api.stored import Object
-from kubesim.api.traffic import PROXY_RULES, REPORTED_SERVICES_MAX, SERVICE_TRAFFIC, TRAFFIC_WINDOW_SECONDS
+from kubesim.api.traffic import (
+    PACKET,
+    PROXY_CURRENT,
+    PROXY_RULES,
+    PROXY_STALE,
+    REPORTED_SERVICES_MAX,
+    SERVICE_TRAFFIC,
+    TRAFFIC_WINDOW_SECONDS,
+    Connection,
+)
 from kubesim.proxy.config import ProxyNode
 from kubesim.proxy.endpoint import Endpoint
 from kubesim.proxy.feed import ServiceFeed
@@ -30,6 +40,9 @@ PATHS_MAX = 40
 BATCH_SECONDS = 0.0001  # Collects everything that happens at one instant.
 TICK_SECONDS = 1.0
 REFRESH_SECONDS = 10.0
+PACKET_WINDOW_SECONDS = 60
+PACKETS_MAX = 60  # In one window, apart from packet traces.
+CLIENT_PACKETS_MAX = 15  # So that a load generator leaves room for a student's request.
 NO_NODE = ProxyNode("", "")
 
 
@@ -41,12 +54,15 @@ class RulesReporter:
         self._feed = feed
         self._changed: dict[str, None] = {}
         self._timer: asyncio.TimerHandle | None = None
+        self._own: dict[str, Object] = {}  # The Services of each node that does not use the shared table.
+        self._stale: dict[str, dict[str, None]] = {}  # Those of them that differ from it.
         feed.on_change = self._service_changed
 
     def report_all(self, own_tables: Mapping[str, Table]) -> None:
         """Reports the shared table, and the tables of the nodes that do not use it."""
         if PROXY_RULES in self._sim.trace.details:
             self._sim.trace.emit(PROXY_RULES, services=describe_table(self._feed.current()), complete=True)
+            self._own = {}
             for node, table in own_tables.items():
                 self.report_node(node, table)
             for key in self._feed.pending:
@@ -54,8 +70,27 @@ class RulesReporter:
 
     def report_node(self, node: str, table: Table | None) -> None:
         """Reports that a node keeps `table`, or with None that it uses the shared table again."""
-        if PROXY_RULES in self._sim.trace.details:
-            self._sim.trace.emit(PROXY_RULES, node=node, services=None if table is None else describe_table(table))
+        self._own.pop(node, None)
+        was_stale = self._stale.pop(node, {}) if table is None else {}
+        if PROXY_RULES not in self._sim.trace.details:
+            return
+        services = None if table is None else describe_table(table)
+        self._sim.trace.emit(PROXY_RULES, node=node, services=services)
+        if services is not None:
+            self._own[node] = services
+        elif PROXY_CURRENT in self._sim.trace.details:
+            for key in was_stale:
+                self._sim.trace.emit(PROXY_CURRENT, **service_fields(key), by=f"kube-proxy/{node}", node=node)
+
+    def _report_stale(self, changed: Object) -> None:
+        """Reports the running nodes that have missed a change of a Service for the first time."""
+        for node, own in self._own.items():
+            stale = self._stale.setdefault(node, {})
+            for key, service in changed.items():
+                is_known = key in own or len(own) < REPORTED_SERVICES_MAX
+                if is_known and key not in stale and own.get(key) != service and not self._sim.network.is_down(node):
+                    stale[key] = None
+                    self._sim.trace.emit(PROXY_STALE, **service_fields(key), by=f"kube-proxy/{node}", node=node)
 
     def _service_changed(self, key: str) -> None:
         if PROXY_RULES in self._sim.trace.details and is_users_service(key):
@@ -70,7 +105,10 @@ class RulesReporter:
         synced = [key for key in self._changed if key not in self._feed.pending]
         self._changed = {key: None for key in self._changed if key in self._feed.pending}
         if synced:
-            self._sim.trace.emit(PROXY_RULES, services={key: describe_entry(table.get(key)) for key in synced})
+            services = {key: describe_entry(table.get(key)) for key in synced}
+            self._sim.trace.emit(PROXY_RULES, services=services)
+            if PROXY_STALE in self._sim.trace.details:
+                self._report_stale(services)
         if self._changed:
             self._timer = self._sim.loop.call_later(
                 self._feed.seconds_until_sync() + BATCH_SECONDS, self._report_changes
@@ -80,6 +118,12 @@ class RulesReporter:
 def is_users_service(key: str) -> bool:
     """Whether the Service "namespace/name" is not part of Kubernetes itself."""
     return not key.startswith("kube-") and key != "default/kubernetes"
+
+
+def service_fields(key: str) -> Object:
+    """The fields with which a record names the Service "namespace/name"."""
+    namespace, _, name = key.partition("/")
+    return {"kind": "Service", "namespace": namespace, "name": name}
 
 
 def describe_table(table: Table) -> Object:
@@ -118,7 +162,7 @@ class Path(NamedTuple):
 
 
 class TrafficReporter:
-    """Emits SERVICE_TRAFFIC records with the requests that ended in the last TRAFFIC_WINDOW_SECONDS."""
+    """Emits SERVICE_TRAFFIC records with the requests that ended in the last TRAFFIC_WINDOW_SECONDS, and PACKET."""
 
     def __init__(self, sim: Simulation) -> None:
         self._sim = sim
@@ -126,14 +170,45 @@ class TrafficReporter:
         self._new: Counter[Path] = Counter()
         self._reported: Counter[Path] = Counter()
         self._reported_seconds = 0.0
+        self._window = 0.0
+        self._packets: Counter[str] = Counter()  # By source address, in the current window.
         self._timer: asyncio.TimerHandle | None = None
 
     def wants(self, service: str) -> bool:
         """Whether requests to this Service are counted."""
-        return bool(service) and SERVICE_TRAFFIC in self._sim.trace.details and is_users_service(service)
+        details = self._sim.trace.details
+        return bool(service) and (SERVICE_TRAFFIC in details or PACKET in details) and is_users_service(service)
+
+    def report_packet(self, node: str, connection: Connection, endpoint: str, path: Path) -> None:
+        """Reports a connection that the rules of `node` sent to the address `endpoint`, or with "" rejected."""
+        if PACKET not in self._sim.trace.details or not (connection.trace or self._has_room(connection.source)):
+            return
+        self._sim.trace.emit(
+            PACKET,
+            **service_fields(path.service),
+            node=node,
+            source="outside" if connection.arrived else connection.source,
+            destination=connection.destination,
+            endpoint=endpoint,
+            endpoint_pod=path.pod,
+            arrived=not path.failure or path.failure.startswith("HTTP"),
+            failure=path.failure,
+        )
+
+    def _has_room(self, source: str) -> bool:
+        window = self._sim.clock.now() // PACKET_WINDOW_SECONDS
+        if window != self._window:
+            self._window = window
+            self._packets.clear()
+        if self._packets[source] >= CLIENT_PACKETS_MAX or self._packets.total() >= PACKETS_MAX:
+            return False
+        self._packets[source] += 1
+        return True
 
     def count(self, path: Path) -> None:
         """Counts one request."""
+        if SERVICE_TRAFFIC not in self._sim.trace.details:
+            return
         self._new[path] += 1
         if self._timer is None:
             self._timer = self._sim.loop.call_later(BATCH_SECONDS, self._tick)

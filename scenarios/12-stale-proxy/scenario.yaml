@@ -18,16 +18,54 @@ spec:
       open: node/node-1
       say: Four web servers run behind a Service.
       kubectl: apply -f manifests/web.yaml
+      stops:
+        - see: proxy_rules
+          all: true
+          figure: service
+          mark: rules
+          title: Forwarding rules
+          say: >-
+            A Service has {endpoints:#ready Pod}. On every node, **kube-proxy** watches it and writes one rule for each
+            Pod into the kernel.
     - at: 30s
       say: The Service works from every node.
       packet: {from: node-1, to: web, times: 10, answered: 10}
+      stops:
+        - see: packet
+          all: true
+          mark: results
+          title: Connections
+          say: A client on {node} opens {sent:#connection}. For each one, the rules of that node pick a Pod at random.
     - at: 40s
       say: kube-proxy on node-1 loses its connection to the API server. The kubelet does not, so the node stays Ready.
       fault:
         partition: [kube-proxy/node-1, apiserver]
+      stops:
+        - see: fault
+          mark: proxy
+          title: A network partition
+          say: >-
+            kube-proxy on {client_node} loses its connection to the API server. The kubelet does not, so the node stays
+            Ready.
     - at: 50s
       say: The existing rules keep working as long as the Pods do not change.
       packet: {from: node-1, to: web, times: 10, answered: 10}
+      stops:
+        - see: packet
+          all: true
+          mark: results
+          title: The rules remain
+          say: The kernel applies the rules without kube-proxy, so all {sent:#connection} are answered.
+          ask:
+            question: A rollout replaces every Pod. Which connections fail?
+            choices:
+              - text: Those from all nodes
+                say: Each node has separate rules.
+              - text: Those from {node}
+                right: true
+                say: The client's node picks the Pod.
+              - text: Those to Pods on {node}
+                say: The other nodes have current rules.
     - at: 1m
       say: A rollout restart replaces every Pod.
       kubectl: rollout restart deployment/web
@@ -41,6 +79,14 @@ spec:
               say: A packet is routed by the rules of the node that sends it.
             - text: Those routed to a Pod on node-1
               say: The client's node selects the endpoint, and the other nodes have current rules.
+      stops:
+        - see: proxy_stale
+          after: 20s
+          mark: rules
+          title: Stale rules
+          say: >-
+            The new Pods have new addresses, but kube-proxy on {node} receives no watch events. Its rules still lead to
+            {stale_pods:#deleted Pod}.
     - at: 2m
       say: node-2 routes to the new Pods. node-1 still routes to the IPs of the deleted Pods.
       packet: {from: node-2, to: web, times: 10, answered: 10}
@@ -55,15 +101,49 @@ spec:
               say: kube-proxy does not report the state of its rules. Its metrics or a test request would reveal it.
             - text: In the EndpointSlice
               say: The EndpointSlice is correct, but kube-proxy on node-1 has not received the update.
+      stops:
+        - see: packet
+          all: true
+          mark: rules
+          title: Another node
+          say: kube-proxy on {node} is connected, so its rules are up to date. Its clients reach the new Pods.
     - after: 0s
       packet: {from: node-1, to: web, times: 10, answered: 0}
+      stops:
+        - see: packet
+          all: true
+          mark: results
+          title: Connections time out
+          say: On {node}, {failed} of {sent:#connection} go to an address that no Pod has.
+          ask:
+            question: Where does the API show this problem?
+            choices:
+              - text: Nowhere
+                right: true
+                say: kube-proxy does not report the state of its rules.
+              - text: In the conditions of {node}
+                say: The kubelet reports those, and it is healthy.
     - at: 3m
       say: The connection is restored. After its backoff, kube-proxy lists Services and EndpointSlices again.
       fault:
         repair: [kube-proxy/node-1, apiserver]
+      stops:
+        - see: proxy_current
+          mark: rules
+          title: Up to date
+          say: >-
+            The partition ends. On its next retry, kube-proxy lists the EndpointSlices and rewrites the rules.
     - at: 4m
       say: The rules on node-1 are up to date again.
       packet: {from: node-1, to: web, times: 10, answered: 10}
+      stops:
+        - see: packet
+          all: true
+          mark: results
+          title: Recovery
+          say: >-
+            Connections from {node} are answered again. They failed only because of its stale rules, while the API
+            showed a successful rollout.
   expect:
     - always:
         get: node/node-1

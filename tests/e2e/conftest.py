@@ -62,6 +62,7 @@ PROGRAMS = {
     "test_shell_and_agents": (),
     "test_neighbours": ("etcd", "etcdctl", "curl", "docker-compose"),
     "test_lesson_page": ("npm", "chromium"),
+    "test_service_figure": ("npm", "chromium"),
     "test_picture_lessons": ("node", "npm", "chromium"),
     "test_prometheus": ("kubectl", "prometheus", "curl"),
     "test_pyodide": ("node", "npm"),

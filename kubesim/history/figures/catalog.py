@@ -8,6 +8,7 @@ from kubesim.history.figures.node_failure import NodeFailureFigure
 from kubesim.history.figures.raft import RaftFigure
 from kubesim.history.figures.request import RequestFigure
 from kubesim.history.figures.scheduler import SchedulerFigure
+from kubesim.history.figures.service import ServiceFigure
 from kubesim.history.figures.whole_cluster import ClusterFigure
 
 FIGURES: dict[str, type[Figure]] = {
@@ -19,6 +20,7 @@ FIGURES: dict[str, type[Figure]] = {
         SchedulerFigure,
         RaftFigure,
         RequestFigure,
+        ServiceFigure,
     )
 }
 DEFAULT_FIGURE = ClusterFigure.name

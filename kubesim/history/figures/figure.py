@@ -58,6 +58,10 @@ class Figure(ABC):
         """Returns the messages that cause the change of the moment that was observed last."""
         return ()
 
+    def state_before_messages(self, focus: Focus) -> View | None:
+        """Returns the state in which the latest messages travel, if that is not the state before their moment."""
+        return None
+
     def is_routine(self, moment: Moment) -> bool:
         """Whether the change of a moment is part of the passing of time, such as a heartbeat."""
         return False

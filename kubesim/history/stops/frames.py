@@ -22,6 +22,9 @@ class FrameRecorder:
     def add(self, moment: Moment) -> None:
         """Call it after the figure has observed the moment."""
         messages = self._figure.messages(moment, self._focus)
+        before = self._figure.state_before_messages(self._focus) if messages else None
+        if before is not None and before != self._frames[-1].state:
+            self._frames.append(Frame(moment.seconds, before))
         state = self._figure.state(self._focus)
         if messages or state != self._frames[-1].state:
             self._frames.append(Frame(moment.seconds, state, messages, self._figure.is_routine(moment)))

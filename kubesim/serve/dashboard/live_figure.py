@@ -95,6 +95,10 @@ class LiveFigure:
                 continue
             is_jump = remaining == drawn
             messages = () if is_jump else self._figure.messages(moment, Focus())
+            before = self._figure.state_before_messages(Focus()) if messages else None
+            if before is not None and before != self._frames[-1].state:
+                self._frames.append(Frame(self._state.now, before))
+                self._count += 1
             state = self._figure.state(Focus())
             if messages or state != self._frames[-1].state:
                 self._frames.append(Frame(self._state.now, state, messages, self._figure.is_routine(moment), is_jump))

@@ -7,6 +7,7 @@ import { drawNodeFailure } from "./figure_node_failure.js";
 import { drawScheduler } from "./figure_scheduler.js";
 import { drawRaft, raftSlowdown } from "./figure_raft.js";
 import { drawRequest } from "./figure_request.js";
+import { drawService } from "./figure_service.js";
 
 /**
  * A figure with `hasClock` has timers, so the page lets time pass between its frames. Timers of a second or two
@@ -20,4 +21,5 @@ export const FIGURES = {
   scheduler: { draw: drawScheduler },
   raft: { draw: drawRaft, hasClock: true, slowdown: raftSlowdown },
   request: { draw: drawRequest },
+  service: { draw: drawService },
 };
