@@ -35,6 +35,7 @@ from kubesim.sim import Record
 
 ROWS_MAX = 5
 BEST_MAX = 2  # Feasible nodes, if there is no room for all nodes.
+LABEL_MAX = 20  # Characters.
 LETTER_SHARE_MIN = 0.115  # The part of the largest node that a Pod must request to be wide enough for its letter.
 FILTER_MARKS = ("resources", "node-affinity", "anti-affinity", "filter")
 STAGES = (*FILTER_MARKS, "free-resources", "score")  # Until the Pod is bound, a mark hides the stages after it.
@@ -170,7 +171,8 @@ class SchedulerFigure(Figure):
             return Message("watch", "watch", f"ADDED Pod {letter}")
         if old is not None and node and not node_of(old):
             self._current = key if letter and not self._attempts else self._current  # A real cluster has no attempts.
-            return Message("request", "request", f"bind {letter} to {short(node)}")
+            label = f"bind {letter} to {short(node)}"
+            return Message("request", "request", label if len(label) <= LABEL_MAX else f"bind {letter}")
         if write.origin.by == "scheduler" and not node and "message" in self._attempt_of(key).fields:
             return Message("request", "request", f"{letter}: Unschedulable")
         is_first_status = old is not None and "startTime" not in old.get("status", {})

@@ -221,6 +221,11 @@ class ServiceFigure(Figure):
         if packet.get("endpoint") and packet["endpoint"] not in targets:  # A record lists only the first rules.
             targets[packet["endpoint"]] = pod_key(service, packet["endpoint_pod"])
         stale = {each["ip"] for each in rules["endpoints"] if each.get("isStale")}
+        stale |= {
+            ip
+            for ip, key in targets.items()
+            if node in self._own and key in self._deleted and not self.cluster.get(key)
+        }
         ready = self._ready_endpoints(service)
         backends = self._backends(service, targets)
         hosts = self._hosts(backends, f"Node {node}", packet.get("endpoint", ""), results)
@@ -239,7 +244,7 @@ class ServiceFigure(Figure):
             self._endpoints("rules", RULES_MAX, targets, packet.get("endpoint", ""), stale),
             rules["count"],
             not rules.get("dependsOnNode") and spec.get("sessionAffinity") != "ClientIP",
-            rules["isStale"],
+            rules["isStale"] or bool(stale),
             hosts[1:],
             len(backends) - sum(bool(each) for host in hosts for each in host.pods),
             describe_results(results),

@@ -187,8 +187,9 @@ function nodeRow(node, state, height, layout) {
   const letters = node.small.map((view) => view.letter);
   const small = letters.length > 3 ? `+ ${letters.length} Pods` : letters.length ? `+ ${letters.join(", ")}` : "";
   const notes = [node.labels, small].filter(Boolean);
+  const name = node.name.length > 11 ? `…${node.name.slice(-10)}` : node.name; // The ends of names differ.
   const nameOptions = {
-    size: heading,
+    size: name.length > 8 ? font : heading,
     colour: node.heading ? "quiet" : "text",
     fit: isNarrow ? 130 : bar.x - 22,
     key: "name",
@@ -200,11 +201,11 @@ function nodeRow(node, state, height, layout) {
     box("row", 0, -height / 2, rows.width, height, { fill: node.heading ? "ground" : "panel", ...meaning }),
     isNarrow
       ? [
-          title(bar.x, -28, node.name, nameOptions),
+          title(bar.x, -28, name, nameOptions),
           label(rows.width - 10, -28, notes.join("  "), { size: font, fit: 200, ...END }),
         ]
       : [
-          title(14, -10 * notes.length, node.name, nameOptions),
+          title(14, -10 * notes.length, name, nameOptions),
           notes.map((words, index) =>
             label(14, 22 + 20 * index - 10 * notes.length, words, { size: font, fit: bar.x - 20 }),
           ),

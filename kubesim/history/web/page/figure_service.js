@@ -81,17 +81,19 @@ const NARROW_LAYOUT = {
 /** @typedef {typeof WIDE_LAYOUT} Layout */
 
 const NARROW_STEP = 40;
+const NARROW_ROWS = 7; // Rules and Pods together.
 const HOSTS = { x: 764, width: 196, gap: 8, header: 30 };
 
-/** @param {State} state @param {Scene} scene */
-export function drawService(state, scene) {
+/** @param {State} whole @param {Scene} scene */
+export function drawService(whole, scene) {
   const base = scene.isNarrow ? NARROW_LAYOUT : WIDE_LAYOUT;
-  const slots = Math.max(2, state.rules.length);
+  const sent = current(scene.messages, whole);
+  const chosen = sent.find(({ route }) => route === "forward")?.target;
+  const slots = Math.max(2, whole.rules.length);
+  const state = base.isNarrow ? withFewerPods(whole, NARROW_ROWS - slots, chosen) : whole;
   const step = base.isNarrow ? NARROW_STEP : Math.min(72, 204 / slots);
   const ruleY = (/** @type {number} */ index) => base.rules.top + (index + 0.5) * step;
   const { layout, hosts, placed, height } = base.isNarrow ? arrangeNarrow(state, slots) : arrangeWide(state);
-  const sent = current(scene.messages, state);
-  const chosen = sent.find(({ route }) => route === "forward")?.target;
   const { width, home, padding, heading, font, isNarrow } = layout;
   const shapes = [
     apiServer(state, layout),
@@ -118,6 +120,21 @@ function current(sent, { proxy: status }) {
   const isUpdate = route === "watch" || route === "write";
   if (isUpdate && status !== "connected" && sent.at(-1)?.progress === 1 && route === "write") return [];
   return sent.slice(route === "write" || route === "forward" ? -2 : -1);
+}
+
+/** Keeps the packet's target, and then Pods that exist. @param {State} state @param {number} rows @param {string} [chosen] */
+function withFewerPods(state, rows, chosen) {
+  const places = [state.home, ...state.hosts].flatMap(({ pods }) => pods);
+  if (places.length <= rows) return state;
+  const rank = (/** @type {Backend} */ each) => (each.ip === chosen ? 0 : each.pod.state === "stopped" ? 2 : 1);
+  const all = places.filter((each) => each !== null).sort((one, other) => rank(one) - rank(other));
+  const kept = all.slice(0, rows);
+  const [home, ...hosts] = [state.home, ...state.hosts].map((host) => ({
+    ...host,
+    pods: host.pods.filter((each) => each && kept.includes(each)),
+  }));
+  const hiddenPods = state.hiddenPods + all.length - kept.length;
+  return { ...state, home, hosts: hosts.filter(({ pods }) => pods.length), hiddenPods };
 }
 
 /** Other nodes are stacked on the right. @param {State} state */
