@@ -19,6 +19,33 @@ spec:
       open: controller-manager
       say: Eight replicas run nginx 1.26.
       kubectl: apply -f manifests/web.yaml
+      stops:
+        - see: deployment.complete
+          figure: rolling-update
+          mark: old
+          title: A Deployment
+          say: >-
+            A **Deployment** runs {replicas:#Pod} through a ReplicaSet. Each ReplicaSet has one version of the Pod
+            template, called a **revision**.
+        - mark: surge
+          title: The upper limit
+          say: >-
+            A **rolling update** replaces the Pods a few at a time. **maxSurge** allows {max_surge:#extra Pod} during
+            the update.
+          note: It is 25% of the replicas by default, rounded up.
+        - mark: unavailable
+          title: The lower limit
+          say: >-
+            **maxUnavailable** allows {max_unavailable:#Pod} to be missing, so {available_min} must stay **available**:
+            ready for requests.
+          ask:
+            question: You change the image. When is the first old Pod deleted?
+            choices:
+              - text: When a new Pod is ready
+                say: That would be so if maxUnavailable were 0.
+              - text: At once
+                right: true
+                say: More Pods are available than the limit requires.
     - at: 1m
       say: The new image starts a rollout. A new ReplicaSet scales up while the old one scales down.
       kubectl: set image deployment/web web=nginx:1.27
@@ -42,6 +69,73 @@ spec:
               say: It is kept on purpose. revisionHistoryLimit defaults to ten old ReplicaSets.
             - text: To take over if the new Pods crash
               say: A Deployment never rolls back automatically.
+      stops:
+        - see: created replicaset
+          mark: new
+          title: A new revision
+          say: >-
+            The Deployment controller creates a ReplicaSet for the new image. It requests only {new_replicas:#Pod},
+            because maxSurge allows no more.
+        - see: replicaset.in-sync
+          mark: old
+          title: Scale down
+          say: >-
+            It scales the old ReplicaSet down to {old_replicas}, because maxUnavailable allows no fewer. That makes room
+            for more new Pods.
+          note: Terminating Pods count towards neither limit. The ReplicaSet controller creates and deletes the Pods.
+        - see: deployment.rolling-update-waits
+          mark: now
+          title: Both limits are reached
+          say: There are {total:#Pod}, and {available} {available:?is|are} available. The update has to wait.
+          ask:
+            question: What lets it continue?
+            choices:
+              - text: A new Pod becomes ready
+                right: true
+                say: If none ever does, the update stays here, and the old Pods keep serving.
+              - text: An old Pod has terminated
+                say: Terminating Pods count towards neither limit.
+              - text: A timer expires
+                say: The controller only compares the counts with the limits.
+        - see: pod_ready pod
+          title: A Pod is ready
+          say: >-
+            Pod {pod} passes its **readiness probe**, a check that it can serve requests. Now {available:#Pod}
+            {available:?is|are} available, more than the limit requires.
+        - see: deployment.rolling-update-waits
+          mark: controller
+          title: The next step
+          say: >-
+            The controller scales the old ReplicaSet down to {old_replicas}, and the new one up to {new_replicas}. Then
+            it waits again.
+        - see: scaled replicaset
+          all: true
+          after: 0s
+          mark: history
+          title: The steps repeat
+          say: Each new Pod that becomes ready replaces an old one. Readiness sets the pace of the update.
+          ask:
+            question: What happens to the old ReplicaSet?
+            choices:
+              - text: It is deleted
+                say: A Deployment keeps ten old ReplicaSets by default.
+              - text: It takes over if Pods crash
+                say: A Deployment never rolls back automatically.
+              - text: It is kept without Pods
+                right: true
+                say: It still stores the previous Pod template.
+        - see: deployment.complete
+          after: 5s
+          mark: history
+          title: Complete
+          say: >-
+            Every Pod runs revision {new_revision}. There were never more than {total_highest:#Pod}, and never fewer
+            than {available_lowest} available.
+        - mark: old
+          title: Rollback
+          say: >-
+            The old ReplicaSet is kept with {old_replicas:#replica}. `kubectl rollout undo` would scale it up again,
+            within the same limits.
   expect:
     - eventually:
         get: deployment/web

@@ -120,6 +120,10 @@ class ClusterState:
         """Returns the end of a Pod's name, or all of it if no controller generated it."""
         return self._names.get(key, ("", short(key)))[1]
 
+    def colour_of(self, app: str, revision: int) -> int:
+        """Returns the colour of the Pods of one revision of a workload, which is named without its namespace."""
+        return 1 + self._revisions.colour_of(app, revision)
+
     def pod_view(self, key: str, pod: Object | None = None) -> PodView:
         """Describes a Pod as it is now, or in the version `pod`, such as the one in a cache."""
         state, caption = state_of(pod or self._objects["Pod"][key])
@@ -163,7 +167,7 @@ class ClusterState:
         pod = self.get(key)
         revision = self._revisions.track_pod(key, pod)
         if pod is not None:
-            self._colours[key] = 1 + self._revisions.colour_of(app_of(pod)[0], revision)
+            self._colours[key] = self.colour_of(app_of(pod)[0], revision)
 
 
 def key_of(write: Write) -> str:

@@ -8,6 +8,7 @@ import { drawScheduler } from "./figure_scheduler.js";
 import { drawRaft, raftSlowdown } from "./figure_raft.js";
 import { drawRequest } from "./figure_request.js";
 import { drawService } from "./figure_service.js";
+import { drawRollingUpdate } from "./figure_rolling_update.js";
 
 /**
  * A figure with `hasClock` has timers, so the page lets time pass between its frames. Timers of a second or two
@@ -22,4 +23,5 @@ export const FIGURES = {
   raft: { draw: drawRaft, hasClock: true, slowdown: raftSlowdown },
   request: { draw: drawRequest },
   service: { draw: drawService },
+  "rolling-update": { draw: drawRollingUpdate },
 };
