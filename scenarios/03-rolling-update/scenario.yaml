@@ -25,8 +25,8 @@ spec:
           mark: old
           title: A Deployment
           say: >-
-            A **Deployment** runs {replicas:#Pod} through a ReplicaSet. Each ReplicaSet has one version of the Pod
-            template, called a **revision**.
+            A **Deployment** runs {replicas:#Pod} through a ReplicaSet. The ReplicaSet creates them from one
+            version of a template, called a **revision**.
         - mark: surge
           title: The upper limit
           say: >-
@@ -84,9 +84,11 @@ spec:
             for more new Pods.
           note: Terminating Pods count towards neither limit. The ReplicaSet controller creates and deletes the Pods.
         - see: deployment.rolling-update-waits
+          after: 0s
           mark: now
           title: Both limits are reached
-          say: There are {total:#Pod}, and {available} {available:?is|are} available. The update has to wait.
+          say: >-
+            There are {total_pods:#Pod}, and {available_pods} {available_pods:?is|are} available. The update has to wait.
           ask:
             question: What lets it continue?
             choices:
@@ -100,9 +102,10 @@ spec:
         - see: pod_ready pod
           title: A Pod is ready
           say: >-
-            Pod {pod} passes its **readiness probe**, a check that it can serve requests. Now {available:#Pod}
-            {available:?is|are} available, more than the limit requires.
+            Pod {pod} passes its **readiness probe**, a check that it can serve requests. Now {available_pods:#Pod}
+            {available_pods:?is|are} available, more than the limit requires.
         - see: deployment.rolling-update-waits
+          after: 0s
           mark: controller
           title: The next step
           say: >-

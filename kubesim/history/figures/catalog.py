@@ -10,6 +10,7 @@ from kubesim.history.figures.request import RequestFigure
 from kubesim.history.figures.scheduler import SchedulerFigure
 from kubesim.history.figures.service import ServiceFigure
 from kubesim.history.figures.rolling_update import RollingUpdateFigure
+from kubesim.history.figures.scheduler import SchedulerFigure
 from kubesim.history.figures.whole_cluster import ClusterFigure
 
 FIGURES: dict[str, type[Figure]] = {

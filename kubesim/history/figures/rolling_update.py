@@ -246,8 +246,8 @@ class RollingUpdateFigure(Figure):
             "max_unavailable": state.max_unavailable,
             "total_max": state.replicas + state.max_surge,
             "available_min": state.replicas - state.max_unavailable,
-            "total": sum(layer.count for layer in state.layers),
-            "available": state.available,
+            "total_pods": sum(layer.count for layer in state.layers),
+            "available_pods": state.available,
         }
         for age, card in zip(("old", "new"), (*state.sets[:1], *state.sets[-1:]), strict=False):
             values |= {f"{age}_revision": card.revision, f"{age}_image": card.image, f"{age}_replicas": card.replicas}
@@ -264,12 +264,9 @@ class RollingUpdateFigure(Figure):
             f"The ReplicaSet of revision {card.revision} ({card.image}) requests {pluralize(card.replicas, 'Pod')}."
             for card in state.sets
         ]
-        return " ".join(sentences) + (
-            " Pods: {total} of at most {total_max}. Available: {available} of at least {available_min}.".format(
-                **values
-            )
-            + (f" Terminating: {state.terminating_count}." if state.terminating_count else "")
-        )
+        sentences.append("Pods: {total_pods} of at most {total_max}.".format(**values))
+        sentences.append("Available: {available_pods} of at least {available_min}.".format(**values))
+        return " ".join([*sentences, f"Terminating: {state.terminating_count}."])
 
 
 def limits_of(spec: Object) -> Limits:

@@ -61,9 +61,9 @@ const NARROW_LAYOUT = {
   controller: { x: 132, y: 0, width: 110, height: 44 },
   top: 166,
   base: 496,
-  history: { x: 6, step: 13.5 },
-  now: { x: 252, width: 46 },
-  terminating: { x: 308, y: 410, size: 30, perRow: 2 },
+  history: { x: 150, step: 5.6 },
+  now: { x: 263, width: 44 },
+  terminating: { x: 318, y: 410, size: 30, perRow: 2 },
 };
 /** @typedef {typeof WIDE_LAYOUT} Layout */
 /** @typedef {{slot: number, heightOf: (count: number) => number, isBar: boolean}} Scale `slot` is the height of one Pod. */
@@ -146,57 +146,68 @@ function replicaSet(
 
 /** The captions of the upper limit are above its line, and those of the lower limit below. @param {State} state @param {Scale} scale @param {Layout} layout */
 function limits(state, { heightOf }, layout) {
-  const { replicas, maxSurge, maxUnavailable, isRecreate, available } = state;
-  const { width, font, heading, now, base, isNarrow } = layout;
+  const { replicas, maxSurge, maxUnavailable, isRecreate, available, requested } = state;
   const [ceiling, floor, total] = [replicas + maxSurge, replicas - maxUnavailable, totalOf(state.layers)];
+  const { isNarrow } = layout;
+  const isRolling = state.history.length > 0;
+  const noun = (/** @type {number} */ count) => (count === 1 ? "Pod" : "Pods");
+  /** @param {string} sign @param {string} setting */
+  const sum = (sign, setting) => (isRecreate ? "Recreate" : isNarrow ? setting : `${replicas} ${sign} ${setting}`);
+  const upper = {
+    part: "surge",
+    name: `At most ${ceiling} ${noun(ceiling)}`,
+    sum: sum("+", `maxSurge ${maxSurge}`),
+    count: total,
+    unit: noun(total),
+    remark: requested ? `${requested} requested` : "",
+    isReached: isRolling && total + requested >= ceiling,
+  };
+  const lower = {
+    part: "unavailable",
+    name: isNarrow ? `At least ${floor}` : `At least ${floor} available`,
+    sum: sum("−", `maxUnavailable ${maxUnavailable}`),
+    count: available,
+    unit: "available",
+    remark: "",
+    isReached: isRolling && available <= floor,
+  };
+  const lineHeight = layout.font * 1.4;
+  const lowerY = Math.min(heightOf(floor) + 0.85 * lineHeight, layout.base - 1.8 * lineHeight);
+  return [
+    limit(upper, heightOf(ceiling), heightOf(ceiling) - 1.8 * lineHeight, layout),
+    limit(lower, heightOf(floor), lowerY, layout),
+  ];
+}
+
+/**
+ * A line at `y`, with its reason on the left and the present count on the right. Their first lines are at `top`.
+ * @param {{part: string, name: string, sum: string, count: number, unit: string, remark: string, isReached: boolean}} words
+ * @param {number} y @param {number} top @param {Layout} layout
+ */
+function limit({ part, name, sum, count, unit, remark, isReached }, y, top, layout) {
+  const { width, font, heading, now, isNarrow } = layout;
   const lineHeight = font * 1.4;
   const right = now.x + now.width / 2;
-  const pods = (/** @type {number} */ count) => `${count} ${count === 1 ? "Pod" : "Pods"}`;
-  /** @type {(part: string, count: number, side: number, words: string[], isReached: boolean) => import("./figure_types.js").Shapes} */
-  const limit = (part, count, side, [name, sum, value, unit], isReached) => {
-    const y = heightOf(count);
-    const colour = isReached ? "waiting" : "text";
-    const first = side < 0 ? y - 1.75 * lineHeight : Math.min(y + 0.75 * lineHeight, base - 1.6 * lineHeight);
-    const countY = Math.min(first, layout.terminating.y - 92);
-    const backing = { fill: "ground", stroke: "none", radius: 6, part };
-    return [
-      path(`${part} line`, `M0 ${y}H${right + 8}`, {
-        stroke: isReached ? "waiting" : "quiet",
-        weight: isReached ? 4 : 2,
-      }),
-      box(part, 0, first - lineHeight * 0.6, isNarrow ? 222 : 256, lineHeight * 2.2, backing),
-      title(6, first, name, { size: heading - 1 }),
-      label(6, first + lineHeight, sum, { size: font }),
-      isNarrow
-        ? [
-            title(width, countY, value, { size: heading, colour, ...END }),
-            text(width, countY + lineHeight * 0.85, unit, { size: font, colour, ...END }),
-          ]
-        : [
-            title(right + 18, countY, `${value} ${unit}`, { size: heading - 1, colour }),
-            isReached && text(right + 18, countY + lineHeight, "limit reached", { size: font, colour }),
-          ],
-    ];
-  };
-  const sums = isRecreate
-    ? ["Recreate strategy", "Recreate strategy"]
-    : [`${replicas} + maxSurge ${maxSurge}`, `${replicas} − maxUnavailable ${maxUnavailable}`];
-  const isRolling = state.history.length > 0;
+  const colour = isReached ? "waiting" : "text";
+  const countY = Math.min(top, layout.terminating.y - 92);
+  const room = layout.history.x - 6;
   return [
-    limit(
-      "surge",
-      ceiling,
-      -1,
-      [`At most ${pods(ceiling)}`, sums[0], ...pods(total).split(" ")],
-      isRolling && total >= ceiling,
-    ),
-    limit(
-      "unavailable",
-      floor,
-      1,
-      [`At least ${floor} available`, sums[1], `${available}`, "available"],
-      isRolling && available <= floor,
-    ),
+    path(`${part} line`, `M0 ${y}H${right + 8}`, {
+      stroke: isReached ? "waiting" : "quiet",
+      weight: isReached ? 4 : 2,
+    }),
+    region(part, 0, top - lineHeight * 0.65, room, lineHeight * 2.3, { radius: 6, part }),
+    title(4, top, name, { size: heading - 1, fit: room - 4 }),
+    label(4, top + lineHeight, sum, { size: font, fit: room - 4 }),
+    isNarrow
+      ? [
+          title(width, countY, count, { size: heading, colour, ...END }),
+          text(width, countY + lineHeight * 0.85, unit, { size: font, colour, ...END }),
+        ]
+      : [
+          title(right + 16, countY, `${count} ${unit}`, { size: heading - 1, colour }),
+          text(right + 16, countY + lineHeight, remark || (isReached ? "limit reached" : ""), { size: font, colour }),
+        ],
   ];
 }
 
@@ -250,17 +261,17 @@ function bar(key, layers, x, width, { slot, heightOf, isBar }, font = 0) {
 }
 
 /** @param {State} state @param {Scale} scale @param {Layout} layout */
-function history({ history: stacks }, scale, { history: { x, step }, base, height, font, top }) {
+function history({ history: stacks }, scale, { history: { x, step }, base, height, font, top, isNarrow }) {
   const bars = stacks.map((layers, index) =>
-    bar(`step ${index}`, layers, x + (index + 0.5) * step, step * 0.72, scale),
+    bar(`step ${index}`, layers, x + (index + 0.5) * step, step * 0.72, { ...scale, isBar: scale.isBar || isNarrow }),
   );
   return (
     stacks.length > 0 && [
-      region("history", x - 3, top - 4, Math.max(stacks.length * step + 6, font * 8.5), height - top + 4, {
+      region("history", x - 3, top - 4, Math.max(stacks.length * step + 6, isNarrow ? 90 : 140), height - top + 4, {
         part: "history",
       }),
       group("stacks", 0, 0, bars, { opacity: 0.55 }),
-      label(x + 4, (base + height) / 2, "Earlier steps →", { size: font }),
+      label(x + 4, (base + height) / 2, isNarrow ? "Earlier" : "Earlier steps", { size: font }),
     ]
   );
 }

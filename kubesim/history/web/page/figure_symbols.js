@@ -118,6 +118,7 @@ export function messages(sent, routeOf, width, scale = 1) {
     const route = routeOf(message);
     return route ? [{ ...message, ...route }] : [];
   });
+  routed.sort((a, b) => a.route.localeCompare(b.route)); // Drawn shapes are never reordered.
   const trails = routed.map(({ route, kind, points }) =>
     arrow(`trail ${route}`, points, { stroke: TOKENS[kind].line, dash: TOKENS[kind].dash, weight: 3 }),
   );
