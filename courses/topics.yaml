@@ -187,6 +187,7 @@
     practice/change-the-spec: 1
     lesson/life-of-a-request: 1
     practice/request-stages: 2
+    lesson/informer-cache: 2
     lesson/list-and-watch: 2
     practice/watch-events: 2
     practice/one-reconcile: 2

@@ -16,7 +16,7 @@ chapters:
   - title: List and watch
     minutes: 15
     steps:
-      - lesson/list-and-watch
+      - lesson/informer-cache
       - practice/watch-events
   - title: One reconcile
     minutes: 15

@@ -9,6 +9,7 @@ from typing import Any
 from kubesim.api.resources import PODS
 from kubesim.client import Client, Effect, FaultyTransport, Informers, InProcessTransport, Rule
 from kubesim.client.reflector import BackOff
+from kubesim.client.reflector_tracing import LIST, WATCH, WATCH_ENDED, WATCH_EVENT
 from kubesim.sim import Simulation, Tasks
 
 Pod = Callable[..., Any]
@@ -157,3 +158,23 @@ async def test_a_cancelled_reflector_closes_its_watch(sim: Simulation, server: A
         await asyncio.sleep(1)
         assert len(server.streams) == 1
     assert len(server.streams) == 0
+
+
+async def test_lists_watches_and_events_are_traced_only_on_request(sim: Simulation, server: Any, pod: Pod) -> None:
+    _, factory = faulty(sim, server)
+    factory.of(PODS)
+    async with Tasks("test") as tasks:
+        tasks.spawn(factory.run(), "informers")
+        await asyncio.sleep(2)
+        server.put(PODS, pod("a"))
+        await asyncio.sleep(2)
+        assert sim.trace.records == []
+        sim.trace.enable_details((LIST, WATCH, WATCH_EVENT, WATCH_ENDED))
+        server.put(PODS, pod("b"))
+        await asyncio.sleep(2)
+        server.close_watches()
+        await asyncio.sleep(2)
+    event, ended, resumed = sim.trace.records
+    assert (event.event, ended.event, resumed.event) == (WATCH_EVENT, WATCH_ENDED, WATCH)
+    assert (event.fields["by"], event.fields["type"], event.fields["name"]) == ("manager", "ADDED", "b")
+    assert resumed.fields["revision"] == event.fields["revision"]

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from kubesim.history.figures.control_loop import ControlLoopFigure
 from kubesim.history.figures.figure import Figure
+from kubesim.history.figures.list_and_watch import ListAndWatchFigure
 from kubesim.history.figures.node_failure import NodeFailureFigure
 from kubesim.history.figures.raft import RaftFigure
 from kubesim.history.figures.request import RequestFigure
@@ -18,6 +19,7 @@ FIGURES: dict[str, type[Figure]] = {
     for each in (
         ClusterFigure,
         ControlLoopFigure,
+        ListAndWatchFigure,
         NodeFailureFigure,
         SchedulerFigure,
         RaftFigure,

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from collections import OrderedDict
+from http import HTTPStatus
 
 from kubesim.api.stored import Object
 from kubesim.api.wire import ADDED, DELETED, MODIFIED
-from kubesim.client.reflector_tracing import LIST, WATCH_EVENT
+from kubesim.client.reflector_tracing import LIST, WATCH, WATCH_ENDED, WATCH_EVENT
 from kubesim.history.figures.cluster_state import ClusterState, key_of
 from kubesim.history.moment_order import Moment
 from kubesim.history.narration.events import Line, name_of
@@ -26,6 +27,7 @@ class ClientCache:
         self.objects: dict[str, Object] = {}
         self.revision: int | None = None  # Of the last list or watch event.
         self.is_synced = True  # False from the client's start until its first list.
+        self.watch = "open"  # Or `broken`, `expired` after 410 Gone, or "" until the first watch after a list.
         self.received: Record | None = None  # The list or the watch event of the moment that was observed last.
         self.key = ""  # The object of that watch event.
         self.replaced: Object | None = None  # Its version before that event.
@@ -49,8 +51,13 @@ class ClientCache:
         self.received = None
         if isinstance(source, Write) and source.change.kind == self._kind:
             self._remember(source)
-        elif isinstance(source, Record) and source.event in (LIST, WATCH_EVENT) and self.is_own(source):
-            self._receive(source)
+        elif isinstance(source, Record) and self.is_own(source):
+            if source.event in (LIST, WATCH_EVENT):
+                self._receive(source)
+            elif source.event == WATCH:
+                self.watch = "open"
+            elif source.event == WATCH_ENDED:
+                self.watch = "expired" if source.fields["code"] == HTTPStatus.GONE else "broken"
         elif isinstance(source, Line) and source.verb:
             is_restarted = source.verb == "restart" and source.target in (self._client, "control-plane")
             if is_restarted or not self.is_running:
@@ -59,7 +66,7 @@ class ClientCache:
             self._clear()
 
     def _clear(self) -> None:
-        self.objects, self.revision, self.is_synced = {}, None, False
+        self.objects, self.revision, self.is_synced, self.watch = {}, None, False, ""
 
     def _remember(self, write: Write) -> None:
         self._versions[write.change.revision] = write.change.object
@@ -73,7 +80,8 @@ class ClientCache:
         self.received = record
         self.revision = fields["revision"]
         if record.event == LIST:
-            self.objects, self.key, self.replaced, self.is_synced = {}, "", None, True
+            self.objects, self.is_synced, self.watch = {}, True, ""
+            self.key, self.replaced = "", None
             for path, revision in fields.get("items", {}).items():
                 self._store(f"{self._kind} {path}", revision)
             return

@@ -3,6 +3,7 @@
 
 import { drawCluster } from "./figure_cluster.js";
 import { drawControlLoop } from "./figure_control_loop.js";
+import { drawListAndWatch } from "./figure_list_and_watch.js";
 import { drawNodeFailure } from "./figure_node_failure.js";
 import { drawScheduler } from "./figure_scheduler.js";
 import { drawRaft, raftSlowdown } from "./figure_raft.js";
@@ -18,6 +19,7 @@ import { drawRollingUpdate } from "./figure_rolling_update.js";
 export const FIGURES = {
   cluster: { draw: drawCluster },
   "control-loop": { draw: drawControlLoop },
+  "list-and-watch": { draw: drawListAndWatch },
   "node-failure": { draw: drawNodeFailure, hasClock: true },
   scheduler: { draw: drawScheduler },
   raft: { draw: drawRaft, hasClock: true, slowdown: raftSlowdown },
