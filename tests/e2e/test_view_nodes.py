@@ -31,7 +31,7 @@ def test_requests_fail_on_the_node_with_stale_rules(browser, tmp_path):
     assert count(browser, ".endpoints .is-stale") == 4
     assert browser.pale_texts() == []
 
-    show(browser, rows, tmp_path, "t=240")
+    show(browser, rows, tmp_path, "t=240&details")
     browser.reads(f"{FIRST} .node-inside", "Its rules follow the EndpointSlices.")
     assert count(browser, ".endpoints .is-stale") == 0
 
