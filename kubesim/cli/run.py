@@ -10,7 +10,7 @@ import shlex
 import sys
 from contextlib import suppress
 from pathlib import Path
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 import click
 
@@ -29,7 +29,6 @@ from kubesim.lessons.scenario import (
     library,
     run_scenario,
 )
-from kubesim.lessons.scenario.chapters import QUICK_SECONDS, Chapters
 from kubesim.lessons.scenario.questions import Question
 from kubesim.lessons.scenario.runner import StepTimeoutError
 from kubesim.serve.profiles.home import home_of_environment, mark_step_done
@@ -38,7 +37,16 @@ from kubesim.sim import run as run_on_virtual_time
 from kubesim.sim.clock import wall_seconds
 
 if TYPE_CHECKING:
+    from kubesim.cli.stop_printer import StopPrinter
     from kubesim.serve.bridge.run_bus import RunBus
+
+
+class TellChoice(click.Choice[str]):
+    """What is printed. `chapters` is the former name of `stops`."""
+
+    def convert(self, value: object, param: click.Parameter | None, ctx: click.Context | None) -> str:
+        """Returns the current name of a choice."""
+        return super().convert("stops" if value == "chapters" else value, param, ctx)
 
 
 class SpeedType(click.ParamType[float | None]):
@@ -84,10 +92,10 @@ class SpeedType(click.ParamType[float | None]):
 )
 @click.option(
     "--tell",
-    type=click.Choice(["chapters", "story", "everything"]),
-    default="chapters",
+    type=TellChoice(["stops", "story", "everything"]),
+    default="stops",
     show_default=True,
-    help="chapters: fold routine changes; story: fold nothing; everything: also bookkeeping, one line per change.",
+    help="stops: the moments that explain the run; story: every change; everything: also bookkeeping, ungrouped.",
 )
 @click.option("--all", "everything", is_flag=True, help="The same as --tell everything.")
 @click.option("--no-ask", is_flag=True, help="Skip the lesson's questions (the default without a terminal).")
@@ -199,31 +207,36 @@ class RunOptions(NamedTuple):
 
 
 class RunPrinter:
-    """Prints a run: its title, its lines or chapters, its questions and its results."""
+    """Prints a run: its title, its stops or lines, its questions and its results."""
 
     def __init__(self, loaded: Loaded, options: RunOptions, *, quiet: bool, asks: bool) -> None:
-        self.timeline = Timeline(sys.stdout, quiet=quiet)
+        shows_stops = options.tell == "stops" and not quiet
+        self.timeline = Timeline(sys.stdout, quiet=quiet, shows_stops=shows_stops)
         self.timeline.title(loaded.scenario, options.seed)
-        self._chapters = Chapters(self._show, loaded.scenario.spec.unfold)
-        self._folds = options.tell == "chapters" and not quiet
+        self.stops: StopPrinter | None = None
+        if shows_stops:
+            from kubesim.cli import stop_printer  # It imports the figures.
+
+            self.stops = stop_printer.StopPrinter(loaded, self.timeline, self._ask, is_paced=options.speed is not None)
         self._is_read = not quiet and sys.stdout.isatty()
         self._quiz = Quiz(self.timeline) if asks and self._is_read and sys.stdin.isatty() else None
         self._speed = options.speed
         self._started = wall_seconds()
 
     def tell(self, line: Line) -> None:
-        """Prints the next line of the narration, or folds it into a chapter."""
-        if not self._folds:
-            self._show(line)
-            return
-        self._chapters.add(line)
-        if self._speed is not None:  # The next line may be minutes away.
-            pause = QUICK_SECONDS + 0.5
-            asyncio.get_running_loop().call_later(pause, self._chapters.advance, line.seconds + pause)
+        """Processes the next line of the narration."""
+        if self.stops is not None:
+            self.stops.tell(line)
+        elif line.ask is not None:
+            self._ask(line.ask)
+        else:
+            self.timeline.show_line(line)
 
-    def end(self) -> None:
-        """Finishes the narration."""
-        self._chapters.flush()
+    def end(self, *, is_complete: bool) -> None:
+        """Finishes the narration. An interrupted run asks no more questions."""
+        self._speed = None  # The loop has ended.
+        if self.stops is not None:
+            self.stops.end(is_complete=is_complete)
         self.timeline.end_progress()
 
     def sum_up(self, result: RunResult, *, has_report: bool) -> None:
@@ -231,8 +244,8 @@ class RunPrinter:
         notes = []
         if self._quiz is not None and self._quiz.judged:
             notes.append(f"Correct answers: {sum(self._quiz.judged)} of {len(self._quiz.judged)}.")
-        if self._chapters.folded:
-            notes.append(f"Routine lines folded: {self._chapters.folded}; --tell story shows them.")
+        if self._is_read and self.stops is not None:
+            notes.append("--tell story prints every change.")
         if self._is_read and not has_report:
             notes.append("--report run.html saves the run as an interactive page.")
         if notes:
@@ -243,18 +256,16 @@ class RunPrinter:
             failed = [entry for entry in result.judged if entry.verdict is Verdict.FAILED]
             self.timeline.failures(failed, result.last_lines)
 
-    def _show(self, line: Line) -> None:
-        if line.ask is None or self._quiz is None:
-            self.timeline.show_line(line)
+    def _ask(self, question: dict[str, Any]) -> None:
+        if self._quiz is None:
             return
-        loop = asyncio.get_running_loop()
         asked = wall_seconds()
-        assert isinstance(loop, SimLoop)
-        if self._speed is not None:
+        loop = asyncio.get_running_loop() if self._speed is not None else None
+        if isinstance(loop, SimLoop):
             loop.pause()  # Otherwise the clock would catch up on the time that the user took to answer.
-        self._quiz.ask(Question.model_validate(line.ask))
+        self._quiz.ask(Question.model_validate(question))
         self._started += wall_seconds() - asked
-        if self._speed is not None:
+        if isinstance(loop, SimLoop) and self._speed is not None:
             loop.pace(self._speed)
 
 
@@ -327,7 +338,8 @@ def play(
         if options.log is not None:
             from kubesim.cli.run_logs import log_to  # Lazy: structlog is slow to import.
 
-            log_to(cluster.sim, sys.stderr, as_json=options.log == "json")
+            for_stops = telling.stops.events if telling.stops and not any(outlets) else ()
+            log_to(cluster.sim, sys.stderr, as_json=options.log == "json", without=for_stops)
 
     async def main() -> RunResult:
         return await run_scenario(
@@ -337,16 +349,19 @@ def play(
             trace_to=outlets if any(outlets) else None,
             everything=options.tell == "everything",
             on_cluster=begin,
+            viewer=telling.stops,
         )
 
+    result: RunResult | None = None
     try:
-        return run_on_virtual_time(main), ""
+        result = run_on_virtual_time(main)
     except ScenarioError as error:
         raise click.UsageError(str(error)) from None
     except (SimulationError, NotReachedError) as error:
         return error.result if isinstance(error, StepTimeoutError) else None, f"Error: {error}\n"
     finally:
-        telling.end()
+        telling.end(is_complete=result is not None)
+    return result, ""
 
 
 def pace_when_booted(cluster: SimCluster, speed: float) -> None:

@@ -6,6 +6,7 @@ changes). Times are virtual.
 
 from __future__ import annotations
 
+from collections.abc import Container
 from typing import Any, TextIO
 
 import structlog
@@ -14,8 +15,8 @@ from kubesim.api import json_codec
 from kubesim.sim import Record, Simulation
 
 
-def log_to(sim: Simulation, out: TextIO, *, as_json: bool) -> None:
-    """Writes every later record of `sim` to `out`, as text or as JSON."""
+def log_to(sim: Simulation, out: TextIO, *, as_json: bool, without: Container[str] = ()) -> None:
+    """Writes every later record of `sim` to `out`, as text or as JSON, except those with an event in `without`."""
     renderer: Any = structlog.processors.JSONRenderer(serializer=lambda event, **_: json_codec.dumps(event).decode())
     if not as_json:
         renderer = structlog.dev.ConsoleRenderer(colors=out.isatty(), sort_keys=False, pad_event_to=24)
@@ -24,6 +25,8 @@ def log_to(sim: Simulation, out: TextIO, *, as_json: bool) -> None:
     )
 
     def write(record: Record) -> None:
+        if record.event in without:
+            return
         fields = {key: value for key, value in record.fields.items() if key != "event"}
         logger.info(record.event, timestamp=f"{record.time_ns / 1e9:.6f}", **fields)
 

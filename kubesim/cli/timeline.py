@@ -1,4 +1,4 @@
-"""Prints the narration as it happens, with colours on a terminal and a progress line for long runs."""
+"""Prints the narration or the stops of a run as it proceeds, with colours and a progress line on a terminal."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, TextIO
 import click
 from rich.text import Text
 
+from kubesim.cli.markdown_text import styled
 from kubesim.cli.terminal import Terminal, prose_width, wrapped
 from kubesim.cli.visible import visible
 from kubesim.history.narration.events import Line
@@ -17,12 +18,13 @@ from kubesim.sim import Clock
 from kubesim.sim.clock import wall_seconds
 
 if TYPE_CHECKING:  # `why` and `watch` print lines without a simulator.
+    from kubesim.history.stops.sentences import Words
     from kubesim.lessons.scenario import RunResult, Scenario, TrackedExpectation, TrafficExpectation
     from kubesim.lessons.scenario.questions import Question
 
 STYLES = {
     "say": "italic cyan", "step": "bold", "fault": "bold red", "warning": "yellow", "met": "green",
-    "failed": "bold red", "output": "dim", "chapter": "bold cyan", "ask": "bold magenta",
+    "failed": "bold red", "output": "dim", "ask": "bold magenta",
 }  # fmt: skip
 REPLIES = {True: ("✔", "Correct. ", "green"), False: ("✘", "Not quite. ", "yellow"), None: ("→", "", "")}
 ACTOR_COLUMN = 10 + 2
@@ -36,7 +38,12 @@ PROGRESS_EVERY_SECONDS = 0.2
 class Timeline:
     """Renders lines to a stream. `time_of` formats the time of a line, by default as minutes since the start."""
 
-    def __init__(self, out: TextIO, *, quiet: bool = False, time_of: Callable[[float], str] = clock) -> None:
+    def __init__(
+        self, out: TextIO, *, quiet: bool = False, time_of: Callable[[float], str] = clock, shows_stops: bool = False
+    ) -> None:
+        self._renders_markdown = shows_stops
+        self._has_stops = False
+        self._is_in_action = False  # Whether a step's `say` or a command was printed last.
         self._console = Terminal(file=out, highlight=False, markup=False, emoji=False, soft_wrap=True)
         self._width = prose_width(self._console)
         self._quiet = quiet
@@ -58,7 +65,7 @@ class Timeline:
         )
         for paragraph in scenario.spec.about.strip().split("\n\n"):
             if paragraph:
-                self._console.print("\n".join(wrapped(" ".join(paragraph.split()), self._width)), style="dim")
+                self.prose(" ".join(paragraph.split()), "dim")
         self._console.print()
 
     def follow(self, virtual: Clock, until: float) -> None:
@@ -71,15 +78,63 @@ class Timeline:
         if line.style == "ask":
             return
         if self._quiet and line.style not in ("met", "failed"):
-            self._progress(line.seconds)
+            self.show_progress(line.seconds)
             return
         self.end_progress()
-        if line.style == "chapter" and self._last_clock:
-            self._console.print()
-        self._console.print(self._rendered(line, with_time=line.style == "chapter"))
+        self._console.print(self._rendered(line))
+
+    def show_stop(self, seconds: float, words: Words, actor: str) -> None:
+        """Prints a stop's title with its actor, and its sentences."""
+        self._separate()
+        heading = Text(visible(words.title), "bold")
+        self._print_text(
+            Text.assemble(heading, (visible(f"  [{actor}]") if actor else "", "blue")), self._time(seconds)
+        )
+        for markdown, style in ((words.say, ""), (words.note, "dim")):
+            if markdown:
+                self._print_text(styled(markdown, style))
+        self._is_in_action = False
+
+    def show_remark(self, seconds: float, markdown: str) -> None:
+        """Prints the `say` of a step."""
+        self._separate()
+        self._print_text(styled(markdown, "magenta"), self._time(seconds))
+        self._is_in_action = True
+        self._last_clock = self._time_of(seconds)
+
+    def show_action(self, line: Line) -> None:
+        """Prints a command, a fault or output between the stops."""
+        mark = {"step": "$ ", "fault": "! "}.get(line.style, "  ")
+        is_new_time = self._time_of(line.seconds) != self._last_clock
+        if not self._is_in_action or (is_new_time and mark.strip()):
+            self._separate()
+        self.end_progress()
+        time = self._time(line.seconds) if is_new_time or not self._is_in_action else ""
+        self._is_in_action = True
+        self._last_clock = self._time_of(line.seconds)
+        actor = f"{line.actor}: " if line.actor not in ("", "you", "fault") else ""
+        for each in f"{actor}{line.text}".splitlines() or [""]:
+            parts = wrapped(each, self._width - ACTOR_COLUMN, mark, "    ")
+            text = Text(f"\n{' ' * ACTOR_COLUMN}".join(parts), STYLES[line.style])
+            self._console.print(Text.assemble((f"{time:>10}  ", "dim"), text))
+            time, mark = "", "  "
+
+    def show_verdict(self, line: Line) -> None:
+        """Prints the result of an expectation after the stops."""
+        self.end_progress()
+        margin = " " * (ACTOR_COLUMN - 2)
+        self._console.print("\n".join(wrapped(line.text, self._width, margin, f"{margin}  ")), style=STYLES[line.style])
+
+    def prose(self, markdown: str = "", style: str = "", mark: str = "") -> None:
+        """Like `paragraph`, but renders Markdown if this timeline shows stops."""
+        if self._renders_markdown and markdown:
+            self._print_text(styled(markdown, style), Text(mark, style), indent=ACTOR_COLUMN if mark else 0)
+        else:
+            self.paragraph(markdown, style, mark)
 
     def paragraph(self, text: str = "", style: str = "", mark: str = "") -> None:
         """Prints wrapped text. With a `mark` before it, the text starts in the actors' column."""
+        self.end_progress()
         first = f"{mark:>{ACTOR_COLUMN - 2}}  " if mark else ""
         self._console.print("\n".join(wrapped(text, self._width, first, " " * len(first))), style=style)
 
@@ -119,20 +174,38 @@ class Timeline:
             self._console.file.write("\r\x1b[K")
             self._has_progress = False
 
+    def _separate(self) -> None:
+        self.end_progress()
+        if self._has_stops:
+            self._console.print()
+        self._has_stops = True
+
+    def _time(self, seconds: float) -> str:
+        return self._time_of(seconds).strip()
+
+    def _print_text(self, text: Text, mark: Text | str = "", indent: int = ACTOR_COLUMN) -> None:
+        """Wraps styled text, with a mark or a time in the margin of its first line."""
+        margin = Text(mark, "dim") if isinstance(mark, str) else mark
+        for line in text.wrap(self._console, self._width - indent):
+            line.rstrip()
+            self._console.print(Text.assemble(" " * (indent - 2 - len(margin)), margin, "  " if indent else "", line))
+            margin = Text()
+
     def _rendered(self, line: Line, *, with_time: bool = False) -> Text:
         shown = self._time_of(line.seconds)
         text = Text()
         text.append(f"{shown if with_time or shown != self._last_clock else '':>10}  ", style="dim")
         self._last_clock = shown
         below = f"\n{' ' * ACTOR_COLUMN}"
-        if line.style in ("say", "chapter"):
+        if line.style == "say":
             return text.append(below.join(wrapped(line.text, self._width - ACTOR_COLUMN)), style=STYLES[line.style])
         actor, told, cause = lay_out_line(line, self._width)
         text.append(actor, style="blue" if line.style == "change" else STYLES[line.style])
         text.append(told, style=STYLES.get(line.style, ""))
         return text.append(cause, style="dim")
 
-    def _progress(self, seconds: float) -> None:
+    def show_progress(self, seconds: float) -> None:
+        """Updates the progress line of a long run on a terminal."""
         now = wall_seconds()
         if not self._console.is_terminal or now - self._started < PROGRESS_AFTER_SECONDS:
             return
@@ -149,7 +222,7 @@ class Quiz:
 
     def __init__(self, timeline: Timeline) -> None:
         self.judged: list[bool] = []
-        self._print = timeline.paragraph
+        self._print = timeline.prose
         self._is_wanted = True
 
     def ask(self, question: Question) -> None:

@@ -37,10 +37,16 @@ class Lines(Protocol):
 
 
 class RecordingWriter:
-    """Writes lines to `out` as changes happen. Lease renewals are not listed; only the gaps between them are."""
+    """Writes lines to `out` as changes happen. Lease renewals are not listed; only the gaps between them are.
 
-    def __init__(self, out: Lines, trace: Trace, meta: Object) -> None:
+    `on_row` gets each row before it is encoded, and must not change it. Without `out`, nothing is encoded.
+    """
+
+    def __init__(
+        self, out: Lines | None, trace: Trace, meta: Object, on_row: Callable[[Object], None] | None = None
+    ) -> None:
         self._out = out
+        self._on_row = on_row
         self._trace = trace
         self._renewed: dict[str, int] = {}
         self._rules: set[str] = set()  # The rules that have been written. Only used for membership tests.
@@ -107,7 +113,11 @@ class RecordingWriter:
 
     def line(self, time_ns: int, fields: Object) -> None:
         """Writes a line with the given fields."""
-        self._out.write(json_codec.dumps({"t": round(time_ns / 1e9, 6), **fields}) + b"\n")
+        row = {"t": round(time_ns / 1e9, 6), **fields}
+        if self._out is not None:
+            self._out.write(json_codec.dumps(row) + b"\n")
+        if self._on_row is not None:
+            self._on_row(row)
 
     def _lease(self, change: Change) -> None:
         if change.new.namespace != NODE_LEASE_NAMESPACE:

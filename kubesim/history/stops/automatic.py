@@ -6,6 +6,7 @@ five seconds after it happened, so a live run shows the same stops as its record
 
 from __future__ import annotations
 
+import math
 from collections import Counter, deque
 from itertools import takewhile
 
@@ -51,6 +52,8 @@ class AutomaticStops:
         self._latest: dict[tuple[str, str, str], News] = {}  # The last news in the queue with each key.
         self._deciders: dict[int, News] = {}  # By the number of a decision in the queue.
         self._outcomes: dict[tuple[str, str, str], News] = {}  # By the slot of a decision in the queue.
+        # By ReplicaSet: the rollout step that has just scaled it, with its time. Its Pods belong to that stop.
+        self._rollout_steps: dict[str, tuple[News | None, float]] = {}
         self._script: News | None = None  # The last remark, action or question.
         self._carried: list[News] = []  # Waits that began just before the step.
         self._cues: list[Cue] = []
@@ -95,7 +98,7 @@ class AutomaticStops:
         for news in undecided:
             self._queue.remove(news)
             news.first = news.index = 0
-        self._release(float("inf"))
+        self._release(math.inf)
         self._carried = undecided if continues else []
         self._script = None
         if not continues:
@@ -133,7 +136,13 @@ class AutomaticStops:
             outcome.sources.clear()  # A crashing container can be ready for a moment.
             del self._outcomes[record.slot]
         news = news_of_decision(record, replaced)
-        queued = news and (self._rollout_step_of(record, now) or self._offer(news, now))
+        if news is None:
+            return
+        step, began = self._rollout_steps.get(_scaled_replica_set(record), (None, -math.inf))
+        queued = step if now - began <= INSTANT_SECONDS else self._offer(news, now)
+        if record.rule.id.startswith("deployment.") and "after" in record.values:
+            self._rollout_steps = {n: each for n, each in self._rollout_steps.items() if now - each[1] <= INSTANT_SECONDS}
+            self._rollout_steps[record.values.get("replica_set", "?")] = queued, now
         if queued is None:
             return
         self._deciders[record.number] = queued
@@ -142,21 +151,6 @@ class AutomaticStops:
             pods = f"Pod {record.subject.partition(' ')[2]}-"
             for ready in (each for each in self._queue if each.type == What.POD_READY):  # The outcome says the same.
                 ready.sources = [each for each in ready.sources if not getattr(each, "object", "").startswith(pods)]
-
-    def _rollout_step_of(self, record: DecisionRecord, now: float) -> News | None:
-        """Returns the step of a rollout that a ReplicaSet carries out with a decision. They share a stop."""
-        if record.rule.id != "replicaset.scale-up" and record.rule.topic != "pod-ranking":
-            return None
-        name = str(record.values.get("owner", record.subject)).replace("/", " ").rpartition(" ")[2]
-        for news in takewhile(lambda each: now - each.seconds <= INSTANT_SECONDS, reversed(self._queue)):
-            values = (
-                getattr(news.sources[0], "values", None)
-                if news.type.startswith("deployment.") and news.sources
-                else None
-            )
-            if values and "after" in values and values.get("replica_set") == name:
-                return news
-        return None
 
     def _end_wait(self, subject: str, rule: Rule, now: float) -> None:
         for news in (*self._carried, *self._queue):
@@ -329,6 +323,13 @@ class AutomaticStops:
             if each.verb
         ]
         return Cue(spec, self._last_index, self._last_seconds, selected)
+
+
+def _scaled_replica_set(record: DecisionRecord) -> str:
+    """Returns the name of the ReplicaSet for which a decision creates or deletes Pods, or ""."""
+    if record.rule.id != "replicaset.scale-up" and record.rule.topic != "pod-ranking":
+        return ""
+    return str(record.values.get("owner", record.subject)).replace("/", " ").rpartition(" ")[2]
 
 
 def _fact_about(write: Write) -> Fact:

@@ -40,10 +40,15 @@ class Occurrence(msgspec.Struct, frozen=True):
         return {"kind": self.kind, "name": self.name, "namespace": self.namespace, "by": self.by} | self.values
 
 
+def record_events() -> list[str]:
+    """The events of the trace records that a stop can select."""
+    return sorted(FIGURE_EVENTS | set(RECORD_TYPES))
+
+
 @cache
 def known_types() -> tuple[str, ...]:
     """All types that a stop can select."""
-    records = (RECORD_TYPES.get(event, event) for event in sorted(FIGURE_EVENTS | set(RECORD_TYPES)))
+    records = (RECORD_TYPES.get(event, event) for event in record_events())
     return (*map(str, What), *records, *(rule.id for rule in all_rules()))
 
 

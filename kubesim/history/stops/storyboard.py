@@ -51,6 +51,7 @@ class Stop(msgspec.Struct, frozen=True):
     description: str = ""
     frames: Sequence[Frame] = ()
     revision: int = 0  # Of the last write before it. Several stops can share an instant.
+    is_script: bool = False  # It shows the `say`, an action or a question of a step without written stops.
 
 
 class Storyboard:
@@ -94,7 +95,8 @@ class Storyboard:
         """Processes the next row of the recording."""
         self._order.add(row)
         self._has_lines |= "line" in row
-        self.advance(row["t"])
+        if not row.get("initial"):  # Those rows have the times of the boot.
+            self.advance(row["t"])
 
     def advance(self, seconds: float) -> None:
         """Notes that the run has reached a time."""
@@ -191,6 +193,7 @@ class Storyboard:
             figure.describe(focus) if self._draws and figure else "",
             frames,
             self._cluster.revision,
+            _is_script(cue),
         )
 
     def _observe(self, moments: Iterable[Moment], recorder: FrameRecorder | None = None) -> None:
@@ -284,10 +287,14 @@ def _fault_targets(cue: Cue) -> list[str]:
     return [str(end).rpartition("/")[2] for end in ends if end]
 
 
+def _is_script(cue: Cue) -> bool:
+    return cue.place is None and any(each.type == What.REMARK for each in cue.selected)
+
+
 def _with_letters(cue: Cue, name_pod: Callable[[str], str]) -> Words:
     """Replaces the names of Pods in the sentences of an automatic stop. An author's text stays as it is."""
     spec = cue.spec
-    if any(each.type == What.REMARK for each in cue.selected):
+    if _is_script(cue):
         return Words(spec.title, spec.say, spec.note, spec.ask)
     namespace = next((each.namespace for each in cue.selected if each.namespace), "default")
 

@@ -27,7 +27,6 @@ from kubesim.etcd.balancer import Balancer
 from kubesim.etcd.snapshot import StoreState
 from kubesim.history.imported import IMPORTED, IMPORTED_ABOUT, Source
 from kubesim.history.narration.events import Line, What
-from kubesim.history.narration.narrator import Narrator
 from kubesim.history.picture.heartbeats import HEARTBEAT, HEARTBEAT_NODES_MAX, is_heartbeat
 from kubesim.history.picture.layout import announce_figure, announce_layout
 from kubesim.history.recording import ATTEMPT, Change, Lines, Observer, RecordingWriter
@@ -37,6 +36,7 @@ from kubesim.lessons.scenario.check import parse_check
 from kubesim.lessons.scenario.expectations import TrackedExpectation, TrafficExpectation, Verdict, track_expectations
 from kubesim.lessons.scenario.faults import inject_in_step
 from kubesim.lessons.scenario.load import Loaded, ScenarioError
+from kubesim.lessons.scenario.narrators import Narrators
 from kubesim.lessons.scenario.nodes import cluster_of
 from kubesim.lessons.scenario.packets import PacketStep, send
 from kubesim.lessons.scenario.questions import Question
@@ -76,6 +76,15 @@ class StepTimeoutError(NotReachedError):
         self.result = result
 
 
+class Viewer(Protocol):
+    """Follows the rows of a run's recording, whether or not that is written."""
+
+    events: frozenset[str]  # The trace records that it needs.
+
+    def add(self, row: Object) -> None:
+        """Processes the next row."""
+
+
 async def run_scenario(
     loaded: Loaded,
     tell: Callable[[Line], None],
@@ -84,9 +93,11 @@ async def run_scenario(
     trace_to: Lines | None = None,
     everything: bool = False,
     on_cluster: Callable[[SimCluster], None] | None = None,
+    viewer: Viewer | None = None,
 ) -> RunResult:
     """Runs a scenario on the running SimLoop; lines go to `tell`, the recording (if wanted) to `trace_to`."""
     run = ScenarioRun(loaded, tell, seed=seed, trace_to=trace_to, everything=everything)
+    run.viewer = viewer
     if on_cluster is not None:
         on_cluster(run.cluster)
     async with run.cluster:
@@ -131,8 +142,11 @@ class StagedRun:
         self._inject = inject
         self._kubectl = Kubectl(stage.client, loaded.folder, consent=loaded.consent)
         self.judged = track_expectations(self.scenario.spec.expect, self.scenario.spec.until, stage.sim.clock)
-        self.narrator = Narrator(self._told, "everything" if everything else "story")
-        self.narrator.go_live(stage.sim)
+        # A recording always has the story, so it does not depend on what is printed.
+        levels = [(self._told, "everything" if everything else "story")]
+        if everything and trace_to is not None:
+            levels = [(self._record_line, "story"), (self._show_line, "everything")]
+        self.narrator = Narrators(levels, stage.sim)
         self._tell = tell
         self._trace_to = trace_to
         self._writer: RecordingWriter | None = None
@@ -148,6 +162,8 @@ class StagedRun:
         self._counted: list[TrafficExpectation] = []
         self._ticked: set[int] = set()  # Expectations that have been reported as met.
         self.recording_meta: Object = {}  # More entries for the first line of the recording.
+        self.viewer: Viewer | None = None
+        self._events: frozenset[str] = frozenset()  # The trace records that are recorded.
         self.wait_for_answer: Callable[[Question], Awaitable[None]] | None = None
 
     async def play(self) -> RunResult:
@@ -387,34 +403,48 @@ class StagedRun:
                 )
 
     def _told(self, line: Line) -> None:
-        if line.ask is None:
-            self._lines = [*self._lines[-50:], line]
+        self._record_line(line)
+        self._show_line(line)
+
+    def _record_line(self, line: Line) -> None:
         if self._writer is not None:
             sim = self.stage.sim
             self._writer.narrated(self._since(sim.clock.now_ns()), line.as_row(), sim.trace.decisions.revision)
+
+    def _show_line(self, line: Line) -> None:
+        if line.ask is None:
+            self._lines = [*self._lines[-50:], line]
         self._tell(line)
 
     def _start_recording(self) -> None:
-        if self._trace_to is None:
+        viewer = self.viewer
+        if self._trace_to is not None:
+            self._events = recorded_events()
+        elif viewer is not None:
+            self._events = viewer.events
+        else:
             return
         spec = self.scenario.spec
         about = {"name": self.scenario.metadata.name, "about": spec.title, "until": spec.until}
         meta = {"scenario": about, "server": self.server, "seed": self.seed, "start": self.stage.sim.clock.timestamp()}
         if self._is_imported:
             meta[IMPORTED] = Source.COPY
-        self._writer = RecordingWriter(self._trace_to, self.stage.sim.trace, meta | self.recording_meta)
+        self._writer = RecordingWriter(
+            self._trace_to, self.stage.sim.trace, meta | self.recording_meta, viewer.add if viewer else None
+        )
         nodes = len(self.stage.observer.latest.get("Node", ()))
-        self._records_heartbeats = nodes <= HEARTBEAT_NODES_MAX and self._shows_heartbeats
+        self._records_heartbeats = HEARTBEAT in self._events and nodes <= HEARTBEAT_NODES_MAX and self._shows_heartbeats
         for known in self.stage.observer.initial():
             # A replay's clock has already run while the cluster was prepared, possibly for longer than the run lasts.
             self._writer.change(msgspec.structs.replace(known, time_ns=0) if self.seed == NO_SEED else known)
         sim = self.stage.sim
         self._recording.callback(self._writer.follow_decisions(sim.clock.now_ns(), self._origin_ns))
-        self._recording.callback(sim.trace.subscribe(self._noted))
-        self._recording.callback(sim.trace.enable_details(recorded_events()))
+        if self._events:
+            self._recording.callback(sim.trace.subscribe(self._noted))
+            self._recording.callback(sim.trace.enable_details(self._events))
 
     def _noted(self, record: Record) -> None:
-        if self._writer is not None and record.event in recorded_events():
+        if self._writer is not None and record.event in self._events:
             self._writer.record(self._since(record.time_ns), record)
 
     def _since(self, time_ns: int) -> int:

@@ -1,0 +1,125 @@
+"""Prints the stops of a running scenario, with its commands, their output and the expectations."""
+
+from __future__ import annotations
+
+import asyncio
+import sys
+from collections.abc import Callable, Sequence
+from typing import Any
+
+import click
+
+from kubesim.api.stored import Object
+from kubesim.cli.timeline import Timeline
+from kubesim.cli.visible import visible
+from kubesim.history.narration.events import Line, What
+from kubesim.history.stops.news import is_command_output
+from kubesim.history.stops.sentences import escape_markdown
+from kubesim.history.stops.storyboard import Stop
+from kubesim.lessons.scenario import Loaded
+from kubesim.lessons.scenario.live_stops import LiveStops, describe_omission
+
+UPDATE_SECONDS = 0.25  # Of virtual time.
+
+
+class StopPrinter:
+    """Follows the rows of a run. `ask` gets each question. If the run `is_paced`, timers print stops on time."""
+
+    def __init__(
+        self, loaded: Loaded, timeline: Timeline, ask: Callable[[dict[str, Any]], None], *, is_paced: bool
+    ) -> None:
+        self._loaded = loaded
+        self._timeline = timeline
+        self._ask = ask
+        self._is_paced = is_paced
+        self._stops = LiveStops(loaded)
+        self._storyboard = self._stops.storyboard
+        self.events = self._stops.events
+        self._verdicts: list[Line] = []
+        self._output: dict[str, float] = {}  # The current command's lines, each with its first time.
+        self._warned = 0
+        self._updated = 0.0
+        self._origin: float | None = None  # The loop's time at the start of the run.
+        self._timer: asyncio.TimerHandle | None = None
+
+    def add(self, row: Object) -> None:
+        """Processes the next row. It may be written inside a component, which must not get the errors of printing."""
+        self._stops.add(row)
+        if self._is_paced:
+            loop = asyncio.get_running_loop()
+            self._origin = loop.time() if self._origin is None else self._origin
+            if self._timer is None or self._timer.when() > loop.time() + UPDATE_SECONDS:
+                self._wake_in(UPDATE_SECONDS)
+
+    def tell(self, line: Line) -> None:
+        """Prints the stops that are certain by the time of a narration line."""
+        if not self._is_paced and line.seconds >= self._updated + UPDATE_SECONDS:
+            self._updated = line.seconds
+            self._print(self._storyboard.take())
+            self._timeline.show_progress(line.seconds)
+
+    def end(self, *, is_complete: bool) -> None:
+        """Prints the remaining stops, and then the expectations. Stops that an error has prevented get no warning."""
+        stops = self._storyboard.take(is_complete=True)
+        if not is_complete:
+            del self._storyboard.omissions[self._warned :]
+        self._print(stops, asks=is_complete)
+        if self._verdicts:
+            self._timeline.paragraph()
+        for line in self._verdicts:
+            self._timeline.show_verdict(line)
+
+    def _wake_in(self, seconds: float) -> None:
+        if self._timer is not None:
+            self._timer.cancel()
+        self._timer = asyncio.get_running_loop().call_later(seconds, self._update)
+
+    def _update(self) -> None:
+        self._timer = None
+        now = asyncio.get_running_loop().time() - (self._origin or 0.0)
+        self._storyboard.advance(now)
+        self._print(self._storyboard.take())
+        sys.stdout.flush()
+        if (due := self._storyboard.due) is not None:
+            self._wake_in(max(due - now, UPDATE_SECONDS))
+
+    def _print(self, stops: Sequence[Stop], *, asks: bool = True) -> None:
+        for stop in stops:
+            self._print_stop(stop)
+            if stop.named_words.ask is not None and asks:
+                self._ask(stop.named_words.ask)
+        lines, self._storyboard.lines = self._storyboard.lines, []
+        self._print_lines(lines)
+        for omission in self._storyboard.omissions[self._warned :]:
+            self._timeline.end_progress()
+            sys.stdout.flush()
+            click.echo(f"Warning: {visible(describe_omission(self._loaded, omission))}", err=True)
+        self._warned = len(self._storyboard.omissions)
+
+    def _print_stop(self, stop: Stop) -> None:
+        words = stop.named_words
+        if not stop.is_script:
+            self._print_lines(stop.lines, shown=f"{words.say} {words.note}")
+            self._timeline.show_stop(stop.seconds, words, "" if stop.actor == "fault" else stop.actor)
+            return
+        # A step's `say` introduces its actions. Without one, the commands speak for themselves.
+        said = next((n for n, line in enumerate(stop.lines) if line.style == "say" and line.text == words.say), None)
+        self._print_lines(stop.lines[:said])
+        if said is not None:
+            self._timeline.show_remark(stop.lines[said].seconds, words.say)
+            self._print_lines(stop.lines[said:])
+
+    def _print_lines(self, lines: Sequence[Line], shown: str = "") -> None:
+        """Prints what a user did and saw, and the scenario's own reports unless they are `shown` in a stop."""
+        for line in lines:
+            is_report = line.style in ("output", "warning") and line.type in (What.OUTPUT, What.REMARK)
+            if line.type == What.VERDICT:
+                self._verdicts.append(line)
+            elif line.style == "step" or line.type == What.FAULT:
+                self._output.clear()
+                self._timeline.show_action(line)
+            elif is_command_output(line):
+                if self._output.setdefault(line.text, line.seconds) == line.seconds:  # drain repeats itself.
+                    self._timeline.show_action(line)
+            elif is_report and escape_markdown(line.text) not in shown:
+                self._timeline.show_action(line)

@@ -1,0 +1,46 @@
+"""Resolves the stops of a scenario while it runs, from only those rows of its recording that the stops need."""
+
+from __future__ import annotations
+
+from kubesim.api import json_codec
+from kubesim.api.stored import Object
+from kubesim.history.figures.catalog import DEFAULT_FIGURE, FIGURES
+from kubesim.history.recording import ATTEMPT
+from kubesim.history.stops.occurrences import RECORD_TYPES, record_events
+from kubesim.history.stops.selection import Omission, Selector
+from kubesim.history.stops.storyboard import Storyboard
+from kubesim.lessons.scenario.load import Loaded
+
+
+class LiveStops:
+    """Feeds a storyboard with the rows of a run. `events` are the trace records that the run must produce for it."""
+
+    def __init__(self, loaded: Loaded) -> None:
+        figures: set[str] = set()
+        selected: set[str] = set()
+        figure = DEFAULT_FIGURE
+        for step in loaded.scenario.spec.steps:
+            figure = DEFAULT_FIGURE if step.stops is None else figure
+            for stop in step.stops or ():
+                figure = stop.figure or figure
+                figures.add(figure)
+                selected.add(Selector(stop.see, {}).type)
+        events = {event for event in record_events() if RECORD_TYPES.get(event, event) in selected}
+        # The default figure needs its records only to draw.
+        self.events = frozenset(events.union(*(FIGURES[name].events for name in figures - {DEFAULT_FIGURE})))
+        self.storyboard = Storyboard(draws=False, figures=figures)
+        self._has_written_stops = bool(figures)
+
+    def add(self, row: Object) -> None:
+        """Processes the next row, which has not been encoded."""
+        event = ATTEMPT if "attempt" in row else row.get("record")
+        if event is not None and event not in self.events:
+            return
+        if self._has_written_stops and "verb" not in row:
+            row = json_codec.loads(json_codec.dumps(row))  # `where` must see the same values as in a recording.
+        self.storyboard.add(row)
+
+
+def describe_omission(loaded: Loaded, omission: Omission) -> str:
+    """Returns the warning about an omitted stop, with its file and line."""
+    return f"{loaded.locate('spec', 'steps', omission.step, 'stops', omission.place)}: {omission}"
