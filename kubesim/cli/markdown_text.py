@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable
-from typing import Any
+from functools import cache
+from typing import TYPE_CHECKING
 
 from rich.text import Text
 
 from kubesim.cli.visible import visible
+
+if TYPE_CHECKING:
+    from markdown_it import MarkdownIt
 
 STYLES = {"strong": "bold", "em": "italic", "code": "cyan", "s": "strike", "a": "underline"}
 MARKUP = re.compile(r"[\\`*_\[<&~]")
@@ -19,20 +22,22 @@ def styled(markdown: str, style: str = "") -> Text:
     markdown = " ".join(markdown.split())
     if not MARKUP.search(markdown):
         return Text(visible(markdown), style)
-    from kubesim.history.web.markdown import render_inline  # The parser is slow to import.
-
-    return _text_of(render_inline(markdown), style)
-
-
-def _text_of(nodes: Iterable[Any], style: str) -> Text:
     text = Text(style=style)
-    for node in nodes:
-        if isinstance(node, str):
-            text.append(visible(node))
-            continue
-        tag, attributes, *children = node
-        inner = _text_of(children or [attributes.get("alt", " ")], STYLES.get(tag, ""))
-        text.append(inner)
-        if tag == "a" and attributes["href"] != inner.plain:
-            text.append(visible(f" ({attributes['href']})"))
+    opened: list[tuple[int, str]] = []  # Where each open element starts, and its address if it is a link.
+    for token in _parser().parseInline(markdown)[0].children or ():
+        if token.nesting > 0:
+            opened.append((len(text), str(token.attrs.get("href", ""))))
+        elif token.nesting < 0:
+            start, address = opened.pop()
+            text.stylize(STYLES.get(token.tag, ""), start)
+            text.append(visible(f" ({address})") if address not in ("", text.plain[start:]) else "")
+        else:
+            text.append(visible(token.content), STYLES.get(token.tag))
     return text
+
+
+@cache
+def _parser() -> MarkdownIt:
+    from markdown_it import MarkdownIt  # It is slow to import.
+
+    return MarkdownIt("commonmark", {"html": False}).enable("strikethrough")

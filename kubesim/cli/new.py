@@ -81,21 +81,30 @@ SCENARIO = """\
     nodes: 2
   until: 1m
   steps:
-    - at: 0s
+    - at: 0s  # A step without `stops` gets automatic ones, which begin with its `say`.
       say: A user creates a Deployment with two replicas.
       kubectl: apply -f start.yaml
-    - at: 30s
-      say: The user deletes both Pods.
       ask:
-        - question: What happens?
-          choices:
-            - {text: No Pods are left, say: The desired state is still two replicas.}
-            - {text: Two new Pods are created, right: true}
-        - question: Which object created the new Pods?
+        - question: Which object created the Pods?
           after: 10s
           accept: [ReplicaSet]
           answer: The ReplicaSet of the Deployment.
+    - at: 30s
       kubectl: delete pods -l app=web
+      stops:  # `kubesim narrate FOLDER --moments` lists what `see` can select, and the values for the sentences.
+        - see: deleted pod
+          all: true
+          title: Deletion
+          say: The user deletes {pods:?Pod|Pods} {pods}.
+          ask:
+            question: What happens next?
+            choices:
+              - {text: No Pods are left, say: The desired state has not changed.}
+              - {text: New Pods are created, right: true}
+        - see: created pod
+          all: true
+          title: Replacement
+          say: The **ReplicaSet** controller creates {pods:?Pod|Pods} {pods}.
   expect:
     - say: Two Pods are available at the end
       inTheEnd:
@@ -106,10 +115,6 @@ LESSON = """\
 # A ReplicaSet replaces deleted Pods
 
     kubesim run {name}
-
-## What to look for
-
-- The new Pods have different names from the old ones.
 
 ## Questions
 

@@ -266,7 +266,7 @@ class RunPrinter:
         self._quiz.ask(Question.model_validate(question))
         self._started += wall_seconds() - asked
         if isinstance(loop, SimLoop) and self._speed is not None:
-            loop.pace(self._speed)
+            loop.pace(self._speed, work_takes_time=False)
 
 
 class OutputFiles(NamedTuple):
@@ -371,7 +371,7 @@ def pace_when_booted(cluster: SimCluster, speed: float) -> None:
 
     def pace() -> None:
         if loop.mode is Mode.VIRTUAL:
-            loop.pace(speed)
+            loop.pace(speed, work_takes_time=False)  # Then printing cannot change the run.
 
     cluster.on_booted.append(pace)
 

@@ -72,7 +72,7 @@ def test_a_terminal_without_utf_8_gets_question_marks() -> None:
         [*PROGRAM, "run", "node-failure"], env=environment, capture_output=True, text=True, check=False
     )
     assert (done.returncode, done.stderr) == (0, "")
-    assert "? 6 desired, 4 active" in done.stdout
+    assert "? node-2 is tainted as unreachable" in done.stdout
 
 
 @pytest.mark.parametrize("command", ["run", "scenarios", "version", "completion"])

@@ -141,7 +141,9 @@ class AutomaticStops:
         step, began = self._rollout_steps.get(_scaled_replica_set(record), (None, -math.inf))
         queued = step if now - began <= INSTANT_SECONDS else self._offer(news, now)
         if record.rule.id.startswith("deployment.") and "after" in record.values:
-            self._rollout_steps = {n: each for n, each in self._rollout_steps.items() if now - each[1] <= INSTANT_SECONDS}
+            self._rollout_steps = {
+                n: each for n, each in self._rollout_steps.items() if now - each[1] <= INSTANT_SECONDS
+            }
             self._rollout_steps[record.values.get("replica_set", "?")] = queued, now
         if queued is None:
             return

@@ -28,6 +28,7 @@ class Occurrence(msgspec.Struct, frozen=True):
     namespace: str = ""
     by: str = ""
     values: dict[str, Any] = {}
+    is_quiet: bool = False  # Bookkeeping, such as a changed count in a status.
 
     @property
     def key(self) -> str:
@@ -73,7 +74,8 @@ def _of_write(write: Write) -> list[Occurrence]:
         # One fact reports a Pod that becomes Running and ready in the same write. A stop must not depend on that.
         types = (fact.what, What.POD_READY) if fact.get("is_ready") else (fact.what,)
         found += [
-            Occurrence(str(each), fact.kind, fact.name, fact.namespace, write.origin.by, values) for each in types
+            Occurrence(str(each), fact.kind, fact.name, fact.namespace, write.origin.by, values, fact.quiet)
+            for each in types
         ]
     return found
 

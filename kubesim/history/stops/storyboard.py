@@ -131,7 +131,11 @@ class Storyboard:
             self._chooser, self._figure = self._automatic, DEFAULT_FIGURE
             return
         try:
-            self._chooser = WrittenStops(msgspec.convert(start.stops, list[StopSpec]))
+            specs = msgspec.convert(start.stops, list[StopSpec])
+            for place, spec in enumerate(specs):  # A stop passes its figure on even if it is omitted.
+                self._figure = spec.figure or self._figure
+                specs[place] = msgspec.structs.replace(spec, figure=self._figure)
+            self._chooser = WrittenStops(specs)
         except (msgspec.ValidationError, CheckError) as error:  # Another release has written the recording.
             self.omissions += [Omission(place, str(error), start.number) for place in range(len(start.stops))]
             self._chooser, self._figure = self._automatic, DEFAULT_FIGURE
@@ -161,8 +165,7 @@ class Storyboard:
     def _run_to(self, cue: Cue) -> Stop | Omission:
         """Advances the figures to a cue. Returns its stop, or the reason why it is omitted."""
         spec = cue.spec
-        self._figure = spec.figure or self._figure
-        name = self._figure if self._figure in FIGURES and cue.place is not None else DEFAULT_FIGURE
+        name = spec.figure if spec.figure in FIGURES else DEFAULT_FIGURE
         figure = self._figures.get(name)
         moments = self._moments_before(cue.index + 1)
         focus = self._focus_of(cue, moments)
@@ -310,7 +313,7 @@ def values_of(cue: Cue, figure: Figure | None, focus: Focus) -> dict[str, Any]:
     if not cue.selected:
         return values
     values |= {name: value for name, value in cue.selected[-1].fields.items() if value != ""}
-    values["names"] = list(dict.fromkeys(each.name for each in cue.selected))
+    values["names"] = list(dict.fromkeys(each.name for each in cue.selected if each.name))
     if pods := list(dict.fromkeys(each.key for each in cue.selected if each.kind == "Pod" and each.key)):
         values |= {"pod": pods[-1], "pods": pods}
     return values

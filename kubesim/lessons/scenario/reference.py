@@ -34,7 +34,7 @@ one, `kubesim run FOLDER` runs it, and `kubesim scenarios show node-failure` sho
 
 This page is generated: `make reference`.
 
-## Questions and chapters
+## Questions and stops
 
 ```yaml
 - at: 1m
@@ -51,8 +51,8 @@ This page is generated: `make reference`.
 In a terminal and on a page the run pauses at a question. Without a terminal, or with `--no-ask`, questions are
 skipped. Answers change neither the run nor its exit code.
 
-Each `say` begins a chapter. `kubesim run` folds routine steps: of "created, bound, pulled, running" only the last is
-shown. `unfold` names the components that a lesson is about, and `--tell story` folds nothing.
+`kubesim run` and the page show a lesson as [stops](../stops.md). A step without `stops` gets automatic ones: its `say`,
+its questions, and what the components decide. `--tell story` prints every change instead.
 
 ## Parameters and loops
 

@@ -400,7 +400,7 @@ class Spec(Model):
     until: Seconds = Field(description="How long the run lasts.")
     unfold: Lines = Field(
         default=[],
-        description="Components whose lines `run` never folds: `scheduler`, `kubelet`, `replicaset-controller`.",
+        description="Components that the lesson is about. They choose the first step's default for `open`.",
     )
     steps: list[Step] = Field(min_length=1, description="The steps in time order; at least one.")
     traffic: list[Traffic] = Field(default=[], description="Background load.")

@@ -39,7 +39,11 @@ class Stop(Model):
             raise ValueError("where and all require see")
         if self.ask is not None and self.ask.after:
             raise ValueError("a stop's question is asked at the stop, so it cannot have after")
-        for text in (self.title, self.say, self.note):
+        ask = self.ask
+        asked = (
+            (ask.question, ask.answer, *(text for each in ask.choices for text in (each.text, each.say))) if ask else ()
+        )
+        for text in (self.title, self.say, self.note, *asked):
             try:
                 list(Formatter().parse(text))
             except ValueError:

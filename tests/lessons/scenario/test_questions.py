@@ -1,4 +1,4 @@
-"""Interactive lessons: replies to answers, chapters, and a run on a real terminal."""
+"""Interactive lessons: replies to answers, and a run on a real terminal."""
 
 from __future__ import annotations
 
@@ -12,8 +12,6 @@ from typing import Any
 
 import pytest
 
-from kubesim.lessons.scenario import Line
-from kubesim.lessons.scenario.chapters import Chapters
 from kubesim.lessons.scenario.questions import Question
 
 CHOICE = {"question": "?", "choices": [{"text": 1, "say": "Too few."}, {"text": 2, "right": True, "say": "A pair."}]}
@@ -33,20 +31,6 @@ FREE = {"question": "?", "accept": [4, "four"], "answer": "Four."}
 )
 def test_each_answer_has_its_reply(question: dict[str, Any], given: str, reply: tuple[bool | None, str]) -> None:
     assert Question.model_validate(question).reply(given) == reply
-
-
-def test_chapters_fold_only_routine_lines(played: Any) -> None:
-    lines: list[Line] = played("stuck-rollout").lines
-    kept: list[Line] = []
-    chapters = Chapters(kept.append)
-    for line in lines:
-        chapters.add(line)
-    chapters.flush()
-    assert [line.text[:2] for line in kept if line.style == "chapter"] == ["1.", "2.", "3."]
-    assert chapters.folded == len(lines) - len(kept) > len(lines) / 3
-    assert [line for line in kept if line.style not in ("change", "chapter")] == [
-        line for line in lines if line.style not in ("change", "say")
-    ]
 
 
 def test_on_a_terminal_the_run_waits_for_each_answer() -> None:

@@ -1,0 +1,146 @@
+"""Lists what an author can select in each step of a recording, as YAML to paste into a scenario."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass, field
+from typing import Any
+
+from kubesim.api import json_codec
+from kubesim.history.figures.catalog import DEFAULT_FIGURE, FIGURES
+from kubesim.history.figures.cluster_state import ClusterState
+from kubesim.history.figures.figure import Focus
+from kubesim.history.moment_order import Moment, MomentOrder, StepStart
+from kubesim.history.narration.events import What
+from kubesim.history.narration.formats import clock
+from kubesim.history.narration.old_recordings import with_typed_lines
+from kubesim.history.stops.occurrences import Occurrence, known_types, occurrences_of
+from kubesim.history.stops.selection import Cue, Selector, StopSpec
+from kubesim.history.stops.storyboard import values_of
+from kubesim.history.where import CheckError
+
+HIDDEN_TYPES = (What.REMARK, What.QUESTION, What.VERDICT)
+DISTINCTIONS = ("type", "status", "phase", "reason", "effect", "verb", "code")  # They become `where`.
+VALUE_LENGTH_MAX = 60
+WIDTH = 110
+
+
+@dataclass
+class _Entry:
+    """Similar moments of a step, with the values of the first."""
+
+    seconds: float
+    values: dict[str, Any]
+    figure_values: dict[str, Any]
+    count: int = 0
+
+
+@dataclass
+class _Step:
+    heading: str
+    figure: str
+    entries: dict[tuple[str, str], _Entry] = field(default_factory=dict)  # By `see` and `where`.
+
+
+def list_moments(rows: Iterable[Mapping[str, Any]], figure: str = "", *, lists_all: bool = False) -> Iterator[str]:
+    """Yields the lines of the listing. `figure` defaults to that of each step. `lists_all` includes bookkeeping."""
+    order = MomentOrder()
+    for row in with_typed_lines(list(rows)):
+        order.add(row)
+    cluster = ClusterState()
+    figures = {name: each(cluster) for name, each in FIGURES.items()}
+    steps: list[_Step] = []
+    shown = DEFAULT_FIGURE
+    for moment in order.take():
+        cluster.observe(moment)
+        for each in figures.values():
+            each.observe(moment)
+        if isinstance(start := moment.source, StepStart):
+            named = [stop["figure"] for stop in start.stops or () if stop.get("figure") in FIGURES]
+            shown = named[0] if named else DEFAULT_FIGURE if start.stops is None else shown
+            steps.append(_Step(f"steps.{start.number}: {_summary(start.step)}", figure or shown))
+        for occurrence in _listed(moment, lists_all) if steps else ():
+            entries = steps[-1].entries
+            key = _selector_of(occurrence)
+            if key not in entries:
+                values = values_of(Cue(StopSpec(), 0, moment.seconds, [occurrence]), None, Focus())
+                of_figure = figures[steps[-1].figure].values(Focus(tuple(filter(None, [occurrence.key]))))
+                entries[key] = _Entry(moment.seconds, _with_letters(values, cluster), _with_letters(of_figure, cluster))
+            entries[key].count += 1
+    for number, step in enumerate(steps):
+        yield from ("---",) if number else ()
+        yield from _lines_of(step)
+
+
+def _summary(step: Mapping[str, Any]) -> str:
+    text = step.get("say") or _shown({name: value for name, value in step.items() if name not in ("at", "after")})
+    return " ".join(text.split())[:WIDTH]
+
+
+def _listed(moment: Moment, lists_all: bool) -> Iterator[Occurrence]:
+    for each in occurrences_of(moment):
+        is_selectable = each.type in known_types() and not each.namespace.startswith("kube-")
+        if is_selectable and each.type not in HIDDEN_TYPES and (lists_all or not each.is_quiet):
+            yield each
+
+
+def _selector_of(occurrence: Occurrence) -> tuple[str, str]:
+    """Returns a `see` and a `where` that select an occurrence. A rule needs neither a kind nor values."""
+    if "." in occurrence.type:
+        return occurrence.type, ""
+    see = f"{occurrence.type} {occurrence.kind.lower()}".strip()
+    try:
+        see = see if Selector(see, {}).matches(occurrence) else occurrence.type
+    except CheckError:  # The kind is not built in.
+        see = occurrence.type
+    values = ((name, occurrence.values.get(name)) for name in DISTINCTIONS)
+    return see, ", ".join(f"{name}: {_json(value)}" for name, value in values if isinstance(value, str | int))
+
+
+def _with_letters(values: Mapping[str, Any], cluster: ClusterState) -> dict[str, Any]:
+    def shown(value: Any) -> Any:
+        if isinstance(value, list | tuple):
+            return list(map(shown, value))
+        return (cluster.letter_of(value) or value) if isinstance(value, str) else value
+
+    return {name: shown(value) for name, value in values.items() if value not in (None, "", [])}
+
+
+def _lines_of(step: _Step) -> Iterator[str]:
+    yield f"# {step.heading}"
+    yield from _comment(f"The figure {step.figure} has the marks", list(FIGURES[step.figure].marks), "")
+    yield "stops:" if step.entries else "stops: []"
+    previous: dict[str, Any] = {}
+    for number, ((see, where), entry) in enumerate(step.entries.items()):
+        times = f", {entry.count} times" if entry.count > 1 else ""
+        yield f"  - see: {see}  # {clock(entry.seconds).strip()}{times}"
+        yield from [f"    where: {{{where}}}"] if where else ()
+        yield from [f"    figure: {step.figure}"] if not number else ()
+        yield from ("    title: TODO", "    say: TODO")
+        yield from _comment("values:", _assignments(entry.values))
+        yield from _comment("figure:", _assignments(entry.figure_values)) if entry.figure_values != previous else ()
+        previous = entry.figure_values
+
+
+def _assignments(values: Mapping[str, Any]) -> list[str]:
+    return [f"{{{name}}}={_shown(value)}" for name, value in values.items()]
+
+
+def _comment(label: str, words: list[str], indent: str = "    ") -> Iterator[str]:
+    line = f"{indent}# {label}"
+    for word in words:
+        if len(line) + len(word) >= WIDTH:
+            yield line
+            line = f"{indent}#  "
+        line += f" {word}"
+    yield from [line] if words else ()
+
+
+def _shown(value: Any) -> str:
+    text = _json(round(value, 3) if isinstance(value, float) else value)
+    text = " ".join(text.split())  # YAML has more line breaks than JSON escapes.
+    return text if len(text) <= VALUE_LENGTH_MAX else f"{text[: VALUE_LENGTH_MAX - 1]}…"
+
+
+def _json(value: Any) -> str:
+    return json_codec.dumps(value).decode()

@@ -1,0 +1,160 @@
+"""The stops that `kubesim run` prints, and the moments that `kubesim narrate --moments` lists."""
+
+import io
+import re
+import textwrap
+
+import pytest
+
+from kubesim.cli import run as run_module
+from kubesim.cli.markdown_text import styled
+from kubesim.cli.stop_printer import StopPrinter
+from kubesim.cli.timeline import Timeline
+from kubesim.history.stops.storyboard import stops_of
+from kubesim.lessons.scenario import find_scenario, library, load_scenario, run_scenario
+from kubesim.lessons.scenario.live_stops import LiveStops
+from kubesim.sim import run
+from tests.history.stops.lessons import rows_of
+
+HEAD = """\
+apiVersion: kubesim.dev/v1alpha1
+kind: Scenario
+metadata: {name: x}
+spec:
+  title: x
+  cluster: {nodes: 1}
+  until: 30s
+  expect: [{say: a runs, inTheEnd: {get: pod/a, where: {status.phase: Running}}}]
+  steps:
+    - at: 0s
+      say: "Look at **CPU** and `a`. [red]<b>\\e[2J"
+      kubectl: run a --image=nginx
+"""
+WRITTEN = """\
+      stops:
+        - {see: pod_bound, title: Bound, say: "Pod {pod} is **bound**.", ask: {question: "Next?"}}
+        - {see: pod_ready, after: 10s, title: Later, say: It is ready.}
+        - {see: fault, title: Never, say: A false sentence.}
+"""
+WITH_STOPS = [name for name in library() if "  stops:" in find_scenario(name).read_text(encoding="utf-8")]
+
+
+@pytest.fixture
+def scenario(tmp_path):
+    def write(text=""):
+        path = tmp_path / "scenario.yaml"
+        path.write_text(HEAD + text, encoding="utf-8")
+        return path
+
+    return write
+
+
+def test_a_run_prints_its_stops_commands_and_expectations(call, scenario):
+    done = call("run", str(scenario()))
+    assert (done.code, done.err) == (0, "")
+    assert done.out.startswith("""\
+x (seed 1)
+
+  0:00.000  Look at CPU and a. [red]<b>^[[2J
+            $ kubectl run a --image=nginx
+              pod/a created
+
+  0:00.000  Scheduling  [scheduler]
+            The scheduler binds Pod A (a) to node-1.
+""")
+    assert "\n          ✔ a runs\n" in done.out
+
+
+def test_chapters_is_still_accepted_for_stops(call, scenario):
+    assert "Scheduling  [scheduler]" in call("run", str(scenario()), "--tell", "chapters").out
+
+
+def test_an_omitted_stop_warns_with_its_line_and_does_not_fail_the_run(call, scenario):
+    path = scenario(WRITTEN)
+    done = call("run", str(path))
+    assert done.code == 0
+    assert done.err == f'Warning: {path}, line 16: steps.0.stops.2 is omitted: no "fault" happens in this step\n'
+    assert "Pod A (a) is bound." in done.out
+    assert "false" not in done.out
+
+
+def test_the_trace_does_not_depend_on_what_is_printed(call, scenario, tmp_path):
+    traces = set()
+    for options in ("--quiet", "--tell=stops", "--tell=story", "--tell=everything", "--speed=1000"):
+        call("run", str(scenario(WRITTEN)), options, "--trace", str(tmp_path / "trace"))
+        traces.add((tmp_path / "trace").read_bytes())
+    assert len(traces) == 1
+
+
+def test_the_log_does_not_depend_on_what_stops_select(call, scenario):
+    path = scenario("      stops: [{see: request, title: x, say: x}, {see: attempt, title: x, say: x}]\n")
+    assert call("run", str(path), "--log=json").err == call("run", str(path), "--log=json", "--quiet").err
+
+
+def test_a_paced_run_prints_stops_and_asks_while_the_step_runs(scenario):
+    loaded = load_scenario(scenario(WRITTEN))
+    clusters, times = [], []
+
+    class Timed(Timeline):
+        def show_stop(self, seconds, words, actor):
+            times.append((words.title, seconds, now()))
+
+    def now():
+        return (clusters[0].sim.clock.now_ns() - clusters[0].booted_ns) / 1e9
+
+    printer = StopPrinter(loaded, Timed(io.StringIO()), lambda _: times.append(("?", 0, now())), is_paced=True)
+    run(lambda: run_scenario(loaded, printer.tell, viewer=printer, on_cluster=clusters.append))
+    assert [title for title, _, _ in times] == ["Bound", "?", "Later"]
+    assert all(0 < printed - seconds <= 1.5 for _, seconds, printed in times)
+
+
+def test_a_run_without_written_stops_needs_no_details_and_encodes_nothing(call, scenario, monkeypatch):
+    assert LiveStops(load_scenario(scenario())).events == frozenset()
+    monkeypatch.setattr("kubesim.history.recording.writer.json_codec", None)
+    monkeypatch.setattr(run_module, "write_trace", None)
+    assert call("run", str(scenario())).code == 0
+
+
+@pytest.mark.parametrize("name", [*WITH_STOPS, "drain"])
+def test_the_terminal_has_the_same_stops_as_the_page(name):
+    loaded = load_scenario(find_scenario(name))
+    live = LiveStops(loaded)
+    found = []
+    run(lambda: run_scenario(loaded, lambda _: found.extend(live.storyboard.take()), viewer=live))
+    found += live.storyboard.take(is_complete=True)
+    recorded, _ = stops_of(rows_of(find_scenario(name)))
+    assert [(each.seconds, each.named_words) for each in found] == [
+        (each.seconds, each.named_words) for each in recorded
+    ]
+
+
+def test_markdown_becomes_styles():
+    text = styled(r"A **b** `c*` \*d\* [e](https://f) <g>")
+    assert text.plain == "A b c* *d* e (https://f) <g>"
+    assert [(text.plain[each.start : each.end], each.style) for each in text.spans] == [
+        ("b", "bold"),
+        ("c*", "cyan"),
+        ("e", "underline"),
+    ]
+
+
+def test_the_listed_moments_can_be_pasted_and_all_resolve(call, scenario):
+    listing = call("narrate", str(scenario()), "--moments").out
+    assert re.search(r'- see: pod_bound pod .*\n.*\n.*\n +# values: .*\{node\}="node-1".*(\n.*)?\{pod\}="A"', listing)
+    assert "# figure: {nodes}=1" in listing
+    done = call("run", str(scenario(textwrap.indent(listing, " " * 6))))
+    assert (done.code, done.err) == (0, "")
+    assert done.out.count("TODO") == 2 * listing.count("- see:")
+
+
+def test_a_recording_lists_the_same_moments_as_its_scenario(call, scenario, tmp_path):
+    trace = str(tmp_path / "run.jsonl.gz")
+    call("run", str(scenario()), "--trace", trace)
+    listed = call("narrate", trace, "--moments", "--figure", "node-failure").out
+    assert "{grace}=50" in listed
+    assert listed == call("narrate", str(tmp_path), "--moments", "--figure", "node-failure").out
+
+
+@pytest.mark.parametrize("options", ["--moments --figure x", "--moments -o json", "--figure cluster"])
+def test_options_that_do_not_fit_moments_are_rejected(call, scenario, options):
+    assert call("narrate", str(scenario()), *options.split()).code == 2
