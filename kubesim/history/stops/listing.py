@@ -14,7 +14,7 @@ from kubesim.history.moment_order import Moment, MomentOrder, StepStart
 from kubesim.history.narration.events import What
 from kubesim.history.narration.formats import clock
 from kubesim.history.narration.old_recordings import with_typed_lines
-from kubesim.history.stops.occurrences import Occurrence, known_types, occurrences_of
+from kubesim.history.stops.occurrences import Occurrence, is_known_type, occurrences_of
 from kubesim.history.stops.selection import Cue, Selector, StopSpec
 from kubesim.history.stops.storyboard import values_of
 from kubesim.history.where import CheckError
@@ -79,7 +79,7 @@ def _summary(step: Mapping[str, Any]) -> str:
 
 def _listed(moment: Moment, lists_all: bool) -> Iterator[Occurrence]:
     for each in occurrences_of(moment):
-        is_selectable = each.type in known_types() and not each.namespace.startswith("kube-")
+        is_selectable = is_known_type(each.type) and not each.namespace.startswith("kube-")
         if is_selectable and each.type not in HIDDEN_TYPES and (lists_all or not each.is_quiet):
             yield each
 

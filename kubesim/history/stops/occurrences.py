@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from functools import cache
 from typing import Any
 
@@ -14,7 +15,7 @@ from kubesim.history.narration.meaning import facts_of_change
 from kubesim.history.recording import ATTEMPT
 from kubesim.history.recording.moments import Write
 from kubesim.history.rule_catalog import all_rules
-from kubesim.sim import DecisionRecord, Record
+from kubesim.sim import DecisionRecord, Record, Rule
 
 RECORD_TYPES = {"api_request": "request", ATTEMPT: "attempt"}  # Any other record is selected by its event.
 
@@ -49,8 +50,19 @@ def record_events() -> list[str]:
 @cache
 def known_types() -> tuple[str, ...]:
     """All types that a stop can select."""
-    records = (RECORD_TYPES.get(event, event) for event in record_events())
-    return (*map(str, What), *records, *(rule.id for rule in all_rules()))
+    return (*_types_except_rules(), *(rule.id for rule in all_rules()))
+
+
+@cache
+def is_known_type(type_: str) -> bool:
+    """Whether a stop can select a type. Finding all rules is slow, so it first tries those that are imported."""
+    modules = (module for name, module in list(sys.modules.items()) if name.startswith("kubesim."))
+    imported = (each.id for module in modules for each in vars(module).values() if type(each) is Rule)
+    return type_ in _types_except_rules() or type_ in imported or type_ in known_types()
+
+
+def _types_except_rules() -> list[str]:
+    return [*map(str, What), *(RECORD_TYPES.get(event, event) for event in record_events())]
 
 
 def occurrences_of(moment: Moment) -> list[Occurrence]:

@@ -14,7 +14,7 @@ import msgspec
 from kubesim.history.moment_order import Moment
 from kubesim.history.narration.events import What
 from kubesim.history.recording.moments import Write
-from kubesim.history.stops.occurrences import Occurrence, known_types, occurrences_of
+from kubesim.history.stops.occurrences import Occurrence, is_known_type, known_types, occurrences_of
 from kubesim.history.where import CheckError, Where, target_of
 from kubesim.kubectl.command import unknown
 
@@ -74,7 +74,7 @@ class Selector:
 
     def check_type(self) -> None:
         """Raises CheckError if this version of kubesim never records the type."""
-        if self._type not in known_types():
+        if not is_known_type(self._type):
             raise CheckError(f"see: {unknown(f'moment {self._type!r}', self._type, known_types())}")
 
     def matches(self, occurrence: Occurrence) -> bool:
