@@ -212,12 +212,12 @@ class RunPrinter:
     def __init__(self, loaded: Loaded, options: RunOptions, *, quiet: bool, asks: bool) -> None:
         shows_stops = options.tell == "stops" and not quiet
         self.timeline = Timeline(sys.stdout, quiet=quiet, shows_stops=shows_stops)
-        self.timeline.title(loaded.scenario, options.seed)
         self.stops: StopPrinter | None = None
         if shows_stops:
             from kubesim.cli import stop_printer  # It imports the figures.
 
             self.stops = stop_printer.StopPrinter(loaded, self.timeline, self._ask, is_paced=options.speed is not None)
+        self.timeline.title(loaded.scenario, options.seed)
         self._is_read = not quiet and sys.stdout.isatty()
         self._quiz = Quiz(self.timeline) if asks and self._is_read and sys.stdin.isatty() else None
         self._speed = options.speed
@@ -233,7 +233,7 @@ class RunPrinter:
             self.timeline.show_line(line)
 
     def end(self, *, is_complete: bool) -> None:
-        """Finishes the narration. An interrupted run asks no more questions."""
+        """Finishes the narration. A run that an error has ended asks no more questions."""
         self._speed = None  # The loop has ended.
         if self.stops is not None:
             self.stops.end(is_complete=is_complete)
@@ -355,6 +355,9 @@ def play(
     result: RunResult | None = None
     try:
         result = run_on_virtual_time(main)
+    except KeyboardInterrupt:
+        telling.stops = None  # The remaining stops could answer an open question.
+        raise
     except ScenarioError as error:
         raise click.UsageError(str(error)) from None
     except (SimulationError, NotReachedError) as error:

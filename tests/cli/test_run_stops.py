@@ -144,7 +144,7 @@ def test_the_listed_moments_can_be_pasted_and_all_resolve(call, scenario):
     assert "# figure: {nodes}=1" in listing
     done = call("run", str(scenario(textwrap.indent(listing, " " * 6))))
     assert (done.code, done.err) == (0, "")
-    assert done.out.count("TODO") == 2 * listing.count("- see:")
+    assert done.out.count("Your sentence.") == listing.count("- see:")
 
 
 def test_a_recording_lists_the_same_moments_as_its_scenario(call, scenario, tmp_path):

@@ -8,10 +8,9 @@ from kubesim.history.figures.list_and_watch import ListAndWatchFigure
 from kubesim.history.figures.node_failure import NodeFailureFigure
 from kubesim.history.figures.raft import RaftFigure
 from kubesim.history.figures.request import RequestFigure
-from kubesim.history.figures.scheduler import SchedulerFigure
-from kubesim.history.figures.service import ServiceFigure
 from kubesim.history.figures.rolling_update import RollingUpdateFigure
 from kubesim.history.figures.scheduler import SchedulerFigure
+from kubesim.history.figures.service import ServiceFigure
 from kubesim.history.figures.whole_cluster import ClusterFigure
 
 FIGURES: dict[str, type[Figure]] = {

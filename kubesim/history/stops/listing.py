@@ -116,7 +116,7 @@ def _lines_of(step: _Step) -> Iterator[str]:
         yield f"  - see: {see}  # {clock(entry.seconds).strip()}{times}"
         yield from [f"    where: {{{where}}}"] if where else ()
         yield from [f"    figure: {step.figure}"] if not number else ()
-        yield from ("    title: TODO", "    say: TODO")
+        yield from ("    title: Your title", "    say: Your sentence.")
         yield from _comment("values:", _assignments(entry.values))
         yield from _comment("figure:", _assignments(entry.figure_values)) if entry.figure_values != previous else ()
         previous = entry.figure_values
