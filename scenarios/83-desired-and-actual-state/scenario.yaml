@@ -29,8 +29,8 @@ spec:
           mark: spec
           title: Desired state
           say: >-
-            You declare that {desired:#Pod} should run. This **desired state** is an object, a **ReplicaSet**. The
-            **API server** stores all objects.
+            You declare a **desired state**: {desired:#Pod} should run. The **API server** stores it in an object called a
+            **ReplicaSet**.
           note: The command creates a Deployment, which creates the ReplicaSet. Deployments have their own chapter.
         - mark: pods
           title: Actual state

@@ -72,7 +72,9 @@ class ClientCache:
         self._versions[write.change.revision] = write.change.object
         if len(self._versions) > VERSIONS_MAX:
             self._versions.popitem(last=False)
-        if write.change.initial and not is_of_system(key_of(write)):
+        if not self.is_running:
+            self._clear()
+        elif write.change.initial and not is_of_system(key_of(write)):
             self.objects[key_of(write)] = write.change.object
 
     def _receive(self, record: Record) -> None:

@@ -130,7 +130,8 @@ class ControlLoopFigure(Figure):
         """The page does not pause for a change that leaves the state of a Pod as it is, such as its binding."""
         source = moment.source
         if isinstance(source, Write) and source.change.kind == "Pod":
-            before, after = source.change.old and source.change.old.object, self.cluster.get(key_of(source))
+            before = source.change.old.object if source.change.old else None
+            after = self.cluster.get(key_of(source))
         elif self._pods.received is not None:
             before, after = self._pods.replaced, self._pods.objects.get(self._pods.key)
         else:

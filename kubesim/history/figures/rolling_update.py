@@ -97,6 +97,7 @@ class RollingUpdateFigure(Figure):
         self._rollouts: dict[str, Rollout] = {}
         self._owners: dict[str, str] = {}  # The Deployment of each ReplicaSet.
         self._counted: dict[str, tuple[str, bool]] = {}  # Each active Pod's entry in `Rollout.counts`.
+        self._early_pods: dict[str, dict[str, Object]] = {}  # Initial Pods that precede their ReplicaSet.
         self._terminating = Places(TERMINATING_MAX)
         self._is_step = False  # Whether the last moment changed a stack or a ReplicaSet during a rollout.
 
@@ -107,11 +108,15 @@ class RollingUpdateFigure(Figure):
         if not isinstance(write, Write):
             return
         change = write.change
-        if change.kind == "Pod":
+        if change.kind == "Pod" and change.initial and owner_of(change.object) not in self._owners:
+            self._early_pods.setdefault(owner_of(change.object), {})[key_of(write)] = change.object
+        elif change.kind == "Pod":
             self._count_pod(key_of(write), change.object, exists=change.verb != DELETED)
         elif change.kind == "ReplicaSet" and (deployment := owner_of(change.object)):
             self._owners[key_of(write)] = deployment
             self._store_set(self._rollouts.setdefault(deployment, Rollout()), write)
+            for key, pod in self._early_pods.pop(key_of(write), {}).items():
+                self._count_pod(key, pod, exists=True)
         elif change.kind == "Deployment" and change.old and (rollout := self._rollouts.get(key_of(write))):
             if change.verb == DELETED:
                 del self._rollouts[key_of(write)]
@@ -234,7 +239,7 @@ class RollingUpdateFigure(Figure):
     @override
     def highlighted(self, focus: Focus) -> Sequence[str]:
         state = self.state(focus)
-        shown = {each.key for each in (*state.sets, *state.pods, *filter(None, state.terminating))}
+        shown = {each.key for each in state.sets} | {pod.key for pod in (*state.pods, *state.terminating) if pod}
         return (focus.mark,) if focus.mark else [key for key in focus.objects if key in shown] or ("now",)
 
     @override

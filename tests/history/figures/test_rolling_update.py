@@ -2,6 +2,10 @@
 
 import shutil
 
+from kubesim.history.figures.cluster_state import ClusterState
+from kubesim.history.figures.figure import Focus
+from kubesim.history.figures.rolling_update import RollingUpdateFigure
+from kubesim.history.moment_order import MomentOrder
 from kubesim.history.stops.storyboard import stops_of
 from kubesim.lessons.scenario import find_scenario
 from tests.history.stops.lessons import final_state, labels_of, lesson_stops, rows_of
@@ -61,3 +65,16 @@ def test_a_large_rollout_is_counted_in_layers_without_single_pods(tmp_path):
 def test_a_ready_pod_is_not_available_before_min_ready_seconds(tmp_path):
     stops = stops_with("replicas: 4\n  minReadySeconds: 10", tmp_path)
     assert any(frame.state.available == 0 < counts_of(frame.state.layers)[1] for frame in stops["A Deployment"].frames)
+
+
+def test_pods_that_exist_at_the_start_are_counted_even_if_they_precede_their_replica_set():
+    rows = rows_of(find_scenario("rolling-update"))
+    latest = {(row["kind"], row["name"]): row for row in rows if "verb" in row and row["t"] < 60}
+    cluster, order = ClusterState(), MomentOrder()
+    figure = RollingUpdateFigure(cluster)
+    for revision, row in enumerate(reversed(latest.values()), 1):
+        order.add(row | {"verb": "ADDED", "initial": True, "rev": revision})
+    for moment in order.take():
+        cluster.observe(moment)
+        figure.observe(moment)
+    assert counts_of(figure.state(Focus()).layers) == (8, 8)
