@@ -43,6 +43,7 @@ TICK_SECONDS = 0.1  # --heartbeat-interval; an election timeout is ten of them.
 REPLACE_RETRY_SECONDS = 1.0
 REPLACE_TRIES_MAX = 3600
 FIRST_ADDRESS = 200  # Members get the addresses after 192.168.49.200, clear of the nodes.
+ELECTION_EVENTS = {"raft.campaign": "etcd_campaign", "raft.vote.granted": "etcd_vote"}  # By rule, for the narration.
 
 STARTED = Rule(
     "raft.started",
@@ -223,6 +224,8 @@ class Cluster:
         """Records a decision of a member."""
         self._tracer.on_change()
         self._sim.decisions.record(f"etcd/{name}", f"Member {name}", decision)
+        if self._term and (event := ELECTION_EVENTS.get(decision.rule.id)):  # The first election follows no timeout.
+            self._sim.trace.emit(event, name=name, **decision.values)
 
     def on_progress(self, *, is_done: bool) -> None:
         """Called before a member handles its work, and when it `is_done`."""

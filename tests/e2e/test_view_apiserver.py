@@ -37,6 +37,7 @@ def test_a_pod_passes_the_stages_until_the_quota_rejects_one(browser: Any, tmp_p
     browser.reads('[data-stage="mutating"].is-changed', "DefaultTolerationSeconds")
     browser.reads('[data-stage="storage"]', "did not run")
     browser.reads(PART, "This request caused no watch event.")
+    browser.reads(PART, "Simplified: a real kubelet also watches Services and RuntimeClasses, and kube-proxy its Node.")
     assert browser.pale_texts() == []
 
     show(browser, rows, tmp_path, "t=9")

@@ -61,6 +61,8 @@ class What(StrEnum):
     HEARTBEAT_RESUMED = auto()
     LOSS_DUE = auto()
     EVICTION_DUE = auto()
+    ETCD_CAMPAIGNING = auto()
+    ETCD_VOTED = auto()
     ETCD_ELECTED = auto()
     ETCD_FOLLOWED = auto()
     ETCD_WITHOUT_LEADER = auto()

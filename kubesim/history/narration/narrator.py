@@ -24,6 +24,7 @@ from kubesim.history.narration.line_grouping import Group, LineGrouping
 from kubesim.history.narration.words import format_line, headline, subject
 from kubesim.history.recording import Change
 from kubesim.history.recording.moments import FAULT, PROGRAM, STEP, Heartbeat, Moment, Row, Write, recorded
+from kubesim.plurals import pluralize
 from kubesim.sim import NANOSECONDS_PER_SECOND, Origin, Record, Simulation, Trace
 
 HEARTBEAT_OVERDUE_SECONDS = 12  # A kubelet renews its lease every 10 s.
@@ -35,6 +36,9 @@ MONITOR_PERIOD_NS = 5 * NANOSECONDS_PER_SECOND
 DETAIL_LEVELS = ("story", "components", "everything")
 # Events in the trace; `kubesim.etcd.cluster` writes them.
 LEADER = "etcd_leader"
+CAMPAIGN = "etcd_campaign"
+VOTE = "etcd_vote"
+ELECTION_EVENTS = (CAMPAIGN, VOTE, LEADER)
 ALARM = "etcd_alarm"
 SAVED = "etcd_saved"
 RESTORED = "etcd_restored"
@@ -119,9 +123,9 @@ class Narrator:
                 self._writable[moment.event] = now
             what, given = found
             style = "change" if all(self._writable.values()) else "warning"
-            self._emit_now(
-                Line(0, moment.fields.get("client", "etcd"), format_line(what, **given), style=style, type=what)
-            )
+            actor = moment.fields.get("client", "etcd")
+            line = Line(0, actor, format_line(what, **given), style=style, type=what)
+            self._emit_now(line._replace(headline=headline(Fact(what, values(**given, client=actor)))))
 
     def know(self, pod: Stored, *, is_gone: bool = False) -> None:
         """Tracks which node a Pod is on."""
@@ -296,7 +300,11 @@ def fault_line(fault: Record) -> Line:
 def control_plane_event(event: str, fields: Row) -> tuple[What, Row] | None:
     """Returns the event type and values of a trace record, or None if it is not about the control plane."""
     if event == LEADER and fields["name"]:
-        return What.ETCD_ELECTED if fields["elected"] else What.ETCD_FOLLOWED, fields
+        followers = pluralize(fields["following"] - 1, "follower")  # The record counts the leader, too.
+        return What.ETCD_ELECTED if fields["elected"] else What.ETCD_FOLLOWED, {**fields, "followers": followers}
+    if event in (CAMPAIGN, VOTE):
+        what = What.ETCD_CAMPAIGNING if event == CAMPAIGN else What.ETCD_VOTED
+        return what, {name: fields.get(name) for name in ("name", "term", "candidate")}
     if event == LEADER:
         can_elect = 2 * fields["running"] > fields["members"]
         return What.ETCD_WITHOUT_LEADER if can_elect else What.ETCD_WITHOUT_MAJORITY, fields

@@ -22,6 +22,7 @@ from kubesim.history.stops.storyboard import stops_of
 from kubesim.history.web.explanations import explain_stops
 from kubesim.history.web.lesson_data import stop_row
 from kubesim.history.web.markdown import render_line
+from kubesim.sim import Record
 
 END_OF_INSTANT = 2**63  # Sorts after every revision.
 LEFT_OUT = ("Event",)  # The narration already covers Events.
@@ -75,11 +76,13 @@ def first_component(detail: Object) -> str:
 def history_in_order(rows: list[Object]) -> list[Write | Detail | Object]:
     """Returns the changes, details and narration lines of a recording in the order in which they happened."""
     moments = recorded(rows)
-    narrated = [row for row in rows if "line" in row] or [{"line": each.as_row()} for each in narrate_moments(moments)]
-    placed: list[tuple[tuple[int, int, int], Write | Detail | Object]] = []
-    position = (0, 0, 0)
-    for row, line in zip(narrated, add_line_types(row["line"] for row in narrated), strict=True):
-        position = max(position, position_of_line(line, row.get("after", 0)))  # The lines keep their order.
+    narrated = [(number, row) for number, row in enumerate(rows) if "line" in row]
+    narrated = narrated or [(len(rows), {"line": each.as_row()}) for each in narrate_moments(moments)]
+    placed: list[tuple[tuple[int, ...], Write | Detail | Object]] = []
+    position: tuple[int, ...] = (0, 0, 0)
+    # Between two writes, lines and details keep the order of the file, so a command precedes its requests.
+    for (number, row), line in zip(narrated, add_line_types(row["line"] for _, row in narrated), strict=True):
+        position = max(position, (*position_of_line(line, row.get("after", 0)), number))  # Lines keep their order.
         placed.append((position, line))
     records = []
     for each in moments:
@@ -87,7 +90,13 @@ def history_in_order(rows: list[Object]) -> list[Write | Detail | Object]:
             records.append(each)
         elif isinstance(each, Write) and each.change.kind not in LEFT_OUT:
             placed.append(((-1, 0, 0) if each.change.initial else position_of(each), each))
-    placed += [(position_of(each), each) for each in in_order(records, recorded_decisions(rows))]
+    of_records = {id(row.get("fields") or row.get("attempt")): number for number, row in enumerate(rows)}
+    of_decisions = {row["decision"]["n"]: number for number, row in enumerate(rows) if "decision" in row}
+    position = (0, 0, 0)
+    for detail in in_order(records, recorded_decisions(rows)):
+        number = of_records.get(id(detail.fields), 0) if isinstance(detail, Record) else of_decisions[detail.number]
+        position = max(position, (*position_of(detail), number))
+        placed.append((position, detail))
     return [each for _, each in sorted(placed, key=itemgetter(0))]
 
 
@@ -95,7 +104,7 @@ def position_of_line(line: Object, after: int) -> tuple[int, int, int]:
     """The sort key of a line. It follows its first change, and a deadline follows all changes of its instant."""
     if line.get("due"):
         after = END_OF_INSTANT
-    return round(line.get("seconds", 0) * 1e6), min(line.get("revisions") or [after]), 2
+    return round(line.get("seconds", 0) * 1e6), min(line.get("revisions") or [after]), 1
 
 
 def change_of(written: Write, known: dict[Key, Object]) -> Object:

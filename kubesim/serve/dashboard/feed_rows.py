@@ -12,7 +12,7 @@ from kubesim.api.stored import Object
 from kubesim.cluster import CONTROL_PLANE, SimCluster
 from kubesim.history.narration.events import Line, name_of
 from kubesim.history.narration.formats import date, time_of_day
-from kubesim.history.narration.narrator import HEARTBEAT_OVERDUE_SECONDS, Narrator, last_monitor_run_ns
+from kubesim.history.narration.narrator import ELECTION_EVENTS, HEARTBEAT_OVERDUE_SECONDS, Narrator, last_monitor_run_ns
 from kubesim.history.picture import POWER
 from kubesim.history.picture.view_model import EVENTS, Detail, ViewModel, in_order, position_of
 from kubesim.history.recording import RECORDED
@@ -80,6 +80,9 @@ class RowBuilder:
         """Narrates a write or a trace record. A write also becomes a change."""
         if isinstance(moment, Write) and not moment.change.initial:
             self.flush_details(before=position_of(moment))
+        elif isinstance(moment, Record) and moment.event in ELECTION_EVENTS:
+            microseconds, revision, _ = position_of(moment)
+            self.flush_details(before=(microseconds, revision + 1, 0))  # The votes precede the line about their result.
         self.narrator.ingest(moment)
         if isinstance(moment, Write) and moment.change.kind in SHOWN_KINDS:
             self._add_change(moment)

@@ -80,3 +80,30 @@ def test_a_revision_lists_its_fields_without_bookkeeping():
 
     changes = field_changes(deployment(3, "True", "1"), deployment(5, "False", "2"))
     assert list(changes) == ["spec.replicas: 3 → 5", "status.conditions[Available].status: True → False"]
+
+
+def test_the_narration_of_an_election_has_the_timeout_the_vote_and_the_number_of_followers():
+    lines = [line for line in recorded_lesson("etcd-leader-dies")["lines"] if line.get("actor") == "etcd"]
+    assert [line.get("headline") or line["text"] for line in lines] == [
+        "etcd has no leader.",
+        "etcd-0 reaches its election timeout and requests votes for term 2",
+        "etcd-1 votes for etcd-0",
+        "etcd-0 is elected leader of term 2, and has 1 follower",
+        "etcd-0 is the leader, and has 2 followers (3 of 3 members are up)",
+    ]
+
+
+@pytest.mark.cluster(nodes=1, etcd_members=3)
+async def test_a_running_cluster_shows_the_votes_before_the_line_about_the_new_leader(cluster):
+    feed = Feed(cluster, lambda: None)
+    await feed.remember()
+    await cluster.run_for(5)
+    cluster.faults.crash("etcd-2")
+    await cluster.run_for(4)
+    data = feed.everything()
+    feed.stop()
+    vote = next(step for step in steps_of(data, "etcd") if " votes for " in step["what"])
+    elected = next(line for line in data["lines"] if line.get("type") == "etcd_elected")
+    assert vote["turn"] < elected["turn"]
+    cluster.faults.restart("etcd-2")
+    await cluster.run_for(1)

@@ -37,6 +37,7 @@ const TITLES = {
 const SIGNS = { passed: "✓", changed: "✎", refused: "✕", skipped: "–" };
 const LINE_LENGTH_MAX = 70;
 const WATCH = "watch/";
+const SIMPLIFIED = "Simplified: a real kubelet also watches Services and RuntimeClasses, and kube-proxy its Node.";
 const NO_REQUEST = "All components communicate through it";
 
 /**
@@ -172,7 +173,7 @@ function watchTable({ entries }) {
       })),
     );
   const clients = [...Map.groupBy(watches, (watch) => watch.client)].sort(([a], [b]) => a.localeCompare(b));
-  return clients.map(([client, own]) => {
+  const rows = clients.map(([client, own]) => {
     const resources = own.map((watch) => watch.resource).sort();
     const summary = make(
       "summary",
@@ -183,6 +184,7 @@ function watchTable({ entries }) {
     );
     return make("details", { class: "api-watches" }, summary, note(resources.join(", ")));
   });
+  return [...rows, make("p", {}, note(SIMPLIFIED))];
 }
 
 /** The last refused request, unless it is the one that is shown. @param {Scene} scene @param {Request} request */
