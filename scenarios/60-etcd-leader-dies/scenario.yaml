@@ -116,7 +116,7 @@ spec:
           say: >-
             A leader sends **heartbeats**, which reset each follower's **election timer**. No heartbeat arrives now, so
             the timers run down.
-          note: Each timeout is random, between 1 and 2 s, so that the timers rarely expire together.
+          note: Each timeout is random, between one and two seconds, so that the timers rarely expire together.
         - see: raft.campaign
           title: A candidate
           say: >-

@@ -72,7 +72,7 @@ WORKLOADS_MAX = 2  # A step shows the same thing for this many workloads.
 
 # Lines that say nothing new, or that a decision explains better.
 QUIET_LINES = (What.LOSS_DUE, What.VERDICT, What.ETCD_FOLLOWED)
-LINES_WITH_DECISIONS = (What.EVICTION_DUE, What.ETCD_ELECTED)
+LINES_WITH_DECISIONS = (What.EVICTION_DUE, What.ETCD_CAMPAIGNING, What.ETCD_VOTED, What.ETCD_ELECTED)
 USER_FACTS = (What.CREATED, What.DELETED, What.GONE, What.SCALED, What.TEMPLATE_CHANGED, What.NODE_CORDONED)
 # What a recording without decisions shows instead of them.
 OBSERVED_FACTS = (

@@ -52,14 +52,14 @@ const WIDE_LAYOUT = {
 };
 const NARROW_LAYOUT = {
   width: NARROW_WIDTH,
-  height: 660,
+  height: 584,
   font: 13,
   scale: NARROW_TOKEN_SCALE,
   client: { width: 96, height: 34 },
-  triangle: { radius: 43, places: [200, 104, 56, 290, 318, 290] },
-  pentagon: { radius: 38, places: [200, 88, 50, 176, 92, 306, 282, 306, 324, 176] },
-  quorum: { x: 0, y: 374, width: NARROW_WIDTH, height: 32 },
-  logs: { x: 0, y: 412, width: NARROW_WIDTH, height: 246 },
+  triangle: { radius: 43, places: [200, 100, 56, 262, 318, 262] },
+  pentagon: { radius: 38, places: [200, 84, 50, 146, 86, 272, 288, 272, 324, 146] },
+  quorum: { x: 0, y: 344, width: NARROW_WIDTH, height: 32 },
+  logs: { x: 0, y: 381, width: NARROW_WIDTH, height: 202 },
 };
 /** @typedef {typeof WIDE_LAYOUT} Layout */
 
@@ -109,9 +109,9 @@ function brokenLink([name, other], points, members) {
 
 /** A link has room for its latest request and its latest response; in a small figure, only for one of them. @param {Scene} scene @param {number} size */
 function latestOf({ messages: sent, isNarrow }, size) {
-  if (size > 3) return sent.slice(-1);
+  if (size > 3 && isNarrow) return sent.slice(-1);
   const laneOf = (/** @type {SentMessage} */ { route, kind }) =>
-    route.includes(CLIENT) ? CLIENT : `${route.split(">").sort()} ${!isNarrow && kind === "response"}`;
+    route.includes(CLIENT) ? CLIENT : `${route.split(">").sort()} ${!isNarrow && size <= 3 && kind === "response"}`;
   return sent.filter((message, index) => !sent.slice(index + 1).some((later) => laneOf(later) === laneOf(message)));
 }
 
@@ -195,7 +195,7 @@ function quorum({ members, quorum: size, hasQuorum = true }, { quorum: { x, y, w
 
 /** @param {State} state @param {Layout} layout @param {boolean} isNarrow */
 function logs({ members, first, last, newest = "" }, { logs: { width, height }, font }, isNarrow) {
-  const [top, bottom] = isNarrow ? [34, height - 62] : [54, height - 112];
+  const [top, bottom] = isNarrow ? [30, height - 60] : [54, height - 112];
   const step = (bottom - top) / members.length;
   const cellHeight = Math.min(56, step - (isNarrow ? 5 : 36));
   const [cellX, cellY, cellStep] = isNarrow ? [70, 0, 48] : [0, 26, 47];

@@ -106,6 +106,8 @@ function drawNarrow(state, scene) {
   const x = 270;
   const gateY = (/** @type {number} */ index) => 104 + index * 46;
   const y = state.outcome === "stored" ? 356 : gateY(state.position ?? 0) - 23;
+  // There is room for one card. Mutating admission's result is the changed request.
+  const showsResult = state.heading && (state.outcome || GATES[(state.position ?? 0) - 1]?.part !== "mutating");
   const replyY = Math.min(y, 311);
   /** @type {Point[]} */
   const points = [
@@ -133,11 +135,12 @@ function drawNarrow(state, scene) {
     ),
     request(state, x, y, NARROW_TOKEN_SCALE),
     state.outcome === "stored" && stored(state, x, 356, 29, 13),
-    group("sent", 0, 386, sent(state, NARROW_WIDTH, 13, 16)),
-    group("result", 0, 510, result(state, NARROW_WIDTH, 13, 16)),
+    showsResult
+      ? group("result", 0, 386, result(state, NARROW_WIDTH, 13, 16))
+      : group("sent", 0, 386, sent(state, NARROW_WIDTH, 13, 16)),
     messages(scene.messages, () => ({ points, rest: [x, 14] }), NARROW_WIDTH, NARROW_TOKEN_SCALE),
   ];
-  return { width: NARROW_WIDTH, height: 628, shapes };
+  return { width: NARROW_WIDTH, height: 506, shapes };
 }
 
 /** Two doors that slide apart. @param {State["gates"][0]} gate @param {number} length @param {boolean} isFlat */
