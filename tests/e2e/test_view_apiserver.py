@@ -26,7 +26,7 @@ def show(browser: Any, rows: list[dict[str, Any]], directory: Path, fragment: st
     page = directory / "run.html"
     page.write_text(report_of(rows), encoding="utf-8")
     browser.open("about:blank")
-    browser.open(f"{page.as_uri()}#ask=0&{fragment}")
+    browser.open(f"{page.as_uri()}#details=1&ask=0&{fragment}")
 
 
 def test_a_pod_passes_the_stages_until_the_quota_rejects_one(browser: Any, tmp_path: Path) -> None:

@@ -56,8 +56,8 @@ const NARROW_LAYOUT = {
   font: 13,
   scale: NARROW_TOKEN_SCALE,
   client: { width: 96, height: 34 },
-  triangle: { radius: 43, places: [200, 100, 56, 262, 318, 262] },
-  pentagon: { radius: 38, places: [200, 84, 50, 146, 86, 272, 288, 272, 324, 146] },
+  triangle: { radius: 43, places: [187, 100, 56, 262, 318, 262] },
+  pentagon: { radius: 38, places: [187, 82, 50, 157, 96, 272, 278, 272, 324, 157] },
   quorum: { x: 0, y: 344, width: NARROW_WIDTH, height: 32 },
   logs: { x: 0, y: 381, width: NARROW_WIDTH, height: 202 },
 };
