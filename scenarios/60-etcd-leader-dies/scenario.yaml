@@ -120,8 +120,8 @@ spec:
         - see: raft.campaign
           title: A candidate
           say: >-
-            The timer of {name} expires. It becomes a **candidate** and starts **term** {term}. Each term has at most
-            one leader.
+            The timer of {name} expires, so it becomes a **candidate** and starts **term** {term}. Each term has at
+            most one leader.
           note: First it checks in a **pre-vote** that it could win.
         - see: raft.elected
           title: The election
