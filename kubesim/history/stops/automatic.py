@@ -39,13 +39,18 @@ LASTING_SECONDS = 5.0  # A shorter wait is part of normal operation.
 NOTABLE_MAX = 10  # In a step.
 BASIC_MAX = 2  # Of each type in a lesson.
 LONG_LESSON = 12  # After this many stops, a lesson shows no more basic news, and repeats little except results.
+CREATION = "replicaset.scale-up"
 POD_PROGRESS = (What.POD_BOUND, What.POD_READY)
 SELECTED_MAX = 50
 DECIDERS_MAX = 10_000
 
 
 class AutomaticStops:
-    """Follows the moments of a recording, and returns cues as soon as later moments cannot change them."""
+    """Follows the moments of a recording, and returns cues as soon as later moments cannot change them.
+
+    News wait in a queue while similar news can still join them. The type of a script's news is its state: `say` until
+    an `action` or an `ask` joins it, and `closed` once an eviction has come between its commands and their output.
+    """
 
     def __init__(self) -> None:
         self._queue: deque[News] = deque()
@@ -225,8 +230,10 @@ class AutomaticStops:
             return None
         self._latest[news.key] = news
         self._append(news, now)
-        if news.rank is Rank.ESSENTIAL and self._script is not None and not news.type.startswith("admission."):
-            self._script.type = "closed"
+        if news.rank is Rank.ESSENTIAL and not news.type.startswith("admission."):
+            self._in_step.pop((CREATION, news.group.replace("Pod", "ReplicaSet", 1), ""), None)  # Show the replacement.
+            if self._is_acting(now) and self._script is not None:
+                self._script.type = "closed"
         return news
 
     def _append(self, news: News, now: float) -> None:
@@ -289,6 +296,8 @@ class AutomaticStops:
         times = self._in_lesson[news.type]
         if news.rank is Rank.BASIC:
             return stops < LONG_LESSON and not seen[news.type] and times < BASIC_MAX
+        if news.effect is Effect.REFUSES:
+            return not seen[news.key]
         if seen[news.key] or seen[news.type] >= news.limit:
             return False
         is_result = news.type.startswith(RESULTS)
@@ -329,7 +338,7 @@ class AutomaticStops:
 
 def _scaled_replica_set(record: DecisionRecord) -> str:
     """Returns the name of the ReplicaSet for which a decision creates or deletes Pods, or ""."""
-    if record.rule.id != "replicaset.scale-up" and record.rule.topic != "pod-ranking":
+    if record.rule.id != CREATION and record.rule.topic != "pod-ranking":
         return ""
     return str(record.values.get("owner", record.subject)).replace("/", " ").rpartition(" ")[2]
 

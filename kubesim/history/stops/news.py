@@ -110,9 +110,14 @@ class News:
         return self.type, self.group, self.variant
 
     @property
+    def effect(self) -> Effect | None:
+        """The effect of its decisions, if it has any."""
+        return next((each.rule.effect for each in self.sources[:1] if isinstance(each, DecisionRecord)), None)
+
+    @property
     def is_wait(self) -> bool:
         """Whether a component has decided to wait. That is news only if it lasts."""
-        return any(isinstance(each, DecisionRecord) and each.rule.effect is Effect.WAITS for each in self.sources[:1])
+        return self.effect is Effect.WAITS
 
     @property
     def has_happened(self) -> bool:

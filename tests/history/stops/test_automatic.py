@@ -64,6 +64,18 @@ def test_every_preemption_eviction_and_refusal_is_shown_but_not_its_retries(rule
     ]
 
 
+def test_a_refusal_is_shown_for_every_workload_however_long_the_step_is():
+    rows = [step(0)]
+    for number in range(20):
+        rows += decision(1 + 2 * number, number + 1, "a.refuses", "refuses", subject=f"Pod default/app{number}")
+    assert len(said([*rows, end(99)])[0]) == 20
+
+
+def test_the_replacement_of_an_evicted_pod_is_shown():
+    found = titles(automatic("memory-pressure"))
+    assert found[found.index("Node-pressure eviction") + 1] == "Pod creation"
+
+
 def test_a_rule_whose_text_does_not_name_its_actor_gets_one():
     rows = [step(0), *decision(1, 1, "a.b", "refuses", "The value is {value}.", value="*x*"), end(9)]
     assert said(rows)[0] == [(1, r"The scheduler reports that the value is \*x\*.")]
