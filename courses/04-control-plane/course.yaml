@@ -1,7 +1,7 @@
 title: Inside the control plane
 about: >-
   See how the controllers, the API server, the scheduler, the nodes and etcd work, one component at a time. In each
-  chapter you predict and watch a lesson, then change a live cluster. You should know what a Pod and a Deployment are.
+  chapter you step through a lesson, then change a live cluster. You should know what a container and a Pod are.
 chapters:
   - title: Desired and actual state
     minutes: 10
@@ -18,7 +18,7 @@ chapters:
     steps:
       - lesson/informer-cache
       - practice/watch-events
-  - title: One reconcile
+  - title: Rolling update
     minutes: 15
     steps:
       - lesson/rolling-update

@@ -26,13 +26,13 @@ spec:
           mark: replicas
           title: A healthy cluster
           say: >-
-            {replicas:#Pod} of a web server run on {nodes:#node}. The upper half shows what the control plane knows,
-            and the lower half what is really on the machines.
+            {replicas:#Pod} of a web server run on {nodes:#node}. The API only knows what the machines have reported.
+          note: A Service spreads the connections of clients over the Pods that are ready.
         - after: 21s
           mark: heartbeats
           title: Heartbeats
           say: >-
-            Each node's agent, the **kubelet**, renews a **Lease** every few seconds. This heartbeat restarts a grace
+            Each node's kubelet regularly renews an object called a **Lease**. This **heartbeat** restarts a grace
             period of {grace:duration}.
           note: The node lifecycle controller watches the Leases and keeps these timers.
     - at: 1m
@@ -90,7 +90,7 @@ spec:
           mark: timer
           title: The grace period
           say: >-
-            No heartbeat arrives, so the **grace period** runs down. The Service still sends connections to
+            No heartbeat arrives, so the grace period runs down. The Service still sends connections to
             {endpoints:#Pod}, of which {failed_endpoints} cannot answer.
         - see: condition_changed node
           where: {status: Unknown}

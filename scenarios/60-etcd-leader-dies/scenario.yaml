@@ -98,7 +98,7 @@ spec:
         - see: raft_message
           where: {type: MsgProp, entry: {contains: deployments}, is_lost: true}
           mark: client
-          title: A lost write
+          title: Another write
           say: At that moment, you scale the Deployment. {by} still forwards the write to {name}.
           ask:
             question: What happens to this write?

@@ -23,7 +23,7 @@ spec:
       say: You create a Pod. Watch events notify the scheduler, which assigns a node, and then that node's kubelet.
       kubectl: run first --image=nginx:1.27
     - at: 20s
-      say: You add a label to the Pod. The list in the API server shows who receives the watch event.
+      say: You add a label to the Pod. Every component that watches this Pod receives a watch event.
       kubectl: label pod first color=blue
       ask:
         - question: How many of the three kubelets receive it?
@@ -39,10 +39,30 @@ spec:
       say: The scheduler stops, and its watches end.
       fault:
         crash: scheduler
+      stops:
+        - see: fault
+          after: 0s
+          figure: list-and-watch
+          mark: cache
+          title: The scheduler stops
+          say: The scheduler stops. Its watch ends, and its **cache** of the Pods is lost.
     - at: 50s
       hide: [etcd]
       say: A Deployment adds a second Pod. It stays Pending, because the scheduler no longer watches Pods.
       kubectl: create deployment second --image=nginx:1.27
+      stops:
+        - see: created pod
+          mark: server
+          title: A missed event
+          say: A Deployment adds Pod {pod}. It stays Pending, because the scheduler receives no watch event.
+          ask:
+            question: How does the scheduler find it after a restart?
+            choices:
+              - text: The API server kept a queue for it
+                say: The API server keeps no state for a client that has disconnected.
+              - text: It lists the Pods
+                right: true
+                say: A component first lists the current objects, and then watches for later changes.
     - at: 1m10s
       say: The scheduler starts again.
       fault:
@@ -57,6 +77,22 @@ spec:
               say: A component first lists the current objects, and then watches for later changes.
             - text: You have to create the Pod again
               say: The Pod is stored in etcd, where the API server can read it at any time.
+      stops:
+        - see: list pod
+          where: {by: scheduler}
+          mark: cache
+          title: List
+          say: The scheduler starts again, and **lists** the Pods. Its cache now has {cached_pods:#Pod}.
+        - see: watch pod
+          where: {by: scheduler}
+          mark: watch
+          title: Watch
+          say: It opens a **watch** for every change after resourceVersion {revision}.
+        - see: pod_ready pod
+          after: 0s
+          mark: history
+          title: The Pod starts
+          say: The scheduler binds Pod {pod}, and a kubelet starts it. Each of these changes is a watch event.
   expect:
     - stays: {get: pod/first, where: {status.phase: Running}}
       by: 19s
