@@ -167,7 +167,8 @@ class ClusterState:
         pod = self.get(key)
         revision = self._revisions.track_pod(key, pod)
         if pod is not None:
-            self._colours[key] = self.colour_of(app_of(pod)[0], revision)
+            # Pods without a controller have no revision, and share one colour.
+            self._colours[key] = self.colour_of(app_of(pod)[0] if owner_of(pod) else "", revision)
 
 
 def key_of(write: Write) -> str:

@@ -1,9 +1,11 @@
 """The written stops of the built-in lessons."""
 
 import re
+from pathlib import Path
 
 import pytest
 
+from kubesim.history.figures.catalog import FIGURES
 from kubesim.lessons.exercise.course import read_course
 from kubesim.lessons.scenario import find_scenario, load_scenario
 from tests.history.stops.lessons import lesson_stops
@@ -29,3 +31,15 @@ def test_the_course_has_eight_lessons_with_a_figure_each():
     figures = [{stop.figure for stop in lesson_stops(name, seed=1)[0].values()} - {"cluster"} for name in COURSE]
     assert all(figures)
     assert len(set().union(*figures)) == len(COURSE) == 8
+
+
+@pytest.mark.parametrize("name", ["list-and-watch", "pending-for-lack-of-cpu", "stale-proxy"])
+def test_the_written_stops_of_other_lessons_resolve(name):
+    assert [lesson_stops(name, seed=seed)[1] for seed in (1, 2, 3)] == [[], [], []]
+
+
+def test_the_manual_lists_every_figure_with_its_marks():
+    manual = (Path(__file__).parents[3] / "docs" / "stops.md").read_text()
+    rows = re.findall(r"^\| `([a-z-]+)` \| .+ \| (`.+`) \|$", manual, re.MULTILINE)
+    listed = {name: tuple(re.findall("[a-z-]+", marks)) for name, marks in rows}
+    assert listed == {name: figure.marks for name, figure in FIGURES.items()}

@@ -86,7 +86,7 @@ export class Lesson {
       "li",
       { "aria-current": "step" },
       make("h2", {}, make("span", {}, titleOf(stop)), count),
-      make("p", { class: "say" }, ...proseElements(stop.say)),
+      make("p", { class: "say" }, ...proseElements(stop.say).flatMap(unbroken)),
       transcript.length ? make("p", { class: "transcript" }, ...transcript) : "",
       stop.note.length ? make("p", { class: "note" }, ...proseElements(stop.note)) : "",
       stop.ask && this.asks ? this.#question() : "",
@@ -107,6 +107,9 @@ export class Lesson {
     return card;
   }
 }
+
+/** Keeps a name such as node-2 on one line. @param {string | Element} part */
+const unbroken = (part) => (typeof part === "string" ? whole(part) : part);
 
 /** @param {Stop} stop */
 const titleOf = (stop) => stop.title || `At ${clock(stop.seconds)}`;

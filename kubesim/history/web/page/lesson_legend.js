@@ -40,10 +40,12 @@ export function legendOf(shapes) {
   const states = /** @type {PodState[]} */ (Object.keys(POD_STATES)).filter((state) => used.has(state));
   const kinds = /** @type {MessageKind[]} */ (Object.keys(MESSAGE_KINDS)).filter((kind) => used.has(kind));
   const blank = { key: "", letter: "", suffix: "", caption: "", colour: 1 };
+  const other = pod("pod", 0, 0, { ...blank, state: "ready", colour: 0 }, { size: 38, hasLetter: false });
   return [
     ...states.map((state) =>
       entry(pod("pod", 0, 0, { ...blank, state }, { size: 38, hasLetter: false }), 44, POD_STATES[state]),
     ),
+    ...(shapes.some((shape) => shape.pod?.colour === 0) ? [entry(other, 44, "other Pod")] : []),
     ...kinds.map((kind) => entry(token("token", 0, 0, kind, ""), 48, MESSAGE_KINDS[kind] ?? "")),
     ...(used.has("stale") ? [entry(badge("badge", 0, 0, "stale", 1.5), 40, "out of date")] : []),
   ];
