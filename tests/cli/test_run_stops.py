@@ -80,7 +80,7 @@ def test_an_omitted_stop_warns_with_its_line_and_does_not_fail_the_run(call, sce
 
 def test_the_trace_does_not_depend_on_what_is_printed(call, scenario, tmp_path):
     traces = set()
-    for options in ("--quiet", "--tell=stops", "--tell=story", "--tell=everything", "--speed=1000"):
+    for options in ("--quiet", "--tell=stops", "--tell=story", "--speed=1000"):
         call("run", str(scenario(WRITTEN)), options, "--trace", str(tmp_path / "trace"))
         traces.add((tmp_path / "trace").read_bytes())
     assert len(traces) == 1

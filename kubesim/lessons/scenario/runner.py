@@ -27,6 +27,7 @@ from kubesim.etcd.balancer import Balancer
 from kubesim.etcd.snapshot import StoreState
 from kubesim.history.imported import IMPORTED, IMPORTED_ABOUT, Source
 from kubesim.history.narration.events import Line, What
+from kubesim.history.narration.narrator import Narrator
 from kubesim.history.picture.heartbeats import HEARTBEAT, HEARTBEAT_NODES_MAX, is_heartbeat
 from kubesim.history.picture.layout import announce_figure, announce_layout
 from kubesim.history.recording import ATTEMPT, Change, Lines, Observer, RecordingWriter
@@ -36,7 +37,6 @@ from kubesim.lessons.scenario.check import parse_check
 from kubesim.lessons.scenario.expectations import TrackedExpectation, TrafficExpectation, Verdict, track_expectations
 from kubesim.lessons.scenario.faults import inject_in_step
 from kubesim.lessons.scenario.load import Loaded, ScenarioError
-from kubesim.lessons.scenario.narrators import Narrators
 from kubesim.lessons.scenario.nodes import cluster_of
 from kubesim.lessons.scenario.packets import PacketStep, send
 from kubesim.lessons.scenario.questions import Question
@@ -142,11 +142,8 @@ class StagedRun:
         self._inject = inject
         self._kubectl = Kubectl(stage.client, loaded.folder, consent=loaded.consent)
         self.judged = track_expectations(self.scenario.spec.expect, self.scenario.spec.until, stage.sim.clock)
-        # A recording always has the story, so it does not depend on what is printed.
-        levels = [(self._told, "everything" if everything else "story")]
-        if everything and trace_to is not None:
-            levels = [(self._record_line, "story"), (self._show_line, "everything")]
-        self.narrator = Narrators(levels, stage.sim)
+        self.narrator = Narrator(self._told, "everything" if everything else "story")
+        self.narrator.go_live(stage.sim)
         self._tell = tell
         self._trace_to = trace_to
         self._writer: RecordingWriter | None = None
@@ -403,17 +400,11 @@ class StagedRun:
                 )
 
     def _told(self, line: Line) -> None:
-        self._record_line(line)
-        self._show_line(line)
-
-    def _record_line(self, line: Line) -> None:
+        if line.ask is None:
+            self._lines = [*self._lines[-50:], line]
         if self._writer is not None:
             sim = self.stage.sim
             self._writer.narrated(self._since(sim.clock.now_ns()), line.as_row(), sim.trace.decisions.revision)
-
-    def _show_line(self, line: Line) -> None:
-        if line.ask is None:
-            self._lines = [*self._lines[-50:], line]
         self._tell(line)
 
     def _start_recording(self) -> None:
