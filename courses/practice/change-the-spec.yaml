@@ -7,8 +7,8 @@ spec:
   tags: [desired state, reconcile, spec, status, ReplicaSet]
   guided: true
   question: |
-    An object's `spec` is its desired state. In the picture, the Deployment `web` owns a ReplicaSet, which owns three
-    Pods.
+    An object's `spec` is its desired state. The Deployment `web` owns a ReplicaSet, which owns three Pods. The figure
+    shows the controller of that ReplicaSet.
 
     Pause the cluster, so that no controller can write, and scale the ReplicaSet to 1:
 
@@ -17,7 +17,8 @@ spec:
     kubectl scale replicaset -l app=web --replicas=1
     ```
 
-    **Watch:** The ReplicaSet now has 1 desired Pod and 3 actual Pods. The Deployment above it still specifies 3.
+    **Watch:** The controller compares 1 desired Pod with 3 actual Pods, and decides to delete 2. Its requests wait
+    until the cluster resumes. The Deployment still specifies 3 replicas.
 
     **Predict:** How many Pods run after the cluster resumes?
 
@@ -27,12 +28,14 @@ spec:
     kubesim why web
     ```
 
-    **Watch:** Three. The Deployment controller sets the ReplicaSet back to 3, because each controller reconciles what
-    its object owns. In the terminal, `kubesim why` lists who did what, and why.
+    **Watch:** Three, but two of them are new. The ReplicaSet controller deletes two Pods. The Deployment controller,
+    which is not drawn, sets the ReplicaSet back to 3, so they are replaced. In the terminal, `kubesim why` lists who
+    did what, and why.
 
     **Your turn:** Make five Pods run, in a way that no controller reverts.
   steps:
-    - open: controller-manager
+    - figure: control-loop
+      open: controller-manager
       hide: [scheduler, etcd, clients]
       kubectl: create deployment web --image=nginx:1.27 --replicas=3
   expect:
@@ -41,7 +44,7 @@ spec:
     - now: {get: deployment/web, where: {spec.replicas: 5, status.availableReplicas: 5}}
       say: Five Pods run permanently
   hints:
-    - Change the object at the top of the tree, which has no owner.
+    - Change the owner of the ReplicaSet, which has no owner itself.
     - Run `kubectl scale deployment/web --replicas=5`.
   script: kubectl scale deployment/web --replicas=5
   because: A change lasts only if it is part of the desired state. Controllers revert every other difference.

@@ -18,8 +18,8 @@ spec:
     kubectl apply -f report.yaml
     ```
 
-    **Watch:** Under **Filter**, node-1 fails because it has only 500m (0.5) CPU left. Under **Score**, each bar adds up
-    the points from the scoring plugins. node-3 wins because it has more free resources.
+    **Watch:** To node-3. node-1 fails a filter, because it has only 0.5 CPU left. The blue bars are the scores of the
+    other nodes. node-3 wins because it has more free resources.
 
     The Deployment `cache` has three replicas and two rules. Its *node affinity* requires the label `disk=ssd`, which
     node-2 and node-3 have. Its *Pod anti-affinity* forbids two replicas on one node.
@@ -33,12 +33,13 @@ spec:
     kubesim why cache
     ```
 
-    **Watch:** Two. For the third Pod, every node fails a filter, so there is nothing to score. Read the reason under
-    each node. Step back to see how the first two Pods were scheduled.
+    **Watch:** Two. For the third Pod, every node fails a filter, so there is nothing to score. Read the reason beside
+    each node.
 
     **Your turn:** Get the third replica running without changing the Deployment.
   steps:
-    - open: scheduler
+    - figure: scheduler
+      open: scheduler
       hide: [controller-manager, etcd, nodes, clients]
       kubectl:
         - label nodes node-2 node-3 disk=ssd
@@ -76,6 +77,8 @@ spec:
             containers:
               - name: redis
                 image: redis:7
+                resources:
+                  requests: {cpu: 250m}
             affinity:
               nodeAffinity:
                 requiredDuringSchedulingIgnoredDuringExecution:

@@ -18,9 +18,9 @@ spec:
     kubesim step --event
     ```
 
-    **Watch:** The Deployment controller only scales the ReplicaSet. Read its card in the controller manager: the
-    **trigger** is the watch event, **cache** is the revision that it read, and the **values** lead to the **decision**.
-    Select the **rule** to read the code that decided. The **work queues** are below the card.
+    **Watch:** The Deployment controller. It only scales the ReplicaSet, so the third Pod is requested but does not
+    exist yet. Select **Details** to read the card of this reconcile: the **trigger** is the watch event, and the
+    **values** lead to the **decision**. The **work queues** are below it. Then select **Back to the figure**.
 
     **Predict:** You resume, and roll out an image that does not exist. How many Pods are created with that image?
 
@@ -32,12 +32,14 @@ spec:
     kubesim why web
     ```
 
-    **Watch:** One, in the new ReplicaSet. `maxSurge` allows 4 Pods in total, and `maxUnavailable` requires 3 available
-    ones, so the controller can neither add nor remove a Pod. `kubesim why` follows the chain of reconciles.
+    **Watch:** One, for revision 2. The Pods have reached both lines: `maxSurge` allows at most 4 Pods, and
+    `maxUnavailable` requires at least 3 available ones. So the controller can neither add nor remove a Pod. `kubesim
+    why` follows the chain of reconciles.
 
-    **Your turn:** Change an input of that decision. Set `maxSurge` to 2, and watch the next reconcile. Then roll back.
+    **Your turn:** Change an input of that decision. Set `maxSurge` to 2, and watch the upper line move. Then roll back.
   steps:
-    - open: controller-manager
+    - figure: rolling-update
+      open: controller-manager
       hide: [scheduler, etcd, nodes, clients]
       kubectl: create deployment web --image=nginx:1.27 --replicas=2
   expect:

@@ -8,7 +8,8 @@ spec:
   guided: true
   question: |
     Every write gives an object a new `resourceVersion`. Each component has *informers*, which list objects into a local
-    cache and then watch for newer versions. Do the same by hand. First, list the Pods and keep the list's version:
+    cache and then watch for newer versions. The figure shows such a cache. Do the same with kubectl. First, list the
+    Pods and keep the list's version:
 
     ```sh
     PODS=/api/v1/namespaces/default/pods
@@ -16,15 +17,14 @@ spec:
     echo $RV
     ```
 
-    Now change the Pod `shop`, which runs on node-1:
+    The figure now shows what kubectl received. Change the Pod `shop`:
 
     ```sh
     kubectl label pod shop seen=yes
     ```
 
-    **Watch:** Under **Watch event** in the API server, ● marks the clients that received it. Only one kubelet did,
-    because each kubelet selects Pods by `spec.nodeName`. The etcd revision under **storage** is the Pod's new
-    `resourceVersion`.
+    **Watch:** The API server stores a new version of `shop`, and adds it to its recent changes. Your list still has the
+    old version, so that Pod is marked ≠.
 
     **Predict:** You had no watch open. If you start one now, from your list's version, do you still get that event?
 
@@ -35,12 +35,18 @@ spec:
     grep -oE '"(type|resourceVersion)":"[A-Z0-9]+"' events
     ```
 
-    **Watch:** Yes. The terminal shows `MODIFIED`, with the Pod's new version. An informer resumes a broken watch
-    in the same way. If its version is too old, it gets 410 Gone and lists again.
+    **Watch:** Yes. The API server sends `MODIFIED` with the Pod's new version, and closes the watch after your timeout
+    of 1 second. An informer resumes a broken watch in the same way. If its version is too old, it gets 410 Gone and
+    lists again.
 
-    **Your turn:** Cause a watch event for the kubelet of node-3, by adding the label `seen=yes` to the right Pod.
+    You can also try `kubectl get pods --watch`. It lists the Pods, and then watches until you press Ctrl-C.
+
+    **Your turn:** Each kubelet watches only the Pods whose `spec.nodeName` is its node. Cause a watch event for the
+    kubelet of node-3, by adding the label `seen=yes` to the right Pod. Under **Details**, ● then marks the clients that
+    received the event.
   steps:
-    - open: apiserver
+    - figure: list-and-watch
+      open: apiserver
       hide: [controller-manager, scheduler, etcd, clients]
       kubectl:
         - run shop --image=nginx:1.27 --overrides='{"spec":{"nodeName":"node-1"}}'

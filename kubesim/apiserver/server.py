@@ -72,6 +72,7 @@ from kubesim.apiserver.decoding import Decoder
 from kubesim.apiserver.flow_schema_status import FlowSchemaStatusController
 from kubesim.apiserver.kinds.builtin import kind_of
 from kubesim.apiserver.kinds.kind import Kind
+from kubesim.apiserver.kubectl_tracer import KubectlTracer
 from kubesim.apiserver.kubelet_client import KubeletClient
 from kubesim.apiserver.registry.get import wait_until_fresh
 from kubesim.apiserver.registry.registry import CustomKind, Handler, Registry
@@ -150,6 +151,7 @@ class ApiServer:
         )
         self._plugins = [make(context) for make in plugins] + authorizing_plugins(context, self._authorizer)
         self._tracer = RequestTracer(sim, name, self._authorizer, self._watch_caches)
+        self._kubectl_tracer = KubectlTracer(sim.trace)
         self._routes: dict[RouteKey, tuple[Handler, Registry]] = {}
         self._tasks = Tasks(name)
         self.catalogue = Catalogue()  # The resources for discovery, including custom resources.
@@ -234,6 +236,8 @@ class ApiServer:
                 self.sim.decisions.record(API_SERVER_NAME, response.stored, decision)
         if context.progress is not None:
             self._tracer.succeeded(request, context, response)
+        if request.verb == "list":
+            self._kubectl_tracer.listed(request, response)
 
     async def watch(self, request: Request) -> WatchStream:
         """Authenticates and authorizes a watch request, and starts the watch."""
@@ -248,7 +252,7 @@ class ApiServer:
                 if registry.custom.converter is not None:
                     return await registry.custom.converter.watch(registry, context, self._etcd)
                 registry = served
-            return await watch(registry, context, self._etcd)
+            return self._kubectl_tracer.watched(request, await watch(registry, context, self._etcd))
         except EtcdError as error:
             raise interpret_storage_error(error, request.verb) from error
 

@@ -164,11 +164,28 @@ def test_a_practice_shows_the_figure_of_its_live_cluster(unstarted: Served, brow
     browser.open(unstarted.kubesim("dashboard", "--url", "-p", "exercise").strip())
     browser.reads("#figure", "3 desired")
     browser.reads(".screen", "$ ")
-    browser.run("document.querySelectorAll('[data-command]').forEach((each) => each.click())")
+    browser.run("[...document.querySelectorAll('[data-command]')].slice(0, 2).forEach((each) => each.click())")
+    browser.reads("#figure", "kubelet stopped")
+    browser.until("/Lease: [34]\\d s old/.test(document.querySelector('#figure').textContent)")
+    browser.run("document.querySelectorAll('[data-command]')[2].click()")
     browser.reads("#figure", "until eviction")
+    assert all(timer in browser.text() for timer in ("grace period", "until eviction"))
     browser.reads("#figure-legend", "…-")
     assert browser.out_of_view("#figure, #play") == []
     assert serious_violations(browser) == []
     browser.push("Details")
     browser.reads("#cluster", "Timers and back-offs")
+    assert browser.complaints == []
+
+
+def test_a_practice_draws_the_list_and_the_watch_of_the_student(unstarted: Served, browser: Browser) -> None:
+    unstarted.kubesim("course", "start", "control-plane", "watch-events")
+    browser.resize(1366, 768)
+    browser.open(unstarted.kubesim("dashboard", "--url", "-p", "exercise").strip())
+    browser.reads("#figure", "Controller manager")
+    browser.reads(".screen", "$ ")
+    browser.run("document.querySelectorAll('[data-command]').forEach((each) => each.click())")
+    browser.reads("#figure", "watch closed")
+    drawn = browser.run("document.querySelector('#figure').textContent")
+    assert all(each in drawn for each in ("kubectl is here", "watch Pods from", "MODIFIED ")), drawn
     assert browser.complaints == []

@@ -5,8 +5,11 @@ from __future__ import annotations
 from collections import OrderedDict
 from http import HTTPStatus
 
+from typing_extensions import override
+
 from kubesim.api.stored import Object
 from kubesim.api.wire import ADDED, DELETED, MODIFIED
+from kubesim.apiserver.kubectl_tracer import KUBECTL
 from kubesim.client.reflector_tracing import LIST, WATCH, WATCH_ENDED, WATCH_EVENT
 from kubesim.history.figures.cluster_state import ClusterState, key_of
 from kubesim.history.moment_order import Moment
@@ -74,8 +77,9 @@ class ClientCache:
             self._versions.popitem(last=False)
         if not self.is_running:
             self._clear()
-        elif write.change.initial and not is_of_system(key_of(write)):
+        elif write.change.initial and self.is_synced and not is_of_system(key_of(write)):
             self.objects[key_of(write)] = write.change.object
+            self.revision = max(self.revision or 0, write.change.revision)
 
     def _receive(self, record: Record) -> None:
         fields = record.fields
@@ -98,3 +102,37 @@ class ClientCache:
         version = self._versions.get(revision) or self._cluster.get(key)
         if version is not None and not is_of_system(key):
             self.objects[key] = version
+
+
+class KubectlCache(ClientCache):
+    """The Pods that kubectl has received, from its latest list and the watch events since then."""
+
+    def __init__(self, cluster: ClusterState) -> None:
+        super().__init__(cluster, KUBECTL, "Pod")
+        self.namespace = ""  # Of its latest request; "" for all.
+        self._clear()
+
+    @property
+    @override
+    def is_running(self) -> bool:
+        return True
+
+    @override
+    def observe(self, moment: Moment) -> None:
+        source = moment.source
+        self.received = None
+        if isinstance(source, Write) and source.change.kind == self._kind:
+            self._remember(source)
+        elif isinstance(source, Record) and self.is_own(source):
+            fields, reached = source.fields, self.revision or 0
+            if source.event == WATCH:
+                if not fields["revision"] or fields["namespace"] != self.namespace:
+                    self._clear()
+                self.revision = fields["revision"] or None
+            if source.event in (LIST, WATCH):
+                self.namespace = fields["namespace"]
+            super().observe(moment)
+            if source.event == WATCH_EVENT:  # The events for existing Pods are not in the order of their versions.
+                self.revision = max(reached, fields["revision"])
+            elif source.event == WATCH_ENDED and not fields["code"]:
+                self.watch = "closed"

@@ -7,12 +7,14 @@ from collections.abc import Sequence
 from http import HTTPStatus
 from typing import Any
 
+from msgspec.structs import replace
 from typing_extensions import override
 
 from kubesim.api.stored import Object
 from kubesim.api.wire import BOOKMARK
+from kubesim.apiserver.kubectl_tracer import KUBECTL
 from kubesim.client.reflector_tracing import LIST, WATCH, WATCH_ENDED, WATCH_EVENT
-from kubesim.history.figures.client_cache import CONTROLLER_MANAGER, ClientCache
+from kubesim.history.figures.client_cache import CONTROLLER_MANAGER, ClientCache, KubectlCache
 from kubesim.history.figures.cluster_state import ClusterState, PodView, View, key_of
 from kubesim.history.figures.figure import Figure, Focus, Message, Places
 from kubesim.history.figures.node_views import describe_pods
@@ -26,6 +28,7 @@ from kubesim.sim import Record
 PODS_MAX = 6
 CHANGES_MAX = 8
 LETTERS_MAX = 4  # In the label of a list.
+RECORD_DELAY_SECONDS = 1.0  # If no watch event follows a change within this time, the recording has none.
 SCHEDULER = "scheduler"
 CLIENTS = {CONTROLLER_MANAGER: "Controller manager", SCHEDULER: "Scheduler"}
 
@@ -51,17 +54,22 @@ class ListAndWatch(View, frozen=True):
 
     client: str
     is_running: bool
-    watch: str  # See `ClientCache.watch`; also `partitioned`.
+    watch: str  # See `ClientCache.watch`; also `partitioned`, or `closed` for kubectl.
     slots: list[Slot | None]
     stored_count: int
     cached_count: int
     revision: int | None
     cache_revision: int | None
     changes: list[HistoryEntry]
+    is_informer: bool = True  # False for kubectl, which has no cache.
+    is_recorded: bool = True  # False for a real cluster, where the cache and the watch are unknown.
 
 
 class ListAndWatchFigure(Figure):
-    """Shows the Pod cache of the controller manager, or of the scheduler if the latest of their faults named it."""
+    """Shows the Pod cache of the controller manager, or of the scheduler if the latest of their faults named it.
+
+    In a running cluster, it changes to kubectl when a user lists or watches Pods.
+    """
 
     name = "list-and-watch"
     events = (LIST, WATCH, WATCH_EVENT, WATCH_ENDED)
@@ -70,7 +78,12 @@ class ListAndWatchFigure(Figure):
     def __init__(self, cluster: ClusterState) -> None:
         super().__init__(cluster)
         self._caches = {client: ClientCache(cluster, client, "Pod") for client in CLIENTS}
+        self._kubectl = self._caches[KUBECTL] = KubectlCache(cluster)
         self._client = CONTROLLER_MANAGER
+        self._has_records = False
+        self._first_change_seconds: float | None = None
+        self._revision = 0  # The latest one that the API server is known to have.
+        self._is_new_request = False  # Whether the last moment was a request with which kubectl starts afresh.
         self._places = Places(PODS_MAX)
         self._changes: deque[HistoryEntry] = deque(maxlen=CHANGES_MAX)
 
@@ -80,14 +93,25 @@ class ListAndWatchFigure(Figure):
 
     @override
     def observe(self, moment: Moment) -> None:
+        source = moment.source
+        self._is_new_request = False
         for cache in self._caches.values():
             cache.observe(moment)
-        source = moment.source
-        if isinstance(source, Line) and source.verb:
+        if isinstance(source, Record) and source.event in self.events:
+            self._has_records = True
+            if self._kubectl.is_own(source) and source.event in (LIST, WATCH):
+                self._is_new_request = source.event == LIST or self._client != KUBECTL
+                is_drawn = not is_of_system(f"Pod {self._kubectl.namespace}/")
+                self._client = KUBECTL if is_drawn else CONTROLLER_MANAGER
+                self._revision = max(self._revision, source.fields["revision"] if source.event == LIST else 0)
+        elif isinstance(source, Line) and source.verb:
             self._client = next((end for end in (source.target, source.peer) if end in CLIENTS), self._client)
         elif isinstance(source, Write) and source.change.kind == "Pod" and not is_of_system(key := key_of(source)):
             change = source.change
+            self._revision = max(self._revision, change.revision)
             if not change.initial:
+                if self._first_change_seconds is None:
+                    self._first_change_seconds = moment.seconds
                 self._changes.append(
                     HistoryEntry(change.revision, change.verb, self.cluster.pod_view(key, change.object))
                 )
@@ -104,7 +128,8 @@ class ListAndWatchFigure(Figure):
             response = Message("response", "response", f"{items} at {fields['revision']}")
             return Message("request", "request", "list Pods"), response
         if record.event == WATCH:
-            return (Message("request", "request", f"watch Pods from {fields['revision']}"),)
+            start = f" from {fields['revision']}" if fields["revision"] else ""
+            return (Message("request", "request", f"watch Pods{start}"),)
         if record.event == WATCH_ENDED and fields["code"] == HTTPStatus.GONE:
             return (Message("response", "error", "410 Gone"),)
         if record.event == WATCH_EVENT and (fields["type"] == BOOKMARK or not is_of_system(cache.key)):
@@ -113,41 +138,66 @@ class ListAndWatchFigure(Figure):
         return ()
 
     @override
+    def state_before_messages(self, focus: Focus) -> ListAndWatch | None:
+        """kubectl has received nothing while its first request travels."""
+        if not self._is_new_request:
+            return None
+        state = self.state(focus)
+        slots = [Slot(each.stored, None, is_stale=False) if each else None for each in state.slots]
+        return replace(state, watch="", slots=slots, cached_count=0, cache_revision=None)
+
+    @override
     def is_routine(self, moment: Moment) -> bool:
         """The page does not pause for the changes from before the client's first list."""
         return isinstance(moment.source, Write) and not self._cache.is_synced
+
+    def _is_recorded(self) -> bool:
+        """Whether the cache is known: its watch events are recorded, or it cannot have received any."""
+        first = self._first_change_seconds
+        if self._has_records or first is None or not self._cache.is_running:
+            return True
+        return self.cluster.now < first + RECORD_DELAY_SECONDS
+
+    def _cached_pods(self) -> dict[str, Object]:
+        return self._cache.objects if self._is_recorded() else {}
 
     def _stale_pods(self) -> list[str]:
         """Returns the Pods that the cache lacks, has in another version, or still has after their deletion."""
         cached = self._cache.objects
         selected = {key: pod for key, pod in self.cluster.all("Pod").items() if self._is_selected(pod)}
-        keys = selected | cached if self._cache.is_synced else {}
+        keys = selected | cached if self._cache.is_synced and self._has_records else {}
         return [key for key in keys if selected.get(key) != cached.get(key)]
 
     def _is_selected(self, pod: Object) -> bool:
+        if self._client == KUBECTL:
+            return self._kubectl.namespace in ("", pod["metadata"].get("namespace"))
         return self._client != SCHEDULER or (pod.get("status") or {}).get("phase") not in ("Succeeded", "Failed")
 
     @override
     def state(self, focus: Focus) -> ListAndWatch:
         cluster, cache = self.cluster, self._cache
-        stored, stale = cluster.all("Pod"), self._stale_pods()
+        stored, cached, stale = cluster.all("Pod"), self._cached_pods(), self._stale_pods()
+        is_recorded, is_informer = self._is_recorded(), self._client != KUBECTL
+        watch = cache.watch if is_recorded else ""
 
         def slot(key: str) -> Slot:
-            views = (cluster.pod_view(key, side[key]) if key in side else None for side in (stored, cache.objects))
+            views = (cluster.pod_view(key, side[key]) if key in side else None for side in (stored, cached))
             return Slot(next(views), next(views), key in stale)
 
-        places = self._places.assign(list(stored | cache.objects), [*focus.objects, *stale])
-        is_partitioned = cache.watch == "open" and cluster.is_partitioned(self._client, "apiserver")
+        places = self._places.assign(list(stored | cached), [*focus.objects, *stale])
+        is_partitioned = watch == "open" and cluster.is_partitioned(self._client, "apiserver")
         return ListAndWatch(
-            CLIENTS[self._client],
+            CLIENTS.get(self._client, KUBECTL),
             cache.is_running,
-            "partitioned" if is_partitioned else cache.watch,
+            "partitioned" if is_partitioned else watch,
             [slot(key) if key else None for key in places],
             len(stored),
-            len(cache.objects),
-            max(cache.revision or 0, self._changes[-1].revision if self._changes else 0) or None,
-            cache.revision,
+            len(cached),
+            max((cache.revision or 0) if is_informer else 0, self._revision) or None,
+            cache.revision if is_recorded else None,
             list(self._changes),
+            is_informer,
+            is_recorded,
         )
 
     @override
@@ -161,7 +211,7 @@ class ListAndWatchFigure(Figure):
         state = self.state(focus)
         return {
             "stored_pods": list(self.cluster.all("Pod")),
-            "cached_pods": list(self._cache.objects),
+            "cached_pods": list(self._cached_pods()),
             "stale_pods": self._stale_pods(),
             "stored_version": state.revision,
             "cache_version": state.cache_revision,
@@ -181,8 +231,12 @@ class ListAndWatchFigure(Figure):
         client = state.client.lower()
         if not state.is_running:
             return f"The API server stores {stored}. The {client} is stopped."
-        sentences = [f"The API server stores {stored}.", f"The {client} has cached {cached}."]
+        if not state.is_recorded:
+            return f"The API server stores {stored}. The cache of the {client} is not recorded."
+        holder = f"The {client} has cached" if state.is_informer else "kubectl has received"
+        sentences = [f"The API server stores {stored}.", f"{holder} {cached}."]
         sentences.append(f"Its watch is {state.watch}." if state.watch else "It has no watch.")
         if stale := self._stale_pods():
-            sentences.append(f"The cache is out of date for {pluralize(len(stale), 'Pod')}.")
+            copy = "The cache" if state.is_informer else "Its copy"
+            sentences.append(f"{copy} is out of date for {pluralize(len(stale), 'Pod')}.")
         return " ".join(sentences)

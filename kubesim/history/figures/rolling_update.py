@@ -179,13 +179,15 @@ class RollingUpdateFigure(Figure):
     @override
     def messages(self, moment: Moment, focus: Focus) -> Sequence[Message]:
         write = moment.source
-        if not (self._is_step and isinstance(write, Write) and write.origin.by == "deployment-controller"):
+        if not isinstance(write, Write) or write.origin.by != "deployment-controller":
             return ()
-        key, deployment = key_of(write), self._deployment(focus)
-        if self._owners.get(key) != deployment:
+        key, deployment, change = key_of(write), self._deployment(focus), write.change
+        if self._owners.get(key) != deployment or deployment not in self._rollouts:
             return ()
-        route = "new" if key in self._rollouts[deployment].ordered_sets()[-1:] else "old"
-        label = f"scale to {_desired(write.change.object)}" if write.change.old else "create"
+        if not (self._is_step or (change.old and _desired(change.old.object) != _desired(change.object))):
+            return ()
+        route = "new" if key in self._rollouts[deployment].ordered_sets()[1:][-1:] else "old"
+        label = f"scale to {_desired(change.object)}" if change.old else "create"
         return (Message(route, "request", label),)
 
     @override

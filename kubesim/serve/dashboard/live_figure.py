@@ -9,6 +9,7 @@ from operator import itemgetter
 import msgspec
 
 from kubesim.api.stored import Object
+from kubesim.apiserver.kubectl_tracer import KUBECTL_READS
 from kubesim.cluster import SimCluster
 from kubesim.history.figures.catalog import FIGURES
 from kubesim.history.figures.cluster_state import ClusterState
@@ -20,7 +21,7 @@ from kubesim.history.picture.view_model import position_of
 from kubesim.history.recording import moments
 from kubesim.history.recording.moments import FAULT, Write, follow, with_origin
 from kubesim.scheduler import attempt_recorder
-from kubesim.sim import DecisionRecord, Record
+from kubesim.sim import Clock, DecisionRecord, Record
 
 FRAMES_KEPT = 12
 PENDING_MAX = 2000  # With more unread moments, the older ones are processed without frames.
@@ -42,7 +43,8 @@ class LiveFigure:
         present: list[Source] = [with_origin(change, trace) for change in cluster.observer.initial()]
         present.sort(key=creation_time)  # Pods get their letters in this order.
         for source in (*present, *trace.decisions.current()):
-            self._observe(Moment(cluster.sim.clock.now(), heartbeat_or(source)))
+            self._observe(Moment(cluster.sim.clock.now() - age_of(source, cluster.sim.clock), heartbeat_or(source)))
+        self._state.now = cluster.sim.clock.now()
         self._frames = deque([Frame(self._state.now, self._figure.state(Focus()))], FRAMES_KEPT)
         self._count = 1  # Of all frames so far.
         self._update: Object = {}
@@ -51,7 +53,7 @@ class LiveFigure:
             for event in self._figure.events
         }
         self._unsubscribe = [follow(cluster.observer, self._on_event), trace.decisions.subscribe(self._on_event)]
-        self._unsubscribe.append(trace.enable_details(events))
+        self._unsubscribe.append(trace.enable_details({*events, KUBECTL_READS}))
 
     def update(self) -> Object:
         """Returns the latest frames. `count` numbers the last of them, so that a page can tell which ones are new."""
@@ -114,6 +116,14 @@ def heartbeat_or(source: Source) -> Source:
     if isinstance(source, Write) and is_heartbeat(source.change):
         return Record(source.time_ns, HEARTBEAT, {"node": source.change.new.name})
     return source
+
+
+def age_of(source: Source, clock: Clock) -> float:
+    """The seconds since a node's Lease was renewed; 0 for anything else."""
+    if not (isinstance(source, Write) and is_heartbeat(source.change)):
+        return 0
+    renewed = (source.change.object.get("spec") or {}).get("renewTime")
+    return max(0, clock.since(renewed)) if renewed else 0
 
 
 def creation_time(source: Source) -> str:

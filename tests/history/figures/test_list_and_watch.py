@@ -1,6 +1,6 @@
 """The figure of list and watch, and the stops of the lesson informer-cache."""
 
-from kubesim.history.figures.list_and_watch import PODS_MAX
+from kubesim.history.figures.list_and_watch import PODS_MAX, ListAndWatchFigure
 from kubesim.history.stops.storyboard import stops_of
 from kubesim.lessons.scenario import find_scenario
 from tests.history.stops.lessons import final_state, labels_of, lesson_stops, rows_of
@@ -71,3 +71,14 @@ def test_a_fault_of_the_scheduler_shows_the_cache_of_the_scheduler():
     )
     state = final_state(stops["List"])
     assert (state.client, letters(state, "cached"), stale_letters(state)) == ("Scheduler", "AB", "")
+
+
+def test_a_recording_without_watch_records_shows_neither_a_cache_nor_stale_pods():
+    """Like that of a real cluster."""
+    stops = "steps.5.stops=[{title: A stale cache, say: It is deleted., figure: list-and-watch, see: gone pod}]"
+    rows = [row for row in rows_of(find_scenario(LESSON), stops) if row.get("record") not in ListAndWatchFigure.events]
+    stop = next(stop for stop in stops_of(rows)[0] if stop.words.title == "A stale cache")
+    assert [stale_letters(frame.state) for frame in stop.frames] == [""] * len(stop.frames)
+    state = final_state(stop)
+    assert (state.is_recorded, state.watch, letters(state, "cached"), state.cache_revision) == (False, "", "", None)
+    assert "is not recorded" in stop.description

@@ -10,13 +10,15 @@ import { badge, messages, NARROW_TOKEN_SCALE, pod } from "./figure_symbols.js";
  * @typedef {object} State
  * @property {string} client
  * @property {boolean} isRunning
- * @property {"" | "open" | "broken" | "expired" | "partitioned"} watch
+ * @property {"" | "open" | "broken" | "expired" | "partitioned" | "closed"} watch
  * @property {({stored: Pod | null, cached: Pod | null, isStale: boolean} | null)[]} slots
  * @property {number} storedCount
  * @property {number} cachedCount
  * @property {number | null} revision
  * @property {number | null} cacheRevision
  * @property {{revision: number, type: string, pod: Pod}[]} changes
+ * @property {false} [isInformer]
+ * @property {false} [isRecorded]
  */
 /** @typedef {[x: number, y: number, width: number, height: number]} Area */
 /**
@@ -58,17 +60,24 @@ const NARROW_LAYOUT = {
     event: { points: [[296, 106], [296, 214]], rest: [296, 150] },
   },
 };
-const WATCH_CAPTIONS = { open: "open watch", broken: "disconnected", expired: "expired", partitioned: "no messages" };
+const WATCH_CAPTIONS = {
+  open: "open watch",
+  broken: "disconnected",
+  expired: "expired",
+  partitioned: "no messages",
+  closed: "watch closed",
+};
 
 /** @param {State} state @param {Scene} scene */
 export function drawListAndWatch(state, scene) {
   const layout = scene.isNarrow ? NARROW_LAYOUT : WIDE_LAYOUT;
   const { width, height, routes } = layout;
-  const sent = scene.messages.filter(({ route }) => route !== "event" || state.watch === "open");
+  const sent = scene.messages.filter(({ route }) => route !== "event" || ["open", "closed"].includes(state.watch));
+  const contents = state.isInformer === false ? "The Pods it received" : "Its cache of the Pods";
   const shapes = [
     connection(state, layout),
     side("server", ["API server", "The stored Pods"], state, layout),
-    side("cache", [state.client, state.isRunning ? "Its cache of the Pods" : "stopped"], state, layout),
+    side("cache", [state.client, state.isRunning ? contents : "stopped"], state, layout),
     history(state, layout),
     messages(sent, ({ route }) => routes[route], width, scene.isNarrow ? NARROW_TOKEN_SCALE : 1),
   ];
@@ -80,14 +89,15 @@ function connection({ watch }, { areas, font, isNarrow }) {
   if (!watch) return box("watch", ...areas.watch, { fill: "none", stroke: "none", radius: 0, part: "watch" });
   const [x, y, width, height] = areas.watch;
   const isOpen = watch === "open";
-  const outline = isOpen ? { fill: "tint", stroke: "accent", weight: 1 } : OFF;
-  const words = { size: font, bold: true, colour: isOpen ? "accent" : "failed" };
+  const hasFailed = !isOpen && watch !== "closed";
+  const outline = hasFailed ? OFF : { fill: isOpen ? "tint" : "none", stroke: isOpen ? "accent" : "wire", weight: 1 };
+  const words = { size: font, bold: true, colour: isOpen ? "accent" : hasFailed ? "failed" : "quiet" };
   return [
     box("watch", ...areas.watch, { ...outline, radius: 0, part: "watch" }),
     isNarrow
       ? text(x - 5, y + 12, WATCH_CAPTIONS[watch], { ...words, ...END })
       : text(x + width / 2, y + height + 22, WATCH_CAPTIONS[watch], { ...words, ...MIDDLE }),
-    !isOpen && badge("cut", x + width / 2, y + height / 2, "cross", 1.4),
+    hasFailed && badge("cut", x + width / 2, y + height / 2, "cross", 1.4),
   ];
 }
 
@@ -114,6 +124,7 @@ function side(part, [name, about], state, { areas, pods: grid, font, padding, is
     ];
   });
   const isEmpty = !count && !isOff && !state.slots.some((slot) => isCache && slot?.isStale);
+  const isUnknown = isCache && state.isRecorded === false;
   const version = { size: isNarrow ? 17 : 26, colour: revision ? "text" : "quiet", ...END };
   return [
     box(part, x, y, width, height, { ...(isOff && OFF), part }),
@@ -124,27 +135,33 @@ function side(part, [name, about], state, { areas, pods: grid, font, padding, is
       colour: isOff ? "failed" : "quiet",
     }),
     pods,
-    isEmpty && label(x + width / 2, y + (isNarrow ? grid.y : 184), "empty", { size: font + 3, ...MIDDLE }),
-    !isOff && [
-      isNarrow
-        ? label(right, y + 17, "resourceVersion", { size: font, ...END })
-        : label(x + padding, y + 314, "resourceVersion"),
-      title(right, y + (isNarrow ? 37 : 314), revision ?? "none", { ...version, fit: 116 }),
-    ],
+    isEmpty &&
+      label(x + width / 2, y + (isNarrow ? grid.y : 184), isUnknown ? "not recorded" : "empty", {
+        size: font + 3,
+        ...MIDDLE,
+      }),
+    !isOff &&
+      !isUnknown && [
+        isNarrow
+          ? label(right, y + 17, "resourceVersion", { size: font, ...END })
+          : label(x + padding, y + 314, "resourceVersion"),
+        title(right, y + (isNarrow ? 37 : 314), revision ?? "none", { ...version, fit: 116 }),
+      ],
   ];
 }
 
 /** The latest changes, and how far the cache has followed them. @param {State} state @param {Layout} layout */
-function history({ changes, cacheRevision, watch }, { areas, cells, font, padding, isNarrow }) {
+function history({ changes, cacheRevision, watch, client, isInformer }, { areas, cells, font, padding, isNarrow }) {
   const [x, y, width] = areas.history;
   const shown = changes.slice(-cells.count);
   const step = (width - 2 * padding + 6) / cells.count;
   const middle = (/** @type {number} */ index) => x + padding + index * step + (step - 6) / 2;
   const reached = shown.findLastIndex(({ revision }) => revision <= (cacheRevision ?? 0));
   const colour = watch === "expired" ? "failed" : "text";
+  const reader = isInformer === false ? client : "cache";
   const cursor = [
     path("tip", reached < 0 ? "M-9 7l15-8v16z" : "M0 0l9 13h-18z", { fill: colour, stroke: "none" }),
-    title(0, font + 11, reached < 0 || isNarrow ? "cache" : "cache is here", {
+    title(0, font + 11, reached < 0 || isNarrow ? reader : `${reader} is here`, {
       size: font,
       colour,
       ...MIDDLE,

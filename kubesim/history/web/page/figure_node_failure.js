@@ -296,7 +296,8 @@ function nodeMachine({ key, name, machine: state }, x, { machine, column, paddin
     isNarrow
       ? text(x + column.width / 2, machine.y + 14, state, { ...options, ...MIDDLE })
       : [
-          title(x + padding, machine.y + 20, name, { size: 17, fit: isRunning ? 130 : 80 }),
+          state !== "kubelet stopped" &&
+            title(x + padding, machine.y + 20, name, { size: 17, fit: isRunning ? 130 : 80 }),
           text(x + column.width - padding, machine.y + 20, state, { ...options, ...END }),
         ],
   ];

@@ -32,7 +32,7 @@ export function phasesOf(frames, hasClock, slowdown = () => 1) {
   const perSecond = Math.min(CLOCK_MILLISECONDS_PER_SECOND, CLOCK_MILLISECONDS_MAX / sum(waits));
   const pace = Math.min(1, CHANGES_MILLISECONDS_MAX / sum(changes));
   /** @type {Message[]} */
-  let arrived = [];
+  let arrived = frames[0].messages ?? [];
   /** @type {Phase[]} */
   const phases = [{ milliseconds: 0, state: frames[0].state, from: frames[0].now, to: frames[0].now, arrived }];
   later.forEach((frame, index) => {

@@ -7,6 +7,7 @@ import { $, make } from "./dom.js";
 import { Stage } from "./lesson_stage.js";
 
 const QUEUED_MAX = 12;
+const LABELS_SECONDS = 2; // Changes that follow each other within this time keep the labels of their messages.
 
 /** @typedef {{figure: string, count: number, frames: Frame[], description: string}} Update See serve/dashboard/live_figure.py. */
 
@@ -15,6 +16,7 @@ export class LiveFigure {
   /** @type {Update | undefined} */ #update;
   /** @type {Frame[]} The frame that is shown, and those that have not been played yet. */ #frames = [];
   #isShown = false;
+  #movedAt = 0;
 
   /** @param {(key: string) => void} select @param {() => void} onToggle */
   constructor(select, onToggle) {
@@ -49,6 +51,7 @@ export class LiveFigure {
     this.button.hidden = !update || needsTables;
     this.button.textContent = isShown ? "Details" : "Back to the figure";
     $("cluster").parentElement?.classList.toggle("has-figure", isShown);
+    if (this.stage.isMoving) this.#movedAt = performance.now();
     if (update && isShown && !(this.#isShown && this.stage.isMoving)) {
       if (this.#frames.length > 1 || !this.#isShown) this.#play(update);
       else this.stage.showTime(now);
@@ -60,8 +63,12 @@ export class LiveFigure {
   #play({ figure, description }) {
     const [shown, ...added] = this.#frames;
     // The wait until the first change has already passed on the screen.
-    const frames = [{ ...shown, now: added[0]?.now ?? shown.now }, ...added];
+    const now = added[0]?.now ?? shown.now;
+    const isSequel = Math.max(now - shown.now, (performance.now() - this.#movedAt) / 1000) < LABELS_SECONDS;
+    this.#movedAt = performance.now();
+    const frames = [{ ...shown, now, messages: isSequel ? shown.messages : [] }, ...added];
     this.stage.show({ figure, description, frames, highlighted: [], namesPods: true }, this.#isShown);
-    this.#frames = this.#frames.slice(-1);
+    const byRoute = new Map(frames.flatMap(({ messages = [] }) => messages.map((each) => [each.route, each])));
+    this.#frames = [{ ...frames[frames.length - 1], messages: [...byRoute.values()] }];
   }
 }

@@ -1,0 +1,122 @@
+"""The figure of a running cluster."""
+
+from __future__ import annotations
+
+import asyncio
+from typing import Any
+
+import pytest
+
+from kubesim.api.resources import LEASES, PODS
+from kubesim.api.wire import Options
+from kubesim.cluster import SimCluster
+from kubesim.serve.dashboard.live_figure import LiveFigure
+
+
+class Viewer:
+    """Reads a live figure as a page does."""
+
+    def __init__(self, cluster: SimCluster, name: str) -> None:
+        self.figure = LiveFigure(cluster, name, (), lambda: None)
+        self.state: dict[str, Any] = self.figure.update()["frames"][-1]["state"]
+        self._cluster = cluster
+        self._count = 1
+
+    async def labels(self, seconds: float = 2) -> list[str]:
+        """Runs the cluster, and returns the labels of the messages since the last call."""
+        await self._cluster.run_for(seconds)
+        update = self.figure.update()
+        added = update["frames"][::-1][: update["count"] - self._count][::-1]
+        self._count, self.state = update["count"], update["frames"][-1]["state"]
+        return [message["label"] for frame in added for message in frame.get("messages", ())]
+
+    def letters(self, field: str) -> str:
+        slots = [slot for slot in self.state["slots"] if slot and slot[field]]
+        return "".join((slot["stored"] or slot["cached"])["letter"] for slot in slots)
+
+
+async def view_two_pods(cluster: SimCluster) -> Viewer:
+    for name in ("shop", "mail"):
+        await cluster.kubectl.run(f"run {name} --image=nginx:1.27")
+        await cluster.run_for(10)
+    return Viewer(cluster, "list-and-watch")
+
+
+async def test_the_figure_starts_with_the_full_cache_of_the_controller_manager(cluster: SimCluster) -> None:
+    viewer = await view_two_pods(cluster)
+    latest = max(pod.revision for pod in (await cluster.client.list(PODS, "default")).items)
+    assert (viewer.state["client"], viewer.letters("cached")) == ("Controller manager", "AB")
+    assert viewer.state["revision"] == viewer.state["cacheRevision"] == latest
+
+
+async def test_a_list_of_kubectl_is_stale_until_its_watch_delivers_the_missed_event(cluster: SimCluster) -> None:
+    viewer = await view_two_pods(cluster)
+    version = (await cluster.client.list(PODS, "default")).revision
+    assert await viewer.labels() == ["list Pods", f"A, B at {version}"]
+    assert (viewer.state["client"], viewer.letters("cached"), viewer.state["watch"]) == ("kubectl", "AB", "")
+
+    await cluster.kubectl.run("label pod shop seen=yes")
+    assert (await viewer.labels(), viewer.letters("isStale")) == ([], "A")
+
+    stream = await cluster.client.watch(PODS, "default", Options(resource_version=str(version)))
+    (event,) = await stream.next()
+    assert await viewer.labels() == [f"watch Pods from {version}", f"MODIFIED A, {event.stored.revision}"]
+    assert (viewer.letters("isStale"), viewer.state["watch"]) == ("", "open")
+    stream.close()
+    assert (await viewer.labels(), viewer.state["watch"]) == ([], "closed")
+
+
+async def test_another_list_does_not_interrupt_kubectl_get_watch(cluster: SimCluster) -> None:
+    viewer = await view_two_pods(cluster)
+    watching = asyncio.ensure_future(cluster.kubectl.run("get pods --watch --request-timeout=10s"))
+    assert [label.split()[0] for label in await viewer.labels()] == ["list", "A,", "watch"]
+    await cluster.kubectl.run("get pods")
+    await cluster.kubectl.run("label pod mail seen=yes")
+    assert await viewer.labels() == [f"MODIFIED B, {viewer.state['revision']}"]
+    await watching
+    assert (await viewer.labels(), viewer.state["watch"]) == ([], "closed")
+
+
+async def test_a_watch_without_a_version_starts_with_an_event_for_each_pod(cluster: SimCluster) -> None:
+    viewer = await view_two_pods(cluster)
+    stream = await cluster.client.watch(PODS, "default")
+    await stream.next()
+    assert sorted(label.split(",")[0] for label in await viewer.labels()) == ["ADDED A", "ADDED B", "watch Pods"]
+    assert (viewer.letters("cached"), viewer.state["cacheRevision"]) == ("AB", viewer.state["revision"])
+    stream.close()
+
+
+@pytest.mark.parametrize("arguments", ["-l run=shop", "-n kube-system", "-n other", "shop"])
+async def test_pods_that_kubectl_did_not_request_are_not_stale(cluster: SimCluster, arguments: str) -> None:
+    viewer = await view_two_pods(cluster)
+    await cluster.kubectl.run(f"get pods {arguments}")
+    await viewer.labels()
+    assert viewer.letters("isStale") == ""
+
+
+async def test_a_stopped_figure_leaves_no_records_of_kubectl(cluster: SimCluster) -> None:
+    (await view_two_pods(cluster)).figure.stop()
+    cluster.sim.trace.enable_details(["list"])  # As for a recording.
+    await cluster.kubectl.run("get pods")
+    assert [record for record in cluster.sim.trace.records if record.event == "list"] == []
+
+
+async def test_the_deployment_controller_scales_the_only_replica_set(cluster: SimCluster) -> None:
+    await cluster.kubectl.run("create deployment web --image=nginx:1.27 --replicas=2")
+    await cluster.run_for(10)
+    viewer = Viewer(cluster, "rolling-update")
+    await cluster.kubectl.run("scale deployment/web --replicas=3")
+    assert await viewer.labels() == ["scale to 3"]
+    frames = viewer.figure.update()["frames"]
+    assert [message["route"] for frame in frames for message in frame.get("messages", ())] == ["old"]
+    assert (viewer.state["replicas"], viewer.state["maxSurge"], viewer.state["maxUnavailable"]) == (3, 1, 0)
+
+
+async def test_a_lease_has_its_real_age_when_the_figure_starts(cluster: SimCluster) -> None:
+    await cluster.run_for(25)
+    nodes = Viewer(cluster, "node-failure").state["nodes"]
+    leases = (await cluster.client.list(LEASES, "kube-node-lease")).items
+    clock = cluster.sim.clock
+    ages = [clock.since(lease.object["spec"]["renewTime"]) for lease in leases]
+    assert max(ages) > 1
+    assert [clock.now() - node["renewed"] for node in nodes] == pytest.approx(ages)
