@@ -16,7 +16,7 @@ from kubesim.history.moment_order import Moment
 from kubesim.history.narration.events import Line, name_of
 from kubesim.history.picture.entries import TROUBLE, app_of, by_number, is_of_system, owner_of, reason_of, short
 from kubesim.history.picture.overview import LINK, POWER
-from kubesim.history.picture.revisions import REVISION_KINDS, Revisions
+from kubesim.history.picture.revisions import REVISION_KINDS, Revisions, revision_key, revision_number
 from kubesim.history.recording.moments import Write
 from kubesim.sim import DecisionRecord
 
@@ -56,6 +56,7 @@ class ClusterState:
         self._names: dict[str, tuple[str, str]] = {}  # The letter and suffix of each Pod, also after its deletion.
         self._letters_used = 0
         self._colours: dict[str, int] = {}
+        self._templates: dict[str, str] = {}  # The ReplicaSet or ControllerRevision of each Pod.
         self._revisions = Revisions()
         self._decisions: dict[str, dict[str, DecisionRecord]] = {}  # By object and topic.
         self._deleted: deque[str] = deque()
@@ -120,15 +121,14 @@ class ClusterState:
         """Returns the end of a Pod's name, or all of it if no controller generated it."""
         return self._names.get(key, ("", short(key)))[1]
 
-    def colour_of(self, app: str, revision: int) -> int:
-        """Returns the colour of the Pods of one revision of a workload, which is named without its namespace."""
-        return 1 + self._revisions.colour_of(app, revision)
+    def colour_of(self, key: str) -> int:
+        """Returns the colour of a Pod, a ReplicaSet or a ControllerRevision. A rollback does not change it."""
+        return self._colours.get(self._templates.get(key, "")) or self._colours.get(key, OTHER_WORKLOAD)
 
     def pod_view(self, key: str, pod: Object | None = None) -> PodView:
         """Describes a Pod as it is now, or in the version `pod`, such as the one in a cache."""
         state, caption = state_of(pod or self._objects["Pod"][key])
-        colour = self._colours.get(key, OTHER_WORKLOAD)
-        return PodView(key, self.letter_of(key), self.suffix_of(key), state, caption, colour)
+        return PodView(key, self.letter_of(key), self.suffix_of(key), state, caption, self.colour_of(key))
 
     def _store(self, write: Write) -> None:
         change = write.change
@@ -145,14 +145,11 @@ class ClusterState:
             known[key] = current
         if is_of_system(key):
             return
-        if change.kind in REVISION_KINDS:
-            for pod in self._revisions.update(key, current):
-                self._colour_pod(pod)
-        if change.kind == "Pod":
-            if change.verb == ADDED:
-                self._names[key] = letter_for(self._letters_used), app_of(change.object)[1] or change.new.name
-                self._letters_used += 1
-            self._colour_pod(key)
+        if change.kind in REVISION_KINDS and change.verb == ADDED:
+            app = short(owner_of(change.object) or key)
+            self._colours[key] = self._next_colour(app, revision_number(change.object))
+        if change.kind == "Pod" and change.verb == ADDED:
+            self._add_pod(key, change.object)
         elif change.kind in WORKLOAD_KINDS and current is not None and not owner_of(current):
             is_new_spec = change.old is None or change.old.object.get("spec") != current.get("spec")
             self.latest_workload = key if is_new_spec else self.latest_workload
@@ -160,15 +157,20 @@ class ClusterState:
     def _remember_deleted(self, key: str) -> None:
         self._deleted.append(key)
         if len(self._deleted) > DELETED_MAX and self.get(oldest := self._deleted.popleft()) is None:
-            for known in (self._names, self._colours, self._decisions):
+            for known in (self._names, self._colours, self._templates, self._decisions):
                 known.pop(oldest, None)
 
-    def _colour_pod(self, key: str) -> None:
-        pod = self.get(key)
-        revision = self._revisions.track_pod(key, pod)
-        if pod is not None:
-            # Pods without a controller have no revision, and share one colour.
-            self._colours[key] = self.colour_of(app_of(pod)[0] if owner_of(pod) else "", revision)
+    def _add_pod(self, key: str, pod: Object) -> None:
+        app, suffix = app_of(pod)
+        is_generated = suffix and kind_of(owner_of(pod)) != "StatefulSet"
+        self._names[key] = letter_for(self._letters_used), suffix if is_generated else short(key)
+        self._letters_used += 1
+        # Pods without a controller have no revision, and share one colour.
+        self._colours[key] = self._next_colour(app if owner_of(pod) else "", 0)
+        self._templates[key] = revision_key(pod)
+
+    def _next_colour(self, app: str, revision: int) -> int:
+        return 1 + self._revisions.colour_of(app, revision)
 
 
 def key_of(write: Write) -> str:

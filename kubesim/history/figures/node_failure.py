@@ -8,7 +8,8 @@ from typing import Any
 from msgspec.structs import replace
 from typing_extensions import override
 
-from kubesim.history.figures.cluster_state import ClusterState, PodView, View, key_of, node_of
+from kubesim.api.stored import Object
+from kubesim.history.figures.cluster_state import ClusterState, PodView, View, key_of, kind_of, node_of
 from kubesim.history.figures.figure import Figure, Focus, Message, Places
 from kubesim.history.figures.node_views import (
     POWERED_OFF,
@@ -77,7 +78,7 @@ class Outage(View, frozen=True):
     scale: float  # The length of the timeline, in seconds.
     noticed: float | None = None
     tainted: float | None = None
-    evicted: float | None = None
+    tolerated: float | None = None  # Until the latest eviction, or until the taint was removed.
 
 
 class NodeFailure(View, frozen=True):
@@ -88,6 +89,7 @@ class NodeFailure(View, frozen=True):
     grace: float
     endpoints: list[PodView | None]
     endpoint_count: int | None  # None if there is no Service.
+    workload: str  # The kind of the workload whose replicas and endpoints are shown, and its name if there are others.
     desired: int
     actual: int
     unscheduled: list[PodView | None]
@@ -129,6 +131,8 @@ class NodeFailureFigure(Figure):
             return
         if machine_state(self.cluster, node) == RUNNING:
             self._last_reported.pop(node, None)
+            if self._outage is not None and self._outage.node == node and self._outage.noticed is None:
+                self._outage = None  # The control plane has not noticed it.
         elif node not in self._last_reported:
             pods = {key: pod for key, pod in self.cluster.all("Pod").items() if node_of(pod) == node}
             self._last_reported[node] = {key: self.cluster.pod_view(key) for key in pods}
@@ -150,7 +154,9 @@ class NodeFailureFigure(Figure):
         if outage.tainted is None and taint_of(self.cluster, outage.node, "NoExecute"):
             return replace(outage, tainted=moment.seconds)
         is_eviction = ROUTES.get(source.origin.by) == "eviction" and node_of(source.change.object) == outage.node
-        return replace(outage, evicted=moment.seconds) if is_eviction and outage.evicted is None else outage
+        is_untainted = outage.tainted is not None and not taint_of(self.cluster, outage.node, "NoExecute")
+        has_ended = is_eviction or (is_untainted and outage.tolerated is None)
+        return replace(outage, tolerated=moment.seconds) if has_ended else outage
 
     def _request_of(self, write: Write) -> Message | None:
         route = ROUTES.get(write.origin.by)
@@ -184,12 +190,18 @@ class NodeFailureFigure(Figure):
     def state(self, focus: Focus) -> NodeFailure:
         cluster = self.cluster
         workload = cluster.main_workload(focus.objects)
-        pods = {key: cluster.get(key) or {} for key in cluster.pods_of(workload)} if workload else cluster.all("Pod")
+        pods = self._pods_of(workload)
         by_node: dict[str, list[PodView]] = {}
-        for key, pod in pods.items():
+        for key, pod in (pods | cluster.all("Pod")).items():
             by_node.setdefault(node_of(pod), []).append(cluster.pod_view(key))
         shown, others = self._selection.choose([*focus.objects, self._failed_node()])
-        served = {key for each in cluster.all("EndpointSlice").values() for key in slice_of(each).pods}
+        columns = [self._column(key, by_node.get(key, []), focus) for key in shown]
+        outage = self._outage
+        if outage is not None and any(each.toleration for each in columns if each.key == outage.node):
+            outage = replace(outage, tolerated=None)  # Other Pods tolerate the taint for longer.
+        kind = kind_of(workload).replace("Deployment", "ReplicaSet") or "Pods"
+        is_alone = len(pods) == len(cluster.all("Pod"))
+        served = self._served()
         candidates = [key for key, pod in pods.items() if key in served or not pod["metadata"].get("deletionTimestamp")]
         # A Pod has its place among the endpoints before it is ready, so that they appear in the order of their letters.
         endpoints = [
@@ -197,17 +209,25 @@ class NodeFailureFigure(Figure):
             for key in self._endpoints.assign(candidates)
         ]
         return NodeFailure(
-            [self._column(key, by_node.get(key, []), focus) for key in shown],
+            columns,
             others,
             GRACE_SECONDS,
             endpoints,
             len(served.intersection(pods)) if cluster.all("EndpointSlice").keys() - {API_SLICE} else None,
+            kind if is_alone else f"{kind} {short(workload)}",
             ((cluster.get(workload) or {}).get("spec") or {}).get("replicas", len(pods)),
             sum(not pod["metadata"].get("deletionTimestamp") for pod in pods.values()),
             self._unscheduled.assign("", by_node.get("", []), focus.objects),
             list(self._controllers),
-            self._outage,
+            outage,
         )
+
+    def _pods_of(self, workload: str) -> dict[str, Object]:
+        pods = self.cluster.all("Pod")
+        return {key: pods[key] for key in self.cluster.pods_of(workload)} if workload else pods
+
+    def _served(self) -> set[str]:
+        return {key for each in self.cluster.all("EndpointSlice").values() for key in slice_of(each).pods}
 
     def _column(self, key: str, pods: list[PodView], focus: Focus) -> NodeColumn:
         machine = machine_state(self.cluster, key)
@@ -227,7 +247,7 @@ class NodeFailureFigure(Figure):
             machine,
             is_ready[0] != is_ready[1] or (machine == POWERED_OFF and status == "Ready"),
             self._renewed.get(key),
-            self._toleration_of(pods),
+            self._toleration_of([pod for pod in pods if pod.key in focus.objects]) or self._toleration_of(pods),
             places,
             containers,
             len(pods) - sum(map(bool, places)),
@@ -264,11 +284,12 @@ class NodeFailureFigure(Figure):
         if outage is None:
             return values
         lost = list(self._last_reported.get(outage.node, ()))
-        served = {key for each in self.cluster.all("EndpointSlice").values() for key in slice_of(each).pods}
+        is_down = machine_state(self.cluster, outage.node) == POWERED_OFF
+        own = self._pods_of(self.cluster.main_workload(focus.objects))
         return values | {
             "failed_node": short(outage.node),
             "failed_pods": lost,
-            "failed_endpoints": len(served.intersection(lost)),
+            "failed_endpoints": len(self._served().intersection(lost, own)) if is_down else 0,
             "since_failure": self.cluster.now - outage.began,
         }
 
@@ -286,5 +307,5 @@ class NodeFailureFigure(Figure):
                 sentences.append(f"Its Pods are evicted in {node.toleration.due - self.cluster.now:.0f} s.")
         sentences += [f"Not shown: {', '.join(state.other_nodes)}."] if state.other_nodes else []
         sentences += [] if state.endpoint_count is None else [f"Ready endpoints: {state.endpoint_count}."]
-        sentences.append(f"Pods: {state.desired} desired, {state.actual} actual.")
+        sentences.append(f"{state.workload}: {state.desired} desired, {state.actual} actual.")
         return " ".join(sentences)

@@ -15,7 +15,7 @@ from kubesim.history.figures.cluster_state import ClusterState, PodView, View, k
 from kubesim.history.figures.control_loop import is_active, replicas_of
 from kubesim.history.figures.figure import Figure, Focus, Message, Places
 from kubesim.history.moment_order import Moment
-from kubesim.history.picture.entries import owner_of, short
+from kubesim.history.picture.entries import owner_of
 from kubesim.history.picture.revisions import revision_number
 from kubesim.history.recording.moments import Write
 from kubesim.plurals import pluralize
@@ -163,14 +163,11 @@ class RollingUpdateFigure(Figure):
 
     def _layers(self, rollout: Rollout) -> list[Layer]:
         return [
-            Layer(self._colour(rollout.sets[key]), is_ready, rollout.counts[key, is_ready])
+            Layer(self.cluster.colour_of(key), is_ready, rollout.counts[key, is_ready])
             for is_ready in (True, False)
             for key in rollout.ordered_sets()
             if rollout.counts[key, is_ready] > 0
         ]
-
-    def _colour(self, replica_set: Object) -> int:
-        return self.cluster.colour_of(short(owner_of(replica_set)), revision_number(replica_set))
 
     def _deployment(self, focus: Focus) -> str:
         key = self.cluster.main_workload(focus.objects)
@@ -232,7 +229,8 @@ class RollingUpdateFigure(Figure):
             shown = rollout.sets[keys[-1]]
             image = shown["spec"]["template"]["spec"]["containers"][0].get("image", "").rpartition("/")[2]
             replicas = sum(_desired(rollout.sets[key]) for key in keys)
-            return RevisionCard(keys[-1], revision_number(shown), image, self._colour(shown), replicas, len(keys) - 1)
+            colour = self.cluster.colour_of(keys[-1])
+            return RevisionCard(keys[-1], revision_number(shown), image, colour, replicas, len(keys) - 1)
 
         order = rollout.ordered_sets()
         old = [key for key in order[:-1] if _desired(rollout.sets[key])] or order[-2:-1]

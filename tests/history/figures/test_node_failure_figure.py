@@ -75,3 +75,31 @@ def test_a_large_cluster_shows_the_failed_node_and_summarises_the_others():
     state = final_state(stops["Ready=Unknown"])
     assert "node-33" in [node.name for node in state.nodes]
     assert state.other_nodes[:2] == ["+38 nodes", "38 Ready"]
+
+
+def test_a_second_workload_is_drawn_too_and_the_counted_one_is_named():
+    commands = "[apply -f manifests/web.yaml, create deployment db --image=redis:7 --replicas=1]"
+    stops, _ = lesson_stops("node-failure", f"steps.0.kubectl={commands}", "expect=[]")
+    state = final_state(stops["The node fails"])
+    assert sum(len(letters(node.pods).replace("-", "")) for node in state.nodes) == 7
+    assert state.workload in ("ReplicaSet web", "ReplicaSet db")
+
+
+def test_a_partitioned_node_has_no_failed_endpoints():
+    stops, _ = lesson_stops("node-failure", "steps.1.fault={partition: [node-2, control-plane]}", "expect=[]")
+    assert stops["The grace period"].words.say.endswith("of which 0 cannot answer.")
+
+
+def test_a_rollback_does_not_recolour_pods():
+    steps = [
+        "{kubectl: create deployment web --image=nginx:1.27}",
+        "{at: 10s, kubectl: set image deployment/web nginx=nginx:1.28, stops: [{after: 0s, title: Before, say: x}]}",
+        "{at: 10.1s, kubectl: rollout undo deployment/web, stops: [{after: 5s, title: After, say: x}]}",
+    ]
+    stops, _ = lesson_stops("node-failure", f"steps=[{', '.join(steps)}]", "expect=[]", "until=30s")
+    colours = [
+        {pod.letter: pod.colour for node in final_state(stops[title]).nodes for pod in node.pods if pod}
+        for title in ("Before", "After")
+    ]
+    assert colours[0] == {"A": 1, "B": 2}
+    assert colours[1]["A"] == 1

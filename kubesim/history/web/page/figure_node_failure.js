@@ -28,11 +28,12 @@ import { badge, messages, NARROW_TOKEN_SCALE, pod, timer, token } from "./figure
  * @property {number} grace
  * @property {(Pod | null)[]} endpoints
  * @property {number | null} endpointCount
+ * @property {string} workload
  * @property {number} desired
  * @property {number} actual
  * @property {(Pod | null)[]} unscheduled
  * @property {string[]} controllers
- * @property {{began: number, scale: number, noticed?: number, tainted?: number, evicted?: number} | null} outage
+ * @property {{began: number, scale: number, noticed?: number, tainted?: number, tolerated?: number} | null} outage
  */
 
 /** In the order in which they act. @type {Record<string, string[]>} */
@@ -178,12 +179,12 @@ function endpoints(state, { endpoints: area, padding, font, isNarrow }) {
 }
 
 /** @param {State} state @param {Layout} layout */
-function replicas({ desired, actual }, { replicas: area, padding, font }) {
+function replicas({ workload, desired, actual }, { replicas: area, padding, font }) {
   const x = area.x + padding;
   const colour = desired === actual ? "text" : "failed";
   return [
     card("replicas", area.x, area.y, area.width, area.height, { part: "replicas" }),
-    label(x, area.y + font + 2, "ReplicaSet", { size: font }),
+    label(x, area.y + font + 2, workload, { size: font, fit: area.width - 2 * padding }),
     text(x, area.y + 48, `${desired} desired`, { size: font + 2, bold: true }),
     text(x, area.y + 74, `${actual} actual`, { size: font + 2, bold: true, colour }),
   ];
@@ -321,7 +322,7 @@ function pods(node, left, { pod: { size, step, y }, machine, column, font, isNar
 /** The time since the failure, to scale. It grows with the clock, so it gives no answer away. @param {State} state @param {number} now @param {Layout} layout */
 function timeline({ outage }, now, { timeline: line, font, isNarrow }) {
   if (!outage) return [];
-  const { began, scale, noticed, tainted, evicted } = outage;
+  const { began, scale, noticed, tainted, tolerated } = outage;
   const elapsed = Math.max(0, Math.round(now - began));
   const x = (/** @type {number} */ seconds) => line.x + Math.min(1, (seconds - began) / scale) * line.width;
   /** @type {(key: string, from: number, to: number, alpha: number) => import("./figure_types.js").Shape} */
@@ -339,7 +340,7 @@ function timeline({ outage }, now, { timeline: line, font, isNarrow }) {
     now > began && (tainted === undefined || hasRoom) && label(line.x, captionY, "grace", { size: font }),
     tainted !== undefined &&
       now > tainted && [
-        bar("tolerated", tainted, evicted ?? now, 0.55),
+        bar("tolerated", tainted, tolerated ?? now, 0.55),
         label(Math.min(x(tainted) + 4, line.x + line.width - 90), captionY, "toleration", { size: font }),
       ],
   ];
