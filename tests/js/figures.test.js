@@ -4,6 +4,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
+import { drawCluster } from "../../kubesim/history/web/page/figure_cluster.js";
 import { allShapes, arrow, flatten, pointAlong, text } from "../../kubesim/history/web/page/figure_shapes.js";
 import { messages, pod, timer } from "../../kubesim/history/web/page/figure_symbols.js";
 import { phasesOf, sceneAt } from "../../kubesim/history/web/page/figure_timing.js";
@@ -128,4 +129,26 @@ test("a token stays inside the figure, and a message without a route is not draw
   const pill = flatten(/** @type {Shapes} */ (token.children))[0];
   assert.deepEqual(wordsOf(tokens), ["a label of some length"]);
   assert.match(token.style ?? "", new RegExp(`translate\\(${-pill.attributes.x}px,50px\\)`));
+});
+
+/** @param {string[]} names @param {any[]} sent */
+function clusterWords(names, sent, now = 0) {
+  const node = { status: "Ready", machine: "running", remark: "", pods: [], hiddenPods: 0, problem: "" };
+  const nodes = names.map((name) => ({ ...node, key: name, name }));
+  const state = { stopped: [], objects: [], hiddenWorkloads: 0, unscheduled: [], unscheduledCount: 0, otherNodes: [] };
+  return wordsOf(
+    drawCluster({ ...state, nodes }, /** @type {any} */ ({ now, messages: sent, isNarrow: false })).shapes,
+  );
+}
+
+test("the cluster shows a request with its controller, but not for long", () => {
+  const sent = [{ ...request("create", "controller-manager"), progress: 1, sent: 10, by: "job-controller" }];
+  const shown = (/** @type {number} */ now) =>
+    clusterWords(["a"], sent, now).filter((word) => ["create", "job-controller"].includes(word));
+  assert.deepEqual([shown(11), shown(20)], [["job-controller", "create"], []]);
+});
+
+test("long node names that differ only at the end keep their end", () => {
+  const words = clusterWords(["production-pool-europe-west-1", "production-pool-europe-west-2"], []);
+  assert.equal(words.filter((word) => /^….*west-[12]$/.test(word)).length, 2);
 });

@@ -60,11 +60,17 @@ class ObjectCard(View, frozen=True):
     colour: int = 0  # That of its newest Pod.
 
 
+class Call(Message, frozen=True):
+    """A request or its error. The page removes its arrow soon after the time at which it was sent."""
+
+    sent: float = 0.0
+    by: str = ""
+
+
 class WholeCluster(View, frozen=True):
     """The state of the figure."""
 
     stopped: list[str]  # Components.
-    controller: str  # The controller that wrote last.
     objects: list[ObjectCard | None]
     hidden_workloads: int
     unscheduled: list[PodView | None]
@@ -86,13 +92,6 @@ class ClusterFigure(Figure):
         self._pods = PodPlaces(PODS_MAX)
         self._unscheduled = PodPlaces(UNSCHEDULED_MAX)
         self._objects = Places(OBJECTS_MAX)
-        self._controller = ""
-
-    @override
-    def observe(self, moment: Moment) -> None:
-        write = moment.source
-        if isinstance(write, Write) and component_of(write.origin.by) == CONTROLLER_MANAGER:
-            self._controller = write.origin.by if label_of(write, self.cluster) else self._controller
 
     @override
     def messages(self, moment: Moment, focus: Focus) -> Sequence[Message]:
@@ -101,13 +100,13 @@ class ClusterFigure(Figure):
             if source.fields["verb"] == "get" or source.fields["code"] in (404, 409):
                 return ()  # Clients expect these, and continue.
             label = f"{source.fields['code']} {source.fields.get('reason', '')}".strip()
-            return self._sent_by(source.fields.get("by", ""), Message("", "error", label))
+            return self._routed(Call("", "error", label, sent=moment.seconds, by=source.fields.get("by", "")))
         if isinstance(source, Write) and (label := label_of(source, self.cluster)):
-            return self._sent_by(source.origin.by, Message("", "request", label))
+            return self._routed(Call("", "request", label, sent=moment.seconds, by=source.origin.by))
         return ()
 
-    def _sent_by(self, actor: str, message: Message) -> Sequence[Message]:
-        component, _, node = component_of(actor).partition("/")
+    def _routed(self, message: Call) -> Sequence[Message]:
+        component, _, node = component_of(message.by).partition("/")
         if node:
             return (replace(message, route="node", target=f"Node {node}"),)
         return (replace(message, route=component),) if component in COMPONENTS[:3] else ()
@@ -124,7 +123,6 @@ class ClusterFigure(Figure):
         objects = self._objects.assign(list(dict.fromkeys([*workloads, *named])), named)
         return WholeCluster(
             [name for name in COMPONENTS if cluster.stopped & {name, "control-plane"} and name != CLIENTS],
-            self._controller,
             [self._object_card(key) if key else None for key in objects],
             len(set(workloads).difference(objects)),
             self._unscheduled.assign("", by_node.get("", []), focus.objects),
@@ -152,8 +150,11 @@ class ClusterFigure(Figure):
         return ObjectCard(key, kind, short(key), summary, done < desired, pods[-1].colour if pods else 0)
 
     def _node_card(self, key: str, pods: list[PodView], focus: Focus) -> NodeCard:
-        taint = taint_of(self.cluster, key, "NoExecute") or taint_of(self.cluster, key, "NoSchedule")
-        remark = "cordoned" if taint == "unschedulable" else taint and f"taint: {taint}"
+        evicting = taint_of(self.cluster, key, "NoExecute")
+        taint = evicting or taint_of(self.cluster, key, "NoSchedule")
+        remark = f"taint: {taint}" if taint not in ("", "unschedulable") else ""  # That taint lags behind the field.
+        if not evicting and ((self.cluster.get(key) or {}).get("spec") or {}).get("unschedulable"):
+            remark = "cordoned"
         places = self._pods.assign(key, pods, focus.objects)
         problems = Counter(pod.caption for pod in pods if pod.state == "stopped")
         problem = ""

@@ -8,21 +8,26 @@ from __future__ import annotations
 
 import math
 from collections import Counter, deque
+from functools import partial
 from itertools import takewhile
+from operator import is_not
 
 from kubesim.api.wire import ADDED, DELETED
+from kubesim.history.figures.cluster_state import state_of
 from kubesim.history.moment_order import Moment, StepStart
 from kubesim.history.narration.events import Fact, Line, What, name_of
 from kubesim.history.narration.meaning import facts_of_change
 from kubesim.history.recording.moments import Write
 from kubesim.history.stops.news import (
     REFUSED,
+    REPORTED_RULES,
     RESULTS,
     News,
     Rank,
     group_of,
     is_by_user,
     is_command_output,
+    is_refusal,
     news_of_decision,
     news_of_line,
     news_of_write,
@@ -30,8 +35,8 @@ from kubesim.history.stops.news import (
 )
 from kubesim.history.stops.news_text import spec_of, spec_of_script
 from kubesim.history.stops.occurrences import Occurrence
-from kubesim.history.stops.selection import Cue
-from kubesim.sim import DecisionRecord, Effect, Rule
+from kubesim.history.stops.selection import SAME_INSTANT_SECONDS, Cue
+from kubesim.sim import DecisionRecord, Effect, Record, Rule
 
 INSTANT_SECONDS = 0.1  # Requests take a few milliseconds if etcd has several members.
 TOGETHER_SECONDS = 1.0  # Similar news within this time share a stop, unless other news come between them.
@@ -59,6 +64,8 @@ class AutomaticStops:
         self._outcomes: dict[tuple[str, str, str], News] = {}  # By the slot of a decision in the queue.
         # By ReplicaSet: the rollout step that has just scaled it, with its time. Its Pods belong to that stop.
         self._rollout_steps: dict[str, tuple[News | None, float]] = {}
+        self._unreported: dict[str, dict[News, float]] = {}  # By Pod: the kubelet's decisions, with their times.
+        self._refusal: News | None = None  # The latest one, until a later decision.
         self._script: News | None = None  # The last remark, action or question.
         self._carried: list[News] = []  # Waits that began just before the step.
         self._cues: list[Cue] = []
@@ -87,6 +94,8 @@ class AutomaticStops:
             self._add_write(source, moment.seconds)
         elif isinstance(source, Line):
             self._add_line(source, moment.seconds)
+        elif isinstance(source, Record) and source.fields.get("refused_at"):
+            self._include_in_refusal(moment.seconds)
         self._queue += self._carried
         self._carried = []
 
@@ -125,7 +134,7 @@ class AutomaticStops:
     # -- collecting ---------------------------------------------------------------------------------------
 
     def _add_decision(self, record: DecisionRecord, now: float) -> None:
-        self._has_decisions = True
+        self._has_decisions, self._refusal = True, None
         waits = self._waits.setdefault(record.subject, {})
         replaced = waits.pop((record.rule.topic, record.decision.part), None)
         if record.rule.effect is Effect.WAITS:
@@ -153,11 +162,38 @@ class AutomaticStops:
         if queued is None:
             return
         self._deciders[record.number] = queued
+        if is_refusal(record.rule.id):
+            self._refusal = queued
+        elif record.rule.id.startswith(REPORTED_RULES):
+            self._unreported.setdefault(record.subject, {})[queued] = now
         if record.rule.effect is Effect.SETTLED and replaced is not None:
             self._outcomes[record.slot] = queued
             pods = f"Pod {record.subject.partition(' ')[2]}-"
             for ready in (each for each in self._queue if each.type == What.POD_READY):  # The outcome says the same.
                 ready.sources = [each for each in ready.sources if not getattr(each, "object", "").startswith(pods)]
+
+    def _include_in_refusal(self, now: float) -> None:
+        """Runs the stop of a refusal on to its response, or to the error that kubectl prints."""
+        refusal = self._refusal
+        if refusal is not None and not refusal.is_decided and now - refusal.seconds <= SAME_INSTANT_SECONDS:
+            refusal.index = self._index
+
+    def _include_report(self, key: str, write: Write, now: float) -> None:
+        """Runs the stops of the kubelet's decisions about a Pod on to the write that shows their outcome."""
+        state, caption = state_of(write.change.object)
+        if state == "ready" or not write.origin.by.startswith("kubelet"):
+            return
+        for news, decided in self._unreported.pop(key).items():
+            waited = now - decided - SAME_INSTANT_SECONDS
+            later = takewhile(partial(is_not, news), reversed(self._queue))
+            hides_news = any(
+                each.rank is Rank.SCRIPT or (waited > INSTANT_SECONDS and not each.is_wait) for each in later
+            )
+            if news.is_decided or waited > TOGETHER_SECONDS or hides_news:
+                continue
+            news.index, news.seconds = self._index, now
+            if news.type.startswith("kubelet.container.crash-loop") and caption != "CrashLoopBackOff":
+                self._unreported.setdefault(key, {})[news] = decided  # The first write has only the exit.
 
     def _end_wait(self, subject: str, rule: Rule, now: float) -> None:
         for news in (*self._carried, *self._queue):
@@ -167,10 +203,13 @@ class AutomaticStops:
     def _add_write(self, write: Write, now: float) -> None:
         change = write.change
         key = name_of(change.kind, change.new.name, change.new.namespace)
+        if key in self._unreported:
+            self._include_report(key, write, now)
         if change.verb == ADDED and change.kind == "Pod":
             self._created[key] = change.revision
         elif change.verb == DELETED:
             self._created.pop(key, None)
+            self._unreported.pop(key, None)
             for rule in self._waits.pop(key, {}).values():
                 self._end_wait(key, rule, now)
         decision = write.origin.decision
@@ -203,6 +242,8 @@ class AutomaticStops:
         elif is_action or line.style in ("say", "ask") or (is_output and self._is_unexplained_error(line)):
             self._script = News(Rank.SCRIPT, line.style if line.style in ("say", "ask") else "action", "", [line])
             self._append(self._script, now)
+        elif is_output and line.text.startswith(("error", REFUSED)):
+            self._include_in_refusal(now)
         elif news := news_of_line(line, has_decisions=self._has_decisions):
             self._offer(news, now)
 
@@ -221,7 +262,8 @@ class AutomaticStops:
             similar.sources += news.sources
             if similar.actor != news.actor:
                 similar.actor = similar.actor.partition("/")[0]  # `kubelet`, for those of several nodes.
-            similar.index, similar.seconds = self._index, now
+            if similar.type != CREATION:  # It ends with its last Pod, not with a retry that is refused.
+                similar.index, similar.seconds = self._index, now
             if similar.type in POD_PROGRESS and self._queue[-1] is not similar:
                 self._queue.remove(similar)  # Its new part may be an effect of the news in between.
                 self._queue.append(similar)

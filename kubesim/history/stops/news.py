@@ -33,6 +33,11 @@ ESSENTIAL_RULES = (
     "cluster-autoscaler.drain.",
 )  # fmt: skip
 BASIC_RULES = ("daemonset.sync-nodes", "attach-detach.attach", "endpoints.some-ready")
+# The kubelet reports their outcome later, in a write of the Pod's status that names no decision.
+REPORTED_RULES = (
+    "kubelet.admission.", "kubelet.container.crash-loop", "kubelet.container.image-pull", "kubelet.probe.",
+    "kubelet.restart.", "kubelet.stop.", "kubelet.termination.",
+)  # fmt: skip
 # Bookkeeping, and decisions that only repeat what another decision says.
 ROUTINE_RULES = (
     "admission-policy-status.", "attach-detach.detaching", "attach-detach.attaching", "controller-revision.",
@@ -170,6 +175,8 @@ def news_of_decision(record: DecisionRecord, replaced: Rule | None) -> News | No
         return None
     if rule.effect is Effect.SETTLED and record.values.get("replicas") == 0:
         return None
+    if rule.id == "deployment.scale-up-new" and record.values.get("total", -1) == record.values.get("before"):
+        return None  # No other ReplicaSet has Pods, so maxSurge explains nothing.
     if rule.topic == "hpa" and not record.subject.startswith("HorizontalPodAutoscaler "):
         return None  # It is recorded for the target, too.
     kind = "pod-ranking" if rule.topic == "pod-ranking" else rule.id
@@ -188,6 +195,11 @@ def _classify(rule: str, effect: Effect) -> tuple[Rank | None, str, int]:
         return Rank.ESSENTIAL, "", 0
     variant, limit = next((each for start, each in REPEATED_RULES.items() if rule.startswith(start)), ("", 0))
     return Rank.BASIC if rule.startswith(BASIC_RULES) else Rank.NOTABLE, variant, limit or WORKLOADS_MAX
+
+
+def is_refusal(type_: str) -> bool:
+    """Whether the API server answers a request with an error because of a rule."""
+    return type_.startswith(("admission.", "eviction.refused")) and not type_.startswith("admission.mutation.")
 
 
 def is_command_output(line: Line) -> bool:

@@ -22,6 +22,7 @@ SAY_WORDS = 15  # The sentences after this many words become the note.
 FAULTS_MAX = 3
 SENTENCE_END = re.compile(r"(?<=[\w)`]\.) (?=[A-Z])")
 NAMES_ACTOR = re.compile(r"controller|kubelet|scheduler|API\b|autoscaler|provisioner|collector|dmission", re.IGNORECASE)
+LEADING_FLAGS = re.compile(r"^(\w+)(?: +(?:(?:-n|--(?:namespace|as|as-group|context|user|token)) +\S+|-\S+))+")
 COMMON_WORD = re.compile(r"(The|An?|All|No|In|Unless|Container|Sidecar|Volume|Preemption)\b")
 
 # By the longest prefix of a rule's identifier or of an event type.
@@ -183,8 +184,8 @@ def spec_of_script(lines: Sequence[Line]) -> StopSpec:
         told = [_of_fault(line) for line in faults[:FAULTS_MAX]]
         told += [f"kubesim injects {len(faults) - FAULTS_MAX} more."] if len(faults) > FAULTS_MAX else []
     elif commands:
-        words = takewhile(str.isalpha, commands[0].split()[:3])
-        title = " ".join(word for n, word in enumerate(words) if n < 2 or commands[0].split()[1] in ("rollout", "set"))
+        words = list(takewhile(str.isalpha, LEADING_FLAGS.sub(r"\1", commands[0]).split()[:3]))
+        title = " ".join(word for n, word in enumerate(words) if n < 2 or words[1] in ("rollout", "set"))
         told = [f"You run {format_list([code_span(each) for each in commands])}{', which fails' if errors else ''}."]
     elif packets:
         route, _, result = packets[0].partition(": ")
@@ -260,6 +261,8 @@ def _of_decisions(news: News, now: float) -> str:
     for field, value in record.values.items():  # A sentence must be true of all the decisions.
         if any(each.values.get(field) != value or each.rule != record.rule for each in records):
             known.pop(field, None)
+    if record.rule.id == "replicaset.scale-up" and known.get("desired") != known.get("actual", 0) + len(created):
+        known.pop("actual", None)  # It has changed between the decisions, or a Pod was refused.
     for template in next((each for start, each in SENTENCES.items() if record.rule.id.startswith(start)), ()):
         with suppress(SentenceError):
             return fill_markdown(template, known)

@@ -20,8 +20,8 @@ from kubesim.history.picture.actors import component_of
 from kubesim.history.recording.moments import Write
 from kubesim.history.stops.automatic import INSTANT_SECONDS, AutomaticStops
 from kubesim.history.stops.frames import FrameRecorder
-from kubesim.history.stops.news import REFUSED, is_command_output
-from kubesim.history.stops.selection import Cue, Omission, StopSpec, WrittenStops
+from kubesim.history.stops.news import REFUSED, is_command_output, is_refusal
+from kubesim.history.stops.selection import SAME_INSTANT_SECONDS, Cue, Omission, StopSpec, WrittenStops
 from kubesim.history.stops.sentences import SentenceError, Words, fill_words
 from kubesim.history.where import CheckError
 from kubesim.sim import DecisionRecord
@@ -76,6 +76,7 @@ class Storyboard:
         self._unobserved: list[Moment] = []  # The latest moments, which the figures have not observed yet.
         self._printed: list[tuple[int, Line]] = []  # The commands of the step and their output, with their indexes.
         self._command = self._earlier_command = ""  # The latest command now, and at the previous stop.
+        self._error: Frame | None = None  # The last frame with an error response.
         self._seconds = 0.0
         self._has_stop = self._has_lines = False
 
@@ -171,7 +172,7 @@ class Storyboard:
         focus = self._focus_of(cue, moments)
         frames: Sequence[Frame] = ()
         if self._draws and figure:
-            frames = self._draw(moments, figure, focus, cue.seconds)
+            frames = self._with_refusal(cue, self._draw(moments, figure, focus, cue.seconds))
         else:
             self._observe(moments)
         self._cluster.now = cue.seconds
@@ -230,6 +231,21 @@ class Storyboard:
         self._cluster.now = seconds
         return recorder.finish(seconds)
 
+    def _with_refusal(self, cue: Cue, frames: list[Frame]) -> list[Frame]:
+        """An automatic stop that explains a refusal repeats the response if the stop of the command has shown it."""
+        if cue.place is not None:
+            return frames
+        errors = [frame for frame in frames if any(each.kind == "error" for each in frame.messages)]
+        if errors:
+            self._error = errors[-1]
+        elif (
+            self._error
+            and cue.seconds - self._error.now <= INSTANT_SECONDS
+            and is_refusal(cue.selected[0].type if cue.selected else "")
+        ):
+            return [*frames, Frame(cue.seconds, frames[-1].state, self._error.messages)]
+        return frames
+
     def _focus_of(self, cue: Cue, moments: Sequence[Moment]) -> Focus:
         keys = [each.key for each in cue.selected]
         if hosts := _fault_targets(cue):
@@ -261,6 +277,7 @@ class Storyboard:
 
     def _command_of(self, cue: Cue, lines: Sequence[Line]) -> tuple[str, Sequence[str]]:
         """Returns the command that a stop shows, and its output."""
+        lines = [line for line in lines if line.seconds >= self._began - SAME_INSTANT_SECONDS]  # Of this step.
         if cue.place is not None:
             is_shown = cue.spec.output or any(line.style == "step" for line in lines)
             return self._command if is_shown else "", self._output_at(cue) if cue.spec.output else ()

@@ -143,6 +143,7 @@ def test_the_tables_name_only_rules_that_exist():
     identifiers = [rule.id for rule in all_rules()]
     prefixes = (
         *news.ESSENTIAL_RULES, *news.BASIC_RULES, *news.ROUTINE_RULES, *news.OUTCOME_RULES, *news.REPEATED_RULES,
+        *news.REPORTED_RULES,
         *news_text.SENTENCES, *(each for each in news_text.TITLES if "." in each),
     )  # fmt: skip
     assert [each for each in prefixes if not any(rule.startswith(each) for rule in identifiers)] == []

@@ -114,3 +114,9 @@ def test_an_invalid_stop_is_rejected_with_its_line(tmp_path, fields, problem):
     path.write_text(SCENARIO % fields, encoding="utf-8")
     with pytest.raises(ScenarioError, match=rf"line 11: .*steps\.0\.stops\.1.*{problem}"):
         load_scenario(path)
+
+
+@pytest.mark.parametrize("written", [[stop("request")], None])
+def test_a_stop_does_not_show_the_command_of_an_earlier_step(written):
+    rows = [step(0, stops=[]), line(0, "kubectl apply", "step"), step(5, 1, written), line(5, "Text."), record(5)]
+    assert [each.command for each in stops_of([*rows, end(9)])[0]] == [""]

@@ -12,7 +12,6 @@ import { badge, messages, NARROW_TOKEN_SCALE, pod } from "./figure_symbols.js";
 /**
  * @typedef {object} State
  * @property {string[]} stopped
- * @property {string} controller
  * @property {(ObjectCard | null)[]} objects
  * @property {number} hiddenWorkloads
  * @property {(Pod | null)[]} unscheduled
@@ -20,11 +19,14 @@ import { badge, messages, NARROW_TOKEN_SCALE, pod } from "./figure_symbols.js";
  * @property {Node[]} nodes
  * @property {string[]} otherNodes
  */
+/** @typedef {SentMessage & {sent?: number, by?: string}} Call */
 /** @typedef {{x: number, y: number, width: number, height: number}} Area */
 
 /** @type {Record<string, string>} */
 const CLIENTS = { clients: "kubectl", scheduler: "Scheduler", "controller-manager": "Controller manager" };
 const GAP = 12;
+const ARROW_SECONDS = 2; // An older request says nothing about the state that is drawn.
+const BOLD_CHARACTER_WIDTH = 0.7; // Of a wide font, in font sizes.
 
 /** @param {State} state @param {boolean} isNarrow */
 function layoutOf(state, isNarrow) {
@@ -77,20 +79,18 @@ export function drawCluster(state, scene) {
   const layout = layoutOf(state, scene.isNarrow);
   const { width, height, font, isNarrow } = layout;
   const rest = layout.node(state.nodes.length);
+  /** @type {Call[]} */
+  const all = scene.messages;
+  const calls = all.filter(({ sent = scene.now, progress }) => progress < 1 || scene.now - sent <= ARROW_SECONDS);
   const shapes = [
-    Object.keys(CLIENTS).map((name, index) => client(name, layout.client(index), state, scene, layout)),
+    Object.keys(CLIENTS).map((name, index) => client(name, layout.client(index), state, calls, layout)),
     apiServer(state, layout),
     state.objects.map((object, index) => object && objectCard(object, layout.object(index), layout)),
-    state.nodes.map((node, index) => nodeCard(node, layout.node(index), layout)),
+    state.nodes.map((node, index) => nodeCard(node, state.nodes, layout.node(index), layout)),
     otherNodes(state.otherNodes, rest.x, rest.y, rest.width, rest.height, font),
     unscheduled(state, layout),
     state.nodes.map((node, index) => pods(node, layout.node(index), layout)),
-    messages(
-      scene.messages.slice(isNarrow ? -1 : 0),
-      routesOf(state, layout),
-      width,
-      isNarrow ? NARROW_TOKEN_SCALE : 1,
-    ),
+    messages(calls.slice(isNarrow ? -1 : 0), routesOf(state, layout), width, isNarrow ? NARROW_TOKEN_SCALE : 1),
   ];
   return { width, height, shapes };
 }
@@ -119,11 +119,10 @@ function routesOf({ nodes }, layout) {
   };
 }
 
-/** @param {string} name @param {Area} area @param {State} state @param {Scene} scene @param {Layout} layout */
-function client(name, { x, y, width, height }, state, scene, { font, heading }) {
+/** @param {string} name @param {Area} area @param {State} state @param {Call[]} calls @param {Layout} layout */
+function client(name, { x, y, width, height }, state, calls, { font, heading }) {
   const isStopped = state.stopped.includes(name);
-  const isActive = scene.messages.some(({ route }) => route === name);
-  const controller = name === "controller-manager" && isActive ? state.controller : "";
+  const controller = name === "controller-manager" ? calls.findLast(({ route }) => route === name)?.by : "";
   const detail = isStopped ? "stopped" : controller;
   const middle = x + width / 2;
   return [
@@ -194,14 +193,26 @@ function unscheduled({ unscheduled: places, unscheduledCount }, { unscheduled: a
   ];
 }
 
-/** @param {Node} node @param {Area} area @param {Layout} layout */
-function nodeCard(node, { x, y, width, height }, { padding, font, heading }) {
+/**
+ * Keeps the end of a name that has no room, if its start is also that of another node.
+ * @param {string} name @param {Node[]} nodes @param {number} room In characters.
+ */
+function distinctName(name, nodes, room) {
+  const kept = Math.max(1, Math.floor(room) - 1);
+  const isAmbiguous = nodes.some((other) => other.name !== name && other.name.startsWith(name.slice(0, kept)));
+  return name.length > room && isAmbiguous ? `…${name.slice(-kept)}` : name;
+}
+
+/** @param {Node} node @param {Node[]} nodes @param {Area} area @param {Layout} layout */
+function nodeCard(node, nodes, { x, y, width, height }, { padding, font, heading }) {
   const { key, machine, status } = node;
   const inner = width - 2 * padding;
   const isStale = machine === "powered off" && status === "Ready";
   const remarks = [machine === "running" ? "" : machine, node.remark].filter(Boolean).join(", ");
   const footer = [node.problem, node.hiddenPods ? `+${node.hiddenPods} Pods` : ""].filter(Boolean).join(", ");
   const top = y + heading + 3;
+  const fit = inner - font * 5;
+  const name = distinctName(node.name, nodes, fit / (heading * BOLD_CHARACTER_WIDTH));
   return [
     box(key, x, y, width, height, {
       ...(machine === "powered off" && OFF),
@@ -209,7 +220,7 @@ function nodeCard(node, { x, y, width, height }, { padding, font, heading }) {
       object: key,
       name: `Node ${node.name}`,
     }),
-    title(x + padding, top, node.name, { size: heading, fit: inner - font * 5 }),
+    title(x + padding, top, name, { size: heading, fit }),
     text(x + width - padding, top, status, { size: font, bold: true, colour: STATUS_COLOURS[status], ...END }),
     isStale && badge(`stale ${key}`, x + width - 10, y + 2, "stale"),
     text(x + padding, top + font * 1.5, remarks, {
