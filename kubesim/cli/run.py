@@ -37,7 +37,7 @@ from kubesim.sim import run as run_on_virtual_time
 from kubesim.sim.clock import wall_seconds
 
 if TYPE_CHECKING:
-    from kubesim.cli.stop_printer import StopPrinter
+    from kubesim.cli.stop_printer import OmissionPrinter, StopPrinter
     from kubesim.serve.bridge.run_bus import RunBus
 
 
@@ -100,7 +100,7 @@ class SpeedType(click.ParamType[float | None]):
 @click.option("--all", "everything", is_flag=True, help="The same as --tell everything.")
 @click.option("--no-ask", is_flag=True, help="Skip the lesson's questions (the default without a terminal).")
 @click.option("--log", "log", type=click.Choice(["text", "json"]), help="Write structured logs to standard error.")
-@click.option("--quiet", is_flag=True, help="Print only the results of the expectations.")
+@click.option("--quiet", is_flag=True, help="Print only the results of the expectations, and warnings.")
 @click.option(
     "--untrusted",
     is_flag=True,
@@ -213,10 +213,15 @@ class RunPrinter:
         shows_stops = options.tell == "stops" and not quiet
         self.timeline = Timeline(sys.stdout, quiet=quiet, shows_stops=shows_stops)
         self.stops: StopPrinter | None = None
+        self.omissions: OmissionPrinter | None = None
         if shows_stops:
             from kubesim.cli import stop_printer  # It imports the figures.
 
             self.stops = stop_printer.StopPrinter(loaded, self.timeline, self._ask, is_paced=options.speed is not None)
+        elif quiet and any(step.stops for step in loaded.scenario.spec.steps):
+            from kubesim.cli import stop_printer
+
+            self.omissions = stop_printer.OmissionPrinter(loaded)
         self.timeline.title(loaded.scenario, options.seed)
         self._is_read = not quiet and sys.stdout.isatty()
         self._quiz = Quiz(self.timeline) if asks and self._is_read and sys.stdin.isatty() else None
@@ -225,6 +230,8 @@ class RunPrinter:
 
     def tell(self, line: Line) -> None:
         """Processes the next line of the narration."""
+        if self.omissions is not None:
+            self.omissions.tell(line)
         if self.stops is not None:
             self.stops.tell(line)
         elif line.ask is not None:
@@ -238,6 +245,8 @@ class RunPrinter:
         if self.stops is not None:
             self.stops.end(is_complete=is_complete)
         self.timeline.end_progress()
+        if self.omissions is not None and is_complete:
+            self.omissions.end()
 
     def sum_up(self, result: RunResult, *, has_report: bool) -> None:
         """Prints the results and suggests further options."""
@@ -328,6 +337,7 @@ def play(
     loaded: Loaded, telling: RunPrinter, options: RunOptions, outlets: RecordingSinks
 ) -> tuple[RunResult | None, str]:
     """Runs the scenario at maximum or the given speed. Returns its result, and a message if an error ended it."""
+    viewer = telling.stops or telling.omissions
 
     def begin(cluster: SimCluster) -> None:
         telling.timeline.follow(cluster.sim.clock, loaded.scenario.spec.until)
@@ -338,7 +348,7 @@ def play(
         if options.log is not None:
             from kubesim.cli.run_logs import log_to  # Lazy: structlog is slow to import.
 
-            for_stops = telling.stops.events if telling.stops and not any(outlets) else ()
+            for_stops = viewer.events if viewer and not any(outlets) else ()
             log_to(cluster.sim, sys.stderr, as_json=options.log == "json", without=for_stops)
 
     async def main() -> RunResult:
@@ -349,7 +359,7 @@ def play(
             trace_to=outlets if any(outlets) else None,
             everything=options.tell == "everything",
             on_cluster=begin,
-            viewer=telling.stops,
+            viewer=viewer,
         )
 
     result: RunResult | None = None

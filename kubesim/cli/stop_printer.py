@@ -14,12 +14,44 @@ from kubesim.cli.timeline import Timeline
 from kubesim.cli.visible import visible
 from kubesim.history.narration.events import Line, What
 from kubesim.history.stops.news import is_command_output
+from kubesim.history.stops.selection import Omission
 from kubesim.history.stops.sentences import escape_markdown
 from kubesim.history.stops.storyboard import Stop
 from kubesim.lessons.scenario import Loaded
 from kubesim.lessons.scenario.live_stops import LiveStops, describe_omission
 
 UPDATE_SECONDS = 0.25  # Of virtual time.
+
+
+class OmissionPrinter:
+    """Follows the rows of a run that prints no stops, and warns about omitted ones at its end."""
+
+    def __init__(self, loaded: Loaded) -> None:
+        self._loaded = loaded
+        self._stops = LiveStops(loaded)
+        self.events = self._stops.events
+        self._updated = 0.0
+
+    def add(self, row: Object) -> None:
+        """Processes the next row."""
+        self._stops.add(row)
+
+    def tell(self, line: Line) -> None:
+        """Discards the stops that are certain by the time of a narration line, so that moments do not accumulate."""
+        if line.seconds >= self._updated + UPDATE_SECONDS:
+            self._updated = line.seconds
+            self._stops.storyboard.take()
+
+    def end(self) -> None:
+        """Prints the warnings of a complete run."""
+        self._stops.storyboard.take(is_complete=True)
+        for omission in self._stops.storyboard.omissions:
+            _warn(self._loaded, omission)
+
+
+def _warn(loaded: Loaded, omission: Omission) -> None:
+    sys.stdout.flush()
+    click.echo(f"Warning: {visible(describe_omission(loaded, omission))}", err=True)
 
 
 class StopPrinter:
@@ -92,8 +124,7 @@ class StopPrinter:
         self._print_lines(lines)
         for omission in self._storyboard.omissions[self._warned :]:
             self._timeline.end_progress()
-            sys.stdout.flush()
-            click.echo(f"Warning: {visible(describe_omission(self._loaded, omission))}", err=True)
+            _warn(self._loaded, omission)
         self._warned = len(self._storyboard.omissions)
 
     def _print_stop(self, stop: Stop) -> None:

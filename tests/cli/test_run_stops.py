@@ -78,6 +78,13 @@ def test_an_omitted_stop_warns_with_its_line_and_does_not_fail_the_run(call, sce
     assert "false" not in done.out
 
 
+def test_a_quiet_run_also_warns_about_an_omitted_stop(call, scenario):
+    done = call("run", str(scenario(WRITTEN)), "--quiet")
+    assert (done.code, done.err.count("\n")) == (0, 1)
+    assert "steps.0.stops.2 is omitted" in done.err
+    assert "bound" not in done.out
+
+
 def test_the_trace_does_not_depend_on_what_is_printed(call, scenario, tmp_path):
     traces = set()
     for options in ("--quiet", "--tell=stops", "--tell=story", "--speed=1000"):
@@ -147,6 +154,16 @@ def test_the_listed_moments_can_be_pasted_and_all_resolve(call, scenario):
     assert done.out.count("Your sentence.") == listing.count("- see:")
 
 
+def test_routine_moments_and_other_steps_can_be_left_out(call, scenario):
+    path = str(scenario("    - {at: 5s, kubectl: get pod a}\n"))
+    brief, full = (
+        call("narrate", path, "--moments", "--step=1", f"--tell={each}").out for each in ("story", "everything")
+    )
+    assert re.findall(r"# (steps\.\d)", brief) == ["steps.1"]
+    for routine in ("see: heartbeat", 'verb: "get"'):
+        assert (routine in brief, routine in full) == (False, True)
+
+
 def test_a_recording_lists_the_same_moments_as_its_scenario(call, scenario, tmp_path):
     trace = str(tmp_path / "run.jsonl.gz")
     call("run", str(scenario()), "--trace", trace)
@@ -155,6 +172,8 @@ def test_a_recording_lists_the_same_moments_as_its_scenario(call, scenario, tmp_
     assert listed == call("narrate", str(tmp_path), "--moments", "--figure", "node-failure").out
 
 
-@pytest.mark.parametrize("options", ["--moments --figure x", "--moments -o json", "--figure cluster"])
+@pytest.mark.parametrize(
+    "options", ["--moments --figure x", "--moments -o json", "--figure cluster", "--step 0", "--moments --step 1"]
+)
 def test_options_that_do_not_fit_moments_are_rejected(call, scenario, options):
     assert call("narrate", str(scenario()), *options.split()).code == 2

@@ -7,19 +7,31 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from kubesim.api import json_codec
-from kubesim.history.figures.catalog import DEFAULT_FIGURE, FIGURES
-from kubesim.history.figures.cluster_state import ClusterState
+from kubesim.history.figures.catalog import DEFAULT_FIGURE, FIGURE_EVENTS, FIGURES
+from kubesim.history.figures.cluster_state import WORKLOAD_KINDS, ClusterState
 from kubesim.history.figures.figure import Focus
+from kubesim.history.figures.list_and_watch import ListAndWatchFigure
 from kubesim.history.moment_order import Moment, MomentOrder, StepStart
 from kubesim.history.narration.events import What
 from kubesim.history.narration.formats import clock
 from kubesim.history.narration.old_recordings import with_typed_lines
-from kubesim.history.stops.occurrences import Occurrence, is_known_type, occurrences_of
+from kubesim.history.picture.actors import CLIENTS, component_of
+from kubesim.history.stops.news import OUTCOME_RULES
+from kubesim.history.stops.occurrences import RECORD_TYPES, Occurrence, is_known_type, occurrences_of
 from kubesim.history.stops.selection import Cue, Selector, StopSpec
 from kubesim.history.stops.storyboard import values_of
 from kubesim.history.where import CheckError
+from kubesim.sim import DecisionRecord, Effect
 
 HIDDEN_TYPES = (What.REMARK, What.QUESTION, What.VERDICT)
+# Among the routine moments: what happens all the time, and a component's bookkeeping.
+ROUTINE_TYPES = (
+    "heartbeat", "workqueue.", "root-ca.", "serviceaccount.", "controller-revision.", "node.pod.", "node-ttl.",
+    "replicaset.availability.", "kubelet.pod.start",
+)  # fmt: skip
+SETTLED_RESULTS = (*OUTCOME_RULES, "replicaset.in-sync", "endpoints.")  # Other settled decisions change nothing.
+WATCH_TYPES = ListAndWatchFigure.events
+WATCHED_KINDS = ("Pod", "Node", "ReplicaSet", *WORKLOAD_KINDS)
 DISTINCTIONS = ("type", "status", "phase", "reason", "effect", "verb", "code")  # They become `where`.
 VALUE_LENGTH_MAX = 60
 WIDTH = 110
@@ -37,13 +49,17 @@ class _Entry:
 
 @dataclass
 class _Step:
+    number: int
     heading: str
     figure: str
+    events: set[str]  # The trace records that its figures draw.
     entries: dict[tuple[str, str], _Entry] = field(default_factory=dict)  # By `see` and `where`.
 
 
-def list_moments(rows: Iterable[Mapping[str, Any]], figure: str = "", *, lists_all: bool = False) -> Iterator[str]:
-    """Yields the lines of the listing. `figure` defaults to that of each step. `lists_all` includes bookkeeping."""
+def list_moments(
+    rows: Iterable[Mapping[str, Any]], figure: str = "", *, lists_all: bool = False, only_step: int | None = None
+) -> Iterator[str]:
+    """Yields the lines of the listing. `figure` defaults to that of each step. `lists_all` includes routine ones."""
     order = MomentOrder()
     for row in with_typed_lines(list(rows)):
         order.add(row)
@@ -58,8 +74,9 @@ def list_moments(rows: Iterable[Mapping[str, Any]], figure: str = "", *, lists_a
         if isinstance(start := moment.source, StepStart):
             named = [stop["figure"] for stop in start.stops or () if stop.get("figure") in FIGURES]
             shown = named[0] if named else DEFAULT_FIGURE if start.stops is None else shown
-            steps.append(_Step(f"steps.{start.number}: {_summary(start.step)}", figure or shown))
-        for occurrence in _listed(moment, lists_all) if steps else ():
+            events = {event for name in ([figure] if figure else [shown, *named]) for event in FIGURES[name].events}
+            steps.append(_Step(start.number, _summary(start.step), figure or shown, events))
+        for occurrence in _listed(moment, steps[-1], lists_all) if steps else ():
             entries = steps[-1].entries
             key = _selector_of(occurrence)
             if key not in entries:
@@ -67,7 +84,7 @@ def list_moments(rows: Iterable[Mapping[str, Any]], figure: str = "", *, lists_a
                 of_figure = figures[steps[-1].figure].values(Focus(tuple(filter(None, [occurrence.key]))))
                 entries[key] = _Entry(moment.seconds, _with_letters(values, cluster), _with_letters(of_figure, cluster))
             entries[key].count += 1
-    for number, step in enumerate(steps):
+    for number, step in enumerate(each for each in steps if only_step in (None, each.number)):
         yield from ("---",) if number else ()
         yield from _lines_of(step)
 
@@ -77,11 +94,26 @@ def _summary(step: Mapping[str, Any]) -> str:
     return " ".join(text.split())[:WIDTH]
 
 
-def _listed(moment: Moment, lists_all: bool) -> Iterator[Occurrence]:
+def _listed(moment: Moment, step: _Step, lists_all: bool) -> Iterator[Occurrence]:
     for each in occurrences_of(moment):
         is_selectable = is_known_type(each.type) and not each.namespace.startswith("kube-")
-        if is_selectable and each.type not in HIDDEN_TYPES and (lists_all or not each.is_quiet):
+        if is_selectable and each.type not in HIDDEN_TYPES and (lists_all or not _is_routine(each, moment, step)):
             yield each
+
+
+def _is_routine(occurrence: Occurrence, moment: Moment, step: _Step) -> bool:
+    type_, values = occurrence.type, occurrence.values
+    if occurrence.is_quiet or type_.startswith(ROUTINE_TYPES):
+        return True
+    if isinstance(moment.source, DecisionRecord):
+        return moment.source.rule.effect is Effect.SETTLED and not type_.startswith(SETTLED_RESULTS)
+    if type_ == "request":
+        is_refused = values.get("refused_at") and values.get("code") not in (404, 409)
+        is_read = values.get("verb") in ("get", "list", "watch")
+        return not is_refused and (is_read or component_of(occurrence.by) != CLIENTS)
+    if type_ in WATCH_TYPES and occurrence.kind not in WATCHED_KINDS:
+        return True
+    return type_ in FIGURE_EVENTS and type_ not in step.events and type_ not in RECORD_TYPES
 
 
 def _selector_of(occurrence: Occurrence) -> tuple[str, str]:
@@ -107,7 +139,7 @@ def _with_letters(values: Mapping[str, Any], cluster: ClusterState) -> dict[str,
 
 
 def _lines_of(step: _Step) -> Iterator[str]:
-    yield f"# {step.heading}"
+    yield f"# steps.{step.number}: {step.heading}"
     yield from _comment(f"The figure {step.figure} has the marks", list(FIGURES[step.figure].marks), "")
     yield "stops:" if step.entries else "stops: []"
     previous: dict[str, Any] = {}

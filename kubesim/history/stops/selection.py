@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from bisect import bisect_left, bisect_right
 from collections.abc import Sequence
 from fnmatch import fnmatchcase
@@ -15,7 +16,7 @@ from kubesim.history.moment_order import Moment
 from kubesim.history.narration.events import What
 from kubesim.history.recording.moments import Write
 from kubesim.history.stops.occurrences import Occurrence, is_known_type, known_types, occurrences_of
-from kubesim.history.where import CheckError, Where, target_of
+from kubesim.history.where import ANY_OF, CheckError, Where, target_of
 from kubesim.kubectl.command import unknown
 
 SAME_INSTANT_SECONDS = 1e-6
@@ -63,9 +64,12 @@ class Selector:
 
     def __init__(self, see: str, where: dict[str, Any]) -> None:
         self._type, _, target = see.strip().partition(" ")
+        if len(words := target.split()) == 2 and "/" not in target:
+            raise CheckError(f'see: write "{self._type} {words[0].lower()}/{words[1]}", with a slash before the name')
         resource, self._name = target_of(target.strip(), "see") if target.strip() else (None, "")
         self._kind = resource.kind if resource else ""
         self._where = Where(where)
+        self._seen: dict[str, None] = {}  # The names of the values that `where` has been tested on.
 
     @property
     def type(self) -> str:
@@ -84,7 +88,19 @@ class Selector:
         is_named = (
             fnmatchcase(occurrence.name, self._name) if self._name else not occurrence.namespace.startswith("kube-")
         )
-        return is_named and self._where.holds(occurrence.fields, {})
+        if not is_named:
+            return False
+        fields = occurrence.fields
+        self._seen |= dict.fromkeys(fields)
+        return self._where.holds(fields, {})
+
+    def unknown_value(self) -> str:
+        """Describes a key of `where` that none of the tested moments has; "" if there is none."""
+        names = (re.split(r"[.\[]", path)[0] for path in self._where.wanted if path != ANY_OF)
+        name = next((each for each in names if each not in self._seen), None)
+        if name is None or not self._seen:
+            return ""
+        return f"where: {unknown(f'value {name!r}', name, list(self._seen))} (it has {', '.join(self._seen)})"
 
 
 Match = tuple[int, Occurrence]  # With the index of its moment.
@@ -158,7 +174,8 @@ class WrittenStops:
             elif cue is None and matches:
                 results.append(_omit_overtaken(results, spec, *matches[-1]))
             elif cue is None:
-                results.append(f'no "{spec.see}"{" with these values" if spec.where else ""} happens in this step')
+                absent = f'no "{spec.see}"{" with these values" if spec.where else ""} happens in this step'
+                results.append(self._selectors[place].unknown_value() or absent)
             elif cue.seconds + (spec.after or 0) > end + SAME_INSTANT_SECONDS:
                 results.append(f"the step ends before another {spec.after:g} s have passed")
             else:

@@ -9,12 +9,13 @@ from typing import Any
 import msgspec
 from typing_extensions import override
 
-from kubesim.history.decision_text import TemplateFormatter
+from kubesim.history.decision_text import NUMBER_FORMAT, TemplateFormatter
 from kubesim.history.stops.selection import StopSpec
 from kubesim.kubectl.command import unknown
 
 CODE_SPAN = re.compile(r"(`[^`]*`)")
 MARKUP = re.compile(r"[\\`*_\[\]<>&~]")
+FORMATS = ("duration", "list", "#NOUN", "?ONE|MANY")
 QUESTION_TEXTS = ("question", "answer", "text", "say")
 
 
@@ -85,6 +86,10 @@ class _Formatter(TemplateFormatter):
 
     def fill_strictly(self, template: str, values: Mapping[str, Any]) -> str:
         try:
+            for _, name, spec, _ in self.parse(template):
+                if name is not None and (not name.replace("-", "_").isidentifier() or (spec or "").startswith(" ")):
+                    written = f"{name}:{spec}" if spec else name
+                    raise SentenceError(f"{{{written}}} is not a placeholder; write {{{{ and }}}} for literal braces")
             return self.vformat(template, (), values)
         except SentenceError:
             raise
@@ -93,7 +98,9 @@ class _Formatter(TemplateFormatter):
 
     @override
     def get_field(self, field_name: str, args: Sequence[Any], kwargs: Any) -> tuple[Any, str]:
-        if field_name not in kwargs or kwargs[field_name] in self._missing:
+        if field_name in kwargs and kwargs[field_name] in self._missing:
+            raise SentenceError(f"the value {{{field_name}}} is empty at this moment")
+        if field_name not in kwargs:
             known = [name for name, value in kwargs.items() if value not in (None, "")]
             raise SentenceError(f"{unknown(f'value {{{field_name}}}', field_name, known)} (it has {', '.join(known)})")
         return super().get_field(field_name, args, kwargs)
@@ -102,6 +109,14 @@ class _Formatter(TemplateFormatter):
     def format_field(self, value: Any, format_spec: str) -> str:
         if not format_spec and isinstance(value, list):
             format_spec = "list"
+        is_number_format = NUMBER_FORMAT.fullmatch(format_spec)
+        if not (is_number_format or format_spec in FORMATS or format_spec.startswith(("#", "?"))):
+            problem = unknown(f"format {format_spec!r}", format_spec, FORMATS)
+            raise SentenceError(f"{problem} (there are {', '.join(FORMATS)}, and number formats such as .1f)")
+        if format_spec.startswith("?") and self._missing and "|" not in format_spec:
+            raise SentenceError(f"the format {format_spec!r} needs two words with a bar, as in {{count:?is|are}}")
+        if format_spec and (is_number_format or format_spec == "duration") and not isinstance(value, int | float):
+            raise ValueError("it is not a number")
         if format_spec == "list" and not (isinstance(value, list | tuple) and (value or not self._missing)):
             raise ValueError("it is not a list, or it is empty")
         if format_spec.startswith(("#", "?")) and self._missing and not isinstance(value, int | float | list | tuple):

@@ -329,7 +329,7 @@ def values_of(cue: Cue, figure: Figure | None, focus: Focus) -> dict[str, Any]:
     values = dict(figure.values(focus)) if figure else {}
     if not cue.selected:
         return values
-    values |= {name: value for name, value in cue.selected[-1].fields.items() if value != ""}
+    values |= {name: value for name, value in cue.selected[-1].fields.items() if value != "" or name not in values}
     values["names"] = list(dict.fromkeys(each.name for each in cue.selected if each.name))
     if pods := list(dict.fromkeys(each.key for each in cue.selected if each.kind == "Pod" and each.key)):
         values |= {"pod": pods[-1], "pods": pods}

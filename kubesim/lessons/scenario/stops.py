@@ -67,9 +67,9 @@ def problem_with_stop(stop: Stop, figure: str) -> str:
     from kubesim.history.stops.selection import Selector
 
     figure = figure or DEFAULT_FIGURE
-    if problem := problem_with_figure(figure):
+    if stop.figure and (problem := problem_with_figure(stop.figure)):
         return problem
-    marks = FIGURES[figure].marks
+    marks = FIGURES[figure].marks if figure in FIGURES else (stop.mark,)  # An earlier stop has the error.
     if stop.mark and stop.mark not in marks:
         return f"mark: {unknown(f'part {stop.mark!r}', stop.mark, marks)} ({figure} has {', '.join(marks)})"
     try:

@@ -61,6 +61,11 @@ def test_a_moment_that_does_not_happen_again_omits_only_its_own_stop():
     assert warnings == ['steps.0.stops.2 is omitted: "request" does not happen again after the previous stop']
 
 
+def test_the_warning_names_an_unknown_key_of_where():
+    (warning,) = said(run([stop("request", where={"code": 200, "nmae": "p1"})], 200))[1]
+    assert """where: unknown value 'nmae'; did you mean "name"? (it has kind, name""" in warning
+
+
 def test_a_stop_cannot_run_beyond_its_step():
     assert said(run([request(200, after=51)], 200))[1] == [
         "steps.0.stops.0 is omitted: the step ends before another 51 s have passed"

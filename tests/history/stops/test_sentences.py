@@ -57,6 +57,24 @@ def test_the_error_for_an_unknown_value_names_the_known_ones():
         fill("{pod}")
 
 
+@pytest.mark.parametrize(
+    ("template", "problem"),
+    [
+        ("{x:durations}", 'did you mean "duration"?'),
+        ("{name:duration}", "(it is not a number)"),
+        ("{name:.1f}", "(it is not a number)"),
+        ("`{app: web}`", "{app: web} is not a placeholder; write {{ and }}"),
+        ("{.status.phase}", "write {{ and }}"),
+        ("`emptyDir: {}`", "write {{ and }}"),
+        ("{none}", "{none} is empty at this moment"),
+        ("{n:?is}", "needs two words with a bar"),
+    ],
+)
+def test_the_error_says_what_is_wrong_with_a_placeholder(template, problem):
+    with pytest.raises(SentenceError, match=re.escape(problem)):
+        fill(template)
+
+
 def test_the_title_is_plain_text_and_every_text_of_a_question_is_filled_in():
     ask = {"question": "{n}?", "answer": "{n}.", "choices": [{"text": "{n}", "say": "{name}", "right": True}]}
     words = fill_words(StopSpec("{name}", note="{n}", ask=ask), VALUES, str)

@@ -100,6 +100,7 @@ spec:
         ("say: x, see: pod_bond", "pod_bound"),
         ("say: x, see: created nothing", "nothing"),
         ("say: x, see: created, where: {name: {bigger: 1}}", "bigger"),
+        ("say: x, see: deleted Pod web", "deleted pod/web"),
         ("say: x, where: {name: a}", "where and all require see"),
         ("say: x, figure: clutser", "cluster"),
         ("say: x, mark: timer", "cluster has"),
@@ -120,3 +121,11 @@ def test_an_invalid_stop_is_rejected_with_its_line(tmp_path, fields, problem):
 def test_a_stop_does_not_show_the_command_of_an_earlier_step(written):
     rows = [step(0, stops=[]), line(0, "kubectl apply", "step"), step(5, 1, written), line(5, "Text."), record(5)]
     assert [each.command for each in stops_of([*rows, end(9)])[0]] == [""]
+
+
+def test_an_unknown_figure_is_reported_only_where_it_is_written(tmp_path):
+    path = tmp_path / "scenario.yaml"
+    path.write_text(SCENARIO.replace("First", "First, figure: clutser") % "say: x, mark: etcd", encoding="utf-8")
+    with pytest.raises(ScenarioError) as raised:
+        load_scenario(path)
+    assert str(raised.value).count("unknown figure") == 1
