@@ -11,18 +11,19 @@ from typing_extensions import override
 
 from kubesim.api.stored import Object
 from kubesim.api.wire import ADDED, DELETED
-from kubesim.history.figures.cluster_state import ClusterState, PodView, View, key_of, node_of
+from kubesim.history.figures.cluster_state import OTHER_WORKLOAD, ClusterState, PodView, View, key_of, node_of
 from kubesim.history.figures.figure import Figure, Focus, Message
 from kubesim.history.figures.node_views import describe_pods
-from kubesim.history.figures.revision_colours import RevisionColours
 from kubesim.history.figures.scheduling_rules import (
     CPU,
     FIT,
+    MEMORY,
     allocatable_of,
     classify,
     deciding_scores,
     describe_needs,
     format_amount,
+    format_range,
     pod_terms,
     required_labels,
 )
@@ -72,7 +73,7 @@ class Scheduling(View, frozen=True):
     is_bound: bool
     lines: list[str]  # The Pod's request and rules.
     resource: str
-    allocatable: str  # That of the largest node.
+    allocatable: str  # A range if the nodes differ.
     nodes: list[NodeRow]
     plugins: list[str]
     best_score: int
@@ -95,10 +96,10 @@ class Attempt(Struct, frozen=True):
     number: int = 0
 
     @property
-    def resource(self) -> str:
-        """The resource to draw: CPU, unless only memory is insufficient."""
+    def insufficient(self) -> str:
+        """CPU or memory if a node was rejected for lack of it; otherwise ""."""
         reasons = {each for entry in self.fields.get("table", {}).get("rejected", ()) for each in entry["reasons"]}
-        return "memory" if "Insufficient memory" in reasons and "Insufficient cpu" not in reasons else CPU
+        return next((each for each in (CPU, MEMORY) if f"Insufficient {each}" in reasons), "")
 
     def results(self) -> tuple[list[str], dict[str, Result]]:
         """Returns the plugins that decide, and the results by node: first the chosen one, then by falling score."""
@@ -123,7 +124,6 @@ class SchedulerFigure(Figure):
 
     def __init__(self, cluster: ClusterState) -> None:
         super().__init__(cluster)
-        self._colours = RevisionColours(cluster)
         self._moments = 0
         self._current = ""
         self._has_scheduled = False
@@ -212,6 +212,14 @@ class SchedulerFigure(Figure):
     def _request(self, key: str, resource: str) -> int:
         return min(total_requests(self._active[key]["spec"], resource), AMOUNT_MAX)
 
+    def _requested_resource(self, subject: str) -> str:
+        """Returns what the Pod requests, or else what the user's other Pods request. CPU takes precedence."""
+        for pods in ([subject] if subject else [], list(filter(self.cluster.letter_of, self._active))):
+            for resource in (CPU, MEMORY):
+                if any(self._request(key, resource) for key in pods):
+                    return resource
+        return CPU
+
     def _free(self, node: str, pods: Sequence[str], resource: str) -> int:
         requested = sum(self._request(key, resource) for key in pods)
         return max(0, allocatable_of(self.cluster.get(node) or {}, resource) - requested)
@@ -231,7 +239,7 @@ class SchedulerFigure(Figure):
         subject = self._subject(focus)
         pod = self._active.get(subject, {})
         attempt = Attempt() if focus.mark == "nodes" else self._attempt_of(subject)
-        resource = attempt.resource
+        resource = attempt.insufficient or self._requested_resource(subject)
         plugins, results = attempt.results()
         shown = self._choose_nodes(results, node_of(pod))
         best_score = max((sum(each.scores) for each in results.values()), default=0)
@@ -242,7 +250,8 @@ class SchedulerFigure(Figure):
             results = {key: each for key, each in results.items() if each.verdict in revealed}
         if not node_of(pod):
             results = {key: each for key, each in results.items() if self._freed.get(key, 0) < attempt.number}
-        largest = max((allocatable_of(self.cluster.get(key) or {}, resource) for key in shown), default=0)
+        sizes = [allocatable_of(self.cluster.get(key) or {}, resource) for key in shown] or [0]
+        largest = max(sizes)
         by_node = self._pods_by_node(subject)
         rows = []
         for key in shown:
@@ -256,11 +265,11 @@ class SchedulerFigure(Figure):
         request = self._request(subject, resource) if subject else 0
         return Scheduling(
             "Bind" if node_of(pod) else "Score" if plugins else "Filter" if attempt.number else "Queue" if pod else "",
-            Request(self._colours.pod_view(subject), round(request / (largest or 1), 4)) if subject else None,
+            Request(self.cluster.pod_view(subject), round(request / (largest or 1), 4)) if subject else None,
             bool(node_of(pod)),
             describe_needs(self.cluster.letter_of(subject), request, resource, pod["spec"]) if subject else [],
             "CPU" if resource == CPU else "Memory",
-            format_amount(largest, resource),
+            format_range(min(sizes), largest, resource),
             rows,
             plugins,
             best_score,
@@ -273,7 +282,9 @@ class SchedulerFigure(Figure):
         workload = cluster.workload_of(subject) if subject else cluster.latest_workload
         requests = []
         for each in pods:
-            view = self._colours.pod_view(each, is_other=cluster.workload_of(each) != workload)
+            view = cluster.pod_view(each)
+            if cluster.workload_of(each) != workload:
+                view = replace(view, colour=OTHER_WORKLOAD)
             requests.append(Request(view, round(self._request(each, resource) / largest, 4)))
         wide = [each for each in requests if each.share >= LETTER_SHARE_MIN and each.pod.letter]
         small = [each for each in requests if each not in wide]
@@ -329,7 +340,7 @@ class SchedulerFigure(Figure):
     def values(self, focus: Focus) -> dict[str, Any]:
         subject = self._subject(focus)
         attempt = self._attempt_of(subject)
-        resource = attempt.resource
+        resource = attempt.insufficient or self._requested_resource(subject)
         by_node = self._pods_by_node(subject)
         free = {key: self._free(key, by_node.get(key, ()), resource) for key in self.cluster.node_keys()}
         values: dict[str, Any] = {"nodes": len(free), "total_free": format_amount(sum(free.values()), resource)}

@@ -9,6 +9,7 @@ from kubesim.api.selectors import Selector, label_selector
 from kubesim.api.stored import Object
 
 CPU = "cpu"
+MEMORY = "memory"
 FIT = "NodeResourcesFit"
 REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
 PLUGINS_MAX = 3
@@ -45,6 +46,13 @@ def format_amount(thousandths: int, resource: str) -> str:
     return f"{mebibytes:.0f} MiB" if mebibytes < 1024 else f"{round(mebibytes / 1024, 1):g} GiB"
 
 
+def format_range(low: int, high: int, resource: str) -> str:
+    """`2 to 4 CPUs`, `512 MiB to 2 GiB`, or one amount if both read the same."""
+    start, end = format_amount(low, resource), format_amount(high, resource)
+    number, unit = start.split()
+    return end if start == end else f"{number if unit in end else start} to {end}"
+
+
 def required_labels(spec: Object) -> tuple[list[str], str]:
     """Returns the keys of the node labels that a Pod tests, and the condition, such as `disk=ssd`."""
     selector = spec.get("nodeSelector") or {}
@@ -77,7 +85,8 @@ def pod_terms(spec: Object, field: str) -> list[tuple[Selector, str]]:
 def describe_needs(letter: str, request: int, resource: str, spec: Object) -> list[str]:
     """Returns one line for a Pod's request, and one for each kind of required affinity."""
     amount = format_amount(request, resource) + ("" if resource == CPU else " of memory")
-    lines = [f"Pod {letter} requests {amount if request else 'no CPU'}"]
+    nothing = "no CPU" if resource == CPU else "no memory"
+    lines = [f"Pod {letter} requests {amount if request else nothing}"]
     labels = required_labels(spec)[1]
     lines += [f"{'Node selector' if spec.get('nodeSelector') else 'Node affinity'}: {labels}"] if labels else []
     for field, words in (("podAntiAffinity", "Anti-affinity: no"), ("podAffinity", "Affinity: needs")):

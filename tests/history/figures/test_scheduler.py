@@ -3,6 +3,9 @@
 import json
 import shutil
 
+import pytest
+
+from kubesim.history.figures.scheduling_rules import format_range
 from kubesim.history.stops.storyboard import stops_of
 from kubesim.lessons.scenario import find_scenario
 from tests.history.stops.lessons import final_state, labels_of, lesson_stops, rows_of
@@ -64,6 +67,7 @@ def test_the_figure_and_the_sentences_follow_the_nodes():
     stops, _ = lesson_stops(LESSON, with_nodes((4, "ssd"), (4, "ssd"), (8, "ssd"), (4, "hdd")))
     assert "rules out node-4" in stops["Filter: node affinity"].words.say
     assert [node.limit for node in final_state(stops["Bind"]).nodes] == [0.5, 0.5, 1, 0.5]
+    assert final_state(stops["Bind"]).allocatable == "4 to 8 CPUs"
     assert "node-2" in stops["Bind"].words.say
     assert "Score: the total" not in stops  # No node has the image.
 
@@ -77,6 +81,56 @@ def test_memory_is_drawn_if_only_memory_is_insufficient(tmp_path):
     state = final_state(stops[1])
     assert (state.resource, state.lines) == ("Memory", ["Pod E requests 1.5 GiB of memory"])
     assert state.nodes[0].detail == "only 924 MiB left"
+
+
+@pytest.fixture(scope="module")
+def memory_stops(tmp_path_factory):
+    """The second of two workloads requests only memory, and the first requests nothing."""
+    path = tmp_path_factory.mktemp("memory") / "scenario.yaml"
+    container = {"name": "db", "image": "nginx:1.27", "resources": {"requests": {"memory": "1Gi"}}}
+    pod = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "db"}, "spec": {"containers": [container]}}
+    path.with_name("db.yaml").write_text(json.dumps(pod))
+    path.write_text("""
+        apiVersion: kubesim.dev/v1alpha1
+        kind: Scenario
+        metadata: {name: memory}
+        spec:
+          title: Memory
+          cluster: {nodes: 1}
+          until: 10s
+          steps:
+            - {at: 0s, kubectl: "create deployment web --image=nginx:1.27", stops: []}
+            - at: 2s
+              kubectl: apply -f db.yaml
+              stops:
+                - {see: attempt, figure: scheduler, mark: filter, title: Fits, say: "{request}"}
+                - {after: 1s, title: Bound, say: Bound.}
+            - at: 5s
+              kubectl: scale deployment web --replicas=2
+              stops:
+                - {see: attempt, title: No requests, say: No requests.}
+    """)
+    return stops_of(rows_of(path))[0]
+
+
+def test_memory_is_drawn_if_pods_request_only_memory(memory_stops):
+    fits, _, without_requests = map(final_state, memory_stops)
+    assert (fits.resource, fits.lines) == ("Memory", ["Pod B requests 1 GiB of memory"])
+    assert memory_stops[0].words.say == "1 GiB"
+    assert (without_requests.resource, without_requests.lines) == ("Memory", ["Pod C requests no memory"])
+
+
+def test_a_pod_has_the_colour_that_other_figures_give_it_unless_it_is_of_another_workload(memory_stops):
+    _, bound, later = map(final_state, memory_stops)
+    assert (bound.subject.pod.colour, later.subject.pod.colour) == (3, 1)
+    assert [state.nodes[0].pods[0].pod.colour for state in (bound, later)] == [3, 0]
+
+
+def test_a_range_of_amounts_repeats_its_unit_only_if_the_units_differ():
+    gibibyte = 1000 * 2**30
+    assert format_range(2000, 2000, "cpu") == "2 CPUs"
+    assert format_range(500, 2000, "cpu") == "0.5 to 2 CPUs"
+    assert format_range(gibibyte // 2, 2 * gibibyte, "memory") == "512 MiB to 2 GiB"
 
 
 def test_a_large_cluster_shows_the_best_two_nodes_and_one_for_each_reason():

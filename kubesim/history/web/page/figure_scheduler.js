@@ -165,10 +165,12 @@ function headings(state, bottom, { rows, bar, result: column, font, isNarrow }) 
   const y = rows.y - font - (isNarrow ? 0 : 2);
   const hasResults = state.nodes.some((node) => node.verdict);
   const isUnschedulable = hasResults && !state.isBound && state.nodes.every((node) => node.heading);
+  const [requests, allocatable] = [`${state.resource} requests`, `${state.allocatable} allocatable`];
+  const end = Math.min(rows.width, bar.x + Math.max(bar.width + 2, widthOf(`${requests} ${allocatable}`, font)));
   return [
     region("nodes", -3, y - font, rows.width + 7, bottom - y + font - 3, { part: ["nodes", "filter"] }),
-    label(bar.x, y, `${state.resource} requests`, { size: font }),
-    label(bar.x + bar.width + 2, y, `${state.allocatable} allocatable`, { size: font, ...END }),
+    label(bar.x, y, requests, { size: font }),
+    label(end, y, allocatable, { size: font, ...END }),
     !isNarrow &&
       hasResults &&
       !state.isBound &&
@@ -283,7 +285,7 @@ function result({ verdict, heading, detail = "", scores = [] }, state, layout) {
     colour: heading ? "failed" : "running",
     fit: x + width - left,
   };
-  const detailX = isNarrow ? left + Math.min(200, widthOf(heading ?? "", font)) + 6 : left;
+  const detailX = isNarrow ? left + Math.min(200, widthOf(heading ?? "", font)) + 12 : left;
   return [
     badge("verdict", x + 11 * scale, y, heading ? "cross" : "tick", scale),
     text(left, heading && !isNarrow ? y - 12 : y, heading || "feasible", { ...options, ...(isNarrow && { fit: 200 }) }),
