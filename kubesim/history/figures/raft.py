@@ -11,12 +11,15 @@ from kubesim.api.stored import Object
 from kubesim.history.figures.cluster_state import ClusterState, View, kind_of
 from kubesim.history.figures.figure import Figure, Focus, Message, MessageKind
 from kubesim.history.moment_order import Moment
+from kubesim.history.narration.events import Line
 from kubesim.history.picture.etcd import MEMBERS
-from kubesim.history.picture.raft_steps import cluster_status, quorum_of, term_at
+from kubesim.history.picture.overview import POWER
+from kubesim.history.picture.raft_steps import quorum_of, term_at
 from kubesim.sim import Record
 
 MESSAGE = "raft_message"
 ENTRIES_MAX = 6
+NO_MEMBERS = ("This figure needs several etcd members.", "Set etcdMembers: 3 in the scenario's cluster.")
 # By the type of a message: its kind, its label, and the label of a rejection.
 LABELS: dict[str, tuple[MessageKind, str, str]] = {
     "write": ("request", "write", ""),
@@ -42,7 +45,7 @@ class MemberView(View, frozen=True):
     term: int
     entries: list[int]  # The term of each entry from the figure's `first` index on; 0 if it was not recorded.
     commit: int
-    behind: int = 0  # The number of entries by which the longest log is longer.
+    behind: int = 0  # The number of entries by which the most up-to-date log is longer; negative if it is shorter.
     timeout: float = 0
     due: float = 0  # When its election timer expires, unless heartbeats keep resetting it.
     votes: int = 0
@@ -54,10 +57,11 @@ class RaftState(View, frozen=True):
 
     members: list[MemberView]
     first: int = 0
-    last: int = 0
+    last: int = 0  # Of the most up-to-date log.
     newest: str = ""  # What the entry `last` writes.
     quorum: int = 0  # 0 while the figure does not show it.
     has_quorum: bool = True
+    notice: Sequence[str] = ()  # The sentences that are shown if there are no members.
 
 
 class RaftFigure(Figure):
@@ -74,12 +78,14 @@ class RaftFigure(Figure):
         self._timeouts: dict[str, float] = {}
         self._due: dict[str, float] = {}
         self._leaderless_since: float | None = None
-        self._leaderless: float | None = None  # The length of the latest time without a leader.
+        self._leaderless: float | None = None  # The length of the latest time without a leader that reaches a quorum.
 
     @override
     def observe(self, moment: Moment) -> None:
         source = moment.source
         self._is_routine = True
+        if isinstance(source, Line) and source.verb in POWER:
+            self._observe_fault(source.target, moment.seconds)
         if not isinstance(source, Record):
             return
         fields = source.fields
@@ -87,24 +93,43 @@ class RaftFigure(Figure):
             roles = [each["role"] for each in self._members.values()]
             self._is_routine = roles == [each["role"] for each in fields["members"]]
             self._members = {each["name"]: each for each in fields["members"]}
-            self._observe_timers(fields, moment.seconds)
+            self._timeouts = fields.get("timeouts", {})
+            self._observe_timers(fields["seconds_left"], moment.seconds)
         elif source.event == MESSAGE and "log" in fields and fields["name"] in self._members:
             self._members[fields["name"]] = self._members[fields["name"]] | fields["log"]
 
-    def _observe_timers(self, fields: Object, now: float) -> None:
-        self._timeouts = fields.get("timeouts", {})
-        # A timer is recorded as running only after two missed heartbeats, but it started when the leader stopped.
+    def _observe_fault(self, target: str, now: float) -> None:
+        """Stops or starts a member at once, because the next record of the members comes only after the fault."""
+        name = target.removeprefix("etcd/")
+        member = self._members.get(name)
+        is_stopped = not self.cluster.stopped.isdisjoint((name, target))
+        if member is None or is_stopped == (member["role"] == "stopped"):
+            return
+        self._is_routine = False
+        stored = {key: member[key] for key in ("name", "term", "commit", "last", "terms", "newest")}
+        self._members[name] = stored | {"role": "stopped" if is_stopped else "follower"}
+        self._observe_timers({each: due - now for each, due in self._due.items() if each != name}, now)
+
+    def _observe_timers(self, seconds_left: dict[str, float], now: float) -> None:
+        # A timer is recorded as running only after two missed heartbeats, but it started when the heartbeats stopped.
         due = {
             name: self._due.get(name, round(now + self._timeouts.get(name, 0), 3))
             for name, member in self._members.items()
-            if name in self._timeouts and self._members.get(member.get("leader", ""), {}).get("role") == "stopped"
+            if name in self._timeouts and "leader" in member and not self._reaches(member["leader"], name)
         }
-        self._due = due | {name: round(now + left, 3) for name, left in fields["seconds_left"].items()}
-        if not self._leader():
+        self._due = due | {name: round(now + left, 3) for name, left in seconds_left.items()}
+        if not self._reaches_quorum(self._leader()):
             self._leaderless_since = now if self._leaderless_since is None else self._leaderless_since
         elif self._leaderless_since is not None:
             self._leaderless = now - self._leaderless_since
             self._leaderless_since = None
+
+    def _reaches(self, sender: str, receiver: str) -> bool:
+        is_running = all(self._members.get(name, {}).get("role", "stopped") != "stopped" for name in (sender, receiver))
+        return is_running and receiver not in self._members[sender].get("cut", ())
+
+    def _reaches_quorum(self, name: str) -> bool:
+        return sum(self._reaches(name, other) for other in self._members) >= quorum_of(list(self._members.values()))
 
     def _leader(self) -> str:
         leaders = [(each["term"], name) for name, each in self._members.items() if each["role"] == "leader"]
@@ -142,19 +167,20 @@ class RaftFigure(Figure):
     def state(self, focus: Focus) -> RaftState:
         members = list(self._members.values())
         if not members:
-            return RaftState([])
-        longest = max(members, key=lambda each: (each["last"], each["term"]))
-        last = longest["last"]
-        first = max(1, last - ENTRIES_MAX + 1)
+            return RaftState([], notice=NO_MEMBERS)
+        # Raft compares the last terms first: a partitioned leader can have a longer log that is out of date.
+        latest = max(members, key=lambda each: (term_at(each, each["last"]), each["last"]))
+        last = latest["last"]
+        first = max(1, min(last, max(each["last"] for each in members) - ENTRIES_MAX + 1))
         is_healthy = all(each["role"] != "stopped" for each in members)
         hides_quorum = is_healthy and (focus.is_asking or focus.mark == "members")
         return RaftState(
             [self._view(each, first, last) for each in members],
             first,
             last,
-            longest["newest"].replace("/registry/", ""),
+            latest["newest"].replace("/registry/", ""),
             0 if hides_quorum else quorum_of(members),
-            cluster_status(members)["state"] != "failed" or any("alarm" in each for each in members),
+            any(map(self._reaches_quorum, self._members)),
         )
 
     def _view(self, member: Object, first: int, last: int) -> MemberView:
@@ -164,7 +190,7 @@ class RaftFigure(Figure):
             name,
             member["role"],
             member["term"],
-            [term_at(member, index) for index in range(first, member["last"] + 1)],
+            [term_at(member, index) for index in range(first, member["last"] + 1)[:ENTRIES_MAX]],
             member["commit"],
             last - member["last"],
             (self._timeouts.get(name) or member.get("timeout", 0)) if has_timer else 0,
@@ -212,4 +238,4 @@ class RaftFigure(Figure):
                 sentences.append(f"It cannot reach {', '.join(each.cut)}.")
         if state.quorum:
             sentences.append(f"A quorum is {state.quorum}." if state.has_quorum else "There is no quorum.")
-        return " ".join(sentences) or "The recording has no etcd cluster of several members."
+        return " ".join(sentences or state.notice)

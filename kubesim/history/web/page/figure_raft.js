@@ -35,7 +35,16 @@ import { badge, messages, NARROW_TOKEN_SCALE, ring } from "./figure_symbols.js";
  * @property {number} [votes]
  * @property {string[]} [cut]
  */
-/** @typedef {{members: Member[], first: number, last: number, newest?: string, quorum?: number, hasQuorum?: boolean}} State */
+/**
+ * @typedef {object} State
+ * @property {Member[]} members
+ * @property {number} first
+ * @property {number} last
+ * @property {string} [newest]
+ * @property {number} [quorum]
+ * @property {boolean} [hasQuorum]
+ * @property {string[]} [notice]
+ */
 
 const CLIENT = "apiserver";
 const COMMITTED = { fill: "running", stroke: "running", radius: 2 };
@@ -70,21 +79,28 @@ export const raftSlowdown = ({ members }) => (members.some(({ due }) => due) ? 1
 export function drawRaft(state, scene) {
   const layout = scene.isNarrow ? NARROW_LAYOUT : WIDE_LAYOUT;
   const { width, height, client, font, scale } = layout;
-  const { members } = state;
+  const { members, notice = [] } = state;
   if (!members.length) {
-    return { width, height, shapes: label(width / 2, height / 2, "No etcd members were recorded", MIDDLE) };
+    const size = scene.isNarrow ? 14 : 22;
+    const shapes = notice.map((words, index) =>
+      text(width / 2, height / 3 + index * size * 1.6, words, { size, ...MIDDLE }),
+    );
+    return { width, height, shapes };
   }
   const { radius, places } = members.length > 3 ? layout.pentagon : layout.triangle;
   /** @type {Map<string, Point>} */
   const centres = new Map(members.map(({ name }, index) => [name, [places[2 * index], places[2 * index + 1]]]));
   const centreOf = (/** @type {string} */ name) => centres.get(name) ?? [0, 0];
+  const isAtSide = (/** @type {number} */ index) => members.length > 3 && index % 3 === 1;
   const shapes = [
     box("client", 0, 0, client.width, client.height, { part: "client" }),
     title(client.width / 2, client.height / 2, "API server", { size: font * 1.15, ...MIDDLE }),
     members.map(({ name, cut = [] }) =>
       cut.map((other) => brokenLink([name, other], line(centreOf(name), centreOf(other), radius + 18), members)),
     ),
-    members.map((each, index) => group(each.name, ...centreOf(each.name), member(each, index, radius, scene, font))),
+    members.map((each, index) =>
+      group(each.name, ...centreOf(each.name), member(each, index, isAtSide(index), radius, scene, font)),
+    ),
     quorum(state, layout, scene.isNarrow),
     group("logs", layout.logs.x, layout.logs.y, logs(state, layout, scene.isNarrow)),
     messages(latestOf(scene, members.length), routesOf(centres, radius, layout), width, scale),
@@ -107,12 +123,22 @@ function brokenLink([name, other], points, members) {
   ];
 }
 
-/** A link has room for its latest request and its latest response; in a small figure, only for one of them. @param {Scene} scene @param {number} size */
+/**
+ * A link has room for its latest request and its latest response; in a small figure, only for one of them.
+ * The links of a pentagon cross, so it shows only those of the member that sent the latest request.
+ * @param {Scene} scene @param {number} size
+ */
 function latestOf({ messages: sent, isNarrow }, size) {
   if (size > 3 && isNarrow) return sent.slice(-1);
   const laneOf = (/** @type {SentMessage} */ { route, kind }) =>
     route.includes(CLIENT) ? CLIENT : `${route.split(">").sort()} ${!isNarrow && size <= 3 && kind === "response"}`;
-  return sent.filter((message, index) => !sent.slice(index + 1).some((later) => laneOf(later) === laneOf(message)));
+  const latest = sent.filter(
+    (message, index) => !sent.slice(index + 1).some((later) => laneOf(later) === laneOf(message)),
+  );
+  const last = latest.findLast(({ route }) => !route.includes(CLIENT));
+  if (size <= 3 || !last) return latest;
+  const sender = last.route.split(">")[last.kind === "response" ? 1 : 0];
+  return latest.filter(({ route }) => route.split(">").some((end) => end === sender || end === CLIENT));
 }
 
 /** Requests run outside the triangle, and responses inside it. @param {Map<string, Point>} centres @param {number} radius @param {Layout} layout */
@@ -150,33 +176,37 @@ function routesOf(centres, radius, { client, scale }) {
   };
 }
 
-/** @param {Member} view @param {number} index @param {number} radius @param {Scene} scene @param {number} font */
-function member({ name, role, term, timeout, due, votes }, index, radius, { now }, font) {
+/** @param {Member} view @param {number} index @param {boolean} isAtSide @param {number} radius @param {Scene} scene @param {number} font */
+function member({ name, role, term, timeout, due, votes }, index, isAtSide, radius, { now }, font) {
   const isStopped = role === "stopped";
   const colour = role === "leader" ? "ground" : isStopped ? "quiet" : "text";
   const fill = role === "leader" ? "text" : role === "follower" ? "panel" : "tint";
-  const step = radius * 0.4;
+  const lines = role === "pre-candidate" && radius < 60 ? ["pre-", "candidate"] : [role];
+  const isWrapped = lines.length > 1;
+  const step = isWrapped ? font * 1.8 : radius * 0.4;
   const left = due ? Math.max(0, due - now) : (timeout ?? 0);
   const caption = votes ? `${votes} ${votes === 1 ? "vote" : "votes"}` : due ? `election in ${left.toFixed(1)} s` : "";
   const captionOptions = { size: font, bold: true, colour: votes ? "text" : "waiting", key: "caption" };
   const part = ["members", `Member ${name}`, ...(timeout ? ["timers"] : [])];
   const halo = radius * 1.14 + 8;
-  const words = role === "pre-candidate" && radius < 60 ? "pre-vote" : role;
+  const roleOptions = { size: font, bold: role !== "follower", colour: isStopped ? "failed" : colour, ...MIDDLE };
+  const captionY = (halo + font * 0.8) * (isAtSide && font < 16 ? -1 : 1);
+  const captionX = isAtSide ? (index === 1 ? -0.55 : 0.55) * radius : 0; // Away from the link to the member below.
   return [
     region("halo", -halo, -halo, 2 * halo, 2 * halo, { radius: halo, part }),
     circle("body", 0, 0, radius, isStopped ? OFF : { fill, stroke: "line", weight: 1.5 }),
-    title(0, -step, name, { size: font * 1.2, colour, ...MIDDLE }),
-    text(0, 0, words, { size: font, bold: role !== "follower", colour: isStopped ? "failed" : colour, ...MIDDLE }),
+    title(0, -step, name, { size: isWrapped ? font : font * 1.2, colour, ...MIDDLE }),
+    lines.map((words, row) => text(0, isWrapped ? (row - 0.5) * font * 1.2 : 0, words, roleOptions)),
     text(0, step, `term ${term}`, { size: font, colour, ...MIDDLE }),
     timeout && ring("timer", radius * 1.14, left / timeout, due ? "waiting" : "wire", radius / 10),
     caption &&
       (index
-        ? text(0, halo + font * 0.8, font < 16 ? caption.replace("election ", "") : caption, {
+        ? text(captionX, captionY, font < 16 || isAtSide ? caption.replace("election ", "") : caption, {
             ...captionOptions,
             ...MIDDLE,
           })
         : text(halo + 6, -step, caption, captionOptions)),
-    isStopped && badge("off", radius * 0.72, -radius * 0.72, "cross", radius / 55),
+    isStopped && badge("off", radius * 0.84, -radius * 0.72, "cross", radius / 55),
   ];
 }
 
