@@ -165,7 +165,9 @@ HEADLINES: dict[FactPattern, str] = {
     _condition(type="ScalingActive", status="False"): "{who} cannot scale.",
     _condition(reason="ScaleDownStabilized"): "{who} [waits|wait] before scaling down.",
     FactPattern("", What.NODE_TAINTED, effect="NoSchedule"): "A NoSchedule taint keeps new Pods off {who}.",
-    FactPattern("", What.NODE_TAINTED, effect="NoExecute"): "A NoExecute taint evicts Pods from {who}.",
+    FactPattern(
+        "", What.NODE_TAINTED, effect="NoExecute"
+    ): "Pods may stay on {who} only while they tolerate [its|their] NoExecute taint.",
     FactPattern("", What.REPORTED, reason="FailedScheduling"): "{who} cannot be scheduled.",
     FactPattern("", What.REPORTED, reason="FailedCreate"): "{who} cannot create Pods.",
     FactPattern("", What.REPORTED, reason="FailedMount"): "A volume of {who} cannot be mounted.",
