@@ -28,13 +28,14 @@ spec:
           say: >-
             {replicas:#Pod} of a web server run on {nodes:#node}. The API only knows what the machines have reported.
           note: A Service spreads the connections of clients over the Pods that are ready.
-        - after: 21s
+        - see: heartbeat node/node-2
+          after: 11s
           mark: heartbeats
           title: Heartbeats
           say: >-
             Each node's kubelet regularly renews an object called a **Lease**. This **heartbeat** restarts a grace
             period of {grace:duration}.
-          note: The node lifecycle controller watches the Leases and keeps these timers.
+          note: The node lifecycle controller watches the Leases, and measures their age.
     - at: 1m
       say: node-2 is powered off. Watch how long the control plane takes to react.
       fault:
@@ -96,18 +97,22 @@ spec:
           where: {status: Unknown}
           title: Ready=Unknown
           say: After {grace:duration} without a heartbeat, the controller marks {name} as **Ready=Unknown**.
-          note: The control plane cannot distinguish a failed node from a network partition.
+          note: >-
+            The last heartbeat came a little before the failure. The control plane cannot tell whether the node is down
+            or only unreachable.
         - see: endpoints_counted endpointslice
           mark: endpoints
           title: The endpoints change
           say: >-
-            {failed_pods:?Pod|Pods} {failed_pods} {failed_pods:?is|are} marked as not ready. The Service now sends
-            connections only to its {endpoints} ready **endpoints**.
+            {failed_pods:?Pod|Pods} {failed_pods} {failed_pods:?is|are} marked as not ready. The Service's
+            **endpoints**, the Pods that receive its connections, drop to {endpoints}.
         - see: node_tainted node
           where: {effect: NoExecute}
           mark: taint
           title: The taint
-          say: The node also gets a NoExecute **taint**. A Pod may stay on the node only while it tolerates this taint.
+          say: >-
+            The node also gets a **taint**, a mark that keeps Pods away. This one has the effect NoExecute, so it also
+            applies to the Pods that are already there.
         - see: taint-eviction.countdown
           after: 20s
           mark: timer
@@ -123,18 +128,19 @@ spec:
             The toleration expires, and {pods:?Pod|Pods} {pods} {pods:?is|are} **evicted**. A terminating Pod does not
             count, so the ReplicaSet is short of {pods:#Pod}.
           ask:
-            question: What happens to the evicted Pods?
+            question: When are the evicted Pods removed from the API?
             choices:
-              - text: They move to other nodes
-                say: A Pod is bound to its node for its whole life.
-              - text: New Pods replace them
+              - text: When their kubelet returns
                 right: true
-                say: Kubernetes never moves a Pod.
+                say: Only the kubelet can confirm that their containers have stopped.
+              - text: When their replacements are ready
+                say: A replacement is a separate Pod, and does not affect them.
         - see: created pod
           all: true
           title: Replacement
           say: >-
             The ReplicaSet controller creates {pods:?Pod|Pods} {pods}. {pods:?It has|They have} no node yet.
+          note: Kubernetes never moves a Pod to another node. It can only replace it.
         - see: pod_bound pod
           all: true
           title: Scheduling

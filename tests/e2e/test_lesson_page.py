@@ -134,7 +134,19 @@ def test_details_opens_at_the_time_of_the_stop_and_leads_back(browser: Browser, 
     browser.reads("#clock", "2:05")
     browser.push("Lesson")
     browser.reads("#stops h2", "The toleration")
+    browser.press("ArrowRight")  # The eviction. The replacements are created at the same instant.
+    browser.push("Show answer")
+    browser.push("Details")
+    browser.reads("#clock", "6:45")
+    assert browser.run("document.querySelectorAll('#cluster .pod').length") == 6
     assert browser.complaints == []
+
+
+def test_on_a_phone_next_first_scrolls_to_a_question(browser: Browser, report: Report) -> None:
+    browser.resize(390, 700)
+    open_lesson(browser, report("node-failure"), "stop=3")
+    browser.push("Next")
+    assert (browser.run(STOP), browser.out_of_view(".choice")) == (3, [])
 
 
 def test_a_report_names_the_expectations_that_were_not_met(browser: Browser, report: Report) -> None:

@@ -90,6 +90,15 @@ def test_the_keys_reach_a_lesson_at_once_and_the_address_names_its_stop(address:
     student.sees("nodeName: node-2", FRAME)
 
 
+def test_the_last_stop_completes_a_lesson_and_leads_to_the_next_step(address: str, student: Student) -> None:
+    student.browser.open(f"{address}?lesson=node-failure&course=control-plane&stop=11")
+    student.sees("11 of 12", FRAME)
+    student.click("Next", FRAME)
+    student.until("Object.values(localStorage).join().includes('lesson/node-failure')")
+    student.click("Next step", FRAME)
+    student.until("location.search.startsWith('?practice=heartbeats')")
+
+
 def test_a_shared_exercise_is_repaired_in_the_editor_and_graded_by_its_teacher(
     address: str, student: Student, browser: Browser, unstarted: Served, tmp_path: Path
 ) -> None:

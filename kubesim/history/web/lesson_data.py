@@ -19,6 +19,7 @@ def stop_row(stop: Stop) -> Object:
     words = stop.words
     return {
         "seconds": stop.seconds,
+        "revision": stop.revision,
         "title": words.title,
         "say": render_inline(JOINING_SPACE.sub("\N{NO-BREAK SPACE}", words.say)),
         "note": render_inline(words.note),

@@ -18,7 +18,7 @@ from kubesim.history.moment_order import Moment, Source
 from kubesim.history.narration.narrator import fault_line
 from kubesim.history.picture.heartbeats import HEARTBEAT, is_heartbeat
 from kubesim.history.picture.view_model import position_of
-from kubesim.history.recording import moments
+from kubesim.history.recording import Change, moments
 from kubesim.history.recording.moments import FAULT, Write, follow, with_origin
 from kubesim.scheduler import attempt_recorder
 from kubesim.sim import Clock, DecisionRecord, Record
@@ -40,8 +40,10 @@ class LiveFigure:
         self._figure = FIGURES[name](self._state)
         self._pending: list[tuple[tuple[int, int, int], Moment]] = []
         trace = cluster.sim.trace
-        present: list[Source] = [with_origin(change, trace) for change in cluster.observer.initial()]
-        present.sort(key=creation_time)  # Pods get their letters in this order.
+        # Pods get their letters in the order of their creation, as in a lesson.
+        order = {key: place for place, key in enumerate(cluster.observer.latest.get("Pod", ()))}
+        changes = sorted(cluster.observer.initial(), key=lambda each: (creation_time(each), order.get(each.new.key, 0)))
+        present = [with_origin(change, trace) for change in changes]
         for source in (*present, *trace.decisions.current()):
             self._observe(Moment(cluster.sim.clock.now() - age_of(source, cluster.sim.clock), heartbeat_or(source)))
         self._state.now = cluster.sim.clock.now()
@@ -126,6 +128,6 @@ def age_of(source: Source, clock: Clock) -> float:
     return max(0, clock.since(renewed)) if renewed else 0
 
 
-def creation_time(source: Source) -> str:
-    """The sort key of an object that exists at the start."""
-    return str(source.change.object["metadata"].get("creationTimestamp", "")) if isinstance(source, Write) else ""
+def creation_time(change: Change) -> str:
+    """Returns the second in which an object was created."""
+    return str(change.object["metadata"].get("creationTimestamp", ""))

@@ -185,20 +185,20 @@ function replicas({ workload, desired, actual }, { replicas: area, padding, font
   return [
     card("replicas", area.x, area.y, area.width, area.height, { part: "replicas" }),
     label(x, area.y + font + 2, workload, { size: font, fit: area.width - 2 * padding }),
-    text(x, area.y + 48, `${desired} desired`, { size: font + 2, bold: true }),
-    text(x, area.y + 74, `${actual} actual`, { size: font + 2, bold: true, colour }),
+    text(x, area.y + 48, `${desired} desired`, { size: font + 1, bold: true }),
+    text(x, area.y + 74, `${actual} actual`, { size: font + 1, bold: true, colour }),
   ];
 }
 
 /** New Pods wait beside their ReplicaSet until they have a node. @param {State} state @param {Layout} layout */
 function unscheduled(state, { replicas: area, endpoints: { pod: size }, font }) {
-  const right = area.x + area.width - size / 2 - 10;
+  const right = area.x + area.width - size / 2 - 8;
   return [
     state.unscheduled.map(
       (view, index) =>
-        view && pod(view.key, right - (1 - index) * (size + 10), area.y + 42, view, { size, motion: "travels" }),
+        view && pod(view.key, right - (1 - index) * (size + 4), area.y + 46, view, { size, motion: "travels" }),
     ),
-    state.unscheduled.some(Boolean) && label(right - size / 2 - 5, area.y + 78, "no node", { size: font, ...MIDDLE }),
+    state.unscheduled.some(Boolean) && label(right - size / 2 - 2, area.y + 80, "no node", { size: font, ...MIDDLE }),
   ];
 }
 
@@ -246,7 +246,7 @@ function countdown({ key, renewed, toleration, status }, left, grace, now, layou
     },
   );
   if (toleration) {
-    const words = isNarrow ? captions("until", "eviction") : captions("toleration", "until eviction");
+    const words = isNarrow ? captions("to be", "evicted") : captions("toleration", "until eviction");
     return [outline, timer(`toleration ${key}`, x, y, toleration.due - now, toleration.seconds, { radius }), words];
   }
   if (renewed === null || (status !== "Ready" && age > grace + OVERDUE_SECONDS)) return [];

@@ -46,6 +46,6 @@
  * @property {string} description
  * @property {Frame[]} frames The first is the state from which the stop starts.
  */
-/** @typedef {Sequence & {seconds: number, title: string, say: any[], note: any[], ask: any, command: string, output: string[]}} Stop */
+/** @typedef {Sequence & {seconds: number, revision: number, title: string, say: any[], note: any[], ask: any, command: string, output: string[]}} Stop */
 
 export {};

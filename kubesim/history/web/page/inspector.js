@@ -8,6 +8,7 @@ import { Run } from "./run.js";
 import { listen, View } from "./view.js";
 import { recordedEncoder } from "./yaml.js";
 
+const SAME_TIME_SECONDS = 0.0005;
 const ADDRESS_DELAY_MILLISECONDS = 300; // Browsers limit how often a page may change its URL.
 
 export class Inspector {
@@ -53,9 +54,17 @@ export class Inspector {
     if (shown) view.choose(shown.key, true);
   }
 
-  /** @param {number} seconds */
-  showTime(seconds) {
-    this.#seek(this.run.playheadAt(seconds));
+  /** Shows a time, without the changes of that instant that follow a revision. @param {number} seconds @param {number} revision */
+  showTime(seconds, revision) {
+    const { run } = this;
+    const later = run.changes.find(
+      ({ t, rev, initial }) => !initial && Math.abs(t - seconds) < SAME_TIME_SECONDS && (rev ?? 0) > revision,
+    );
+    if (!later) return this.#seek(run.playheadAt(seconds));
+    const turn = later.turn - 1;
+    const beat = run.beats.findLast(({ first }) => first <= turn) ?? run.beats[0];
+    const moment = { ...run.at(beat.to - 0.01), t: seconds, picture: run.history.at(turn), stop: turn };
+    this.#seek(moment.playhead, moment);
   }
 
   /** A printout shows the end of the run, with a timeline as wide as the paper. Returns a function that undoes this. */

@@ -12,6 +12,7 @@ import { clock } from "./words.js";
 export class Lesson {
   index = -1;
   asks = true;
+  /** @type {(() => void) | undefined} Leads from the last stop to the next step of a course. */ onward;
   /** @type {Map<number, HTMLElement>} The questions that have been shown, which keep their answers. */
   #questions = new Map();
 
@@ -22,11 +23,17 @@ export class Lesson {
     this.stage = new Stage((key, letter) => !this.isWaitingForAnswer && select(key, letter));
     $("stop-back").onclick = () => this.back();
     $("stop-replay").onclick = () => this.stage.show(this.stop, true);
-    $("stop-next").onclick = () => this.next();
+    $("stop-next").onclick = () => (this.isAtEnd && this.onward ? this.onward() : this.next());
+    // After a click with the mouse, the space bar still means Next.
+    $("stop-next").parentElement?.addEventListener("click", ({ detail }) => detail && $("stop-next").focus());
   }
 
   get stop() {
     return this.stops[this.index];
+  }
+
+  get isAtEnd() {
+    return this.index === this.stops.length - 1;
   }
 
   /** While a question is open, the details are not offered, because they would answer it. */
@@ -35,8 +42,12 @@ export class Lesson {
   }
 
   next() {
-    if (this.index < this.stops.length - 1) this.go(this.index + 1, true);
-    else this.stage.finish();
+    // On a phone, a question can be below the visible part of the page.
+    const firstAnswer = this.isWaitingForAnswer && this.#questions.get(this.index)?.querySelector(".choice, input");
+    if (firstAnswer && firstAnswer.getBoundingClientRect().bottom > $("stop-next").getBoundingClientRect().top) {
+      firstAnswer.scrollIntoView({ block: "center" });
+    } else if (this.isAtEnd) this.stage.finish();
+    else this.go(this.index + 1, true);
   }
 
   back() {
@@ -56,12 +67,17 @@ export class Lesson {
     );
     $("stops").scrollTop = Math.min($("stops").scrollHeight, current.offsetTop);
     $("stop-back").ariaDisabled = String(this.index === 0);
-    $("stop-next").ariaDisabled = String(this.index === this.stops.length - 1);
+    this.labelNext();
     $("stop-heard").textContent = `${titleOf(stop)}. ${current.querySelector(".say")?.textContent}`;
     if (hadFocus) $("stop-next").focus({ preventScroll: true });
     this.stage.show(stop, isAnimated);
     this.#offerDetails();
     this.onChange();
+  }
+
+  labelNext() {
+    $("stop-next").ariaDisabled = String(this.isAtEnd && !this.onward);
+    $("stop-next").textContent = this.isAtEnd && this.onward ? "Next step" : "Next";
   }
 
   #offerDetails() {

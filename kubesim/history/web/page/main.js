@@ -43,6 +43,7 @@ function setAddress(shown) {
 function remember() {
   setAddress({ stop: String(lesson.index + 1) });
   root.dataset.seconds = String(lesson.stop.seconds); // The browser version starts its cluster at this time.
+  root.toggleAttribute("data-is-last", lesson.isAtEnd);
   root.dataset.stop = String(lesson.index + 1);
 }
 
@@ -74,7 +75,7 @@ async function showDetails() {
   } catch (error) {
     return showLoadError(error);
   }
-  showInspector().showTime(lesson.stop.seconds);
+  showInspector().showTime(lesson.stop.seconds, lesson.stop.revision);
   $("lesson-button").focus();
 }
 
@@ -125,6 +126,11 @@ addEventListener("keydown", (event) => {
   KEYS[event.key]();
 });
 addEventListener("hashchange", recall);
+// The browser version sends this event in a course.
+addEventListener("onward", (event) => {
+  lesson.onward = /** @type {CustomEvent} */ (event).detail;
+  lesson.labelNext();
+});
 addEventListener("beforeprint", print);
 $("details-button").onclick = showDetails;
 $("lesson-theme").onclick = theme;

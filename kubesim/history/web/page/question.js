@@ -8,6 +8,8 @@ import { proseElements } from "./prose.js";
 /** @typedef {{text: string, right?: boolean, prose: {text: Rendered, say: Rendered}}} Choice */
 /** @typedef {{question: string, choices: Choice[], accept?: string[], prose: {question: Rendered, answer: Rendered}}} Question */
 
+const ANSWER = "The answer: ";
+
 /**
  * @param {string} text
  * @param {string} word
@@ -25,10 +27,11 @@ function containsWord(text, word) {
 function feedbackOn({ choices, prose }, isRight, chosen) {
   const best = choices.find((choice) => choice.right);
   const parts = [chosen?.prose.say ?? []];
-  if (best && !isRight)
-    parts.push(["The answer: ", ...best.prose.text, best.text.endsWith(".") ? "" : "."], best.prose.say);
+  if (best && !isRight) parts.push([ANSWER, ...best.prose.text, best.text.endsWith(".") ? "" : "."], best.prose.say);
   parts.push(prose.answer);
-  const sentences = parts.filter((part) => part.length).flatMap((part) => [...proseElements(part), " "]);
+  const sentences = parts
+    .filter((part) => part.length)
+    .flatMap((part) => [part[0] === ANSWER ? make("br") : "", ...proseElements(part), " "]);
   if (isRight === undefined) return sentences;
   return [make("b", {}, isRight ? "Correct. " : "Not quite. "), ...sentences];
 }

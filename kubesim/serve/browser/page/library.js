@@ -31,10 +31,11 @@ export function go({ course, step }) {
 const addressOf = (step, course) => `?${step.replace("/", "=")}${course ? `&course=${encodeURIComponent(course)}` : ""}`;
 const leave = () => link.kind === "lesson" && item && note("done", link.step);
 
-// In a course, links a recorded lesson to the next step.
+// In a course, links a recorded lesson to the next step, and returns whether there is a course.
 export function leadOn() {
   const { course, next } = look();
   if (course) Object.assign($("onward"), { hidden: false, href: next ? addressOf(next.id, course) : $("library").href, onclick: leave });
+  return Boolean(course);
 }
 
 export async function showLibrary() {

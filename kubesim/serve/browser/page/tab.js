@@ -1,10 +1,12 @@
 // What a link opens with: a lesson's recording, the library, or a cluster. The first two preload Python in the background.
 
 import { $ } from "../dom.js";
-import { KEY, SITE, fetched, fileOf, link, listed } from "./link.js";
+import { KEY, SITE, fetched, fileOf, link, listed, note } from "./link.js";
 import { entitle, frame, offer, read, tell } from "./panels.js";
 
 const isEmbedded = link.embed !== null;
+// An embed is a guest on another page: it loads nothing large unasked, and keeps nothing.
+const isKept = !isEmbedded && listed("kept").includes(KEY);
 let worker, isLive;
 
 // Starts the cluster's worker with a request: "load" starts Python, and "download" only stores it for the next page.
@@ -42,6 +44,11 @@ function connect(cluster) {
 async function goLive(seconds) {
   $("take").hidden = true;
   $("bar").classList.remove("has-recording");
+  if (link.kind === "lesson" && !isEmbedded) {
+    // An address with a stop shows the lesson, and one without restores this cluster.
+    Object.assign($("to-lesson"), { hidden: false, href: addressAt(new URL(location).searchParams.get("stop") ?? "1") });
+    history.replaceState(null, "", addressAt());
+  }
   tell("Loading the cluster …", NaN);
   try {
     const [{ open }, { furnish }] = await Promise.all([import("./cluster.js").then(connect), import("./workspace.js")]);
@@ -51,21 +58,32 @@ async function goLive(seconds) {
   }
 }
 
+function addressAt(stop) {
+  const address = new URL(location);
+  address.searchParams.delete("t");
+  if (stop) address.searchParams.set("stop", stop);
+  else address.searchParams.delete("stop");
+  return address;
+}
+
+// Returns a promise of the lesson's window, once it shows a stop.
 function showRecording({ title, text }) {
   entitle(title);
   offer(isEmbedded || !text.length ? ["cluster"] : ["cluster", "text"], "cluster");
   const place = link.seconds && !link.stop ? `t=${link.seconds}` : `stop=${link.stop || 1}`;
   const player = frame(fileOf(`film-${link.name}.html#${place}${isEmbedded ? "&embed" : ""}`), "Recording of the lesson");
   $("take").hidden = false;
+  if (isKept) Object.assign($("take"), { textContent: "Your cluster", title: "Continue with the cluster that you took over earlier" });
   $("bar").classList.add("has-recording");
   $("take").onclick = () => {
     goLive(Number(player.contentDocument.documentElement?.dataset.seconds ?? link.seconds) || 0);
   };
-  afterFirstPicture(player, () => {
+  if (!isEmbedded) read(text);
+  return new Promise((resolve) => afterFirstPicture(player, () => {
     preload("load");
     if (!isEmbedded) followStops(player); // An embed must not take the focus from the page around it.
-  });
-  if (!isEmbedded) read(text);
+    resolve(player.contentWindow);
+  }));
 }
 
 // The keys reach the lesson at once, and this page's URL names its stop.
@@ -78,10 +96,9 @@ function followStops(player) {
     player.contentWindow.dispatchEvent(new KeyboardEvent("keydown", { key, ctrlKey, metaKey, altKey }));
   });
   new MutationObserver(() => {
-    const address = new URL(location);
-    address.searchParams.delete("t");
-    address.searchParams.set("stop", dataset.stop);
-    history.replaceState(null, "", address);
+    if ($("take").hidden) return; // The cluster is loading.
+    history.replaceState(null, "", addressAt(dataset.stop));
+    if ("isLast" in dataset) note("done", link.step);
   }).observe(player.contentDocument.documentElement, { attributeFilter: ["data-stop"] });
 }
 
@@ -99,16 +116,15 @@ function afterFirstPicture(player, action) {
 }
 
 async function begin() {
-  // An embed is a guest on another page: it loads nothing large unasked, and keeps nothing.
-  const goesOn = !isEmbedded && listed("kept").includes(KEY);
+  const goesOn = isKept && !link.stop;
   const isLesson = link.kind === "lesson" && /^[\w-]+$/.test(link.name);
   const lesson = isLesson && !goesOn && await fetched(`lesson-${link.name}.json`).catch(() => undefined);
-  if (lesson) showRecording(lesson);
+  const shown = lesson && showRecording(lesson);
   if (lesson && isEmbedded) return;
   const library = await import("./library.js");
   if (link.step && !library.item) tell(`There is no ${link.kind} "${link.name}" on this site. Choose one from the library.`);
   if (link.step ? !library.item : link.course !== null && !link.shared) return library.showLibrary().then(() => preload("download"));
-  if (lesson) return library.leadOn();
+  if (lesson) return library.leadOn() && (await shown).dispatchEvent(new CustomEvent("onward", { detail: () => $("onward").click() }));
   entitle(library.item?.title ?? (link.shared ? "A shared cluster" : "Three nodes"));
   $("featured").hidden = Boolean(link.step || link.shared || isEmbedded);
   if (!isEmbedded) return goLive(link.seconds);
