@@ -43,7 +43,7 @@ class LiveFigure:
         # Pods get their letters in the order of their creation, as in a lesson.
         order = {key: place for place, key in enumerate(cluster.observer.latest.get("Pod", ()))}
         changes = sorted(cluster.observer.initial(), key=lambda each: (creation_time(each), order.get(each.new.key, 0)))
-        present = [with_origin(change, trace) for change in changes]
+        present: list[Source] = [with_origin(change, trace) for change in changes]
         for source in (*present, *trace.decisions.current()):
             self._observe(Moment(cluster.sim.clock.now() - age_of(source, cluster.sim.clock), heartbeat_or(source)))
         self._state.now = cluster.sim.clock.now()
