@@ -37,7 +37,7 @@ spec:
           title: The lower limit
           say: >-
             **maxUnavailable** allows {max_unavailable:#Pod} to be missing, so {available_min} must stay **available**:
-            ready for requests.
+            ready to serve traffic.
           ask:
             question: You change the image. When is the first old Pod deleted?
             choices:
@@ -74,15 +74,16 @@ spec:
           mark: new
           title: A new revision
           say: >-
-            The Deployment controller creates a ReplicaSet for the new image. It requests only {new_replicas:#Pod},
+            The Deployment controller creates a ReplicaSet for the new image. It sets its replicas to {new_replicas},
             because maxSurge allows no more.
         - see: replicaset.in-sync
           mark: old
           title: Scale down
           say: >-
-            It scales the old ReplicaSet down to {old_replicas}, because maxUnavailable allows no fewer. That makes room
-            for more new Pods.
-          note: Terminating Pods count towards neither limit. The ReplicaSet controller creates and deletes the Pods.
+            It scales the old ReplicaSet down to {old_replicas}, the limit of maxUnavailable. It counts the ReplicaSets'
+            replicas, so it scales the new one up to {new_replicas} before any old Pod stops.
+          note: >-
+            The ReplicaSet controller then creates and deletes the Pods. Terminating Pods count towards neither limit.
         - see: deployment.rolling-update-waits
           after: 0s
           mark: now
@@ -109,16 +110,10 @@ spec:
           mark: controller
           title: The next step
           say: >-
-            The controller scales the old ReplicaSet down to {old_replicas}, and the new one up to {new_replicas}. Then
-            it waits again.
-        - see: scaled replicaset
-          all: true
-          after: 0s
-          mark: history
-          title: The steps repeat
-          say: Each new Pod that becomes ready replaces an old one. Readiness sets the pace of the update.
+            The controller sets the old ReplicaSet's replicas to {old_replicas}, and the new one's to {new_replicas}.
+            The Pods change only afterwards.
           ask:
-            question: What happens to the old ReplicaSet?
+            question: What happens to the old ReplicaSet in the end?
             choices:
               - text: It is deleted
                 say: A Deployment keeps ten old ReplicaSets by default.
@@ -127,13 +122,19 @@ spec:
               - text: It is kept without Pods
                 right: true
                 say: It still stores the previous Pod template.
+        - see: scaled replicaset
+          all: true
+          after: 0s
+          mark: history
+          title: The steps repeat
+          say: Each new Pod that becomes ready replaces an old one. Readiness sets the pace of the update.
         - see: deployment.complete
           after: 5s
           mark: history
           title: Complete
           say: >-
-            Every Pod runs revision {new_revision}. There were never more than {total_highest:#Pod}, and never fewer
-            than {available_lowest} available.
+            Every Pod runs revision {new_revision}. There were never more than {total_highest:#Pod}, not counting
+            terminating Pods, and never fewer than {available_lowest} available.
         - mark: old
           title: Rollback
           say: >-

@@ -24,6 +24,12 @@ spec:
   steps:
     - at: 0s
       open: etcd
+      say: At first, the link from the leader to etcd-1 is slow. A write does not wait for that member.
+      fault:
+        slow: [etcd-2, etcd-1]
+        latency: 50ms
+      stops: []
+    - at: 1.5s
       say: Three web servers receive ten requests per second.
       kubectl: apply -f manifests/web.yaml
       stops:
@@ -33,14 +39,15 @@ spec:
           say: >-
             etcd runs as {members} **members** on separate machines, each with all the data. One is the **leader**, and
             the others are its **followers**.
-          note: They keep their copies identical with the **Raft** algorithm.
+          note: >-
+            They keep their copies identical with the **Raft** algorithm. A **term** is a numbered period with at most
+            one leader.
         - see: raft_message
           where: {type: MsgProp, entry: {contains: deployments}}
           mark: logs
           title: A write
-          say: >-
-            You create a Deployment. {by} forwards the write to the leader, which appends it to its **log** as entry
-            {last}.
+          say: You create a Deployment. {by} forwards the write to the leader, which appends an entry to its **log**.
+          note: Each cell is an entry. Its number is the term.
           ask:
             question: When does the API server get its response?
             choices:
@@ -56,6 +63,7 @@ spec:
           mark: logs
           title: Replication
           say: The leader sends the entry to its followers. {name} is the first to append it to its own log.
+          note: In this lesson, the link to etcd-1 is slow.
         - see: raft_message
           where: {type: done}
           mark: quorum
@@ -63,6 +71,12 @@ spec:
           say: >-
             An entry is **committed** when a **quorum**, {quorum} of the {members} members, has stored it. Only then
             does the API server get its response.
+          note: The leader does not wait for etcd-1, which receives the entry later.
+    - at: 5s
+      say: The link to etcd-1 is fast again.
+      fault:
+        repair: [etcd-2, etcd-1]
+      stops: []
     - at: 1m
       say: The machine of the leader, etcd-2, is powered off.
       fault:
@@ -100,16 +114,6 @@ spec:
           mark: client
           title: Another write
           say: At that moment, you scale the Deployment. {by} still forwards the write to {name}.
-          ask:
-            question: What happens to this write?
-            choices:
-              - text: The next leader commits it
-                say: No running member has it in its log.
-              - text: "{by} commits it"
-                say: Only a leader can add entries to the log.
-              - text: It times out
-                right: true
-                say: A follower does not forward a write again.
         - after: 0.7s
           mark: timers
           title: Election timers
@@ -120,8 +124,8 @@ spec:
         - see: raft.campaign
           title: A candidate
           say: >-
-            The timer of {name} expires, so it becomes a **candidate** and starts **term** {term}. Each term has at
-            most one leader.
+            The timer of {name} expires, so it becomes a **candidate** for leader. It starts term {term} with an
+            **election**.
           note: First it checks in a **pre-vote** that it could win.
         - see: raft.elected
           title: The election
@@ -137,6 +141,16 @@ spec:
           say: >-
             {leader} commits an empty entry for its term, and sends heartbeats. etcd was without a leader for only
             **{leaderless:.1f} s**.
+          ask:
+            question: What happens to your write to {stopped}?
+            choices:
+              - text: The new leader commits it
+                say: No running member has it in its log.
+              - text: It waits for {stopped}
+                say: That member was powered off before the write arrived.
+              - text: It times out
+                right: true
+                say: It is in no log, and a follower does not forward it again.
         - see: raft_message
           where: {type: timeout, entry: {contains: deployments}}
           mark: client
@@ -195,7 +209,7 @@ spec:
         get: deployment/web
         where:
           spec.replicas: 3
-      from: 1s
+      from: 2s
       by: 1m9s
       say: the write that timed out was not applied
     - stays:

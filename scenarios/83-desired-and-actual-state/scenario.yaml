@@ -29,19 +29,18 @@ spec:
           mark: spec
           title: Desired state
           say: >-
-            You declare a **desired state**: {desired:#Pod} should run. The **API server** stores it in an object called a
-            **ReplicaSet**.
+            You declare a **desired state** with **kubectl**, the command-line client: {desired:#Pod} should run. The
+            **API server**, which holds the cluster's objects, stores it as a **ReplicaSet**.
           note: The command creates a Deployment, which creates the ReplicaSet. Deployments have their own chapter.
         - mark: pods
           title: Actual state
           say: The Pods that really exist are the **actual state**. There are none yet.
-        - see: created pod
-          all: true
+        - see: replicaset.in-sync
           mark: controller
           title: A controller
           say: >-
-            A **controller** is a program that makes the actual state match the desired state. This one creates
-            {active_pods:?Pod|Pods} {active_pods}.
+            A **controller** is a program that makes the actual state match the desired state. This one found no Pods,
+            so it has created {active_pods:?Pod|Pods} {active_pods}.
         - see: replicaset.availability.available
           mark: compare
           title: The states match
@@ -66,6 +65,7 @@ spec:
           mark: pods
           title: A Pod is deleted
           say: You delete Pod {pod}. It is **terminating**, which means that it is shutting down.
+          note: The command selects it by the machine that it runs on.
           ask:
             question: What runs a few seconds later?
             choices:
@@ -101,7 +101,9 @@ spec:
           mark: pods
           title: The replacement runs
           say: The deleted Pod is removed, and Pod {newest_pod} becomes ready. It is a new Pod with a new name.
-          note: The controller only creates the Pod object. Other components choose a node and start the containers.
+          note: >-
+            The controller only creates the Pod object. Other components choose a **node**, one of the cluster's
+            machines, and start the containers.
     - at: 40s
       say: The controller manager stops. It is the process that runs the controllers.
       fault:
@@ -121,12 +123,15 @@ spec:
           mark: api
           title: The difference remains
           say: You delete Pod {pod}. No controller receives the watch event, so the Pod is not replaced.
+          note: The command selects the Pod by its node.
           ask:
             question: The controller starts again. Does it replace the Pod?
             choices:
-              - text: Yes, it counts the Pods
+              - text: Only after the next event
+                say: It does not wait for one. It starts by reading the current state.
+              - text: Yes, without any event
                 right: true
-                say: It needs no record of what has happened.
+                say: It counts the Pods, so it needs no record of what has happened.
               - text: No, it missed the event
                 say: A controller compares states, so it does not depend on any event.
     - at: 1m10s
@@ -151,8 +156,7 @@ spec:
         - see: replicaset.availability.available
           mark: controller
           title: The same result
-          say: >-
-            It creates Pod {newest_pod}. A control loop removes a difference whatever caused it, and however long ago.
+          say: It creates Pod {newest_pod}. The cause and the age of the difference do not matter.
           note: Such a controller is called level-triggered.
   expect:
     - eventually: {get: pods, where: {status.phase: Running, metadata.deletionTimestamp: {exists: false}}, count: 3}

@@ -35,8 +35,11 @@ spec:
           say: First, **authentication** establishes who sent the request. This client's certificate belongs to {user}.
         - mark: authorization
           title: Authorization
-          say: "**Authorization** decides whether this user may create Pods here. An administrator may do everything."
-          note: Other users get their permissions from the rules of **RBAC**, role-based access control.
+          say: >-
+            **Authorization** decides whether this user may create Pods here. This administrator may do everything.
+          note: >-
+            Here, the group `system:masters` allows that. Usually, even an administrator's permissions come from the
+            rules of **RBAC**, role-based access control.
         - mark: mutating
           title: Mutating admission
           say: >-
@@ -53,8 +56,8 @@ spec:
         - mark: etcd
           title: A dry run
           say: >-
-            The next step would store the Pod in **etcd**, the cluster's database. This request is a **dry run**, so it
-            only gets its response.
+            The next step would store the Pod in **etcd**, the cluster's database. This request is a **dry run**, so the
+            API server responds without storing the Pod.
           note: A dry run returns the same status as the real request would.
     - at: 20s
       say: The user jane sends the same request. She has no permissions.
@@ -74,7 +77,9 @@ spec:
         - see: request pod
           mark: client
           title: Another user
-          say: Now {user} asks to create the same Pod. The API server knows her, but no RBAC rule mentions her.
+          say: Now the user {user} asks to create the same Pod. No RBAC rule mentions her name.
+          note: >-
+            `--as` lets an administrator act as {user}.
           ask:
             question: Which stage refuses her request?
             choices:
@@ -89,7 +94,9 @@ spec:
           title: Forbidden
           say: >-
             Authorization refuses whatever no rule allows, with **{status}**. The later stages do not run.
-          note: A request with invalid credentials already fails authentication, with 401 Unauthorized.
+          note: >-
+            Kubernetes stores no users: a name comes with each request. Invalid credentials already fail authentication,
+            with 401 Unauthorized.
     - at: 40s
       say: You send a Pod with the name Hello_World. A name must not contain capital letters or underscores.
       kubectl: run Hello_World --image=nginx:1.27
@@ -141,7 +148,8 @@ spec:
           where: {verb: create, by: replicaset-controller}
           mark: client
           title: A controller's request
-          say: You create a Deployment, so the ReplicaSet controller creates a Pod. It is part of Kubernetes itself.
+          say: >-
+            You create a Deployment, so the ReplicaSet controller creates a Pod. This controller is part of Kubernetes.
           ask:
             question: Which stages does its request skip?
             choices:

@@ -51,7 +51,7 @@ spec:
             choices:
               - text: Yes, the CPUs are not in use
                 say: The scheduler does not measure usage.
-              - text: No, it does not fit
+              - text: No, the CPUs are already requested
                 right: true
                 say: Requests count, even if they are not used.
         - see: attempt
@@ -64,8 +64,10 @@ spec:
         - mark: node-affinity
           title: "Filter: node affinity"
           say: >-
-            The Pod's **node affinity** requires the label `{required_labels}`. That rules out {mismatched_nodes},
-            so {feasible:#node} {feasible:?is|are} **feasible**.
+            The Pod's **node affinity** requires a node with the **label** `{required_labels}`, which rules out
+            {mismatched_nodes}. {feasible:#node} {feasible:?passes|pass} all filters, so {feasible:?it is|they are}
+            **feasible**.
+          note: A label is a key and a value that you attach to an object.
         - mark: free-resources
           title: "Score: free resources"
           say: >-
@@ -95,8 +97,8 @@ spec:
           mark: anti-affinity
           title: "Filter: anti-affinity"
           say: >-
-            Pod {pod} is a second replica. Its **Pod anti-affinity** forbids a node that already has one, which rules
-            out {occupied_nodes}.
+            Pod {pod} is a second replica. Its **Pod anti-affinity** forbids a node that already runs such a Pod, which
+            rules out {occupied_nodes}.
           note: One node failure then cannot stop both replicas.
         - see: pod_ready pod
           title: One feasible node
@@ -144,8 +146,9 @@ spec:
           mark: freed
           title: CPU becomes free
           say: >-
-            You delete Pod {pod}. When it has stopped, the scheduler receives a watch event, and its request no longer
-            counts.
+            You delete Pod {pod}. When it has stopped, the scheduler receives a watch event, and Pod {pod}'s CPU request
+            no longer counts.
+          note: The command uses Pod {pod}'s name, `{name}`.
         - see: pod_ready pod
           title: Another attempt
           say: >-

@@ -62,8 +62,8 @@ spec:
         - mark: dnat
           title: DNAT
           say: >-
-            The rule picks an endpoint at random, and replaces the destination with the address of Pod {target}. This is
-            called **DNAT**.
+            The rule picks an endpoint at random, and replaces the destination with Pod {target}'s address. This is
+            **DNAT**, destination network address translation.
           ask:
             question: Where does the next packet of this connection go?
             choices:
@@ -163,7 +163,7 @@ spec:
         - see: proxy_current
           mark: rules
           title: Up to date
-          say: The connection is restored. kube-proxy receives the changes that it missed, and rewrites the rules.
+          say: kube-proxy reconnects to the API server. It receives the changes that it missed, and rewrites the rules.
     - at: 1m30s
       say: The rules on node-1 are up to date again.
       packet: {from: client, to: web, times: 10, answered: 10}

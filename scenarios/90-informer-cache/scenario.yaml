@@ -62,7 +62,8 @@ spec:
           where: {by: controller-manager}
           mark: cache
           title: List
-          say: It **lists** the Pods once. The response has their state at resourceVersion {revision}.
+          say: >-
+            The controller manager **lists** the Pods once. The response has their state at resourceVersion {revision}.
           ask:
             question: How does it get later changes?
             choices:
@@ -136,8 +137,8 @@ spec:
                 say: That is the last resourceVersion that it has received.
               - text: All Pods again
                 say: That would work, but it is expensive in a large cluster.
-              - text: Only future changes
-                say: Pod {pod} would then stay in the cache.
+              - text: The changes after {revision}
+                say: It has not received that number, and Pod {pod} would stay in the cache.
         - see: watch pod
           where: {by: controller-manager}
           mark: watch

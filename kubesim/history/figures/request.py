@@ -150,6 +150,8 @@ class RequestFigure(Figure):
 
     @override
     def highlighted(self, focus: Focus) -> Sequence[str]:
+        if self._shown.outcome == "answered":  # Nothing was written to etcd.
+            return ("result",)
         return (MARKS[self._reached[1]],) if self._requests else ()
 
     @override

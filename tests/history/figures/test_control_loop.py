@@ -39,8 +39,10 @@ def test_a_stopped_controller_has_no_cache_and_fills_it_with_a_list():
 def test_the_sentences_and_the_comparison_follow_the_number_of_replicas():
     stops, warnings = with_replicas(4)
     assert warnings == []
-    assert stops["Desired state"].words.say.startswith("You declare a **desired state**: 4 Pods should run.")
-    assert final_state(stops["A controller"]).reconcile == Reconcile(4, 0, "create 4 Pods")
+    assert ": 4 Pods should run." in stops["Desired state"].words.say
+    assert Reconcile(4, 0, "create 4 Pods") in [frame.state.reconcile for frame in stops["A controller"].frames]
+    state = final_state(stops["A controller"])
+    assert (states_of(state.cached), state.reconcile) == (states_of(state.stored), Reconcile(4, 4, ""))
 
 
 def test_pods_without_a_place_are_counted():

@@ -45,9 +45,10 @@ def test_an_entry_is_appended_then_replicated_then_committed():
     assert not warnings
     states = [final_state(stops[title]) for title in ("A write", "Replication", "Commit")]
     assert list(map(uncommitted, states)) == [[0, 0, 1], [1, 0, 1], [0, 0, 0]]
+    assert [[each.behind for each in state.members] for state in states] == [[1, 1, 0], [0, 1, 0], [0, 1, 0]]
     assert [state.quorum for state in states] == [0, 2, 2]  # The first stop asks about the quorum.
     assert labels_of(stops["A write"]) == ["write", "forward"]
-    assert labels_of(stops["Commit"])[-1] == "done"
+    assert labels_of(stops["Commit"]) == ["stored", "commit", "done"]
 
 
 def test_the_member_whose_timer_expires_first_wins_the_votes():

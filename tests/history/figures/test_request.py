@@ -31,6 +31,7 @@ def test_each_stop_of_the_first_request_opens_one_gate():
     assert [len(final_state(stop).added) for stop in first] == [0, 0, 0, 3, 3, 3]
     assert [labels_of(stop) for stop in first] == [[]] * 6
     assert final_state(stops["A dry run"]).outcome == "answered"
+    assert [list(stops[title].highlighted) for title in ("A dry run", "Stored")] == [["result"], ["etcd"]]
 
 
 def test_a_question_shows_no_result():

@@ -47,7 +47,7 @@ def test_a_packet_goes_from_the_client_through_a_rule_of_its_node_to_a_pod():
     assert (state.home.name, state.client_name) == ("node-1", "client")
     assert labels_of(stops["A packet"]) == [sent.label] == [f"to {state.address}"]
     assert target.ip in [rule.ip for rule in state.rules]
-    assert f"the address of Pod {target.pod.letter}" in stops["DNAT"].words.say
+    assert f"Pod {target.pod.letter}'s address" in stops["DNAT"].words.say
 
 
 def test_only_the_rule_for_the_deleted_pod_is_stale_until_kube_proxy_reconnects():

@@ -64,7 +64,9 @@ export function drawControlLoop(state, scene) {
   const { width, height, areas, wires, rests, font } = layout;
   const isRunning = state.status === "running";
   const wire = { weight: 3, stroke: isRunning ? "wire" : "line" };
-  const isUsed = (/** @type {string} */ name) => scene.messages.some(({ route }) => route === name);
+  // An earlier request would contradict "nothing to do".
+  const sent = scene.messages.filter(({ route, progress }) => route !== "act" || progress < 1 || !isIdle(state));
+  const isUsed = (/** @type {string} */ name) => sent.some(({ route }) => route === name);
   const routeOf = (/** @type {{route: string}} */ { route }) => ({
     points: wires[/** @type {keyof wires} */ (route)],
     rest: rests[route],
@@ -85,10 +87,13 @@ export function drawControlLoop(state, scene) {
         ]
       : [label(136, 372, "watch events", END), label(824, 372, "requests")],
     state.status === "stopped" && badge("no watch", ...rests.watch, "cross"),
-    messages(scene.messages, routeOf, width, scene.isNarrow ? NARROW_TOKEN_SCALE : 1),
+    messages(sent, routeOf, width, scene.isNarrow ? NARROW_TOKEN_SCALE : 1),
   ];
   return { width, height, shapes };
 }
+
+/** @param {Pick<State, "reconcile">} state */
+const isIdle = ({ reconcile }) => Boolean(reconcile && reconcile.desired === reconcile.actual);
 
 /** @param {Area} area @returns {Point} */
 const centreOf = ([x, y, width, height]) => [x + width / 2, y + height / 2];
@@ -122,8 +127,7 @@ function controller({ cached, reconcile, status }, layout) {
     reconcile && comparison(reconcile.desired, reconcile.actual, layout),
     station("act", "3. Act"),
     action && title(actX, actY + 11, action, { size: 24 * scale, colour: "accent", ...MIDDLE }),
-    reconcile &&
-      reconcile.desired === reconcile.actual &&
+    isIdle({ reconcile }) &&
       label(actX, actY + 11, "nothing to do", { size: 24 * scale, key: "idle", ...MIDDLE }),
   ];
 }

@@ -62,7 +62,7 @@ function drawWide(state, scene) {
   const y = 240;
   const gateX = (/** @type {number} */ index) => 204 + index * 144;
   const position = state.position ?? 0;
-  const x = state.outcome === "stored" ? 912 : Math.min(gateX(position) - 72, 812);
+  const x = state.outcome === "stored" ? 912 : Math.min(gateX(position) - 72, 800);
   const replyX = Math.min(x, 830);
   const client = (state.client ?? "client").split(/(?<=[-/ ])/, 2);
   /** @type {Point[]} */
@@ -79,7 +79,7 @@ function drawWide(state, scene) {
     client.map((word, line) => title(56, y - 60 + line * 21, word, { size: client[1] ? 16 : 20, fit: 106, ...MIDDLE })),
     box("etcd", 866, y - 84, 94, 132, { part: "etcd" }),
     title(913, y - 60, "etcd", MIDDLE),
-    path("track", `M114 ${y}H863`, TRACK),
+    path("track", `M114 ${y}H${state.outcome === "answered" ? x : 863}`, TRACK),
     GATES.map(({ part, name, question }, index) =>
       group(part, gateX(index), y, [
         region("outline", -73, -186, 146, 262, { part }),
@@ -123,7 +123,7 @@ function drawNarrow(state, scene) {
     title(10, 70, "API server", { size: 15 }),
     box("etcd", 0, 334, NARROW_WIDTH, 44, { part: "etcd" }),
     title(10, 356, "etcd", { size: 15 }),
-    path("track", `M173 38H${x}V331`, TRACK),
+    path("track", `M173 38H${x}V${state.outcome === "answered" ? y : 331}`, TRACK),
     GATES.map(({ part, name, question }, index) =>
       group(part, x, gateY(index), [
         region("outline", 4 - x, -21, 344, 42, { part }),
@@ -165,7 +165,7 @@ function verdict(gate, x, y, size) {
 function request({ number, verb = "", kind, outcome }, x, y, scale) {
   if (!number || outcome === "stored") return [];
   const words = widthOf(`${verb} ${kind}`) < 105 ? `${verb} ${kind}` : verb.replace("collection", "");
-  return group(`request ${number}`, x, y, token("token", 0, 0, "request", words, scale), { motion: "travels" });
+  return group(`request ${number}`, x, y, token("token", 0, 0, "request", words, scale));
 }
 
 /** @param {State} state @param {number} x @param {number} y @param {number} size @param {number} font */
@@ -188,6 +188,9 @@ function stored(state, x, y, size, font) {
   ]);
 }
 
+/** @param {number} step */
+const cardHeight = (step) => step * 7.4 + (step > 20 ? 8 : 0);
+
 /**
  * A card with a heading and lines of text.
  * @param {string} heading @param {string} colour @param {string[]} lines
@@ -198,7 +201,7 @@ function textCard(heading, colour, lines, optionsOf, width, size, step) {
   const margin = step * 0.7;
   const fit = width - 2 * margin;
   return [
-    card("card", 0, 0, width, step * 7.4 + (step > 20 ? 8 : 0)),
+    card("card", 0, 0, width, cardHeight(step)),
     title(margin, step * 1.1, heading, { size: size + step / 7, colour, fit }),
     lines.map((line, index) => text(margin, step * (2.5 + index), line, { size, fit, ...optionsOf(index) })),
   ];
@@ -222,7 +225,10 @@ function result({ heading, details = [], outcome }, width, size, step) {
   const lines = details.flatMap((detail) => wrap(detail, columns));
   const shown = lines.length > LINES_MAX ? [...lines.slice(0, LINES_MAX - 1), `${lines[LINES_MAX - 1]} …`] : lines;
   const mono = outcome === "refused" || outcome === "stored";
-  return textCard(heading, outcome === "refused" ? "failed" : "text", shown, () => ({ mono }), width, size, step);
+  return [
+    textCard(heading, outcome === "refused" ? "failed" : "text", shown, () => ({ mono }), width, size, step),
+    region("outline", 0, 0, width, cardHeight(step), { part: "result" }),
+  ];
 }
 
 /** Breaks a text into lines at its spaces, and inside any word that is longer than a line. @param {string} words @param {number} columns */
