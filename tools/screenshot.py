@@ -36,7 +36,7 @@ def main() -> None:
         browser = Browser(Path(folder) / "browser")
         try:
             browser.resize(1440, 860)
-            browser.open(f"{page.as_uri()}#ask=0&t={ROLLOUT_SECOND}&theme=light")
+            browser.open(f"{page.as_uri()}#details&t={ROLLOUT_SECOND}&theme=light")
             browser.until("document.querySelector('.cm-reconcile')")
             step_to_decision(browser)
             browser.run("new Promise((end) => setTimeout(end, 500))")  # Animations have finished.

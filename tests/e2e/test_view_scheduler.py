@@ -29,7 +29,7 @@ def test_scores_add_up_and_preemption_names_its_victim(browser, tmp_path):
     browser.reads(SCHEDULER, "4 Bind")
     assert browser.pale_texts() == []
     browser.open("about:blank")
-    browser.open(f"{page.as_uri()}#ask=0&t=30.5")
+    browser.open(f"{page.as_uri()}#details&t=30.5")
     browser.reads(SCHEDULER, "Unschedulable (2)")
     browser.reads(SCHEDULER, "it has 200m cpu left")
     browser.reads(f"{SCHEDULER} .is-current .victim", "evict report-")
