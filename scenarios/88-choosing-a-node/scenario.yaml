@@ -65,7 +65,7 @@ spec:
           title: "Filter: node affinity"
           say: >-
             The Pod's **node affinity** requires a node with the **label** `{required_labels}`, which rules out
-            {mismatched_nodes}. {feasible:#node} {feasible:?passes|pass} all filters, so {feasible:?it is|they are}
+            {mismatched_nodes}. That leaves {feasible:#node} that {feasible:?passes|pass} all filters, called
             **feasible**.
           note: A label is a key and a value that you attach to an object.
         - mark: free-resources

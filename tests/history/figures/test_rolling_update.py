@@ -52,7 +52,9 @@ def test_the_sentences_and_the_limits_follow_the_manifest(tmp_path):
     stops = stops_with("replicas: 4\n  strategy: {rollingUpdate: {maxSurge: 1, maxUnavailable: 1}}", tmp_path)
     assert "allows 1 extra Pod during" in stops["The upper limit"].words.say
     assert stops["Both limits are reached"].words.say.startswith("There are 5 Pods, and 3 are available.")
-    assert "never more than 5 Pods, not counting terminating Pods, and never fewer than 3" in stops["Complete"].words.say
+    assert (
+        "never more than 5 Pods, not counting terminating Pods, and never fewer than 3" in stops["Complete"].words.say
+    )
 
 
 def test_a_large_rollout_is_counted_in_layers_without_single_pods(tmp_path):

@@ -127,8 +127,7 @@ function controller({ cached, reconcile, status }, layout) {
     reconcile && comparison(reconcile.desired, reconcile.actual, layout),
     station("act", "3. Act"),
     action && title(actX, actY + 11, action, { size: 24 * scale, colour: "accent", ...MIDDLE }),
-    isIdle({ reconcile }) &&
-      label(actX, actY + 11, "nothing to do", { size: 24 * scale, key: "idle", ...MIDDLE }),
+    isIdle({ reconcile }) && label(actX, actY + 11, "nothing to do", { size: 24 * scale, key: "idle", ...MIDDLE }),
   ];
 }
 

@@ -153,10 +153,11 @@ function queued(state, layout) {
   if (!state.subject || state.isBound) return [];
   const { pod: view } = state.subject;
   const width = queuedWidth(state, layout);
-  return pod(view.key, layout.queue.x + width / 2, layout.queue.y, view, {
+  // With another key than on its node, the Pod fades in there. A movement would suggest that the scheduler sends it.
+  return pod(`queued ${view.key}`, layout.queue.x + width / 2, layout.queue.y, view, {
     size: layout.bar.pod,
     width,
-    motion: "travels",
+    part: view.key,
   });
 }
 

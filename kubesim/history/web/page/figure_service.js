@@ -189,7 +189,7 @@ function apiServer(state, { width, api, service, slice, padding, font, heading, 
   const endpoints = state.endpoints.map((each, index) => {
     const [column, row] = isGrid ? [index % 2, Math.floor(index / 2) - 0.5] : [index, 0];
     const [x, y] = isNarrow
-      ? [slice.x + (isGrid ? 121 : 136) + index * 30, slice.y + 27]
+      ? [slice.x + (isGrid ? 121 + index * 30 : 134 + index * 35), slice.y + 27]
       : [slice.x + 162 + column * 154, slice.y + 40 + row * 38];
     return (
       each &&
