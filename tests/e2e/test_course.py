@@ -14,6 +14,7 @@ from kubesim.cli.timeline import Quiz
 from kubesim.lessons.exercise import exercises, load_exercise
 from kubesim.lessons.exercise.course import courses, file_of, read_course
 from kubesim.lessons.exercise.schema import SHELL_BLOCK, Mistake
+from kubesim.lessons.scenario import load_scenario
 from kubesim.lessons.scenario.questions import Question
 from kubesim.serve.control.client import ask
 from kubesim.serve.errors import ServiceError
@@ -69,8 +70,14 @@ def test_every_course_step_fails_at_first_and_passes_with_its_solution(
         told = call("course", "next", "--wait", "60")
         assert told.code == 0, f"{step}: {told.out}{told.err}"
     assert told.out.endswith("You have completed all steps.\n")
-    questions = sum(file_of(step).read_text().count("question:") - (not step.startswith("lesson/")) for step in steps)
-    assert answered == [True] * questions
+    assert answered == [True] * sum(map(questions_in, steps))
+
+
+def questions_in(step: str) -> int:
+    if not step.startswith("lesson/"):
+        return file_of(step).read_text().count("question:") - 1
+    steps = load_scenario(file_of(step)).scenario.spec.steps
+    return sum(len(each.ask) if each.stops is None else sum(bool(stop.ask) for stop in each.stops) for each in steps)
 
 
 def test_the_first_class_can_be_pasted_from_its_page(student: Served) -> None:

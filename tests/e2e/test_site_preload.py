@@ -26,7 +26,7 @@ window.Worker = class extends Worker {
   constructor(...parameters) {
     super(...parameters);
     const player = document.querySelector("iframe")?.contentDocument;
-    workers.push(this.notes = { afterPicture: Boolean(player?.querySelector("#cluster .node")), hasEnded: false });
+    workers.push(this.notes = { afterPicture: Boolean(player?.querySelector("#figure text")), hasEnded: false });
   }
   terminate() { this.notes.hasEnded = true; super.terminate(); }
 };"""
@@ -123,7 +123,7 @@ def test_nothing_is_preloaded_in_an_embed_or_with_save_data(
     requests = Requests()
     browser.before_every_page(WATCH_WORKERS + script)
     with serving(site, requests.handler) as (root, _):
-        for page, shown in ((LESSON, f"{FRAME}.querySelector('#cluster .node')"), ("?course", "sheet.firstChild")):
+        for page, shown in ((LESSON, f"{FRAME}.querySelector('#figure text')"), ("?course", "sheet.firstChild")):
             browser.open(f"{root}class/{page}{query}")
             student.until(f"document.readyState === 'complete' && Boolean({shown})")
             for _ in range(5):  # A preload would start in the frame after the first picture.

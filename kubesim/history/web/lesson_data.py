@@ -3,15 +3,23 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Sequence
 
 import msgspec
 
 from kubesim.api.stored import Object
-from kubesim.history.stops.storyboard import Stop
+from kubesim.history.stops.storyboard import Stop, stops_of
+from kubesim.history.web.explanations import explain_stops
 from kubesim.history.web.markdown import render_inline, render_question
 
 # A line must not break inside "5 min 46 s" or "Pod B".
 JOINING_SPACE = re.compile(r"(?<=\d) (?=(?:ms|s|min|h)\b)|(?<=\d min) (?=\d+ s\b)|(?<=\bPod) (?=[A-Z]\d*\b)")
+
+
+def lesson_data(rows: Sequence[Object], changes: Sequence[Object]) -> Object:
+    """Returns the stops of a recording, and the explanations of their objects. `changes` are those of the page."""
+    stops, _ = stops_of(rows)
+    return {"stops": list(map(stop_row, stops)), "explanations": explain_stops(rows, stops, changes)}
 
 
 def stop_row(stop: Stop) -> Object:

@@ -18,9 +18,6 @@ from kubesim.history.picture import show
 from kubesim.history.picture.view_model import Detail, ViewModel, apply_views, in_order, position_of
 from kubesim.history.recording.decisions import recorded_decisions
 from kubesim.history.recording.moments import Heartbeat, Write, recorded
-from kubesim.history.stops.storyboard import stops_of
-from kubesim.history.web.explanations import explain_stops
-from kubesim.history.web.lesson_data import stop_row
 from kubesim.history.web.markdown import render_line
 from kubesim.sim import Record
 
@@ -31,6 +28,8 @@ Key = tuple[str, str, str]  # Kind, namespace and name.
 
 def data_of(rows: Iterable[Object]) -> Object:
     """Builds a page's data from a recording. One without narration, such as a real cluster's, is narrated here."""
+    from kubesim.history.web.lesson_data import lesson_data  # The dashboard uses this module, but has no stops.
+
     rows = list(rows)
     meta: Object = next((row["meta"] for row in rows if "meta" in row), {})
     scenario = meta.get("scenario") or {}
@@ -51,7 +50,6 @@ def data_of(rows: Iterable[Object]) -> Object:
             lines.append(render_line(model.line(each)))
         elif row := model.detail(each):
             details.append(row)
-    stops, _ = stops_of(rows)
     return {
         "name": scenario.get("name", ""),
         "title": scenario.get("about", ""),
@@ -59,9 +57,8 @@ def data_of(rows: Iterable[Object]) -> Object:
         "end": max((row["t"] for row in rows), default=0.0),
         "shown": shown,
         "views": views,
-        "stops": [stop_row(stop) for stop in stops],
         "failures": [line["text"] for line in lines if line["style"] == "failed"],
-        "explanations": explain_stops(rows, stops, changes),
+        **lesson_data(rows, changes),
         "lines": lines,
         "changes": changes,
         "details": sorted(details, key=first_component),  # Similar rows compress better side by side.

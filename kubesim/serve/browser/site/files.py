@@ -35,7 +35,7 @@ from kubesim.history.recording import decode_lines
 from kubesim.history.web import data_of, live_page
 from kubesim.history.web.manifests import manifests_of
 from kubesim.history.web.markdown import render_overview
-from kubesim.history.web.report import bundle_modules, bundle_styles
+from kubesim.history.web.report import PADDING, bundle_modules, bundle_styles
 from kubesim.history.web.rule_sources import all_rule_sources
 from kubesim.lessons.exercise.course import CourseProgress, overview, title_in
 from kubesim.lessons.scenario import load_scenario, run_scenario
@@ -154,7 +154,7 @@ def site_files(slow: BuildArtifacts, cdn: str) -> Files:
     index = page.pop("tab/index.html").decode()
     offline = page.pop("tab/offline.js")
     page |= {
-        name: content
+        name: PADDING.sub("", content.decode()).encode()
         for name, content in below(own, "kubesim/history/web/page/").items()
         if not name.endswith((".html", ".css"))
     }
