@@ -71,7 +71,7 @@ def test_an_embedded_recording_is_small_and_can_be_taken_over_at_the_moment_show
         student.click("Terminal")
         student.type("kubesim pause; kubectl create deployment mine --image=nginx", "mine created")
         student.click("Cluster")
-        student.until(f"{FRAME}.querySelector('#figure [data-letter]')")
+        student.until(f"{FRAME}.querySelector('#figure [data-letter]') !== null")
         student.click("Details", FRAME)
         student.click("Step to the next write", FRAME)
         student.sees("ReplicaSet mine-", FRAME)

@@ -20,8 +20,8 @@ from kubesim.serve.pinned_packages import PYTHON, WHEELS, Files, Progress, call,
 
 HERE = Path(__file__).parent
 STANDARD = f"lib/python{PYTHON}"
-# Modules that are only needed for sockets, processes, real clusters, reports, tests and debugging, and the commands that
-# the browser version does not offer.
+# Modules that are only needed for sockets, processes, real clusters, reports, tests and debugging, and the commands
+# that the browser version does not offer.
 LEFT_OUT = re.compile(
     r"(kubesim/(serve/(bridge|agent_tools|host_shell|browser/(page|site))|grading|etcd/grpc|notebook"
     r"|cli/(classroom|completion|course|coverage|dashboard|delete|envtest|import_cluster|library_list|logs|mcp|narrate"
@@ -29,7 +29,8 @@ LEFT_OUT = re.compile(
     r"|shell|site|sweep|top|tunnel|watch|(compare|exercise|grade|lab|replay|run|stop|testing|what_if)\w*)"
     r"|history/(compare/(lesson_results|object_histories|pair|runs)|stops/(automatic|listing|news\w*|storyboard)"
     r"|web/(page|compared\w*|explanations|figures|lesson_data))"
-    r"|interop/(comparison|importing|random_comparison)|availability|what_if|labs|testing)"
+    r"|interop/(comparison|importing|random_comparison|realcluster/(?!__init__|errors|interruption)\w+)"
+    r"|availability|what_if|labs|testing)"
     r"|pydantic/(v1|mypy)|_?yaml/_yaml|_yaml|rich/(__main__|_win\w+|layout|markdown|progress|prompt|syntax|traceback)"
     r"|_pyrepl|_pydatetime|_pyio|bdb|doctest|ftplib|imaplib|mailbox|multiprocessing|optparse|pdb|pickletools|plistlib"
     r"|poplib|profile|pstats|pydoc|smtplib|sqlite3|trace|unittest|wave|xml|xmlrpc"
