@@ -39,7 +39,8 @@ export function legendOf(shapes) {
   const used = new Set(shapes.map((shape) => shape.legend));
   const states = /** @type {PodState[]} */ (Object.keys(POD_STATES)).filter((state) => used.has(state));
   const kinds = /** @type {MessageKind[]} */ (Object.keys(MESSAGE_KINDS)).filter((kind) => used.has(kind));
-  const blank = { key: "", letter: "", suffix: "", caption: "", colour: 1 };
+  const colour = shapes.find((shape) => shape.pod?.colour)?.pod?.colour ?? 1;
+  const blank = { key: "", letter: "", suffix: "", caption: "", colour };
   const other = pod("pod", 0, 0, { ...blank, state: "ready", colour: 0 }, { size: 38, hasLetter: false });
   return [
     ...states.map((state) =>

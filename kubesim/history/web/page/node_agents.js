@@ -103,7 +103,12 @@ function drawWait({ object, text, due }) {
   const parts = text.flatMap((/** @type {string} */ part, /** @type {number} */ n) =>
     n ? [timeUntil(due), part] : [part],
   );
-  return make("p", { class: "agent-row" }, mark("waiting"), make("span", {}, subjectName(object), " ", ...parts));
+  return make(
+    "p",
+    { class: "agent-row countdown" },
+    mark("waiting"),
+    make("span", {}, subjectName(object), " ", ...parts),
+  );
 }
 
 /** @param {any} probe */

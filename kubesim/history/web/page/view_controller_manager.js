@@ -173,7 +173,7 @@ function timers(scene) {
     const element = card(
       false,
       make("p", { class: "cm-title" }, objectButton(scene, first.object), more(others.length)),
-      make("p", {}, ...timerText(first), " ", ruleLink(scene.run, first.rule)),
+      make("p", { class: "countdown" }, ...timerText(first), " ", ruleLink(scene.run, first.rule)),
     );
     element.classList.add("cm-timer");
     return element;
