@@ -31,15 +31,13 @@ def test_make_demo_in_a_fresh_clone_shows_a_node_failure(clone: Path) -> None:
     assert done.returncode == 0, done.stderr
     story = [
         "crash node-2",
-        "kubelet/node-2            has stopped sending heartbeats",
-        "Ready=Unknown",
-        "node.kubernetes.io/unreachable:NoSchedule",
-        "node.kubernetes.io/unreachable:NoExecute",
-        "are deleted",
-        "are created",
-        "are bound to",
-        "Running and ready",
-        "now has 6 ready endpoints",
+        "No heartbeat arrives",
+        "Ready=Unknown  [node-controller]",
+        "The taint",
+        "are evicted",
+        "The ReplicaSet controller creates Pods",
+        "The scheduler binds",
+        "The Service has 6 endpoints again",
         "expectations met",
     ]
     position = 0
