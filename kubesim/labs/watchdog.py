@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import ast
 import ctypes
+import gc
 import linecache
 import sys
 import threading
@@ -58,7 +59,7 @@ class Watchdog:
         second = 0
         stalled_since = time.process_time()
         while not self._is_over.wait(SAMPLE_SECONDS):
-            stacks = {ident: stack_of(frame) for ident, frame in sys._current_frames().items()}
+            stacks = all_stacks()
             if second != int(self._virtual_seconds()) or any(map(self._is_importing, stacks.values())):
                 second = int(self._virtual_seconds())
                 stalled_since = time.process_time()
@@ -106,6 +107,21 @@ class Interrupted(BaseException):
 def is_brief(wait_seconds: float | None) -> bool:
     """Whether a loop that waits this long each time is a busy loop."""
     return wait_seconds is not None and wait_seconds <= threads.POLLS_SECONDS
+
+
+def all_stacks() -> dict[int, list[FrameType]]:
+    """Returns the frames of every thread.
+
+    On Python 3.11, creating a frame object can start a garbage collection. Another thread can then run and free the
+    frame that is being read.
+    """
+    was_enabled = gc.isenabled()
+    gc.disable()
+    try:
+        return {ident: stack_of(frame) for ident, frame in sys._current_frames().items()}
+    finally:
+        if was_enabled:
+            gc.enable()
 
 
 def stack_of(frame: FrameType) -> list[FrameType]:
