@@ -268,7 +268,7 @@ class StagedRun:
             announce_figure(self.stage.sim.trace, figure)
         if step.say:
             self.narrator.say("", step.say, "say")
-        for question in step.ask:
+        for question in step.questions:
             if question.after:
                 tasks.spawn(self._ask(question), "question")
             else:

@@ -18,7 +18,7 @@ from kubesim.lessons.scenario.kubelets import KubeletSettings
 from kubesim.lessons.scenario.layout import HiddenComponent, OpenComponent
 from kubesim.lessons.scenario.model import Model
 from kubesim.lessons.scenario.packets import PacketStep
-from kubesim.lessons.scenario.questions import Questions
+from kubesim.lessons.scenario.questions import Question, Questions
 from kubesim.lessons.scenario.registries import RegistryActions
 from kubesim.lessons.scenario.replay import ReplaySettings
 from kubesim.lessons.scenario.stops import Stop
@@ -254,6 +254,11 @@ class Step(Model):
         if not (acts or self.say or self.ask or self.stops):
             raise ValueError("a step needs an action: say, ask, stops, kubectl, fault, registry, etcd or packet")
         return self
+
+    @property
+    def questions(self) -> list[Question]:
+        """The questions for a run that shows no stops."""
+        return [*self.ask, *filter(None, (stop.timed_question for stop in self.stops or ()))]
 
 
 class Expectation(Model):

@@ -31,24 +31,33 @@ class Stop(Model):
     figure: str = Field("", description="The figure. Default: that of the previous stop, and at first `cluster`.")
     mark: str = Field("", description="The highlighted part of the figure. Default: the moment's object.")
     output: bool = Field(False, description="Show the output of the latest kubectl command on the page.")
-    ask: Question | None = Field(None, description="A question about what happens next.")
+    ask: Question | None = Field(
+        None,
+        description="A question about what happens next. With `after`, `--tell story` and a live cluster ask it too.",
+    )
 
     @model_validator(mode="after")
     def _consistent(self) -> Self:
         if not self.see and (self.where or self.all):
             raise ValueError("where and all require see")
-        if self.ask is not None and self.ask.after:
-            raise ValueError("a stop's question is asked at the stop, so it cannot have after")
-        ask = self.ask
-        asked = (
-            (ask.question, ask.answer, *(text for each in ask.choices for text in (each.text, each.say))) if ask else ()
-        )
+        asked = _texts_of(self.ask) if self.ask else []
         for text in (self.title, self.say, self.note, *asked):
             try:
                 list(Formatter().parse(text))
             except ValueError:
                 raise ValueError("a brace is not part of a placeholder; write {{ or }} for a literal one") from None
+        if self.timed_question and any("{" in text or "}" in text for text in asked):
+            raise ValueError("a question with after is also asked without its stop, so it cannot have placeholders")
         return self
+
+    @property
+    def timed_question(self) -> Question | None:
+        """Its question, if `after` says when to ask it in a run that shows no stops."""
+        return self.ask if self.ask and "after" in self.ask.model_fields_set else None
+
+
+def _texts_of(question: Question) -> list[str]:
+    return [question.question, question.answer, *(text for each in question.choices for text in (each.text, each.say))]
 
 
 def problem_with_figure(name: str) -> str:

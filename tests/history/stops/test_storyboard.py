@@ -106,7 +106,7 @@ spec:
         ("say: x, mark: timer", "cluster has"),
         ("say: '{count'", "a brace is not part of a placeholder"),
         ("say: x, ask: {question: x, choices: [a, 'b}']}", "a brace is not part of a placeholder"),
-        ("say: x, ask: {question: x, after: 1s}", "cannot have after"),
+        ("say: x, ask: {question: '{name}', after: 1s}", "cannot have placeholders"),
         ("note: x", "say"),
     ],
 )
