@@ -24,9 +24,14 @@ import { badge, messages, NARROW_TOKEN_SCALE, pod } from "./figure_symbols.js";
 
 /** @type {Record<string, string>} */
 const CLIENTS = { clients: "kubectl", scheduler: "Scheduler", "controller-manager": "Controller manager" };
+/** @type {Record<string, string>} */
+const NAMES = { ...CLIENTS, apiserver: "API server", etcd: "etcd" };
 const GAP = 12;
 const ARROW_SECONDS = 2; // An older request says nothing about the state that is drawn.
 const BOLD_CHARACTER_WIDTH = 0.7; // Of a wide font, in font sizes.
+
+/** @param {string} part */
+const component = (part) => ({ part, object: `component ${part}`, name: NAMES[part] });
 
 /** @param {State} state @param {boolean} isNarrow */
 function layoutOf(state, isNarrow) {
@@ -126,7 +131,7 @@ function client(name, { x, y, width, height }, state, calls, { font, heading }) 
   const detail = isStopped ? "stopped" : controller;
   const middle = x + width / 2;
   return [
-    box(name, x, y, width, height, { ...(isStopped && OFF), part: name }),
+    box(name, x, y, width, height, { ...(isStopped && OFF), ...component(name) }),
     title(middle, y + height / 2 - (detail ? font * 0.7 : 0), CLIENTS[name], {
       size: heading - 1,
       key: `${name} title`,
@@ -150,11 +155,11 @@ function apiServer({ stopped, hiddenWorkloads }, { api, etcd, padding, font, hea
   const remark = isStopped ? "stopped" : hiddenWorkloads > 0 && `+${hiddenWorkloads} more workloads`;
   const etcdY = etcd.y + etcd.height / 2;
   return [
-    box("apiserver", api.x, api.y, api.width, api.height, { ...(isStopped && OFF), part: "apiserver" }),
+    box("apiserver", api.x, api.y, api.width, api.height, { ...(isStopped && OFF), ...component("apiserver") }),
     title(padding + 2, y, "API server", { size: heading }),
     remark && text(heading * 7, y, remark, { size: font, colour: isStopped ? "failed" : "quiet" }),
     !isNarrow && path("storage", `M${api.width} ${etcdY}H${etcd.x}`),
-    box("etcd", etcd.x, etcd.y, etcd.width, etcd.height, { ...(isEtcdStopped && OFF), part: "etcd" }),
+    box("etcd", etcd.x, etcd.y, etcd.width, etcd.height, { ...(isEtcdStopped && OFF), ...component("etcd") }),
     title(etcd.x + etcd.width / 2, etcdY, "etcd", { size: heading, ...MIDDLE }),
     isEtcdStopped && badge("etcd stopped", etcd.x + etcd.width - 8, etcd.y + 4, "cross"),
   ];
