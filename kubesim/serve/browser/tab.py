@@ -30,6 +30,7 @@ from kubesim.serve.browser.terminal import CommandLine, Post, describe_error
 from kubesim.serve.control.dashboard_actions import encode_yaml
 from kubesim.serve.dashboard.feed import FeedUpdates
 from kubesim.serve.dashboard.feed_buffer import FeedPosition
+from kubesim.serve.dashboard.live_figures import FigureReader
 from kubesim.sim.simulation import ALLOCATIONS_BETWEEN_COLLECTIONS
 
 REPLAYED_REVISIONS_MAX = 10_000  # Two hours of a small cluster, which replay in a few seconds.
@@ -56,8 +57,7 @@ kubesim node stop node-2; kubesim speed 60
 kubesim why web
 ```
 
-The Library at the top has lessons, exercises and courses. To see how the components in the picture work, take the
-course "Inside the control plane"."""
+Select a component in the figure to see how it works. **Details** shows its tables and the history of the cluster."""
 
 
 class Tab:
@@ -71,6 +71,7 @@ class Tab:
         self.running.workspace.command_line = command_line
         self._news = FeedUpdates(self.running.cluster, "tab")
         self._place: FeedPosition | None = None  # How far the dashboard has read.
+        self._figure: FigureReader | None = None
         self._pace: object = None
         self._sheet: tuple[float, Object] | None = None  # The exercise's last status, and when it expires.
         self._requests: list[Object] = []
@@ -195,11 +196,14 @@ class Tab:
 
     # -- updates --------------------------------------------------------------------------------------
 
-    def _follow(self, place: str) -> None:
+    def _follow(self, place: str, figure: str = "", subject: str = "") -> None:
+        if self._figure is not None:
+            self._figure.close()
+        self._figure = self._news.feed().read_figure(figure, subject)
         self._place = FeedPosition.of(place)
 
     def _send_updates(self) -> None:
-        if self._place is None:
+        if self._place is None or self._figure is None:
             return
         found = self._news.feed().after(self._place)
         clock = self._news.clock()
@@ -207,10 +211,10 @@ class Tab:
         if found is None:
             self._place = None
             self._messages.append({"news": None})
-        elif (found[0], pace) != (self._place, self._pace):
+        elif (frames := self._figure.read()) or (found[0], pace) != (self._place, self._pace):
             self._place = found[0]
             self._pace = pace
-            self._messages.append({"news": {**found[1], "clock": clock}})
+            self._messages.append({"news": {**found[1], "clock": clock, "figure": frames, "place": str(found[0])}})
 
     def _changed(self, change: Change) -> None:
         if change.kind != "Lease":

@@ -13,7 +13,6 @@ from collections.abc import Callable, Sequence
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
 from kubesim.history.picture.heartbeats import HEARTBEAT_NODES_MAX, is_heartbeat
-from kubesim.history.picture.layout import FIGURE
 from kubesim.history.picture.view_model import EVENTS
 from kubesim.history.recording.moments import Moment, Write, follow
 from kubesim.history.stored_past import StoredHistory
@@ -21,7 +20,7 @@ from kubesim.scheduler import attempt_recorder
 from kubesim.serve.control.watch import FORGOTTEN_SECONDS
 from kubesim.serve.dashboard.feed_buffer import FeedPosition
 from kubesim.serve.dashboard.feed_rows import RowBuilder, currently_off, is_detail
-from kubesim.serve.dashboard.live_figure import LiveFigure
+from kubesim.serve.dashboard.live_figures import FigureReader, LiveFigures
 from kubesim.sim import DecisionRecord, Mode, Record
 from kubesim.sim.blocking_work import off_loop
 from kubesim.sim.clock import wall_seconds
@@ -37,8 +36,7 @@ class Feed:
         self.is_stopped = False
         # By node, in a small cluster: the second of its last heartbeat. They are too frequent to be kept as history.
         self.heartbeats: dict[str, float] = {}
-        self._figure: LiveFigure | None = None
-        self._figure_name = ""  # The figure that the cluster's lesson or exercise has chosen.
+        self._figures: LiveFigures | None = None  # `kubesim top` reads the feed without figures.
         self._cluster = cluster
         self._wake = wake
         self._last_poll_seconds = wall_seconds()
@@ -75,20 +73,17 @@ class Feed:
         rows = self._rows.buffer.after(position)
         return None if rows is None else (end, rows)
 
-    def figure(self) -> Object | None:
-        """The latest frames of the chosen figure; None if there is none."""
-        if self._figure is not None and self._figure.name != self._figure_name:
-            self._figure.stop()
-            self._figure = None
-        if self._figure is None and self._figure_name and not self.is_stopped:
-            self._figure = LiveFigure(self._cluster, self._figure_name, currently_off(self._cluster), self._wake)
-        return None if self._figure is None else self._figure.update()
+    def read_figure(self, choice: str, subject: str) -> FigureReader:
+        """Returns a reader for the figure that a page has chosen. The caller closes it."""
+        if self._figures is None:
+            self._figures = LiveFigures(self._cluster, currently_off(self._cluster), self._wake)
+        return FigureReader(self._figures, choice, subject)
 
     def stop(self) -> None:
         """Stops watching the cluster."""
         self.is_stopped = True
-        if self._figure is not None:
-            self._figure.stop()
+        if self._figures is not None:
+            self._figures.stop()
         while self._unsubscribe:
             self._unsubscribe.pop()()
         if self._backlog is None:
@@ -118,8 +113,6 @@ class Feed:
             if is_heartbeat(event.change) and len(self._cluster.nodes) <= HEARTBEAT_NODES_MAX:
                 self.heartbeats[event.change.new.name] = event.time_ns / 1e9
                 self._wake()
-        elif isinstance(event, Record) and event.event == FIGURE:
-            self._figure_name = event.fields["name"]
         if self._backlog is not None:
             self._backlog.append(event)
         elif wall_seconds() - self._last_poll_seconds > FORGOTTEN_SECONDS:
@@ -173,13 +166,11 @@ class FeedUpdates:
         return self._feed
 
     def clock(self) -> Object:
-        """The current time, mode and speed, the last heartbeats, and the figure."""
+        """The current time, mode and speed, and the last heartbeats."""
         sim = self._cluster.sim
         clock: Object = {"isPaused": sim.loop.mode is Mode.PAUSED, "speed": sim.loop.speed, "seconds": sim.clock.now()}
         if self._feed is not None and self._feed.heartbeats:
             clock["heartbeats"] = dict(self._feed.heartbeats)
-        if self._feed is not None and (figure := self._feed.figure()):
-            clock["figure"] = figure
         return clock
 
     def stop(self) -> None:

@@ -1,133 +1,75 @@
-"""The figure of a running cluster: the same builders as for a lesson, fed with what happens now."""
+"""One figure of a running cluster: the same builder as for a lesson, and the frames of what has happened lately."""
 
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable, Iterable
-from operator import itemgetter
 
 import msgspec
 
 from kubesim.api.stored import Object
-from kubesim.apiserver.kubectl_tracer import KUBECTL_READS
-from kubesim.cluster import SimCluster
 from kubesim.history.figures.catalog import FIGURES
 from kubesim.history.figures.cluster_state import ClusterState
 from kubesim.history.figures.figure import Focus, Frame
-from kubesim.history.moment_order import Moment, Source
-from kubesim.history.narration.narrator import fault_line
-from kubesim.history.picture.heartbeats import HEARTBEAT, is_heartbeat
-from kubesim.history.picture.view_model import position_of
-from kubesim.history.recording import Change, moments
-from kubesim.history.recording.moments import FAULT, Write, follow, with_origin
-from kubesim.scheduler import attempt_recorder
-from kubesim.sim import Clock, DecisionRecord, Record
+from kubesim.history.figures.request import MARKS, RequestState
+from kubesim.history.moment_order import Moment
+from kubesim.history.recording.moments import Write
+from kubesim.sim import Record
 
-FRAMES_KEPT = 12
-PENDING_MAX = 2000  # With more unread moments, the older ones are processed without frames.
-DRAWN_OBJECTS_MAX = 4000  # Moments times Pods and nodes, for each update.
+FRAMES_KEPT = 40
+UNDRAWN_KINDS = ("Event", "Lease")
 
 
 class LiveFigure:
-    """Follows a cluster from its present state on. `off` lists the hosts and processes that are not running."""
+    """A figure that observes every moment, and computes frames while it has readers. `subject` is an object's key."""
 
-    def __init__(self, cluster: SimCluster, name: str, off: Iterable[str], wake: Callable[[], None]) -> None:
+    def __init__(self, cluster: ClusterState, name: str, subject: str = "") -> None:
         self.name = name
+        self.subject = subject
+        self.readers = 0
+        self.count = 0  # Of all frames so far.
+        self.builder = FIGURES[name](cluster)
         self._cluster = cluster
-        self._wake = wake
-        self._state = ClusterState()
-        self._state.stopped.update(off)
-        self._figure = FIGURES[name](self._state)
-        self._pending: list[tuple[tuple[int, int, int], Moment]] = []
-        trace = cluster.sim.trace
-        # Pods get their letters in the order of their creation, as in a lesson.
-        order = {key: place for place, key in enumerate(cluster.observer.latest.get("Pod", ()))}
-        changes = sorted(cluster.observer.initial(), key=lambda each: (creation_time(each), order.get(each.new.key, 0)))
-        present: list[Source] = [with_origin(change, trace) for change in changes]
-        for source in (*present, *trace.decisions.current()):
-            self._observe(Moment(cluster.sim.clock.now() - age_of(source, cluster.sim.clock), heartbeat_or(source)))
-        self._state.now = cluster.sim.clock.now()
-        self._frames = deque([Frame(self._state.now, self._figure.state(Focus()))], FRAMES_KEPT)
-        self._count = 1  # Of all frames so far.
-        self._update: Object = {}
-        events = {
-            attempt_recorder.SAMPLED_DETAIL if event == attempt_recorder.DETAIL else event
-            for event in self._figure.events
-        }
-        self._unsubscribe = [follow(cluster.observer, self._on_event), trace.decisions.subscribe(self._on_event)]
-        self._unsubscribe.append(trace.enable_details({*events, KUBECTL_READS}))
+        self._focus = Focus((subject,) if subject else ())
+        self._frames: deque[Frame] = deque(maxlen=FRAMES_KEPT)
+        self._description = ""
 
-    def update(self) -> Object:
-        """Returns the latest frames. `count` numbers the last of them, so that a page can tell which ones are new."""
-        if not self._cluster.observer.has_pending:  # A decision must follow the changes that it refers to.
-            size = sum(len(self._cluster.observer.latest.get(kind, ())) for kind in ("Pod", "Node"))
-            self._process(drawn=DRAWN_OBJECTS_MAX // (size + 1))
-        if self._update.get("count") != self._count:
-            frames = msgspec.to_builtins(list(self._frames))
-            description = self._figure.describe(Focus())
-            self._update = {"figure": self.name, "count": self._count, "frames": frames, "description": description}
-        return self._update
+    def observes(self, moment: Moment) -> bool:
+        """Whether the builder needs a moment."""
+        return not isinstance(moment.source, Record) or moment.source.event in self.builder.events
 
-    def stop(self) -> None:
-        """Stops following the cluster."""
-        while self._unsubscribe:
-            self._unsubscribe.pop()()
+    def may_change_at(self, moment: Moment) -> bool:
+        """Whether a moment can change the drawing. Most moments of a large cluster are heartbeats."""
+        source = moment.source
+        return self.observes(moment) and not (isinstance(source, Write) and source.change.kind in UNDRAWN_KINDS)
 
-    def _on_event(self, event: moments.Moment | DecisionRecord) -> None:
-        source: Source
-        if isinstance(event, Record) and event.event == FAULT:
-            source = fault_line(event)
-        elif isinstance(event, Write | DecisionRecord):
-            source = heartbeat_or(event)
-        elif isinstance(event, Record) and event.event in self._figure.events:
-            source = event
-        else:
+    def restart(self) -> None:
+        """Replaces the frames with one of the present."""
+        self._frames.clear()
+        self._add(Frame(self._cluster.now, self.builder.state(self._focus)))
+
+    def draw(self, moment: Moment, *, is_jump: bool) -> None:
+        """Adds the frames of the moment that was observed last. `is_jump` means that earlier ones were left out."""
+        builder = self.builder
+        now = self._cluster.now
+        messages = () if is_jump else builder.messages(moment, self._focus)
+        before = builder.state_before_messages(self._focus) if messages else None
+        if before is not None and before != self._frames[-1].state:
+            self._add(Frame(now, before))
+        state = builder.state(self._focus)
+        if not messages and state == self._frames[-1].state:
             return
-        self._pending.append((position_of(event), Moment(event.time_ns / 1e9, source)))
-        if len(self._pending) > PENDING_MAX:
-            self._process(drawn=0)
-        self._wake()
+        if isinstance(state, RequestState) and not is_jump:  # A request passes all its stages in one moment.
+            for frame in builder.closing_frames(Focus(mark=MARKS[-1])):
+                self._add(frame)
+        self._add(Frame(now, state, messages, builder.is_routine(moment), is_jump))
 
-    def _process(self, drawn: int) -> None:
-        """Processes the pending moments. The last `drawn` of them become frames."""
-        pending = [moment for _, moment in sorted(self._pending, key=itemgetter(0))]
-        self._pending = []
-        for index, moment in enumerate(pending):
-            self._observe(moment)
-            remaining = len(pending) - index - 1
-            if remaining > drawn:
-                continue
-            is_jump = remaining == drawn
-            messages = () if is_jump else self._figure.messages(moment, Focus())
-            before = self._figure.state_before_messages(Focus()) if messages else None
-            if before is not None and before != self._frames[-1].state:
-                self._frames.append(Frame(self._state.now, before))
-                self._count += 1
-            state = self._figure.state(Focus())
-            if messages or state != self._frames[-1].state:
-                self._frames.append(Frame(self._state.now, state, messages, self._figure.is_routine(moment), is_jump))
-                self._count += 1
+    def update(self, added: int) -> Object:
+        """Returns the last `added` frames, as far as they are kept, and the text alternative."""
+        self._description = self._description or self.builder.describe(self._focus)
+        frames = msgspec.to_builtins(list(self._frames)[-added:])
+        return {"figure": self.name, "frames": frames, "description": self._description}
 
-    def _observe(self, moment: Moment) -> None:
-        self._state.observe(moment)
-        self._figure.observe(moment)
-
-
-def heartbeat_or(source: Source) -> Source:
-    """Converts the renewal of a node's Lease to the record that a recording has for it."""
-    if isinstance(source, Write) and is_heartbeat(source.change):
-        return Record(source.time_ns, HEARTBEAT, {"node": source.change.new.name})
-    return source
-
-
-def age_of(source: Source, clock: Clock) -> float:
-    """The seconds since a node's Lease was renewed; 0 for anything else."""
-    if not (isinstance(source, Write) and is_heartbeat(source.change)):
-        return 0
-    renewed = (source.change.object.get("spec") or {}).get("renewTime")
-    return max(0, clock.since(renewed)) if renewed else 0
-
-
-def creation_time(change: Change) -> str:
-    """Returns the second in which an object was created."""
-    return str(change.object["metadata"].get("creationTimestamp", ""))
+    def _add(self, frame: Frame) -> None:
+        self._frames.append(frame)
+        self.count += 1
+        self._description = ""

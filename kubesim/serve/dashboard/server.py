@@ -4,7 +4,7 @@
     GET  /, /NAME.js   the page
     GET  /others/…     CodeMirror, for the editor
     GET  /cluster      the initial state
-    GET  /events       later changes, as resumable server-sent events
+    GET  /events       later changes and the frames of `?figure=NAME`, as resumable server-sent events
     GET  /scenario.zip the user's actions, as a scenario
     POST /do/…         the control commands that the page has buttons for
 
@@ -15,7 +15,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Awaitable, Callable, Mapping, Sequence
-from contextlib import suppress
+from contextlib import closing, suppress
 from pathlib import Path
 from typing import Any
 
@@ -32,6 +32,7 @@ from kubesim.serve.control.request_body import body_of, send_in_chunks
 from kubesim.serve.dashboard.feed import FeedUpdates
 from kubesim.serve.dashboard.feed_buffer import FeedPosition
 from kubesim.serve.dashboard.guard import HEADERS, Guard
+from kubesim.serve.dashboard.live_figures import FigureReader
 from kubesim.serve.profiles.profile import write_atomically
 from kubesim.sim import SimLoop
 from kubesim.sim.blocking_work import off_loop
@@ -151,20 +152,28 @@ class Dashboard:
         place = FeedPosition.of(request.headers.get("Last-Event-ID") or request.query.get("after", ""))
         response = web.StreamResponse(headers={**HEADERS, "Content-Type": "text/event-stream"})
         await response.prepare(request)
+        if place is not None:
+            choice = request.query.get("figure", ""), request.query.get("subject", "")
+            with closing(self._news.feed().read_figure(*choice)) as figure:
+                await self._stream(response, place, figure)
+        await response.write(b"event: reset\ndata: {}\n\n")  # The page reloads the full state.
+        return response
+
+    async def _stream(self, response: web.StreamResponse, place: FeedPosition, figure: FigureReader) -> None:
+        """Sends updates until the page's position is no longer buffered."""
         clock: Mapping[str, Any] = {}
-        while place is not None and (found := self._news.feed().after(place)) is not None:
+        while (found := self._news.feed().after(place)) is not None:
             next_, news = found
+            frames = figure.read()
             pace = {key: value for key, value in self._news.clock().items() if key != "seconds"}
-            if next_ != place or pace != clock:
-                content = json_codec.dumps({**news, "clock": self._news.clock()})
+            if next_ != place or pace != clock or frames:
+                content = json_codec.dumps({**news, "clock": self._news.clock(), "figure": frames})
                 await response.write(b"id: %s\ndata: %s\n\n" % (str(next_).encode(), content))
                 place = next_
                 clock = pace
             elif not await self._server.news(QUIET_SECONDS):
                 await response.write(b":\n\n")
             await self._server.real_seconds(BATCH_SECONDS)
-        await response.write(b"event: reset\ndata: {}\n\n")  # The page reloads the full state.
-        return response
 
 
 async def editor_file(path: str) -> web.Response:

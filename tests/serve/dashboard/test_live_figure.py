@@ -10,25 +10,28 @@ import pytest
 from kubesim.api.resources import LEASES, PODS
 from kubesim.api.wire import Options
 from kubesim.cluster import SimCluster
-from kubesim.serve.dashboard.live_figure import LiveFigure
+from kubesim.serve.dashboard.live_figures import FigureReader, LiveFigures
 
 
 class Viewer:
     """Reads a live figure as a page does."""
 
-    def __init__(self, cluster: SimCluster, name: str) -> None:
-        self.figure = LiveFigure(cluster, name, (), lambda: None)
-        self.state: dict[str, Any] = self.figure.update()["frames"][-1]["state"]
+    def __init__(self, cluster: SimCluster, name: str, figures: LiveFigures | None = None, subject: str = "") -> None:
+        self.figures = figures or LiveFigures(cluster, (), lambda: None)
+        self.reader = FigureReader(self.figures, name, subject)
+        self.update: dict[str, Any] = self.reader.read() or {}
+        self.state: dict[str, Any] = self.update["frames"][-1]["state"]
+        self.added: list[dict[str, Any]] = []
         self._cluster = cluster
-        self._count = 1
 
     async def labels(self, seconds: float = 2) -> list[str]:
         """Runs the cluster, and returns the labels of the messages since the last call."""
         await self._cluster.run_for(seconds)
-        update = self.figure.update()
-        added = update["frames"][::-1][: update["count"] - self._count][::-1]
-        self._count, self.state = update["count"], update["frames"][-1]["state"]
-        return [message["label"] for frame in added for message in frame.get("messages", ())]
+        update = self.reader.read()
+        self.added = update["frames"] if update else []
+        self.update = update or self.update
+        self.state = self.update["frames"][-1]["state"]
+        return [message["label"] for frame in self.added for message in frame.get("messages", ())]
 
     def letters(self, field: str) -> str:
         slots = [slot for slot in self.state["slots"] if slot and slot[field]]
@@ -95,7 +98,7 @@ async def test_pods_that_kubectl_did_not_request_are_not_stale(cluster: SimClust
 
 
 async def test_a_stopped_figure_leaves_no_records_of_kubectl(cluster: SimCluster) -> None:
-    (await view_two_pods(cluster)).figure.stop()
+    (await view_two_pods(cluster)).reader.close()
     cluster.sim.trace.enable_details(["list"])  # As for a recording.
     await cluster.kubectl.run("get pods")
     assert [record for record in cluster.sim.trace.records if record.event == "list"] == []
@@ -107,8 +110,7 @@ async def test_the_deployment_controller_scales_the_only_replica_set(cluster: Si
     viewer = Viewer(cluster, "rolling-update")
     await cluster.kubectl.run("scale deployment/web --replicas=3")
     assert await viewer.labels() == ["scale to 3"]
-    frames = viewer.figure.update()["frames"]
-    assert [message["route"] for frame in frames for message in frame.get("messages", ())] == ["old"]
+    assert [message["route"] for frame in viewer.added for message in frame.get("messages", ())] == ["old"]
     assert (viewer.state["replicas"], viewer.state["maxSurge"], viewer.state["maxUnavailable"]) == (3, 1, 0)
 
 
@@ -120,3 +122,47 @@ async def test_a_lease_has_its_real_age_when_the_figure_starts(cluster: SimClust
     ages = [clock.since(lease.object["spec"]["renewTime"]) for lease in leases]
     assert max(ages) > 1
     assert [clock.now() - node["renewed"] for node in nodes] == pytest.approx(ages)
+
+
+@pytest.mark.parametrize("name", ["", "no-such-figure"])
+async def test_a_cluster_opens_with_the_whole_cluster_figure(cluster: SimCluster, name: str) -> None:
+    assert Viewer(cluster, name).update["figure"] == "cluster"
+
+
+async def test_two_pages_show_different_figures_with_the_same_letters(cluster: SimCluster) -> None:
+    whole = Viewer(cluster, "")
+    for command in ("run first --image=nginx", "delete pod first", "run second --image=nginx"):
+        await cluster.kubectl.run(command)
+        await whole.labels(10)
+    assert Viewer(cluster, "list-and-watch", whole.figures).letters("stored") == "B"
+    assert "Pod B" in whole.update["description"]
+
+
+async def test_the_scheduler_shows_an_attempt_from_before_its_figure_was_opened(cluster: SimCluster) -> None:
+    whole = Viewer(cluster, "")
+    await cluster.kubectl.run("run first --image=nginx")
+    await whole.labels(10)
+    assert Viewer(cluster, "scheduler", whole.figures).state["subject"]["pod"]["letter"] == "A"
+
+
+async def test_the_controller_manager_shows_a_rollout_once_there_is_one(cluster: SimCluster) -> None:
+    await cluster.kubectl.run("create deployment web --image=nginx:1.27")
+    await cluster.run_for(10)
+    viewer = Viewer(cluster, "controller-manager")
+    assert viewer.update["figure"] == "control-loop"
+    await cluster.kubectl.run("set image deployment/web nginx=nginx:1.28")
+    await viewer.labels()
+    assert (viewer.update["figure"], viewer.update["isFirst"]) == ("rolling-update", True)
+
+
+async def test_a_request_passes_its_stages_one_at_a_time(cluster: SimCluster) -> None:
+    viewer = Viewer(cluster, "request")
+    await cluster.kubectl.run("run hello --image=nginx")
+    assert (await viewer.labels())[-1] == "201 Created"
+    assert {frame["state"].get("position", 0) for frame in viewer.added} == {0, 1, 2, 3, 4, 5}
+
+
+async def test_a_figure_shows_the_node_that_it_was_opened_for() -> None:
+    async with SimCluster(8) as cluster:
+        nodes = Viewer(cluster, "node-failure", subject="Node node-7").state["nodes"]
+        assert "node-7" in [node["name"] for node in nodes]

@@ -11,7 +11,7 @@ import { Run } from "./run.js";
 import { ask, follow } from "./server.js";
 import { addSplitter } from "./splitter.js";
 import { Terminal } from "./terminal.js";
-import { View, listen, playButton } from "./view.js";
+import { View, listen, playButton, showClock } from "./view.js";
 import { beginDay } from "./words.js";
 import { liveEncoder } from "./yaml.js";
 
@@ -26,12 +26,14 @@ const CHANGES_MAX = 4000; // Then the page begins anew with what the cluster sti
 const RECEIVERS_MAX = 100;
 const REMARK_SECONDS = 20;
 const FAST = 5; // At such a speed the seconds of a countdown are no longer read.
+const FIGURE_OF_KIND = { Node: ["node-failure", "Show heartbeats"], Service: ["service", "Show forwarding rules"], Deployment: ["rolling-update", "Show rollout"] };
 
 // In a frame, the page around this one has the task and the terminal.
 const terminal = window === parent ? new Terminal($("terminal"), ask) : undefined;
 
 let data, clock, run, view;
-const figure = new LiveFigure((key) => view.choose(key, true), () => show());
+let wantsDetails = false, isOutdated = false; // The tables are not updated while the figure hides them.
+const figure = new LiveFigure({ select, openDetails, closeDetails, onChoice() { subscribe(); writeAddress(); } });
 const place = { playhead: 0, stop: undefined, isPast: false, before: 0, drawn: 0, cost: 0 }; // Which moment is shown.
 
 const answered = { key: undefined, box: undefined }; // Why the object that is shown is as it is.
@@ -63,7 +65,6 @@ const say = (text) => { $("trouble").textContent = text; };
 async function begin() {
   data = await ask("cluster");
   read(data.clock);
-  figure.receive(data.clock.figure);
   beginDay(data.unixSeconds);
   const heading = (text) => ({ seconds: data.began, text, style: "say" });
   const earlier = data.earlier.map((line) => ({ ...line, seconds: data.began, style: "before" }));
@@ -75,7 +76,14 @@ async function begin() {
   place.arrived = -Infinity; // What happened before the page opened is not news.
   place.isPast = false;
   place.stop = undefined;
-  begin.end = follow(data.place, { hear, lose: keepTrying, reset: () => setTimeout(keepTrying, RESET_SECONDS * 1000) });
+  subscribe();
+}
+
+function subscribe() {
+  if (!data?.place) return; // `begin` subscribes when it has the data.
+  subscribe.end?.();
+  const restart = (seconds) => () => { data.place = undefined; setTimeout(keepTrying, seconds * 1000); };
+  subscribe.end = follow(data.place, figure.choice, { hear, lose: restart(0), reset: restart(RESET_SECONDS) });
 }
 
 // Begins, or begins anew. While no cluster answers the page says so, and goes on when one does.
@@ -108,15 +116,20 @@ function notice(what, why) {
   }
 }
 
-function hear({ lines, changes, details, clock: now }) {
+function hear({ lines, changes, details, clock: now, figure: frames, place: position }) {
+  data.place = position;
   read(now);
   run.heartbeats = now.heartbeats;
-  figure.receive(now.figure);
+  figure.receive(frames);
   data.lines.push(...lines);
   data.changes.push(...changes);
   data.details.push(...details);
-  if (data.changes.length > CHANGES_MAX + data.first || data.details.length > CHANGES_MAX) { begin.end(); keepTrying(); return; }
-  if (lines.length || changes.length || details.length) later();
+  if (data.changes.length > CHANGES_MAX + data.first || data.details.length > CHANGES_MAX) { subscribe.end(); data.place = undefined; keepTrying(); return; }
+  isOutdated ||= lines.length + changes.length + details.length > 0;
+  if (hasFigure()) {
+    if (lines.length) $("heard").textContent = lines.at(-1).text;
+    show();
+  } else if (isOutdated) later();
   buttons();
 }
 
@@ -128,6 +141,7 @@ function later() {
 
 function rebuild() {
   const began = performance.now(), wasEmpty = run?.isEmpty ?? true;
+  isOutdated = false;
   data.first ??= data.changes.filter((change) => change.initial).length;
   run = new Run({ ...data, heartbeats: clock.heartbeats, end: secondsNow() });
   if (run.isEmpty) place.playhead = run.length;
@@ -147,21 +161,25 @@ function present() {
   return { playhead: run.length, t, beat, hasLanded: true, isSilent, isOver: false, picture: run.pictures.at(-1) };
 }
 
+const hasFigure = () => !(wantsDetails || view.notice || view.chosen || place.isPast);
+
 function show(isMoving = false) {
+  figure.show(secondsNow(), hasFigure());
+  if (hasFigure()) return showClock(secondsNow());
   const end = run.beats.at(-1).to;
   const isPresent = !place.isPast && place.playhead >= end - 0.01;
   if (isPresent) place.arrived ??= performance.now();
   else place.arrived = undefined;
-  figure.show(secondsNow(), Boolean(view.notice || view.chosen || place.isPast));
   const isFast = !place.isPast && !clock.isPaused && clock.speed > FAST;
-  view.show(isPresent ? present() : (place.stop ?? run.at(Math.min(place.playhead, end - 0.01))), { isMoving, isFast });
+  return view.show(isPresent ? present() : (place.stop ?? run.at(Math.min(place.playhead, end - 0.01))), { isMoving, isFast });
 }
 
 function frame(now) {
   const passed = Math.min(250, now - place.before) / 1000;
   place.before = now;
-  const left = run.beats.at(-1).to - place.playhead;
-  if (!place.isPast && left > 0.01) {
+  const left = hasFigure() ? 0 : run.beats.at(-1).to - place.playhead;
+  if (hasFigure()) show();
+  else if (!place.isPast && left > 0.01) {
     if (left > JUMP_SECONDS || isStill()) place.playhead = run.beats.at(-1).to;
     else place.playhead += passed * Math.max(1, left / BEHIND_SECONDS_MAX);
     show(true);
@@ -195,6 +213,58 @@ function step(direction) {
   const next = run.beats[beat.number + direction];
   if (next) seek(next.to - (direction < 0 ? 0.03 : 0.01));
   else if (direction > 0 && clock.isPaused) act($("next"), "step", { event: true });
+}
+
+// -- the figure and the tables -----------------------------------------------------------------------------------
+
+// Brings the tables to the present, if the figure has hidden them.
+function updateTables() {
+  if (!hasFigure()) return;
+  rebuild();
+  Object.assign(place, { playhead: run.length, arrived: -Infinity });
+}
+
+function openDetails(component) {
+  updateTables();
+  wantsDetails = true;
+  show();
+  view.setLayout(component ? { open: component } : {});
+}
+
+function closeDetails() {
+  wantsDetails = false;
+  seek(run.length);
+  view.choose();
+}
+
+function select(key) {
+  updateTables();
+  figure.show(secondsNow(), false);
+  view.choose(key, true);
+}
+
+// `#figure=NAME` chooses the figure. `#details`, `#open=…`, `#hide=…` and `#at=…` open the tables.
+const addressParameters = (url = location.href) => new URLSearchParams(new URL(url).hash.slice(1));
+
+function readFigure(parameters) {
+  figure.choose(parameters.get("figure") ?? "", parameters.get("subject") ?? "");
+}
+
+function readAddress(url) {
+  const parameters = addressParameters(url);
+  updateTables();
+  wantsDetails = ["details", "open", "hide", "at"].some((name) => parameters.has(name));
+  readFigure(parameters);
+  show();
+  view.again();
+}
+
+function writeAddress() {
+  if (!view) return;
+  const tables = hasFigure() ? {} : view.layoutParameters();
+  const chosen = new URLSearchParams(Object.entries({ ...figure.choice, ...tables }).filter(([, value]) => value));
+  const details = wantsDetails && !Object.keys(tables).length ? "details" : "";
+  history.replaceState(null, "", `#${[details, `${chosen}`].filter(Boolean).join("&")}`);
 }
 
 // -- buttons -----------------------------------------------------------------------------------------------------
@@ -242,6 +312,8 @@ function more(key) {
   if (workload) acts.append(button((_, self) => scale(workload, -1, self), `Scale down${of}`), button((_, self) => scale(workload, 1, self), "Scale up"));
   if (node) acts.append(button(power, node.hasPower ? "Stop node" : "Start node"), button(link, node.isCut ? "Reconnect network" : "Disconnect network"),
     button((_, self) => power(runtimeOf(key), self), run.pictures.at(-1).off.has(runtimeOf(key)) ? "Start container runtime" : "Crash container runtime"));
+  const [name, label] = FIGURE_OF_KIND[kind] ?? [];
+  if (name) acts.prepend(button(() => { figure.choose(name, key); closeDetails(); $("figure-button").focus(); }, label));
   if (node || kind === "Pod") acts.append(receivers(key));
   if (answered.key !== key) Object.assign(answered, { key, box: make("div", { class: "answer", role: "status" }) });
   return { acts, answer: answered.box };
@@ -323,7 +395,11 @@ function remark(text) {
   buttons();
 }
 
-const KEYS = { " ": toggle, ArrowRight: () => step(1), ArrowLeft: () => step(-1), Home: () => seek(0), End: () => seek(run.length), Escape: () => view.choose() };
+const inTables = (action) => () => hasFigure() || action();
+const KEYS = {
+  " ": toggle, ArrowRight: inTables(() => step(1)), ArrowLeft: inTables(() => step(-1)), Home: inTables(() => seek(0)), End: inTables(() => seek(run.length)),
+  Escape: () => (hasFigure() ? figure.back() : view.choose()),
+};
 
 document.documentElement.classList.add("live");
 document.body.append(make("p", { id: "trouble", role: "alert", onclick: () => say("") }));
@@ -331,13 +407,15 @@ $("pace").before(make("button", { type: "button", id: "now", hidden: true, oncli
 const arrow = make("svg", { viewBox: "0 0 16 16", "aria-hidden": "true" }, make("path", { d: "M8 2v8M4.500 7L8 10.500 11.500 7M3 13.500h10", fill: "none", stroke: "currentColor", "stroke-width": 1.75 }));
 $("wall").before(make("button", { type: "button", id: "save", title: "Save as scenario", "aria-label": "Save as scenario", onclick: save }, arrow));
 $("why").textContent = "Loading the cluster's history.";
+readFigure(addressParameters());
 await keepTrying();
 $("title").textContent = `Cluster ${data.title}`;
 $("seed").textContent = "";
 view.readLayout();
-figure.wantsDetails = Object.keys(view.layoutParameters()).length > 0;
+readAddress();
+addEventListener("hashchange", (event) => readAddress(event.newURL));
 view.onChoice = () => {
-  history.replaceState(null, "", `#${new URLSearchParams(view.layoutParameters())}`);
+  writeAddress();
   show();
 };
 listen(KEYS);

@@ -10,10 +10,10 @@ export async function ask(path, body) {
 }
 
 // Calls `hear` with all news after `place`, and then once `lose` (the cluster is gone) or `reset` (it no longer knows
-// that place). The result is a function that ends this.
-export function follow(place, { hear, lose, reset }) {
-  const events = new EventSource(`events?after=${place}`);
-  events.onmessage = ({ data }) => hear(JSON.parse(data));
+// that place). `choice` is the figure whose frames the updates include. The result is a function that ends this.
+export function follow(place, choice, { hear, lose, reset }) {
+  const events = new EventSource(`events?${new URLSearchParams({ after: place, ...choice })}`);
+  events.onmessage = ({ data, lastEventId }) => hear({ ...JSON.parse(data), place: lastEventId });
   events.onerror = () => { events.close(); lose(); };
   events.addEventListener("reset", () => { events.close(); reset(); });
   return () => events.close();

@@ -114,7 +114,7 @@ export class View {
     this.moment = moment;
     this.layout = this.#choice.at(moment.picture);
     const { what, why } = this.notice ?? news(this.run, moment, isFast, this.layout.open);
-    put("clock", clock(moment.t), moment.isSilent ? "" : tenths(moment.t));
+    showClock(moment.t, !moment.isSilent);
     put("headline", what);
     put("why", why);
     $("why").title = why;
@@ -214,6 +214,11 @@ export class View {
     objects.replaceChildren(objects.options[0], ...groups);
     objects.value = this.chosen ?? "";
   }
+}
+
+/** @param {number} seconds */
+export function showClock(seconds, hasTenths = false) {
+  put("clock", clock(seconds), hasTenths ? tenths(seconds) : "");
 }
 
 /** @param {Picture} picture */

@@ -10,9 +10,9 @@ export async function ask(path, body) {
   return path.endsWith(".zip") ? new Blob([Uint8Array.from(atob(answer), (letter) => letter.charCodeAt(0))]) : answer;
 }
 
-export function follow(place, { hear, reset }) {
+export function follow(place, choice, { hear, reset }) {
   hearers.news = (news) => (news ? hear(news) : reset());
-  askWorker("follow", { place });
+  askWorker("follow", { place, ...choice });
   return () => { hearers.news = undefined; };
 }
 

@@ -31,10 +31,10 @@ function announce(what) {
 export async function furnish(opening) {
   const terminal = showTerminal($("terminal-panel")), editor = new Editor($("editor-panel"), terminal);
   hearers.remembered = () => keepOffline().catch(() => {}); // The next visit tries again.
-  await opening;
+  const figure = await opening;
   window.kubesim = { ask, hearers }; // For server.js in the frame.
   offer(["cluster", "text", "editor", "terminal"], link.embed || (link.kind === "lesson" ? "cluster" : "text"));
-  const dashboard = frame(fileOf("dashboard.html"), "Dashboard of the cluster");
+  const dashboard = frame(fileOf(`dashboard.html#${new URLSearchParams(figure ? { figure } : {})}`), "Dashboard of the cluster");
   const shareQuestion = () => dashboard.contentDocument.documentElement?.classList.toggle("is-asking", Boolean($("sheet").querySelector(".is-blocking")));
   new MutationObserver(shareQuestion).observe($("sheet"), { childList: true, subtree: true });
   dashboard.addEventListener("load", shareQuestion);

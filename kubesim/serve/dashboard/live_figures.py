@@ -1,0 +1,203 @@
+"""Feeds the figures that pages show with what happens in a running cluster, and sends each page its new frames."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from operator import itemgetter
+
+from kubesim.api.stored import Object
+from kubesim.apiserver.kubectl_tracer import KUBECTL_READS
+from kubesim.cluster import SimCluster
+from kubesim.history.figures.catalog import DEFAULT_FIGURE, FIGURES
+from kubesim.history.figures.cluster_state import ClusterState, kind_of
+from kubesim.history.moment_order import Moment, Source
+from kubesim.history.narration.narrator import fault_line
+from kubesim.history.picture.actors import CONTROLLER_MANAGER
+from kubesim.history.picture.entries import owner_of
+from kubesim.history.picture.heartbeats import HEARTBEAT, is_heartbeat
+from kubesim.history.picture.layout import FIGURE
+from kubesim.history.picture.view_model import position_of
+from kubesim.history.recording import Change, moments
+from kubesim.history.recording.moments import FAULT, Write, follow, with_origin
+from kubesim.scheduler import attempt_recorder
+from kubesim.serve.dashboard.live_figure import LiveFigure
+from kubesim.sim import Clock, DecisionRecord, Record
+
+PENDING_MAX = 2000  # With more unread moments, the older ones are processed without frames.
+DRAWN_OBJECTS_MAX = 2000  # Moments times Pods and nodes, for each update.
+# They show the latest request and scheduling attempt, so they observe the cluster before a page opens them.
+ALWAYS_OBSERVING = ("request", "scheduler")
+
+
+class LiveFigures:
+    """Follows a cluster from its present state on. `off` lists the hosts and processes that are not running.
+
+    All figures share one `ClusterState`, so a Pod has the same letter in each.
+    """
+
+    def __init__(self, cluster: SimCluster, off: Iterable[str], wake: Callable[[], None]) -> None:
+        self.default = DEFAULT_FIGURE  # A lesson or an exercise can choose another.
+        self._cluster = cluster
+        self._wake = wake
+        self._state = ClusterState()
+        self._state.stopped.update(off)
+        self._figures: dict[tuple[str, str], LiveFigure] = {}  # By name and subject.
+        self._withdraw_details: dict[LiveFigure, Callable[[], None]] = {}
+        self._pending: list[tuple[tuple[int, int, int], Moment]] = []
+        for moment in present_of(cluster):
+            self._state.observe(moment)
+        trace = cluster.sim.trace
+        self._unsubscribe = [follow(cluster.observer, self._on_event), trace.decisions.subscribe(self._on_event)]
+        for name in ALWAYS_OBSERVING:
+            self._start(name, "")
+
+    def resolve(self, name: str) -> str:
+        """Returns the figure for a choice: a figure, the controller manager, or anything else for the default."""
+        if name != CONTROLLER_MANAGER:
+            return name if name in FIGURES else self.default
+        workload = self._state.latest_workload
+        revisions = sum(owner_of(each) == workload for each in self._state.all("ReplicaSet").values())
+        return "rolling-update" if kind_of(workload) == "Deployment" and revisions > 1 else "control-loop"
+
+    def open(self, name: str, subject: str) -> LiveFigure:
+        """Adds a reader to a figure."""
+        self.process()
+        figure = self._figures.get((name, subject)) or self._start(name, subject)
+        self.process()  # The snapshots that it has requested are part of its first frame.
+        if not figure.readers:
+            self._state.now = self._cluster.sim.clock.now()
+            figure.restart()
+        figure.readers += 1
+        return figure
+
+    def close(self, figure: LiveFigure) -> None:
+        """Removes a reader from a figure."""
+        figure.readers -= 1
+        is_needed = figure.readers or (figure.name in ALWAYS_OBSERVING and not figure.subject)
+        if not is_needed and self._figures.pop((figure.name, figure.subject), None):
+            self._withdraw_details.pop(figure)()
+
+    def process(self) -> None:
+        """Computes the frames of what has happened since the last call."""
+        if not self._cluster.observer.has_pending:  # A decision must follow the changes that it refers to.
+            size = sum(len(self._cluster.observer.latest.get(kind, ())) for kind in ("Pod", "Node"))
+            self._process(drawn=max(1, DRAWN_OBJECTS_MAX // (size + 1)))
+
+    def stop(self) -> None:
+        """Stops following the cluster."""
+        self._figures.clear()
+        while self._withdraw_details:
+            self._withdraw_details.popitem()[1]()
+        while self._unsubscribe:
+            self._unsubscribe.pop()()
+
+    def _start(self, name: str, subject: str) -> LiveFigure:
+        figure = LiveFigure(self._state, name, subject)
+        self._figures[name, subject] = figure
+        for moment in filter(figure.observes, present_of(self._cluster)):
+            figure.builder.observe(moment)
+        events = {
+            attempt_recorder.SAMPLED_DETAIL if event == attempt_recorder.DETAIL else event
+            for event in figure.builder.events
+        }
+        events |= {KUBECTL_READS} if name == "list-and-watch" else set()
+        self._withdraw_details[figure] = self._cluster.sim.trace.enable_details(events)
+        return figure
+
+    def _on_event(self, event: moments.Moment | DecisionRecord) -> None:
+        source: Source
+        if isinstance(event, Write | DecisionRecord):
+            source = heartbeat_or(event)
+        elif not isinstance(event, Record):
+            return
+        elif event.event == FAULT:
+            source = fault_line(event)
+        elif any(event.event in figure.builder.events for figure in self._figures.values()):
+            source = event
+        else:
+            self.default = event.fields["name"] if event.event == FIGURE else self.default
+            return
+        self._pending.append((position_of(event), Moment(event.time_ns / 1e9, source)))
+        if len(self._pending) > PENDING_MAX:
+            self._process(drawn=1)
+        self._wake()
+
+    def _process(self, drawn: int) -> None:
+        """Processes the pending moments. For each figure, the last `drawn` that can change it become frames."""
+        pending = [moment for _, moment in sorted(self._pending, key=itemgetter(0))]
+        self._pending = []
+        changing = {
+            figure: [index for index, moment in enumerate(pending) if figure.may_change_at(moment)]
+            for figure in self._figures.values()
+            if figure.readers
+        }
+        first = {figure: indexes[-drawn:][0] for figure, indexes in changing.items() if indexes}
+        for index, moment in enumerate(pending):
+            self._state.observe(moment)
+            for figure in self._figures.values():
+                if figure.observes(moment):
+                    figure.builder.observe(moment)
+                if figure in first and index >= first[figure] and figure.may_change_at(moment):
+                    figure.draw(moment, is_jump=index == first[figure] and len(changing[figure]) > drawn)
+
+
+class FigureReader:
+    """One page's position in the frames of the figure that it has chosen; see `LiveFigures.resolve`."""
+
+    def __init__(self, figures: LiveFigures, choice: str = "", subject: str = "") -> None:
+        self._figures = figures
+        self._choice = choice
+        self._subject = subject
+        self._figure: LiveFigure | None = None
+        self._count = 0
+
+    def read(self) -> Object | None:
+        """Returns the new frames, or None. `isFirst` marks the present state of a figure that has just been opened."""
+        self._figures.process()
+        name = self._figures.resolve(self._choice)
+        figure = self._figure
+        is_first = figure is None or figure.name != name
+        if figure is None or is_first:
+            self.close()
+            figure = self._figure = self._figures.open(name, self._subject)
+            self._count = figure.count - 1
+        added = figure.count - self._count
+        self._count = figure.count
+        return figure.update(added) | {"isFirst": is_first, "default": self._figures.default} if added else None
+
+    def close(self) -> None:
+        """Stops reading."""
+        if self._figure is not None:
+            self._figures.close(self._figure)
+        self._figure = None
+
+
+def present_of(cluster: SimCluster) -> list[Moment]:
+    """Returns moments that lead to the present objects and decisions."""
+    trace = cluster.sim.trace
+    clock = cluster.sim.clock
+    # Pods get their letters in the order of their creation, as in a lesson.
+    order = {key: place for place, key in enumerate(cluster.observer.latest.get("Pod", ()))}
+    changes = sorted(cluster.observer.initial(), key=lambda each: (creation_time(each), order.get(each.new.key, 0)))
+    sources: list[Source] = [*(with_origin(change, trace) for change in changes), *trace.decisions.current()]
+    return [Moment(clock.now() - age_of(source, clock), heartbeat_or(source)) for source in sources]
+
+
+def heartbeat_or(source: Source) -> Source:
+    """Converts the renewal of a node's Lease to the record that a recording has for it."""
+    if isinstance(source, Write) and is_heartbeat(source.change):
+        return Record(source.time_ns, HEARTBEAT, {"node": source.change.new.name})
+    return source
+
+
+def age_of(source: Source, clock: Clock) -> float:
+    """The seconds since a node's Lease was renewed; 0 for anything else."""
+    if not (isinstance(source, Write) and is_heartbeat(source.change)):
+        return 0
+    renewed = (source.change.object.get("spec") or {}).get("renewTime")
+    return max(0, clock.since(renewed)) if renewed else 0
+
+
+def creation_time(change: Change) -> str:
+    """Returns the second in which an object was created."""
+    return str(change.object["metadata"].get("creationTimestamp", ""))
