@@ -1,6 +1,16 @@
 title: A first class
 about: >-
   From a Docker image to a cluster that survives a failure. You need basic shell skills, but no Kubernetes experience.
+assumes:
+  - You can run commands in a shell and edit a text file.
+  - You have heard of containers, for example from Docker. The first chapter explains images and registries.
+outcomes:
+  - A Pod runs containers from images, and a manifest describes the desired state of an object.
+  - A Deployment keeps its Pods running, replaces them in a rolling update, and can be rolled back.
+  - A Service gives the ready Pods that match its selector one stable name.
+  - `kubectl describe` and `kubectl logs` show why a Pod is in ImagePullBackOff or CrashLoopBackOff.
+  - Each component has one job, and containers keep running while the control plane is down.
+  - When a node fails, its Pods are evicted and replaced on other nodes after about six minutes.
 chapters:
   - title: Images and Pods
     minutes: 35

@@ -2,6 +2,17 @@ title: CKAD preparation for application developers
 about: >-
   This course follows the exam's domains and builds on the first class. It does not cover building images, which is
   part of the exam. It is not official CNCF material, so compare it with the current curriculum.
+assumes:
+  - You have taken the first class, or have worked with Pods, Deployments and Services.
+  - You can read and edit YAML, and use `kubectl get`, `describe`, `logs` and `apply`.
+  - One exercise needs helm and an installed kubesim.
+outcomes:
+  - You can design Pods with init containers, sidecars and volumes, and run Jobs and CronJobs.
+  - You can choose between rolling, blue-green and canary deployments, and use Helm and Kustomize.
+  - You can configure probes, and find the cause of a failure in logs, events and metrics.
+  - You can configure an application with ConfigMaps and Secrets, and keep it within a ResourceQuota.
+  - You can restrict a Pod with a ServiceAccount, a security context and Pod Security Admission.
+  - You can expose an application with a Service or an Ingress, and protect it with a NetworkPolicy.
 chapters:
   - title: Working quickly with kubectl
     minutes: 20

@@ -3,6 +3,17 @@ about: >-
   This course follows the exam's domains and builds on the first class. It does not cover kubeadm or installing network
   and storage plugins, which need real machines. It is not official CNCF material, so compare it with the current
   curriculum.
+assumes:
+  - You have taken the first class, or have worked with Pods, Deployments and Services.
+  - You can read and edit YAML, and work in a Linux shell.
+  - One exercise needs helm and an installed kubesim.
+outcomes:
+  - You can manage static Pods, kubeconfig contexts, client certificates and RBAC permissions.
+  - You can drain a node, and back up and restore etcd.
+  - You can control scheduling with requests, taints, affinity and priorities, and set up autoscaling.
+  - You can bind, resize and retain PersistentVolumes.
+  - You can route traffic with Services, Ingress and Gateway API, and restrict it with NetworkPolicies.
+  - You can tell from the symptoms which component has failed, and fix it.
 chapters:
   - title: "Architecture: nodes and static Pods"
     minutes: 35

@@ -1,44 +1,64 @@
 title: Inside the control plane
 about: >-
   See how the controllers, the API server, the scheduler, the nodes and etcd work, one component at a time. In each
-  chapter you step through a lesson, then change a live cluster. You should know what a container and a Pod are.
+  chapter you step through a lesson, then change a live cluster.
+assumes:
+  - You know that a **container** runs an application, and that Kubernetes runs containers in **Pods**.
+  - You can type a command in a terminal. Each practice shows the commands that it needs.
+outcomes:
+  - A **controller** compares the desired state with the actual state, and acts to remove the difference.
+  - The **API server** authenticates, authorizes, admits and validates a request before it stores an object.
+  - Components **list and watch** objects, and decide from a cache that can be out of date.
+  - A **rolling update** replaces Pods within the limits maxSurge and maxUnavailable.
+  - The **scheduler** filters the nodes, scores those that remain, and binds the Pod to the best one.
+  - A node without **heartbeats** is tainted, and its Pods are evicted when their toleration expires.
+  - **kube-proxy** turns a Service's endpoints into forwarding rules on every node.
+  - **etcd** commits a write only when a quorum of its members has stored it.
 chapters:
   - title: Desired and actual state
+    subtitle: The control loop
     minutes: 10
     steps:
       - lesson/desired-and-actual-state
       - practice/change-the-spec
   - title: The life of a request
+    subtitle: The stages in the API server
     minutes: 15
     steps:
       - lesson/life-of-a-request
       - practice/request-stages
   - title: List and watch
+    subtitle: How a cache stays current
     minutes: 15
     steps:
       - lesson/informer-cache
       - practice/watch-events
   - title: Rolling update
+    subtitle: maxSurge and maxUnavailable
     minutes: 15
     steps:
       - lesson/rolling-update
       - practice/one-reconcile
   - title: Filter and score
+    subtitle: How the scheduler picks a node
     minutes: 20
     steps:
       - lesson/choosing-a-node
       - practice/filter-and-score
   - title: Heartbeats and node failure
+    subtitle: Leases, taints and eviction
     minutes: 15
     steps:
       - lesson/node-failure
       - practice/heartbeats
   - title: Services and kube-proxy
+    subtitle: The path of a packet
     minutes: 15
     steps:
       - lesson/path-of-a-packet
       - practice/service-rules
   - title: etcd, Raft and quorum
+    subtitle: Elections and the replicated log
     minutes: 15
     steps:
       - lesson/etcd-leader-dies

@@ -10,7 +10,6 @@ import click
 
 from kubesim.cli import exercise
 from kubesim.cli.completion_items import course_names
-from kubesim.cli.dashboard import open_dashboard
 from kubesim.cli.library_list import step_line
 from kubesim.cli.service_options import classroom_options, data_dir_option, output_option, print_json, print_table
 from kubesim.serve.errors import ServiceError
@@ -41,6 +40,7 @@ def course() -> None:
     \b
     Example:
       kubesim course
+      kubesim course open
       kubesim course start first-class
       kubesim course next
     """
@@ -80,7 +80,7 @@ def show(name: str, home: Path, output: str) -> None:
     else:
         click.echo(f"\n`kubesim course start {name or next(iter(courses))}` starts the course.")
     if name in ("", "control-plane"):
-        click.echo("`kubesim course start control-plane --dashboard` takes you inside the components, in a browser.")
+        click.echo("`kubesim course open` shows the courses in a browser.")
 
 
 @course.command()
@@ -121,7 +121,34 @@ def start(
     else:
         start_step(profile, learned, replace=replace, **classroom_settings(mqtt, student))
     if in_dashboard:
-        open_dashboard(home, profile_name)
+        from kubesim.cli.course_pages import open_in_background
+
+        open_in_background(profile, learned)
+
+
+@course.command("open")
+@click.argument("name", metavar="[NAME]", default="", shell_complete=course_names)
+@click.option("--url", "only_url", is_flag=True, help="Print the URL instead of opening a browser.")
+@exercise.exercise_options
+def open_(name: str, profile_name: str, home: Path, *, only_url: bool) -> None:
+    """Open the home page, or the course NAME, in a browser. The pages are served on this machine until Ctrl-C.
+
+    Practices, exercises and the sandbox run in the profile's cluster. As with `kubesim course start`, kubectl is then
+    pointed at it, and an exercise's files are written to the current directory.
+
+    \b
+    Example:
+      kubesim course open
+      kubesim course open first-class
+    """
+    from kubesim.cli.course_pages import open_in_foreground
+    from kubesim.serve.courses.course import load_progress
+
+    if name:
+        move_to_step(load_progress(home), name)  # Rejects an unknown course.
+    profile = Profile(home, profile_name)
+    exercise.refuse_other_clusters(profile)
+    open_in_foreground(profile, f"course={name}&start" if name else "", only_url=only_url)
 
 
 @course.command("next")
@@ -201,7 +228,7 @@ def start_step(profile: Profile, learned: CourseProgress, *, replace: bool, **cl
 
 
 def serve_lesson(profile: Profile, learned: CourseProgress, *, replace: bool) -> None:
-    """Starts a cluster that runs the current lesson live, for the dashboard."""
+    """Starts a cluster that runs the current lesson live, for kubectl and `kubesim dashboard`."""
     from kubesim.cli.exercise_cluster import begin_lesson
     from kubesim.serve.courses.course import save_position
 

@@ -69,7 +69,7 @@ def site(folder: Path | None, port: int, *, serve: bool, cdn: bool) -> None:
                     "serve it."
                 )
                 return
-            click.echo(f"Open http://127.0.0.1:{server.server_port}/?lesson=node-failure (Ctrl-C stops the server).")
+            click.echo(f"Open http://127.0.0.1:{server.server_port}/ (Ctrl-C stops the server).")
             server.serve_forever()
     except SiteError as error:
         raise click.ClickException(str(error)) from None

@@ -56,6 +56,7 @@ def render_overview(overview: Object) -> Object:
     """Adds `prose` to the library's overview: its glossary definitions and descriptions, keyed by their text."""
     texts = [definition for terms in overview["glossary"].values() for definition in terms.values()]
     texts += [part["about"] for course in overview["courses"] for part in (course, *course["chapters"])]
+    texts += [text for course in overview["courses"] for text in (*course["assumes"], *course["outcomes"])]
     return overview | {"prose": {text: render_inline(text) for text in texts}}
 
 

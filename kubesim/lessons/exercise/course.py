@@ -45,14 +45,17 @@ class Chapter(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     minutes: int
     about: str = ""
     steps: tuple[str, ...] = ()
+    subtitle: str = ""  # For its card on the home page.
 
 
 class Course(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """A course file."""
+    """A course file. Its first page lists what it `assumes`, and its last page the `outcomes`."""
 
     title: str
     about: str
     chapters: tuple[Chapter, ...]
+    assumes: tuple[str, ...] = ()
+    outcomes: tuple[str, ...] = ()
 
     @property
     def steps(self) -> list[str]:
@@ -193,6 +196,8 @@ def outline(name: str, items: dict[str, dict[str, Any]]) -> dict[str, Any]:
         "name": name,
         "title": course.title,
         "about": course.about,
+        "assumes": course.assumes,
+        "outcomes": course.outcomes,
         "minutes": sum(chapter.minutes for chapter in course.chapters),
         "steps": len(course.steps),
         "done": sum(items[step]["done"] for step in course.steps),

@@ -8,6 +8,7 @@ from hashlib import sha256
 from kubesim.lessons.scenario.library import PACKAGE, library_folder
 
 LIBRARIES = ("scenarios", "exercises", "courses")
+MANUAL = "kubesim/_docs/"  # Part of a wheel, but not of a build.
 STAMP = "kubesim/serve/browser/build-id"  # Exists only in a site, which has byte code in place of most source files.
 
 
@@ -20,7 +21,8 @@ def own_files() -> dict[str, bytes]:
         for name, folder in folders.items()
         for path in sorted(folder.rglob("*"))
     }
-    return {name: path.read_bytes() for name, path in paths.items() if "__pycache__" not in name and path.is_file()}
+    names = [name for name in paths if "__pycache__" not in name and not name.startswith(MANUAL)]
+    return {name: paths[name].read_bytes() for name in names if paths[name].is_file()}
 
 
 @cache

@@ -111,6 +111,7 @@ class Service:
         cluster.registries.subscribe(self._keep_registry_change)
         loop.pace(self._settings.speed)
         control = await self._make_control(cluster)
+        lesson = await self._advance_lesson(loop, control) if state.is_new else None
         await control.reopen_dashboard()
         etcd = await self._serve_etcd(cluster)
         http_server = await self._serve(cluster, control, webhooks, state.found)
@@ -122,7 +123,7 @@ class Service:
             if self._scenario is not None and self._exercise is None and state.is_new:
                 if self._profile.exercise_file.exists():  # A course page has requested it and is about to connect.
                     control.player.is_watched = lambda: True
-                tasks.spawn(control.player.play_first(self._scenario), "scenario")
+                tasks.spawn(adopt(lesson) if lesson else control.player.play_first(self._scenario), "scenario")
             ended_by = await self._ending
         self._log.write("service_ends", signal=Signal(ended_by).name)
         loop.pace(1.0)  # `kubesim stop` waits in real seconds.
@@ -140,6 +141,20 @@ class Service:
         self._keep_volumes(cluster)
         await self._keep_story(cluster)
         return ended_by
+
+    async def _advance_lesson(self, loop: SimLoop, control: Control) -> asyncio.Task[None] | None:
+        """Runs the scenario up to `scenario_seconds` in virtual time. Returns the task that runs the rest."""
+        seconds = self._settings.scenario_seconds
+        if self._scenario is None or seconds is None:
+            return None
+        from kubesim.lessons.scenario.runner import ADDONS_SECONDS
+
+        spec = self._scenario.scenario.spec
+        loop.virtual()
+        lesson = loop.create_task(control.player.play_first(self._scenario), name="scenario")
+        await asyncio.sleep(min(seconds, spec.until) + (ADDONS_SECONDS if spec.cluster.addons else 0))
+        loop.pace(self._settings.speed)
+        return lesson
 
     def _limit_host_calls(self, cluster: SimCluster) -> HostWebhooks:
         webhooks = HostWebhooks(cluster, self._profile, self._log.write)
@@ -369,6 +384,11 @@ async def boot(
     behind_seconds = (wall_ns - cluster.sim.clock.unix_ns()) / NANOSECONDS_PER_SECOND
     taking_over_seconds = TAKE_OVER_SECONDS - cluster.sim.clock.now() if goes_on else 0
     await asyncio.sleep(max(0, behind_seconds, taking_over_seconds))
+
+
+async def adopt(task: asyncio.Task[None]) -> None:
+    """Waits for a task, and cancels it if the caller is cancelled."""
+    await task
 
 
 def port_in_use(port: int) -> str:

@@ -12,7 +12,8 @@ import { clock } from "./words.js";
 export class Lesson {
   index = -1;
   asks = true;
-  /** @type {(() => void) | undefined} Leads from the last stop to the next step of a course. */ onward;
+  /** @type {{label: string, action: () => void} | undefined} Leads from the last stop to the next step of a course. */
+  onward;
   /** @type {Map<number, HTMLElement>} The questions that have been shown, which keep their answers. */
   #questions = new Map();
 
@@ -23,7 +24,7 @@ export class Lesson {
     this.stage = new Stage((key, letter) => !this.isWaitingForAnswer && select(key, letter));
     $("stop-back").onclick = () => this.back();
     $("stop-replay").onclick = () => this.stage.show(this.stop, true);
-    $("stop-next").onclick = () => (this.isAtEnd && this.onward ? this.onward() : this.next());
+    $("stop-next").onclick = () => (this.isAtEnd && this.onward ? this.onward.action() : this.next());
     // After a click with the mouse, the space bar still means Next.
     $("stop-next").parentElement?.addEventListener("click", ({ detail }) => detail && $("stop-next").focus());
   }
@@ -77,7 +78,7 @@ export class Lesson {
 
   labelNext() {
     $("stop-next").ariaDisabled = String(this.isAtEnd && !this.onward);
-    $("stop-next").textContent = this.isAtEnd && this.onward ? "Next step" : "Next";
+    $("stop-next").textContent = this.isAtEnd && this.onward ? this.onward.label : "Next";
   }
 
   #offerDetails() {

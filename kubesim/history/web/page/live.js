@@ -28,8 +28,8 @@ const REMARK_SECONDS = 20;
 const FAST = 5; // At such a speed the seconds of a countdown are no longer read.
 const FIGURE_OF_KIND = { Node: ["node-failure", "Show heartbeats"], Service: ["service", "Show forwarding rules"], Deployment: ["rolling-update", "Show rollout"] };
 
-// In a frame, the page around this one has the task and the terminal.
-const terminal = window === parent ? new Terminal($("terminal"), ask) : undefined;
+// In the browser version, the page around this one has the task and the terminal.
+const terminal = "kubesim" in parent ? undefined : new Terminal($("terminal"), ask);
 
 let data, clock, run, view;
 let wantsDetails = false, isOutdated = false; // The tables are not updated while the figure hides them.

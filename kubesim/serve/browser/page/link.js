@@ -7,22 +7,34 @@ const kind = shared ? undefined : ["lesson", "exercise", "practice"].find((each)
 export const link = {
   kind, shared, name: query.get(kind) ?? "", step: kind ? `${kind}/${query.get(kind)}` : "",
   course: query.get("course"), embed: query.get("embed"), seconds: Number(query.get("t")) || 0, stop: Number(query.get("stop")) || 0, theme: query.get("theme"),
+  cluster: query.get("cluster"), manual: query.get("manual"), page: ["sandbox", "exercises", "start", "end"].find((each) => query.has(each)),
 };
+
+// The student's progress if `kubesim course open` serves this page; null on a static site.
+export const LOCAL = JSON.parse(document.documentElement.dataset.local || "null");
+
+// A link within the site, which keeps the theme.
+export const addressOf = (search) => `./${[search, link.theme && `theme=${encodeURIComponent(link.theme)}`].filter(Boolean).join("&").replace(/^./, "?$&")}`;
+export const stepAddress = (step, course, stop) => addressOf(`${step.replace("/", "=")}${course ? `&course=${encodeURIComponent(course)}` : ""}${stop ? `&stop=${stop}` : ""}`);
 
 // Several sites may share a host, as on GitHub Pages, and so its storage.
 export const SITE = `kubesim ${new URL(".", location).pathname}`;
 // Each link has a cluster of its own. The end of a shared one is a checksum of its files.
-export const KEY = shared ? `shared/${shared.length}-${shared.slice(-32)}` : link.step || "plain";
+export let KEY = shared ? `shared/${shared.length}-${shared.slice(-32)}` : link.step || "plain";
+// A lesson has one for each press of "Try it yourself".
+export function chooseCluster(key) {
+  KEY = key;
+}
 
 export const fileOf = (name) => new URL(`../${name}`, import.meta.url).href;
-export const fetched = (name) => fetch(fileOf(name)).then((response) => response.json());
+export const fetched = (name) => fetch(fileOf(name)).then((response) => (response.ok ? response.json() : Promise.reject(new Error(`${name} cannot be loaded`))));
 
-// A list in the browser's storage: "done" steps, "kept" and "reset" clusters. A browser may refuse storage, in an iframe above all.
+// A list in the browser's storage: "done" steps, "kept" and "reset" clusters, the last "position". A browser may refuse storage, in an iframe above all.
 export function listed(list) {
   try { return [...JSON.parse(localStorage.getItem(`${SITE} ${list}`))]; } catch { return []; }
 }
 
-export function note(list, item, isIn = true) {
+export function note(list, item, isIn = true, lengthMax = Infinity) {
   const others = listed(list).filter((each) => each !== item);
-  try { localStorage.setItem(`${SITE} ${list}`, JSON.stringify(isIn ? [...others, item] : others)); } catch { /* As above. */ }
+  try { localStorage.setItem(`${SITE} ${list}`, JSON.stringify(isIn ? [...others, item].slice(-lengthMax) : others)); } catch { /* As above. */ }
 }

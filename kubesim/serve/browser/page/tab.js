@@ -1,12 +1,14 @@
-// What a link opens with: a lesson's recording, the library, or a cluster. The first two preload Python in the background.
+// What a link opens with: a page of text, a lesson's recording, the library, or a cluster. A lesson, the library and the
+// start of a course preload Python in the background.
 
-import { $ } from "../dom.js";
-import { KEY, SITE, fetched, fileOf, link, listed, note } from "./link.js";
+import { $, make } from "../dom.js";
+import { LOCAL, SITE, addressOf, chooseCluster, fetched, fileOf, link, listed } from "./link.js";
 import { entitle, frame, offer, read, tell } from "./panels.js";
+import { markDone, savePosition } from "./progress.js";
 
 const isEmbedded = link.embed !== null;
 // An embed is a guest on another page: it loads nothing large unasked, and keeps nothing.
-const isKept = !isEmbedded && listed("kept").includes(KEY);
+const keptClusters = isEmbedded ? [] : listed("kept").filter((key) => `${key}/`.startsWith(`${link.step}/`));
 let worker, isLive;
 
 // Starts the cluster's worker with a request: "load" starts Python, and "download" only stores it for the next page.
@@ -19,7 +21,7 @@ function startWorker(path) {
 // Starts the worker once the page is painted. This imports no module into the page, because a browser never retries a
 // failed import. For the same reason a worker that has failed is discarded, and `goLive` starts a new one.
 function preload(path) {
-  if (isEmbedded || navigator.connection?.saveData) return;
+  if (isEmbedded || LOCAL || navigator.connection?.saveData) return;
   const discard = () => {
     if (isLive) return;
     worker?.terminate();
@@ -28,7 +30,7 @@ function preload(path) {
   // The back/forward cache would freeze the worker, and its open IndexedDB transaction would block the next page.
   addEventListener("pagehide", discard);
   requestAnimationFrame(() => setTimeout(() => {
-    if (worker) return; // The visitor has already taken over.
+    if (worker) return; // The visitor has already started a cluster.
     worker = startWorker(path);
     worker.onerror = discard;
     worker.onmessage = ({ data: [message] }) => (message.error !== undefined || message.stored) && discard();
@@ -41,43 +43,62 @@ function connect(cluster) {
   return cluster;
 }
 
-async function goLive(seconds) {
-  $("take").hidden = true;
+// `start` has the `seconds` and the `figure` of a lesson's stop.
+async function goLive(start, isNew = false) {
+  for (const id of ["take", "earlier", "onward"]) $(id).hidden = true;
   $("bar").classList.remove("has-recording");
   if (link.kind === "lesson" && !isEmbedded) {
-    // An address with a stop shows the lesson, and one without restores this cluster.
     Object.assign($("to-lesson"), { hidden: false, href: addressAt(new URL(location).searchParams.get("stop") ?? "1") });
-    history.replaceState(null, "", addressAt());
   }
   tell("Loading the cluster …", NaN);
   try {
+    if (LOCAL) return await (await import("./local_cluster.js")).showLocalCluster(start, isNew);
     const [{ open }, { furnish }] = await Promise.all([import("./cluster.js").then(connect), import("./workspace.js")]);
-    await furnish(open({ step: link.step, shared: link.shared, seconds }));
+    await furnish(open({ step: link.step, shared: link.shared, ...start }));
   } catch (error) {
     tell(`The cluster could not be started: ${error.message}`);
   }
 }
 
-function addressAt(stop) {
+// The URL of a lesson's stop, or of the cluster with this number that was started from it.
+function addressAt(stop, cluster) {
   const address = new URL(location);
-  address.searchParams.delete("t");
+  for (const name of ["t", "stop", "cluster"]) address.searchParams.delete(name);
   if (stop) address.searchParams.set("stop", stop);
-  else address.searchParams.delete("stop");
+  if (cluster !== undefined) address.searchParams.set("cluster", cluster);
   return address;
 }
 
+// An earlier release stored one cluster for the whole lesson, which has the number 0.
+const clusterKey = (stop, number) => (Number(number) ? `${link.step}/${stop}/${number}` : link.step);
+
+// Each press starts another cluster, so that it has the stop's state and the earlier ones are kept.
+function tryStop(stops, stop) {
+  const number = 1 + Math.max(0, ...listed("kept").filter((key) => key.startsWith(`${link.step}/`)).map((key) => Number(key.split("/")[3])));
+  chooseCluster(clusterKey(stop, number));
+  if (!isEmbedded) history.replaceState(null, "", addressAt(stop, number));
+  return goLive(stops[stop - 1], true);
+}
+
+function offerEarlierClusters() {
+  const options = keptClusters.toReversed().map((key) => {
+    const [, , stop, number = 0] = key.split("/");
+    return make("option", { value: addressAt(stop, number) }, stop ? `Cluster ${number}, from stop ${stop}` : "Earlier cluster");
+  });
+  $("earlier").replaceChildren(make("option", { value: "", selected: true, disabled: true }, "Your clusters"), ...options);
+  Object.assign($("earlier"), { hidden: !options.length, onchange: () => location.assign($("earlier").value) });
+}
+
 // Returns a promise of the lesson's window, once it shows a stop.
-function showRecording({ title, text }) {
+function showRecording({ title, text, stops }) {
   entitle(title);
   offer(isEmbedded || !text.length ? ["cluster"] : ["cluster", "text"], "cluster");
   const place = link.seconds && !link.stop ? `t=${link.seconds}` : `stop=${link.stop || 1}`;
   const player = frame(fileOf(`film-${link.name}.html#${place}${isEmbedded ? "&embed" : ""}`), "Recording of the lesson");
   $("take").hidden = false;
-  if (isKept) Object.assign($("take"), { textContent: "Your cluster", title: "Continue with the cluster that you took over earlier" });
+  $("take").onclick = () => tryStop(stops, Number(player.contentDocument.documentElement?.dataset.stop) || Math.min(link.stop || 1, stops.length));
+  offerEarlierClusters();
   $("bar").classList.add("has-recording");
-  $("take").onclick = () => {
-    goLive(Number(player.contentDocument.documentElement?.dataset.seconds ?? link.seconds) || 0);
-  };
   if (!isEmbedded) read(text);
   return new Promise((resolve) => afterFirstPicture(player, () => {
     preload("load");
@@ -98,7 +119,8 @@ function followStops(player) {
   new MutationObserver(() => {
     if ($("take").hidden) return; // The cluster is loading.
     history.replaceState(null, "", addressAt(dataset.stop));
-    if ("isLast" in dataset) note("done", link.step);
+    savePosition(dataset.stop);
+    if ("isLast" in dataset) markDone(link.step);
   }).observe(player.contentDocument.documentElement, { attributeFilter: ["data-stop"] });
 }
 
@@ -115,30 +137,65 @@ function afterFirstPicture(player, action) {
   }, { once: true });
 }
 
-async function begin() {
-  const goesOn = isKept && !link.stop;
-  const isLesson = link.kind === "lesson" && /^[\w-]+$/.test(link.name);
-  const lesson = isLesson && !goesOn && await fetched(`lesson-${link.name}.json`).catch(() => undefined);
-  const shown = lesson && showRecording(lesson);
-  if (lesson && isEmbedded) return;
-  const library = await import("./library.js");
-  if (link.step && !library.item) tell(`There is no ${link.kind} "${link.name}" on this site. Choose one from the library.`);
-  if (link.step ? !library.item : link.course !== null && !link.shared) return library.showLibrary().then(() => preload("download"));
-  if (lesson) return library.leadOn() && (await shown).dispatchEvent(new CustomEvent("onward", { detail: () => $("onward").click() }));
-  entitle(library.item?.title ?? (link.shared ? "A shared cluster" : "Three nodes"));
-  $("featured").hidden = Boolean(link.step || link.shared || isEmbedded);
-  if (!isEmbedded) return goLive(link.seconds);
-  offer(["text"]);
-  read("A whole Kubernetes cluster runs here, in your browser. The first start downloads about 9 MB.");
-  Object.assign($("take"), { hidden: false, title: "", textContent: "Start the cluster", onclick: () => goLive(link.seconds) });
+async function loadLesson() {
+  if (link.kind !== "lesson" || !/^[\w-]+$/.test(link.name)) return undefined;
+  if (LOCAL) tell("Recording the lesson …", NaN);
+  const lesson = await fetched(`lesson-${link.name}.json`).catch(() => undefined);
+  tell("");
+  return lesson;
 }
 
+async function showCluster(title, start) {
+  entitle(title);
+  if (!isEmbedded) return goLive(start);
+  offer(["text"]);
+  read("A whole Kubernetes cluster runs here, in your browser. The first start downloads about 9 MB.");
+  Object.assign($("take"), { hidden: false, title: "", textContent: "Start the cluster", onclick: () => goLive(start) });
+}
+
+async function showStep() {
+  const lesson = await loadLesson();
+  const wantsCluster = link.cluster !== null || (!link.stop && link.course === null && keptClusters.includes(link.step));
+  const shown = lesson && !wantsCluster && showRecording(lesson);
+  if (shown && isEmbedded) return;
+  const library = await import("./library.js");
+  if (!library.item) {
+    tell(`There is no ${link.kind} "${link.name}" on this site. Choose one from the library.`);
+    return showLibrary();
+  }
+  const isInCourse = !isEmbedded && library.showPosition();
+  if (isInCourse) savePosition(link.stop);
+  if (shown) return isInCourse && (await shown).dispatchEvent(new CustomEvent("onward", { detail: library.leadOn() }));
+  if (link.cluster !== null) chooseCluster(clusterKey(link.stop, link.cluster));
+  return showCluster(library.item.title, lesson?.stops[link.stop - 1] ?? { seconds: link.seconds });
+}
+
+async function showLibrary() {
+  await (await import("./library.js")).showLibrary();
+  preload("download");
+}
+
+async function begin() {
+  if (link.manual !== null) return (await import("./manual.js")).showManual();
+  addEventListener("hashchange", () => location.reload()); // Another shared link.
+  if (link.step) return showStep();
+  if (link.shared) return showCluster("A shared cluster", { seconds: link.seconds });
+  if (link.course && ["start", "end"].includes(link.page) && await (await import("./course_pages.js")).showCoursePage()) {
+    return link.page === "start" && preload("download");
+  }
+  if (link.course !== null || link.page === "exercises") return showLibrary();
+  if (link.page === "sandbox" || isEmbedded) return showCluster("Sandbox", { seconds: 0 });
+  return (await import("./home.js")).showHome();
+}
+
+$("home").href = addressOf("");
+$("library").href = addressOf("course");
 if (isEmbedded) {
   const whole = new URL(location);
   whole.searchParams.delete("embed");
+  if (!link.step && !link.shared && link.course === null) whole.searchParams.set("sandbox", "");
   Object.assign($("home"), { href: whole, target: "_blank", title: "Open in a new tab" });
   $("library").hidden = true;
 }
-addEventListener("hashchange", () => location.reload()); // Another shared link.
 tell("");
 await begin().catch((error) => tell(`This page cannot be loaded: ${error.message}`));

@@ -4,9 +4,10 @@
     kubesim-HASH/               everything else; the name is a content hash, so browsers cache it forever
         *.js, dashboard.html    the dashboard, as `kubesim dashboard` serves it but for server.js
         film-NAME.html          the stops of a recorded lesson
-        lesson-NAME.json        its title and text
+        lesson-NAME.json        its title, its text, and the time and figure of each stop
         details-NAME.json       the rest of its recording, loaded when the reader selects Details or an object
         manifests-NAME.json     the YAML of its objects, loaded when one is opened
+        home*.json, manual/     the data of the home page, and the pages of the manual
         tab/                    the page around them (kubesim/serve/browser/page)
         others/                 Pyodide, xterm.js, CodeMirror, and the decoder of xz
 
@@ -25,25 +26,24 @@ from contextlib import suppress
 from functools import partial
 from hashlib import sha256
 from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
-from io import BytesIO
 from pathlib import Path
 
 import msgspec
 
-from kubesim.api.stored import Object
-from kubesim.history.recording import decode_lines
-from kubesim.history.web import data_of, live_page
-from kubesim.history.web.manifests import manifests_of
-from kubesim.history.web.markdown import render_overview
-from kubesim.history.web.report import PADDING, bundle_modules, bundle_styles
-from kubesim.history.web.rule_sources import all_rule_sources
-from kubesim.lessons.exercise.course import CourseProgress, overview, title_in
-from kubesim.lessons.scenario import load_scenario, run_scenario
+from kubesim.history.web import live_page
 from kubesim.lessons.scenario.library import library
 from kubesim.serve.browser.build import own_files
-from kubesim.serve.browser.lesson_text import lesson_text
 from kubesim.serve.browser.site.bundle import bundle, empty_zip, write
+from kubesim.serve.browser.site.manual import manual_files
 from kubesim.serve.browser.site.notices import license_notices
+from kubesim.serve.browser.site.pages import (
+    HOME_LESSON,
+    home_figure,
+    index_page,
+    lesson_files,
+    page_files,
+    record_lesson,
+)
 from kubesim.serve.dashboard.editor_library import editor_files
 from kubesim.serve.pinned_packages import (
     NPM,
@@ -56,7 +56,6 @@ from kubesim.serve.pinned_packages import (
     npm_package,
     wheel,
 )
-from kubesim.sim import run
 from kubesim.sim.blocking_work import process_pool
 
 CDN = f"https://cdn.jsdelivr.net/pyodide/v{PYODIDE}/full/"
@@ -137,35 +136,15 @@ def compressed(content: bytes) -> bytes:
     )
 
 
-def record_lesson(path: Path) -> tuple[bytes, str]:
-    """Runs a lesson like `kubesim run --report`, and returns its page data and the hash of its recording."""
-    loaded = load_scenario(path)
-    recording = BytesIO()
-    run(lambda: run_scenario(loaded, lambda _: None, trace_to=recording))
-    data = data_of(decode_lines(recording.getvalue().splitlines()))
-    return msgspec.json.encode(data), sha256(recording.getvalue()).hexdigest()
-
-
 def site_files(slow: BuildArtifacts, cdn: str) -> Files:
     """Every file by its path."""
-    own = own_files()
     packages = {name: npm_package(name) for name in NPM}
-    page = {f"tab/{name}": content for name, content in below(own, "kubesim/serve/browser/page/").items()}
-    index = page.pop("tab/index.html").decode()
+    page = page_files() | {f"others/{name}": packages[package][path] for name, (package, path) in OTHERS.items()}
     offline = page.pop("tab/offline.js")
-    page |= {
-        name: PADDING.sub("", content.decode()).encode()
-        for name, content in below(own, "kubesim/history/web/page/").items()
-        if not name.endswith((".html", ".css"))
-    }
-    page |= {f"others/{name}": packages[package][path] for name, (package, path) in OTHERS.items()}
     page |= {
         "server.js": b'export * from "./tab/server.js";\n',
         "dashboard.html": live_page("Cluster").encode(),
-        "film.js": bundle_modules("main.js").encode(),
-        "style.css": bundle_styles().encode(),
-        "rules.json": json.dumps(all_rule_sources()).encode(),
-        "library.json": json.dumps(render_overview(overview(CourseProgress()))).encode(),
+        "home-figure.json": home_figure(slow.player_data[HOME_LESSON]),
         "others/empty.zip": empty_zip(),
     }
     packed = dict(slow.packed)
@@ -173,39 +152,13 @@ def site_files(slow: BuildArtifacts, cdn: str) -> Files:
         del page["others/pyodide.js"], page["others/pyodide.asm.js"], packed["others/pyodide.wasm.xz"]
     large = [{"name": name, "bytes": len(content), "length": length} for name, (content, length) in packed.items()]
     page["site.json"] = json.dumps({"cdn": cdn, "large": large, "offline": [*page, "site.json"]}).encode()
-    page |= {name: content for name, (content, _) in packed.items()} | step_files(slow.player_data) | editor_files()
+    page |= {name: content for name, (content, _) in packed.items()} | editor_files() | manual_files()
+    for name, data in slow.player_data.items():
+        page |= lesson_files(name, data)
     page["others/licences.txt"] = license_notices(packages | {name: wheel(name) for name in WHEELS})
     folder = f"kubesim-{hash_of(page)}"
-    top = {".nojekyll": b"", "offline.js": offline, "index.html": index.replace("{{folder}}", folder).encode()}
+    top = {".nojekyll": b"", "offline.js": offline, "index.html": index_page(folder)}
     return {f"{folder}/{name}": content for name, content in page.items()} | top
-
-
-def step_files(player_data: Files) -> Files:
-    """What the page shows of a lesson before any Python runs."""
-    found = {}
-    for name, path in library().items():
-        title = title_in(path)
-        # A lesson whose author has written stops needs no other text.
-        has_stops = any(step.stops for step in load_scenario(path).scenario.spec.steps)
-        text = [] if has_stops else lesson_text(path.parent)
-        found[f"lesson-{name}.json"] = json.dumps({"title": title, "text": text}).encode()
-        data = json.loads(player_data[name])
-        first = first_page_data(name, data)
-        manifests = f"manifests-{name}.json"
-        found[f"film-{name}.html"] = live_page(title, module="film.js", data=first).encode()
-        found[first["detailsAddress"]] = msgspec.json.encode(data | {"stops": [], "manifests": manifests})
-        found[manifests] = msgspec.json.encode(manifests_of(data["changes"]))
-    return found
-
-
-def first_page_data(name: str, data: Object) -> Object:
-    """The part of a lesson's data that its stops need."""
-    return {field: data[field] for field in ("title", "stops", "failures")} | {"detailsAddress": f"details-{name}.json"}
-
-
-def below(found: Files, folder: str) -> Files:
-    """The files in a directory, keyed by relative path."""
-    return {name.removeprefix(folder): content for name, content in found.items() if name.startswith(folder)}
 
 
 def hash_of(found: Files) -> str:

@@ -1,0 +1,100 @@
+"""The files of a site that need neither Node.js nor the network. `kubesim course open` serves them, too."""
+
+from __future__ import annotations
+
+import json
+from hashlib import sha256
+from html import escape
+from io import BytesIO
+from itertools import dropwhile, takewhile
+from pathlib import Path
+
+import msgspec
+
+from kubesim.api.stored import Object
+from kubesim.history.recording import decode_lines
+from kubesim.history.web import data_of, live_page
+from kubesim.history.web.manifests import manifests_of
+from kubesim.history.web.markdown import render_overview
+from kubesim.history.web.report import PADDING, bundle_modules, bundle_styles
+from kubesim.history.web.rule_sources import all_rule_sources
+from kubesim.lessons.exercise.course import CourseProgress, overview, title_in
+from kubesim.lessons.scenario import load_scenario, run_scenario
+from kubesim.lessons.scenario.library import PACKAGE, library
+from kubesim.serve.browser.lesson_text import lesson_text
+from kubesim.serve.pinned_packages import Files
+from kubesim.sim import run
+
+HOME_LESSON = "desired-and-actual-state"
+SITE_PAGE = PACKAGE / "serve" / "browser" / "page"
+LESSON_PAGE = PACKAGE / "history" / "web" / "page"
+
+
+def index_page(folder: str, progress: Object | None = None) -> bytes:
+    """index.html, which loads its files from `folder`. Only a local server knows the student's `progress`."""
+    page = (SITE_PAGE / "index.html").read_text("utf-8").replace("{{folder}}", folder)
+    return page.replace("{{local}}", escape(json.dumps(progress))).encode()
+
+
+def page_files() -> Files:
+    """The scripts, the styles and the lists of the library."""
+    scripts = {path.name: PADDING.sub("", path.read_text("utf-8")) for path in sorted(LESSON_PAGE.glob("*.js"))}
+    everything = overview(CourseProgress())
+    texts = scripts | {
+        "film.js": bundle_modules("main.js"),
+        "style.css": bundle_styles(),
+        "rules.json": json.dumps(all_rule_sources()),
+        "library.json": json.dumps(render_overview(everything)),
+        "home.json": json.dumps(list(map(course_summary, everything["courses"]))),
+    }
+    own = {f"tab/{path.name}": path.read_bytes() for path in sorted(SITE_PAGE.iterdir()) if path.suffix != ".html"}
+    return own | {name: text.encode() for name, text in texts.items()}
+
+
+def course_summary(course: Object) -> Object:
+    """The part of a course's outline that the home page needs."""
+    chapters = [
+        chapter | {"steps": [{"id": step["id"]} for step in chapter["steps"]]} for chapter in course["chapters"]
+    ]
+    return {field: course[field] for field in ("name", "title", "minutes")} | {"chapters": chapters}
+
+
+def record_lesson(path: Path) -> tuple[bytes, str]:
+    """Runs a lesson like `kubesim run --report`, and returns its page data and the hash of its recording."""
+    loaded = load_scenario(path)
+    recording = BytesIO()
+    run(lambda: run_scenario(loaded, lambda _: None, trace_to=recording))
+    data = data_of(decode_lines(recording.getvalue().splitlines()))
+    return msgspec.json.encode(data), sha256(recording.getvalue()).hexdigest()
+
+
+def lesson_files(name: str, player_data: bytes) -> Files:
+    """What the page shows of a lesson without a cluster."""
+    path = library()[name]
+    title = title_in(path)
+    data = json.loads(player_data)
+    # A lesson whose author has written stops needs no other text.
+    has_stops = any(step.stops for step in load_scenario(path).scenario.spec.steps)
+    text = [] if has_stops else lesson_text(path.parent)
+    stops = [{"seconds": stop["seconds"], "figure": stop["figure"]} for stop in data["stops"]]
+    first = first_page_data(name, data)
+    manifests = f"manifests-{name}.json"
+    return {
+        f"lesson-{name}.json": json.dumps({"title": title, "text": text, "stops": stops}).encode(),
+        f"film-{name}.html": live_page(title, module="film.js", data=first).encode(),
+        first["detailsAddress"]: msgspec.json.encode(data | {"stops": [], "manifests": manifests}),
+        manifests: msgspec.json.encode(manifests_of(data["changes"])),
+    }
+
+
+def first_page_data(name: str, data: Object) -> Object:
+    """The part of a lesson's data that its stops need."""
+    return {field: data[field] for field in ("title", "stops", "failures")} | {"detailsAddress": f"details-{name}.json"}
+
+
+def home_figure(player_data: bytes) -> bytes:
+    """The frames of the stops of HOME_LESSON in which a deleted Pod is replaced."""
+    stops = json.loads(player_data)["stops"]
+    deletion, *later = dropwhile(lambda stop: "delete" not in stop["command"], stops)
+    replacement = takewhile(lambda stop: stop["frames"][-1]["state"]["status"] == "running", later)
+    return msgspec.json.encode([stop["frames"] for stop in (deletion, *replacement)])

@@ -1,0 +1,204 @@
+"""The HTTP server of the pages. It listens on loopback, and admits browsers as the dashboard does.
+
+GET  /?token=…         the URL that the command opens: sets a cookie and redirects
+GET  /, /files/…       the page, and the files of a site
+POST /done, /position  the student's progress
+POST /cluster          starts the cluster of a step, or the sandbox
+GET  /cluster          redirects to the page of the running cluster
+*    /cluster/ID/…     the dashboard of that cluster, whose buttons for other steps lead to their pages
+"""
+
+from __future__ import annotations
+
+import re
+from contextlib import suppress
+from http import HTTPStatus
+from http.client import HTTPException
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from urllib.parse import urlencode
+
+import msgspec
+
+from kubesim.lessons.exercise.course import file_of
+from kubesim.lessons.scenario import ScenarioError
+from kubesim.serve.browser.site.pages import index_page
+from kubesim.serve.course_server.cluster import ClusterRequest, CourseCluster, WorkInProgressError
+from kubesim.serve.course_server.files import PageFiles
+from kubesim.serve.courses.course import course_overview, load_progress, loaded_step, save_position
+from kubesim.serve.dashboard.guard import HEADERS, Guard
+from kubesim.serve.dashboard.server import TYPED_BYTES_MAX
+from kubesim.serve.errors import ServiceError
+from kubesim.serve.profiles.home import mark_step_done
+
+OWN_HEADERS = HEADERS | {"X-Frame-Options": "SAMEORIGIN"}  # The page shows a lesson or the dashboard in a frame.
+GUARDED_HEADERS = ("Host", "Origin", "Sec-Fetch-Site", "Cookie")
+FORWARDED_HEADERS = ("Content-Type", "Content-Disposition", "Content-Encoding")
+TYPES = {"html": "text/html", "js": "text/javascript", "css": "text/css", "json": "application/json"}
+DASHBOARD = re.compile(r"/cluster/(\w+)/(.*)")
+SAFE_QUERY = re.compile(r"[\w=&.-]*", re.ASCII)
+
+
+class Target(msgspec.Struct, frozen=True):
+    """A step, optionally in a course, or the `page` "start" or "end" of a course."""
+
+    step: str = ""
+    course: str = ""
+    page: str = ""
+
+
+class CourseServer(ThreadingHTTPServer):
+    """Listens on a free port. Each request has a thread, so a recording or a starting cluster delays no other."""
+
+    request_queue_size = 128  # A page requests all its modules at once.
+
+    def __init__(self, files: PageFiles, cluster: CourseCluster) -> None:
+        super().__init__(("127.0.0.1", 0), Handler)
+        self.files = files
+        self.cluster = cluster
+        self.guard = Guard(self.server_port)
+
+    def address(self, query: str = "") -> str:
+        """A single-use URL for the page with this query."""
+        return f"http://{self.guard.hosts[0]}/?token={self.guard.token()}{query and '&'}{query}"
+
+
+def step_query(step: str, course: str) -> str:
+    """The query of a step's page."""
+    kind, _, name = step.partition("/")
+    return urlencode({kind: name} | ({"course": course} if course else {}))
+
+
+class Handler(BaseHTTPRequestHandler):
+    """Handles one request."""
+
+    server: CourseServer
+
+    def do_GET(self) -> None:
+        """Checks the request's origin and cookie, and answers it."""
+        guard = self.server.guard
+        headers = {name: self.headers[name] for name in GUARDED_HEADERS if name in self.headers}
+        with suppress(ConnectionError):  # The browser has left the page.
+            if not guard.is_own(self.command, headers):
+                self._send(HTTPStatus.FORBIDDEN, b"Cross-origin requests are not allowed.")
+            elif self.command == "GET" and self.path.startswith("/?token="):
+                self._redeem_token(is_known=guard.is_known(headers))
+            elif not guard.is_known(headers):
+                self._send(HTTPStatus.UNAUTHORIZED, b"Run `kubesim course open` to open this page.")
+            else:
+                self._answer()
+
+    def do_POST(self) -> None:
+        """As `do_GET`."""
+        self.do_GET()
+
+    def log_message(self, *_: object, **__: object) -> None:
+        """Suppresses the request log."""
+
+    def _redeem_token(self, *, is_known: bool) -> None:
+        token, _, query = self.path.removeprefix("/?token=").partition("&")
+        cookie = self.server.guard.redeem(token)
+        if cookie is None and not is_known:
+            self._send(HTTPStatus.UNAUTHORIZED, b"This URL was already used or has expired: run `kubesim course open`.")
+            return
+        location = f"/?{query}" if query and SAFE_QUERY.fullmatch(query) else "/"
+        self._send(HTTPStatus.SEE_OTHER, headers={"Location": location} | ({"Set-Cookie": cookie} if cookie else {}))
+
+    def _answer(self) -> None:
+        try:
+            length = int(self.headers.get("Content-Length") or 0)
+            if not 0 <= length <= TYPED_BYTES_MAX:
+                raise ValueError("the request is too large")
+            body = self.rfile.read(length)
+            if found := DASHBOARD.fullmatch(self.path):
+                self._dashboard(found[1], found[2], body)
+            elif self.command == "POST":
+                self._post(body)
+            else:
+                self._get(self.path.partition("?")[0])
+        except WorkInProgressError as error:
+            self._send(HTTPStatus.CONFLICT, str(error).encode())
+        except ConnectionError:
+            raise
+        except (ServiceError, ScenarioError, msgspec.MsgspecError, ValueError, OSError) as error:
+            self._send(HTTPStatus.BAD_REQUEST, str(error).encode())
+
+    def _get(self, path: str) -> None:
+        profile = self.server.cluster.profile
+        progress = load_progress(profile.home)
+        if path == "/":
+            local = {"done": progress.done, "position": {"course": progress.course, "step": progress.at}}
+            self._send(HTTPStatus.OK, index_page("files", local), "html")
+        elif path == "/cluster":
+            step = loaded_step(profile)
+            query = step_query(step, progress.course) if step else "sandbox"
+            if (seconds := profile.settings().scenario_seconds) is not None:
+                query += f"&cluster=1&t={seconds}"
+            self._send(HTTPStatus.SEE_OTHER, headers={"Location": f"/?{query}"})
+        elif (content := self.server.files.get(path.removeprefix("/files/"))) is not None:
+            self._send(HTTPStatus.OK, content, path.rpartition(".")[2])
+        else:
+            self._send(HTTPStatus.NOT_FOUND, b"There is no such page.")
+
+    def _post(self, body: bytes) -> None:
+        cluster = self.server.cluster
+        home = cluster.profile.home
+        if self.path == "/cluster":
+            cluster.open(msgspec.json.decode(body, type=ClusterRequest))
+            self._send_json({"address": f"cluster/{cluster.identifier()}/"})
+        elif self.path == "/done":
+            step = msgspec.json.decode(body, type=Target).step
+            file_of(step)  # Rejects an unknown step.
+            mark_step_done(home, step)
+            self._send_json({})
+        elif self.path == "/position":
+            target = msgspec.json.decode(body, type=Target)
+            save_position(home, load_progress(home).going(target.course, target.step))
+            self._send_json({})
+        else:
+            self._send(HTTPStatus.NOT_FOUND, b"There is no such command.")
+
+    def _dashboard(self, identifier: str, path: str, body: bytes) -> None:
+        cluster = self.server.cluster
+        if identifier != cluster.identifier():
+            self._send(HTTPStatus.UNAUTHORIZED, b"Another page has replaced this cluster. Reload to start it again.")
+        elif (self.command, path) == ("POST", "do/course"):
+            self._send_json(course_overview(cluster.profile, {}) | {"hasPages": True})
+        elif (self.command, path) == ("POST", "do/course/go"):
+            self._send_json({"address": f"/?{self._leave_for(msgspec.json.decode(body, type=Target))}"})
+        else:
+            self._forward(path, body)
+
+    def _leave_for(self, target: Target) -> str:
+        """Returns the query of the target's page. The dashboard has already asked whether to skip an unsolved step."""
+        cluster = self.server.cluster
+        if target.page != "start":
+            cluster.leave()
+        if (left := loaded_step(cluster.profile)).startswith("lesson/"):
+            mark_step_done(cluster.profile.home, left)
+        if target.page:
+            return urlencode({"course": target.course, target.page: ""})
+        return step_query(target.step, target.course)
+
+    def _forward(self, path: str, body: bytes) -> None:
+        """If the dashboard does not answer, the connection is closed, and the page says that it is not running."""
+        with suppress(OSError, HTTPException), self.server.cluster.send(self.command, path, body) as response:
+            headers = {name: response.headers[name] for name in FORWARDED_HEADERS if name in response.headers}
+            self._send_headers(response.status, headers)
+            while chunk := response.read1():
+                self.wfile.write(chunk)
+
+    def _send_json(self, answer: object) -> None:
+        self._send(HTTPStatus.OK, msgspec.json.encode(answer), "json")
+
+    def _send(self, status: int, content: bytes = b"", kind: str = "", headers: dict[str, str] | None = None) -> None:
+        content_type = f"{TYPES.get(kind, 'text/plain')}; charset=utf-8"
+        self._send_headers(
+            status, {"Content-Type": content_type, "Content-Length": str(len(content))} | (headers or {})
+        )
+        self.wfile.write(content)
+
+    def _send_headers(self, status: int, headers: dict[str, str]) -> None:
+        self.send_response(status)
+        for name, value in (OWN_HEADERS | headers).items():
+            self.send_header(name, value)
+        self.end_headers()
