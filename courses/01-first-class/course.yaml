@@ -8,7 +8,7 @@ outcomes:
   - A Pod runs containers from images, and a manifest describes the desired state of an object.
   - A Deployment keeps its Pods running, replaces them in a rolling update, and can be rolled back.
   - A Service gives the ready Pods that match its selector one stable name.
-  - `kubectl describe` and `kubectl logs` show why a Pod is in ImagePullBackOff or CrashLoopBackOff.
+  - The commands `kubectl describe` and `kubectl logs` show why a Pod does not run.
   - Each component has one job, and containers keep running while the control plane is down.
   - When a node fails, its Pods are evicted and replaced on other nodes after about six minutes.
 chapters:

@@ -12,8 +12,8 @@ outcomes:
   - A **rolling update** replaces Pods within the limits maxSurge and maxUnavailable.
   - The **scheduler** filters the nodes, scores those that remain, and binds the Pod to the best one.
   - A node without **heartbeats** is tainted, and its Pods are evicted when their toleration expires.
-  - **kube-proxy** turns a Service's endpoints into forwarding rules on every node.
-  - **etcd** commits a write only when a quorum of its members has stored it.
+  - "**kube-proxy** turns a Service's endpoints into forwarding rules on every node."
+  - "**etcd** commits a write only when a quorum of its members has stored it."
 chapters:
   - title: Desired and actual state
     subtitle: The control loop
