@@ -86,8 +86,9 @@ def visits(site: Path, profile: Path, slower: int) -> Iterator[Figure]:
                 times.append(chromium.run("took"))
             yield Figure("tab: kubectl get pods, key to text", median(times), "ms", "≤", 36)
             yield Figure("tab: memory of its process (PSS)", megabytes(chromium.pid), "MB", "≤", 330)
+            cluster_link = chromium.run("location.href")
             student.leave()
-            chromium.open(link)
+            chromium.open(cluster_link)
             yield Figure("tab: second visit to a ready cluster", chromium.run(ready) / 1e3, "s", "≤", 3.4)
             yield Figure("tab: second download", (sum(sent) - first) / 1e3, "KB", "≤", 0)
 

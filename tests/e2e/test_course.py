@@ -7,6 +7,7 @@ import os
 import sys
 from pathlib import Path
 from threading import Event
+from urllib.request import HTTPCookieProcessor, ProxyHandler, build_opener
 
 import pytest
 
@@ -91,7 +92,10 @@ def test_a_course_starts_in_the_dashboard_even_at_a_lesson(
     student: Served, call: Call, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("webbrowser.open", lambda _: False)
-    assert "Open this single-use URL" in call("course", "start", "control-plane", "--dashboard").out
+    message, address = call("course", "start", "control-plane", "--dashboard").out.splitlines()[-2:]
+    assert "Open this single-use URL" in message
+    with build_opener(ProxyHandler({}), HTTPCookieProcessor()).open(address) as page:
+        assert page.url.endswith("/?lesson=desired-and-actual-state&course=control-plane")
     found = ask(Profile(student.home / "profiles", "exercise"), "POST", "course", {})
     assert (found["loaded"], found["canGo"]) == ("lesson/desired-and-actual-state", True)
     assert found["next"]["id"] == "practice/change-the-spec"

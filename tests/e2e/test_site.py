@@ -55,7 +55,9 @@ def test_an_exercise_is_solved_and_its_state_is_restored_offline(site: Path, tmp
         assert browser.complaints == []
 
 
-def test_an_embedded_recording_is_small_and_can_be_taken_over_at_the_moment_shown(site: Path, student: Student) -> None:
+def test_an_embedded_recording_is_small_and_becomes_a_live_cluster_at_the_moment_shown(
+    site: Path, student: Student
+) -> None:
     with serving(site, SiteHandler) as (root, sent):
         student.browser.open(f"{root}class/?lesson=node-failure&embed&t=60")
         student.sees("The node fails", FRAME)
@@ -64,7 +66,7 @@ def test_an_embedded_recording_is_small_and_can_be_taken_over_at_the_moment_show
         student.until(f"{MOMENT} === 85")
         student.click("Details", FRAME)
         pods, moment = student.until(PODS), student.until(MOMENT)
-        student.click("Take over")
+        student.click("Try it yourself")
         student.until(f"{READY} && {PODS} === {json.dumps(pods)}")
         assert json.loads(student.browser.run("kubesim.ask('journal')"))["start"]["seconds"] == moment
         assert sum(sent) <= 9_000_000
@@ -77,6 +79,45 @@ def test_an_embedded_recording_is_small_and_can_be_taken_over_at_the_moment_show
         student.sees("ReplicaSet mine-", FRAME)
         student.click("Step back", FRAME)
         student.sees("Back to live", FRAME)
+
+
+def test_the_home_page_is_small_needs_no_worker_and_continues_the_course(site: Path, student: Student) -> None:
+    browser = student.browser
+    browser.before_every_page("window.Worker = undefined")
+    with serving(site) as (root, sent):
+        browser.open(home := f"{root}class/")
+        student.until("document.querySelector('#figure').textContent.includes('≠')")
+        assert sum(sent) < 200_000
+        student.click("Pause")
+        student.sees("Play")
+        browser.before_every_page("Object.defineProperty(navigator, 'connection', { value: { saveData: true } })")
+        browser.open(f"{home}?lesson=informer-cache&course=control-plane&stop=3")
+        student.sees("Chapter 3 of 8")
+        browser.prefer_reduced_motion()
+        browser.resize(390, 844)
+        student.click("kubesim")
+        student.sees("A controller replaces a deleted Pod. Play")
+        assert browser.run("page.scrollWidth <= page.clientWidth")
+        assert browser.pale_texts() == []
+        student.click("Continue the course")
+        student.until("location.search === '?lesson=informer-cache&course=control-plane&stop=3'")
+
+
+def test_try_it_yourself_starts_at_the_current_stop_and_keeps_earlier_clusters(address: str, student: Student) -> None:
+    student.browser.open(f"{address}?lesson=node-failure&stop=1")
+    student.click("Try it yourself")
+    student.until(READY)
+    student.type("kubectl create configmap mine", "mine created")
+    student.browser.run("kubesim.ask('keep')")
+    student.browser.open(f"{address}?lesson=node-failure&stop=7")
+    student.click("Try it yourself")
+    student.until(READY)
+    student.type("kubectl get nodes; kubectl get configmap mine", "NotFound")
+    assert "NotReady" in student.browser.run(SCREEN)
+    student.sees("What the API says", FRAME)
+    student.click("Lesson")
+    student.open(student.until("[...earlier.options].find((option) => option.text.endsWith('from stop 1')).value"))
+    student.until(f"{SCREEN}.includes('mine created')")
 
 
 def test_the_keys_reach_a_lesson_at_once_and_the_address_names_its_stop(address: str, student: Student) -> None:
@@ -135,7 +176,7 @@ def test_the_site_runs_with_pyodide_from_a_cdn_and_draws_requests(site: Path, st
     with serving(tmp_path / "public", Public) as (cdn, _), serving(tmp_path / "light") as (root, _):
         build_site(tmp_path / "light", VISIT, cdn=cdn)
         assert list((tmp_path / "light").rglob("pyodide*")) == []
-        student.open(root)
+        student.open(f"{root}?sandbox")
         student.type("kubesim speed 10; kubectl run web --image=nginx --port=80 --expose", "pod/web created")
         student.type("kubectl run asks --image=busybox -- sh -c 'while sleep 2; do wget -qO- web; done'")
         student.until(f"""{FRAME}.querySelector('.request[data-to="Pod default/web"]') !== null""")

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from kubesim.lessons.exercise import load_exercise
-from kubesim.lessons.exercise.course import file_of, read_course, title_in
+from kubesim.lessons.exercise.course import file_of, read_course
 from tests.e2e.built_site import address as address
 from tests.e2e.built_site import site as site
 from tests.e2e.built_site import student as student
@@ -15,18 +15,25 @@ pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1800)]
 
 
 def test_the_first_class_runs_from_its_first_step_to_its_last(address: str, student: Student) -> None:
-    steps = read_course("first-class").steps
+    course = read_course("first-class")
+    steps = course.steps
+    chapter_of = {step: number for number, chapter in enumerate(course.chapters, 1) for step in chapter.steps}
     student.browser.resize(1366, 768)
-    student.browser.open(f"{address}?course")
-    student.click(title_in(file_of(steps[0])))
+    student.browser.open(address)
+    student.click("A first class")
+    student.sees("What this course assumes")
+    student.click("Start chapter 1")
     for step in steps:
         student.until(f"location.search.startsWith('?{step.replace('/', '=')}&')")
+        student.sees(f"Chapter {chapter_of[step]} of 8")
         if step.startswith("lesson/"):
             student.until(f"{FRAME}.querySelector('#figure text') && {MOMENT} >= 0")
         else:
             solve(student, step)
-        student.click("Next")
-    student.sees(f"{len(steps)} of {len(steps)}")
+        student.click("Finish" if step == steps[-1] else "Next")
+    student.sees("You have completed every step.")
+    student.click("Go to the labs")
+    student.sees("kubesim lab list")
 
 
 def solve(student: Student, step: str) -> None:

@@ -69,7 +69,7 @@ def test_python_is_preloaded_after_the_first_picture_and_a_click_meanwhile_does_
         browser.open(f"{root}class/{LESSON}")
         assert patiently(lambda: requests.of_large_files == [1, 1])
         assert browser.run("notice.hidden")
-        student.click("Take over")
+        student.click("Try it yourself")
         student.until("!again.hidden")  # The page has connected to its worker.
         requests.may_send_large_files.set()
         student.until(READY)
@@ -86,7 +86,7 @@ def test_a_failed_preload_shows_no_error_and_is_retried_on_the_click(site: Path,
             browser.open(f"{root}class/{LESSON}")
             student.until("workers[0].hasEnded")
             assert browser.run("notice.hidden")
-            student.click("Take over")
+            student.click("Try it yourself")
             student.until(READY)
             assert requests.counts[refused] == 2
 
@@ -99,7 +99,7 @@ def test_leaving_a_page_ends_its_preload_but_not_its_cluster(site: Path, student
         browser.open(f"{root}class/{LESSON}")
         student.until("workers.length")
         assert browser.run(leave) == [True]
-        student.click("Take over")
+        student.click("Try it yourself")
         student.until(READY)
         assert browser.run(leave) == [True, False]
 

@@ -438,5 +438,6 @@ if (terminal) {
     if (command && getSelection().isCollapsed) terminal.run(command); // Who marks a command wants to copy it.
   };
   addSplitter($("task"), { edge: "right", name: "task-width", label: "Resize the task" });
-  if ((await showExercise($("task"), ask))?.guided) terminal.show(true);
+  const isCoursePage = window !== parent;
+  if ((await showExercise($("task"), ask))?.guided || isCoursePage) terminal.show(true);
 }

@@ -38,7 +38,7 @@ class ManualPage:
         return json.dumps({"title": plain_text(root.children[0]), "blocks": self._children(root)}).encode()
 
     def _children(self, parent: SyntaxTreeNode) -> list[Node]:
-        return [node for child in parent.children for node in self._convert(child)]
+        return [node for child in parent.children for node in self._convert(child) if node]
 
     def _convert(self, parsed: SyntaxTreeNode) -> list[Node]:
         children = self._children(parsed)

@@ -1,0 +1,56 @@
+"""`kubesim course open` in a real browser, with its clusters in a background process."""
+
+from __future__ import annotations
+
+import subprocess
+import sys
+from collections.abc import Iterator
+
+import pytest
+
+from tests.e2e.browser import Browser
+from tests.e2e.conftest import Served
+from tests.e2e.visitor import FRAME, READY, Student
+
+pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
+
+
+@pytest.fixture
+def address(unstarted: Served) -> Iterator[str]:
+    command = (sys.executable, "-c", "from kubesim.cli.main import main; main()", "course", "open", "--url")
+    with subprocess.Popen(command, stdout=subprocess.PIPE, env=unstarted.environment, cwd=unstarted.home) as server:
+        try:
+            yield server.stdout.readline().decode().strip()
+        finally:
+            server.terminate()
+
+
+def test_a_course_leads_from_the_home_page_through_local_clusters_to_its_end(
+    address: str, unstarted: Served, browser: Browser
+) -> None:
+    student = Student(browser)
+    root = address.partition("?")[0]
+    browser.open(address)
+    student.click("Start the course")
+    student.click("Start chapter 1")
+    student.sees("Chapter 1 of 8")
+    student.sees("Desired state 1 of", FRAME)
+    student.click("Next step")
+    student.until(READY)
+    student.until(f"{FRAME}.querySelector('.next') && ({FRAME}.defaultView.confirm = () => true, true)")
+    browser.run(f"{FRAME}.querySelector('.next').click()")
+    student.sees("Chapter 2 of 8")
+    assert "1/16" in unstarted.kubesim("course")
+
+    browser.open(f"{root}?lesson=node-failure&course=control-plane&stop=7")
+    student.click("Try it yourself")
+    student.sees("What the API says", FRAME)
+    assert "NotReady" in unstarted.kubesim("kubectl", "-p", "exercise", "--", "get", "nodes")
+    assert browser.complaints == []
+
+    browser.open(f"{root}?practice=quorum&course=control-plane")
+    student.sees("your changes to it are lost")
+    student.click("Replace it")
+    student.until(f"{FRAME}.querySelector('.next') && ({FRAME}.defaultView.confirm = () => true, true)")
+    browser.run(f"{FRAME}.querySelector('.next').click()")
+    student.sees("What you have learned")

@@ -1,0 +1,129 @@
+"""The server of `kubesim course open`, without a browser or a running cluster."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
+from http.client import HTTPConnection
+from pathlib import Path
+from threading import Thread
+from typing import NamedTuple
+
+import pytest
+
+from kubesim.lessons.exercise.course import CourseProgress, courses, read_course
+from kubesim.serve.browser.site.manual import ManualPage
+from kubesim.serve.course_server.cluster import CourseCluster
+from kubesim.serve.course_server.files import PageFiles
+from kubesim.serve.course_server.server import CourseServer
+from kubesim.serve.courses.course import load_progress
+from kubesim.serve.profiles.profile import Profile, Settings
+
+
+class Response(NamedTuple):
+    status: int
+    headers: dict[str, str]
+    text: str
+
+
+class Client:
+    """A browser that has opened the command's URL. `started` has the clusters that the server has tried to start."""
+
+    def __init__(self, server: CourseServer, started: list[Settings]) -> None:
+        self.profile = server.cluster.profile
+        self.started = started
+        self.host = server.guard.hosts[0]
+        self.cookie = ""
+        self.first_path = server.address("sandbox").partition(self.host)[2]
+        self.login = self.send(self.first_path)
+        self.cookie = self.login.headers["Set-Cookie"].partition(";")[0]
+
+    def send(self, path: str, body: object = None, **headers: str) -> Response:
+        own = {"Cookie": self.cookie, "Origin": f"http://{self.host}"}
+        with closing(HTTPConnection(self.host)) as connection:
+            content = None if body is None else json.dumps(body)
+            connection.request("GET" if body is None else "POST", path, content, own | headers)
+            response = connection.getresponse()
+            return Response(response.status, dict(response.headers), response.read().decode())
+
+
+@pytest.fixture(scope="module")
+def files() -> Iterator[PageFiles]:
+    with ThreadPoolExecutor(1) as pool:
+        yield PageFiles(pool)
+
+
+@pytest.fixture
+def client(files: PageFiles, tmp_path: Path) -> Iterator[Client]:
+    started: list[Settings] = []
+    with CourseServer(files, CourseCluster(Profile(tmp_path, "exercise"), started.append, tmp_path)) as server:
+        Thread(target=server.serve_forever, kwargs={"poll_interval": 0.01}, daemon=True).start()
+        yield Client(server, started)
+        server.shutdown()
+
+
+def test_the_token_leads_to_its_page_once(client: Client) -> None:
+    assert (client.login.status, client.login.headers["Location"]) == (303, "/?sandbox")
+    assert client.send(client.first_path, Cookie="").status == 401
+
+
+def test_no_other_page_can_start_or_drive_a_cluster(client: Client) -> None:
+    for path in ("/cluster", "/cluster/any/do/pause", "/done"):
+        assert client.send(path, {"step": ""}, Cookie="").status == 401
+        for header in ({"Origin": "http://127.0.0.1:1"}, {"Sec-Fetch-Site": "same-site"}, {"Host": "example.com"}):
+            assert client.send(path, {"step": ""}, **header).status == 403
+    assert client.started == []
+
+
+def test_a_users_own_cluster_is_not_replaced(client: Client) -> None:
+    client.profile.save(Settings())
+    refused = client.send("/cluster", {"step": "practice/pod", "replace": True})
+    assert (refused.status, refused.text) == (400, 'profile "exercise" is your own cluster, so it is not replaced')
+    assert client.started == []
+
+
+def test_the_page_of_an_earlier_step_cannot_reach_a_later_cluster(client: Client) -> None:
+    path = f"/cluster/{CourseCluster(client.profile, print, Path()).identifier()}/do/course/go"
+    answer = client.send(path, {"course": "cka", "step": "lesson/drain"})
+    assert json.loads(answer.text) == {"address": "/?lesson=drain&course=cka"}
+    client.profile.save(Settings(exercise="later.yaml"))
+    assert client.send(path, {}).status == 401
+
+
+def test_progress_is_shared_with_the_command_line(client: Client) -> None:
+    client.send("/position", {"course": "control-plane", "step": "practice/quorum"})
+    client.send("/done", {"step": "lesson/drain"})
+    assert load_progress(client.profile.home) == CourseProgress(("lesson/drain",), "control-plane", "practice/quorum")
+    assert "practice/quorum" in client.send("/").text
+
+
+def test_invalid_requests_are_rejected(client: Client) -> None:
+    for path in ("/done", "/position", "/cluster"):
+        for body in ({"step": "lesson/missing"}, {"step": 1}, []):
+            assert client.send(path, body).status == 400
+    for path in ("/files/lesson-missing.json", "/files/../pyproject.toml", "/files/manual/adr/README.json"):
+        assert client.send(path).status == 404
+    assert load_progress(client.profile.home) == CourseProgress()
+
+
+def test_the_home_figure_shows_a_deleted_pod_and_its_replacement(client: Client) -> None:
+    stops = json.loads(client.send("/files/home-figure.json").text)
+    actual = [frame["state"]["reconcile"]["actual"] for frames in stops for frame in frames]
+    assert (actual[0], min(actual), actual[-1]) == (3, 2, 3)
+
+
+def test_every_course_has_the_texts_of_its_first_and_last_page() -> None:
+    assert [name for name in courses() if not (read_course(name).assumes and read_course(name).outcomes)] == []
+
+
+def test_the_manual_links_its_pages_and_leaves_other_files_as_text() -> None:
+    page = ManualPage("reference/cli", ["labs"]).render("# `why` it is\n[a](../labs.md#b) [c](../../Makefile)")
+    assert json.loads(page) == {
+        "title": "why it is",
+        "blocks": [
+            ["h1", {"id": "section-why-it-is"}, ["code", {}, "why"], " it is"],
+            ["p", {}, ["a", {"href": "?manual=labs#b"}, "a"], " ", "c"],
+        ],
+    }
