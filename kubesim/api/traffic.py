@@ -26,6 +26,7 @@ INTERNET_ADDRESS = "203.0.113.80"  # The address of most other external names; n
 PROXY_RULES = "proxy_rules"
 SERVICE_TRAFFIC = "service_traffic"
 PACKET = "packet"  # One connection to a Service, with the endpoint that the rules chose.
+CLIENT_REQUEST = "client_request"  # The result of a request that a scenario has sent.
 PROXY_STALE = "proxy_stale"  # A node's rules for a Service begin to differ from those of the connected nodes.
 PROXY_CURRENT = "proxy_current"  # They are up to date again.
 TRAFFIC_WINDOW_SECONDS = 5

@@ -61,6 +61,7 @@ class PacketTrace(msgspec.Struct, frozen=True):
     verdict: str
     hops: tuple[Hop, ...]
     code: int = 0
+    pod: str = ""  # The Pod that responded, as NAMESPACE/NAME.
 
     @property
     def arrived(self) -> bool:
@@ -113,7 +114,8 @@ async def trace_packet(
     why = "" if reply.outcome in (ANSWERED, CONNECTED) else await explain_failure(cluster, reply)
     if why:
         hops = (*hops, Hop("why", reply.node, why))
-    return PacketTrace(source, target, reply.outcome, _verdict(reply, why), hops, reply.code)
+    pod = f"{reply.namespace}/{reply.pod}" if reply.pod and reply.outcome in (ANSWERED, CONNECTED) else ""
+    return PacketTrace(source, target, reply.outcome, _verdict(reply, why), hops, reply.code, pod)
 
 
 async def _resolve(cluster: ObservedCluster, sender: Sender, name: str) -> Addresses:

@@ -39,6 +39,7 @@ __all__ = [
     "DIRECTORY_BITS", "WORLD_WRITABLE", "WRITE_BITS", "Place", "Sandbox", "SandboxConfig", "generated_file",
     "capabilities_of", "id_map", "process_status", "user_of",
 ]  # fmt: skip
+CONTAINER_MEMORY = "container_memory"  # The trace record of how a starting container's memory will change.
 NO_TLS_STATUS = -1  # The result of a TLS request to a port that does not serve TLS.
 NO_HOST_STATUS = -2  # The result of a request to a name that does not resolve.
 REGISTRY_UNAVAILABLE = "RegistryUnavailable"  # The prefix of a pull error if the registry is unreachable.

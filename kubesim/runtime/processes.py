@@ -25,7 +25,16 @@ from random import Random
 from kubesim.api.quantity import value
 from kubesim.api.traffic import ANSWERED, CONNECTED, Addresses, Connection, Name, Reply, containers_on, kernel_of
 from kubesim.containers.behaviour import Dependency
-from kubesim.runtime.cri import Container, ContainerState, ContainerStats, CriError, Peak, RuntimePod, Sandbox
+from kubesim.runtime.cri import (
+    CONTAINER_MEMORY,
+    Container,
+    ContainerState,
+    ContainerStats,
+    CriError,
+    Peak,
+    RuntimePod,
+    Sandbox,
+)
 from kubesim.sim import NANOSECONDS_PER_SECOND, Clock, Simulation
 
 EXIT_CODE_KILLED = 137
@@ -88,7 +97,23 @@ class Processes:
         elif too_much is not None:
             timer = loop.call_later(max(too_much, OOM_SECONDS_MIN), self._out_of_memory, container)
             self._processes[container.id] = Process(oom_timer=timer)
+        if CONTAINER_MEMORY in self._sim.trace.details:
+            self._record_memory(container)
         self._tell(container)
+
+    def _record_memory(self, container: Container) -> None:
+        behaviour = container.behaviour
+        changes = (point.after_seconds for point in behaviour.usage if point.after_seconds > 0)
+        ages = [0.0, *(age for seconds in changes for age in (max(0.0, seconds - 0.001), seconds))]
+        self._sim.trace.emit(
+            CONTAINER_MEMORY,
+            pod_uid=container.pod_uid,
+            container=container.name,
+            attempt=container.attempt,
+            points=[[age, behaviour.usage_at(age)[1]] for age in ages],
+            leak=behaviour.leak_bytes_per_second,
+            limit=container.limit("memory") or 0,
+        )
 
     def limits_changed(self, container: Container) -> None:
         """Reschedules the OOM kill after the memory limit has changed."""

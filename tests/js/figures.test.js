@@ -108,7 +108,7 @@ test("a timer rounds up, ends at zero, and counts minutes for a long wait", () =
   assert.deepEqual(shown, ["50 s", "50 s", "0 s", "60 m"]);
 });
 
-test("every state of a Pod has a shape of its own, whatever its colour", () => {
+test("every state of a Pod has a different shape, whatever its colour", () => {
   const states = /** @type {const} */ (["ready", "starting", "notReady", "terminating", "stopped", "completed"]);
   const outlines = states.map((state) => {
     const view = { key: "Pod default/a", letter: "A", suffix: "a", caption: "", colour: 1, state };
@@ -133,7 +133,7 @@ test("a token stays inside the figure, and a message without a route is not draw
 
 /** @param {string[]} names @param {any[]} sent */
 function clusterWords(names, sent, now = 0) {
-  const node = { status: "Ready", machine: "running", remark: "", pods: [], hiddenPods: 0, problem: "" };
+  const node = { status: "Ready", machine: "running", remark: "", pods: [], hiddenPods: 0, problem: "", details: {} };
   const nodes = names.map((name) => ({ ...node, key: name, name }));
   const state = { stopped: [], objects: [], hiddenWorkloads: 0, unscheduled: [], unscheduledCount: 0, otherNodes: [] };
   return wordsOf(

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator, Mapping
 from string import ascii_uppercase
 from typing import Literal
 
@@ -54,6 +54,7 @@ class ClusterState:
         self.latest_workload = ""  # The workload that was created or had its spec changed last.
         self._objects: dict[str, dict[str, Object]] = {}  # By kind, in the order of their creation.
         self._names: dict[str, tuple[str, str]] = {}  # The letter and suffix of each Pod, also after its deletion.
+        self._owners: dict[str, str] = {}  # The controller of each existing Pod outside the system namespaces.
         self._letters_used = 0
         self._colours: dict[str, int] = {}
         self._templates: dict[str, str] = {}  # The ReplicaSet or ControllerRevision of each Pod.
@@ -79,6 +80,15 @@ class ClusterState:
         """Returns an object, or None if it does not exist now."""
         return self._objects.get(kind_of(key), {}).get(key)
 
+    def keys(self) -> Iterator[str]:
+        """Yields the keys of all objects."""
+        for known in self._objects.values():
+            yield from known
+
+    def of_kind(self, kind: str) -> Mapping[str, Object]:
+        """Returns the objects of a kind in all namespaces, oldest first."""
+        return self._objects.get(kind, {})
+
     def all(self, kind: str) -> dict[str, Object]:
         """Returns the objects of a kind outside the system namespaces, oldest first."""
         return {key: each for key, each in self._objects.get(kind, {}).items() if not is_of_system(key)}
@@ -90,6 +100,10 @@ class ClusterState:
     def decision(self, key: str, topic: str) -> DecisionRecord | None:
         """Returns the latest decision about an object among the rules of a topic, such as `taint-eviction`."""
         return self._decisions.get(key, {}).get(topic)
+
+    def decisions(self, key: str) -> Iterable[DecisionRecord]:
+        """Returns the latest decision of each topic about an object."""
+        return self._decisions.get(key, {}).values()
 
     def is_partitioned(self, one: str, other: str) -> bool:
         """Whether a fault drops the messages between two hosts or components."""
@@ -111,7 +125,9 @@ class ClusterState:
 
     def pods_of(self, workload: str) -> list[str]:
         """Returns the keys of a workload's Pods, oldest first."""
-        return [key for key in self.all("Pod") if self.workload_of(key) == workload]
+        owners = dict.fromkeys(self._owners.values())
+        owned = {owner for owner in owners if owner and self.workload_of(owner) == workload}
+        return [key for key, owner in self._owners.items() if owner in owned or key == workload]
 
     def letter_of(self, key: str) -> str:
         """Returns the letter of a Pod; "" for a system Pod or any other key."""
@@ -124,6 +140,10 @@ class ClusterState:
     def colour_of(self, key: str) -> int:
         """Returns the colour of a Pod, a ReplicaSet or a ControllerRevision. A rollback does not change it."""
         return self._colours.get(self._templates.get(key, "")) or self._colours.get(key, OTHER_WORKLOAD)
+
+    def pod_state(self, key: str) -> PodState:
+        """Returns the state of an existing Pod."""
+        return state_of(self._objects["Pod"][key])[0]
 
     def pod_view(self, key: str, pod: Object | None = None) -> PodView:
         """Describes a Pod as it is now, or in the version `pod`, such as the one in a cache."""
@@ -140,11 +160,14 @@ class ClusterState:
         current = None if change.verb == DELETED else change.object
         if current is None:
             known.pop(key, None)
+            self._owners.pop(key, None)
             self._remember_deleted(key)
         else:
             known[key] = current
         if is_of_system(key):
             return
+        if change.kind == "Pod" and current is not None:
+            self._owners[key] = owner if kind_of(owner := owner_of(current)) in WORKLOAD_KINDS else ""
         if change.kind in REVISION_KINDS and change.verb == ADDED:
             app = short(owner_of(change.object) or key)
             self._colours[key] = self._next_colour(app, revision_number(change.object))

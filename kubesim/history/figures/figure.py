@@ -20,6 +20,7 @@ class Focus(msgspec.Struct, frozen=True):
     objects: tuple[str, ...] = ()  # The keys of the objects that it selected. A figure must show them.
     mark: str = ""  # One of the figure's `marks`, or "" for the objects.
     is_asking: bool = False  # The stop has a question, so the figure must not show what happens next.
+    shown: tuple[str, ...] = ()  # Its `show`: objects as KIND/NAME, and panels.
 
 
 class Message(View, frozen=True):

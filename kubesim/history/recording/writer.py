@@ -9,7 +9,7 @@ scheduling gates), `scheduler` (its schedulerName) and `attempts`, each with its
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from pathlib import Path
 from typing import Any, Protocol
 
@@ -48,6 +48,7 @@ class RecordingWriter:
         self._out = out
         self._on_row = on_row
         self._trace = trace
+        self.more_kinds: Collection[str] = ()  # Kinds that are recorded besides the usual ones, in lower case.
         self._renewed: dict[str, int] = {}
         self._rules: set[str] = set()  # The rules that have been written. Only used for membership tests.
         self.line(0, {"meta": meta})
@@ -57,7 +58,7 @@ class RecordingWriter:
         if change.resource is LEASES:
             self._lease(change)
             return
-        if change.resource not in RECORDED:
+        if change.resource not in RECORDED and change.kind.lower() not in self.more_kinds:
             return
         fields: Object = {"verb": change.verb}
         if change.initial:

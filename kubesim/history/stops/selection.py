@@ -34,6 +34,7 @@ class StopSpec(msgspec.Struct, frozen=True):
     after: float | None = None
     figure: str = ""
     mark: str = ""
+    show: tuple[str, ...] | None = None
     output: bool = False
     ask: dict[str, Any] | None = None
 

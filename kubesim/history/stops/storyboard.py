@@ -8,15 +8,17 @@ from typing import Any
 
 import msgspec
 
-from kubesim.api.wire import ADDED
+from kubesim.api.wire import ADDED, DELETED
 from kubesim.history.decision_text import format_seconds
 from kubesim.history.figures.catalog import DEFAULT_FIGURE, FIGURES
-from kubesim.history.figures.cluster_state import ClusterState
+from kubesim.history.figures.cluster_state import ClusterState, key_of
 from kubesim.history.figures.figure import Figure, Focus, Frame
+from kubesim.history.figures.targets import find_target, is_target
 from kubesim.history.moment_order import LINE_DELAY_SECONDS, Moment, MomentOrder, StepStart
 from kubesim.history.narration.events import Line, What
 from kubesim.history.narration.old_recordings import with_typed_lines
 from kubesim.history.picture.actors import component_of
+from kubesim.history.picture.entries import short
 from kubesim.history.recording.moments import Write
 from kubesim.history.stops.automatic import INSTANT_SECONDS, AutomaticStops
 from kubesim.history.stops.frames import FrameRecorder
@@ -68,6 +70,7 @@ class Storyboard:
         self._cluster = ClusterState()
         self._figures = {name: FIGURES[name](self._cluster) for name in FIGURES if draws or name in figures}
         self._figure = DEFAULT_FIGURE
+        self._shown: tuple[str, ...] = ()
         self._automatic = AutomaticStops()
         self._chooser: AutomaticStops | WrittenStops = self._automatic  # Of the current step.
         self._step = -1
@@ -129,17 +132,23 @@ class Storyboard:
     def _begin_step(self, start: StepStart, seconds: float) -> None:
         self._step, self._began, self._count, self._printed = start.number, seconds, 0, []
         if start.stops is None:
-            self._chooser, self._figure = self._automatic, DEFAULT_FIGURE
+            self._use_automatic_stops()
             return
         try:
             specs = msgspec.convert(start.stops, list[StopSpec])
-            for place, spec in enumerate(specs):  # A stop passes its figure on even if it is omitted.
+            for place, spec in enumerate(specs):  # A stop passes its figure and `show` on even if it is omitted.
                 self._figure = spec.figure or self._figure
-                specs[place] = msgspec.structs.replace(spec, figure=self._figure)
+                self._shown = self._shown if spec.show is None else spec.show
+                specs[place] = msgspec.structs.replace(spec, figure=self._figure, show=self._shown)
             self._chooser = WrittenStops(specs)
         except (msgspec.ValidationError, CheckError) as error:  # Another release has written the recording.
             self.omissions += [Omission(place, str(error), start.number) for place in range(len(start.stops))]
-            self._chooser, self._figure = self._automatic, DEFAULT_FIGURE
+            self._use_automatic_stops()
+
+    def _use_automatic_stops(self) -> None:
+        self._chooser = self._automatic
+        self._figure = DEFAULT_FIGURE
+        self._shown = ()
 
     def _end_step(self, end: float, *, continues: bool) -> list[Stop]:
         if isinstance(self._chooser, WrittenStops):
@@ -247,12 +256,20 @@ class Storyboard:
         return frames
 
     def _focus_of(self, cue: Cue, moments: Sequence[Moment]) -> Focus:
+        spec = cue.spec
+        focus = Focus((), spec.mark, spec.ask is not None, spec.show or ())
+        if is_target(spec.mark):
+            exists = dict.fromkeys(self._cluster.keys(), True)
+            writes = (each.source for each in moments if isinstance(each.source, Write))
+            exists |= {key_of(write): write.change.verb != DELETED for write in writes}
+            marked = find_target(spec.mark, (key for key in exists if exists[key]))
+            return msgspec.structs.replace(focus, objects=tuple(marked), mark="")
         keys = [each.key for each in cue.selected]
         if hosts := _fault_targets(cue):
             changes = (each.source.change for each in moments if isinstance(each.source, Write))
             new = {change.new.name for change in changes if change.kind == "Node"}
             keys += [f"Node {host}" for host in hosts if host in new or self._cluster.get(f"Node {host}")]
-        return Focus(tuple(dict.fromkeys(filter(None, keys))), cue.spec.mark, cue.spec.ask is not None)
+        return msgspec.structs.replace(focus, objects=tuple(dict.fromkeys(filter(None, keys))))
 
     def _highlighted(self, cue: Cue, figure: Figure, focus: Focus) -> Sequence[str]:
         """An automatic stop about nothing that exists, such as a refused Pod, highlights the component that acts."""
@@ -327,6 +344,10 @@ def _with_letters(cue: Cue, name_pod: Callable[[str], str]) -> Words:
 def values_of(cue: Cue, figure: Figure | None, focus: Focus) -> dict[str, Any]:
     """Returns the values of the figure, and over them those of the selected moment."""
     values = dict(figure.values(focus)) if figure else {}
+    if figure and is_target(cue.spec.mark):
+        values["marked"] = [
+            key if key.startswith("Pod ") else short(key) for key in focus.objects if figure.cluster.get(key)
+        ]
     if not cue.selected:
         return values
     values |= {name: value for name, value in cue.selected[-1].fields.items() if value != "" or name not in values}

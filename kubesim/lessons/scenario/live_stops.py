@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from kubesim.api import json_codec
 from kubesim.api.stored import Object
+from kubesim.api.traffic import CLIENT_REQUEST
 from kubesim.history.figures.catalog import DEFAULT_FIGURE, FIGURES
 from kubesim.history.recording import ATTEMPT
 from kubesim.history.stops.occurrences import RECORD_TYPES, record_events
@@ -25,6 +26,8 @@ class LiveStops:
                 figure = stop.figure or figure
                 figures.add(figure)
                 selected.add(Selector(stop.see, {}).type)
+                if "requests" in (stop.show or ()):
+                    selected.add(CLIENT_REQUEST)
         events = {event for event in record_events() if RECORD_TYPES.get(event, event) in selected}
         # The default figure needs its records only to draw.
         self.events = frozenset(events.union(*(FIGURES[name].events for name in figures - {DEFAULT_FIGURE})))

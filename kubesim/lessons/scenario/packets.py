@@ -2,15 +2,23 @@
 
 from __future__ import annotations
 
+from http import HTTPStatus
 from typing import TYPE_CHECKING, Self
 
 from pydantic import Field, model_validator
 
+from kubesim.api.traffic import CLIENT_REQUEST, LOST
 from kubesim.cluster import NotReachedError, SimCluster
 from kubesim.lessons.scenario.model import Model
+from kubesim.sim import Trace
 
 if TYPE_CHECKING:
     from kubesim.history.packet import PacketTrace
+
+RECORDED_MAX = 10
+TIMED_OUT = "timed out"
+NO_NAME = "name not found"
+FAILURES = {LOST: TIMED_OUT, "unresolved": NO_NAME}
 
 
 class PacketStep(Model):
@@ -38,11 +46,27 @@ async def send(cluster: SimCluster, step: PacketStep) -> str:
     from kubesim.history.packet import trace_packet  # Most scenarios send none.
 
     traces = [await trace_packet(cluster, step.from_, step.to, step.namespace) for _ in range(step.times)]
+    _record(cluster.sim.trace, step, traces)
     said = f"{step.from_} → {step.to}: {summary(traces)}"
     answered = sum(trace.arrived for trace in traces)
     if step.answered is not None and answered != step.answered:
         raise NotReachedError(f"{said}; {step.answered} of {step.times} should have been answered, not {answered}")
     return said
+
+
+def _record(trace: Trace, step: PacketStep, packets: list[PacketTrace]) -> None:
+    if CLIENT_REQUEST not in trace.details:
+        return
+    for number, packet in enumerate(packets[:RECORDED_MAX], 1):
+        http_error = f"HTTP {packet.code}" if packet.code >= HTTPStatus.BAD_REQUEST else ""
+        failure = http_error if packet.arrived else FAILURES.get(packet.outcome, packet.outcome)
+        pod = packet.pod and f"Pod {packet.pod}"
+        trace.emit(CLIENT_REQUEST, client=step.from_, to=short_url(step.to), pod=pod, failure=failure, number=number)
+
+
+def short_url(url: str) -> str:
+    """`web` for `http://web/`."""
+    return url.removeprefix("http://").removesuffix("/")
 
 
 def summary(traces: list[PacketTrace]) -> str:

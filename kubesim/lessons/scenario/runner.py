@@ -18,7 +18,7 @@ import msgspec
 from kubesim import KUBERNETES_VERSION
 from kubesim.api.consent import CALLS_URL
 from kubesim.api.errors import ApiError, BadRequestError, TransportError
-from kubesim.api.resources import LEASES
+from kubesim.api.resources import LEASES, Resource
 from kubesim.api.stored import Object
 from kubesim.api.yaml_nodes import lenient_syntax
 from kubesim.client.client import Client
@@ -42,6 +42,7 @@ from kubesim.lessons.scenario.packets import PacketStep, send
 from kubesim.lessons.scenario.questions import Question
 from kubesim.lessons.scenario.registries import RegistryAction, act
 from kubesim.lessons.scenario.schema import Check, Fault, Step
+from kubesim.lessons.scenario.stops import kinds_named_by
 from kubesim.lessons.scenario.traffic import Load, traffic_expectations
 from kubesim.sim import Record, Simulation, Tasks, because
 
@@ -169,6 +170,7 @@ class StagedRun:
         waited_for = [parse_check(step.when) for step in self.scenario.spec.steps if step.when is not None]
         checks = (*(one.check for one in self.judged), *waited_for)
         await cluster.observer.follow_all(resource for check in checks for resource in check.resources)
+        await cluster.observer.follow_all(filter(None, self._kinds_of_stops().values()))
         self._origin_ns = cluster.sim.clock.now_ns()
         if self._is_imported:
             cluster.sim.trace.imported_from = str(self.loaded.folder.absolute())
@@ -423,6 +425,7 @@ class StagedRun:
         self._writer = RecordingWriter(
             self._trace_to, self.stage.sim.trace, meta | self.recording_meta, viewer.add if viewer else None
         )
+        self._writer.more_kinds = self._kinds_of_stops()
         nodes = len(self.stage.observer.latest.get("Node", ()))
         self._records_heartbeats = HEARTBEAT in self._events and nodes <= HEARTBEAT_NODES_MAX and self._shows_heartbeats
         for known in self.stage.observer.initial():
@@ -433,6 +436,10 @@ class StagedRun:
         if self._events:
             self._recording.callback(sim.trace.subscribe(self._noted))
             self._recording.callback(sim.trace.enable_details(self._events))
+
+    def _kinds_of_stops(self) -> dict[str, Resource | None]:
+        steps = () if self.seed == NO_SEED else self.scenario.spec.steps  # A real cluster shows no written stops.
+        return kinds_named_by([stop for step in steps for stop in step.stops or ()])
 
     def _noted(self, record: Record) -> None:
         if self._writer is not None and record.event in self._events:

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from string import Formatter
 from typing import Any, Self
 
 from pydantic import Field, model_validator
 
+from kubesim.api.resources import Resource
 from kubesim.history.where import CheckError
 from kubesim.kubectl.command import unknown
 from kubesim.lessons.scenario.model import Model
@@ -29,7 +31,14 @@ class Stop(Model):
     all: bool = Field(False, description="Run to the last such moment in the step.")
     after: Seconds | None = Field(None, description="Then run on for this long. `0s` finishes the instant.")
     figure: str = Field("", description="The figure. Default: that of the previous stop, and at first `cluster`.")
-    mark: str = Field("", description="The highlighted part of the figure. Default: the moment's object.")
+    mark: str = Field(
+        "", description="The highlighted part of the figure, or objects as `KIND/NAME`. Default: the moment's object."
+    )
+    show: list[str] | None = Field(
+        None,
+        description="For the figure `cluster`: up to three objects as `KIND/NAME`, and a panel. Default: those of the "
+        "previous stop, and at first the workloads.",
+    )
     output: bool = Field(False, description="Show the output of the latest kubectl command on the page.")
     ask: Question | None = Field(
         None,
@@ -60,6 +69,18 @@ def _texts_of(question: Question) -> list[str]:
     return [question.question, question.answer, *(text for each in question.choices for text in (each.text, each.say))]
 
 
+def kinds_named_by(stops: Sequence[Stop]) -> dict[str, Resource | None]:
+    """Returns the kinds that stops select, show or mark, in lower case. Only a built-in kind has a resource."""
+    if not stops:
+        return {}
+    from kubesim.history.figures.targets import is_target, resource_named
+
+    selected = [stop.see.partition(" ")[2].strip() for stop in stops]
+    shown = [each for stop in stops for each in (stop.mark, *(stop.show or ())) if is_target(each)]
+    found = {word: resource_named(word) for each in (*selected, *shown) if (word := each.partition("/")[0])}
+    return {(resource.kind if resource else word).lower(): resource for word, resource in found.items()}
+
+
 def problem_with_figure(name: str) -> str:
     """Returns what is wrong with the name of a figure, or ""."""
     from kubesim.history.figures.catalog import FIGURES  # Most scenarios name none.
@@ -73,14 +94,21 @@ def problem_with_stop(stop: Stop, figure: str) -> str:
     """Returns what is wrong with a stop's selector, figure or mark, or "". `figure` is the figure that it shows."""
     # Imported here, because most scenarios have no stops.
     from kubesim.history.figures.catalog import DEFAULT_FIGURE, FIGURES
+    from kubesim.history.figures.targets import is_target
+    from kubesim.history.figures.whole_cluster import OBJECTS_MAX, PANELS
     from kubesim.history.stops.selection import Selector
 
     figure = figure or DEFAULT_FIGURE
     if stop.figure and (problem := problem_with_figure(stop.figure)):
         return problem
     marks = FIGURES[figure].marks if figure in FIGURES else (stop.mark,)  # An earlier stop has the error.
-    if stop.mark and stop.mark not in marks:
+    if stop.mark and stop.mark not in marks and not is_target(stop.mark):
         return f"mark: {unknown(f'part {stop.mark!r}', stop.mark, marks)} ({figure} has {', '.join(marks)})"
+    panels = [each for each in stop.show or () if not is_target(each)]
+    if (panel := next((each for each in panels if each not in PANELS), None)) is not None:
+        return f"show: {unknown(f'panel {panel!r}', panel, PANELS)} (write KIND/NAME, or one of {', '.join(PANELS)})"
+    if len(panels) > 1 or len(stop.show or ()) - len(panels) > OBJECTS_MAX:
+        return f"show: the figure has room for {OBJECTS_MAX} objects and one panel"
     try:
         if stop.see:
             Selector(stop.see, stop.where).check_type()

@@ -17,19 +17,21 @@ from urllib.parse import urlsplit
 
 from kubesim.api.resources import PODS
 from kubesim.api.selectors import parse_label_selector
-from kubesim.api.traffic import ANSWERED, LOST, Addresses, Connection, HttpCall, Name, Reply, kernel_of
+from kubesim.api.traffic import ANSWERED, CLIENT_REQUEST, LOST, Addresses, Connection, HttpCall, Name, Reply, kernel_of
 from kubesim.cluster import SimCluster
 from kubesim.lessons.scenario.expectations import TrafficExpectation, Verdict
+from kubesim.lessons.scenario.packets import NO_NAME, TIMED_OUT, short_url
 from kubesim.lessons.scenario.schema import Answers, Count, Traffic
 from kubesim.plurals import pluralize
 from kubesim.sim import Tasks
 
 OUTSIDE = "outside"
-TIMED_OUT = "timed out"
-NO_NAME = "name not found"
 NO_NAME_OUTSIDE = "name not found outside the cluster (send from a node or a Pod)"
 IN_FLIGHT_MAX = 10_000
 QUIET_SECONDS = 2.0  # An outage is over after this long without a failure.
+SAMPLE_SECONDS = 0.09  # The minimum time between two recorded results, until there are SAMPLES_MAX of them.
+SAMPLES_MAX = 3000
+LATE_SAMPLE_SECONDS = 10.0
 OK_CODES = range(200, 400)
 Tell = Callable[[str, str, str], None]  # Actor, text, style.
 
@@ -143,6 +145,8 @@ class Load:
         self.until = end if traffic.until is None else min(traffic.until, end)
         self._now = now
         self._tell = tell
+        self._samples = 0
+        self._next_sample = 0.0
         self._failing_since: float | None = None
         self._failed_before = 0  # The failures of earlier outages.
         url = urlsplit(traffic.to if "://" in traffic.to else f"http://{traffic.to}")
@@ -192,6 +196,7 @@ class Load:
         except TimeoutError:
             failure = TIMED_OUT
             reply = None
+        self._record(failure, reply)
         if reply is not None and reply.outcome == ANSWERED and self.traffic.answers:
             self._note_answer(reply)
         if failure or reply is None:
@@ -201,6 +206,17 @@ class Load:
         self.report.pods[f"{reply.namespace}/{reply.pod}" if reply.pod else reply.node] += 1
         self.report.latencies.append(self._now() - started)
         self._note_recovery()
+
+    def _record(self, failure: str, reply: Reply | None) -> None:
+        """Adds a sample of the results to the recording."""
+        trace = self._cluster.sim.trace
+        if CLIENT_REQUEST not in trace.details or self._now() < self._next_sample:
+            return
+        self._samples += 1
+        self._next_sample = self._now() + (SAMPLE_SECONDS if self._samples < SAMPLES_MAX else LATE_SAMPLE_SECONDS)
+        client = (self.traffic.source or "client").rpartition("/")[2]
+        pod = f"Pod {reply.namespace}/{reply.pod}" if reply and reply.outcome == ANSWERED and reply.pod else ""
+        trace.emit(CLIENT_REQUEST, client=client, to=short_url(self.traffic.to), pod=pod, failure=failure)
 
     async def _exchange(self) -> tuple[str, Reply | None]:
         node, source, namespace = self._sender()

@@ -1,7 +1,7 @@
 // @ts-check
 // All figures, by the names in kubesim/history/figures/catalog.py.
 
-import { drawCluster } from "./figure_cluster.js";
+import { clusterSlowdown, drawCluster } from "./figure_cluster.js";
 import { drawControlLoop } from "./figure_control_loop.js";
 import { drawListAndWatch } from "./figure_list_and_watch.js";
 import { drawNodeFailure } from "./figure_node_failure.js";
@@ -17,7 +17,7 @@ import { drawRollingUpdate } from "./figure_rolling_update.js";
  * @type {Record<string, {draw: import("./figure_types.js").Figure, hasClock?: boolean, slowdown?: (state: any) => number}>}
  */
 export const FIGURES = {
-  cluster: { draw: drawCluster },
+  cluster: { draw: drawCluster, hasClock: true, slowdown: clusterSlowdown },
   "control-loop": { draw: drawControlLoop },
   "list-and-watch": { draw: drawListAndWatch },
   "node-failure": { draw: drawNodeFailure, hasClock: true },

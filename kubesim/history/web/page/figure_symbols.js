@@ -79,16 +79,25 @@ export function ring(key, radius, share, colour, weight = 6) {
   return [circle(`${key} track`, 0, 0, radius, { stroke: "line", weight }), remaining];
 }
 
+/** `45 s`, and for a long wait `20 m`. @param {number} left In seconds. */
+export function countdown(left) {
+  const seconds = Math.max(0, Math.ceil(left - 1e-6));
+  return seconds < 1000 ? `${seconds} s` : `${Math.ceil(seconds / 60)} m`;
+}
+
 /**
  * A ring that drains, with the seconds that are left. It is grey while it is routine.
  * @param {string} key @param {number} x @param {number} y @param {number} left @param {number} total
  */
-export function timer(key, x, y, left, total, { isRoutine = false, radius = 29 } = {}) {
-  const seconds = Math.max(0, Math.ceil(left - 1e-6));
-  const words = seconds < 1000 ? `${seconds} s` : `${Math.ceil(seconds / 60)} m`;
+export function timer(key, x, y, left, total, { isRoutine = false, radius = 29, size = 0 } = {}) {
   return group(key, x, y, [
     ring("ring", radius, left / total, isRoutine ? "wire" : "waiting", radius / 5),
-    text(0, 0, words, { size: radius * 0.56, bold: true, colour: isRoutine ? "quiet" : "waiting", ...MIDDLE }),
+    text(0, 0, countdown(left), {
+      size: size || radius * 0.56,
+      bold: true,
+      colour: isRoutine ? "quiet" : "waiting",
+      ...MIDDLE,
+    }),
   ]);
 }
 

@@ -6,6 +6,18 @@ import { recordedManifests } from "./yaml.js";
 
 /** @typedef {{change: number, why: string[]}} Explanation See kubesim/history/web/explanations.py. */
 
+/** @type {Record<string, [string, string]>} */
+const COMPONENTS = {
+  clients: ["kubectl", "The command-line client. It sends your requests to the API server."],
+  apiserver: ["API server", "Checks every request and stores the objects in etcd. All components talk only to it."],
+  etcd: ["etcd", "The database that stores all objects of the cluster."],
+  scheduler: ["Scheduler", "Chooses a node for each new Pod."],
+  "controller-manager": [
+    "Controller manager",
+    "Runs the controllers, which make the actual state match the desired state.",
+  ],
+};
+
 /**
  * @param {string} key
  * @param {string} letter Its letter, if it is a Pod.
@@ -15,6 +27,11 @@ import { recordedManifests } from "./yaml.js";
 export async function showSelection(key, letter, details, stop) {
   const [kind, path] = key.split(" ");
   const body = $("selection-body");
+  if (kind === "component") {
+    const [name, job] = COMPONENTS[path];
+    openDialog(name);
+    return body.replaceChildren(make("p", {}, job));
+  }
   openDialog(`${kind} ${letter} `, make("code", {}, path.split("/").at(-1)));
   body.replaceChildren(make("p", {}, "Loading …"));
   try {
