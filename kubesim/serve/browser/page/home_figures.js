@@ -3,11 +3,11 @@
 
 /** @import { Frame, Point, PodState, Scene, Shapes } from "../../../history/web/page/figure_types.js" */
 
-import { isStill, make } from "../dom.js";
-import { FigureCanvas } from "../figure_render.js";
-import { arrow, box, card, END, label, MIDDLE, path, title } from "../figure_shapes.js";
-import { messages, pod, timer, token } from "../figure_symbols.js";
-import { phasesOf, sceneAt } from "../figure_timing.js";
+import { isStill, make } from "../../../history/web/page/dom.js";
+import { FigureCanvas } from "../../../history/web/page/figure_render.js";
+import { arrow, box, card, END, label, MIDDLE, path, title } from "../../../history/web/page/figure_shapes.js";
+import { messages, pod, timer, token } from "../../../history/web/page/figure_symbols.js";
+import { phasesOf, sceneAt } from "../../../history/web/page/figure_timing.js";
 
 const CAPTION = "A controller replaces a deleted Pod.";
 const REST_MILLISECONDS = 2500; // At the end of the recording, before it repeats.

@@ -1,7 +1,7 @@
 // @ts-check
 // With `kubesim course open`, a cluster runs in a background process, and this page shows its dashboard in a frame.
 
-import { $, make } from "../dom.js";
+import { $, make } from "../../../history/web/page/dom.js";
 import { link } from "./link.js";
 import { frame, offer, tell } from "./panels.js";
 
@@ -11,6 +11,7 @@ const CONFLICT = 409;
  * Shows the link's cluster. It is started unless it is already running, or in any case with `isNew`.
  * @param {{seconds: number, figure?: string}} start @param {boolean} isNew
  * @param {boolean} replace The student has agreed to lose the cluster that is running.
+ * @returns {Promise<void>}
  */
 export async function showLocalCluster(start, isNew, replace = false) {
   if (link.shared) throw new Error("a shared link needs the browser version, which `kubesim site --serve` builds");

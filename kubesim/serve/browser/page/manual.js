@@ -1,8 +1,8 @@
 // @ts-check
 // A page of the manual, which site/manual.py has rendered.
 
-import { make } from "../dom.js";
-import { proseElements } from "../prose.js";
+import { make } from "../../../history/web/page/dom.js";
+import { proseElements } from "../../../history/web/page/prose.js";
 import { addressOf, fetched, link } from "./link.js";
 import { showPage } from "./page.js";
 import { tell } from "./panels.js";

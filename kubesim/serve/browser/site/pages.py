@@ -28,6 +28,8 @@ from kubesim.sim import run
 HOME_LESSON = "desired-and-actual-state"
 SITE_PAGE = PACKAGE / "serve" / "browser" / "page"
 LESSON_PAGE = PACKAGE / "history" / "web" / "page"
+# Type-checked scripts import by the path in the source tree. A site has those modules one directory above the script.
+LESSON_IMPORT = b'"../../../history/web/page/'
 
 
 def index_page(folder: str, progress: Object | None = None) -> bytes:
@@ -48,6 +50,7 @@ def page_files() -> Files:
         "home.json": json.dumps(list(map(course_summary, everything["courses"]))),
     }
     own = {f"tab/{path.name}": path.read_bytes() for path in sorted(SITE_PAGE.iterdir()) if path.suffix != ".html"}
+    own = {name: content.replace(LESSON_IMPORT, b'"../') for name, content in own.items()}
     return own | {name: text.encode() for name, text in texts.items()}
 
 
