@@ -6,7 +6,10 @@ spec:
   title: Change the desired state
   tags: [desired state, reconcile, spec, status, ReplicaSet]
   guided: true
+  inParts: true
   question: |
+    ## Scale the ReplicaSet
+
     An object's `spec` is its desired state. The Deployment `web` owns a ReplicaSet, which owns three Pods. The figure
     shows the controller of that ReplicaSet.
 
@@ -20,7 +23,13 @@ spec:
     **Watch:** The controller compares 1 desired Pod with 3 actual Pods, and decides to delete 2. Its requests wait
     until the cluster resumes. The Deployment still specifies 3 replicas.
 
+    ## Resume the cluster
+
     **Predict:** How many Pods run after the cluster resumes?
+
+    - [ ] One
+    - [ ] Two
+    - [x] Three
 
     ```sh
     kubesim resume
@@ -31,6 +40,8 @@ spec:
     **Watch:** Three, but two of them are new. The ReplicaSet controller deletes two Pods. The Deployment controller,
     which is not drawn, sets the ReplicaSet back to 3, so they are replaced. In the terminal, `kubesim why` lists who
     did what, and why.
+
+    ## Make a change that lasts
 
     **Your turn:** Make five Pods run, in a way that no controller reverts.
   steps:

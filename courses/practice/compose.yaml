@@ -6,7 +6,10 @@ spec:
   title: From Docker Compose to Kubernetes
   tags: [Docker Compose, Deployment, Service, PVC, Secret]
   guided: true
+  inParts: true
   question: |
+    ## Write a Compose file
+
     Most applications consist of several containers. This Compose file describes a frontend and a database:
 
     ```sh
@@ -25,6 +28,8 @@ spec:
     END
     ```
 
+    ## Convert it
+
     Docker Compose runs these containers on one machine. Kubernetes runs them across many nodes. Look at the
     equivalent manifests, then apply them:
 
@@ -33,6 +38,8 @@ spec:
     kubesim compose up first-class/docker-compose.yml
     kubectl get deployments,pods,services,pvc
     ```
+
+    ## Look at the result
 
     Each Compose service became a Deployment, which keeps its Pods running, and a Service, which gives them a stable DNS
     name. The volume became a PersistentVolumeClaim (PVC), which is a request for storage. The password is in a Secret:

@@ -6,17 +6,31 @@ spec:
   title: Deployments, rollouts and rollbacks
   tags: [Deployment, ReplicaSet, rollout, rollback]
   guided: true
+  inParts: true
   question: |
+    ## Create a Deployment
+
     A Deployment declares a desired state: how many Pods should run, and with which image. It creates a ReplicaSet for
-    each revision, and the ReplicaSet maintains the number of Pods. Changing the image starts a rollout:
+    each revision, and the ReplicaSet maintains the number of Pods. Create one with three Pods:
 
     ```sh
     kubectl create deployment web --image=nginx:1.27 --replicas=3
     kubectl rollout status deployment/web
+    ```
+
+    ## Roll out a new image
+
+    Changing the image starts a rollout:
+
+    ```sh
     kubectl set image deployment/web nginx=nginx:1.28
     kubectl rollout status deployment/web
     kubectl get replicasets
     ```
+
+    **Watch:** A second ReplicaSet appears. Each time one of its Pods is ready, an old Pod is deleted.
+
+    ## Roll back
 
     The old ReplicaSet still exists, scaled to zero. That lets you roll back:
 
@@ -24,6 +38,9 @@ spec:
     kubectl rollout undo deployment/web
     kubectl rollout status deployment/web
     ```
+  steps:
+    - figure: rolling-update
+      say: An empty cluster.
   checkDurability: true
   expect:
     - eventually:

@@ -6,7 +6,10 @@ spec:
   title: Node failure and Pod eviction
   tags: [Node, NotReady, taint, eviction, heartbeats]
   guided: true
+  inParts: true
   question: |
+    ## Power off a node
+
     Power off a node. Kubernetes takes several minutes to react, so advance the cluster's clock manually:
 
     ```sh
@@ -19,6 +22,8 @@ spec:
     kubesim why web
     ```
 
+    ## Power it on again
+
     The node stopped sending heartbeats, so the node controller added a taint, which keeps Pods off the node. Its Pods
     were evicted and replaced on other nodes. Resume the clock, and power the node on again:
 
@@ -27,7 +32,8 @@ spec:
     kubesim node start node-2
     ```
   steps:
-    - kubectl: create deployment web --image=nginx:1.27 --replicas=5
+    - figure: node-failure
+      kubectl: create deployment web --image=nginx:1.27 --replicas=5
   expect:
     - eventually:
         get: pods

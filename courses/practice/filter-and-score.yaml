@@ -6,13 +6,20 @@ spec:
   title: Filter and score nodes
   tags: [scheduler, resource requests, node affinity, anti-affinity, Pending]
   guided: true
+  inParts: true
   question: |
+    ## Schedule one Pod
+
     The scheduler first *filters* out the nodes that cannot run a Pod. It then *scores* the others, and *binds* the Pod
     to the node with the highest score.
 
     Each node has 2 CPUs. Other Pods request 1.5 CPUs on node-1, and 0.5 on node-2.
 
     **Predict:** Where does a Pod go that requests 1 CPU?
+
+    - [ ] To node-1
+    - [ ] To node-2
+    - [x] To node-3
 
     ```sh
     kubectl apply -f report.yaml
@@ -21,10 +28,16 @@ spec:
     **Watch:** To node-3. node-1 fails a filter, because it has only 0.5 CPU left. The blue bars are the scores of the
     other nodes. node-3 wins because it has more free resources.
 
+    ## Add affinity rules
+
     The Deployment `cache` has three replicas and two rules. Its *node affinity* requires the label `disk=ssd`, which
     node-2 and node-3 have. Its *Pod anti-affinity* forbids two replicas on one node.
 
     **Predict:** How many replicas are scheduled?
+
+    - [ ] One
+    - [x] Two
+    - [ ] Three
 
     ```sh
     cat cache.yaml
@@ -35,6 +48,8 @@ spec:
 
     **Watch:** Two. For the third Pod, every node fails a filter, so there is nothing to score. Read the reason beside
     each node.
+
+    ## Make room for the third replica
 
     **Your turn:** Get the third replica running without changing the Deployment.
   steps:

@@ -6,7 +6,10 @@ spec:
   title: Stop a node's heartbeats
   tags: [Lease, heartbeat, kubelet, node controller, taint, toleration]
   guided: true
+  inParts: true
   question: |
+    ## Read the Leases
+
     Every 10 seconds, each kubelet renews a *Lease* object. This heartbeat is how the control plane knows that a node is
     working. Print the time of the last renewals:
 
@@ -14,7 +17,12 @@ spec:
     kubectl get leases -n kube-node-lease -o custom-columns=NODE:.metadata.name,RENEWED:.spec.renewTime
     ```
 
+    ## Stop the kubelet
+
     **Predict:** The kubelet of node-2 stops. Is the node Ready 30 seconds later?
+
+    - [x] Yes, it still shows as Ready
+    - [ ] No, it is marked as not ready at once
 
     ```sh
     kubesim component stop kubelet node-2
@@ -25,7 +33,13 @@ spec:
 
     **Watch:** It still shows as Ready. The ring of node-2 shows what is left of its grace period of 50 seconds.
 
-    **Predict:** Is the Pod on node-2 evicted as soon as that timer expires?
+    ## Wait for the grace period
+
+    **Predict:** Is the Pod on node-2 evicted as soon as the grace period ends?
+
+    - [ ] Yes, at once
+    - [x] No, only after a second timer
+    - [ ] No, never, because its container still runs
 
     ```sh
     kubesim step 35
@@ -34,6 +48,8 @@ spec:
 
     **Watch:** No. The node is marked `Ready=Unknown` and gets a taint. A new ring runs down: the Pod tolerates the taint for
     300 seconds, and is then evicted. The container is still running, but the control plane cannot know that.
+
+    ## Prevent the eviction
 
     **Your turn:** Make node-2 Ready again before its Pod is evicted. The cluster is paused, so finish with
     `kubesim resume`.

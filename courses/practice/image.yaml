@@ -6,7 +6,10 @@ spec:
   title: Container images and registries
   tags: [image, registry, Pod, ImagePullBackOff]
   guided: true
+  inParts: true
   question: |
+    ## Run an image
+
     A container image packages an application with all the files that it needs. `docker build` creates an image,
     `docker push` uploads it to a registry, and every machine that runs it pulls it from there. A container is a running
     instance of an image. Kubernetes calls the machines nodes, and runs containers on them in Pods. Run the web server
@@ -18,8 +21,12 @@ spec:
     kubectl describe pod hello
     ```
 
-    The Events at the end show each step: Pulling, Pulled, Created, Started. Now try an image name with a typo, and a
-    custom image:
+    The Events at the end show each step: Pulling, Pulled, Created, Started. The figure draws the Pod as a square
+    with a letter, on its node.
+
+    ## Run images that no registry has
+
+    Now try an image name with a typo, and a custom image:
 
     ```sh
     kubectl run typo --image=ngnix
@@ -27,6 +34,8 @@ spec:
     kubectl wait --for=condition=Ready pod/mine
     kubectl get pods
     ```
+
+    The Pod `typo` cannot start, because the node cannot pull its image.
 
     `mine` runs although its image is not in any registry. kubesim behaves as if you had built `my-app:1.0` and loaded
     it onto the nodes, as `minikube image load` does. Its event says "already present on machine". With

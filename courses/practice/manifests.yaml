@@ -6,7 +6,10 @@ spec:
   title: Manifests, kubectl apply and kubectl edit
   tags: [manifest, YAML, kubectl apply, kubectl edit, desired state]
   guided: true
+  inParts: true
   question: |
+    ## Apply a manifest
+
     A manifest is a YAML file that describes the desired state of an object. This one describes a Deployment with one
     Pod. `kubectl apply` sends it to the cluster:
 
@@ -31,6 +34,8 @@ spec:
     kubectl apply -f greeter.yaml
     ```
 
+    ## Change the file
+
     To change the object, change the file and apply it again. Here `sed` sets `replicas` to 2:
 
     ```sh
@@ -38,6 +43,8 @@ spec:
     kubectl apply -f greeter.yaml
     kubectl rollout status deployment/greeter
     ```
+
+    ## Edit the live object
 
     If you have no file, `kubectl edit` opens the live object in an editor. Change the line `image: nginx:1.27` to
     `image: nginx:1.28`, then save and close the editor. In vi, press `i` to type, then Escape and `:wq` to save.

@@ -6,7 +6,10 @@ spec:
   title: Troubleshooting on a node
   tags: [kubelet, crictl, static Pod, systemctl, journalctl]
   guided: true
+  inParts: true
   question: |
+    ## Look at a node
+
     When kubectl cannot show what is wrong, log in to the node. The kubelet runs as a systemd service, and `crictl`
     queries the container runtime. The control plane runs as four static Pods, which the kubelet starts from manifest
     files:
@@ -17,6 +20,8 @@ spec:
     kubesim ssh node-1 ls /etc/kubernetes/manifests
     ```
 
+    ## Stop a static Pod
+
     Move the scheduler's manifest out of the directory, and list the Pods:
 
     ```sh
@@ -24,7 +29,9 @@ spec:
     kubectl get pods -n kube-system
     ```
 
-    Then move it back:
+    ## Start it again
+
+    The scheduler's Pod is gone. Move its manifest back:
 
     ```sh
     kubesim ssh node-1 mv /root/kube-scheduler.yaml /etc/kubernetes/manifests/

@@ -6,11 +6,20 @@ spec:
   title: Step through one reconcile
   tags: [reconcile, informer, work queue, cache, maxSurge]
   guided: true
+  inParts: true
   question: |
+    ## Allow one write
+
     When an informer receives a watch event, it adds the name of the affected object to a *work queue*. A worker takes
     the name, reads the object from the cache, and reconciles it.
 
-    **Predict:** You scale from 2 to 3. Which controller acts first? Pause the cluster, and allow a single write:
+    **Predict:** You scale from 2 to 3. Which controller acts first?
+
+    - [x] The Deployment controller
+    - [ ] The ReplicaSet controller
+    - [ ] Both at the same time
+
+    Pause the cluster, and allow a single write:
 
     ```sh
     kubesim pause
@@ -22,7 +31,13 @@ spec:
     exist yet. Select **Details** to read the card of this reconcile: the **trigger** is the watch event, and the
     **values** lead to the **decision**. The **work queues** are below it. Then select **Back to the figure**.
 
+    ## Roll out a missing image
+
     **Predict:** You resume, and roll out an image that does not exist. How many Pods are created with that image?
+
+    - [ ] None
+    - [x] One
+    - [ ] Three
 
     ```sh
     kubesim resume
@@ -35,6 +50,8 @@ spec:
     **Watch:** One, for revision 2. The Pods have reached both lines: `maxSurge` allows at most 4 Pods, and
     `maxUnavailable` requires at least 3 available ones. So the controller can neither add nor remove a Pod. `kubesim
     why` follows the chain of reconciles.
+
+    ## Change maxSurge
 
     **Your turn:** Change an input of that decision. Set `maxSurge` to 2, and watch the upper line move. Then roll back.
   steps:

@@ -6,7 +6,10 @@ spec:
   title: Cluster components
   tags: [control plane, kube-apiserver, etcd, kube-scheduler, kubelet, leader election]
   guided: true
+  inParts: true
   question: |
+    ## List the components
+
     kubectl sends requests to the API server, which stores all objects in etcd. The controller manager runs the control
     loops that reconcile the actual state with the desired state, for example by creating Pods. The scheduler assigns
     each Pod to a node. These four components form the control plane. On every node, the kubelet starts containers
@@ -20,7 +23,11 @@ spec:
     ```
 
     The control plane appears as Pods on node-1, as in a kubeadm cluster. In kubesim it actually runs on a separate
-    machine, and kube-proxy does not run as a Pod. Stop one component, and see what still works:
+    machine, and kube-proxy does not run as a Pod.
+
+    ## Stop the scheduler
+
+    Stop one component, and see what still works:
 
     ```sh
     kubesim component stop scheduler
@@ -28,6 +35,8 @@ spec:
     kubectl wait --for=jsonpath='{.status.replicas}'=5 deployment/web
     kubectl get pods
     ```
+
+    ## Start it again
 
     The controller manager created two Pods, but they are Pending because no scheduler assigns them to a node. Start
     the scheduler again. They stay Pending for up to 15 more seconds because of leader election: only one scheduler may

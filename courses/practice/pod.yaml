@@ -6,19 +6,31 @@ spec:
   title: Pods and their controllers
   tags: [Pod, Deployment, ReplicaSet, controller]
   guided: true
+  inParts: true
   question: |
+    ## Inspect a Pod
+
     A Pod is the smallest unit that Kubernetes runs: one or more containers that share an IP address. This cluster has
     two. The Pod `hello` was created directly. The other belongs to the Deployment `frontend`, an object that keeps a
-    number of Pods running. Inspect `hello`, then delete both Pods:
+    number of Pods running. Inspect `hello`:
 
     ```sh
     kubectl get pods -o wide
     kubectl logs hello
     kubectl exec hello -- cat /etc/hostname
+    ```
+
+    ## Delete both Pods
+
+    Delete both Pods, and see which one is replaced:
+
+    ```sh
     kubectl delete pod hello
     kubectl delete $(kubectl get pods -o name | grep frontend)
     kubectl get pods
     ```
+
+    **Watch:** The controller manager creates a new Pod for `frontend`, with a new letter. Nothing replaces `hello`.
   steps:
     - kubectl: [run hello --image=nginx:1.27, create deployment frontend --image=nginx:1.27]
   expect:

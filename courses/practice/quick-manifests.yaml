@@ -6,7 +6,10 @@ spec:
   title: Generate manifests with kubectl
   tags: [kubectl, dry-run, kubectl explain, manifest]
   guided: true
+  inParts: true
   question: |
+    ## Generate a manifest
+
     In the exam you have only a few minutes for each task, so let kubectl generate your manifests.
     `--dry-run=client -o yaml` prints the object that a command would create, and `kubectl explain` documents its
     fields:
@@ -17,6 +20,8 @@ spec:
     kubectl explain deployment.spec.strategy
     kubectl apply -f exam-api.yaml
     ```
+
+    ## Change it with commands
 
     Many common changes have a dedicated command. Always verify the result:
 

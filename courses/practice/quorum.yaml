@@ -6,11 +6,17 @@ spec:
   title: Lose and restore quorum
   tags: [etcd, Raft, quorum, leader election, high availability]
   guided: true
+  inParts: true
   question: |
-    This etcd cluster has three members. Each row shows a member's role and the end of its Raft log. A write is
+    ## Stop one member
+
+    This etcd cluster has three members. The figure shows each member's role and the end of its Raft log. A write is
     *committed* when a *quorum*, two of the three members, has stored it.
 
     **Predict:** Does a write succeed with one member stopped?
+
+    - [x] Yes, two members are enough
+    - [ ] No, every member must store it
 
     ```sh
     kubesim component stop etcd etcd-0
@@ -20,7 +26,12 @@ spec:
 
     **Watch:** It does. The logs of etcd-1 and etcd-2 grow, while etcd-0 falls behind.
 
+    ## Stop a second member
+
     **Predict:** The last member has all the data. Can it accept a write alone?
+
+    - [ ] Yes, it becomes the leader
+    - [x] No, the write fails
 
     ```sh
     kubesim component stop etcd etcd-1
@@ -34,12 +45,15 @@ spec:
     **Watch:** It times out, and no member is the leader. etcd-2 cannot tell whether the others have stopped, or are
     committing writes without it. It asks for votes, but gets only its own.
 
-    **Your turn:** Restore the quorum with `kubesim component start`, and create the ConfigMap `recovered`. Then step
-    back through the election.
+    ## Restore the quorum
+
+    **Your turn:** Restore the quorum with `kubesim component start`, and create the ConfigMap `recovered`. Watch the
+    members elect a leader.
   cluster:
     etcdMembers: 3
   steps:
-    - open: etcd
+    - figure: raft
+      open: etcd
       hide: [controller-manager, scheduler, nodes, clients]
       kubectl: create deployment web --image=nginx:1.27 --replicas=3
   expect:

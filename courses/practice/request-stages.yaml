@@ -6,32 +6,48 @@ spec:
   title: Get a request through every stage
   tags: [API server, RBAC, admission, ResourceQuota, Forbidden]
   guided: true
+  inParts: true
   question: |
+    ## Send a request as jane
+
     The user jane wants to create a Pod. `--as` sends a request in her name:
 
         kubectl run hello --image=nginx:1.27 --as=jane
 
-    **Watch:** Find the ✕ in the API server. **Authorization** returns 403 Forbidden.
+    **Watch:** The request passes **authentication**, and **authorization** refuses it with 403 Forbidden.
 
-    Give her the permission with a Role and a RoleBinding:
+    ## Give her the permission
+
+    A *Role* lists what is allowed, and a *RoleBinding* grants that Role to a user. Create both:
 
     ```sh
     kubectl create role pod-creator --verb=create --resource=pods
     kubectl create rolebinding jane --role=pod-creator --user=jane
     ```
 
+    **Watch:** Your own requests pass all five stages, and are stored in etcd.
+
+    ## Send the request again
+
     **Predict:** A ResourceQuota limits this namespace to one Pod, and one already exists. How far does her
     request get now?
 
+    - [ ] Authorization refuses it again
+    - [x] Admission refuses it
+    - [ ] The Pod is stored, and stays Pending
+
         kubectl run hello --image=nginx:1.27 --as=jane
 
-    **Watch:** Authorization now names the RoleBinding. **Mutating admission** adds fields to the Pod, and **validating
-    admission** refuses it. The status code is the same, but the stage is different.
+    **Watch:** It passes authorization. **Mutating admission** adds fields to the Pod, and **validating admission**
+    refuses it. The status code is 403 again, but the stage is different.
 
-    **Your turn:** Change the ResourceQuota `limits` to allow two Pods, and send her request again. Then step back,
-    with the button to the left of Pause, until you find her `POST` with 201 Created.
+    ## Raise the quota
+
+    **Your turn:** Change the ResourceQuota `limits` to allow two Pods, and send her request again. The response
+    should be 201 Created.
   steps:
-    - open: apiserver
+    - figure: request
+      open: apiserver
       hide: [controller-manager, scheduler, etcd, nodes]
       kubectl:
         - run first --image=nginx:1.27

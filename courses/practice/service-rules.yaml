@@ -6,11 +6,17 @@ spec:
   title: From a Service to forwarding rules
   tags: [Service, EndpointSlice, kube-proxy, iptables, selector]
   guided: true
+  inParts: true
   question: |
+    ## Create a Service
+
     No process listens on the IP address of a Service. A controller lists the Pods that match its selector in an
     *EndpointSlice*. On every node, *kube-proxy* watches the slices and writes forwarding rules into the kernel.
 
     **Predict:** The Deployment `web` has two Pods, and none is on node-1. Does node-1 get rules for its Service?
+
+    - [x] Yes, every node gets them
+    - [ ] No, only the nodes that run its Pods
 
     ```sh
     kubectl expose deployment web --port=80
@@ -20,7 +26,12 @@ spec:
     **Watch:** kube-proxy on node-1 writes a rule for each endpoint. Every node needs the rules, because the client's
     node chooses the Pod.
 
+    ## Send a packet
+
     **Predict:** Does a packet to the Service pass through the kube-proxy process?
+
+    - [ ] Yes, kube-proxy forwards it
+    - [x] No, the kernel forwards it
 
     ```sh
     kubesim trace-packet node-1 web
@@ -28,6 +39,8 @@ spec:
 
     **Watch:** No, it only passes the rules in the kernel of node-1, which the terminal lists. One rule picks an endpoint
     at random, and a DNAT rule replaces the Service's address with the Pod's.
+
+    ## Add an endpoint
 
     **Your turn:** The Pod `canary` receives no traffic. Make it the third endpoint without changing the Service, and
     watch it appear in the rules of node-1.

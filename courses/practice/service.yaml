@@ -6,7 +6,10 @@ spec:
   title: A Service gives Pods a stable name
   tags: [Service, selector, EndpointSlice, kube-proxy, DNS]
   guided: true
+  inParts: true
   question: |
+    ## Create a Service
+
     A Pod's IP address changes whenever the Pod is replaced. A Service provides a stable DNS name and IP address for a
     set of Pods. Its selector matches Pods by their labels, and an EndpointSlice lists their addresses and whether they
     are ready.
@@ -18,6 +21,8 @@ spec:
     kubectl get endpointslices
     ```
 
+    ## Send a request
+
     Send a request to the Service from another Pod:
 
     ```sh
@@ -26,7 +31,8 @@ spec:
     kubectl exec visitor -- wget -qO- http://web
     ```
   steps:
-    - kubectl: create deployment web --image=nginx:1.27 --replicas=3
+    - figure: service
+      kubectl: create deployment web --image=nginx:1.27 --replicas=3
   checkDurability: true
   expect:
     - now: {get: service/web}

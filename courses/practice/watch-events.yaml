@@ -6,7 +6,10 @@ spec:
   title: Follow a watch event
   tags: [watch, informer, resourceVersion, field selector]
   guided: true
+  inParts: true
   question: |
+    ## List the Pods
+
     Every write gives an object a new `resourceVersion`. Each component has *informers*, which list objects into a local
     cache and then watch for newer versions. The figure shows such a cache. Do the same with kubectl. First, list the
     Pods and keep the list's version:
@@ -17,6 +20,8 @@ spec:
     echo $RV
     ```
 
+    ## Change a Pod
+
     The figure now shows what kubectl received. Change the Pod `shop`:
 
     ```sh
@@ -26,7 +31,12 @@ spec:
     **Watch:** The API server stores a new version of `shop`, and adds it to its recent changes. Your list still has the
     old version, so that Pod is marked ≠.
 
+    ## Start a watch
+
     **Predict:** You had no watch open. If you start one now, from your list's version, do you still get that event?
+
+    - [x] Yes, the API server still sends it
+    - [ ] No, a watch only gets later events
 
     ```sh
     WATCH="watch=1&timeoutSeconds=1"
@@ -39,11 +49,13 @@ spec:
     of 1 second. An informer resumes a broken watch in the same way. If its version is too old, it gets 410 Gone and
     lists again.
 
-    You can also try `kubectl get pods --watch`. It lists the Pods, and then watches until you press Ctrl-C.
+    ## Send an event to a kubelet
 
-    **Your turn:** Each kubelet watches only the Pods whose `spec.nodeName` is its node. Cause a watch event for the
-    kubelet of node-3, by adding the label `seen=yes` to the right Pod. Under **Details**, ● then marks the clients that
-    received the event.
+    A watch can have a selector. Each kubelet watches only the Pods whose `spec.nodeName` is its node.
+
+    **Your turn:** Cause a watch event for the kubelet of node-3, by adding the label `seen=yes` to the right Pod.
+
+    Then try `kubectl get pods --watch`. It lists the Pods, and watches until you press Ctrl-C.
   steps:
     - figure: list-and-watch
       open: apiserver

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -12,6 +12,7 @@ from kubesim.history.where import CheckError, Where
 from kubesim.kubectl import KubectlError
 from kubesim.kubectl.command import resource_named
 from kubesim.lessons.exercise.files import check_of
+from kubesim.lessons.exercise.parts import Part, parse_parts, printed_text
 from kubesim.lessons.exercise.schema import ExerciseFile, ExerciseSpec
 from kubesim.lessons.scenario import Loaded, Scenario, ScenarioError
 from kubesim.lessons.scenario.load import (
@@ -29,11 +30,15 @@ PREPARE_SECONDS = 20  # For each command that prepares the cluster.
 
 
 class Exercise(NamedTuple):
-    """A valid exercise. `start` is the scenario that breaks the cluster."""
+    """A valid exercise. `start` is the scenario that breaks the cluster.
+
+    If it has `parts`, `spec.question` is their printed form, which does not reveal the results of predictions early.
+    """
 
     name: str
     spec: ExerciseSpec
     start: Loaded
+    parts: Sequence[Part] = ()
 
     @property
     def seconds(self) -> float:
@@ -80,7 +85,18 @@ def load_exercise(path: Path, consent: Consent = TRUSTED) -> Exercise:
             check_resource(start, goal.access.resource, "spec", "expect", index, "access", "resource")
     for index, line in enumerate(spec.solution):
         check_command(start, line, "solution", index)
-    return Exercise(file.metadata.name, spec, start)
+    if not spec.in_parts:
+        return Exercise(file.metadata.name, spec, start)
+    parts = read_parts(start, spec.question)
+    return Exercise(file.metadata.name, spec.model_copy(update={"question": printed_text(parts)}), start, parts)
+
+
+def read_parts(loaded: Loaded, question: str) -> list[Part]:
+    """Raises ScenarioError if the question is not divided into valid parts."""
+    try:
+        return parse_parts(question)
+    except ValueError as error:
+        raise ScenarioError(f"{loaded.locate('spec', 'question')}: question: {error}") from None
 
 
 def check_where(loaded: Loaded, where: Mapping[str, Any], *path: str | int) -> None:

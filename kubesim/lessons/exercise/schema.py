@@ -170,6 +170,11 @@ class ExerciseSpec(Model):
     guided: bool = Field(
         False, description="The question is Markdown with instructions: its `sh` blocks are the solution."
     )
+    in_parts: bool = Field(
+        False,
+        description="A page shows the question one `##` section at a time. A paragraph that begins with `**Predict:**` "
+        "and is followed by a task list must be answered before the rest of its section is shown.",
+    )
     seed: int = Field(1, description="The random seed for tests. The same seed gives the same run.")
     cluster: ClusterSpec = Field(default_factory=ClusterSpec, description="The cluster; by default, three nodes.")
     control_plane_pods: bool = Field(False, description="The first node has the static Pods of the control plane.")

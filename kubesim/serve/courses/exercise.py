@@ -20,6 +20,7 @@ from kubesim.lessons.exercise import Exercise, Progress, Result, Task, load_exer
 from kubesim.lessons.exercise.course import step_in
 from kubesim.lessons.exercise.durability import DurabilityCheck
 from kubesim.lessons.exercise.files import Workspace
+from kubesim.lessons.exercise.parts import Part
 from kubesim.lessons.exercise.schema import SHELL_BLOCK, Goal
 from kubesim.lessons.exercise.trial import play_start
 from kubesim.lessons.scenario import Loaded, ScenarioError
@@ -128,8 +129,15 @@ class ServedExercise:
             texts = [with_profile_flag(text, self._profile.name) for text in written]
         question, because, *hints = map(render, texts)
         goals = [render_inline(goal["say"]) for goal in sheet["goals"]]
-        prose = {"question": question, "because": because, "hints": hints, "goals": goals}
+        prose: dict[str, Any] = {"question": question, "because": because, "hints": hints, "goals": goals}
+        if isinstance(self._exercise, Exercise) and self._exercise.parts:
+            prose["parts"] = [self._rendered(part) for part in self._exercise.parts]
         return sheet | {"prose": prose, "ask": [render_question(each) for each in sheet["ask"]]}
+
+    def _rendered(self, part: Part) -> dict[str, Any]:
+        before, after = (render(with_profile_flag(text, self._profile.name)) for text in (part.before, part.after))
+        prediction = part.prediction and render_question(part.prediction.as_data())
+        return {"title": part.title, "before": before, "prediction": prediction, "after": after}
 
     def _ending(self, *, is_solved: bool) -> dict[str, Any]:
         """The fields that are shown once all goals are reached. It then also marks the library's step as done."""

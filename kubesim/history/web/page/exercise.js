@@ -4,6 +4,7 @@
 
 import { nextButton } from "./course.js";
 import { make, mark } from "./dom.js";
+import { Practice } from "./practice.js";
 import { proseElements } from "./prose.js";
 import { questionCard } from "./question.js";
 
@@ -30,9 +31,14 @@ export async function showExercise(place, ask) {
       if (!now) return;
       const isOtherCluster = now.began !== first.began || now.title !== first.title;
       if (isOtherCluster) location.reload();
-      else draw(pane, now, refresh);
+      else show(now);
     };
-    draw(pane, first, refresh);
+    const show = (/** @type {any} */ sheet) => {
+      pane.redraw = () => draw(pane, sheet, refresh);
+      pane.redraw();
+    };
+    if (first.prose.parts) pane.showParts(`${first.title} ${first.began}`, first.prose.parts);
+    show(first);
     setInterval(() => document.hidden || refresh(), POLL_SECONDS * 1000);
     return first;
   }
@@ -46,6 +52,9 @@ class TaskPane {
   /** @type {Record<string, HTMLElement>} */
   parts = {};
   isUnsolved = false;
+  /** @type {Practice | undefined} */
+  practice;
+  redraw = () => {};
 
   /**
    * @param {HTMLElement} place
@@ -65,6 +74,14 @@ class TaskPane {
     place.prepend(
       make("section", { class: "exercise", "aria-label": "Task" }, part("h3", "title"), this.room, goals, actions),
     );
+  }
+
+  /** @param {string} id @param {import("./practice.js").Part[]} parts */
+  showParts(id, parts) {
+    this.practice = new Practice(id, parts, () => this.redraw());
+    this.parts.prose.replaceWith(this.practice.list);
+    this.parts.help.before(this.practice.back);
+    this.parts.help.after(this.practice.forward);
   }
 
   /**
@@ -119,7 +136,9 @@ function goalItem({ holds, seen, lost }, text) {
  */
 function drawExercise(pane, { title, goals, hintsLeft, guided, solved, ask: questions, prose }, refresh) {
   const reached = goals.filter((goal) => goal.holds).length;
-  const hints = solved ? [] : prose.hints;
+  // The hints and the summary of a practice are about its last part, and would reveal the results of predictions.
+  const isAtEnd = pane.practice?.isAtEnd ?? true;
+  const hints = solved || !isAtEnd ? [] : prose.hints;
   const showEnding = () => pane.scrollTo(pane.parts.ending.firstElementChild);
   const drawEnding = () => [
     make("div", { class: "solved prose", role: "status" }, make("h4", {}, "Solved."), ...proseElements(prose.because)),
@@ -142,19 +161,26 @@ function drawExercise(pane, { title, goals, hintsLeft, guided, solved, ask: ques
 
   pane.isUnsolved = !solved;
   pane.next.classList.toggle("is-main", solved);
+  pane.next.hidden = !isAtEnd;
+  pane.parts.help.hidden = !isAtEnd;
   pane.put("title", [reached, solved], () => [
     title,
     " ",
-    make("small", { class: solved && "is-solved" }, solved ? "solved" : `${reached} of ${goals.length}`),
+    make(
+      "small",
+      { class: solved && "is-solved" },
+      solved ? "solved" : pane.practice ? "" : `${reached} of ${goals.length}`,
+    ),
   ]);
-  pane.put("prose", prose.question, () => proseElements(prose.question));
+  if (!pane.practice) pane.put("prose", prose.question, () => proseElements(prose.question));
   pane.put("goals", goals, () => goals.map((goal, index) => goalItem(goal, prose.goals[index])));
   pane.put("help", [solved, hints.length, hintsLeft], () => [drawHelp()]);
   if (pane.put("hints", hints, () => hints.map((hint) => make("li", { class: "prose" }, ...proseElements(hint))))) {
     pane.scrollTo(pane.parts.hints.lastElementChild);
   }
   // The goals of a practice may be reached while the student is still reading its text.
-  if (pane.put("ending", solved, () => (solved ? drawEnding() : [])) && !guided) showEnding();
+  const hasEnding = solved && isAtEnd;
+  if (pane.put("ending", hasEnding, () => (hasEnding ? drawEnding() : [])) && !guided) showEnding();
 }
 
 /** @param {{style: string, text: string, prose?: import("./prose.js").Prose}} line */

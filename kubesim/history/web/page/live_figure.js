@@ -11,6 +11,12 @@ const QUEUED_MAX = 40;
 const PLAYED_MIN = 6; // A batch of this many frames plays at nearly full length.
 const LABELS_SECONDS = 2; // Changes that follow each other within this time keep the labels of their messages.
 const CREATE = "kubectl create deployment web --image=nginx --replicas=3";
+const ONE_MEMBER = [
+  "This cluster has no group of etcd members.",
+  "Select Details to see what etcd stores.",
+  "To see three members elect a leader, open",
+  "the practice “Lose and restore quorum”.",
+];
 
 /** @type {Record<string, string>} The server chooses among the controller manager's figures. */
 const FIGURE_OF_COMPONENT = {
@@ -160,7 +166,7 @@ export class LiveFigure {
     const now = added[0]?.now ?? shown.now;
     const isSequel = Math.max(now - shown.now, (performance.now() - this.#movedAt) / 1000) < LABELS_SECONDS;
     this.#movedAt = performance.now();
-    const frames = [{ ...shown, now, messages: isSequel ? shown.messages : [] }, ...added];
+    const frames = [{ ...shown, now, messages: isSequel ? shown.messages : [] }, ...added].map(withLiveNotice);
     const last = frames[frames.length - 1];
     const { figure, description } = update;
     this.#showCaption(update, last.state);
@@ -192,6 +198,10 @@ export class LiveFigure {
     if (target instanceof HTMLElement || target instanceof SVGElement) target.focus({ preventScroll: true });
   }
 }
+
+/** The Raft figure's own notice is for the author of a scenario. @param {Frame} frame @returns {Frame} */
+const withLiveNotice = (frame) =>
+  frame.state.members?.length === 0 ? { ...frame, state: { ...frame.state, notice: ONE_MEMBER } } : frame;
 
 /** @param {Frame[]} frames */
 const withoutRoutine = (frames) =>

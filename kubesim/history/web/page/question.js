@@ -97,3 +97,26 @@ export function questionCard(question, onContinue) {
   );
   return card;
 }
+
+/**
+ * A question whose answer is taken, but not judged: the student first runs the commands.
+ * @param {Question} question @param {number | undefined} chosen @param {(index: number) => void} onAnswer
+ */
+export function predictionCard({ question, choices, prose }, chosen, onAnswer) {
+  const asked = make("p", {}, make("b", {}, "Predict: "), ...proseElements(prose.question));
+  if (chosen !== undefined) {
+    const answer = make("p", {}, make("b", {}, "Your answer: "), ...proseElements(choices[chosen].prose.text));
+    return make("div", { class: "predicted", tabindex: -1 }, asked, answer);
+  }
+  const options = choices.map(({ prose: { text } }, index) =>
+    make("button", { type: "button", class: "choice", onclick: () => onAnswer(index) }, ...proseElements(text)),
+  );
+  return make("div", { class: "asked", role: "group", "aria-label": question }, asked, ...options);
+}
+
+/** @param {Question} question @param {number} chosen */
+export function verdictOn({ choices }, chosen) {
+  const { right } = choices[chosen];
+  const words = right ? "Your prediction was correct." : "The result differs from your prediction.";
+  return make("p", { class: "verdict" }, mark(right ? "met" : "failed"), make("b", {}, words));
+}

@@ -5,7 +5,7 @@ import { $, make } from "../dom.js";
 import { addSplitter } from "../splitter.js";
 import { link } from "./link.js";
 
-const NAMES = { cluster: "Cluster", text: "Instructions", editor: "Editor", terminal: "Terminal" };
+const NAMES = { cluster: "Figure", text: "Instructions", editor: "Editor", terminal: "Terminal" };
 const ALWAYS = { wide: ["text", "terminal"], stacked: ["terminal"], single: [] };
 const WIDE = matchMedia("(min-width: 60rem)"), NARROW = matchMedia("(max-width: 40rem)");
 const root = document.documentElement;
@@ -89,7 +89,7 @@ export async function read(prose, runs = false) {
 
 $("choice").append(...Object.entries(NAMES).map(([name, text]) => make("button", { type: "button", id: `choose-${name}`, onclick: () => reveal(name) }, text)));
 $("choice").append(make("button", { type: "button", id: "toggle-terminal", onclick() { isTerminalHidden = !isTerminalHidden; arrange(); } }));
-addSplitter($("text-panel"), { edge: "left", name: "task-width", label: "Resize the instructions" });
+addSplitter($("text-panel"), { edge: "right", name: "task-width", label: "Resize the instructions" });
 addSplitter($("terminal-panel"), { edge: "top", name: "terminal-height", label: "Resize the terminal" });
 $("dismiss").onclick = () => tell("");
 WIDE.onchange = NARROW.onchange = arrange;
