@@ -60,7 +60,7 @@ def visits(site: Path, profile: Path, slower: int) -> Iterator[Figure]:
     from tests.e2e.browser import Browser
     from tests.e2e.visitor import FRAME, READY, SCREEN, Student, serving
 
-    ready = WHEN % f"{READY} && {FRAME}.querySelector('.pod')"
+    ready = WHEN % f"{READY} && {FRAME}.querySelector('#figure [data-letter]')"
     with serving(site, SiteHandler) as (root, sent), closing(Browser(profile)) as chromium:
         time.sleep(3)  # The browser's own start is over.
         with throttled(chromium.pid, slower):
@@ -104,7 +104,7 @@ def take_over_after_watching(site: Path, profile: Path) -> Figure:
         chromium.run(WHEN % f"{FRAME}.{FIRST_STOP}")
         before = processor_seconds_when_idle(chromium.pid)
         chromium.run("take.click()")
-        chromium.run(WHEN % f"{READY} && {FRAME}.querySelector('.pod')")
+        chromium.run(WHEN % f"{READY} && {FRAME}.querySelector('#figure [data-letter]')")
         return Figure(
             "tab: Take over to a live cluster, after watching", processor_seconds(chromium.pid) - before, "CPU s"
         )

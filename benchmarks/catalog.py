@@ -23,6 +23,7 @@ MODULES = {
     "served": ("served",),
     "proxy": ("proxy",),
     "dashboard": ("dashboard",),
+    "dashboard_figure": ("dashboard_figure",),
     "explaining": ("explaining", "explaining_long", "explaining_large"),
     "browser": ("browser", "browser_slow"),
 }
@@ -35,6 +36,7 @@ ON_REQUEST = (
     "scheduling-curve",
     "served",
     "dashboard",
+    "dashboard-figure",
     "crowd",
     "long-lists",
     "explaining-long",

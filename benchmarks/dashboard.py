@@ -1,4 +1,4 @@
-"""The dashboard of 200 nodes at 60 changes a second, with five viewers: how long a frame of the page takes.
+"""The tables of 200 nodes at 60 changes a second, with five viewers: how long a frame of the page takes.
 
 One viewer is a chromium, whose page counts the time from frame to frame; the others read the stream of news.
 """
@@ -116,7 +116,7 @@ def frames_of(url: str) -> list[float]:
     with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as folder:
         browser = Browser(Path(folder))
         try:
-            browser.open(url)
+            browser.open(f"{url}#details")
             browser.until(f"document.querySelectorAll('.node').length === {NODES}")
             found: list[float] = browser.run(FRAMES)
             return found

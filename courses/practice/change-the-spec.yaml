@@ -51,7 +51,7 @@ spec:
       kubectl: create deployment web --image=nginx:1.27 --replicas=3
   expect:
     - eventually: {get: events, where: {reason: ScalingReplicaSet, message: {matches: " from 1 to "}}}
-      say: A controller reverted your change
+      say: You scaled the ReplicaSet, and resumed
     - now: {get: deployment/web, where: {spec.replicas: 5, status.availableReplicas: 5}}
       say: Five Pods run permanently
   hints:

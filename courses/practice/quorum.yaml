@@ -58,7 +58,7 @@ spec:
       kubectl: create deployment web --image=nginx:1.27 --replicas=3
   expect:
     - now: {get: configmap/one-down}
-      say: The ConfigMap one-down is stored
+      say: You sent a write with one member stopped
     - now: {get: configmap/recovered}
       say: The ConfigMap recovered is stored
   hints:

@@ -10,12 +10,13 @@ from zipfile import ZipFile
 import pytest
 
 from kubesim.lessons.scenario import find_scenario, load_scenario
+from tests.e2e.live_pages import open_details, run_all_parts
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(180)]
 
 
 def test_the_dashboard_can_fail_a_node_and_shows_the_effects(served: Any, browser: Any) -> None:
-    browser.open(served.kubesim("dashboard", "--url").strip())
+    open_details(browser, served)
     browser.until("document.querySelector('#headline').textContent.startsWith('The cluster has no workloads')")
     served.kubectl("create", "deployment", "web", "--image=nginx", "--replicas=3")
     browser.until("document.querySelectorAll('.node .pod[data-state=running]').length === 3")
@@ -39,7 +40,7 @@ def test_a_pod_shows_its_events_scheduling_connectivity_and_history(served: Any,
     served.kubectl("run", "client", "--image=nginx")
     served.kubectl("expose", "pod", "client", "--port=80")
     served.kubectl("wait", "--for=condition=Ready", "pod/client")
-    browser.open(served.kubesim("dashboard", "--url").strip())
+    open_details(browser, served)
     browser.until("document.querySelectorAll('.service').length === 1")
     browser.run("document.querySelector('[title^=\"Pod client\"]').click()")
     press = "[...document.querySelectorAll('.act-on')].find((one) => one.textContent === '{}').click()"
@@ -64,7 +65,7 @@ def test_a_failure_can_be_watched_rewound_saved_and_repeated_with_the_keyboard(
 ) -> None:
     unstarted.kubesim("start")
     browser.save_to(tmp_path)
-    browser.open(unstarted.kubesim("dashboard", "--url").strip())
+    open_details(browser, unstarted)
     unstarted.kubectl("create", "deployment", "web", "--image=nginx", "--replicas=3")
     browser.until("document.querySelectorAll('.node .pod[data-state=running]').length === 3")
     browser.tab_to("Stop node-2")
@@ -102,7 +103,7 @@ def test_a_failure_can_be_watched_rewound_saved_and_repeated_with_the_keyboard(
 
 @pytest.mark.parametrize("theme", ["light", "dark"])
 def test_all_controls_have_names_and_all_texts_enough_contrast(served: Any, browser: Any, theme: str) -> None:
-    browser.open(served.kubesim("dashboard", "--url").strip())
+    open_details(browser, served)
     browser.until("document.querySelectorAll('.node').length === 3")
     browser.run(f"document.documentElement.dataset.theme = '{theme}'")
     for width, height in ((1280, 800), (360, 740)):
@@ -126,7 +127,7 @@ def test_exercise_goals_are_checked_off_while_a_student_works(unstarted: Any, br
     file = folder / "exercise.yaml"
     file.write_text(file.read_text().replace("has too few", "has <b>too</b> few"))
     unstarted.kubesim("exercise", "start", str(folder))
-    browser.open(unstarted.kubesim("dashboard", "--url", "-p", "exercise").strip())
+    open_details(browser, unstarted, "-p", "exercise")
     browser.until("document.querySelectorAll('.exercise [data-holds=true]').length === 1")
     assert "A Deployment has <b>too</b> few replicas 1 of 2" in browser.text()
     browser.tab_to("Hint")
@@ -143,7 +144,7 @@ def test_exercise_goals_are_checked_off_while_a_student_works(unstarted: Any, br
 
 def test_logs_scaling_a_shell_and_an_editor_are_on_the_page(unstarted: Any, browser: Any) -> None:
     unstarted.kubesim("start")
-    browser.open(unstarted.kubesim("dashboard", "--url").strip())
+    open_details(browser, unstarted)
     browser.push("Terminal")
     browser.type("kubectl create deployment web --image=nginx\n")
     browser.reads(".node .pod[data-state=running]", "web ")
@@ -173,12 +174,12 @@ def test_logs_scaling_a_shell_and_an_editor_are_on_the_page(unstarted: Any, brow
 
 def test_a_course_leads_from_a_text_with_commands_to_a_lesson_that_waits(unstarted: Any, browser: Any) -> None:
     unstarted.kubesim("exercise", "start", "image-that-is-not-there")
-    browser.open(unstarted.kubesim("dashboard", "--url", "-p", "exercise").strip())
+    open_details(browser, unstarted, "-p", "exercise")
     browser.push("Course")
     browser.push("From Docker Compose")
     browser.wait_for_page()
     browser.reads(".screen", "$ ")
-    browser.run("document.querySelectorAll('[data-command]').forEach((each) => each.click())")
+    run_all_parts(browser)
     browser.reads(".solved", "Solved.")
     browser.reads(".next", "Next: ")
     browser.push("Course")
@@ -202,7 +203,7 @@ def test_a_course_leads_from_a_text_with_commands_to_a_lesson_that_waits(unstart
 
 def test_a_running_cluster_shows_its_reconciles_and_their_source(unstarted: Any, browser: Any) -> None:
     unstarted.kubesim("start")
-    browser.open(unstarted.kubesim("dashboard", "--url").strip())
+    open_details(browser, unstarted)
     browser.push("kube-controller-manager")
     unstarted.kubectl("create", "deployment", "web", "--image=nginx", "--replicas=2")
     browser.reads("[data-owner^=ReplicaSet]", "2 desired, 2 actual, 2 ready")
@@ -216,4 +217,28 @@ def test_a_running_cluster_shows_its_reconciles_and_their_source(unstarted: Any,
     assert browser.run("fetch('rules.json').then((answer) => answer.status)") == 200  # The first request is slow.
     browser.push("replicaset.scale-up")
     browser.reads("#rule", "def plan_replicas(")
+    assert browser.complaints == []
+
+
+def test_the_dashboard_opens_with_a_figure_whose_components_open_by_keyboard(unstarted: Any, browser: Any) -> None:
+    unstarted.kubesim("start")
+    browser.open(unstarted.kubesim("dashboard", "--url").strip())
+    browser.reads("#figure", "node-3")
+    browser.tab_to("Scheduler")
+    browser.press("Enter")
+    browser.reads("#figure-advice:not([hidden])", "Create a Pod")
+    assert browser.run("[location.hash, document.activeElement.id]") == ["#figure=scheduler", "figure-back"]
+    unstarted.kubectl("run", "hello", "--image=nginx")
+    browser.reads("#figure", "Pod A")
+    assert "Create a Pod" not in browser.text()
+    browser.push("Details")
+    browser.until("document.querySelector('#cluster[data-open=scheduler]').checkVisibility()")
+    browser.push("Back to the figure")
+    browser.run("document.querySelector('#figure-back').focus()")
+    browser.press("Escape")
+    browser.until("document.activeElement.dataset.object === 'component scheduler'")
+    browser.tab_to("node-2")
+    browser.press("Enter")
+    browser.push("Show heartbeats")
+    browser.reads("#figure", "grace period")
     assert browser.complaints == []

@@ -24,7 +24,7 @@ def test_the_memory_of_an_open_dashboard_does_not_grow(browser: Any) -> None:
     changes = threading.Semaphore(0)
 
     def look(url: str) -> list[float]:
-        browser.open(url)
+        browser.open(f"{url}#details")
         browser.until("document.querySelectorAll('.node').length === 3")
         found = []
         for _ in range(LOOKS):

@@ -14,6 +14,7 @@ from kubesim.lessons.scenario import find_scenario
 from tests.e2e.browser import Browser
 from tests.e2e.conftest import Served
 from tests.e2e.lesson_pages import STOP, open_lesson, problems_of_stop, visit_stops
+from tests.e2e.live_pages import run_all_parts, run_part
 from tests.e2e.picture_pages import serious_violations
 from tests.history.stops.lessons import rows_of
 
@@ -176,10 +177,16 @@ def test_a_practice_shows_the_figure_of_its_live_cluster(unstarted: Served, brow
     browser.open(unstarted.kubesim("dashboard", "--url", "-p", "exercise").strip())
     browser.reads("#figure", "3 desired")
     browser.reads(".screen", "$ ")
-    browser.run("[...document.querySelectorAll('[data-command]')].slice(0, 2).forEach((each) => each.click())")
+    run_part(browser)
+    assert browser.run("document.querySelector('.forward').disabled && !document.querySelector('[data-command]')")
+    browser.push("No, it is marked")
+    assert "your prediction." not in browser.text()
+    browser.push("kubesim component stop")
+    assert "The result differs from your prediction. It still shows as Ready." in browser.text()
+    browser.push("Continue")
     browser.reads("#figure", "kubelet stopped")
     browser.until("/Lease: [34]\\d s old/.test(document.querySelector('#figure').textContent)")
-    browser.run("document.querySelectorAll('[data-command]')[2].click()")
+    run_part(browser)
     browser.reads("#figure", "until eviction")
     assert all(timer in browser.text() for timer in ("grace period", "until eviction"))
     browser.reads("#figure-legend", "…-")
@@ -196,7 +203,7 @@ def test_a_practice_draws_the_list_and_the_watch_of_the_student(unstarted: Serve
     browser.open(unstarted.kubesim("dashboard", "--url", "-p", "exercise").strip())
     browser.reads("#figure", "Controller manager")
     browser.reads(".screen", "$ ")
-    browser.run("document.querySelectorAll('[data-command]').forEach((each) => each.click())")
+    run_all_parts(browser)
     browser.reads("#figure", "watch closed")
     drawn = browser.run("document.querySelector('#figure').textContent")
     assert all(each in drawn for each in ("kubectl is here", "watch Pods from", "MODIFIED ")), drawn

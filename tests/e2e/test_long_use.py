@@ -76,7 +76,7 @@ def add_workloads(user: User) -> None:
 def test_resource_use_does_not_grow_after_the_second_day_of_a_class(user: User, browser: Any) -> None:
     user.run("start", "--nodes", 4, "--speed", 600)
     add_workloads(user)
-    browser.open(user.ask("POST", "dashboard")["url"])  # It finds its cluster again after each start.
+    browser.open(user.ask("POST", "dashboard")["url"] + "#details")  # It reconnects after each start.
     days = []
     for day in range(DAYS or 3):
         answers = [play_round(user, day * ROUNDS_A_DAY + number) for number in range(ROUNDS_A_DAY)]

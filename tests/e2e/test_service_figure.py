@@ -2,6 +2,8 @@
 
 import pytest
 
+from tests.e2e.live_pages import run_part
+
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(120)]
 
 
@@ -11,9 +13,9 @@ def test_a_traced_packet_passes_the_rules_of_the_clients_node(unstarted, browser
     browser.open(unstarted.kubesim("dashboard", "--url", "-p", "exercise").strip())
     browser.reads("#figure", "No Service")
     browser.reads(".screen", "$ ")
-    browser.run("document.querySelectorAll('[data-command]')[0].click()")
+    run_part(browser)
     browser.reads("#figure", "50%")
-    browser.run("document.querySelectorAll('[data-command]')[1].click()")
+    run_part(browser)
     browser.reads("#figure", "1 answered")
     browser.reads("#figure", "to 10.244.")
     assert "kube-proxy on node-1 is connected" in browser.run("document.querySelector('#figure').ariaLabel")

@@ -72,7 +72,7 @@ def test_an_embedded_recording_is_small_and_becomes_a_live_cluster_at_the_moment
         assert sum(sent) <= 9_000_000
         student.click("Terminal")
         student.type("kubesim pause; kubectl create deployment mine --image=nginx", "mine created")
-        student.click("Cluster")
+        student.click("Figure")
         student.until(f"{FRAME}.querySelector('#figure [data-letter]') !== null")
         student.click("Details", FRAME)
         student.click("Step to the next write", FRAME)

@@ -9,6 +9,7 @@ from kubesim.lessons.exercise.course import file_of, read_course
 from tests.e2e.built_site import address as address
 from tests.e2e.built_site import site as site
 from tests.e2e.built_site import student as student
+from tests.e2e.live_pages import RUN_PART
 from tests.e2e.visitor import EDITOR, FRAME, MOMENT, READY, Student
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1800)]
@@ -40,9 +41,8 @@ def solve(student: Student, step: str) -> None:
     spec = load_exercise(file_of(step)).spec
     student.until(READY)
     student.browser.run("kubesim.ask('do/speed', {speed: 200})")
-    buttons = "document.querySelectorAll('#sheet [data-command]')"
     if spec.guided:
-        student.browser.run(f"{buttons}.forEach((button) => button.click())")
+        student.until(f"!{RUN_PART}")
     if step == "practice/manifests":
         student.until(f"{EDITOR}.getValue().includes('nginx:1.27')")
         student.browser.run(f"{EDITOR}.setValue({EDITOR}.getValue().replace('image: nginx:1.27', 'image: nginx:1.28'))")

@@ -8,6 +8,7 @@ import pytest
 
 from tests.e2e.browser import Browser
 from tests.e2e.conftest import Served
+from tests.e2e.live_pages import open_details, run_all_parts
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(300)]
 
@@ -17,16 +18,17 @@ SCREEN = "document.querySelector('.screen').innerText"
 def open_practice(unstarted: Served, browser: Browser, name: str) -> None:
     unstarted.kubesim("course", "start", "first-class", name)
     browser.resize(1366, 768)
-    browser.open(unstarted.kubesim("dashboard", "--url", "-p", "exercise").strip())
+    open_details(browser, unstarted, "-p", "exercise")
     browser.reads(".screen", "$ ")
 
 
 def test_the_run_button_enters_one_command_at_a_time_beside_visible_goals(unstarted: Served, browser: Browser) -> None:
     open_practice(unstarted, browser, "parts")
     assert browser.run("document.querySelector('#headline').textContent").startswith("All 3 Pods")
-    assert browser.out_of_view(".goals li, .next") == []
+    assert browser.out_of_view(".goals li, .forward") == []
 
-    browser.run("document.querySelectorAll('[data-command]')[1].click()")
+    browser.push("Continue")
+    browser.push("kubesim component stop")
     browser.until(rf"/~ \$ kubectl get pods\nNAME[^$]+Pending[^$]+Pending[^$]+\$/.test({SCREEN})")
     assert "~ $ kubectl scale deployment/web --replicas=5\ndeployment.apps/web scaled\n" in browser.run(SCREEN)
 
@@ -43,7 +45,7 @@ def test_the_run_button_enters_one_command_at_a_time_beside_visible_goals(unstar
 def test_an_object_is_edited_with_vi_keys_and_shown_as_kubectl_prints_it(unstarted: Served, browser: Browser) -> None:
     open_practice(unstarted, browser, "manifests")
     assert browser.run("window.CodeMirror === undefined")
-    browser.run("document.querySelectorAll('[data-command]').forEach((each) => each.click())")
+    run_all_parts(browser)
     browser.reads(".editor .cm-atom", "apiVersion")
     browser.run("document.querySelector('.editor [type=checkbox]').click()")
     browser.strike("o\x1bu:%s/nginx:1.27/nginx:1.28/\r:wq\r")

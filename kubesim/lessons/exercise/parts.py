@@ -36,7 +36,7 @@ def parse_parts(text: str) -> list[Part]:
 def _parse_part(title: str, text: str) -> Part:
     asked = PREDICT.search(text)
     if asked is None:
-        return Part(title, text.strip())
+        return Part(title, text.strip("\n"))
     listed = CHOICES.match(text, asked.end())
     choices = [Choice(text=words, right=box == "x") for box, words in CHOICE.findall(listed[0] if listed else "")]
     if listed is None or len(choices) < 2 or sum(choice.right for choice in choices) != 1:
@@ -44,11 +44,11 @@ def _parse_part(title: str, text: str) -> Part:
             f'the prediction in "{title}" needs an empty line and then a list of choices: '
             '"- [x] TEXT" for the correct one, and "- [ ] TEXT" for each other one'
         )
-    after = text[listed.end() :].strip()
+    after = text[listed.end() :].strip("\n")  # An indented block keeps its spaces.
     if PREDICT.search(after):
         raise ValueError(f'"{title}" has two predictions; begin a new part for the second')
     prediction = Question(question=" ".join(asked[1].split()), choices=choices)
-    return Part(title, text[: asked.start()].strip(), prediction, after)
+    return Part(title, text[: asked.start()].strip("\n"), prediction, after)
 
 
 def printed_text(parts: Sequence[Part]) -> str:
@@ -65,7 +65,7 @@ def printed_text(parts: Sequence[Part]) -> str:
         paragraphs += [
             f"**Predict:** {part.prediction.question}",
             "\n\n".join(f"({letter}) {choice.text}" for letter, choice in choices.items()),
-            WATCH.sub("The result is at the end of this text.\n", part.after, count=1).strip(),
+            WATCH.sub("The result is at the end of this text.\n", part.after, count=1).strip("\n"),
         ]
         answers.append(f"Part {number}: ({correct}) {result[1].strip() if result else choices[correct].text}")
     if answers:

@@ -137,7 +137,7 @@ export class LiveFigure {
     if (this.stage.isMoving) this.#movedAt = performance.now();
     if (!this.#isDrawn || (this.#frames.length > 1 && !this.stage.isMoving)) this.#play(update);
     else if (!this.stage.isMoving) this.stage.showTime(now);
-    $("figure-skip").hidden = !this.#frames.slice(1).some((frame) => !frame.isRoutine);
+    $("figure-skip").hidden = !this.#frames.slice(1).some((frame) => !isRoutine(frame));
   }
 
   /** @param {string} key */
@@ -171,7 +171,7 @@ export class LiveFigure {
     const { figure, description } = update;
     this.#showCaption(update, last.state);
     this.stage.show({ figure, description, frames, highlighted: [], namesPods: true }, isAnimated);
-    const byRoute = new Map(frames.flatMap(({ messages = [] }) => messages.map((each) => [each.route, each])));
+    const byRoute = new Map(added.flatMap(({ messages = [] }) => messages.map((each) => [each.route, each])));
     this.#frames = [{ ...last, messages: [...byRoute.values()] }, ...queued];
     if (hadFocus && !this.#isDrawn) this.#keepFocus();
     this.#isDrawn = true;
@@ -203,9 +203,13 @@ export class LiveFigure {
 const withLiveNotice = (frame) =>
   frame.state.members?.length === 0 ? { ...frame, state: { ...frame.state, notice: ONE_MEMBER } } : frame;
 
+/** @param {Frame} frame */
+const isRoutine = ({ isRoutine = false, messages = [] }) =>
+  isRoutine || (messages.length > 0 && messages.every(({ kind }) => kind === "routine"));
+
 /** @param {Frame[]} frames */
 const withoutRoutine = (frames) =>
-  frames.filter((frame, index) => !frame.isRoutine || index === 0 || index === frames.length - 1);
+  frames.filter((frame, index) => !isRoutine(frame) || index === 0 || index === frames.length - 1);
 
 /** @param {string} id @param {string} text */
 function setText(id, text) {

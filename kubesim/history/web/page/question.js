@@ -118,5 +118,5 @@ export function predictionCard({ question, choices, prose }, chosen, onAnswer) {
 export function verdictOn({ choices }, chosen) {
   const { right } = choices[chosen];
   const words = right ? "Your prediction was correct." : "The result differs from your prediction.";
-  return make("p", { class: "verdict" }, mark(right ? "met" : "failed"), make("b", {}, words));
+  return make("p", { class: "outcome" }, mark(right ? "met" : "failed"), make("b", {}, words));
 }

@@ -19,8 +19,10 @@ export function follow(place, choice, { hear, reset }) {
 // A request travels from its sender to the Pod that got it: a dot, or a cross if it failed. What comes from outside
 // begins at "you".
 function travel({ from, to, isGood }, number) {
-  const shown = (key) => document.querySelector(`#cluster [data-show="${CSS.escape(key)}"]`);
-  const ends = [shown(from) ?? document.querySelector('[data-part="clients"]'), shown(to)].map((end) => end?.getBoundingClientRect());
+  const hasFigure = document.querySelector('.has-figure [data-figure="cluster"]') !== null; // Other figures draw their own packets.
+  const shown = (key) => document.querySelector(`${hasFigure ? "#figure [data-object" : "#cluster [data-show"}="${CSS.escape(key)}"]`);
+  const outside = hasFigure ? shown("component clients") : document.querySelector('[data-part="clients"]');
+  const ends = [shown(from) ?? outside, shown(to)].map((end) => end?.getBoundingClientRect());
   if (!ends.every((end) => end?.width) || document.querySelectorAll(".request").length >= TRAVELLERS_MAX) return;
   const dot = make("i", { class: `request ${isGood ? "" : "is-failed"}`, "aria-hidden": "true", "data-to": to });
   const [first, last] = ends.map(({ x, y, width, height }) => ({ translate: `${x + width / 2}px ${y + height / 2}px`, opacity: 1 }));
