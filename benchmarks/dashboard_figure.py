@@ -11,20 +11,23 @@ import time
 from pathlib import Path
 from statistics import median
 
-from benchmarks.dashboard import address
+from benchmarks.dashboard import ADMIN, address
 from benchmarks.measure import Figure, cpu_seconds
+from kubesim.api.conditions import is_ready
+from kubesim.api.resources import PODS as POD_RESOURCE
 from kubesim.cluster import SimCluster
-from kubesim.serve.daemon.control_api import Control
+from kubesim.serve.daemon.control_api import PREFIX, Control
 from kubesim.sim import SimLoop, run
 from kubesim.sim.blocking_work import off_loop
 from tests.e2e.browser import Browser
 
 NODES = 200
 PODS = 2000
+START_SECONDS = 300
 STEPS = 20  # For each figure.
 FIGURES = ("cluster", "rolling-update", "scheduler", "node-failure")
 SETTLE_SECONDS = 0.5  # The server sends its updates in batches.
-POST = "fetch('do/%s', {method: 'POST', body: JSON.stringify(%s)}).then((response) => response.ok)"
+STEP = "fetch('do/step', {method: 'POST', body: JSON.stringify({event: true})}).then((response) => response.ok)"
 # Adds the time of each update, including its layout, to `drawing`.
 TIMER = """
 window.drawing = 0;
@@ -58,9 +61,12 @@ async def stepped() -> dict[str, list[tuple[float, float]]]:
     assert isinstance(loop, SimLoop), "a simulated cluster lives on a SimLoop"
     async with SimCluster(NODES, seed=1) as cluster:
         await cluster.kubectl.run(f"create deployment web --image=nginx:1.27 --replicas={PODS}")
-        await cluster.kubectl.run("rollout status deployment/web")
+        await cluster.run_for(START_SECONDS)
+        assert sum(is_ready(pod.object) for pod in cluster.all(POD_RESOURCE)) >= PODS
         loop.pace(1.0)
         control = Control(cluster)
+        await control.handle(ADMIN, "POST", f"{PREFIX}pause", None)
+        await cluster.kubectl.run("set image deployment/web nginx=nginx:1.28")
         url = await address(control)
         try:
             return await off_loop(lambda: steps_in(url))
@@ -71,18 +77,14 @@ async def stepped() -> dict[str, list[tuple[float, float]]]:
 
 
 def steps_in(url: str) -> dict[str, list[tuple[float, float]]]:
-    """Starts a rollout in the page's terminal, and steps through it."""
+    """Steps through the rollout in a browser."""
     with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as folder:
         browser = Browser(Path(folder))
         try:
             browser.before_every_page(TIMER)
             browser.prefer_reduced_motion()  # Each update is then drawn when it arrives.
             browser.open(url)
-            browser.push("Terminal")
-            browser.reads(".screen", "$ ")
-            assert browser.run(POST % ("pause", "{}"))
-            browser.type("kubectl set image deployment/web nginx=nginx:1.28\n")
-            browser.reads(".screen", "image updated")
+            browser.reads("#figure", "node-1")
             return {name: steps_with(browser, name) for name in FIGURES}
         finally:
             browser.close()
@@ -96,7 +98,7 @@ def steps_with(browser: Browser, figure: str) -> list[tuple[float, float]]:
     for _ in range(STEPS):
         browser.run("drawing = 0")
         began = cpu_seconds()
-        assert browser.run(POST % ("step", "{event: true}"))
+        assert browser.run(STEP)
         time.sleep(SETTLE_SECONDS)
         steps.append(((cpu_seconds() - began) * 1000, browser.run("drawing")))
     return steps

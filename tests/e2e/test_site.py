@@ -44,6 +44,7 @@ def test_an_exercise_is_solved_and_its_state_is_restored_offline(site: Path, tmp
             student.leave()
         student.open(link)
         student.sees("Solved.")
+        student.click("Details", FRAME)
         student.until(f"{SCREEN}.includes('requirements updated') && {PODS}.includes('report')")
         student.type("tr a-z A-Z < why.txt", "INSUFFICIENT MEMORY")
         # Nothing is removed, as when the worker finishes a last save after Reset has removed the cluster.

@@ -68,7 +68,7 @@ def test_the_printed_text_has_the_results_at_its_end() -> None:
 def test_a_mistake_in_the_parts_is_reported_with_its_file(tmp_path: Path, old: str, new: str, message: str) -> None:
     file = tmp_path / "exercise.yaml"
     file.write_text(file_of("practice/change-the-spec").read_text().replace(old, new))
-    with pytest.raises(ScenarioError, match=rf"exercise\.yaml:\d+.*{message}"):
+    with pytest.raises(ScenarioError, match=rf"exercise\.yaml, line \d+.*{message}"):
         load_exercise(file)
 
 

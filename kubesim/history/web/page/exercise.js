@@ -173,7 +173,8 @@ function drawExercise(pane, { title, goals, hintsLeft, guided, solved, ask: ques
     ),
   ]);
   if (!pane.practice) pane.put("prose", prose.question, () => proseElements(prose.question));
-  pane.put("goals", goals, () => goals.map((goal, index) => goalItem(goal, prose.goals[index])));
+  const shown = isAtEnd ? goals : goals.map((goal) => ({ ...goal, seen: "" }));
+  pane.put("goals", shown, () => shown.map((goal, index) => goalItem(goal, prose.goals[index])));
   pane.put("help", [solved, hints.length, hintsLeft], () => [drawHelp()]);
   if (pane.put("hints", hints, () => hints.map((hint) => make("li", { class: "prose" }, ...proseElements(hint))))) {
     pane.scrollTo(pane.parts.hints.lastElementChild);
