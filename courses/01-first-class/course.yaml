@@ -1,6 +1,6 @@
 title: A first class
 about: >-
-  From a Docker image to a cluster that survives a failure. You need basic shell skills, but no Kubernetes experience.
+  From a Docker image to a cluster that survives a failure. You need no Kubernetes experience.
 assumes:
   - You can run commands in a shell and edit a text file.
   - You have heard of containers, for example from Docker. The first chapter explains images and registries.

@@ -266,7 +266,7 @@ def print_outline(outline: dict[str, Any], at: str) -> None:
     from kubesim.cli.exercise_texts import print_prose
 
     click.secho(outline["title"], bold=True)
-    print_prose(outline["about"])
+    print_prose(" ".join([outline["about"], *outline["assumes"]]))
     width = max(len(step["id"]) for chapter in outline["chapters"] for step in chapter["steps"])
     minutes = 0
     for number, chapter in enumerate(outline["chapters"], 1):

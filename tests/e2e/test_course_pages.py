@@ -45,6 +45,7 @@ def test_a_course_leads_from_the_home_page_through_local_clusters_to_its_end(
     browser.open(f"{root}?lesson=node-failure&course=control-plane&stop=7")
     student.click("Try it yourself")
     student.sees("What the API says", FRAME)
+    student.sees("Next: ", FRAME)
     assert "NotReady" in unstarted.kubesim("kubectl", "-p", "exercise", "--", "get", "nodes")
     assert browser.complaints == []
 

@@ -44,6 +44,7 @@ class Target(msgspec.Struct, frozen=True):
     step: str = ""
     course: str = ""
     page: str = ""
+    leaves: bool = False  # The student has pressed Next, and has confirmed it if the step is not solved.
 
 
 class CourseServer(ThreadingHTTPServer):
@@ -169,12 +170,12 @@ class Handler(BaseHTTPRequestHandler):
             self._forward(path, body)
 
     def _leave_for(self, target: Target) -> str:
-        """Returns the query of the target's page. The dashboard has already asked whether to skip an unsolved step."""
+        """Returns the query of the target's page."""
         cluster = self.server.cluster
-        if target.page != "start":
+        if target.leaves:
             cluster.leave()
-        if (left := loaded_step(cluster.profile)).startswith("lesson/"):
-            mark_step_done(cluster.profile.home, left)
+            if (left := loaded_step(cluster.profile)).startswith("lesson/"):
+                mark_step_done(cluster.profile.home, left)
         if target.page:
             return urlencode({"course": target.course, target.page: ""})
         return step_query(target.step, target.course)

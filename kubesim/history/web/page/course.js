@@ -62,7 +62,7 @@ export async function nextButton(ask, mayLeave) {
   const go = async () => {
     if (!mayLeave()) return;
     button.disabled = true;
-    await goTo(ask, next ? { course: inCourse ? course : "", step: next.id } : { course, page: "end" }).catch((error) => Object.assign(button, { textContent: error.message, disabled: false }));
+    await goTo(ask, { ...(next ? { course: inCourse ? course : "", step: next.id } : { course, page: "end" }), leaves: true }).catch((error) => Object.assign(button, { textContent: error.message, disabled: false }));
   };
   const button = make("button", { type: "button", class: "act-on next", onclick: go }, next ? `Next: ${next.title}` : "Finish the course");
   return button;

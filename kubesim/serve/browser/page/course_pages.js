@@ -14,7 +14,7 @@ const COMPONENTS = {
   scheduler: "Chooses a node for each new Pod.",
   "controller manager": "Runs the controllers, which create and delete Pods.",
   etcd: "The database that stores all objects.",
-  "API server": "Checks every request, and is the only component that reads and writes etcd.",
+  "API server": "Checks every request. Only the API server talks to etcd.",
   kubectl: "Sends your commands as requests.",
   kubelet: "Starts the containers of its node's Pods.",
   "kube-proxy": "Keeps the rules that forward traffic to Pods.",
@@ -73,7 +73,7 @@ function clusterMap() {
       "div",
       { class: "cluster-map" },
       area("of-control-plane", "Control plane", ...controlPlane),
-      area("of-user", "Your computer", component("kubectl", "calls-up")),
+      area("of-user", "Client", component("kubectl", "calls-up")),
       area("of-node", "Every node", component("kubelet", "calls-up"), component("kube-proxy", "calls-up")),
     ),
     make(

@@ -55,20 +55,20 @@ function controlLoop({ state: { stored, reconcile }, messages: sent }) {
   const pods = stored.pods.filter(Boolean);
   const shapes = [
     box("controller", 20, 0, 480, 104),
-    label(260, 22, "ReplicaSet controller", MIDDLE),
-    label(176, 68, "desired", END),
+    label(260, 22, "ReplicaSet controller", { size: 20, ...MIDDLE }),
+    label(176, 68, "desired", { size: 20, ...END }),
     title(206, 66, desired, { size: 42, ...MIDDLE }),
     title(260, 66, isEqual ? "=" : "≠", { size: 38, colour: isEqual ? "running" : "failed", ...MIDDLE }),
     title(314, 66, actual, { size: 42, colour: isEqual ? "text" : "failed", ...MIDDLE }),
-    label(344, 68, "actual"),
+    label(344, 68, "actual", { size: 20 }),
     unused.map((name) => arrow(name, ROUTES[name].points, { weight: 3, dash: name === "watch" ? "2 7" : "none" })),
     box("api", 124, 174, 272, 116),
-    label(260, 196, "API server", MIDDLE),
+    label(260, 196, "API server", { size: 20, ...MIDDLE }),
     pods.map((/** @type {any} */ view, /** @type {number} */ index) => ({
       ...pod(view.key, 260 + (index - (pods.length - 1) / 2) * 64, 246, view, { size: 54 }),
       object: undefined, // It cannot be selected here.
     })),
-    messages(sent, ({ route }) => ROUTES[route], WIDTH),
+    messages(sent, ({ route }) => ROUTES[route], WIDTH, 1.15),
   ];
   return { width: WIDTH, height: 290, shapes };
 }
