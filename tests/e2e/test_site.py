@@ -68,7 +68,9 @@ def test_an_embedded_recording_is_small_and_becomes_a_live_cluster_at_the_moment
         student.click("Details", FRAME)
         pods, moment = student.until(PODS), student.until(MOMENT)
         student.click("Try it yourself")
-        student.until(f"{READY} && {PODS} === {json.dumps(pods)}")
+        student.until(READY)
+        drawn = f"[...{FRAME}.querySelectorAll('#figure [data-letter]')].map((pod) => pod.dataset.object)"
+        student.until(f"[...new Set({drawn})].sort().join() === {json.dumps(pods)}")
         assert json.loads(student.browser.run("kubesim.ask('journal')"))["start"]["seconds"] == moment
         assert sum(sent) <= 9_000_000
         student.click("Terminal")

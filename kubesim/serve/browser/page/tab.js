@@ -73,11 +73,16 @@ function addressAt(stop, cluster) {
 const clusterKey = (stop, number) => (Number(number) ? `${link.step}/${stop}/${number}` : link.step);
 
 // Each press starts another cluster, so that it has the stop's state and the earlier ones are kept.
-function tryStop(stops, stop) {
+// In Details, the reader may have moved from the stop to another time.
+function tryStop(stops, shown = {}) {
+  const stop = Number(shown.stop) || Math.min(link.stop || 1, stops.length);
+  const { figure, seconds } = { ...stops[stop - 1], ...(shown.seconds && { seconds: Number(shown.seconds) }) };
   const number = 1 + Math.max(0, ...listed("kept").filter((key) => key.startsWith(`${link.step}/`)).map((key) => Number(key.split("/")[3])));
   chooseCluster(clusterKey(stop, number));
-  if (!isEmbedded) history.replaceState(null, "", addressAt(stop, number));
-  return goLive(stops[stop - 1], true);
+  const address = addressAt(stop, number);
+  if (seconds !== stops[stop - 1].seconds) address.searchParams.set("t", seconds);
+  if (!isEmbedded) history.replaceState(null, "", address);
+  return goLive({ figure, seconds }, true);
 }
 
 function offerEarlierClusters() {
@@ -96,7 +101,7 @@ function showRecording({ title, text, stops }) {
   const place = link.seconds && !link.stop ? `t=${link.seconds}` : `stop=${link.stop || 1}`;
   const player = frame(fileOf(`film-${link.name}.html#${place}${isEmbedded ? "&embed" : ""}`), "Recording of the lesson");
   $("take").hidden = false;
-  $("take").onclick = () => tryStop(stops, Number(player.contentDocument.documentElement?.dataset.stop) || Math.min(link.stop || 1, stops.length));
+  $("take").onclick = () => tryStop(stops, player.contentDocument.documentElement?.dataset);
   offerEarlierClusters();
   $("bar").classList.add("has-recording");
   if (!isEmbedded) read(text);
@@ -167,7 +172,7 @@ async function showStep() {
   if (isInCourse) savePosition(link.stop);
   if (shown) return isInCourse && (await shown).dispatchEvent(new CustomEvent("onward", { detail: library.leadOn() }));
   if (link.cluster !== null) chooseCluster(clusterKey(link.stop, link.cluster));
-  return showCluster(library.item.title, lesson?.stops[link.stop - 1] ?? { seconds: link.seconds });
+  return showCluster(library.item.title, { seconds: 0, ...lesson?.stops[link.stop - 1], ...(link.seconds && { seconds: link.seconds }) });
 }
 
 async function showLibrary() {
