@@ -9,14 +9,14 @@ from kubesim.sim import Effect, Rule
 SCALE_UP = Rule(
     "cluster-autoscaler.scale-up.add-nodes",
     Effect.ACTS,
-    brief="unschedulable Pod: add {nodes:#node}",
+    brief="a Pod fits on no node, so {nodes:#node} {nodes:?is|are} added",
     text="The cluster-autoscaler requested {nodes:#new node}, because Pod {name} was unschedulable and fits on a "
     "new node of the group.",
 )
 NODE_BOOTING = Rule(
     "cluster-autoscaler.scale-up.node-booting",
     Effect.WAITS,
-    brief="a new node is on its way",
+    brief="a new node is starting",
     text="The cluster-autoscaler adds no further node for Pod {name}, because the Pod fits on a node of the group "
     "that is not Ready yet.",
     remedy="The scheduler tries the Pod again when that node is Ready.",
@@ -25,7 +25,7 @@ NODE_BOOTING = Rule(
 MAX_SIZE = Rule(
     "cluster-autoscaler.scale-up.max-size",
     Effect.REFUSES,
-    brief="the node group is at its maximum of {size_max}",
+    brief="the node group is at its maximum of {size_max:#node}",
     text="The cluster-autoscaler adds no node for Pod {name}, because the node group has reached its maximum of "
     "{size_max:#node}.",
     remedy="Raise `max` in the ConfigMap cluster-autoscaler-node-group in kube-system.",
@@ -52,13 +52,13 @@ NOT_PENDING = Rule(
 NOT_CONSIDERED = Rule(
     "cluster-autoscaler.scale-down.not-considered",
     Effect.SETTLED,
-    brief="cordoned or not Ready: not removed",
+    brief="the node stays, because it is cordoned or not Ready",
     text="The cluster-autoscaler does not consider Node {name} for removal, because it is cordoned or not Ready.",
 )
 UTILIZED = Rule(
     "cluster-autoscaler.scale-down.utilized",
     Effect.SETTLED,
-    brief="{utilization:.0%} requested: the node is needed",
+    brief="the node stays, because Pods request {utilization:.0%} of it",
     text="The cluster-autoscaler keeps Node {name}, because its Pods request {utilization:.0%} of its CPU or "
     "memory. Only a node below {threshold:.0%} is removed; actual usage does not count.",
     controlled_by="--scale-down-utilization-threshold",
@@ -74,13 +74,13 @@ POD_BLOCKS = Rule(
 NO_ROOM = Rule(
     "cluster-autoscaler.scale-down.no-room",
     Effect.SETTLED,
-    brief="its Pods do not fit elsewhere: the node is needed",
+    brief="the node stays, because its Pods fit nowhere else",
     text="The cluster-autoscaler keeps Node {name}, because its Pods would not all fit on the other nodes.",
 )
 MIN_SIZE = Rule(
     "cluster-autoscaler.scale-down.min-size",
     Effect.REFUSES,
-    brief="the node group is at its minimum of {size_min}",
+    brief="the node group is at its minimum of {size_min:#node}",
     text="The cluster-autoscaler keeps the unneeded Node {name}, because the node group has a minimum of "
     "{size_min:#node}.",
     remedy="Lower `min` in the ConfigMap cluster-autoscaler-node-group in kube-system.",
@@ -89,7 +89,7 @@ MIN_SIZE = Rule(
 UNNEEDED = Rule(
     "cluster-autoscaler.scale-down.unneeded",
     Effect.WAITS,
-    brief="unneeded: removal in {wait}",
+    brief="the node is not needed, and can be removed in {wait}",
     text="The cluster-autoscaler removes Node {name} in {wait} at the earliest. A node must be unneeded for "
     "{unneeded_seconds:duration}, and the last scale-up must be {delay_seconds:duration} ago.",
     remedy="Lower `unneededTime` and `delayAfterAdd` in the ConfigMap cluster-autoscaler-node-group to remove nodes "
@@ -99,14 +99,14 @@ UNNEEDED = Rule(
 PAUSED = Rule(
     "cluster-autoscaler.scale-down.paused",
     Effect.WAITS,
-    brief="a scale-up is in progress: no scale-down",
+    brief="no node is removed during a scale-up",
     text="The cluster-autoscaler does not remove Node {name} while a scale-up is in progress.",
     remedy="Scale-down resumes when the group's nodes are Ready or no Pod is unschedulable.",
 )
 REMOVE = Rule(
     "cluster-autoscaler.scale-down.remove",
     Effect.ACTS,
-    brief="unneeded for {unneeded_seconds:duration}: drain and delete",
+    brief="the node was not needed for {unneeded_seconds:duration}, so it is removed",
     text="The cluster-autoscaler decided to drain and delete Node {name}, because it had been unneeded for "
     "{unneeded_seconds:duration}: it was underused, and its Pods fit on other nodes.",
     controlled_by="unneededTime in the ConfigMap cluster-autoscaler-node-group",
@@ -114,7 +114,7 @@ REMOVE = Rule(
 EVICT = Rule(
     "cluster-autoscaler.drain.evict",
     Effect.ACTS,
-    brief="Node {node} is being removed: evict",
+    brief="evicted because Node {node} is being removed",
     text="The cluster-autoscaler requested the eviction of Pod {name}, because it was removing the underused Node "
     "{node}.",
 )

@@ -190,7 +190,7 @@ class Provisioner(Controller):
 PROVISION = Rule(
     "provisioner.provision",
     Effect.ACTS,
-    brief="provision PV {volume}",
+    brief="the provisioner creates PV {volume} for the PVC",
     text="The provisioner {provisioner} created PersistentVolume {volume} for PVC {name}, because the PVC's "
     "StorageClass names this provisioner.",
     controlled_by="spec.storageClassName",
@@ -207,13 +207,13 @@ SELECTOR_UNSUPPORTED = Rule(
 NOT_NEEDED = Rule(
     "provisioner.not-needed",
     Effect.SETTLED,
-    brief="the PVC has a volume: nothing to provision",
+    brief="the PVC already has a volume",
     text="PVC {name} has a PersistentVolume, so there is nothing to provision.",
 )
 DELETE = Rule(
     "provisioner.delete",
     Effect.ACTS,
-    brief="Released with reclaim policy Delete: delete the PV",
+    brief="its PVC is gone, and the reclaim policy is Delete",
     text="The provisioner {provisioner} deleted PersistentVolume {name}, because its PVC had been deleted and its "
     "reclaim policy was Delete.",
     controlled_by="spec.persistentVolumeReclaimPolicy",

@@ -24,6 +24,7 @@ from kubesim.api.views.meta import LabelSelector, LabelSelectorRequirement
 # Upstream: Requirement and Parser in k8s.io/apimachinery/pkg/labels/selector.go.
 
 _TOKEN = re.compile(r"\s*(?:(==|!=|[=!<>(),])|([^\s=!<>(),]+))")
+_GO_SELECTOR = re.compile(r"(?<=\w)\((?:nil|&LabelSelector\{[^()]*\})\)")
 _SPECIAL = "=!<>(),"
 EQUALS = "="
 NOT_EQUALS = "!="
@@ -304,6 +305,11 @@ def _requirement(expression: Expression) -> Requirement:
 def parse_label_selector(text: str) -> Selector:
     """Parses the selector of a query or of `kubectl -l`. Raises ValueError if it is invalid."""
     return Selector(parse_requirements(text)) if text else EVERYTHING
+
+
+def without_go_selectors(text: str) -> str:
+    """Removes the selectors that Go prints after a metric's name: `queue(nil)` becomes `queue`."""
+    return _GO_SELECTOR.sub("", text)
 
 
 def text_in_go(selector: LabelSelector | None) -> str:

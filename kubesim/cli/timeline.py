@@ -279,7 +279,7 @@ class Quiz:
 def lay_out_line(line: Line, width: int) -> tuple[str, str, str]:
     """Lays out a line's actor, text and cause, starting at the actor's column and wrapping with a hanging indent.
 
-    The cause follows the text, or goes below it if it does not fit.
+    The cause follows the text, or goes below it if it does not fit. An obvious cause is omitted.
     """
     is_wide = width >= COLUMNS_MIN
     actor = f"{line.actor:<{ACTOR_WIDTH}} " if is_wide else f"{line.actor}: " if line.actor else "  "
@@ -288,7 +288,7 @@ def lay_out_line(line: Line, width: int) -> tuple[str, str, str]:
     below = f"\n{' ' * ACTOR_COLUMN}"
     lasted = f", the last {line.lasted:.1f} s later" if line.lasted >= LASTED_SECONDS_MIN else ""
     lines = wrapped(line.text + lasted, room, actor, rest)
-    cause = visible(f"  ← {line.because}") if line.because else ""
+    cause = visible(f"  ← {line.because}") if line.because and not line.obvious else ""
     if len(lines[-1]) + len(cause) > room:
         cause = "".join(below + each for each in wrapped(cause.strip(), room, f"{rest}  ", f"{rest}    "))
     return actor, below.join(lines)[len(actor) :], cause

@@ -49,7 +49,7 @@ class ValidatingAdmissionPolicyStatusController(Controller):
 TYPE_CHECK = Rule(
     "admission-policy-status.type-check",
     Effect.ACTS,
-    brief="type check: {warnings:#warning}",
+    brief="the type check found {warnings:#warning}",
     text="The status controller type-checked generation {generation} of ValidatingAdmissionPolicy {name} and found "
     "{warnings:#warning}. Warnings do not stop a policy from being enforced.",
 )

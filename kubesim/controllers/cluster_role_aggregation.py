@@ -73,7 +73,7 @@ def selectors_of(role: Stored) -> Sequence[LabelSelector]:
 AGGREGATE = Rule(
     "clusterrole.aggregate",
     Effect.ACTS,
-    brief="aggregate {rules:#rule} from the selected ClusterRoles",
+    brief="copies {rules:#rule} from the selected ClusterRoles",
     text="The aggregation controller replaced the rules of ClusterRole {name} with the {rules:#rule} of the "
     "ClusterRoles that its aggregationRule selects. Direct edits are overwritten.",
     controlled_by="aggregationRule",

@@ -56,7 +56,7 @@ SYNC_DROPPED = Rule(
 SYNC_RECOVERED = Rule(
     "workqueue.recovered",
     Effect.SETTLED,
-    brief="sync succeeded: back-off reset",
+    brief="the sync succeeded after earlier failures",
     text="The {part} has synced {kind} {name} successfully after earlier failures.",
 )
 

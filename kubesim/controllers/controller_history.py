@@ -173,7 +173,7 @@ class ControllerHistory:
 HISTORY_LIMIT = Rule(
     "controller-revision.history-limit",
     Effect.ACTS,
-    brief="beyond revisionHistoryLimit {limit}: delete revision {revision}",
+    brief="revision {revision} is deleted: only {limit:#old revision} {limit:?is|are} kept",
     text="ControllerRevision {name} (revision {revision}) was selected for deletion, because no Pod used it and "
     "{owner} keeps only {limit:#old revision}.",
     controlled_by="spec.revisionHistoryLimit",

@@ -17,7 +17,7 @@ NEXT_RUN = Rule(
 CREATE_JOB = Rule(
     "cronjob.create-job",
     Effect.ACTS,
-    brief="the run for {scheduled} is due: create Job {job}",
+    brief="the run for {scheduled} is due, so Job {job} is created",
     text="CronJob {name} requested Job {job}, because its run for {scheduled} was due. Its concurrencyPolicy was "
     "{policy}, with {active:#other Job} active.{is_late:? The run started late. A run that was missed, for example "
     "during a suspension, starts as soon as possible unless startingDeadlineSeconds has passed. Of several missed "
@@ -27,7 +27,7 @@ CREATE_JOB = Rule(
 FORBID = Rule(
     "cronjob.forbid",
     Effect.WAITS,
-    brief="Forbid: Job {job} is still active",
+    brief="Job {job} is still active, and concurrencyPolicy is Forbid",
     text="CronJob {name} does not start its run for {scheduled}, because its concurrencyPolicy is Forbid and Job "
     "{job} is still active. A Job is active until it is Complete or Failed, even if its Pods never start.",
     remedy="Let Job {job} finish, or delete it. activeDeadlineSeconds in the Job template limits how long a Job can "
@@ -37,7 +37,7 @@ FORBID = Rule(
 SUSPENDED = Rule(
     "cronjob.suspended",
     Effect.WAITS,
-    brief="suspended: no new Jobs",
+    brief="suspended, so it creates no Jobs",
     text="CronJob {name} is suspended, so it creates no Jobs. Jobs that have already started keep running.",
     remedy="Set spec.suspend to false. The latest missed run then starts at once, unless startingDeadlineSeconds has "
     "passed.",
@@ -46,7 +46,7 @@ SUSPENDED = Rule(
 INVALID_SCHEDULE = Rule(
     "cronjob.invalid-schedule",
     Effect.REFUSES,
-    brief="unusable schedule: no Jobs",
+    brief="the schedule is unusable, so it creates no Jobs",
     text="CronJob {name} creates no Jobs, because its schedule `{schedule}` is unusable: {error}.",
     remedy="Correct spec.schedule or spec.timeZone.",
     controlled_by="spec.schedule, spec.timeZone",
@@ -69,7 +69,7 @@ REQUEST_FAILED = Rule(
 BEING_DELETED = Rule(
     "cronjob.being-deleted",
     Effect.SETTLED,
-    brief="being deleted: no new Jobs",
+    brief="being deleted, so it creates no Jobs",
     text="CronJob {name} is being deleted, so it creates no more Jobs.",
 )
 DEADLINE_MISSED = Rule(
@@ -95,7 +95,7 @@ DEADLINE_MET = Rule(
 REPLACE = Rule(
     "cronjob.job.replace",
     Effect.ACTS,
-    brief="Replace: the next run is due, delete the active Job",
+    brief="the next run is due, and replaces the active Job",
     text="CronJob {cron_job} selected Job {name} for deletion, because the Job was still active when the run for "
     "{scheduled} was due and the concurrencyPolicy was Replace.",
     controlled_by="the CronJob's spec.concurrencyPolicy",
@@ -103,7 +103,7 @@ REPLACE = Rule(
 HISTORY_LIMIT = Rule(
     "cronjob.job.history-limit",
     Effect.ACTS,
-    brief="beyond {limit_field} {limit}: delete the Job",
+    brief="{limit_field} keeps only {limit:#Job}",
     text="CronJob {cron_job} selected the finished Job {name} for deletion with its Pods, because {limit_field} was "
     "{limit} and the oldest Jobs are deleted first.",
     controlled_by="the CronJob's spec.successfulJobsHistoryLimit and spec.failedJobsHistoryLimit",

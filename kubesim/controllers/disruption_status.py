@@ -151,7 +151,7 @@ def seconds_until_stale(pod: Stored, now: float) -> float | None:
 ALLOWS = Rule(
     "pdb.allows",
     Effect.SETTLED,
-    brief="{healthy} healthy - {required} required = {allowed} allowed",
+    brief="needs {required:#healthy Pod} and has {healthy}, so it allows {allowed:#eviction}",
     text="PodDisruptionBudget {name} allows {allowed:#disruption}: `{setting}` requires {required} of "
     "{expected:#Pod} to be healthy, and {healthy} {healthy:?is|are}. A PDB limits only evictions, not rollouts, "
     "scaling or direct deletions.",
@@ -160,7 +160,7 @@ ALLOWS = Rule(
 NO_SLACK = Rule(
     "pdb.requires-all-pods",
     Effect.REFUSES,
-    brief="{required} of {expected:#Pod} required: no disruptions",
+    brief="needs {required} of {expected:#Pod}, so it allows no eviction",
     text="PodDisruptionBudget {name} allows no disruptions, because `{setting}` requires {required:#healthy Pod} "
     "out of an expected total of {expected}. It blocks a drain even when all of them are healthy.",
     remedy="Lower `minAvailable` or raise `maxUnavailable`. If `minAvailable` is a number, more replicas also help.",
@@ -169,7 +169,7 @@ NO_SLACK = Rule(
 TOO_FEW_HEALTHY = Rule(
     "pdb.too-few-healthy",
     Effect.WAITS,
-    brief="{healthy} healthy, {required} required: no disruptions",
+    brief="needs {required:#healthy Pod} and has {healthy}, so it allows no eviction",
     text="PodDisruptionBudget {name} allows no disruptions, because `{setting}` requires {required} of "
     "{expected:#Pod} to be healthy, and only {healthy} {healthy:?is|are}. Pods that are not ready or are "
     "terminating do not count.",
@@ -189,7 +189,7 @@ NO_PODS = Rule(
 NO_EXPECTED_PODS = Rule(
     "pdb.no-expected-pods",
     Effect.REFUSES,
-    brief="0 expected Pods: no disruptions",
+    brief="expects no Pods, so it allows no eviction",
     text="PodDisruptionBudget {name} allows no disruptions, because it expects 0 Pods. That happens if its Pods "
     "have no controller, if their controller has 0 replicas, or if it sets neither minAvailable nor "
     "maxUnavailable.",
@@ -199,7 +199,7 @@ NO_EXPECTED_PODS = Rule(
 SCALE_UNKNOWN = Rule(
     "pdb.sync-failed",
     Effect.REFUSES,
-    brief="the expected number of Pods is unknown: no disruptions",
+    brief="cannot count the expected Pods, so it allows no eviction",
     text="PodDisruptionBudget {name} allows no disruptions, because the disruption controller cannot read the "
     "replicas of its Pods' controller: {error}.",
     remedy="Set `minAvailable` to a number. Percentages and `maxUnavailable` need a controller with a scale "

@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterable
 
 EXPECTATIONS_TIMEOUT_SECONDS = 300.0
 # The templates of the `expectations` rule of each controller that uses this module.
-EXPECTATIONS_BRIEF = "{pending:#Pod change} not in the cache yet: wait"
+EXPECTATIONS_BRIEF = "waiting for its cache to show {pending:#Pod change}"
 EXPECTATIONS_TEXT = (
     "The controller of {kind} {name} has created or deleted {pending:#Pod} that its cache does not reflect yet. Until "
     "it does, the controller creates and deletes no Pods, because its count would be wrong."

@@ -7,7 +7,7 @@ from kubesim.sim import Effect, Rule
 OWNER_GONE = Rule(
     "gc.owner-gone",
     Effect.ACTS,
-    brief="its owner {owners:list} is gone: delete",
+    brief="the {owners:?owner|owners} {owners:list} {owners:?is|are} gone",
     text="The garbage collector deleted {kind} {name}, because its {owners:?owner|owners} {owners:list} could not "
     "be found. An owner is identified by its UID, and a namespaced owner is looked up only in the dependent's "
     "own namespace.",
@@ -16,7 +16,7 @@ OWNER_GONE = Rule(
 OWNER_DELETING = Rule(
     "gc.owner-deleting",
     Effect.ACTS,
-    brief="foreground deletion of {owners:list}: delete",
+    brief="the {owners:?owner|owners} {owners:list} {owners:?is|are} being deleted, dependents first",
     text="The garbage collector deleted {kind} {name}, because its {owners:?owner|owners} {owners:list} "
     "{owners:?was|were} being deleted in the foreground, which deletes dependents first.",
     controlled_by="metadata.ownerReferences, propagationPolicy",
@@ -24,7 +24,7 @@ OWNER_DELETING = Rule(
 OTHER_OWNER = Rule(
     "gc.other-owner",
     Effect.ACTS,
-    brief="another owner remains: remove only the reference",
+    brief="kept, because it has another owner",
     text="The garbage collector kept {kind} {name} and removed only its reference to {removed:list}, because it "
     "also has the {owners:?owner|owners} {owners:list}.",
     controlled_by="metadata.ownerReferences",
@@ -32,7 +32,7 @@ OTHER_OWNER = Rule(
 ORPHAN_DEPENDENT = Rule(
     "gc.orphaned",
     Effect.ACTS,
-    brief="{owner} is deleted with orphan: remove the reference",
+    brief="kept, because {owner} was deleted with --cascade=orphan",
     text="The garbage collector kept {kind} {name} and removed its owner reference, because {owner} was deleted "
     "with `--cascade=orphan`.",
     controlled_by="propagationPolicy",
@@ -50,7 +50,7 @@ DEPENDENTS_REMAIN = Rule(
 DEPENDENTS_GONE = Rule(
     "gc.finalizer.dependents-gone",
     Effect.ACTS,
-    brief="no blocking dependents: remove the finalizer",
+    brief="no dependent blocks the deletion any more",
     text="The garbage collector removed the finalizer foregroundDeletion from {kind} {name}, because no dependent "
     "with blockOwnerDeletion remained.",
     controlled_by="propagationPolicy",
@@ -58,7 +58,7 @@ DEPENDENTS_GONE = Rule(
 DEPENDENTS_ORPHANED = Rule(
     "gc.finalizer.dependents-orphaned",
     Effect.ACTS,
-    brief="dependents orphaned: remove the finalizer",
+    brief="its dependents are orphaned, so the deletion can finish",
     text="The garbage collector removed the finalizer orphan from {kind} {name}, after it had removed the "
     "references to it from its dependents.",
     controlled_by="propagationPolicy",

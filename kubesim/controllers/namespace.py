@@ -205,7 +205,7 @@ SETTLING = Rule(
 DELETE_CONTENT = Rule(
     "namespace.content.delete",
     Effect.ACTS,
-    brief="the namespace is terminating: delete its content",
+    brief="the namespace is being deleted with its content",
     text="The namespace controller deleted the content of Namespace {name}, because the namespace was being "
     "deleted. Pods are deleted first, and all other objects after them.",
 )
@@ -220,7 +220,7 @@ PODS_REMAIN = Rule(
 FINALIZERS_REMAIN = Rule(
     "namespace.finalizers-remain",
     Effect.WAITS,
-    brief="{objects:#object} left, with the finalizers {finalizers:list}",
+    brief="{objects:#object} left, with the {finalizers:?finalizer|finalizers} {finalizers:list}",
     text="Namespace {name} stays Terminating, because it still contains {objects:#object}: {waits_for}. That "
     "content has the {finalizers:?finalizer|finalizers} {finalizers:list}.",
     remedy="The controller that is responsible for each finalizer has to remove it. If that controller no longer "
@@ -246,7 +246,7 @@ DELETION_FAILED = Rule(
 OTHER_FINALIZERS = Rule(
     "namespace.other-finalizers",
     Effect.WAITS,
-    brief="the Namespace has the finalizers {finalizers:list}",
+    brief="the Namespace has the {finalizers:?finalizer|finalizers} {finalizers:list}",
     text="Namespace {name} stays Terminating, because the Namespace itself has the "
     "{finalizers:?finalizer|finalizers} {finalizers:list}, which the namespace controller does not remove.",
     remedy="The controller that added each finalizer has to remove it. `spec.finalizers` can be changed only through "
@@ -256,7 +256,7 @@ OTHER_FINALIZERS = Rule(
 FINALIZE = Rule(
     "namespace.finalize",
     Effect.ACTS,
-    brief="no content left: remove the finalizer",
+    brief="the namespace is empty, so the deletion can finish",
     text="The namespace controller removed its finalizer from the deleted Namespace {name}, because no content "
     "remained.",
     controlled_by="spec.finalizers",

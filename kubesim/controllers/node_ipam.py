@@ -133,14 +133,14 @@ def cidr_to_index(cidr: str) -> int | None:
 ALLOCATE = Rule(
     "node-ipam.allocate",
     Effect.ACTS,
-    brief="allocate the Pod CIDR {cidr}",
+    brief="the node gets {cidr} for its Pods' IP addresses",
     text="The node IPAM controller gave Node {name} the free Pod CIDR {cidr}, because the node had none.",
     controlled_by="--cluster-cidr",
 )
 EXHAUSTED = Rule(
     "node-ipam.exhausted",
     Effect.WAITS,
-    brief="no Pod CIDR is free",
+    brief="no IP range is free for the node's Pods",
     text="Node {name} has no Pod CIDR, because all of the cluster's range is allocated to other nodes.",
     remedy="Delete a node to release its CIDR.",
     controlled_by="--cluster-cidr",

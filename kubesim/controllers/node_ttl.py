@@ -85,7 +85,7 @@ def ttl_of(node: Stored) -> str:
 SET_TTL = Rule(
     "node-ttl.set",
     Effect.ACTS,
-    brief="{nodes:#node}: cache TTL {seconds:duration}",
+    brief="with {nodes:#node}, kubelets may cache objects for {seconds:duration}",
     text="The TTL controller set the cache TTL annotation of Node {name} to {seconds:duration}, because the "
     "cluster had {nodes:#node}.",
 )

@@ -204,7 +204,7 @@ class ControllerRefManager:
 ADOPTED = Rule(
     "ownership.adopted",
     Effect.ACTS,
-    brief="no controller, and the labels match: {owner} adopts it",
+    brief="{owner} adopts it: the labels match, and it had no controller",
     text="{owner} adopted {kind} {name}, because the {kind} had no controller and its labels matched the selector. An "
     "adopted {kind} counts like one that {owner} created.",
     remedy="To keep a {kind} independent, give it labels that the selector of {owner} does not match.",
@@ -213,7 +213,7 @@ ADOPTED = Rule(
 RELEASED = Rule(
     "ownership.released",
     Effect.ACTS,
-    brief="the labels no longer match: {owner} releases it",
+    brief="{owner} releases it, because it no longer matches",
     text="{owner} released {kind} {name}, because its labels no longer matched the selector{checks_name:? or its name "
     "was not the StatefulSet's name and an ordinal|}. A released {kind} is not deleted, but no longer counts for "
     "{owner}.",

@@ -209,7 +209,7 @@ KUBELET_UNREACHABLE = Rule(
 NODE_MISSING = Rule(
     "pod-gc.node-missing",
     Effect.WAITS,
-    brief="Node {node} does not exist: deletion in {wait}",
+    brief="Node {node} does not exist, so the Pod is deleted in {wait}",
     text="Pod {name} is bound to Node {node}, which does not exist. The Pod garbage collector gives the node time "
     "to register, and force-deletes the Pod in {wait}.",
     remedy="The Pod is kept if a Node named {node} registers before then.",
@@ -224,7 +224,7 @@ NOT_WAITING = Rule(
 NODE_DELETED = Rule(
     "pod-gc.node-deleted",
     Effect.ACTS,
-    brief="Node {node} does not exist: force-delete the Pod",
+    brief="Node {node} does not exist, so the Pod is force-deleted",
     text="The Pod garbage collector force-deleted Pod {name}, because it was bound to Node {node}, which did not "
     "exist.",
     controlled_by="spec.nodeName",
@@ -232,21 +232,21 @@ NODE_DELETED = Rule(
 NODE_OUT_OF_SERVICE = Rule(
     "pod-gc.out-of-service",
     Effect.ACTS,
-    brief="Node {node} is out of service: force-delete the Pod",
+    brief="Node {node} is out of service, so the Pod is force-deleted",
     text="The Pod garbage collector force-deleted the terminating Pod {name}, because Node {node} was not ready "
     "and had the taint node.kubernetes.io/out-of-service.",
 )
 NEVER_SCHEDULED = Rule(
     "pod-gc.unscheduled",
     Effect.ACTS,
-    brief="terminating and never scheduled: force-delete the Pod",
+    brief="the Pod was never scheduled, so it is force-deleted",
     text="The Pod garbage collector force-deleted the terminating Pod {name}, because it was never scheduled and "
     "so had no kubelet to confirm its termination.",
 )
 TOO_MANY_TERMINATED = Rule(
     "pod-gc.threshold",
     Effect.ACTS,
-    brief="more than {limit} terminated Pods: delete the Pod",
+    brief="the cluster has more than {limit:#terminated Pod}",
     text="The Pod garbage collector deleted Pod {name}, because the cluster had more than {limit} terminated Pods. "
     "Evicted Pods are deleted first, and then the oldest.",
     controlled_by="--terminated-pod-gc-threshold",

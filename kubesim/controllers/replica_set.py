@@ -207,21 +207,21 @@ def plan_replicas(
 SCALE_UP = Rule(
     "replicaset.scale-up",
     Effect.ACTS,
-    brief="{desired} desired, {actual} active: create {count:#Pod}",
+    brief="needs {desired:#Pod} and has {actual}, so it requests {count} more",
     text="{kind} {name} needed {desired:#Pod} and had {actual}, so its controller requested {count} more.",
     controlled_by="spec.replicas",
 )
 SCALE_DOWN = Rule(
     "replicaset.scale-down",
     Effect.ACTS,
-    brief="{desired} desired, {actual} active: delete {count:#Pod}",
+    brief="needs {desired:#Pod} and has {actual}, so it deletes {count}",
     text="{kind} {name} needed {desired:#Pod} and had {actual}, so its controller selected {count} for deletion.",
     controlled_by="spec.replicas",
 )
 IN_SYNC = Rule(
     "replicaset.in-sync",
     Effect.SETTLED,
-    brief="{desired} desired, {actual} active: nothing to do",
+    brief="needs {desired:#Pod} and has {actual}, so there is nothing to do",
     text="{kind} {name} has the desired {desired:#Pod}, so there is nothing to reconcile. Pods that are not ready "
     "count too, but terminating and terminated Pods do not.",
     controlled_by="spec.replicas",
@@ -236,7 +236,7 @@ EXPECTATIONS = Rule(
 REQUEST_FAILED = Rule(
     "replicaset.request-failed",
     Effect.WAITS,
-    brief="cannot reach {desired:#Pod}: a request failed",
+    brief="a request to create or delete a Pod failed",
     text="{kind} {name} has not reached the desired {desired:#Pod}, because its last attempt to create or delete a "
     "Pod failed. That attempt returned: {error}",
     remedy="Fix that error if it still applies. The controller notices the fix only at its next retry.",
@@ -244,6 +244,6 @@ REQUEST_FAILED = Rule(
 BEING_DELETED = Rule(
     "replicaset.being-deleted",
     Effect.SETTLED,
-    brief="being deleted: no Pods are replaced",
+    brief="being deleted, so it replaces no Pods",
     text="{kind} {name} is being deleted, so its controller no longer creates or deletes Pods.",
 )

@@ -78,7 +78,7 @@ NOT_READY = Rule(
 MIN_READY_SECONDS = Rule(
     "replicaset.availability.min-ready-seconds",
     Effect.WAITS,
-    brief="{available} of {actual} available: next in {wait} (minReadySeconds)",
+    brief="the next Pod counts as available in {wait} (minReadySeconds)",
     text="All Pods of {kind} {name} are ready, but only {available} of {actual} count as available, because a Pod must "
     "first stay ready for {min_ready_seconds:duration}. The next Pod becomes available in {wait}.",
     remedy="Wait, or lower spec.minReadySeconds.",

@@ -197,7 +197,7 @@ def new_status(quota: Stored, evaluators: list[Evaluator], find: partial[list[Ob
 USED_UP = Rule(
     "resourcequota.used-up",
     Effect.WAITS,
-    brief="used up: {resources:list}",
+    brief="the quota for {resources:list} is used up",
     text="ResourceQuota {name} is used up for {resources:list}, so admission rejects requests that need more. "
     "Existing objects are not affected.",
     remedy="Raise `spec.hard`, or delete objects that count against the quota.",

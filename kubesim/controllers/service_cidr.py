@@ -125,7 +125,7 @@ IN_USE = Rule(
 GRACE_PERIOD = Rule(
     "servicecidr.grace-period",
     Effect.WAITS,
-    brief="unused: remove the finalizer in {wait}",
+    brief="not in use, so the deletion can finish in {wait}",
     text="The ServiceCIDR controller removes its finalizer from ServiceCIDR {name} in {wait}, when every API server "
     "has stopped allocating from the range.",
     remedy="Wait until ten seconds have passed since the deletion.",
@@ -134,7 +134,7 @@ GRACE_PERIOD = Rule(
 UNUSED = Rule(
     "servicecidr.unused",
     Effect.ACTS,
-    brief="not in use: remove the finalizer",
+    brief="not in use, so the deletion can finish",
     text="The ServiceCIDR controller removed its finalizer from the deleted ServiceCIDR {name}, because no Service "
     "depended on its range.",
 )

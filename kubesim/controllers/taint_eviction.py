@@ -233,7 +233,7 @@ def get_limiting_taint(pod: Stored, taints: tuple[Taint, ...], seconds: int) -> 
 COUNTDOWN = Rule(
     "taint-eviction.countdown",
     Effect.WAITS,
-    brief="tolerates the taint for {seconds:duration}: eviction in {wait}",
+    brief="evicted in {wait}, when its toleration of {seconds:duration} expires",
     text="Pod {name} is evicted in {wait}, because Node {node} has the taint {taint}:NoExecute and the Pod "
     "tolerates it for only {seconds:duration}.",
     remedy="The eviction is cancelled if the node loses its NoExecute taints first. A lower `tolerationSeconds` "
@@ -243,7 +243,7 @@ COUNTDOWN = Rule(
 EXPIRED = Rule(
     "taint-eviction.toleration-expired",
     Effect.ACTS,
-    brief="toleration of {seconds:duration} expired: delete the Pod",
+    brief="the toleration of {seconds:duration} for the node's taint has expired",
     text="The taint eviction controller deleted Pod {name}, because Node {node} had the taint {taint}:NoExecute "
     "and the Pod's toleration of {seconds:duration} had expired. PodDisruptionBudgets do not apply to this "
     "deletion.",
@@ -252,7 +252,7 @@ EXPIRED = Rule(
 NOT_TOLERATED = Rule(
     "taint-eviction.not-tolerated",
     Effect.ACTS,
-    brief="taint not tolerated: delete the Pod",
+    brief="the Pod does not tolerate the node's NoExecute taint",
     text="The taint eviction controller deleted Pod {name} at once, because Node {node} had the taint "
     "{taint}:NoExecute, which the Pod did not tolerate for any time. PodDisruptionBudgets do not apply to "
     "this deletion.",
@@ -261,7 +261,7 @@ NOT_TOLERATED = Rule(
 STAYS_ON_FAILED_NODE = Rule(
     "taint-eviction.tolerates-node-failure",
     Effect.REFUSES,
-    brief="tolerates the node failure indefinitely: no eviction",
+    brief="tolerates the node failure indefinitely, so it is not evicted",
     text="The taint eviction controller does not evict Pod {name} from Node {node}, because the Pod tolerates "
     "{taints:list} without a time limit.",
     remedy="Set `tolerationSeconds` in the toleration, or delete the Pod. DaemonSet Pods always tolerate node "
@@ -271,7 +271,7 @@ STAYS_ON_FAILED_NODE = Rule(
 TOLERATED = Rule(
     "taint-eviction.tolerated",
     Effect.SETTLED,
-    brief="tolerates {taints:list}: no eviction",
+    brief="tolerates {taints:list}, so it is not evicted",
     text="Pod {name} tolerates the NoExecute {taints:?taint|taints} {taints:list} of Node {node} without a time "
     "limit, so the taint eviction controller does not evict it.",
     controlled_by="spec.tolerations",
@@ -279,7 +279,7 @@ TOLERATED = Rule(
 NO_TAINT = Rule(
     "taint-eviction.taint-removed",
     Effect.SETTLED,
-    brief="taint removed: no eviction",
+    brief="the taint is gone, so the Pod is not evicted",
     text="Node {node} no longer has a NoExecute taint, so no eviction of Pod {name} is scheduled.",
 )
 DELETE_FAILED = Rule(

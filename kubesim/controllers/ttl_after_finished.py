@@ -83,7 +83,7 @@ class TTLAfterFinishedController(Controller):
 WAITING = Rule(
     "ttl-after-finished.waiting",
     Effect.WAITS,
-    brief="finished: deleted in {wait}",
+    brief="the finished Job is deleted in {wait}",
     text="Job {name} is deleted with its Pods in {wait}, which is {ttl_seconds:duration} after it finished.",
     remedy="To keep the Job, raise or remove spec.ttlSecondsAfterFinished before then.",
     controlled_by="spec.ttlSecondsAfterFinished",
@@ -91,7 +91,7 @@ WAITING = Rule(
 EXPIRED = Rule(
     "ttl-after-finished.expired",
     Effect.ACTS,
-    brief="TTL of {ttl_seconds:duration} expired: delete the Job",
+    brief="the finished Job was kept for its TTL of {ttl_seconds:duration}",
     text="Job {name} was selected for deletion with its Pods, because its ttlSecondsAfterFinished ({ttl_seconds}) had "
     "passed since it finished.",
     controlled_by="spec.ttlSecondsAfterFinished",
@@ -99,7 +99,7 @@ EXPIRED = Rule(
 NO_TTL = Rule(
     "ttl-after-finished.no-ttl",
     Effect.SETTLED,
-    brief="no TTL: the finished Job is kept",
+    brief="the finished Job is kept, because it has no TTL",
     text="Job {name} has no ttlSecondsAfterFinished, so the finished Job and its Pods stay until a user or a CronJob "
     "deletes the Job.",
     remedy="Set spec.ttlSecondsAfterFinished, or delete the Job.",
@@ -108,6 +108,6 @@ NO_TTL = Rule(
 BEING_DELETED = Rule(
     "ttl-after-finished.being-deleted",
     Effect.SETTLED,
-    brief="already being deleted: the TTL no longer applies",
+    brief="the Job is already being deleted",
     text="Job {name} is already being deleted, so its TTL no longer applies.",
 )

@@ -207,7 +207,7 @@ NOT_RESCHEDULED = "A rejected Pod stays Failed and is never moved to another nod
 OUT_OF_RESOURCE = Rule(
     "kubelet.admission.out-of-resource",
     Effect.REFUSES,
-    brief="rejected: OutOf{resource}",
+    brief="rejected: the node has too little {resource} left",
     text="The kubelet of {node} rejected Pod {name} with OutOf{resource}: it requests {requested} {resource}, other "
     "Pods had reserved {used}, and the node has {allocatable} allocatable.",
     remedy=NOT_RESCHEDULED + "Lower the request. If the manifest sets spec.nodeName, remove it: it bypasses the "
@@ -217,7 +217,7 @@ OUT_OF_RESOURCE = Rule(
 TOO_MANY_PODS = Rule(
     "kubelet.admission.too-many-pods",
     Effect.REFUSES,
-    brief="rejected: OutOfpods",
+    brief="rejected: the node is at its limit of {limit:#Pod}",
     text="The kubelet of {node} rejected Pod {name} with OutOfpods: the node had reached its limit of {limit:#Pod}.",
     remedy=NOT_RESCHEDULED + "Create it again without spec.nodeName, or raise the node's Pod limit.",
     controlled_by="maxPods, spec.nodeName",
@@ -225,7 +225,7 @@ TOO_MANY_PODS = Rule(
 NODE_AFFINITY = Rule(
     "kubelet.admission.node-affinity",
     Effect.REFUSES,
-    brief="rejected: NodeAffinity",
+    brief="rejected: the node's labels do not match",
     text="The kubelet of {node} rejected Pod {name} with NodeAffinity: the node's labels did not match the Pod's "
     "nodeSelector or required node affinity.",
     remedy=NOT_RESCHEDULED + "Label the node or change the selector, and create a new Pod.",
@@ -250,7 +250,7 @@ UNTOLERATED_TAINT = Rule(
 FORBIDDEN_SYSCTL = Rule(
     "kubelet.admission.sysctl",
     Effect.REFUSES,
-    brief="rejected: SysctlForbidden",
+    brief="rejected: the Pod sets an unsafe sysctl",
     text="The kubelet of {node} rejected Pod {name} with SysctlForbidden, because it sets an unsafe sysctl: {error}.",
     remedy=NOT_RESCHEDULED + "Remove the sysctl, or add it to the kubelet's allowedUnsafeSysctls.",
     controlled_by="spec.securityContext.sysctls, allowedUnsafeSysctls",

@@ -200,7 +200,7 @@ def with_old_resources(old: PodSpec, new: PodSpec) -> PodSpec:
 RESIZE_ALLOCATED = Rule(
     "kubelet.resize.accepted",
     Effect.ACTS,
-    brief="the new resources fit: resize in place",
+    brief="the new resources fit, so the Pod is resized in place",
     text="The new resources of Pod {name} fit on its node, so the kubelet accepted the resize. A container is "
     "restarted only if its resizePolicy for a changed resource is RestartContainer.",
     controlled_by="spec.containers[].resources, spec.containers[].resizePolicy",

@@ -138,7 +138,7 @@ STOPPING = Rule(
 SIGKILL = Rule(
     "kubelet.stop.sigkill",
     Effect.ACTS,
-    brief="grace period over: SIGKILL for container {part}",
+    brief="the grace period is over, so container {part} gets SIGKILL",
     text="Container {part} of Pod {name} was still running {waited:duration} after its stop signal, so it got SIGKILL "
     "(exit code 137). The grace period was {grace:duration}, including any preStop hook.",
     remedy="Make process 1 of the container handle SIGTERM, or raise terminationGracePeriodSeconds if it needs longer.",

@@ -269,7 +269,7 @@ MISSING_CONFIG = Rule(
 INVALID_CONFIG = Rule(
     "kubelet.container.invalid-config",
     Effect.WAITS,
-    brief="container {part}: CreateContainerConfigError",
+    brief="container {part}: its configuration is invalid",
     text="Container {part} of Pod {name} cannot start (CreateContainerConfigError): {error}. The kubelet retries every "
     "10 s.",
     remedy="Fix what the error names. For runAsNonRoot, set runAsUser to a number other than 0, or use an image with "
@@ -279,7 +279,7 @@ INVALID_CONFIG = Rule(
 START_FAILED = Rule(
     "kubelet.container.start-failed",
     Effect.WAITS,
-    brief="container {part}: {reason}",
+    brief="container {part} failed to start ({reason})",
     text="Container {part} of Pod {name} failed to start ({reason}): {error}",
     remedy="Fix the command, mount or hook that the error names.",
     controlled_by="spec.containers[].command, spec.containers[].lifecycle.postStart",

@@ -20,7 +20,7 @@ EVICTION_FIELDS = "evictionHard, evictionSoft, spec.containers[].resources.reque
 EVICT_ONLY_CANDIDATE = Rule(
     "kubelet.termination.evicted-only-candidate",
     Effect.ACTS,
-    brief="{signal} below {threshold}: evict the only candidate",
+    brief="{signal} is below {threshold}, and only this Pod can be evicted",
     text=EVICTED_BECAUSE + "It was the only Pod on the node that could be evicted.",
     remedy=EVICTION_REMEDY,
     controlled_by=EVICTION_FIELDS,
@@ -28,7 +28,7 @@ EVICT_ONLY_CANDIDATE = Rule(
 EVICT_WITHOUT_STATS = Rule(
     "kubelet.termination.evicted-without-stats",
     Effect.ACTS,
-    brief="{signal} below {threshold}: evict, no usage statistics",
+    brief="{signal} is below {threshold}, and this Pod's usage is unknown",
     text=EVICTED_BECAUSE + "It ranked before Pod {runner_up}, because Pods without usage statistics come first.",
     remedy=EVICTION_REMEDY,
     controlled_by=EVICTION_FIELDS,
@@ -36,7 +36,7 @@ EVICT_WITHOUT_STATS = Rule(
 EVICT_ABOVE_REQUEST = Rule(
     "kubelet.termination.evicted-above-request",
     Effect.ACTS,
-    brief="{signal} below {threshold}: evict, usage above request",
+    brief="{signal} is below {threshold}, and this Pod uses more than it requests",
     text=EVICTED_BECAUSE + "It ranked first because it exceeded its request, and the next candidate, Pod {runner_up}, "
     "did not. This counts before priority.",
     remedy=EVICTION_REMEDY,
@@ -45,7 +45,7 @@ EVICT_ABOVE_REQUEST = Rule(
 EVICT_LOWER_PRIORITY = Rule(
     "kubelet.termination.evicted-lower-priority",
     Effect.ACTS,
-    brief="{signal} below {threshold}: evict, lower priority",
+    brief="{signal} is below {threshold}, and this Pod has a lower priority",
     text=EVICTED_BECAUSE + "It ranked first because its priority of {priority} is lower than the {runner_up_priority} "
     "of the next candidate, Pod {runner_up}.",
     remedy=EVICTION_REMEDY,
@@ -54,7 +54,7 @@ EVICT_LOWER_PRIORITY = Rule(
 EVICT_HIGHEST_USAGE = Rule(
     "kubelet.termination.evicted-highest-usage",
     Effect.ACTS,
-    brief="{signal} below {threshold}: evict, highest usage over request",
+    brief="{signal} is below {threshold}, and this Pod has the highest usage minus request",
     text=EVICTED_BECAUSE + "The next candidate, Pod {runner_up}, has the same priority, so usage minus request "
     "decided: no Pod of that priority had a higher value.",
     remedy=EVICTION_REMEDY,
@@ -65,7 +65,7 @@ RANKING_RULES = (EVICT_WITHOUT_STATS, EVICT_ABOVE_REQUEST, EVICT_LOWER_PRIORITY,
 EVICT_FOR_LOCAL_STORAGE = Rule(
     "kubelet.termination.evicted-storage-limit",
     Effect.ACTS,
-    brief="local storage limit exceeded: evict",
+    brief="the Pod exceeded its local storage limit",
     text="The kubelet evicted Pod {name}, because it exceeded its own storage limit, whatever space the node had left: "
     "{message}",
     remedy="Raise the limit, write less, or write to a PersistentVolume.",

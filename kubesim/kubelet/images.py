@@ -243,7 +243,7 @@ PULL_SECRET_MISSING = Rule(
 NEVER_PULL = Rule(
     "kubelet.container.never-pull",
     Effect.WAITS,
-    brief="container {part}: ErrImageNeverPull",
+    brief="container {part}: its image is missing and must not be pulled",
     text="Container {part} of Pod {name} cannot start (ErrImageNeverPull): image {image} is not available to the Pod "
     "on its node, and the imagePullPolicy Never forbids a pull.",
     remedy="Load the image onto the node, or use the imagePullPolicy IfNotPresent.",
@@ -252,7 +252,7 @@ NEVER_PULL = Rule(
 INVALID_IMAGE = Rule(
     "kubelet.container.invalid-image",
     Effect.REFUSES,
-    brief="container {part}: InvalidImageName",
+    brief="container {part}: its image name is invalid",
     text="Container {part} of Pod {name} cannot start, because `{image}` is not a valid image name: {error}.",
     remedy="Correct the name with `kubectl set image`.",
     controlled_by="spec.containers[].image",
@@ -260,7 +260,7 @@ INVALID_IMAGE = Rule(
 INSPECT_FAILED = Rule(
     "kubelet.container.inspect-failed",
     Effect.WAITS,
-    brief="container {part}: ImageInspectError",
+    brief="container {part}: its image cannot be inspected",
     text="Container {part} of Pod {name} cannot start, because the container runtime did not report on image {image}: "
     "{error}",
     remedy="Start the container runtime of the node.",

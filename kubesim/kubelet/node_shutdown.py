@@ -95,7 +95,7 @@ def group_by_priority(
 TERMINATE_FOR_SHUTDOWN = Rule(
     "kubelet.termination.node-shutdown",
     Effect.ACTS,
-    brief="{node} is shutting down: terminate",
+    brief="{node} is shutting down, so the Pod is terminated",
     text="The kubelet terminated Pod {name}, because {node} was shutting down. Pods are terminated in order of "
     "priority, and this one (priority {priority}) had a grace period of {grace:duration}.",
     remedy="The Pod stays Failed; only a controller can replace it. `kubectl drain {node}` before a shutdown "

@@ -287,7 +287,7 @@ def last_report_ns(due_ns: int, last_check_ns: int, check_period_ns: int) -> int
 NODE_RUNTIME_DOWN = Rule(
     "kubelet.node.runtime-down",
     Effect.WAITS,
-    brief="the container runtime is down: NotReady",
+    brief="NotReady, because the container runtime is down",
     text="The kubelet reports Node {name} as NotReady, because its container runtime does not respond. The kubelet "
     "cannot start or stop containers until it does.",
     remedy="Start the container runtime of {name}.",
@@ -295,7 +295,7 @@ NODE_RUNTIME_DOWN = Rule(
 NODE_SHUTTING_DOWN = Rule(
     "kubelet.node.shutting-down",
     Effect.WAITS,
-    brief="graceful node shutdown: NotReady",
+    brief="NotReady, because the node is shutting down",
     text="The kubelet reported Node {name} as NotReady, because the machine began to shut down.",
     remedy="Power the node on again.",
     controlled_by="shutdownGracePeriod",

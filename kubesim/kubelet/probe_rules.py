@@ -104,7 +104,7 @@ LIVENESS_RECOVERED = Rule(
 PROBE_KILL = Rule(
     "kubelet.probe.kill",
     Effect.ACTS,
-    brief="{probe} probe failed {threshold:#time}: kill container {part}",
+    brief="container {part} is killed: its {probe} probe failed {threshold:#time}",
     text="The kubelet killed container {part} of Pod {name}, because its {probe} probe failed {threshold:#time} in a "
     "row (initialDelaySeconds {delay}, periodSeconds {period}, timeoutSeconds {timeout}). The last failure was: "
     "{error}.",

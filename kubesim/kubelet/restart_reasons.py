@@ -83,7 +83,7 @@ def back_off_decision(pod: PodState, exited: Container, delay_seconds: float, wa
 RESTART = Rule(
     "kubelet.restart.after-exit",
     Effect.ACTS,
-    brief="restart container {part} (exit code {exit_code})",
+    brief="container {part} exited with code {exit_code}, so it is restarted",
     text="Container {part} of Pod {name} {cause}. Its {policy}, so the kubelet began restart number {count} in the "
     "same Pod.",
     controlled_by="spec.restartPolicy, spec.containers[].restartPolicy, spec.containers[].restartPolicyRules",

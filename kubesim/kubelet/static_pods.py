@@ -226,7 +226,7 @@ RUN_FROM_MANIFEST = Rule(
 RECREATE_MIRROR = Rule(
     "kubelet.static.recreate-mirror",
     Effect.ACTS,
-    brief="the mirror Pod was deleted: create it again",
+    brief="the mirror Pod was deleted, so it is created again",
     text="Pod {name} is the mirror of a static Pod, so the kubelet of {node} created it again after it was deleted. "
     "Its containers were not affected.",
     remedy="To stop a static Pod, remove its file from /etc/kubernetes/manifests on {node}.",
@@ -235,7 +235,7 @@ RECREATE_MIRROR = Rule(
 MANIFEST_REMOVED = Rule(
     "kubelet.static.manifest-removed",
     Effect.ACTS,
-    brief="the manifest was removed or changed: stop the static Pod",
+    brief="the static Pod's manifest was removed or changed",
     text="The kubelet of {node} stopped static Pod {name}, because its manifest was removed or changed.",
     controlled_by="staticPodPath",
 )

@@ -39,7 +39,7 @@ RUNTIME_DOWN = Rule(
 RESTART_ALL_CONTAINERS = Rule(
     "kubelet.restart.all-containers",
     Effect.ACTS,
-    brief="RestartAllContainers: restart every container",
+    brief="a RestartAllContainers rule restarts every container",
     text="Container {part} of Pod {name} exited with code {exit_code}, which matches a RestartAllContainers rule. The "
     "kubelet removed all containers, to run them again from the first init container.",
     controlled_by="spec.containers[].restartPolicyRules",
@@ -74,7 +74,7 @@ GATES_NOT_BLOCKING = Rule(
 ACTIVE_DEADLINE = Rule(
     "kubelet.termination.active-deadline",
     Effect.ACTS,
-    brief="active for more than {seconds} s: terminate",
+    brief="the Pod reached its deadline of {seconds} s",
     text="The kubelet terminated Pod {name} with the reason DeadlineExceeded, because it had been on the node for its "
     "activeDeadlineSeconds of {seconds}. This includes the time for image pulls and init containers.",
     remedy="Create a new Pod with a higher activeDeadlineSeconds.",
@@ -83,7 +83,7 @@ ACTIVE_DEADLINE = Rule(
 POD_SUCCEEDED = Rule(
     "kubelet.termination.succeeded",
     Effect.SETTLED,
-    brief="all containers exited with code 0: Succeeded",
+    brief="all containers exited with code 0, so the Pod has succeeded",
     text="Pod {name} succeeded: all its containers exited with code 0, and with restartPolicy {policy} the kubelet "
     "does not restart them. The kubelet never deletes a completed Pod by itself.",
     controlled_by="spec.restartPolicy",

@@ -13,6 +13,7 @@ from kubesim.api.selectors import (
     label_selector,
     parse_label_selector,
     text_in_go,
+    without_go_selectors,
 )
 from kubesim.api.views import LabelSelector, LabelSelectorRequirement, NodeSelectorRequirement
 
@@ -168,3 +169,8 @@ def test_a_selector_in_a_message_is_formatted_as_in_go():
         "&LabelSelector{MatchLabels:map[string]string{a: 1,b: 2,},MatchExpressions:[]LabelSelectorRequirement{"
         "LabelSelectorRequirement{Key:tier,Operator:In,Values:[a b],},},}"
     )
+
+
+def test_the_go_selector_after_a_metric_name_is_removed() -> None:
+    for selector in (None, LabelSelector(match_labels={"queue": "jobs"})):
+        assert without_go_selectors(f"metric load({text_in_go(selector)}) above target") == "metric load above target"

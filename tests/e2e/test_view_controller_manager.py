@@ -51,7 +51,8 @@ def expanded(browser: Browser) -> list[str]:
 
 def test_a_reconcile_shows_its_trigger_cache_values_and_rule(browser: Browser, rollout: Path) -> None:
     open_picture(browser, rollout, "t=61")
-    assert "available 7 of at least 6: scale old to 5" in step_to(browser, "deployment.scale-down-old")
+    brief = "7 Pods are available and 6 must be, so the old ReplicaSet shrinks to 5"
+    assert brief in step_to(browser, "deployment.scale-down-old")
     card = step_to(browser, "replicaset.scale-up")
     assert "trigger ReplicaSet web-85d45b4cc8: spec.replicas 4 → 5" in card
     assert "cache " in card
@@ -72,7 +73,7 @@ def test_a_reconcile_shows_its_trigger_cache_values_and_rule(browser: Browser, r
 def test_stepping_reaches_a_decision_that_writes_nothing_and_the_url_names_it(browser: Browser, rollout: Path) -> None:
     open_picture(browser, rollout, "t=61")
     card = step_to(browser, "deployment.rolling-update-waits")
-    assert "total 10 of at most 10, available 6 of at least 6: wait" in card
+    assert "waiting for new Pods: at most 10 may exist, and 6 must stay available" in card
     assert text_of(browser, '[data-wire="controller-manager"] .is-request') == ""
     picture = text_of(browser, "#cluster")
     browser.press("ArrowRight")
@@ -125,7 +126,7 @@ def test_the_timers_of_a_node_failure_count_down(browser: Browser, tmp_path: Pat
     open_picture(browser, page, "t=95&open=controller-manager")
     assert "Node node-2 heartbeat overdue: Ready=Unknown in 10 s" in text_of(browser, ".cm-timer")
     open_picture(browser, page, "t=200&open=controller-manager")
-    assert "and 1 more tolerates the taint for 5 min: eviction in 3 min 25 s" in text_of(browser, ".cm-timer")
+    assert "and 1 more evicted in 3 min 25 s, when its toleration of 5 min expires" in text_of(browser, ".cm-timer")
 
 
 @pytest.mark.parametrize(

@@ -258,7 +258,7 @@ REJECTED = Rule(
 ESCALATION = Rule(
     "admission.privilege-escalation",
     Effect.REFUSES,
-    brief="rejected: privilege escalation",
+    brief="rejected because it would escalate privileges",
     text="The API server rejected a request to {verb} {target}: {message}.",
     remedy="A user can grant only permissions that they have, unless they have the verb `escalate` or `bind`.",
 )

@@ -106,7 +106,7 @@ MISSING = Rule(
 GLOBAL_DEFAULT = Rule(
     "admission.mutation.default-priority",
     Effect.SETTLED,
-    brief="default PriorityClass {priority_class}: priority {priority}",
+    brief="gets priority {priority} from the default PriorityClass {priority_class}",
     text="Pod {name} named no PriorityClass, so the Priority admission plugin gave it the global default "
     "{priority_class}, with priority {priority}.",
     controlled_by="spec.priorityClassName, PriorityClass globalDefault",

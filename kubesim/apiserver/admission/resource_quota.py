@@ -195,7 +195,7 @@ def _format_amounts(of: Mapping[str, Amount], names: list[str]) -> str:
 EXCEEDED = Rule(
     "admission.quota-exceeded",
     Effect.REFUSES,
-    brief="ResourceQuota {quota} exceeded: {used} of {hard} used",
+    brief="ResourceQuota {quota} has no room: {used} of {hard} used",
     text="ResourceQuota {quota} had no room, so the API server rejected a request to {verb} {target}. The request "
     "needed {requested}, with {used} already used and a limit of {hard}.",
     remedy="Raise spec.hard of ResourceQuota {quota}, request less, or delete other objects that count against it.",

@@ -123,7 +123,7 @@ def newest_default(classes: Iterable[Stored], annotations: tuple[str, ...]) -> S
 DEFAULT_CLASS = Rule(
     "admission.mutation.default-storage-class",
     Effect.SETTLED,
-    brief="default StorageClass {storage_class}",
+    brief="gets the default StorageClass {storage_class}",
     text="PersistentVolumeClaim {name} named no StorageClass, so the DefaultStorageClass admission plugin gave it the "
     'default, {storage_class}. Only `storageClassName: ""` requests a volume without a class.',
     controlled_by="spec.storageClassName, StorageClass annotation storageclass.kubernetes.io/is-default-class",

@@ -63,7 +63,7 @@ KUBELET_AND_FINALIZERS = Rule(
 FINALIZERS = Rule(
     "deletion.awaits-finalizers",
     Effect.WAITS,
-    brief="Terminating: {finalizers:?finalizer|finalizers} {finalizers:list}",
+    brief="Terminating until the {finalizers:?finalizer|finalizers} {finalizers:list} {finalizers:?is|are} removed",
     text="{kind} {name} is marked for deletion, but the API server keeps it while it has the "
     "{finalizers:?finalizer|finalizers} {finalizers:list}.",
     remedy="The controller that added a finalizer removes it after its cleanup. If that controller no longer runs, "

@@ -186,14 +186,14 @@ REFUSED = Rule(
 GRANTED = Rule(
     "eviction.granted",
     Effect.ACTS,
-    brief="eviction granted",
+    brief="no PodDisruptionBudget blocks the eviction",
     text="The Eviction API granted the request of {client} to evict Pod {name}, because no PodDisruptionBudget "
     "blocked it.",
 )
 GRANTED_BY_BUDGET = Rule(
     "eviction.granted-by-budget",
     Effect.ACTS,
-    brief="eviction granted: PodDisruptionBudget {budget} allowed {allowed}",
+    brief="PodDisruptionBudget {budget} allowed {allowed:#eviction}",
     text="The Eviction API granted the request of {client} to evict Pod {name}. PodDisruptionBudget {budget} "
     "({setting}) required {desired:#healthy Pod} and had {healthy}, so it allowed {allowed:#disruption}.",
     controlled_by="PodDisruptionBudget spec.minAvailable, spec.maxUnavailable",

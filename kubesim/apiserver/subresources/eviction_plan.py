@@ -139,7 +139,7 @@ def _violation(why: str, **details: int) -> TooManyRequestsError:
 NOT_RUNNING = Rule(
     "eviction.check.not-running",
     Effect.SETTLED,
-    brief="{state}: PodDisruptionBudgets do not apply",
+    brief="the Pod is {state}, so no PodDisruptionBudget applies",
     text="Pod {name} is {state}, so no PodDisruptionBudget can block its eviction.",
 )
 NO_BUDGET = Rule(
@@ -169,7 +169,7 @@ ALWAYS_ALLOW = Rule(
 HEALTHY_BUDGET = Rule(
     "eviction.check.healthy-budget",
     Effect.SETTLED,
-    brief="not ready, and {healthy} of {desired} required Pods are healthy",
+    brief="not ready, and enough other Pods are healthy",
     text="Pod {name} can be evicted: it is not ready, and PodDisruptionBudget {budget} has {healthy:#healthy Pod} "
     "without it and requires {desired}.",
     controlled_by="PodDisruptionBudget spec.unhealthyPodEvictionPolicy",

@@ -84,14 +84,14 @@ def with_certificate(config_map: Object, certificate: str) -> Object:
 PUBLISH = Rule(
     "root-ca.publish",
     Effect.ACTS,
-    brief="every namespace needs the CA certificate: create",
+    brief="every namespace needs the CA certificate",
     text="The root CA publisher created ConfigMap {name}, because every namespace needs it so that Pods can verify "
     "the API server. It is recreated if it is deleted.",
 )
 RESTORE = Rule(
     "root-ca.restore",
     Effect.ACTS,
-    brief="the content was changed: restore",
+    brief="the content was changed, so it is restored",
     text="The root CA publisher restored ConfigMap {name}, because it must contain the cluster's CA certificate "
     "and nothing else.",
 )

@@ -143,7 +143,7 @@ NOT_APPROVED = Rule(
 DENIED = Rule(
     "csr.denied",
     Effect.REFUSES,
-    brief="denied: not signed",
+    brief="the request was denied, so it is not signed",
     text="CertificateSigningRequest {name} is not signed, because it was denied.",
     remedy="Create a new request. A denial is final.",
 )
@@ -181,7 +181,7 @@ ISSUED = Rule(
 EXPIRED = Rule(
     "csr.expired",
     Effect.ACTS,
-    brief="old request: delete",
+    brief="the request is old, so it is deleted",
     text="The CSR cleaner deleted CertificateSigningRequest {name}, because it had been issued, denied or failed for "
     "1 hour, or had been waiting for 24 hours.",
 )

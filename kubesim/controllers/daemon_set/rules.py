@@ -16,14 +16,14 @@ SELECTED = "DaemonSet {owner} selected Pod {name} on node {node} for deletion, b
 ALL_ELIGIBLE = Rule(
     "daemonset.nodes.all-eligible",
     Effect.SETTLED,
-    brief="all {nodes:#node} eligible",
+    brief="every node is eligible for its Pod",
     text="At the last sync of DaemonSet {name}, every node was eligible for its Pod; the cluster had {nodes:#node}.",
     controlled_by=NODE_FIELDS,
 )
 SOME_EXCLUDED = Rule(
     "daemonset.nodes.some-excluded",
     Effect.SETTLED,
-    brief="{eligible} of {nodes:#node} eligible",
+    brief="{eligible} of {nodes:#node} {eligible:?is|are} eligible for its Pod",
     text="DaemonSet {name} creates Pods on only {eligible} of {nodes:#node}. It excludes {excluded:list}.",
     remedy=NODE_REMEDY,
     controlled_by=NODE_FIELDS,
@@ -31,7 +31,7 @@ SOME_EXCLUDED = Rule(
 NONE_ELIGIBLE = Rule(
     "daemonset.nodes.none-eligible",
     Effect.REFUSES,
-    brief="0 of {nodes:#node} eligible",
+    brief="no node is eligible for its Pod",
     text="DaemonSet {name} creates no Pods, because no node is eligible. It excludes {excluded:list}.",
     remedy=NODE_REMEDY,
     controlled_by=NODE_FIELDS,
@@ -42,7 +42,7 @@ NONE_ELIGIBLE = Rule(
 SYNC_NODES = Rule(
     "daemonset.sync-nodes",
     Effect.ACTS,
-    brief="one Pod per eligible node: create {create}, delete {delete}",
+    brief="each eligible node needs one Pod: creates {create}, deletes {delete}",
     text="DaemonSet {name} needs one Pod on each eligible node and none elsewhere, so its controller decided to "
     "create {create:#Pod} and delete {delete}.",
     controlled_by=NODE_FIELDS,
@@ -50,7 +50,7 @@ SYNC_NODES = Rule(
 ROLLING_UPDATE = Rule(
     "daemonset.rolling-update",
     Effect.ACTS,
-    brief="rolling update ({limit_field} {limit}): create {create}, delete {delete}",
+    brief="the rolling update creates {create:#Pod} and deletes {delete} ({limit_field} is {limit})",
     text="The rolling update of DaemonSet {name} took a step to create {create:#Pod} and delete {delete}. "
     "{limit_field} is {limit}, and {used:#node} already counted against it.",
     controlled_by="spec.updateStrategy.rollingUpdate",
@@ -58,7 +58,7 @@ ROLLING_UPDATE = Rule(
 ROLLING_UPDATE_WAITS = Rule(
     "daemonset.rolling-update-waits",
     Effect.WAITS,
-    brief="{limit_field} {limit} reached: {outdated:#old Pod} left",
+    brief="{outdated:#old Pod} must wait, because {limit_field} is {limit}",
     text="The rolling update of DaemonSet {name} is waiting with {outdated:#old Pod} left. {limit_field} is {limit}, "
     "and {used:#node} already {used:?counts|count} against it because a Pod there is missing or not available.",
     remedy="The update continues when a new Pod becomes available. If none can, fix the Pod template or the node, or "
@@ -68,7 +68,7 @@ ROLLING_UPDATE_WAITS = Rule(
 ON_DELETE = Rule(
     "daemonset.on-delete",
     Effect.WAITS,
-    brief="OnDelete: {outdated:#old Pod} not replaced",
+    brief="OnDelete: waiting for a user to delete {outdated:#old Pod}",
     text="DaemonSet {name} has {outdated:#Pod} with an old template. Its update strategy is OnDelete, so the "
     "controller updates a Pod only after a user has deleted it.",
     remedy="Delete {waits_for}, or set spec.updateStrategy.type to RollingUpdate.",
@@ -77,7 +77,7 @@ ON_DELETE = Rule(
 FAILED_POD_BACK_OFF = Rule(
     "daemonset.back-off",
     Effect.WAITS,
-    brief="backing off before replacing {failed:#failed Pod}",
+    brief="waiting before it replaces {failed:#failed Pod}",
     text="DaemonSet {name} is backing off before it replaces {waits_for}, because its Pods have failed repeatedly on "
     "the same node. The delay doubles from 1 s up to 15 min.",
     remedy="Fix what makes the Pod fail. Deleting the failed Pod skips the delay.",
@@ -85,7 +85,7 @@ FAILED_POD_BACK_OFF = Rule(
 UNAVAILABLE = Rule(
     "daemonset.unavailable",
     Effect.WAITS,
-    brief="{unavailable:#Pod} not available",
+    brief="{unavailable:#Pod} {unavailable:?is|are} not available",
     text="DaemonSet {name} has a Pod on each of its {eligible:#eligible node}, but {unavailable:#Pod} "
     "{unavailable:?is|are} terminating or not available. The controller replaces a Pod only when it has terminated or "
     "its template is old.",
@@ -95,7 +95,7 @@ UNAVAILABLE = Rule(
 IN_SYNC = Rule(
     "daemonset.in-sync",
     Effect.SETTLED,
-    brief="{eligible:#eligible node}, each with an available Pod",
+    brief="every eligible node has an available Pod",
     text="DaemonSet {name} has an available Pod on each eligible node, so there is nothing to reconcile. It has no "
     "replica count: the nodes determine the number of its Pods.",
 )
@@ -112,7 +112,7 @@ REQUEST_FAILED = Rule(
 BEING_DELETED = Rule(
     "daemonset.being-deleted",
     Effect.SETTLED,
-    brief="being deleted: no Pods are replaced",
+    brief="being deleted, so it replaces no Pods",
     text="DaemonSet {name} is being deleted, so its controller no longer creates or deletes Pods.",
 )
 
@@ -121,7 +121,7 @@ BEING_DELETED = Rule(
 NODE_INELIGIBLE = Rule(
     "daemonset.pod.node-ineligible",
     Effect.ACTS,
-    brief="node {node} is not eligible: delete the Pod",
+    brief="{node} is not eligible, so its Pod is deleted",
     text=SELECTED + "that node was not eligible: {reason}.",
     remedy=NODE_REMEDY,
     controlled_by=NODE_FIELDS,
@@ -129,19 +129,19 @@ NODE_INELIGIBLE = Rule(
 POD_TERMINATED = Rule(
     "daemonset.pod.terminated",
     Effect.ACTS,
-    brief="phase {phase}: replace the Pod",
+    brief="the Pod is {phase}, so it is replaced",
     text=SELECTED + "its phase was {phase}. A DaemonSet replaces every Pod that has terminated.",
 )
 POD_DUPLICATE = Rule(
     "daemonset.pod.duplicate",
     Effect.ACTS,
-    brief="second Pod on node {node}: delete it",
+    brief="{node} already has a Pod of this DaemonSet",
     text=SELECTED + "the DaemonSet had another Pod for that node.",
 )
 POD_OUTDATED = Rule(
     "daemonset.pod.outdated",
     Effect.ACTS,
-    brief="old template: replace the Pod",
+    brief="the Pod has an old template, so it is replaced",
     text=SELECTED + "it had an old Pod template and the rolling update had reached it.",
     controlled_by="spec.template, spec.updateStrategy",
 )

@@ -16,7 +16,7 @@ SCALED = "The controller of Deployment {name} decided to scale ReplicaSet {repli
 SCALE_UP_NEW = Rule(
     "deployment.scale-up-new",
     Effect.ACTS,
-    brief="total {total} of at most {total_max}: scale new to {after}",
+    brief="up to {total_max:#Pod} may exist, so the new ReplicaSet grows to {after}",
     text=SCALED
     + ". All ReplicaSets together requested {total:#Pod}, and at most {total_max} are allowed ({replicas:#replica} + "
     "maxSurge {max_surge}).",
@@ -25,7 +25,10 @@ SCALE_UP_NEW = Rule(
 SCALE_DOWN_OLD = Rule(
     "deployment.scale-down-old",
     Effect.ACTS,
-    brief="available {available} of at least {available_min}: scale old to {after}",
+    brief=(
+        "{available:#Pod} {available:?is|are} available and {available_min} must be, "
+        "so the old ReplicaSet shrinks to {after}"
+    ),
     text=SCALED + ". The Deployment had {available:#available Pod}, and at least {available_min} must stay available "
     "({replicas:#replica} - maxUnavailable {max_unavailable}).",
     controlled_by="spec.strategy.rollingUpdate.maxUnavailable",
@@ -33,14 +36,14 @@ SCALE_DOWN_OLD = Rule(
 SCALE_DOWN_UNAVAILABLE = Rule(
     "deployment.scale-down-unavailable",
     Effect.ACTS,
-    brief="old Pods are unavailable: scale old to {after}",
+    brief="old Pods are unavailable anyway, so their ReplicaSet shrinks to {after}",
     text=SCALED + ". That old ReplicaSet had unavailable Pods, and removing them does not reduce availability.",
     controlled_by="spec.strategy.rollingUpdate.maxUnavailable",
 )
 ROLLING_UPDATE_WAITS = Rule(
     "deployment.rolling-update-waits",
     Effect.WAITS,
-    brief="total {total} of at most {total_max}, available {available} of at least {available_min}: wait",
+    brief="waiting for new Pods: at most {total_max} may exist, and {available_min} must stay available",
     text="The rolling update of Deployment {name} is waiting for the new ReplicaSet {replica_set}, which has "
     "{new_available} of {new_replicas:#Pod} available. The limits allow no further step: the total is {total} of at "
     "most {total_max} (maxSurge {max_surge}), and {available} {available:?is|are} available of at least "
@@ -52,7 +55,7 @@ ROLLING_UPDATE_WAITS = Rule(
 OLD_STATUS_STALE = Rule(
     "deployment.old-status-stale",
     Effect.WAITS,
-    brief="an old ReplicaSet has not scaled down yet: wait",
+    brief="waiting for an old ReplicaSet to scale down",
     text="The rolling update of Deployment {name} is waiting for {waits_for}, whose status still counts available Pods "
     "that its last scale-down removes. A further scale-down based on that count could exceed maxUnavailable.",
     remedy="The ReplicaSet controller deletes those Pods, and then updates the ReplicaSet's status.",
@@ -63,14 +66,14 @@ OLD_STATUS_STALE = Rule(
 RECREATE_SCALE_DOWN = Rule(
     "deployment.recreate-scale-down",
     Effect.ACTS,
-    brief="Recreate: scale old to 0 first",
+    brief="the Recreate strategy stops all old Pods first",
     text=SCALED + ", because the Recreate strategy stops all old Pods before it creates new ones.",
     controlled_by="spec.strategy.type",
 )
 RECREATE_WAITS = Rule(
     "deployment.recreate-waits",
     Effect.WAITS,
-    brief="Recreate: {old_pods:#old Pod} still {old_pods:?exists|exist}",
+    brief="Recreate: waiting for {old_pods:#old Pod} to terminate",
     text="Deployment {name} uses the Recreate strategy, so it creates no new Pod until every old Pod has terminated. "
     "{old_pods:#old Pod} still {old_pods:?exists|exist}.",
     remedy="Wait for the old Pods to terminate. If a Pod's node is down, restore the node, or force-delete the Pod "
@@ -83,7 +86,7 @@ RECREATE_WAITS = Rule(
 SCALE = Rule(
     "deployment.scale",
     Effect.ACTS,
-    brief="spec.replicas is {replicas}: scale from {before} to {after}",
+    brief="the Deployment now needs {replicas:#replica}",
     text=SCALED + ", because spec.replicas was {replicas}. Scaling does not start a rollout. If the Pod template "
     "changes at the same time, the old ReplicaSet is scaled first.",
     controlled_by="spec.replicas",
@@ -91,14 +94,14 @@ SCALE = Rule(
 SCALE_SATURATED = Rule(
     "deployment.scale-saturated",
     Effect.ACTS,
-    brief="all new Pods are available: scale old to 0",
+    brief="all new Pods are available, so the old ones are not needed",
     text=SCALED + ", because the new ReplicaSet already had all {replicas:#replica} available.",
     controlled_by="spec.replicas",
 )
 SCALE_PROPORTIONALLY = Rule(
     "deployment.scale-proportionally",
     Effect.ACTS,
-    brief="proportional scaling: from {before} to {after}",
+    brief="scaled during a rollout, so this ReplicaSet's share is {after}",
     text=SCALED
     + ". During a rollout, the {replicas:#replica} and any surge are divided among the ReplicaSets in proportion to "
     "their sizes.",
@@ -107,7 +110,7 @@ SCALE_PROPORTIONALLY = Rule(
 SCALING_UNRESOLVED = Rule(
     "deployment.scaling-unresolved",
     Effect.REFUSES,
-    brief="unresolved scaling event: no rollout step",
+    brief="an unfinished scaling operation blocks the rollout",
     text="The controller of Deployment {name} treats each sync as a scaling event and takes no rollout step, because "
     "the desired-replicas annotation of a ReplicaSet differs from spec.replicas ({replicas}). It finds no ReplicaSet "
     "to resize, so the annotation is not updated.",
@@ -130,7 +133,7 @@ REPLICA_SET_SCALED = Rule(
 PAUSED = Rule(
     "deployment.paused",
     Effect.WAITS,
-    brief="paused: the Pod template is not rolled out",
+    brief="paused, so the Pod template is not rolled out",
     text="Deployment {name} is paused, so its controller does not roll out the current Pod template. Scaling still "
     "works.",
     remedy="Run `kubectl rollout resume deployment/{name}`.",
@@ -176,7 +179,7 @@ CREATE_FAILED = Rule(
 BEING_DELETED = Rule(
     "deployment.being-deleted",
     Effect.SETTLED,
-    brief="being deleted: no rollout and no scaling",
+    brief="being deleted, so it does not roll out or scale",
     text="Deployment {name} is being deleted, so its controller no longer creates or scales ReplicaSets.",
 )
 
@@ -185,7 +188,7 @@ BEING_DELETED = Rule(
 NEW_REVISION = Rule(
     "deployment.revision.new",
     Effect.ACTS,
-    brief="new Pod template: create revision {revision} with {after:#replica}",
+    brief="a new Pod template starts revision {revision}",
     text="No ReplicaSet of Deployment {name} had its Pod template, so the controller requested ReplicaSet "
     "{replica_set} as revision {revision}, starting with {after:#replica}.",
     controlled_by="spec.template",
@@ -193,7 +196,7 @@ NEW_REVISION = Rule(
 ROLLBACK = Rule(
     "deployment.revision.rollback",
     Effect.ACTS,
-    brief="same template as revision {previous}: reuse it as revision {revision}",
+    brief="revision {previous} has the same template, and becomes revision {revision}",
     text="The Pod template of Deployment {name} matched its old ReplicaSet {replica_set}, so the controller reused "
     "that ReplicaSet and renumbered it from revision {previous} to {revision}.",
     controlled_by="spec.template",
@@ -201,7 +204,7 @@ ROLLBACK = Rule(
 ROLLBACK_REQUESTED = Rule(
     "deployment.rollback-requested",
     Effect.ACTS,
-    brief="rollback annotation: {is_restored:?restore revision|nothing to restore for revision} {revision}",
+    brief="an annotation requests revision {revision}{is_restored:?|, but there is nothing to restore}",
     text="An annotation requested a rollback of Deployment {name} to revision {revision}. The controller removed the "
     "annotation{is_restored:? and restored that Pod template|, but found no other Pod template with that revision}.",
     controlled_by="the annotation deprecated.deployment.rollback.to",
@@ -209,7 +212,7 @@ ROLLBACK_REQUESTED = Rule(
 HISTORY_LIMIT = Rule(
     "deployment.history.limit",
     Effect.ACTS,
-    brief="beyond revisionHistoryLimit {limit}: delete revision {revision}",
+    brief="revision {revision} is deleted: only {limit:#old revision} {limit:?is|are} kept",
     text="ReplicaSet {name} (revision {revision}) was selected for deletion, because it was empty and Deployment "
     "{deployment} had {old:#old ReplicaSet} but keeps only {limit}.",
     controlled_by="spec.revisionHistoryLimit",
@@ -220,7 +223,7 @@ HISTORY_LIMIT = Rule(
 DEADLINE_RUNNING = Rule(
     "deployment.progress.deadline-running",
     Effect.WAITS,
-    brief="progress deadline in {wait}",
+    brief="the rollout must make progress within {wait}",
     text="Unless the rollout of Deployment {name} makes progress, it is marked ProgressDeadlineExceeded in {wait}.",
     remedy="Any progress, such as a new Pod that becomes ready, restarts the deadline of {deadline_seconds:duration}.",
     controlled_by="spec.progressDeadlineSeconds",
@@ -228,7 +231,7 @@ DEADLINE_RUNNING = Rule(
 DEADLINE_EXCEEDED = Rule(
     "deployment.progress.deadline-exceeded",
     Effect.WAITS,
-    brief="ProgressDeadlineExceeded: no automatic rollback",
+    brief="the rollout missed its deadline, and is not rolled back",
     text="The rollout of Deployment {name} is marked ProgressDeadlineExceeded, because it made no progress within "
     "progressDeadlineSeconds ({deadline_seconds}). This is only a report: Kubernetes does not roll back, and the "
     "controller keeps reconciling.",

@@ -7,14 +7,14 @@ from kubesim.sim import Effect, Rule
 EXTERNAL_NAME = Rule(
     "endpoints.external-name",
     Effect.SETTLED,
-    brief="ExternalName: no endpoints",
+    brief="an ExternalName Service has no endpoints",
     text="Service {name} has the type ExternalName, so it is only a DNS alias for {target} and gets no endpoints.",
     controlled_by="spec.type",
 )
 NO_SELECTOR = Rule(
     "endpoints.no-selector",
     Effect.SETTLED,
-    brief="no selector: endpoints are not managed",
+    brief="without a selector, no endpoints are created",
     text="Service {name} has no selector, so the EndpointSlice controller creates no endpoints for it. It has only "
     "those that a user or another program creates.",
     remedy="Add `spec.selector`, or create an EndpointSlice with the label kubernetes.io/service-name={name}.",
@@ -43,7 +43,7 @@ SIMILAR_PODS = Rule(
 NONE_READY = Rule(
     "endpoints.none-ready",
     Effect.WAITS,
-    brief="{pods:#Pod} selected, none ready",
+    brief="it selects {pods:#Pod}, but none is ready",
     text="Service {name} has no ready endpoints: it selects {pods:#Pod}, but only a Pod that is Ready, has an IP "
     "address and is not terminating becomes one.",
     remedy="Fix what keeps the Pods from being Ready, for example a failing readiness probe.",
@@ -77,7 +77,7 @@ PORT_MISSING = Rule(
 MIRROR = Rule(
     "endpoints.mirroring.mirror",
     Effect.SETTLED,
-    brief="no selector: mirror the Endpoints",
+    brief="the Service has no selector, so its Endpoints are copied",
     text="The mirroring controller copies the Endpoints {name} to EndpointSlices, because Service {name} has no "
     "selector.",
     controlled_by="spec.selector",
@@ -85,7 +85,7 @@ MIRROR = Rule(
 DO_NOT_MIRROR = Rule(
     "endpoints.mirroring.stop",
     Effect.ACTS,
-    brief="nothing to mirror: delete the slices",
+    brief="no Endpoints to copy, so the EndpointSlices are deleted",
     text="The mirroring controller deleted the mirrored EndpointSlices of {name}. It mirrors only Endpoints that "
     "have a Service without a selector and do not opt out.",
     controlled_by="spec.selector",

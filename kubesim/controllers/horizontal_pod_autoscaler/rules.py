@@ -21,7 +21,7 @@ OWNS_REPLICAS = "The HPA overwrites manual changes to the replicas; change its m
 SCALE = Rule(
     "hpa.scale",
     Effect.ACTS,
-    brief=ARITHMETIC + ": scale",
+    brief="the metric is at {usage} and its target is {target_value}, which needs {recommended:#replica}",
     text=SCALES + FORMULA,
     remedy=OWNS_REPLICAS,
     controlled_by="spec.metrics",
@@ -29,7 +29,7 @@ SCALE = Rule(
 SCALE_LIMITED = Rule(
     "hpa.scale-limited",
     Effect.ACTS,
-    brief="{recommended} recommended, limited by {limit}: scale to {replicas}",
+    brief="the metric needs {recommended:#replica}, but {limit} makes it {replicas}",
     text=SCALES
     + ". The metric {metric} was at {usage} with a target of {target_value} and recommended {recommended}, but "
     "{limit} applied.",
@@ -39,7 +39,7 @@ SCALE_LIMITED = Rule(
 OUT_OF_RANGE = Rule(
     "hpa.out-of-range",
     Effect.ACTS,
-    brief="outside {min_replicas} to {max_replicas}: scale to {replicas}",
+    brief="the replicas must be between {min_replicas} and {max_replicas}",
     text=SCALES
     + " without reading metrics, because the count must be between minReplicas {min_replicas} and maxReplicas "
     "{max_replicas}.",
@@ -49,7 +49,7 @@ OUT_OF_RANGE = Rule(
 STEADY = Rule(
     "hpa.steady",
     Effect.SETTLED,
-    brief=ARITHMETIC + ": no change",
+    brief="the metric is at {usage} and its target is {target_value}, which still needs {recommended:#replica}",
     text=KEEPS + FORMULA,
     remedy=OWNS_REPLICAS,
     controlled_by="spec.metrics",
@@ -57,7 +57,7 @@ STEADY = Rule(
 TOLERANCE = Rule(
     "hpa.tolerance",
     Effect.SETTLED,
-    brief="ratio {ratio:.2f} is within the tolerance: no change",
+    brief="the metric is close enough to its target",
     text=KEEPS
     + ", because "
     + MEASURED
@@ -70,7 +70,7 @@ TOLERANCE = Rule(
 UNCERTAIN = Rule(
     "hpa.uncertain",
     Effect.WAITS,
-    brief="{assumed:#Pod} unready or without metrics: no change",
+    brief="no scaling while {assumed:#Pod} {assumed:?is|are} unready or without metrics",
     text=KEEPS
     + ", although "
     + MEASURED
@@ -82,7 +82,7 @@ UNCERTAIN = Rule(
 STABILIZED = Rule(
     "hpa.stabilized",
     Effect.WAITS,
-    brief="{recommended} recommended: stabilization window ends in {wait}",
+    brief="the metric needs {recommended:#replica}; the stabilization window ends in {wait}",
     text=KEEPS
     + RECOMMENDS
     + ". To prevent flapping, it scales only when all recommendations in the stabilization window of "
@@ -93,7 +93,7 @@ STABILIZED = Rule(
 RATE_LIMITED = Rule(
     "hpa.rate-limited",
     Effect.WAITS,
-    brief="{recommended} recommended: the scaling policies allow no change",
+    brief="the metric needs {recommended:#replica}, but the scaling policies allow no change yet",
     text=KEEPS + RECOMMENDS + ", because its {direction} policies allow no change now.",
     remedy="Wait for the policy's period to pass, or change the HPA's spec.behavior.{direction}. With selectPolicy "
     "Disabled, the HPA never scales in that direction.",
@@ -102,7 +102,7 @@ RATE_LIMITED = Rule(
 AT_MAXIMUM = Rule(
     "hpa.max-replicas",
     Effect.REFUSES,
-    brief="{recommended} recommended, maxReplicas is {current}",
+    brief="the metric needs {recommended:#replica}, but maxReplicas is {current}",
     text=KEEPS + RECOMMENDS + ", because maxReplicas is {current}.",
     remedy="Raise the HPA's spec.maxReplicas.",
     controlled_by="spec.maxReplicas",
@@ -110,7 +110,7 @@ AT_MAXIMUM = Rule(
 AT_MINIMUM = Rule(
     "hpa.min-replicas",
     Effect.SETTLED,
-    brief="{recommended} recommended, minReplicas is {current}",
+    brief="the metric needs {recommended:#replica}, but minReplicas is {current}",
     text=KEEPS + RECOMMENDS + ", because minReplicas is {current}.",
     remedy="Lower the HPA's spec.minReplicas; the minimum is 1.",
     controlled_by="spec.minReplicas",
@@ -118,7 +118,7 @@ AT_MINIMUM = Rule(
 DISABLED = Rule(
     "hpa.disabled",
     Effect.REFUSES,
-    brief="the target has 0 replicas: autoscaling is disabled",
+    brief="autoscaling is off while the target has 0 replicas",
     text=DOES_NOT_SCALE + "the target has 0 replicas, which disables autoscaling.",
     remedy="Scale {target} to at least 1 replica.",
     controlled_by="the target's spec.replicas",
@@ -126,7 +126,7 @@ DISABLED = Rule(
 METRICS_FAILED = Rule(
     "hpa.metrics-failed",
     Effect.WAITS,
-    brief="{failed} of {metrics:#metric} unavailable: no change",
+    brief="cannot scale: {failed} of {metrics:#metric} {failed:?is|are} unavailable",
     text=DOES_NOT_SCALE
     + "it cannot compute {failed} of {metrics:#metric}.{metrics:?| While a metric fails, the others can cause a "
     "scale-up but no scale-down.} The error: {error}",
@@ -137,7 +137,7 @@ METRICS_FAILED = Rule(
 MISSING_REQUEST = Rule(
     "hpa.missing-request",
     Effect.WAITS,
-    brief="container {container} has no {resource} request: no change",
+    brief="cannot scale: container {container} has no {resource} request",
     text=DOES_NOT_SCALE + "container {container} of Pod {pod} has no {resource} request. Utilization is usage divided "
     "by the request, so the metric is unknown.",
     remedy="Set resources.requests.{resource} on every container of the Pod template, including sidecars, or use a "
@@ -147,7 +147,7 @@ MISSING_REQUEST = Rule(
 NO_METRICS_API = Rule(
     "hpa.no-metrics-api",
     Effect.WAITS,
-    brief="the resource metrics API is missing: no change",
+    brief="cannot scale: the resource metrics API is missing",
     text=DOES_NOT_SCALE + "the cluster does not serve the resource metrics API (metrics.k8s.io), which metrics-server "
     "provides.",
     remedy="Install metrics-server: `kubesim addons enable metrics-server`.",

@@ -12,7 +12,7 @@ RUN_AGAIN = "A failed Job is never retried. Fix the cause, then delete the Job a
 CREATE_PODS = Rule(
     "job.create-pods",
     Effect.ACTS,
-    brief="{desired} desired, {active} active: create {count:#Pod}",
+    brief="needs {desired:#active Pod} and has {active}, so it requests {count} more",
     text="Job {name} needed {desired:#active Pod} and had {active}, so its controller requested {count} more. By "
     "then, {succeeded} had succeeded and {failed} had failed.",
     controlled_by="spec.parallelism, spec.completions",
@@ -20,14 +20,14 @@ CREATE_PODS = Rule(
 DELETE_SURPLUS = Rule(
     "job.delete-surplus",
     Effect.ACTS,
-    brief="{desired} desired, {active} active: delete {count:#Pod}",
+    brief="needs {desired:#active Pod} and has {active}, so it deletes {count}",
     text="Job {name} needed {desired:#active Pod} and had {active}, so its controller selected {count} for deletion.",
     controlled_by="spec.parallelism, spec.completions",
 )
 RUNNING = Rule(
     "job.running",
     Effect.WAITS,
-    brief="{succeeded} succeeded, {active} active",
+    brief="{succeeded:#Pod} succeeded, and {active} {active:?is|are} active",
     text="Job {name} has {succeeded} of {required:#required completion} and {active:#active Pod} (parallelism "
     "{parallelism}). A Pod completes only when all its regular containers have exited. A Pod that is Pending or still "
     "running is not a failure, so it does not count towards backoffLimit.",
@@ -38,7 +38,7 @@ RUNNING = Rule(
 ZERO_PARALLELISM = Rule(
     "job.zero-parallelism",
     Effect.WAITS,
-    brief="parallelism is 0: no Pods",
+    brief="parallelism is 0, so it creates no Pods",
     text="Job {name} creates no Pods, because its parallelism is 0.",
     remedy="Set spec.parallelism to 1 or more.",
     controlled_by="spec.parallelism",
@@ -46,7 +46,7 @@ ZERO_PARALLELISM = Rule(
 SUSPENDED = Rule(
     "job.suspended",
     Effect.WAITS,
-    brief="suspended: no Pods",
+    brief="suspended, so it runs no Pods",
     text="Job {name} is suspended, so its controller deletes any active Pods and creates none.",
     remedy="Set spec.suspend to false.",
     controlled_by="spec.suspend",
@@ -54,7 +54,7 @@ SUSPENDED = Rule(
 BACK_OFF = Rule(
     "job.back-off",
     Effect.WAITS,
-    brief="{failures:#failure} in a row: next Pod in {wait}",
+    brief="after {failures:#failure}, the next Pod is created in {wait}",
     text="Job {name} is backing off after {failures:#failed Pod} in a row, and creates the next Pod in {wait}. The "
     "delay starts at 10 s and doubles up to 10 min. The last failure: {last_failure}. A Job replaces failed Pods "
     "even with restartPolicy Never, which only applies to the containers of one Pod.",
@@ -74,7 +74,7 @@ INDEX_BACK_OFF = Rule(
 REPLACEMENT_WAITS = Rule(
     "job.replacement-waits",
     Effect.WAITS,
-    brief="podReplacementPolicy Failed: {terminating:#Pod} still terminating",
+    brief="waiting for {terminating:#Pod} to terminate before replacing {terminating:?it|them}",
     text="Job {name} does not replace {terminating:#terminating Pod} yet, because podReplacementPolicy Failed waits "
     "until a Pod has reached a terminal phase. A podFailurePolicy implies that policy.",
     remedy="Wait for {waits_for} to terminate. If a Pod's node is down, restore the node or delete the Node object.",
@@ -103,7 +103,7 @@ FINISHING = Rule(
 FINISHED = Rule(
     "job.finished",
     Effect.SETTLED,
-    brief="{condition}: no more Pods",
+    brief="the Job is {condition}, so it creates no more Pods",
     text="Job {name} has finished with the condition {condition} ({reason}), so its controller creates no more Pods. "
     "A finished Job never runs again.",
     remedy="To run the Job again, delete it and create it again.",
@@ -119,7 +119,7 @@ MANAGED_EXTERNALLY = Rule(
 BEING_DELETED = Rule(
     "job.being-deleted",
     Effect.SETTLED,
-    brief="being deleted: no Pods are replaced",
+    brief="being deleted, so it replaces no Pods",
     text="Job {name} is being deleted, so its controller no longer creates Pods.",
 )
 
@@ -128,21 +128,21 @@ BEING_DELETED = Rule(
 COMPLETIONS_REACHED = Rule(
     "job.outcome.completions-reached",
     Effect.SETTLED,
-    brief="{succeeded} of {required} succeeded",
+    brief="{succeeded} of {required:#required Pod} succeeded",
     text="Job {name} has succeeded, because it has {succeeded} of {required:#required completion} and no active Pods.",
     controlled_by="spec.completions",
 )
 SUCCESS_POLICY = Rule(
     "job.outcome.success-policy",
     Effect.SETTLED,
-    brief="success policy met with {succeeded} succeeded",
+    brief="the success policy is met with {succeeded:#completion}",
     text="Job {name} has succeeded with {succeeded:#completion}, because that meets its success policy: {message}.",
     controlled_by="spec.successPolicy",
 )
 BACKOFF_LIMIT = Rule(
     "job.outcome.backoff-limit",
     Effect.REFUSES,
-    brief="{failed} failed, backoffLimit {limit}: the Job fails",
+    brief="{failed:#Pod} failed, and backoffLimit allows only {limit}",
     text="Job {name} has failed (BackoffLimitExceeded), because {failed:#Pod} failed and backoffLimit allows only "
     "{limit}. The last failure: {last_failure}.",
     remedy=RUN_AGAIN + ".",
@@ -151,7 +151,7 @@ BACKOFF_LIMIT = Rule(
 RESTART_LIMIT = Rule(
     "job.outcome.restart-limit",
     Effect.REFUSES,
-    brief="{restarts:#restart}, backoffLimit {limit}: the Job fails",
+    brief="containers restarted {restarts:#time}, and backoffLimit is {limit}",
     text="Job {name} has failed (BackoffLimitExceeded), because its containers restarted {restarts:#time} and "
     "backoffLimit is {limit}. With restartPolicy OnFailure, restarts count as failures, and the Pods are then deleted "
     "with their logs.",
@@ -161,7 +161,7 @@ RESTART_LIMIT = Rule(
 DEADLINE_EXCEEDED = Rule(
     "job.outcome.deadline-exceeded",
     Effect.REFUSES,
-    brief="active for {limit:duration}: the Job fails",
+    brief="the Job did not finish within {limit:duration}",
     text="Job {name} has failed (DeadlineExceeded), because it did not finish within {limit:duration}. The deadline "
     "includes the time that Pods are Pending, and takes precedence over remaining retries.",
     remedy=RUN_AGAIN + ", with a higher activeDeadlineSeconds if necessary.",
@@ -170,7 +170,7 @@ DEADLINE_EXCEEDED = Rule(
 FAILURE_POLICY = Rule(
     "job.outcome.failure-policy",
     Effect.REFUSES,
-    brief="a FailJob rule matched: the Job fails",
+    brief="a FailJob rule of the Pod failure policy matched",
     text="Job {name} has failed regardless of backoffLimit, because of its Pod failure policy: {message}.",
     remedy=RUN_AGAIN + ".",
     controlled_by="spec.podFailurePolicy",
@@ -178,7 +178,7 @@ FAILURE_POLICY = Rule(
 MAX_FAILED_INDEXES = Rule(
     "job.outcome.max-failed-indexes",
     Effect.REFUSES,
-    brief="{failed} failed, maxFailedIndexes {limit}: the Job fails",
+    brief="{failed} {failed:?index|indexes} failed, and maxFailedIndexes allows only {limit}",
     text="Job {name} has failed, because {failed} of its indexes failed and maxFailedIndexes allows only {limit}.",
     remedy=RUN_AGAIN + ".",
     controlled_by="spec.maxFailedIndexes",
@@ -186,7 +186,7 @@ MAX_FAILED_INDEXES = Rule(
 FAILED_INDEXES = Rule(
     "job.outcome.failed-indexes",
     Effect.REFUSES,
-    brief="{failed} of {completions} indexes failed: the Job fails",
+    brief="{failed} of {completions} {completions:?index|indexes} failed, so the Job fails",
     text="Job {name} has failed, because all its indexes have finished and {failed} of {completions} failed.",
     remedy=RUN_AGAIN + ".",
     controlled_by="spec.backoffLimitPerIndex, spec.podFailurePolicy",
@@ -194,7 +194,7 @@ FAILED_INDEXES = Rule(
 DEADLINE_RUNNING = Rule(
     "job.deadline.running",
     Effect.WAITS,
-    brief="active deadline in {wait}",
+    brief="the Job must finish within {wait}",
     text="Unless Job {name} finishes first, it fails in {wait}, when its deadline of {limit:duration} expires.",
     remedy="Raise spec.activeDeadlineSeconds if the Job needs more time.",
     controlled_by="spec.activeDeadlineSeconds",
@@ -212,7 +212,7 @@ DEADLINE_INACTIVE = Rule(
 POD_OF_SUSPENDED_JOB = Rule(
     "job.pod.suspended",
     Effect.ACTS,
-    brief="Job {job} is suspended: delete the Pod",
+    brief="Job {job} is suspended, so the Pod is deleted",
     text="The Job controller selected Pod {name} for deletion, because Job {job} was suspended. This does not count "
     "as a failure.",
     controlled_by="the Job's spec.suspend",
@@ -220,14 +220,14 @@ POD_OF_SUSPENDED_JOB = Rule(
 POD_OF_FINISHED_JOB = Rule(
     "job.pod.job-finished",
     Effect.ACTS,
-    brief="Job {job} ends with {reason}: delete the Pod",
+    brief="Job {job} has ended ({reason}), so the Pod is deleted",
     text="The Job controller selected Pod {name} for deletion, because the Pod was still active when Job {job} ended "
     "with {reason}: {message}.",
 )
 POD_WITH_SURPLUS_INDEX = Rule(
     "job.pod.surplus-index",
     Effect.ACTS,
-    brief="duplicate or invalid completion index: delete the Pod",
+    brief="the Pod's completion index is a duplicate or invalid",
     text="The Job controller selected Pod {name} for deletion, because its completion index was missing, out of "
     "range, or used by another Pod of Job {job}.",
     controlled_by="the Job's spec.completions",
@@ -235,14 +235,14 @@ POD_WITH_SURPLUS_INDEX = Rule(
 FINALIZER_DONE = Rule(
     "job.finalizer.done",
     Effect.ACTS,
-    brief="tracked by Job {job}: remove the finalizer",
+    brief="Job {job} no longer needs to track the Pod",
     text="The Job controller decided to remove its tracking finalizer from Pod {name}, because Job {job} no longer "
     "needed the Pod for its counts. Removing the finalizer does not delete the Pod.",
 )
 FINALIZER_ORPHAN = Rule(
     "job.finalizer.orphan",
     Effect.ACTS,
-    brief="no running Job: remove the finalizer",
+    brief="no running Job tracks the Pod",
     text="The Job controller decided to remove its tracking finalizer from Pod {name}, because the Pod no longer "
     "belonged to an unfinished Job.",
 )

@@ -19,7 +19,7 @@ HEARTBEAT_OVERDUE = Rule(
 MARK_UNKNOWN = Rule(
     "node.heartbeat.grace-period-expired",
     Effect.ACTS,
-    brief="no heartbeat for {grace_seconds:duration}: set Ready=Unknown",
+    brief="no heartbeat for {grace_seconds:duration}",
     text="The node controller marked Node {name} Ready=Unknown, because it had received no heartbeat for the grace "
     "period of {grace_seconds:duration}.",
     controlled_by="--node-monitor-grace-period",
@@ -69,7 +69,7 @@ POD_NODE_CLEARED = Rule(
 MARK_POD_NOT_READY = Rule(
     "node.pod-readiness.mark-not-ready",
     Effect.ACTS,
-    brief="Node {node} is not ready: set Ready=False",
+    brief="Node {node} is not ready, so its Pods are marked not ready",
     text="The node controller set Ready=False on Pod {name}, because Node {node} was not ready. Services stop "
     "sending traffic to such a Pod.",
 )
@@ -79,7 +79,7 @@ MARK_POD_NOT_READY = Rule(
 TAINT_QUEUED = Rule(
     "node.no-execute.rate-limited",
     Effect.WAITS,
-    brief="queued for the NoExecute taint: {wait} left",
+    brief="the node gets the NoExecute taint in {wait}",
     text="Node {name} is not ready, and gets its NoExecute taint in {wait}. The node controller taints at most one "
     "node every {interval_seconds:duration} in this zone, and Pods are evicted only after that.",
     remedy="Wait for the node's turn. The node leaves the queue if it becomes Ready.",
@@ -88,7 +88,7 @@ TAINT_QUEUED = Rule(
 ALL_NODES_NOT_READY = Rule(
     "node.no-execute.full-disruption",
     Effect.WAITS,
-    brief="no node is Ready: evictions are paused",
+    brief="no node is Ready, so evictions are paused",
     text="The node controller does not evict the Pods of Node {name}, because no node is Ready. It assumes that "
     "the control plane has lost its network connection, and removes its NoExecute taints.",
     remedy="Evictions can resume when at least one node is Ready again.",
@@ -96,7 +96,7 @@ ALL_NODES_NOT_READY = Rule(
 ZONE_DISRUPTED = Rule(
     "node.no-execute.partial-disruption",
     Effect.WAITS,
-    brief="{not_ready} of {nodes} nodes not ready: evictions are paused",
+    brief="{not_ready} of {nodes} nodes are not ready, so evictions are paused",
     text="The node controller does not taint Node {name} to evict its Pods, because {not_ready} of the {nodes} "
     "nodes in its zone are not ready. From {threshold:.0%} on, it stops evictions in a zone of up to "
     "{large_size} nodes.",
@@ -107,20 +107,20 @@ ZONE_DISRUPTED = Rule(
 ADD_NO_EXECUTE = Rule(
     "node.no-execute.add",
     Effect.ACTS,
-    brief="Ready={ready}: add the NoExecute taint",
+    brief="the node is Ready={ready}, so it gets the NoExecute taint",
     text="The node controller added the taint {taint}:NoExecute to Node {name}, because the node was "
     "Ready={ready}. This taint evicts Pods when their tolerations expire.",
 )
 NODE_RECOVERED = Rule(
     "node.no-execute.recovered",
     Effect.ACTS,
-    brief="Ready again: no NoExecute taint",
+    brief="the node is Ready again",
     text="Node {name} was Ready again, so the node controller withdrew its NoExecute taint.",
 )
 NODE_REGISTERED = Rule(
     "node.no-execute.reset",
     Effect.ACTS,
-    brief="monitoring starts: reset the NoExecute taint",
+    brief="monitoring starts, so any old NoExecute taint is removed",
     text="The node controller started to monitor Node {name}, and withdrew any earlier not-ready or unreachable "
     "NoExecute taint. It queues the taint again if the node is not ready.",
 )
@@ -130,7 +130,7 @@ NODE_REGISTERED = Rule(
 CORDONED = Rule(
     "node.no-schedule.cordoned",
     Effect.WAITS,
-    brief="cordoned: NoSchedule taint",
+    brief="cordoned, so it has a NoSchedule taint",
     text="Node {name} is cordoned, so it gets only new Pods that tolerate the taint "
     "node.kubernetes.io/unschedulable, such as DaemonSet Pods. Its existing Pods stay.",
     remedy="`kubectl uncordon {name}` makes the node schedulable.",
@@ -139,7 +139,7 @@ CORDONED = Rule(
 CONDITION_TAINTS = Rule(
     "node.no-schedule.conditions",
     Effect.WAITS,
-    brief="NoSchedule: {taints:list}",
+    brief="new Pods must tolerate {taints:list}",
     text="The node controller mirrors the conditions of Node {name} as the NoSchedule {taints:?taint|taints} "
     "{taints:list}. The node gets no new Pods without a matching toleration.",
     remedy="The node controller removes each taint when the node's condition returns to normal.",
@@ -148,7 +148,7 @@ CONDITION_TAINTS = Rule(
 SCHEDULABLE = Rule(
     "node.no-schedule.none",
     Effect.SETTLED,
-    brief="healthy and not cordoned: no NoSchedule taint",
+    brief="healthy and not cordoned, so it needs no NoSchedule taint",
     text="Node {name} is not cordoned and its conditions report no problem, so the node controller keeps none of "
     "its own NoSchedule taints on it.",
 )

@@ -66,7 +66,7 @@ def is_namespace_active(namespace: Stored) -> bool:
 CREATE_DEFAULT = Rule(
     "serviceaccount.create-default",
     Effect.ACTS,
-    brief="every namespace needs a default ServiceAccount: create",
+    brief="every namespace needs a default ServiceAccount",
     text="The ServiceAccount controller created ServiceAccount {name}, because every namespace needs one for Pods "
     "that do not name another. It is recreated if it is deleted.",
 )

@@ -139,14 +139,14 @@ def base64(text: str) -> str:
 POPULATE = Rule(
     "token.populate",
     Effect.ACTS,
-    brief="fill in the token for {account}",
+    brief="the Secret gets a token for ServiceAccount {account}",
     text="The tokens controller filled in Secret {name}, because it is a token Secret for ServiceAccount {account}.",
     controlled_by="the annotation kubernetes.io/service-account.name",
 )
 ACCOUNT_MISSING = Rule(
     "token.account-missing",
     Effect.ACTS,
-    brief="ServiceAccount {account} is gone: delete",
+    brief="its ServiceAccount {account} is gone",
     text="The tokens controller deleted the token Secret {name}, because ServiceAccount {account} did not exist or "
     "had a different UID. The ServiceAccount has to be created before the Secret.",
     controlled_by="the annotation kubernetes.io/service-account.name",

@@ -14,7 +14,7 @@ SELECTED = "StatefulSet {owner} selected Pod {pod} for deletion, because "
 CREATE_POD = Rule(
     "statefulset.create-pod",
     Effect.ACTS,
-    brief="{pod} is missing: create it",
+    brief="the StatefulSet needs {replicas:#Pod}, and {pod} is missing",
     text="StatefulSet {name} needed {replicas:#Pod} and had no Pod {pod}, so its controller requested it from "
     "revision {revision}.",
     controlled_by="spec.replicas, spec.podManagementPolicy",
@@ -22,13 +22,13 @@ CREATE_POD = Rule(
 REPLACE_TERMINATED = Rule(
     "statefulset.replace-terminated",
     Effect.ACTS,
-    brief="{pod} is {phase}: replace it",
+    brief="{pod} is {phase}, so it is replaced",
     text=SELECTED + "its phase was {phase}. The replacement gets the same name and the same PVCs.",
 )
 SCALE_DOWN = Rule(
     "statefulset.scale-down",
     Effect.ACTS,
-    brief="{replicas} desired: delete {pod}",
+    brief="the StatefulSet needs only {replicas:#Pod}, so {pod} is deleted",
     text=SELECTED
     + "its ordinal was outside the range of the {replicas:#desired replica}. A StatefulSet scales down from the "
     "highest ordinal.",
@@ -37,7 +37,7 @@ SCALE_DOWN = Rule(
 UPDATE_POD = Rule(
     "statefulset.update-pod",
     Effect.ACTS,
-    brief="rolling update: replace {pod}",
+    brief="{pod} is next in the rolling update",
     text=SELECTED
     + "it had the highest ordinal of the Pods that were not at revision {revision} yet. A rolling update replaces one "
     "Pod at a time.",
@@ -49,7 +49,7 @@ UPDATE_POD = Rule(
 ORDERED_READY = Rule(
     "statefulset.ordered-ready",
     Effect.WAITS,
-    brief="OrderedReady: waiting for {pod} to be ready",
+    brief="Pods start in order, and {pod} is not ready yet",
     text="StatefulSet {name} is waiting for Pod {pod} to be Running and Ready. With podManagementPolicy OrderedReady, "
     "it creates no later Pod, does not scale down and takes no update step until then. It has {existing:#Pod}, and "
     "spec.replicas is {replicas}.",
@@ -60,7 +60,7 @@ ORDERED_READY = Rule(
 BROKEN_POD_BLOCKS_UPDATE = Rule(
     "statefulset.broken-pod-blocks-update",
     Effect.WAITS,
-    brief="{pod} has an old revision and is not ready: update blocked",
+    brief="the update is blocked, because the old Pod {pod} is not ready",
     text="StatefulSet {name} does not replace Pod {pod}, although that Pod is not at revision {revision}. With "
     "OrderedReady, the controller takes no update step while a Pod is not ready, so even a fixed or rolled-back "
     "template does not reach the broken Pod.",
@@ -105,7 +105,7 @@ UNAVAILABLE = Rule(
 ON_DELETE = Rule(
     "statefulset.on-delete",
     Effect.WAITS,
-    brief="OnDelete: {outdated:#old Pod} not replaced",
+    brief="OnDelete: waiting for a user to delete {outdated:#old Pod}",
     text="StatefulSet {name} has {outdated:#Pod} with an old revision. Its update strategy is OnDelete, so the "
     "controller updates a Pod only after a user has deleted it.",
     remedy="Delete {waits_for}, or set spec.updateStrategy.type to RollingUpdate.",
@@ -114,7 +114,7 @@ ON_DELETE = Rule(
 PARTITION = Rule(
     "statefulset.partition",
     Effect.WAITS,
-    brief="partition {partition}: {outdated:#old Pod} not updated",
+    brief="partition {partition} keeps {outdated:#Pod} at an old revision",
     text="StatefulSet {name} leaves {outdated:#Pod} at an old revision, because its partition is {partition}. The "
     "first {partition:#Pod} {partition:?is|are} not updated, even after a deletion.",
     remedy="Lower spec.updateStrategy.rollingUpdate.partition; 0 updates all Pods.",
@@ -123,7 +123,7 @@ PARTITION = Rule(
 STALE_PVC = Rule(
     "statefulset.stale-pvc",
     Effect.WAITS,
-    brief="a PVC of {pod} is about to be deleted: wait",
+    brief="waiting for an old PVC of {pod} to be deleted",
     text="StatefulSet {name} did not create Pod {pod} in its last sync, because a PVC still belonged to the previous "
     "Pod of that name and was due for garbage collection (whenScaled: Delete).",
     remedy="Once the PVC is gone, the next sync creates the Pod with a new PVC. Any change to the StatefulSet "
@@ -148,7 +148,7 @@ IN_SYNC = Rule(
 BEING_DELETED = Rule(
     "statefulset.being-deleted",
     Effect.SETTLED,
-    brief="being deleted: no Pods are replaced",
+    brief="being deleted, so it replaces no Pods",
     text="StatefulSet {name} is being deleted, so its controller no longer creates or deletes Pods.",
 )
 
@@ -157,7 +157,7 @@ BEING_DELETED = Rule(
 PVC_CREATED = Rule(
     "statefulset.pvc.created",
     Effect.ACTS,
-    brief="Pod {pod} needs a PVC: create it",
+    brief="Pod {pod} needs its own PVC",
     text="StatefulSet {owner} requested PVC {name} for Pod {pod} from its volumeClaimTemplates. Such a PVC outlives "
     "both the Pod and the StatefulSet, unless the PVC retention policy says Delete.",
     controlled_by="spec.volumeClaimTemplates, spec.persistentVolumeClaimRetentionPolicy",

@@ -155,7 +155,7 @@ def multi_attach_message(volume: str, pod: Stored, others: Sequence[Stored]) -> 
 ATTACH = Rule(
     "attach-detach.attach",
     Effect.ACTS,
-    brief="a Pod on {node} uses the volume: attach",
+    brief="a Pod on {node} needs the volume",
     text="The attach/detach controller requested that volume {volume} be attached to Node {node}, because a Pod "
     "there uses it.",
 )
@@ -209,21 +209,21 @@ UNMOUNT_TIMEOUT = Rule(
 DETACH = Rule(
     "attach-detach.detach",
     Effect.ACTS,
-    brief="not in use on {node}: detach",
+    brief="no Pod on {node} uses the volume any more",
     text="The attach/detach controller detached volume {volume} from Node {node}, because no Pod there needed it "
     "and no kubelet reported it as mounted.",
 )
 DETACH_OUT_OF_SERVICE = Rule(
     "attach-detach.out-of-service",
     Effect.ACTS,
-    brief="{node} is out of service: force the detach",
+    brief="detached by force: {node} is out of service",
     text="The attach/detach controller detached volume {volume} from Node {node} without waiting for the unmount, "
     "because the node had the taint node.kubernetes.io/out-of-service.",
 )
 FORCE_DETACH = Rule(
     "attach-detach.force-detach",
     Effect.ACTS,
-    brief="no unmount within {seconds:duration}: force the detach",
+    brief="detached by force: no unmount was confirmed in {seconds:duration}",
     text="The attach/detach controller forced the detach of volume {volume} from Node {node}, because the node was "
     "not ready and had not confirmed the unmount within {seconds:duration}.",
 )

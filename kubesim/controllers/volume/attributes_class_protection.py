@@ -89,7 +89,7 @@ IN_USE = Rule(
 UNUSED = Rule(
     "vac-protection.unused",
     Effect.ACTS,
-    brief="not in use: remove the finalizer",
+    brief="not in use, so the deletion can finish",
     text="The protection controller removed its finalizer from the deleted VolumeAttributesClass {name}, because "
     "no PVC or PersistentVolume used it.",
 )

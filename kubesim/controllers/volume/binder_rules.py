@@ -98,7 +98,7 @@ RESERVE = " Any matching PVC can take a volume, even without a selector, unless 
 BEST_MATCH = Rule(
     "pvc.best-match",
     Effect.ACTS,
-    brief="bind to the smallest matching PV, {volume}",
+    brief="{volume} is the smallest PV that matches",
     text="The PersistentVolume controller bound PVC {name} to PersistentVolume {volume}, because it was the "
     "smallest available one with the requested class and size, and with the fewest unneeded access modes. Matching "
     "volumes: {matching}. A PVC gets the whole volume, even if it requests less.",
@@ -107,7 +107,7 @@ BEST_MATCH = Rule(
 BIND_RESERVED = Rule(
     "pvc.reserved-volume",
     Effect.ACTS,
-    brief="bind to the reserved PV {volume}",
+    brief="PV {volume} is reserved for the PVC",
     text="The PersistentVolume controller bound PVC {name} to PersistentVolume {volume}, because that volume's "
     "claimRef named the PVC.",
     controlled_by="PersistentVolume spec.claimRef",
@@ -115,7 +115,7 @@ BIND_RESERVED = Rule(
 BIND_NAMED = Rule(
     "pvc.named-volume",
     Effect.ACTS,
-    brief="bind to the requested PV {volume}",
+    brief="the PVC requests PV {volume} by name",
     text="The PersistentVolume controller bound PVC {name} to PersistentVolume {volume}, because the PVC's "
     "volumeName named it.",
     controlled_by="spec.volumeName",
@@ -129,7 +129,7 @@ BOUND = Rule(
 USE_DEFAULT_CLASS = Rule(
     "pvc.default-class",
     Effect.ACTS,
-    brief="no class: use the default, {storage_class}",
+    brief="the PVC gets the default StorageClass {storage_class}",
     text="The PersistentVolume controller chose for PVC {name} the default StorageClass {storage_class}, because the "
     "PVC had no class and no PersistentVolume matched it.",
     controlled_by="spec.storageClassName",
@@ -176,7 +176,7 @@ WAIT_FOR_PROVISIONER = Rule(
 WAIT_FOR_CONSUMER = Rule(
     "pvc.wait-for-first-consumer",
     Effect.WAITS,
-    brief="WaitForFirstConsumer: waiting for a Pod",
+    brief="waiting for a Pod that uses the PVC",
     text="PVC {name} is Pending, because StorageClass {storage_class} uses WaitForFirstConsumer, which binds a PVC "
     "only when the scheduler places a Pod that uses it. At the last sync, no such Pod was waiting to be "
     "scheduled.{other_classes}",
@@ -186,7 +186,7 @@ WAIT_FOR_CONSUMER = Rule(
 WAIT_FOR_SCHEDULING = Rule(
     "pvc.wait-for-scheduling",
     Effect.WAITS,
-    brief="WaitForFirstConsumer: the Pod is not scheduled yet",
+    brief="waiting for its Pod to be scheduled",
     text="PVC {name} is Pending until the scheduler selects a node for {waits_for}, because StorageClass "
     "{storage_class} uses WaitForFirstConsumer.{no_match}",
     remedy="Fix what keeps {waits_for} from being scheduled.",
@@ -221,7 +221,7 @@ NAMED_TAKEN = Rule(
 LOST = Rule(
     "pvc.lost",
     Effect.REFUSES,
-    brief="its PV is gone: Lost",
+    brief="Lost, because its PV is gone",
     text="PVC {name} is Lost, because the PersistentVolume that it was bound to no longer exists.",
     remedy="Recreate the PersistentVolume under its old name, or recreate the PVC.",
     controlled_by="spec.volumeName",
@@ -229,7 +229,7 @@ LOST = Rule(
 MISBOUND = Rule(
     "pvc.misbound",
     Effect.REFUSES,
-    brief="PV {volume} belongs to another PVC: Lost",
+    brief="Lost, because PV {volume} belongs to another PVC",
     text="PVC {name} is Lost, because the claimRef of its PersistentVolume {volume} refers to another PVC.",
     remedy="Correct the volume's `spec.claimRef`, or recreate the PVC.",
     controlled_by="spec.volumeName",
@@ -240,7 +240,7 @@ MISBOUND = Rule(
 AVAILABLE = Rule(
     "pv.available",
     Effect.SETTLED,
-    brief="no claimRef: Available",
+    brief="Available, because no PVC is bound to it",
     text="PersistentVolume {name} is Available, because no PVC is bound to it.",
     controlled_by="spec.claimRef",
 )
@@ -262,21 +262,21 @@ VOLUME_BOUND = Rule(
 UNBIND = Rule(
     "pv.unbind",
     Effect.ACTS,
-    brief="PVC {claim} uses another PV: unbind",
+    brief="PVC {claim} uses another PV, so this one is unbound",
     text="The PersistentVolume controller unbound PersistentVolume {name}, because PVC {claim} was bound to "
     "another volume.",
 )
 RELEASE = Rule(
     "pv.release",
     Effect.ACTS,
-    brief="PVC {claim} was deleted: Released",
+    brief="its PVC {claim} was deleted",
     text="The PersistentVolume controller marked PersistentVolume {name} as Released, because its PVC {claim} had "
     "been deleted.",
 )
 SURPLUS = Rule(
     "pv.surplus",
     Effect.ACTS,
-    brief="PVC {claim} is bound to another volume: release",
+    brief="PVC {claim} uses another PV, so this one is released",
     text="The PersistentVolume controller released PersistentVolume {name}, because it was provisioned for PVC "
     "{claim}, which was bound to another volume.",
     controlled_by="spec.persistentVolumeReclaimPolicy",
@@ -284,7 +284,7 @@ SURPLUS = Rule(
 RETAIN = Rule(
     "pv.retain",
     Effect.REFUSES,
-    brief="reclaim policy {policy}: stays Released",
+    brief="stays Released, because the reclaim policy is {policy}",
     text="PersistentVolume {name} stays Released, because its PVC {claim} was deleted and its reclaim policy is "
     "{policy}. It keeps its data and its claimRef, so no new PVC can bind to it, even one of the same name.",
     remedy="Remove `spec.claimRef` to make the volume Available again, or delete the PersistentVolume.",
@@ -293,7 +293,7 @@ RETAIN = Rule(
 WAIT_FOR_DELETER = Rule(
     "pv.external-deleter",
     Effect.WAITS,
-    brief="reclaim policy Delete: waiting for the provisioner",
+    brief="waiting for the provisioner to delete the PV",
     text="PersistentVolume {name} is Released with the reclaim policy Delete, and waits for its external "
     "provisioner to delete it.",
     remedy="If this takes long, check that the volume's provisioner is running, or delete the PersistentVolume.",
@@ -302,7 +302,7 @@ WAIT_FOR_DELETER = Rule(
 RECLAIM = Rule(
     "pv.reclaim",
     Effect.ACTS,
-    brief="reclaim policy Delete: delete the PV",
+    brief="its PVC is gone, and the reclaim policy is Delete",
     text="The PersistentVolume controller deleted PersistentVolume {name}, because its PVC {claim} had been "
     "deleted and its reclaim policy was Delete.",
     controlled_by="spec.persistentVolumeReclaimPolicy",
@@ -310,7 +310,7 @@ RECLAIM = Rule(
 RECLAIM_FAILED = Rule(
     "pv.reclaim-failed",
     Effect.REFUSES,
-    brief="the volume cannot be deleted: Failed",
+    brief="Failed, because the volume cannot be deleted",
     text="PersistentVolume {name} is Failed, because its reclaim policy is Delete and the controller cannot delete "
     "this volume: {problem}.",
     remedy="Delete the PersistentVolume yourself, or remove `spec.claimRef` to reuse it.",
@@ -319,7 +319,7 @@ RECLAIM_FAILED = Rule(
 ALREADY_DELETED = Rule(
     "pv.deleting",
     Effect.SETTLED,
-    brief="already being deleted: nothing to reclaim",
+    brief="already being deleted, so it is not reclaimed",
     text="PersistentVolume {name} has no PVC and is already being deleted, so the PersistentVolume controller does "
     "not reclaim it.",
 )

@@ -79,7 +79,7 @@ class EphemeralVolumeController(Controller):
 CREATE_CLAIM = Rule(
     "ephemeral-volume.create",
     Effect.ACTS,
-    brief="ephemeral volume {part}: create PVC {claim}",
+    brief="the ephemeral volume {part} needs PVC {claim}",
     text="The ephemeral volume controller requested PVC {claim} for the volume {part} of Pod {name}. The Pod owns "
     "that PVC, so both are deleted together.",
     controlled_by="spec.volumes[].ephemeral",

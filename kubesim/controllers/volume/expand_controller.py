@@ -78,7 +78,7 @@ WAIT_FOR_RESIZER = Rule(
 NOT_CSI = Rule(
     "volume-expansion.not-csi",
     Effect.REFUSES,
-    brief="not a CSI volume: no expansion",
+    brief="only a CSI volume can be expanded",
     text="PVC {name} requests more than its capacity, but it is not expanded, because its PersistentVolume has no "
     "CSI driver.",
     remedy="Create a larger PVC and copy the data, or use a StorageClass with a CSI driver.",

@@ -189,7 +189,7 @@ CLAIM_IN_USE = Rule(
 CLAIM_UNUSED = Rule(
     "pvc-protection.unused",
     Effect.ACTS,
-    brief="no Pod uses the PVC: remove the finalizer",
+    brief="no Pod uses the PVC, so the deletion can finish",
     text="The PVC protection controller removed its finalizer from the deleted PVC {name}, because no scheduled "
     "Pod used it.",
 )
@@ -205,7 +205,7 @@ VOLUME_IN_USE = Rule(
 VOLUME_UNUSED = Rule(
     "pv-protection.unused",
     Effect.ACTS,
-    brief="not bound: remove the finalizer",
+    brief="the PV is not bound, so the deletion can finish",
     text="The PV protection controller removed its finalizer from the deleted PersistentVolume {name}, because it "
     "was not bound to a PVC.",
 )

@@ -70,7 +70,7 @@ async def recycle(controller: Controller, volume: Stored) -> str | None:
 RECYCLING = Rule(
     "pv.recycling",
     Effect.WAITS,
-    brief="reclaim policy Recycle: Pod {pod} deletes the files",
+    brief="Pod {pod} deletes the files to recycle the PV",
     text="PersistentVolume {name} is Released and its reclaim policy is Recycle, so Pod {pod} deletes its files. "
     "After that, the volume becomes Available.",
     remedy="Wait until Pod {pod} has completed.",
@@ -79,7 +79,7 @@ RECYCLING = Rule(
 RECYCLED = Rule(
     "pv.recycler.finished",
     Effect.ACTS,
-    brief="reclaim policy Recycle: Available again",
+    brief="its files were deleted, so the PV is Available again",
     text="The PersistentVolume controller made PersistentVolume {name} Available again, because its PVC {claim} had "
     "been deleted, its reclaim policy was Recycle, and a recycler Pod had deleted its files.",
     controlled_by="spec.persistentVolumeReclaimPolicy",
@@ -87,7 +87,7 @@ RECYCLED = Rule(
 RECYCLE_FAILED = Rule(
     "pv.recycle-failed",
     Effect.REFUSES,
-    brief="the volume cannot be recycled: Failed",
+    brief="Failed, because the volume cannot be recycled",
     text='PersistentVolume {name} is Failed, because its reclaim policy is Recycle and recycling failed: "{problem}" '
     "Only hostPath and NFS volumes can be recycled. Unlike Kubernetes, kubesim does not retry.",
     remedy="Delete the PersistentVolume yourself, or remove `spec.claimRef` to reuse it with its data.",

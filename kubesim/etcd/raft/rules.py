@@ -12,7 +12,7 @@ RESTORE_QUORUM = (
 PRE_VOTE = Rule(
     "raft.pre-vote",
     Effect.ACTS,
-    brief="no leader heartbeat: pre-vote for term {term}",
+    brief="no heartbeat from a leader, so it asks for pre-votes for term {term}",
     text="{name} had no current heartbeat from a leader, so it started a pre-vote: it asked whether a quorum of "
     "{quorum} would vote for it in term {term}, without incrementing its own term yet.",
     controlled_by="--election-timeout, --pre-vote",
@@ -20,7 +20,7 @@ PRE_VOTE = Rule(
 TIMEOUT = Rule(
     "raft.timeout",
     Effect.ACTS,
-    brief="no leader heartbeat: candidate in term {term}",
+    brief="no heartbeat from a leader, so it is a candidate in term {term}",
     text="{name} had no current heartbeat from a leader, so it became a candidate in term {term} and requested votes.",
     controlled_by="--election-timeout, --pre-vote",
 )
@@ -34,14 +34,14 @@ CAMPAIGN = Rule(
 TRANSFER = Rule(
     "raft.transfer",
     Effect.ACTS,
-    brief="leadership transfer: candidate in term {term}",
+    brief="the leader hands over, so it is a candidate in term {term}",
     text="{name} became a candidate in term {term} without a pre-vote, because the leader was transferring leadership "
     "to it.",
 )
 ELECTED = Rule(
     "raft.elected",
     Effect.ACTS,
-    brief="leader of term {term}: {votes} of {voters} votes, quorum is {quorum}",
+    brief="elected leader of term {term} with {votes} of {voters:#vote}",
     text="{name} became the leader of term {term} with the votes of {granted:list}: {votes} of {voters} members, and "
     "the quorum is {quorum}.",
 )
@@ -56,14 +56,14 @@ NO_QUORUM = Rule(
 LOST = Rule(
     "raft.election-lost",
     Effect.ACTS,
-    brief="{refused} of {voters} members refused: follower again",
+    brief="lost the election: {refused} of {voters} members refused their vote",
     text="{name} became a follower again, because {refused} of {voters} members refused their vote, so it could not "
     "reach the quorum of {quorum}.",
 )
 LOST_QUORUM = Rule(
     "raft.lost-quorum",
     Effect.ACTS,
-    brief="only {active} of {voters} members active: steps down",
+    brief="steps down, because only {active} of {voters} members {active:?is|are} active",
     text="{name} stepped down as the leader of term {term}, because only {active} of {voters} members, including "
     "itself, were active during the last election timeout, and the quorum is {quorum}.",
     remedy=RESTORE_QUORUM,
@@ -72,14 +72,14 @@ LOST_QUORUM = Rule(
 DEPOSED = Rule(
     "raft.deposed",
     Effect.ACTS,
-    brief="saw term {term}: steps down",
+    brief="steps down, because the newer term {term} has begun",
     text="{name} stepped down as the leader of term {old_term}, because a message from {sender} had the higher term "
     "{term}.",
 )
 NEW_TERM = Rule(
     "raft.new-term",
     Effect.ACTS,
-    brief="saw term {term}: follower without a leader",
+    brief="joins the newer term {term}, and knows no leader yet",
     text="{name} moved to term {term} as a follower, because a message from {sender} had that higher term.",
 )
 FOLLOWS = Rule(

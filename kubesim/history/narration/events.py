@@ -15,6 +15,7 @@ import msgspec
 from kubesim.sim import Cause, DecisionRecord
 
 LATER_SECONDS = 5.0  # A cause that is at least this old is shown with its age.
+REFUSED = "kubectl failed: "  # It precedes the error of a command that a step expects to fail.
 
 Values = tuple[tuple[str, Any], ...]  # Name-value pairs instead of a dict, because facts are compared and hashed.
 
@@ -251,6 +252,7 @@ class Line(NamedTuple):
     nodes: tuple[str, ...] = ()  # For heartbeats and deadlines: the affected nodes.
     headline: str = ""  # A plain-language version, if `text` is a raw condition, taint or fault.
     rule: str = ""  # The rule of the decision that `because` describes.
+    obvious: bool = False  # Whether `because` adds no information, so that the printed narration omits it.
 
     def as_row(self) -> dict[str, Any]:
         """Returns the line as a recording stores it: without empty fields, and without causes (changes have them)."""

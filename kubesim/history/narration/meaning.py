@@ -16,6 +16,7 @@ from msgspec.structs import replace
 
 from kubesim.api.conditions import condition, is_ready
 from kubesim.api.meta import controller_of
+from kubesim.api.selectors import without_go_selectors
 from kubesim.api.services import CRON_JOB_SCHEDULED_TIMESTAMP, TERMINAL_PHASES
 from kubesim.api.stored import Object
 from kubesim.history.narration.events import Fact, Reason, Values, What, Why, name_of, quoted, reason, values
@@ -234,7 +235,7 @@ def _reported(event: Object, *, quiet: bool) -> Fact:
     elif found := PRESENT.match(message):
         fact = Fact(What.IMAGE_PRESENT, values(image=found[1]), once=f"image {found[1]}")
     else:
-        details = values(message=UID.sub("", message), count=count > 1 and count)
+        details = values(message=without_go_selectors(UID.sub("", message)), count=count > 1 and count)
         # A controller generates a new name for each retry. Short messages are narrated each time, long ones once.
         gist = GENERATED.sub("", message) if len(message) > LONG_MESSAGE else message
         fact = Fact(What.REPORTED, values(reason=given), details, once=f"{given}: {gist}")

@@ -21,6 +21,7 @@ from kubesim.history.narration.causes import EVICTING, MEMORY_MAX, MONITOR, Rece
 from kubesim.history.narration.events import TYPE_OF_STYLE, Fact, Line, What, values
 from kubesim.history.narration.formats import clock
 from kubesim.history.narration.line_grouping import Group, LineGrouping
+from kubesim.history.narration.obvious_causes import has_obvious_cause
 from kubesim.history.narration.words import format_line, headline, subject
 from kubesim.history.recording import Change
 from kubesim.history.recording.moments import FAULT, PROGRAM, STEP, Heartbeat, Moment, Row, Write, recorded
@@ -201,7 +202,8 @@ class Narrator:
         """Emits the lines that are due at `now_ns`, or all lines if it is None."""
         for entry in self._gathering.take(now_ns):
             if isinstance(entry, Group):
-                self._tell(entry.line(self._origin_ns))
+                is_obvious = all(map(has_obvious_cause, entry.events))
+                self._tell(entry.line(self._origin_ns)._replace(obvious=is_obvious))
                 if EVICTING.matches(entry.events[0].fact):
                     self._announce_evictions(entry)
             else:

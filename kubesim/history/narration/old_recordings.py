@@ -7,10 +7,11 @@ from collections.abc import Iterable, Iterator, Sequence
 from operator import itemgetter
 
 from kubesim.api.stored import Object
-from kubesim.history.narration.events import TYPE_OF_STYLE, What
+from kubesim.history.narration.events import REFUSED, TYPE_OF_STYLE, What
 from kubesim.history.narration.narrator import narrate_moments
 from kubesim.history.recording.moments import Row, recorded
 
+OLD_REFUSED = "refused, as expected: "
 OLD_FAULT = re.compile(r"(?P<verb>\S+) (?P<target>\S+)(?: [↔→] (?P<peer>\S+))?")
 
 
@@ -35,14 +36,19 @@ def _narrated(rows: Sequence[Row]) -> list[Row]:
     return sorted(result, key=itemgetter("t"))
 
 
+def _with_current_wording(line: Object) -> Object:
+    text = line.get("text", "")
+    return line | {"text": REFUSED + text.removeprefix(OLD_REFUSED)} if text.startswith(OLD_REFUSED) else line
+
+
 def add_line_types(lines: Iterable[Object]) -> Iterator[Object]:
     """Adds the fields that the picture needs to lines from older recordings.
 
-    Only this function parses a line's text.
+    Only this module parses a line's text.
     """
     nodes: list[str] = []  # The nodes of the previous line.
     due = What.LOSS_DUE  # The type of a deadline that follows that line.
-    for line in lines:
+    for line in map(_with_current_wording, lines):
         actor = line.get("actor", "")
         found = {"type": TYPE_OF_STYLE.get(line["style"], "")}
         if "type" in line:

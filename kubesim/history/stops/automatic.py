@@ -15,11 +15,10 @@ from operator import is_not
 from kubesim.api.wire import ADDED, DELETED
 from kubesim.history.figures.cluster_state import state_of
 from kubesim.history.moment_order import Moment, StepStart
-from kubesim.history.narration.events import Fact, Line, What, name_of
+from kubesim.history.narration.events import REFUSED, Fact, Line, What, name_of
 from kubesim.history.narration.meaning import facts_of_change
 from kubesim.history.recording.moments import Write
 from kubesim.history.stops.news import (
-    REFUSED,
     REPORTED_RULES,
     RESULTS,
     News,

@@ -85,7 +85,6 @@ OBSERVED_FACTS = (
     *USER_FACTS,
 )  # fmt: skip
 BOOKKEEPING_KINDS = ("Endpoints", "EndpointSlice", "ReplicaSet")
-REFUSED = "refused, as expected: "  # It precedes the error of a command that a step expects to fail.
 GENERATED_SUFFIX = re.compile(r"(-\d+)?(-[bcdfghjklmnpqrstvwxz2456789]{5})?$")
 
 Source = DecisionRecord | Fact | Line

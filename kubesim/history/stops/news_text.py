@@ -9,10 +9,10 @@ from itertools import takewhile
 from typing import Any
 
 from kubesim.history.decision_text import format_list, format_seconds, short_name
-from kubesim.history.narration.events import Fact, Line, What, values
+from kubesim.history.narration.events import REFUSED, Fact, Line, What, values
 from kubesim.history.narration.words import describe_reasons, headline, text_of
 from kubesim.history.picture.actors import CONTROLLER_MANAGER, component_of
-from kubesim.history.stops.news import REFUSED, News
+from kubesim.history.stops.news import News
 from kubesim.history.stops.selection import StopSpec
 from kubesim.history.stops.sentences import SentenceError, code_span, escape_markdown, fill_markdown
 from kubesim.sim import DecisionRecord, Effect

@@ -15,14 +15,14 @@ from kubesim.history.figures.cluster_state import ClusterState, key_of
 from kubesim.history.figures.figure import Figure, Focus, Frame
 from kubesim.history.figures.targets import find_target, is_target
 from kubesim.history.moment_order import LINE_DELAY_SECONDS, Moment, MomentOrder, StepStart
-from kubesim.history.narration.events import Line, What
+from kubesim.history.narration.events import REFUSED, Line, What
 from kubesim.history.narration.old_recordings import with_typed_lines
 from kubesim.history.picture.actors import component_of
 from kubesim.history.picture.entries import short
 from kubesim.history.recording.moments import Write
 from kubesim.history.stops.automatic import INSTANT_SECONDS, AutomaticStops
 from kubesim.history.stops.frames import FrameRecorder
-from kubesim.history.stops.news import REFUSED, is_command_output, is_refusal
+from kubesim.history.stops.news import is_command_output, is_refusal
 from kubesim.history.stops.selection import SAME_INSTANT_SECONDS, Cue, Omission, StopSpec, WrittenStops
 from kubesim.history.stops.sentences import SentenceError, Words, fill_words
 from kubesim.history.where import CheckError

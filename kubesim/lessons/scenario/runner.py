@@ -26,7 +26,7 @@ from kubesim.cluster import NotReachedError, SimCluster
 from kubesim.etcd.balancer import Balancer
 from kubesim.etcd.snapshot import StoreState
 from kubesim.history.imported import IMPORTED, IMPORTED_ABOUT, Source
-from kubesim.history.narration.events import Line, What
+from kubesim.history.narration.events import REFUSED, Line, What
 from kubesim.history.narration.narrator import Narrator
 from kubesim.history.picture.heartbeats import HEARTBEAT, HEARTBEAT_NODES_MAX, is_heartbeat
 from kubesim.history.picture.layout import announce_figure, announce_layout
@@ -315,7 +315,7 @@ class StagedRun:
             if step.refused and any(step.refused in text for text in (str(error), *printed)):
                 # Recordings must not depend on the machine.
                 told = str(error).replace(f"{self.loaded.folder.as_posix()}/", "")
-                self.narrator.say("", f"refused, as expected: {told}", "output")
+                self.narrator.say("", REFUSED + told, "output")
                 return
             how = f'was refused, but not with "{step.refused}"' if step.refused else "was refused"
             raise ScenarioError(f'{where}: steps.{number}.kubectl: "kubectl {line}" {how}: {error}') from error

@@ -43,7 +43,7 @@ def _filtered(rejected: Mapping[str, int] | None) -> str:
 ONLY_NODE = Rule(
     "scheduler.only-node",
     Effect.ACTS,
-    brief="only {node} passed the filters: bind",
+    brief="the Pod fits only on {node}",
     text="The scheduler selected {node} for Pod {name}, because no other node passed its filters ({evaluated} of "
     "{nodes:#node} evaluated).{filtered}",
     remedy=NOT_MOVED,
@@ -51,7 +51,7 @@ ONLY_NODE = Rule(
 HIGHEST_SCORE = Rule(
     "scheduler.highest-score",
     Effect.ACTS,
-    brief="{node} has the highest score, {score}: bind",
+    brief="{node} has the best score of the nodes that fit",
     text="The scheduler selected {node} for Pod {name}, because that node had the highest score of {feasible} feasible "
     "nodes: {score}, against {runner_up_score} for {runner_up}.{filtered}",
     remedy=NOT_MOVED,
@@ -60,7 +60,7 @@ HIGHEST_SCORE = Rule(
 TIE = Rule(
     "scheduler.tie",
     Effect.ACTS,
-    brief="{node} tied for the highest score, {score}: bind",
+    brief="{node} was picked at random among the nodes with the best score",
     text="The scheduler selected {node} for Pod {name} at random from the nodes that tied for the highest score, "
     "{score}, among {feasible} feasible nodes.{filtered}",
     remedy=NOT_MOVED,
@@ -69,7 +69,7 @@ TIE = Rule(
 NOMINATED_NODE = Rule(
     "scheduler.nominated-node",
     Effect.ACTS,
-    brief="the Pod now fits on its nominated node {node}: bind",
+    brief="the Pod now fits on {node}, where preemption made room",
     text="The scheduler selected {node} for Pod {name} without evaluating other nodes, because preemption had "
     "nominated that node and the Pod fit there.",
     controlled_by="status.nominatedNodeName",
@@ -77,7 +77,7 @@ NOMINATED_NODE = Rule(
 RECORDED_NODE = Rule(
     "scheduler.recorded-node",
     Effect.ACTS,
-    brief="the replayed recording chose {node}: bind",
+    brief="the replayed recording has the Pod on {node}",
     text="The scheduler selected {node} for Pod {name}, because the recording that is being replayed has the Pod on "
     "that node. Another of the {feasible} feasible nodes had a higher score.{filtered}",
 )

@@ -29,7 +29,7 @@ def preemptor_decision(pod: PodInfo, node: str, victims: Sequence[PodInfo], reas
 PREEMPTING = Rule(
     "scheduler.preempting",
     Effect.WAITS,
-    brief="nominated to {node}: waiting for {victims:#victim} to terminate",
+    brief="waiting for {victims:#preempted Pod} on {node} to terminate",
     text="Pod {name} (priority {priority}) fit on no node ({reasons}), so the scheduler nominated {node} and is "
     "preempting {victims:#Pod} there with priority {victims:?|up to }{victim_priority}. The Pod stays Pending until "
     "{waits_for} {victims:?has|have} terminated.",
@@ -126,7 +126,7 @@ PREEMPTED = (
 VICTIM = Rule(
     "preemption.victim.lower-priority",
     Effect.ACTS,
-    brief="preempted by {preemptor}: priority {priority} < {preemptor_priority}",
+    brief="preempted by {preemptor}, whose priority {preemptor_priority} is higher than {priority}",
     text=PREEMPTED + ". {node} {criterion}. The scheduler spared {spared:#lower-priority Pod} there, preferring those "
     "that a PodDisruptionBudget protects, then higher priority, then an earlier start. Sparing this Pod too would not "
     "have left enough room.",

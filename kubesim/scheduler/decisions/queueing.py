@@ -7,7 +7,7 @@ from kubesim.sim import Effect, Rule
 GATED = Rule(
     "scheduler.gated",
     Effect.WAITS,
-    brief="scheduling gates: {gates:list}",
+    brief="waiting for the scheduling {gates:?gate|gates} {gates:list}",
     text="The scheduler does not try to place Pod {name}, because the Pod has the scheduling {gates:?gate|gates} "
     "{gates:list}.",
     remedy="Remove every entry of spec.schedulingGates. Usually the controller that added a gate removes it.",
@@ -70,7 +70,7 @@ NO_NODES = Rule(
 BACK_OFF = Rule(
     "scheduler.back-off",
     Effect.WAITS,
-    brief="attempt failed {failures:#time}: next retry in {wait}",
+    brief="{failures:#attempt} failed; the next is in {wait}",
     text="The scheduler is backing off and retries Pod {name} in {wait}, because {failures:#attempt} in a row ended in "
     "an error. The last one was: {error}",
     remedy="Fix that error if it still applies. The delay doubles with each error, up to 10 s by default.",

@@ -254,7 +254,7 @@ EXAMPLE = ": {count:?|for example, }{detail}.{others}"
 INSUFFICIENT_RESOURCES = Rule(
     "scheduler.insufficient-resources",
     Effect.WAITS,
-    brief="no node fits: requests {request} {resource}, at most {free} free",
+    brief="no node fits: the Pod requests {request} {resource}, and at most {free} is free",
     text=NO_NODE_FITS + "The Pod requests {request} {resource}, and {count} of {nodes:#node} had too little left "
     "(Insufficient {resource}): at most {free}, on {node} ({allocatable} allocatable). The scheduler adds up requests, "
     "not actual usage.{others}",
@@ -264,7 +264,7 @@ INSUFFICIENT_RESOURCES = Rule(
 EXCEEDS_ALLOCATABLE = Rule(
     "scheduler.exceeds-allocatable",
     Effect.WAITS,
-    brief="no node fits: requests {request} {resource}, allocatable is {allocatable}",
+    brief="no node fits: the Pod requests {request} {resource}, and the largest has {allocatable}",
     text=NO_NODE_FITS + "The Pod requests {request} {resource}, which does not fit on {count} of {nodes:#node} even "
     "without other Pods: the largest allocatable amount there is {allocatable}. A Pod cannot span nodes.{others}",
     remedy="Lower the Pod's {resource} request, or add a node with more allocatable {resource}. {retry}",

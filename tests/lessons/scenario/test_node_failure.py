@@ -122,7 +122,7 @@ def test_the_timeline_narrates_the_failure_in_order(played: Any) -> None:
         "Node node-2 is now Ready=Unknown (NodeStatusUnknown) no heartbeat for 50 s",
         f"node-2 gets the taint {UNREACHABLE}:NoSchedule",
         f"node-2 gets the taint {UNREACHABLE}:NoExecute",
-        "are deleted with a grace period of 30 s toleration of 5 min expired",
+        "are deleted with a grace period of 30 s the toleration of 5 min for the node's taint has expired",
         "are created",
         "are bound to node-1 and node-3",
         "use the cached image nginx:1.27",
@@ -139,7 +139,7 @@ def test_a_line_names_the_rule_of_its_decision_or_an_earlier_event_as_its_trigge
     lines = played("node-failure").lines
     created = [line for line in lines if line.actor == "replicaset-controller"][-1]
     assert (created.rule, len(created.objects)) == ("replicaset.scale-up", 2)
-    assert created.because.startswith("6 desired, 4 active")
+    assert created.because.startswith("needs 6 Pods and has 4")
     assert len(next(line for line in lines if line.actor == "scheduler").objects) == 6  # Different scores, one line.
     triggered = [line.because for line in lines if line.reasons and not line.rule]
     assert triggered

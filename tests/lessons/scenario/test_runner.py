@@ -52,7 +52,7 @@ def test_a_step_can_wait_for_a_condition(tmp_path: Path) -> None:
 
 def test_a_step_can_expect_its_command_to_be_rejected(tmp_path: Path) -> None:
     _, lines = played(tmp_path, "  steps: [{kubectl: scale deployment/x --replicas=1, refused: not found}]\n")
-    assert times(lines, "output") == [(0.0, 'refused, as expected: deployments.apps "x" not found')]
+    assert times(lines, "output") == [(0.0, 'kubectl failed: deployments.apps "x" not found')]
     with pytest.raises(ScenarioError, match=r'line 8: steps\.0\.kubectl: "kubectl delete pod a" was refused'):
         played(tmp_path, "  steps: [{kubectl: delete pod a}]\n")
 
