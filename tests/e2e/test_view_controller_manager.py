@@ -51,7 +51,7 @@ def expanded(browser: Browser) -> list[str]:
 
 def test_a_reconcile_shows_its_trigger_cache_values_and_rule(browser: Browser, rollout: Path) -> None:
     open_picture(browser, rollout, "t=61")
-    brief = "7 Pods are available and 6 must be, so the old ReplicaSet shrinks to 5"
+    brief = "only 6 of 7 available Pods must stay, so the old ReplicaSet shrinks to 5"
     assert brief in step_to(browser, "deployment.scale-down-old")
     card = step_to(browser, "replicaset.scale-up")
     assert "trigger ReplicaSet web-85d45b4cc8: spec.replicas 4 → 5" in card

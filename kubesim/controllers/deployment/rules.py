@@ -25,10 +25,7 @@ SCALE_UP_NEW = Rule(
 SCALE_DOWN_OLD = Rule(
     "deployment.scale-down-old",
     Effect.ACTS,
-    brief=(
-        "{available:#Pod} {available:?is|are} available and {available_min} must be, "
-        "so the old ReplicaSet shrinks to {after}"
-    ),
+    brief="only {available_min} of {available:#available Pod} must stay, so the old ReplicaSet shrinks to {after}",
     text=SCALED + ". The Deployment had {available:#available Pod}, and at least {available_min} must stay available "
     "({replicas:#replica} - maxUnavailable {max_unavailable}).",
     controlled_by="spec.strategy.rollingUpdate.maxUnavailable",

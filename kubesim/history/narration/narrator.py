@@ -21,7 +21,7 @@ from kubesim.history.narration.causes import EVICTING, MEMORY_MAX, MONITOR, Rece
 from kubesim.history.narration.events import TYPE_OF_STYLE, Fact, Line, What, values
 from kubesim.history.narration.formats import clock
 from kubesim.history.narration.line_grouping import Group, LineGrouping
-from kubesim.history.narration.obvious_causes import has_obvious_cause
+from kubesim.history.narration.obvious_causes import ObviousCauses
 from kubesim.history.narration.words import format_line, headline, subject
 from kubesim.history.recording import Change
 from kubesim.history.recording.moments import FAULT, PROGRAM, STEP, Heartbeat, Moment, Row, Write, recorded
@@ -61,6 +61,7 @@ class Narrator:
         self._time_of = time_of
         self._everything = how_much != "story"
         self._gathering = LineGrouping(0) if how_much == "everything" else LineGrouping()
+        self._obvious_causes = ObviousCauses()
         self._sim: Simulation | None = None
         self._origin_ns = self._now_ns = 0
         self._memory = RecentChanges(remembered)
@@ -202,8 +203,7 @@ class Narrator:
         """Emits the lines that are due at `now_ns`, or all lines if it is None."""
         for entry in self._gathering.take(now_ns):
             if isinstance(entry, Group):
-                is_obvious = all(map(has_obvious_cause, entry.events))
-                self._tell(entry.line(self._origin_ns)._replace(obvious=is_obvious))
+                self._tell(self._obvious_causes.mark(entry.line(self._origin_ns), entry.events))
                 if EVICTING.matches(entry.events[0].fact):
                     self._announce_evictions(entry)
             else:

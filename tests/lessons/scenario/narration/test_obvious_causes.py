@@ -29,10 +29,16 @@ def test_a_change_to_another_object_is_obvious_only_if_it_is_the_ordinary_step()
     assert not is_obvious(ENDPOINTS, DELETED)
 
 
-def test_a_timer_is_obvious_only_for_an_event_that_states_its_own_reason() -> None:
+def test_a_readiness_probe_is_mentioned_only_when_it_makes_a_pod_unready() -> None:
     probe = Because(reason(Why.TIMER, timer="kubelet/readiness-probe"))
     assert has_obvious_cause(Event(Fact(What.REPORTED, kind="Pod", name="a"), "", probe))
-    assert not has_obvious_cause(Event(READY, "", probe))
+    assert has_obvious_cause(Event(READY, "", probe))
+    assert not has_obvious_cause(Event(Fact(What.POD_UNREADY, kind="Pod", name="a"), "", probe))
+
+
+def test_a_cause_that_two_lines_about_the_same_pods_share_is_printed_once(played: Any) -> None:
+    lines = [line for line in played("node-failure").lines if line.rule == "taint-eviction.toleration-expired"]
+    assert [line.obvious for line in lines] == [False, True]
 
 
 def test_an_obvious_cause_stays_in_the_data_but_is_not_printed(played: Any) -> None:
