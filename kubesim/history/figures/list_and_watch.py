@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from http import HTTPStatus
 from typing import Any
 
@@ -11,7 +11,7 @@ from msgspec.structs import replace
 from typing_extensions import override
 
 from kubesim.api.stored import Object
-from kubesim.api.wire import BOOKMARK
+from kubesim.api.wire import BOOKMARK, DELETED
 from kubesim.apiserver.kubectl_tracer import KUBECTL
 from kubesim.client.reflector_tracing import LIST, WATCH, WATCH_ENDED, WATCH_EVENT
 from kubesim.history.figures.client_cache import CONTROLLER_MANAGER, ClientCache, KubectlCache
@@ -21,6 +21,7 @@ from kubesim.history.figures.node_views import describe_pods
 from kubesim.history.moment_order import Moment
 from kubesim.history.narration.events import Line
 from kubesim.history.picture.entries import is_of_system
+from kubesim.history.picture.etcd import RESTORED, SAVED
 from kubesim.history.recording.moments import Write
 from kubesim.plurals import pluralize
 from kubesim.sim import Record
@@ -72,7 +73,7 @@ class ListAndWatchFigure(Figure):
     """
 
     name = "list-and-watch"
-    events = (LIST, WATCH, WATCH_EVENT, WATCH_ENDED)
+    events = (LIST, WATCH, WATCH_EVENT, WATCH_ENDED, SAVED, RESTORED)
     marks = ("server", "cache", "watch", "history")
 
     def __init__(self, cluster: ClusterState) -> None:
@@ -86,6 +87,9 @@ class ListAndWatchFigure(Figure):
         self._is_new_request = False  # Whether the last moment was a request with which kubectl starts afresh.
         self._places = Places(PODS_MAX)
         self._changes: deque[HistoryEntry] = deque(maxlen=CHANGES_MAX)
+        self._snapshots: dict[int, dict[str, Object]] = {}  # The Pods in each snapshot of etcd, by its revision.
+        # The stored Pods since a restore. The recording's writes come from a watch, so they do not include it.
+        self._restored: dict[str, Object] | None = None
 
     @property
     def _cache(self) -> ClientCache:
@@ -97,8 +101,12 @@ class ListAndWatchFigure(Figure):
         self._is_new_request = False
         for cache in self._caches.values():
             cache.observe(moment)
-        if isinstance(source, Record) and source.event in self.events:
+        if isinstance(source, Record) and source.event in (SAVED, RESTORED):
+            self._follow_snapshot(source)
+        elif isinstance(source, Record) and source.event in self.events:
             self._has_records = True
+            if self._restored is not None and source.event == LIST and self._cache.is_own(source):
+                self._revision = max(self._revision, source.fields["revision"])
             if self._kubectl.is_own(source) and source.event in (LIST, WATCH):
                 self._is_new_request = source.event == LIST or self._client != KUBECTL
                 is_drawn = not is_of_system(f"Pod {self._kubectl.namespace}/")
@@ -107,14 +115,33 @@ class ListAndWatchFigure(Figure):
         elif isinstance(source, Line) and source.verb:
             self._client = next((end for end in (source.target, source.peer) if end in CLIENTS), self._client)
         elif isinstance(source, Write) and source.change.kind == "Pod" and not is_of_system(key := key_of(source)):
-            change = source.change
-            self._revision = max(self._revision, change.revision)
-            if not change.initial:
-                if self._first_change_seconds is None:
-                    self._first_change_seconds = moment.seconds
-                self._changes.append(
-                    HistoryEntry(change.revision, change.verb, self.cluster.pod_view(key, change.object))
-                )
+            self._follow_pod(key, source, moment.seconds)
+
+    def _follow_pod(self, key: str, write: Write, now: float) -> None:
+        change = write.change
+        if self._restored is not None:
+            if change.verb != DELETED:
+                self._restored[key] = change.object
+            elif self._restored.pop(key, None) is None:
+                return  # The restore has already removed it.
+        self._revision = max(self._revision, change.revision)
+        if not change.initial:
+            if self._first_change_seconds is None:
+                self._first_change_seconds = now
+            self._changes.append(HistoryEntry(change.revision, change.verb, self.cluster.pod_view(key, change.object)))
+
+    def _follow_snapshot(self, record: Record) -> None:
+        revision = record.fields["revision"]
+        if record.event == SAVED:
+            self._snapshots[revision] = dict(self._stored_pods())
+            self._revision = max(self._revision, revision)
+        elif (pods := self._snapshots.get(revision - record.fields["bump"])) is not None:
+            self._restored = dict(pods)
+            self._revision = revision
+            self._changes.clear()
+
+    def _stored_pods(self) -> Mapping[str, Object]:
+        return self.cluster.all("Pod") if self._restored is None else self._restored
 
     @override
     def messages(self, moment: Moment, focus: Focus) -> Sequence[Message]:
@@ -164,7 +191,7 @@ class ListAndWatchFigure(Figure):
     def _stale_pods(self) -> list[str]:
         """Returns the Pods that the cache lacks, has in another version, or still has after their deletion."""
         cached = self._cache.objects
-        selected = {key: pod for key, pod in self.cluster.all("Pod").items() if self._is_selected(pod)}
+        selected = {key: pod for key, pod in self._stored_pods().items() if self._is_selected(pod)}
         keys = selected | cached if self._cache.is_synced and self._has_records else {}
         return [key for key in keys if selected.get(key) != cached.get(key)]
 
@@ -176,7 +203,7 @@ class ListAndWatchFigure(Figure):
     @override
     def state(self, focus: Focus) -> ListAndWatch:
         cluster, cache = self.cluster, self._cache
-        stored, cached, stale = cluster.all("Pod"), self._cached_pods(), self._stale_pods()
+        stored, cached, stale = self._stored_pods(), self._cached_pods(), self._stale_pods()
         is_recorded, is_informer = self._is_recorded(), self._client != KUBECTL
         watch = cache.watch if is_recorded else ""
 
@@ -193,7 +220,7 @@ class ListAndWatchFigure(Figure):
             [slot(key) if key else None for key in places],
             len(stored),
             len(cached),
-            max((cache.revision or 0) if is_informer else 0, self._revision) or None,
+            max((cache.revision or 0) if is_informer and self._restored is None else 0, self._revision) or None,
             cache.revision if is_recorded else None,
             list(self._changes),
             is_informer,
@@ -210,7 +237,7 @@ class ListAndWatchFigure(Figure):
     def values(self, focus: Focus) -> dict[str, Any]:
         state = self.state(focus)
         return {
-            "stored_pods": list(self.cluster.all("Pod")),
+            "stored_pods": list(self._stored_pods()),
             "cached_pods": list(self._cached_pods()),
             "stale_pods": self._stale_pods(),
             "stored_version": state.revision,

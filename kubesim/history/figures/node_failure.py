@@ -25,7 +25,7 @@ from kubesim.history.figures.write_labels import label_of
 from kubesim.history.moment_order import Moment
 from kubesim.history.narration.events import Line
 from kubesim.history.narration.narrator import GRACE_NS
-from kubesim.history.picture.entries import short, slice_of
+from kubesim.history.picture.entries import owner_of, short, slice_of
 from kubesim.history.picture.heartbeats import HEARTBEAT
 from kubesim.history.recording.moments import Write
 from kubesim.sim import DecisionRecord, Record
@@ -215,12 +215,18 @@ class NodeFailureFigure(Figure):
             endpoints,
             len(served.intersection(pods)) if cluster.all("EndpointSlice").keys() - {API_SLICE} else None,
             kind if is_alone else f"{kind} {short(workload)}",
-            ((cluster.get(workload) or {}).get("spec") or {}).get("replicas", len(pods)),
+            self._desired(workload, len(pods)),
             sum(not pod["metadata"].get("deletionTimestamp") for pod in pods.values()),
             self._unscheduled.assign("", by_node.get("", []), focus.objects),
             list(self._controllers),
             outage,
         )
+
+    def _desired(self, workload: str, default: int) -> int:
+        """A Deployment is drawn as its ReplicaSets, which have its replicas only once its controller has acted."""
+        sets = [each for each in self.cluster.all("ReplicaSet").values() if workload and owner_of(each) == workload]
+        specs = (each.get("spec") or {} for each in sets or [self.cluster.get(workload) or {}])
+        return sum(spec.get("replicas", default) for spec in specs)
 
     def _pods_of(self, workload: str) -> dict[str, Object]:
         pods = self.cluster.all("Pod")

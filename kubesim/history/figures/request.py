@@ -183,7 +183,7 @@ def _key_of(fields: Fields) -> str:
 
 def _client_of(fields: Fields) -> str:
     is_impersonated = fields.get("credential") == "impersonation" and "user" in fields
-    return str(fields["user"]) if is_impersonated else name_client(fields)
+    return str(fields["user"]) if is_impersonated else name_client(fields).removeprefix("ServiceAccount ")
 
 
 def _reply(fields: Fields) -> Message:

@@ -158,6 +158,9 @@ class ServiceFigure(Figure):
         node = self._node if cluster.get(f"Node {self._node}") else short(next(iter(cluster.node_keys()), ""))
         return service, node
 
+    def _is_gone(self, pod: str) -> bool:
+        return pod in self._deleted and not self.cluster.get(pod)
+
     def _rules(self, service: str, node: str) -> Object:
         """Returns a node's rules for a Service, with `isStale` on them and on each endpoint that is out of date."""
         name = service.partition(" ")[2]
@@ -221,11 +224,7 @@ class ServiceFigure(Figure):
         if packet.get("endpoint") and packet["endpoint"] not in targets:  # A record lists only the first rules.
             targets[packet["endpoint"]] = pod_key(service, packet["endpoint_pod"])
         stale = {each["ip"] for each in rules["endpoints"] if each.get("isStale")}
-        stale |= {
-            ip
-            for ip, key in targets.items()
-            if node in self._own and key in self._deleted and not self.cluster.get(key)
-        }
+        stale |= {ip for ip, key in targets.items() if self._is_gone(key)}
         ready = self._ready_endpoints(service)
         backends = self._backends(service, targets)
         hosts = self._hosts(backends, f"Node {node}", packet.get("endpoint", ""), results)
@@ -361,6 +360,7 @@ class ServiceFigure(Figure):
         known = {each["ip"] for each in rules["endpoints"]}
         failed = sum(count for (_, failure), count in self._results.items() if failure)
         target = self._packet.get("endpoint_pod")
+        is_stale = {pod_key(service, each["pod"]): each.get("isStale") for each in rules["endpoints"]}
         client = self._client(node, self._backends(service, {}))[0]
         return {
             "service": short(service),
@@ -370,7 +370,7 @@ class ServiceFigure(Figure):
             "client_node": node,
             "client": client and client.key,
             "rules": rules["count"],
-            "stale_pods": [pod_key(service, each["pod"]) for each in rules["endpoints"] if each.get("isStale")],
+            "stale_pods": [key for key in is_stale if is_stale[key] or self._is_gone(key)],
             "missing_pods": [key for ip, key in ready.items() if ip not in known and len(known) == rules["count"]],
             "target": target and pod_key(service, target),
             "sent": self._results.total() or None,

@@ -82,3 +82,11 @@ def test_a_recording_without_watch_records_shows_neither_a_cache_nor_stale_pods(
     state = final_state(stop)
     assert (state.is_recorded, state.watch, letters(state, "cached"), state.cache_revision) == (False, "", "", None)
     assert "is not recorded" in stop.description
+
+
+def test_a_restore_of_etcd_sets_the_stored_pods_back_and_leaves_the_cache_stale():
+    stops, _ = lesson_stops("etcd-restore")
+    saved, restored, last = (final_state(stops[title]) for title in ("A snapshot", "The restore", "Recovery"))
+    assert (letters(restored, "stored"), letters(restored, "cached"), stale_letters(restored)) == ("ABC", "ABCDE", "DE")
+    assert saved.revision == restored.revision < restored.cache_revision
+    assert (letters(last, "stored"), letters(last, "cached"), stale_letters(last)) == ("ABCFG", "ABCFG", "")

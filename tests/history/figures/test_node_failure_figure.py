@@ -103,3 +103,8 @@ def test_a_rollback_does_not_recolour_pods():
     ]
     assert colours[0] == {"A": 1, "B": 2}
     assert colours[1]["A"] == 1
+
+
+def test_a_replica_set_keeps_its_replicas_until_the_deployment_controller_scales_it():
+    stops, _ = lesson_stops("controller-manager-down")
+    assert [final_state(stops[title]).desired for title in ("A node fails", "The failure is noticed")] == [3, 5]

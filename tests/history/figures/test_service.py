@@ -107,3 +107,9 @@ def test_the_requests_of_a_program_are_recorded_up_to_a_limit(tmp_path):
     packets = [row for row in rows if row.get("record") == "packet" and row["t"] < 50 and row["t"] % 5]
     assert len(packets) == CLIENT_PACKETS_MAX
     assert {row["fields"]["node"] for row in packets} == {"node-1"}
+
+
+def test_a_rule_that_leads_to_a_removed_pod_is_stale_until_the_next_sync():
+    stops, _ = lesson_stops("recreate-or-roll")
+    late, synced = (final_state(stops[title]) for title in ("Late rules", "No failed request"))
+    assert (late.is_stale, synced.is_stale) == (True, False)

@@ -36,15 +36,39 @@ import { badge, messages, NARROW_TOKEN_SCALE, pod } from "./figure_symbols.js";
 
 /** @type {Layout} */
 // biome-ignore format: A table.
+const DIGITS_MAX = 6;
 const WIDE_LAYOUT = {
-  ...WIDE, isNarrow: false, font: 17, padding: 20,
-  areas: { server: [0, 0, 300, 350], cache: [660, 0, 300, 350], watch: [300, 226, 360, 56], history: [0, 384, 960, 236] },
+  ...WIDE,
+  isNarrow: false,
+  font: 17,
+  padding: 20,
+  areas: {
+    server: [0, 0, 300, 350],
+    cache: [660, 0, 300, 350],
+    watch: [300, 226, 360, 56],
+    history: [0, 384, 960, 236],
+  },
   pods: { x: 62, y: 140, size: 62, step: 88, perRow: 3 },
   cells: { count: 8, y: 56, height: 112, pod: 36 },
   routes: {
-    request: { points: [[660, 80], [300, 80]] },
-    response: { points: [[300, 150], [660, 150]] },
-    event: { points: [[300, 254], [660, 254]] },
+    request: {
+      points: [
+        [660, 80],
+        [300, 80],
+      ],
+    },
+    response: {
+      points: [
+        [300, 150],
+        [660, 150],
+      ],
+    },
+    event: {
+      points: [
+        [300, 254],
+        [660, 254],
+      ],
+    },
   },
 };
 /** @type {Layout} */
@@ -125,7 +149,8 @@ function side(part, [name, about], state, { areas, pods: grid, font, padding, is
   });
   const isEmpty = !count && !isOff && !state.slots.some((slot) => isCache && slot?.isStale);
   const isUnknown = isCache && state.isRecorded === false;
-  const version = { size: isNarrow ? 17 : 26, colour: revision ? "text" : "quiet", ...END };
+  const isLong = String(revision).length > DIGITS_MAX;
+  const version = { size: isLong ? font : isNarrow ? 17 : 26, colour: revision ? "text" : "quiet", ...END };
   return [
     box(part, x, y, width, height, { ...(isOff && OFF), part }),
     title(x + padding, y + (isNarrow ? 17 : 32), name, { size: font + (isNarrow ? 1 : 3) }),
@@ -173,7 +198,7 @@ function history({ changes, cacheRevision, watch, client, isInformer }, { areas,
     shown.map(({ revision, type, pod: view }, index) =>
       group(`change ${revision}`, middle(index), y + cells.y, [
         card("cell", 3 - step / 2, 0, step - 6, cells.height),
-        title(0, cells.height * 0.17, revision, { size: font + 2, fit: step - 12, ...MIDDLE }),
+        title(0, cells.height * 0.17, lastDigits(revision), { size: font + 2, fit: step - 12, ...MIDDLE }),
         label(0, cells.height * 0.39, type, { size: isNarrow ? font : 16, ...MIDDLE }),
         pod("pod", 0, cells.height * 0.75, view, { size: cells.pod }),
       ]),
@@ -184,4 +209,10 @@ function history({ changes, cacheRevision, watch, client, isInformer }, { areas,
         motion: "travels",
       }),
   ];
+}
+
+/** Shortens a long resourceVersion to the digits in which recent ones differ. @param {number} revision */
+function lastDigits(revision) {
+  const digits = String(revision);
+  return digits.length > DIGITS_MAX ? `…${digits.slice(-4)}` : digits;
 }

@@ -208,7 +208,11 @@ function textCard(heading, colour, lines, optionsOf, width, size, step) {
 }
 
 /** @param {State} state @param {number} width @param {number} size @param {number} step */
-function sent({ sent: lines = [], added = [], isDryRun, number }, width, size, step) {
+function sent({ sent: whole = [], added = [], isDryRun, number }, width, size, step) {
+  const columns = Math.floor((width - step * 1.4) / (size * MONO_WIDTH));
+  // A long path is broken before a slash, because its end names the object and the subresource.
+  const broken = whole.flatMap((line) => line.match(new RegExp(`.{1,${columns}}(?=/|$)|.+`, "g")) ?? []);
+  const lines = broken.length + added.length > LINES_MAX ? whole : broken;
   const optionsOf = (/** @type {number} */ index) =>
     index < lines.length ? { mono: true } : { mono: true, bold: true, colour: "running" };
   const all = [...lines, ...added.map((line) => `+ ${line}`)];
