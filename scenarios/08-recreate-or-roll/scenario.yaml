@@ -39,32 +39,82 @@ spec:
       open: controller-manager
       say: You create three Deployments, their Services, and a client Pod.
       kubectl: apply -f manifests/
+      stops:
+        - see: deployment.complete deployment/recreated
+          after: 5s
+          figure: rolling-update
+          mark: now
+          title: Three Deployments
+          say: >-
+            Three Deployments run {replicas:#Pod} each, and a client keeps sending requests to them. This is the first.
+        - mark: unavailable
+          title: Three strategies
+          say: >-
+            Its strategy, **Recreate**, replaces all Pods at once. The other two use **rolling updates**, one Pod at a
+            time, and one of those delays each Pod's shutdown.
+          ask:
+            question: All three get a new image. Which are updated without any failed request?
+            after: 35s
+            choices:
+              - text: Only the rolling update with the delay
+                right: true
+                say: The delay gives every node time to stop sending requests to the Pod.
+              - text: Both rolling updates
+                say: Without the delay, a Pod stops while nodes still send requests to it.
+              - text: All three
+                say: With Recreate, there is a period with no Pods at all.
     - at: 40s
       say: All three Deployments get the new image.
       kubectl:
         - set image deployment/graceful web=nginx:1.27
         - set image deployment/rolling web=nginx:1.27
         - set image deployment/recreated web=nginx:1.27
-      ask:
-        - question: Which Deployments are updated without any failed request?
-          choices:
-            - text: Only the one with the preStop hook
-              right: true
-              say: The hook gives every kube-proxy time to remove the Pod from its rules.
-            - text: Both rolling updates
-              say: Without the hook, a Pod stops before kube-proxy has removed it from its rules.
-            - text: All three
-              say: With Recreate, there is a period with no Pods at all.
-        - question: Requests failed during the plain rolling update, although Pods were ready. Where were they sent?
-          after: 30s
-          choices:
-            - text: To a wrong address from DNS
-              say: The cluster IP of a Service does not change.
-            - text: To old Pods that had stopped
-              right: true
-              say: kube-proxy had not updated its rules yet.
-            - text: To new Pods that were not ready
-              say: Unready Pods receive no traffic.
+      stops:
+        - see: deleted pod/recreated-*
+          all: true
+          mark: now
+          title: Recreate
+          say: Recreate deletes all old Pods first. No Pod is **available**, or ready to serve, so requests fail.
+        - see: deployment.complete deployment/recreated
+          mark: history
+          title: A short outage
+          say: The new Pods are created only after the old ones have stopped. Requests fail until one of them is ready.
+        - see: deployment.rolling-update-waits deployment/rolling
+          mark: unavailable
+          title: A rolling update
+          say: >-
+            The second Deployment deletes an old Pod only when a new one is ready, so {available_min} are always
+            available. Still, a few requests fail.
+          ask:
+            question: Requests fail during the plain rolling update, although Pods are ready. Where are they sent?
+            after: 30s
+            choices:
+              - text: To old Pods that have stopped
+                right: true
+                say: The nodes have not updated their forwarding rules yet.
+              - text: To new Pods that are not ready
+                say: Unready Pods receive no traffic.
+        - see: gone pod/rolling-*
+          all: true
+          figure: service
+          mark: rules
+          title: Late rules
+          say: >-
+            On each node, **kube-proxy** writes the rules that forward requests to Pods, at most once per second.
+            {stale_pods:?Pod|Pods} {stale_pods} {stale_pods:?has|have} stopped, but {stale_pods:?is|are} still in the
+            rules.
+          note: A **Service** is the address that clients use. Its **EndpointSlice** lists the ready Pods.
+        - see: endpoints.some-ready service/graceful
+          mark: pods
+          title: A preStop hook
+          say: >-
+            The third Deployment has a **preStop hook**, which runs before a container is stopped. It waits five
+            seconds, so the deleted Pods keep serving.
+        - mark: rules
+          title: No failed request
+          say: >-
+            Meanwhile, the rules have changed to the new Pods. An update without downtime needs both a rolling update
+            and this delay.
   expect:
     - eventually:
         get: deployment/rolling

@@ -18,28 +18,99 @@ spec:
       open: controller-manager
       say: The shop runs four replicas.
       kubectl: apply -f manifests/shop.yaml
+      stops:
+        - see: deployment.complete
+          figure: rolling-update
+          mark: old
+          title: A healthy Deployment
+          say: >-
+            A Deployment runs {replicas:#Pod} of a shop. Its **ReplicaSet** creates them from one version of a template,
+            called a **revision**.
+        - mark: unavailable
+          title: The limits of a rollout
+          say: >-
+            A **rollout** replaces the Pods with those of a new revision. Meanwhile, at most {total_max} may exist, and
+            {available_min} must stay **available**: ready to serve traffic.
+          note: The settings `maxSurge` and `maxUnavailable` define these limits.
     - at: 30s
       say: You roll out a new revision. Its readiness probe uses the wrong port.
       kubectl: >-
         patch deployment shop -p '{"spec":{"template":{"spec":{"containers":[{"name":"web","image":"nginx:1.28",
         "readinessProbe":{"httpGet":{"port":8080}}}]}}}}'
-      ask:
-        - question: How many of the four old Pods keep serving?
-          choices:
-            - text: All four
-              say: That would require maxUnavailable to be 0.
-            - text: Three
-              right: true
-              say: maxUnavailable is 25%, so one old Pod is deleted. The next would have to wait for a ready new Pod.
-            - text: None
-              say: The rollout waits for new Pods to become ready before it continues.
-        - question: The Deployment reports ProgressDeadlineExceeded. Which kubectl command restores the old revision?
-          after: 1m10s
-          accept: [undo]
-          answer: Run kubectl rollout undo deployment/shop. The progress deadline only sets a condition.
+      stops:
+        - see: created replicaset
+          mark: new
+          title: A broken revision
+          say: >-
+            You roll out revision {new_revision}. Its **readiness probe**, the check that a Pod can serve traffic, uses
+            the wrong port.
+          ask:
+            question: The new Pods never become ready. How many of them are created?
+            after: 0s
+            choices:
+              - text: One
+                say: Deleting an old Pod makes room for a second new one.
+              - text: Two
+                right: true
+                say: One fits below the upper limit, and one replaces the only old Pod that may be deleted.
+              - text: Four
+                say: That would exceed the upper limit, because three old Pods must stay.
+        - see: deployment.rolling-update-waits
+          after: 10s
+          mark: now
+          title: The rollout is stuck
+          say: >-
+            The new Pods run, but never become ready. Both limits are reached, so the remaining {old_replicas:#old Pod}
+            keep serving.
+          ask:
+            question: The rollout makes no progress for a long time. What does Kubernetes do?
+            after: 20s
+            choices:
+              - text: It restores the old revision
+                say: A Deployment never rolls back automatically.
+              - text: It deletes the other old Pods
+                say: That would break the limit of maxUnavailable.
+              - text: It only reports the problem
+                right: true
+                say: It sets a condition in the Deployment's status.
+        - see: deployment.progress.deadline-exceeded
+          mark: controller
+          title: The progress deadline
+          say: >-
+            After {deadline_seconds:duration} without progress, the controller reports that the **progress deadline**
+            has passed. It changes neither ReplicaSet.
+          note: >-
+            The reported reason is ProgressDeadlineExceeded. If the new Pods became ready later, the rollout would
+            continue.
+          ask:
+            question: Which kubectl rollout command restores the old revision?
+            after: 1m10s
+            accept: [undo]
+            answer: Run kubectl rollout undo deployment/shop.
     - at: 2m
       say: You roll back to the previous revision.
       kubectl: rollout undo deployment/shop
+      stops:
+        - see: deployment.scale-down-unavailable
+          mark: new
+          title: A rollback
+          say: >-
+            `kubectl rollout undo` copies the previous template into the Deployment. Its ReplicaSet still exists, and
+            now counts as the new one: revision {new_revision}.
+        - see: deleted pod
+          all: true
+          mark: old
+          title: The broken Pods are deleted
+          say: >-
+            The controller scales the broken revision down to {old_replicas}. Its Pods were not available, so the limit
+            allows that at once.
+        - see: deployment.complete
+          after: 2s
+          mark: history
+          title: Recovery
+          say: >-
+            All {replicas:#Pod} are available again. The readiness probe and the limit kept the shop running, but you
+            had to start the rollback.
   expect:
     - always:
         get: deployment/shop

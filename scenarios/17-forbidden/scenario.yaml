@@ -19,28 +19,84 @@ spec:
       open: apiserver
       say: The application tries to list Pods, gets 403 Forbidden, and exits.
       kubectl: apply -f manifests/status-page.yaml
+      stops:
+        - see: request pod
+          where: {verb: list}
+          figure: request
+          mark: client
+          title: A request from a Pod
+          say: >-
+            A status page runs in a Pod. It asks the **API server**, which checks every request in stages, for a list of
+            Pods.
+        - mark: authentication
+          title: A ServiceAccount
+          say: >-
+            **Authentication** establishes who sent the request. The Pod's token identifies its **ServiceAccount**, an
+            account for programs.
+          note: Kubernetes puts this token into a file in the container.
+        - mark: authorization
+          title: Forbidden
+          say: >-
+            **Authorization** decides what that account may do. No rule allows it to list Pods, so the response is
+            **{status}**.
+          note: "The message names all that a rule needs: the user, verb, resource, API group and namespace."
+        - see: pod_waits pod
+          figure: cluster
+          title: The application fails
+          say: >-
+            The status page exits with this error. Pod {pod} restarts its container again and again, with longer and
+            longer pauses.
     - at: 30s
       say: You create a Role that allows listing Pods.
       kubectl: apply -f manifests/role.yaml
-      ask:
-        - question: Will the next attempt succeed?
-          choices:
-            - text: "No"
-              right: true
-              say: A Role defines permissions, but does not grant them to any user or ServiceAccount.
-            - text: "Yes"
-              say: The Role is not bound to the ServiceAccount yet.
+      stops:
+        - see: request role
+          where: {verb: create}
+          figure: request
+          mark: etcd
+          title: A Role
+          say: You create a **Role**, a list of permissions. This one allows listing Pods.
+          note: Roles are part of **RBAC**, role-based access control. The API server stores them in etcd, its database.
+          ask:
+            question: Will the status page's next attempt succeed?
+            after: 0s
+            choices:
+              - text: "No"
+                right: true
+                say: A Role defines permissions, but does not grant them to any account.
+              - text: "Yes"
+                say: Nothing connects the Role with the ServiceAccount yet.
+        - see: request pod
+          where: {verb: list}
+          mark: authorization
+          title: Still forbidden
+          say: Authorization refuses the next attempt, too. The Role has not been granted to any account.
     - at: 1m
       say: A RoleBinding grants the Role to the ServiceAccount.
       kubectl: apply -f manifests/binding.yaml
-      ask:
-        - question: Do you need to recreate the Pod for the permission to take effect?
-          choices:
-            - text: No, its token works as it is
-              right: true
-              say: The API server checks permissions on every request.
-            - text: Yes, it needs a new token
-              say: A token proves an identity (authentication). It contains no permissions (authorization).
+      stops:
+        - see: request rolebinding
+          where: {verb: create}
+          mark: etcd
+          title: A RoleBinding
+          say: You create a **RoleBinding**, which grants the Role to the ServiceAccount.
+          note: A RoleBinding can also name users and groups.
+          ask:
+            question: Do you need to recreate the Pod for the permission to take effect?
+            after: 0s
+            choices:
+              - text: No, its token works as it is
+                right: true
+                say: The API server checks permissions on every request.
+              - text: Yes, it needs a new token
+                say: A token proves an identity. It contains no permissions.
+        - see: request pod
+          where: {verb: list}
+          mark: authorization
+          title: Allowed
+          say: >-
+            The same Pod sends the same token, and authorization now finds the RoleBinding. A permission needs both
+            objects: a Role and a binding.
   expect:
     - always:
         get: pods

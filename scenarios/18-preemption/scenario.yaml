@@ -21,32 +21,76 @@ spec:
       open: scheduler
       say: Four report Pods request 900m CPU each, on two nodes with 2 CPUs each.
       kubectl: apply -f manifests/report.yaml
+      stops:
+        - see: pod_ready pod
+          all: true
+          figure: scheduler
+          mark: nodes
+          title: Full nodes
+          say: >-
+            Each of the {pods:#report Pod} **requests** {request}, drawn as its width. The requests on a node must fit
+            to the left of the line.
+          note: These Pods have a low **priority**, a number that says how important a Pod is.
     - at: 30s
       say: The checkout Pod requests one CPU. Each node has 200m free.
       kubectl: apply -f manifests/checkout.yaml
-      ask:
-        - question: How many report Pods are preempted?
-          choices:
-            - text: One on each node
-              say: The checkout Pod needs room on only one node.
-            - text: One in total
-              right: true
-              say: Its 900m plus the free 200m are enough, and the scheduler preempts no more Pods than necessary.
-            - text: Both on one node
-              say: Preempting one Pod already leaves 1100m free.
-        - question: The ReplicaSet has created a replacement for the preempted Pod. What happens to it?
-          after: 25s
-          choices:
-            - text: It preempts checkout
-              say: Its priority is lower.
-            - text: It stays Pending
-              right: true
-              say: No node has room, and no Pod has a lower priority.
-            - text: It preempts another report
-              say: A Pod cannot preempt Pods of equal priority.
+      stops:
+        - see: created pod/checkout-*
+          mark: queue
+          title: An important Pod
+          say: >-
+            Pod {pod} runs a shop's checkout, and has a high priority. The **scheduler**, which chooses a node for each
+            Pod, may delete less important Pods for it.
+          note: A Pod gets its priority from a PriorityClass.
+          ask:
+            question: How many report Pods must be deleted to make room?
+            after: 0s
+            choices:
+              - text: One on each node
+                say: The checkout Pod needs room on only one node.
+              - text: One in total
+                right: true
+                say: Its CPU plus the free CPU is enough, and the scheduler deletes no more Pods than necessary.
+              - text: Both on one node
+                say: Deleting one Pod already frees enough.
+        - see: attempt pod/checkout-*
+          mark: filter
+          title: No node has room
+          say: Pod {pod} requests {request}, but no node has more than {most_free} left.
+        - see: deleted pod
+          title: Preemption
+          say: The scheduler deletes Pod {pod}, the **victim**, which has a lower priority. This is **preemption**.
+          note: The victim gets up to {seconds:duration} to stop, and its request counts until then.
+          ask:
+            question: A controller creates a replacement for the preempted Pod. What happens to it?
+            after: 25s
+            choices:
+              - text: It waits without a node
+                right: true
+                say: No node has room, and no Pod has a lower priority.
+              - text: It preempts another report Pod
+                say: A Pod cannot preempt Pods of equal priority.
+        - see: attempt pod/report-*
+          mark: filter
+          title: The replacement waits
+          say: >-
+            The victim's replacement, Pod {pod}, fits on no node. No Pod has a lower priority, so it stays **Pending**.
+        - see: pod_bound pod/checkout-*
+          title: Room is free
+          say: The victim has stopped, so the scheduler assigns Pod {pod} to {node}.
     - at: 1m
       say: The traffic peak is over, and checkout is scaled to zero.
       kubectl: scale deployment/checkout --replicas=0
+      stops:
+        - see: pod_ended pod
+          mark: freed
+          title: CPU becomes free
+          say: The traffic peak is over, and you remove the checkout Pod. Its request no longer counts.
+        - see: pod_ready pod
+          title: The report runs again
+          say: >-
+            The scheduler assigns Pod {pod} to the free space. Priority decides which Pods wait when the cluster is
+            full.
   expect:
     - eventually:
         get: events

@@ -23,25 +23,73 @@ spec:
       open: scheduler
       kubectl: apply -f manifests/small.yaml
       say: Six Pods request 400m CPU each, on three nodes with 2 CPUs each.
-      ask:
-        - question: How does the default scheduler place them?
-          choices:
-            - text: Two on each of the three nodes
-              right: true
-              say: It prefers nodes with more free resources and fewer Pods of the same ReplicaSet.
-            - text: Five on one node, one on the next
-              say: That requires the MostAllocated scoring strategy.
+      stops:
+        - see: created pod
+          figure: scheduler
+          mark: queue
+          title: Small Pods
+          say: >-
+            Six Pods will each **request** {request}, drawn as their width. The **scheduler** chooses a node for each,
+            where it must fit to the left of the line.
+          ask:
+            question: How does the default scheduler place the six Pods?
+            after: 0s
+            choices:
+              - text: Two on each of the three nodes
+                right: true
+                say: It prefers nodes with more free resources and fewer Pods of the same application.
+              - text: Five on one node, one on the next
+                say: That requires a different configuration.
+        - see: attempt
+          mark: filter
+          title: Filter
+          say: >-
+            The scheduler first **filters** out the nodes on which Pod {pod} does not fit. Here, all {feasible} pass,
+            and are called **feasible**.
+        - see: attempt
+          mark: score
+          title: Score
+          say: >-
+            Then it **scores** the nodes. For the next Pod, {pod}, the node that already has a Pod gets the fewest
+            points.
+          note: >-
+            NodeResourcesFit gives points for free resources, and PodTopologySpread for having fewer Pods of the same
+            application.
+        - see: pod_ready pod
+          all: true
+          mark: nodes
+          title: Spreading
+          say: The Pods are **spread** evenly over the nodes. If one node fails, most of them keep running.
     - at: 20s
       kubectl: apply -f manifests/big.yaml
       say: The next Pod requests 1800m. The cluster has 3600m CPU free in total.
-      ask:
-        - question: Will the scheduler move small Pods to make room?
-          choices:
-            - text: "Yes"
-              say: The scheduler places each Pod once and never rebalances.
-            - text: "No"
-              right: true
-              say: It never moves a Pod, and it only preempts Pods of lower priority.
+      stops:
+        - see: created pod
+          mark: queue
+          title: A large Pod
+          say: Pod {pod} requests {request}. Together, the nodes have {total_free} free.
+          ask:
+            question: Will the scheduler move small Pods to make room?
+            after: 0s
+            choices:
+              - text: "Yes"
+                say: The scheduler places each Pod once and never rebalances.
+              - text: "No"
+                right: true
+                say: It never moves a Pod.
+        - see: attempt
+          after: 1s
+          mark: filter
+          title: Fragmentation
+          say: >-
+            No single node has more than {most_free} left, so Pod {pod} stays **Pending**. The free CPU is
+            **fragmented**: split into pieces that are too small.
+        - mark: nodes
+          title: Bin packing
+          say: >-
+            The small Pods would also fit on two nodes, leaving one for Pod {pod}. A scheduler that prefers the fullest
+            node does that, which is called **bin packing**.
+          note: Compare both with `kubesim scheduler compare bin-packing-or-spreading default most-allocated.yaml`.
   expect:
     - eventually:
         get: pods

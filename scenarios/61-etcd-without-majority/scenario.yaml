@@ -25,44 +25,110 @@ spec:
       open: etcd
       say: Three web servers receive ten requests per second.
       kubectl: apply -f manifests/web.yaml
+      stops:
+        - see: deployment.complete
+          figure: raft
+          mark: members
+          title: Three copies
+          say: >-
+            **etcd**, the cluster's database, runs as {members} **members**. The **leader** copies every write to the
+            others, as an entry in their **logs**.
+          note: A **term** is a numbered period with at most one leader. Each cell is an entry, and shows its term.
     - at: 1m
       say: One member fails. The other two are still a quorum, so etcd keeps working.
       fault:
         crash: etcd-1
+      stops:
+        - see: raft.stopped
+          title: One member fails
+          say: "{name} fails. {running} members are still running."
     - at: 1m5s
       kubectl: scale deployment/web --replicas=4
+      stops:
+        - see: raft_message
+          where: {type: done, entry: {contains: deployments}}
+          mark: quorum
+          title: A quorum remains
+          say: >-
+            You scale a Deployment. The write is **committed**, or final, because a **quorum** has stored it: more than
+            half of the members.
     - at: 1m20s
       say: A second member fails.
       fault:
         crash: etcd-2
-      ask:
-        - question: What still works with one of three members?
-          choices:
-            - text: Nothing at all
-              say: Watch the requests to the web servers.
-            - text: The web servers
-              right: true
-              say: Running containers and existing Service rules do not need the control plane.
-            - text: Everything
-              say: A single member cannot rule out that the other two are committing writes without it.
+      stops:
+        - see: raft.stopped
+          title: A second member fails
+          say: "{name} fails, too. The last member has all the data."
+          ask:
+            question: The cluster runs web servers. What still works with one of three etcd members?
+            after: 0s
+            choices:
+              - text: Nothing at all
+                say: Running containers do not use etcd.
+              - text: The web servers, but no changes
+                right: true
+                say: Running containers and existing Service rules do not need the control plane.
+              - text: Everything
+                say: A single member cannot rule out that the other two are committing writes without it.
+        - see: raft.no-quorum
+          mark: quorum
+          title: No quorum
+          say: "{name} asks for votes to become the leader, but has only {votes} of the {quorum} that it needs."
+          note: It cannot tell whether the others are down, or only unreachable and still committing writes.
     - at: 1m30s
       say: The last member has all the data, but it cannot commit a write without a quorum.
       kubectl: scale deployment/web --replicas=5
       refused: "etcdserver: request timed out"
+      stops:
+        - see: raft_message
+          where: {type: timeout, entry: {contains: deployments}}
+          mark: client
+          title: Writes fail
+          say: You scale again. There is no leader to commit the write, so it times out after {elapsed:duration}.
+          note: Reads that must return the latest data fail, too.
+        - figure: cluster
+          mark: etcd
+          title: The Pods keep running
+          say: >-
+            The web servers still run and answer every request. But nothing can change: no Pod is created or replaced.
+          note: A kubelet still restarts a crashed container.
     - at: 1m50s
       say: One member returns. Quorum is restored, a leader is elected, and the control plane resumes.
       fault:
         restart: etcd-2
+      stops:
+        - see: raft.elected
+          figure: raft
+          title: The quorum returns
+          say: >-
+            One member restarts, and votes for {name}. {votes} of {voters} votes are a quorum, so etcd has a leader
+            again.
     - at: 2m
       kubectl: scale deployment/web --replicas=5
+      stops:
+        - see: raft_message
+          where: {type: done, entry: {contains: deployments}}
+          mark: quorum
+          title: Writes succeed
+          say: You repeat the command, and {running} members commit the write.
+          ask:
+            question: How many failures could an etcd cluster with four members tolerate?
+            after: 1m
+            accept: [1, one]
+            answer: One, the same as with three members. The quorum of four members is three.
     - at: 3m
       say: The third member returns, so etcd can tolerate one failure again.
       fault:
         restart: etcd-1
-      ask:
-        - question: How many failures can a four-member etcd cluster tolerate?
-          accept: [1, one]
-          answer: One, the same as with three members. The quorum of four members is three.
+      stops:
+        - see: etcd_followed
+          after: 0.5s
+          mark: logs
+          title: All members are back
+          say: >-
+            The third member restarts, and receives the entries that it missed. etcd works as long as {quorum} of its
+            {members} members can reach each other.
   expect:
     - eventually:
         get: deployment/web

@@ -17,61 +17,143 @@ spec:
     - at: 0s
       open: etcd
       kubectl: apply -f manifests/web.yaml
+      stops:
+        - see: deployment.complete
+          after: 1s
+          figure: list-and-watch
+          mark: cache
+          title: A cache
+          say: >-
+            The API server stores Pods {stored_pods} in **etcd**, the cluster's database. Every component keeps a copy
+            in its **cache**, such as the controller manager, which runs the controllers.
+        - mark: watch
+          title: A watch
+          say: >-
+            etcd numbers every write, and Kubernetes calls that number the **resourceVersion**. A **watch** sends the
+            cache every change with a higher number than its own.
     - at: 30s
       say: The nightly backup saves a snapshot of etcd.
       etcd: save
+      stops:
+        - see: etcd_saved
+          mark: server
+          title: A snapshot
+          say: A backup saves a **snapshot** of etcd, with all objects at resourceVersion {revision}.
     - at: 1m
       say: After the backup, you deploy a shop.
       kubectl: apply -f manifests/shop.yaml
+      stops:
+        - see: deployment.complete
+          after: 1s
+          mark: cache
+          title: Later changes
+          say: >-
+            After the backup, you deploy a shop. Its Pods are stored and cached, and the resourceVersion rises to
+            {cache_version}.
+          ask:
+            question: >-
+              etcd is about to be restored from the snapshot, which has no shop. What happens to the shop's containers?
+            after: 28s
+            choices:
+              - text: They keep running
+                right: true
+                say: A restore sends no watch events, so the nodes see no change.
+              - text: They are stopped
+                say: The nodes would have to receive a watch event for the deletion.
     - at: 1m30s
       say: All etcd members lose their data. An administrator restores the snapshot but restarts nothing else.
       etcd: restore
-      ask:
-        - question: The shop is not in the snapshot. What happens to its containers?
-          choices:
-            - text: They keep running
-              right: true
-              say: A restore produces no watch events, so the kubelets see no change.
-            - text: They are stopped
-              say: The kubelets would have to receive a DELETED watch event.
+      stops:
+        - see: etcd_restored
+          mark: server
+          title: The restore
+          say: >-
+            etcd loses its data, and an administrator restores the snapshot. Pods {stale_pods} no longer exist, and the
+            resourceVersion goes back to {stored_version}.
     - at: 1m35s
       say: The shop is still in every cache, but it no longer exists in etcd, so it cannot be updated.
       kubectl: scale deployment/shop --replicas=3
       refused: not found
+      stops: []
     - at: 1m36s
       say: Its containers are still running, because the kubelets have received no watch event.
       packet: {from: node-1, to: shop, times: 10, answered: 10}
+      stops:
+        - mark: cache
+          title: A stale cache
+          say: >-
+            A restore sends no watch events, so the cache still has Pods {stale_pods}: it is **stale**. The nodes'
+            caches are stale too, so the containers keep running.
     - at: 1m40s
       say: Objects from the snapshot can be updated, but the controllers wait for higher revisions and miss the change.
       kubectl: scale deployment/web --replicas=5
-      ask:
-        - question: No controller reacts. What would fix that?
-          after: 15s
-          choices:
-            - text: Running the command again
-              say: The change is already stored.
-            - text: Forcing all caches to relist
-              right: true
-              say: Their watches wait for revisions that etcd has not reached again.
-            - text: Restarting the web server Pods
-              say: The problem is in the caches of the control plane.
+      stops:
+        - see: command
+          after: 10s
+          mark: watch
+          title: Changes are missed
+          say: >-
+            You scale a Deployment, but no Pod is created. The write's number is lower than the caches', so no watch
+            sends it.
+          ask:
+            question: No controller reacts. What would fix that?
+            after: 15s
+            choices:
+              - text: Running the command again
+                say: The change is already stored.
+              - text: Making every cache read all objects again
+                right: true
+                say: Their watches wait for numbers that etcd has not reached again.
+              - text: Restarting the web server Pods
+                say: The problem is in the caches of the control plane.
     - at: 2m
       say: The administrator starts over and first stops the controllers, so that they do not act on stale caches.
       fault:
         stop: controller-manager
+      stops:
+        - see: fault
+          after: 0s
+          mark: cache
+          title: A second attempt
+          say: >-
+            The administrator starts over, and first stops the controller manager, so that it cannot act on its stale
+            cache.
     - after: 1s
       say: >-
         This time the restore bumps the revision above any earlier value and marks older revisions as compacted. Every
         watch fails, and every cache relists.
       etcd: restore --bump-revision
+      stops:
+        - see: etcd_restored
+          after: 5s
+          mark: server
+          title: A higher resourceVersion
+          say: >-
+            This restore **bumps** the resourceVersion above every earlier one, and marks older ones as expired. Every
+            watch fails, so every component reads all objects again.
+          note: The nodes find that the shop's Pods are missing, and stop their containers.
     - after: 9s
       say: >-
         The controller manager restarts. The restored Lease names a different leader, so it waits for that Lease to
         expire.
       fault:
         restart: controller-manager
+      stops:
+        - see: list pod
+          where: {by: controller-manager}
+          mark: cache
+          title: A fresh cache
+          say: The controller manager restarts, and **lists** the Pods. Its cache matches etcd again.
     - after: 20s
       kubectl: scale deployment/web --replicas=5
+      stops:
+        - see: deployment.complete
+          after: 1s
+          mark: cache
+          title: Recovery
+          say: >-
+            You scale again, and the controllers create the Pods. After a restore, every cache must be filled again:
+            bump the resourceVersion, or restart all components.
   expect:
     - always:
         get: deployment/shop

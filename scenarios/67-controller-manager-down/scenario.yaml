@@ -18,46 +18,110 @@ spec:
       open: controller-manager
       say: A Deployment runs three web servers.
       kubectl: apply -f manifests/web.yaml
+      stops:
+        - see: deployment.complete
+          figure: control-loop
+          mark: controller
+          title: A controller
+          say: >-
+            A **ReplicaSet** stores the **desired state**: {desired:#Pod} should run. A **controller** compares that
+            with the Pods that exist, and removes any difference.
     - at: 30s
       say: The controller manager is stopped.
       fault:
         stop: controller-manager
-      ask:
-        - question: What will kubectl scale print now?
-          after: 8s
-          choices:
-            - text: deployment.apps/web scaled
-              right: true
-              say: The API server stores the new desired state, whether or not a controller acts on it.
-            - text: A timeout error
-              say: kubectl scale does not wait for Pods.
-            - text: A connection refused error
-              say: kubectl only connects to the API server, which is running.
+      stops:
+        - see: fault
+          mark: controller
+          title: The controllers stop
+          say: >-
+            You stop the **controller manager**, the process that runs all built-in controllers. The Pods keep running.
+          ask:
+            question: What will kubectl scale print now?
+            after: 8s
+            choices:
+              - text: deployment.apps/web scaled
+                right: true
+                say: The API server stores the change, whether or not a controller acts on it.
+              - text: A timeout error
+                say: kubectl scale does not wait for Pods.
+              - text: A connection refused error
+                say: kubectl only connects to the API server, which is running.
     - at: 40s
       say: You scale to five replicas. The API server stores the desired state, but no controller reconciles it.
       kubectl: scale deployment/web --replicas=5
+      stops:
+        - see: scaled deployment
+          after: 5s
+          mark: spec
+          output: true
+          title: Nothing is reconciled
+          say: >-
+            The API server stores {new} replicas in the Deployment. No controller copies that number to its ReplicaSet,
+            which stays at {desired}, and no Pod is created.
     - at: 50s
       say: A standalone Pod needs no controller, only the scheduler and a kubelet.
       kubectl: run alone --image=nginx:1.27
+      stops:
+        - see: pod_ready pod
+          figure: cluster
+          title: A standalone Pod starts
+          say: >-
+            You create Pod {pod} directly, and it starts. That needs only the **scheduler**, which chooses a node, and
+            the node's agent, the **kubelet**.
     - at: 1m
       say: node-2 fails. No controller is running to mark the node or evict its Pods.
       fault:
         crash: node-2
-      ask:
-        - question: node-2 has been down for 90 s. What does kubectl get nodes show for it?
-          after: 1m30s
-          choices:
-            - text: It is not listed
-              say: The Node object has not been deleted.
-            - text: NotReady
-              say: The node controller sets that status, and it is not running.
-            - text: Ready
-              right: true
-              say: Only the node controller would change the status of a failed node.
+      stops:
+        - see: fault
+          figure: node-failure
+          mark: machine
+          title: A node fails
+          say: "{failed_node} is powered off. Its kubelet stops sending **heartbeats**, its regular reports to the API."
+          ask:
+            question: After 90 s without a heartbeat, what does kubectl get nodes show for node-2?
+            after: 1m30s
+            choices:
+              - text: It is not listed
+                say: The Node object has not been deleted.
+              - text: NotReady
+                say: A controller sets that status, and it is not running.
+              - text: Ready
+                right: true
+                say: Only a controller would change the status of a failed node.
+        - after: 90s
+          mark: node
+          title: The failure goes unnoticed
+          say: >-
+            Normally, a controller marks the node after {grace:duration}. Now it still shows as Ready, and clients are
+            still sent to a stopped Pod.
     - at: 3m
       say: The controller manager restarts and reconciles the actual state with the desired state.
       fault:
         restart: controller-manager
+      stops:
+        - see: replicaset.scale-up
+          figure: control-loop
+          mark: compare
+          title: The controllers return
+          say: >-
+            The controller manager restarts, and updates the ReplicaSet. The controller now finds {desired} desired and
+            {actual} actual Pods.
+          note: It first waits about 15 s, to be sure that no other controller manager is active.
+        - see: deployment.complete
+          mark: pods
+          title: Reconciled
+          say: It creates the missing Pods. Your change was not lost, because the desired state was stored.
+        - see: condition_changed node
+          where: {status: Unknown}
+          after: 0s
+          figure: node-failure
+          mark: node
+          title: The failure is noticed
+          say: >-
+            After waiting {grace:duration} for a heartbeat, a controller marks {name} as **Ready=Unknown**. Without the
+            controller manager, Pods keep running, but nothing is scaled or repaired.
   expect:
     - always:
         get: pods

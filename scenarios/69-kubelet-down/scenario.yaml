@@ -18,30 +18,91 @@ spec:
       open: node/node-2
       say: Three web servers run, one on each node.
       kubectl: apply -f manifests/web.yaml
+      stops:
+        - see: deployment.complete
+          after: 12s
+          figure: node-failure
+          mark: heartbeats
+          title: Kubelets report
+          say: >-
+            Each node's agent, the **kubelet**, starts its containers and sends regular **heartbeats** to the API. The
+            API only knows what the kubelets report.
+          note: A heartbeat renews an object called a Lease.
+          ask:
+            question: The kubelet on node-2 is about to be stopped. What happens to the container there?
+            after: 25s
+            choices:
+              - text: It keeps running as before
+                right: true
+                say: A separate program, the container runtime, runs it.
+              - text: It stops with the kubelet
+                say: A container is not a child process of the kubelet.
     - at: 30s
       say: The kubelet on node-2 is stopped.
       fault:
         stop: kubelet/node-2
-      ask:
-        - question: What happens to the container on node-2?
-          choices:
-            - text: It keeps running as before
-              right: true
-              say: The container runtime runs it, not the kubelet.
-            - text: It stops with the kubelet
-              say: A container is not a child process of the kubelet.
+      stops:
+        - see: fault
+          mark: machine
+          title: The kubelet stops
+          say: >-
+            The kubelet on {failed_node} is stopped. The machine still works, and the container of Pod {failed_pods}
+            keeps serving requests.
+        - after: 20s
+          mark: timer
+          title: No heartbeats
+          say: >-
+            No heartbeat arrives from {failed_node}. The control plane waits for one during a **grace period** of
+            {grace:duration}.
     - at: 1m
       say: The container on node-2 still serves requests.
       packet: {from: node-1, to: web, times: 12, answered: 12}
-      ask:
-        - question: The Pod has been evicted and replaced. How many web server containers are running now?
-          after: 5m50s
-          accept: [4, four]
-          answer: Four. The container on node-2 is still running, because no kubelet has stopped it.
+      stops:
+        - see: condition_changed node
+          where: {status: Unknown}
+          title: Ready=Unknown
+          say: A controller marks {name} as **Ready=Unknown**. It cannot tell a stopped kubelet from a failed machine.
+        - see: endpoints_counted endpointslice
+          mark: endpoints
+          title: No more traffic
+          say: >-
+            Pod {failed_pods} is removed from the **endpoints**, the Pods that receive clients' connections, although it
+            could still answer.
+        - see: taint-eviction.countdown
+          after: 20s
+          mark: timer
+          title: A second timer
+          say: >-
+            The node gets a **taint**, a mark that keeps Pods away. Its Pod may stay for another {seconds:duration}, and
+            is then **evicted**: deleted in the API.
+          ask:
+            question: After the eviction, a replacement starts. How many web server containers are running then?
+            after: 5m50s
+            accept: [4, four]
+            answer: Four. The container on node-2 is still running, because no kubelet has stopped it.
+        - see: deleted pod
+          title: Eviction
+          say: Pod {pod} is evicted, so the API shows it as terminating. Only its kubelet could stop the container.
+        - see: endpoints_counted endpointslice
+          all: true
+          mark: machine
+          title: One container too many
+          say: >-
+            A replacement runs on another node. The API counts {replicas:#Pod}, but the container on {failed_node} is
+            still running, too.
+          note: That is dangerous for an application that must not run twice, such as a database.
     - at: 7m
       say: The evicted Pod's container is still running. Now the kubelet is restarted.
       fault:
         restart: kubelet/node-2
+      stops:
+        - see: gone pod
+          after: 6s
+          mark: machine
+          title: The kubelet returns
+          say: >-
+            The kubelet starts, finds that Pod {pod} was deleted, and stops its container. Containers run without a
+            kubelet, but changes in the API do not reach them.
   expect:
     - eventually:
         get: node/node-2

@@ -15,44 +15,117 @@ spec:
     - at: 0s
       open: apiserver
       kubectl: apply -f manifests/guard.yaml
+      stops:
+        - see: pod_ready pod
+          figure: cluster
+          title: A webhook
+          say: >-
+            Pod {pod} runs an **admission webhook**: a server that the API server can ask whether to accept an object.
     - at: 20s
       say: You register the webhook. The API server now calls it for every new Pod.
       kubectl: apply -f manifests/configuration.yaml
+      stops:
+        - see: request validatingwebhookconfiguration
+          where: {verb: create}
+          figure: request
+          mark: etcd
+          title: Registration
+          say: >-
+            You register the webhook for every new Pod. With `failurePolicy: Fail`, a Pod is refused if the webhook does
+            not answer.
     - at: 25s
       kubectl: run before --image=nginx:1.27
+      stops:
+        - see: request pod
+          where: {verb: create}
+          mark: validating
+          title: The webhook answers
+          say: >-
+            You create a Pod. In its last check, **validating admission**, the API server calls the webhook, which
+            allows the Pod.
     - at: 40s
       say: The webhook is scaled to zero replicas.
       kubectl: scale deployment/webhook -n guard --replicas=0
+      stops:
+        - see: gone pod
+          after: 1s
+          figure: control-loop
+          mark: pods
+          title: The webhook stops
+          say: You scale the webhook to {desired:#replica}, so its only Pod is deleted.
     - at: 50s
       say: You scale it back to one replica.
-      ask:
-        question: Does the webhook start again?
-        choices:
-          - text: Yes, its ReplicaSet creates a Pod
-            say: The ReplicaSet controller tries, but the webhook would have to admit that Pod.
-          - text: No, its new Pod is rejected
-            right: true
-            say: The API server must call the webhook to admit the webhook's own Pod.
       kubectl: scale deployment/webhook -n guard --replicas=1
+      stops:
+        - see: scaled replicaset
+          mark: spec
+          title: Scale up
+          say: You scale it back to {desired:#replica}.
+          ask:
+            question: Does the webhook start again?
+            after: 0s
+            choices:
+              - text: Yes, its controller creates a Pod
+                say: The controller tries, but the webhook would have to admit that Pod.
+              - text: No, its new Pod is refused
+                right: true
+                say: The API server must call the webhook to admit the webhook's own Pod.
+        - see: request pod
+          where: {verb: create}
+          figure: request
+          mark: validating
+          title: A deadlock
+          say: >-
+            To admit the webhook's Pod, the API server calls the webhook, which is not running. Each needs the other
+            first: a **deadlock**.
     - at: 1m
       say: No other Pod can be created either.
       kubectl: run meanwhile --image=nginx:1.27
       refused: failed calling webhook
+      stops:
+        - see: request pod/meanwhile
+          mark: validating
+          title: Every Pod is refused
+          say: Your own Pod is refused for the same reason. No new Pod can be created in the whole cluster.
     - at: 1m5s
       say: You exclude the webhook's namespace with a namespaceSelector.
-      ask:
-        question: Could a webhook that matches all resources also block this fix?
-        choices:
-          - text: "Yes"
-            say: Webhook configurations are exempt. Otherwise, the only fix would be to edit etcd directly.
-          - text: "No"
-            right: true
-            say: The API server never calls webhooks for changes to webhook configurations.
       kubectl: >-
         patch validatingwebhookconfiguration guard -p '{"webhooks": [{"name": "guard.example.com", "namespaceSelector":
         {"matchExpressions": [{"key": "kubernetes.io/metadata.name", "operator": "NotIn", "values": ["guard"]}]}}]}'
+      stops:
+        - see: request validatingwebhookconfiguration
+          mark: client
+          title: The fix
+          say: >-
+            You change the registration, so that it skips the **namespace** (the group of objects) in which the webhook
+            runs.
+        - mark: client
+          title: The fix needs admission
+          say: This change is a request, too. It must pass the same stages.
+          ask:
+            question: Could a webhook that matches all resources also block this fix?
+            after: 0s
+            choices:
+              - text: "Yes"
+                say: Webhook configurations are exempt. Otherwise, the only fix would be to edit etcd directly.
+              - text: "No"
+                right: true
+                say: The API server never calls webhooks for changes to webhook configurations.
+        - see: request pod
+          where: {verb: create, code: 201}
+          mark: etcd
+          title: The webhook's Pod is stored
+          say: The controller keeps retrying. This time, the API server does not call the webhook, and stores Pod {pod}.
     - at: 2m
       kubectl: run afterwards --image=nginx:1.27
+      stops:
+        - see: request pod
+          where: {verb: create}
+          mark: validating
+          title: Recovery
+          say: >-
+            The webhook runs again, and admits other Pods. Always exclude a webhook's own namespace, so that it can
+            restart.
   expect:
     - never:
         get: pods

@@ -19,22 +19,50 @@ spec:
       open: apiserver
       hide: [controller-manager, etcd]
       say: The scheduler and the kubelets never call each other. Each keeps a watch open on the API server.
+      stops: []
     - at: 8s
       say: You create a Pod. Watch events notify the scheduler, which assigns a node, and then that node's kubelet.
       kubectl: run first --image=nginx:1.27
+      stops:
+        - see: created pod
+          figure: scheduler
+          mark: queue
+          title: The scheduler watches
+          say: >-
+            You create Pod {pod}. The **scheduler** receives it at once through a **watch**: an open request on which
+            the API server sends every change.
+        - see: pod_bound pod
+          title: The scheduler writes
+          say: The scheduler **binds** Pod {pod} to {node}. It sends that decision to the API server, not to the node.
+        - see: pod_ready pod
+          title: The kubelet watches
+          say: >-
+            Each node's agent, the **kubelet**, has a watch too. Through it, the kubelet on {chosen} receives Pod {pod},
+            and starts it.
+          ask:
+            question: You add a label to the Pod. How many of the three kubelets receive that change?
+            after: 10s
+            choices:
+              - text: All three
+                say: With thousands of nodes, that would be very expensive.
+              - text: One
+                right: true
+                say: Each kubelet watches only the Pods of its own node.
+              - text: None
+                say: A watch reports every change to an object, even one that needs no action.
     - at: 20s
       say: You add a label to the Pod. Every component that watches this Pod receives a watch event.
       kubectl: label pod first color=blue
-      ask:
-        - question: How many of the three kubelets receive it?
-          choices:
-            - text: All three
-              say: With thousands of nodes, that would be very expensive.
-            - text: One
-              right: true
-              say: Each kubelet watches only the Pods whose spec.nodeName is its own node.
-            - text: None
-              say: A watch reports every change to an object, even one that needs no action.
+      stops:
+        - see: watch_event pod
+          where: {by: controller-manager}
+          figure: list-and-watch
+          mark: watch
+          title: A watch event
+          say: >-
+            The API server sends the change as a **watch event** to each component that watches this Pod. The controller
+            manager is one of them, and updates its **cache**: its copy of the Pods.
+          note: Every change has a number, the **resourceVersion**.
     - at: 40s
       say: The scheduler stops, and its watches end.
       fault:
@@ -42,10 +70,9 @@ spec:
       stops:
         - see: fault
           after: 0s
-          figure: list-and-watch
           mark: cache
           title: The scheduler stops
-          say: The scheduler stops. Its watch ends, and its **cache** of the Pods is lost.
+          say: The scheduler has such a cache, too. Now it stops, so its watch ends and its cache is lost.
     - at: 50s
       hide: [etcd]
       say: A Deployment adds a second Pod. It stays Pending, because the scheduler no longer watches Pods.
@@ -54,45 +81,40 @@ spec:
         - see: created pod
           mark: server
           title: A missed event
-          say: A Deployment adds Pod {pod}. It stays Pending, because the scheduler receives no watch event.
+          say: A Deployment adds Pod {pod}. It gets no node, because the scheduler receives no watch event.
           ask:
-            question: How does the scheduler find it after a restart?
+            question: The scheduler missed the new Pod's watch event. How does it find the Pod after a restart?
+            after: 18s
             choices:
               - text: The API server kept a queue for it
                 say: The API server keeps no state for a client that has disconnected.
-              - text: It lists the Pods
+              - text: It asks for all Pods
                 right: true
                 say: A component first lists the current objects, and then watches for later changes.
     - at: 1m10s
       say: The scheduler starts again.
       fault:
         restart: scheduler
-      ask:
-        - question: It missed the watch event. How does it find the second Pod?
-          choices:
-            - text: The API server kept a queue for it
-              say: The API server keeps no state for a client that has disconnected.
-            - text: It lists the Pods
-              right: true
-              say: A component first lists the current objects, and then watches for later changes.
-            - text: You have to create the Pod again
-              say: The Pod is stored in etcd, where the API server can read it at any time.
       stops:
         - see: list pod
           where: {by: scheduler}
           mark: cache
           title: List
-          say: The scheduler starts again, and **lists** the Pods. Its cache now has {cached_pods:#Pod}.
+          say: >-
+            The scheduler starts again, and **lists** the Pods: it asks for all of them. Its cache now has
+            {cached_pods:#Pod}.
         - see: watch pod
           where: {by: scheduler}
           mark: watch
           title: Watch
-          say: It opens a **watch** for every change after resourceVersion {revision}.
+          say: It opens a watch for every change after the list's resourceVersion, {revision}.
         - see: pod_ready pod
           after: 0s
           mark: history
           title: The Pod starts
-          say: The scheduler binds Pod {pod}, and a kubelet starts it. Each of these changes is a watch event.
+          say: >-
+            The scheduler assigns Pod {pod} to a node, and a kubelet starts it. With a list and then a watch, a
+            component catches up after any outage.
   expect:
     - stays: {get: pod/first, where: {status.phase: Running}}
       by: 19s
