@@ -60,16 +60,6 @@ spec:
             - text: A third of their requests time out
               right: true
               say: Two of the six endpoints are on node-2.
-        - question: The replacements are running. What does kubectl show for the two old Pods?
-          after: 6m30s
-          choices:
-            - text: Terminating
-              right: true
-              say: Only their kubelet can confirm that the containers have stopped.
-            - text: Failed
-              say: The kubelet would have to report that phase, and it is down.
-            - text: Nothing, they were removed
-              say: They are marked for deletion, but the objects still exist.
       stops:
         - see: fault
           mark: machine
@@ -129,6 +119,7 @@ spec:
             count, so the ReplicaSet is short of {pods:#Pod}.
           ask:
             question: When are the evicted Pods removed from the API?
+            after: 6m30s
             choices:
               - text: When their kubelet returns
                 right: true

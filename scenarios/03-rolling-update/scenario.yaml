@@ -40,6 +40,7 @@ spec:
             ready to serve traffic.
           ask:
             question: You change the image. When is the first old Pod deleted?
+            after: 55s
             choices:
               - text: When a new Pod is ready
                 say: That would be so if maxUnavailable were 0.
@@ -49,26 +50,6 @@ spec:
     - at: 1m
       say: The new image starts a rollout. A new ReplicaSet scales up while the old one scales down.
       kubectl: set image deployment/web web=nginx:1.27
-      ask:
-        - question: How many old Pods can be deleted before the first new Pod is ready?
-          choices:
-            - text: Two
-              right: true
-              say: maxUnavailable is 25% of eight replicas.
-            - text: None
-              say: That would require maxUnavailable to be 0.
-            - text: All eight
-              say: That is what the Recreate strategy does.
-        - question: The old ReplicaSet has no Pods left. Why is it kept?
-          after: 1m30s
-          choices:
-            - text: To allow kubectl rollout undo
-              right: true
-              say: It stores the previous Pod template.
-            - text: It is not cleaned up yet
-              say: It is kept on purpose. revisionHistoryLimit defaults to ten old ReplicaSets.
-            - text: To take over if the new Pods crash
-              say: A Deployment never rolls back automatically.
       stops:
         - see: created replicaset
           mark: new
@@ -114,6 +95,7 @@ spec:
             The Pods change only afterwards.
           ask:
             question: What happens to the old ReplicaSet in the end?
+            after: 0s
             choices:
               - text: It is deleted
                 say: A Deployment keeps ten old ReplicaSets by default.

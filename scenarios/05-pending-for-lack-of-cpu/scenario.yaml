@@ -20,17 +20,6 @@ spec:
       open: scheduler
       kubectl: apply -f manifests/batch.yaml
       say: Five Pods request 800m CPU each. The cluster has two nodes with 2 CPUs each.
-      ask:
-        - question: The cluster has 800m CPU free, and the fifth Pod requests 800m. Why is it Pending?
-          after: 30s
-          choices:
-            - text: The other Pods use more than they requested
-              say: The scheduler counts requests, not actual usage.
-            - text: No single node has 800m free
-              right: true
-              say: Each node has 400m free, and a Pod runs on a single node.
-            - text: The scheduler has stopped retrying
-              say: It retries whenever resources are freed.
       stops:
         - see: attempt
           figure: scheduler
@@ -40,6 +29,15 @@ spec:
             Pod {pod} **requests** {request}, which is drawn as its width. The requests of a node's Pods must fit to the
             left of the line.
           note: In a manifest, CPU is often written in thousandths, so 500m is 0.5 CPU.
+          ask:
+            question: Five such Pods request 4 CPUs in total, which is what the two nodes have. Do they all get a node?
+            after: 0s
+            choices:
+              - text: "Yes"
+                say: A Pod cannot be split between two nodes.
+              - text: "No"
+                right: true
+                say: Each node fits two of them, and the rest of its CPU is too small for a third.
         - see: attempt
           where: {feasible: 0}
           after: 5s
@@ -51,6 +49,7 @@ spec:
           note: The scheduler adds up requests, not what the Pods really use.
           ask:
             question: You remove one replica. Which Pod is deleted?
+            after: 1m25s
             choices:
               - text: The oldest one
                 say: Old, healthy Pods are deleted last.
@@ -60,16 +59,6 @@ spec:
     - at: 1m30s
       say: You scale down to four replicas.
       kubectl: scale deployment/batch --replicas=4
-      ask:
-        - question: Which of the five Pods is deleted?
-          choices:
-            - text: The oldest one
-              say: Old, healthy Pods are deleted last.
-            - text: One chosen at random
-              say: The ReplicaSet controller ranks the Pods.
-            - text: The Pending one
-              right: true
-              say: The ReplicaSet controller deletes unscheduled Pods first.
       stops:
         - see: gone pod
           mark: queue

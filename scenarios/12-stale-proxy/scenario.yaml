@@ -58,27 +58,18 @@ spec:
           say: The kernel applies the rules without kube-proxy, so all {sent:#connection} are answered.
           ask:
             question: A rollout replaces every Pod. Which connections fail?
+            after: 8s
             choices:
               - text: Those from all nodes
                 say: Each node has separate rules.
-              - text: Those from {node}
+              - text: Those from node-1
                 right: true
                 say: The client's node picks the Pod.
-              - text: Those to Pods on {node}
+              - text: Those to Pods on node-1
                 say: The other nodes have current rules.
     - at: 1m
       say: A rollout restart replaces every Pod.
       kubectl: rollout restart deployment/web
-      ask:
-        - question: Which requests will fail after the rollout?
-          choices:
-            - text: Those from all clients
-              say: Each node has separate rules, and only one kube-proxy is disconnected.
-            - text: Those from clients on node-1
-              right: true
-              say: A packet is routed by the rules of the node that sends it.
-            - text: Those routed to a Pod on node-1
-              say: The client's node selects the endpoint, and the other nodes have current rules.
       stops:
         - see: proxy_stale
           after: 20s
@@ -90,17 +81,6 @@ spec:
     - at: 2m
       say: node-2 routes to the new Pods. node-1 still routes to the IPs of the deleted Pods.
       packet: {from: node-2, to: web, times: 10, answered: 10}
-      ask:
-        - question: Where is this problem visible in the Kubernetes API?
-          after: 20s
-          choices:
-            - text: In the conditions of node-1
-              say: The kubelet reports the node conditions, and it is healthy.
-            - text: Nowhere in the API
-              right: true
-              say: kube-proxy does not report the state of its rules. Its metrics or a test request would reveal it.
-            - text: In the EndpointSlice
-              say: The EndpointSlice is correct, but kube-proxy on node-1 has not received the update.
       stops:
         - see: packet
           all: true
@@ -117,11 +97,12 @@ spec:
           say: On {node}, {failed} of {sent:#connection} go to an address that no Pod has.
           ask:
             question: Where does the API show this problem?
+            after: 20s
             choices:
               - text: Nowhere
                 right: true
                 say: kube-proxy does not report the state of its rules.
-              - text: In the conditions of {node}
+              - text: In the conditions of node-1
                 say: The kubelet reports those, and it is healthy.
     - at: 3m
       say: The connection is restored. After its backoff, kube-proxy lists Services and EndpointSlices again.

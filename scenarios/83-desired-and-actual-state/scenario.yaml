@@ -50,16 +50,6 @@ spec:
     - at: 20s
       say: You delete the Pod on node-2.
       kubectl: delete pods --field-selector spec.nodeName=node-2 --wait=false
-      ask:
-        - question: How many Pods will run a few seconds later?
-          choices:
-            - text: Two
-              say: Deleting a Pod changes the actual state. The desired state is still three.
-            - text: Three, one of them new
-              right: true
-              say: A controller finds 3 desired and 2 actual Pods, and creates one. This is called reconciling.
-            - text: The same three as before
-              say: A deleted Pod never returns. Its replacement has a new name.
       stops:
         - see: deleted pod
           mark: pods
@@ -68,13 +58,14 @@ spec:
           note: The command selects it by the machine that it runs on.
           ask:
             question: What runs a few seconds later?
+            after: 0s
             choices:
               - text: Only the remaining Pods
-                say: You have changed the actual state. The desired state is still {desired:#Pod}.
+                say: You have changed the actual state. The desired state is the same as before.
               - text: A new Pod as well
                 right: true
                 say: The controller replaces the Pod in three steps.
-              - text: Pod {pod} again
+              - text: The deleted Pod again
                 say: A deleted Pod never returns.
         - see: watch_event pod
           where: {by: controller-manager}
@@ -126,6 +117,7 @@ spec:
           note: The command selects the Pod by its node.
           ask:
             question: The controller starts again. Does it replace the Pod?
+            after: 18s
             choices:
               - text: Only after the next event
                 say: It does not wait for one. It starts by reading the current state.
@@ -138,14 +130,6 @@ spec:
       say: The controller manager starts again.
       fault:
         restart: controller-manager
-      ask:
-        - question: It was not running when the Pod was deleted. Does it replace the Pod?
-          choices:
-            - text: No, it missed the deletion
-              say: A controller does not need to know what happened. It only compares the two states.
-            - text: Yes, it counts the Pods
-              right: true
-              say: It finds 3 desired and 2 actual Pods, as before, and makes the same decision.
       stops:
         - see: replicaset.scale-up
           mark: compare

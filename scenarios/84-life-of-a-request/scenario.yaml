@@ -63,16 +63,6 @@ spec:
       say: The user jane sends the same request. She has no permissions.
       kubectl: run hello --image=nginx:1.27 --as=jane
       refused: forbidden
-      ask:
-        - question: Which stage refuses her request?
-          choices:
-            - text: Authentication
-              say: Authentication only establishes who sent the request, and that succeeds.
-            - text: Authorization
-              right: true
-              say: No RBAC rule allows jane to create Pods. The later stages do not run.
-            - text: Validation
-              say: The Pod is valid, but the request does not get that far.
       stops:
         - see: request pod
           mark: client
@@ -82,6 +72,7 @@ spec:
             `--as` lets an administrator act as {user}.
           ask:
             question: Which stage refuses her request?
+            after: 0s
             choices:
               - text: Authentication
                 say: It only establishes who she is, and that succeeds.
@@ -101,14 +92,6 @@ spec:
       say: You send a Pod with the name Hello_World. A name must not contain capital letters or underscores.
       kubectl: run Hello_World --image=nginx:1.27
       refused: Invalid value
-      ask:
-        - question: Does mutating admission, which adds fields to the Pod, still run?
-          choices:
-            - text: Yes, it runs before validation
-              right: true
-              say: Validation comes later, so that it also checks the fields that admission added.
-            - text: No, validation runs first
-              say: Then an admission plugin could make a Pod invalid without being noticed.
       stops:
         - see: request pod
           mark: client
@@ -116,6 +99,7 @@ spec:
           say: The administrator sends a Pod named {name}. A Pod's name cannot have capitals or underscores.
           ask:
             question: Does mutating admission still add its fields?
+            after: 0s
             choices:
               - text: "Yes"
                 right: true

@@ -106,21 +106,14 @@ spec:
     - at: 1m30s
       say: You scale to three replicas.
       kubectl: scale deployment/web --replicas=3
-      ask:
-        - question: What happens to the third replica?
-          choices:
-            - text: It stays Pending
-              right: true
-              say: Every node fails a filter, and the scheduler never ignores one.
-            - text: It goes to the node with the most free CPU
-              say: Free CPU does not make up for a failed filter.
       stops:
         - see: created pod
           mark: queue
           title: A third replica
           say: Pod {pod} has the same request and the same rules.
           ask:
-            question: What happens to it?
+            question: What happens to the third replica?
+            after: 0s
             choices:
               - text: It stays Pending
                 right: true

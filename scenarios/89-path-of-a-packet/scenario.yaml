@@ -87,14 +87,6 @@ spec:
       say: kube-proxy on node-1 loses its connection to the API server.
       fault:
         partition: [kube-proxy/node-1, apiserver]
-      ask:
-        - question: Does the Service still work for the client?
-          choices:
-            - text: Yes, as long as the Pods do not change
-              right: true
-              say: The rules stay in the kernel.
-            - text: No, connections fail at once
-              say: Packets do not pass through kube-proxy.
       stops:
         - see: fault
           mark: proxy
@@ -102,6 +94,7 @@ spec:
           say: kube-proxy on {client_node} loses its connection to the API server.
           ask:
             question: Does the next connection reach a Pod?
+            after: 0s
             choices:
               - text: "Yes"
                 right: true

@@ -43,14 +43,6 @@ spec:
       say: The controller manager starts. It lists the Pods into its cache, and then opens a watch.
       fault:
         restart: controller-manager
-      ask:
-        - question: Its cache is empty. How does it get the Pods that already exist?
-          choices:
-            - text: The API server kept a queue for it
-              say: The API server keeps no state for a client that is not connected.
-            - text: It lists them
-              right: true
-              say: The list returns the current state, and a resourceVersion to watch from.
       stops:
         - see: fault
           mark: cache
@@ -66,6 +58,7 @@ spec:
             The controller manager **lists** the Pods once. The response has their state at resourceVersion {revision}.
           ask:
             question: How does it get later changes?
+            after: 0s
             choices:
               - text: It lists again every second
                 say: With thousands of Pods, that would overload the API server.
