@@ -34,6 +34,7 @@ LEFT_OUT = re.compile(
     r"|pydantic/(v1|mypy)|_?yaml/_yaml|_yaml|rich/(__main__|_win\w+|layout|markdown|progress|prompt|syntax|traceback)"
     r"|_pyrepl|_pydatetime|_pyio|bdb|doctest|ftplib|imaplib|mailbox|multiprocessing|optparse|pdb|pickletools|plistlib"
     r"|poplib|profile|pstats|pydoc|smtplib|sqlite3|trace|unittest|wave|xml|xmlrpc"
+    r"|argparse|compileall|configparser|ctypes|fileinput|modulefinder|symtable|tomllib|zipapp"
     r"|encodings/(cp(?!437)|mac|iso|koi|euc|shift)\w*)[/.].*"
     r"|.*(__pycache__/.*|\.dist-info/.*|\.pyi|\.zi|narration\.txt)"
 )
