@@ -95,7 +95,6 @@ spec:
               - text: To new Pods that are not ready
                 say: Unready Pods receive no traffic.
         - see: gone pod/rolling-*
-          all: true
           figure: service
           mark: rules
           title: Late rules

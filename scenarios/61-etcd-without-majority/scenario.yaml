@@ -88,7 +88,8 @@ spec:
           say: You scale again. There is no leader to commit the write, so it times out after {elapsed:duration}.
           note: Reads that must return the latest data fail, too.
         - figure: cluster
-          mark: etcd
+          show: [deployment/web, requests]
+          mark: requests
           title: The Pods keep running
           say: >-
             The web servers still run and answer every request. But nothing can change: no Pod is created or replaced.

@@ -21,10 +21,8 @@ spec:
         - apply -f manifests/policy.yaml
         - apply -f manifests/binding.yaml
       stops:
-        - see: request validatingadmissionpolicy
-          where: {verb: create}
-          figure: request
-          mark: etcd
+        - see: created validatingadmissionpolicy
+          show: [validatingadmissionpolicy/modest, validatingadmissionpolicybinding/modest]
           title: A policy
           say: >-
             You create an **admission policy**, a rule that the API server checks requests against. This one allows a
@@ -32,9 +30,7 @@ spec:
           note: >-
             Its kind is ValidatingAdmissionPolicy. The rule is written in the Common Expression Language (CEL):
             `object.spec.replicas <= 3`.
-        - see: request validatingadmissionpolicybinding
-          where: {verb: create}
-          mark: etcd
+        - see: created validatingadmissionpolicybinding
           title: A binding
           say: >-
             A policy has no effect without a **binding**. This one makes the API server deny requests that violate the
@@ -45,6 +41,7 @@ spec:
       refused: at most three replicas
       stops:
         - see: request deployment
+          figure: request
           mark: authorization
           title: Four replicas
           say: >-

@@ -32,9 +32,11 @@ spec:
             You create Pod {pod}. The **scheduler** receives it at once through a **watch**: an open request on which
             the API server sends every change.
         - see: pod_bound pod
+          mark: queue
           title: The scheduler writes
           say: The scheduler **binds** Pod {pod} to {node}. It sends that decision to the API server, not to the node.
         - see: pod_ready pod
+          mark: score
           title: The kubelet watches
           say: >-
             Each node's agent, the **kubelet**, has a watch too. Through it, the kubelet on {chosen} receives Pod {pod},

@@ -34,9 +34,10 @@ import { badge, messages, NARROW_TOKEN_SCALE, pod } from "./figure_symbols.js";
  * @property {Record<string, {points: Point[], rest?: Point}>} routes
  */
 
+const DIGITS_MAX = 6;
+
 /** @type {Layout} */
 // biome-ignore format: A table.
-const DIGITS_MAX = 6;
 const WIDE_LAYOUT = {
   ...WIDE,
   isNarrow: false,
@@ -150,7 +151,11 @@ function side(part, [name, about], state, { areas, pods: grid, font, padding, is
   const isEmpty = !count && !isOff && !state.slots.some((slot) => isCache && slot?.isStale);
   const isUnknown = isCache && state.isRecorded === false;
   const isLong = String(revision).length > DIGITS_MAX;
-  const version = { size: isLong ? font : isNarrow ? 17 : 26, colour: revision ? "text" : "quiet", ...END };
+  const version = {
+    size: isLong ? Math.min(font, 15) : isNarrow ? 17 : 26,
+    colour: revision ? "text" : "quiet",
+    ...END,
+  };
   return [
     box(part, x, y, width, height, { ...(isOff && OFF), part }),
     title(x + padding, y + (isNarrow ? 17 : 32), name, { size: font + (isNarrow ? 1 : 3) }),
