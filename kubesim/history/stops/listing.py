@@ -21,6 +21,7 @@ from kubesim.history.stops.occurrences import RECORD_TYPES, Occurrence, is_known
 from kubesim.history.stops.selection import Cue, Selector, StopSpec
 from kubesim.history.stops.storyboard import values_of
 from kubesim.history.where import CheckError
+from kubesim.runtime.cri import CONTAINER_MEMORY
 from kubesim.sim import DecisionRecord, Effect
 
 HIDDEN_TYPES = (What.REMARK, What.QUESTION, What.VERDICT)
@@ -112,6 +113,8 @@ def _is_routine(occurrence: Occurrence, moment: Moment, step: _Step) -> bool:
         is_read = values.get("verb") in ("get", "list", "watch")
         return not is_refused and (is_read or component_of(occurrence.by) != CLIENTS)
     if type_ in WATCH_TYPES and occurrence.kind not in WATCHED_KINDS:
+        return True
+    if type_ == CONTAINER_MEMORY:
         return True
     return type_ in FIGURE_EVENTS and type_ not in step.events and type_ not in RECORD_TYPES
 
