@@ -17,35 +17,95 @@ spec:
     - at: 0s
       say: A Deployment runs six replicas, and a DaemonSet runs an agent on every node.
       kubectl: apply -f manifests/web.yaml
+      stops:
+        - see: deployment.complete
+          after: 5s
+          show: [deployment/web, daemonset/agent]
+          mark: node/node-2
+          title: Two workloads
+          say: >-
+            node-2 needs maintenance, but it runs Pods. Some belong to the Deployment web, and one to a **DaemonSet**,
+            which runs a Pod on every node.
     - at: 20s
       say: The PDB allows an eviction only if at most one of the six replicas is then unavailable.
       kubectl: apply -f manifests/budget.yaml
+      stops:
+        - see: created pdb
+          after: 1s
+          show: [deployment/web, daemonset/agent, pdb/web]
+          title: A disruption budget
+          say: >-
+            A **PodDisruptionBudget** (PDB) limits how many Pods of web may be taken down on purpose. Here that is one
+            at a time.
+          note: "`kubectl drain` removes the Pods from a node before maintenance."
+          ask:
+            question: You drain node-2. What happens to its DaemonSet Pod?
+            after: 0s
+            choices:
+              - text: It keeps running there
+                right: true
+                say: The DaemonSet controller would recreate it immediately, so drain skips it.
+              - text: It moves to another node
+                say: The other nodes already run one agent each.
+              - text: It is evicted last
+                say: With --ignore-daemonsets, drain skips it.
     - at: 30s
       say: You drain node-2. After the first eviction, the next one has to wait until the replacement is ready.
       kubectl: drain node-2 --ignore-daemonsets
-      ask:
-        - question: What happens to the DaemonSet Pod on node-2?
-          choices:
-            - text: It keeps running there
-              right: true
-              say: The DaemonSet controller would recreate it immediately, so drain skips it.
-            - text: It moves to another node
-              say: The other nodes already run one agent each.
-            - text: It is evicted last
-              say: With --ignore-daemonsets, drain skips it.
-        - question: If node-2 had crashed instead, what would the PDB have done?
-          after: 1m
-          choices:
-            - text: Started replacements sooner
-              say: A PDB does not create Pods.
-            - text: Nothing, it does not apply
-              right: true
-              say: A PDB only limits voluntary disruptions, such as a drain. A crash is involuntary.
-            - text: Kept five Pods available
-              say: A PDB can block evictions, but it cannot prevent failures.
+      stops:
+        - see: node_cordoned node
+          title: Cordon
+          say: First, `kubectl drain` **cordons** {name}. The scheduler assigns no new Pods to a cordoned node.
+        - see: deleted pod
+          title: The first eviction
+          say: >-
+            Then kubectl asks to **evict** each Pod: to delete it if the PDB allows that. The API server accepts this
+            for Pod {pod}.
+        - see: request pod
+          where: {code: 429}
+          after: 0s
+          mark: pdb/web
+          title: The budget is used up
+          say: The PDB now allows no disruption, so the API server refuses the next eviction with status 429.
+          note: kubectl tries again every 5 seconds.
+        - see: pod_ready pod
+          after: 2s
+          title: The replacement is ready
+          say: >-
+            Pod {pod} has replaced the evicted Pod on another node. All replicas are ready, so the PDB allows one
+            disruption again.
+        - see: deleted pod
+          after: 0s
+          title: The next eviction
+          say: The next attempt succeeds, and Pod {pod} is evicted. Again, only one replica is missing.
+        - after: 20s
+          mark: node/node-2
+          title: The node is drained
+          say: >-
+            Only the DaemonSet Pod is left on node-2. Its controller ignores the cordon and would recreate it, so
+            `--ignore-daemonsets` skips it.
+          note: Without that flag, `kubectl drain` fails on such a node.
+          ask:
+            question: If node-2 had crashed instead, what would the PDB have done?
+            after: 1m
+            choices:
+              - text: Started replacements sooner
+                say: A PDB does not create Pods.
+              - text: Nothing, it does not apply
+                right: true
+                say: A PDB only limits voluntary disruptions, such as a drain. A crash is involuntary.
+              - text: Kept five Pods available
+                say: A PDB can block evictions, but it cannot prevent failures.
     - at: 2m
       say: Maintenance is finished. node-2 accepts new Pods again, but running Pods do not move back.
       kubectl: uncordon node-2
+      stops:
+        - see: node_uncordoned node
+          after: 30s
+          title: Uncordon
+          say: >-
+            After the maintenance, {name} accepts new Pods again. No Pod comes back, because Kubernetes never moves a
+            running Pod.
   expect:
     - eventually:
         get: deployment/web

@@ -20,39 +20,103 @@ spec:
       open: apiserver
       say: You create a namespace with a ResourceQuota.
       kubectl: apply -f manifests/team.yaml
+      stops:
+        - see: created resourcequota
+          after: 1s
+          show: [resourcequota/team]
+          title: A quota
+          say: >-
+            A **ResourceQuota** limits what all Pods of a namespace, a named group of objects, may use together. This
+            one allows three Pods and one CPU.
     - at: 10s
       say: The Deployment is accepted, because this quota applies to Pods, not to Deployments.
       kubectl: apply -f manifests/web.yaml
-      ask:
-        - question: Two Pods are missing. Where do you find the reason?
-          after: 20s
-          choices:
-            - text: In the events of the Pending Pods
-              say: There are no Pending Pods. They were never created.
-            - text: In the events of the ReplicaSet
-              right: true
-              say: The API server rejected the create requests of the ReplicaSet controller.
-            - text: In the scheduler's log
-              say: The Pods do not exist, so they never reached the scheduler.
+      stops:
+        - see: created deployment
+          show: [resourcequota/team, deployment/web]
+          output: true
+          title: The Deployment is accepted
+          say: You ask for {replicas:#replica}, and kubectl reports success. The quota counts Pods, and none exists yet.
+        - see: pod_ready pod
+          all: true
+          after: 1s
+          mark: deployment/web
+          title: Pods are missing
+          say: >-
+            Only {ready} of the {replicas} Pods run. `kubectl get pods` would list them as healthy, with no sign of the
+            others.
+          ask:
+            question: Two Pods are missing. Where do you find the reason?
+            after: 20s
+            choices:
+              - text: In the events of the Pending Pods
+                say: There are no Pending Pods. They were never created.
+              - text: In the events of the ReplicaSet
+                right: true
+                say: The API server rejected the create requests of the ReplicaSet controller.
+              - text: In the scheduler's log
+                say: The Pods do not exist, so they never reached the scheduler.
+        - see: request pod
+          where: {code: 403}
+          after: 0s
+          show: [resourcequota/team, deployment/web, replicaset/web-*]
+          mark: resourcequota/team
+          title: The API server refuses
+          say: The quota is used up. The API server refuses each further Pod with 403 Forbidden, before it is stored.
+        - after: 3s
+          mark: replicaset/web-*
+          title: Where the error is
+          say: >-
+            The error goes to the controller of the **ReplicaSet**, which creates the Deployment's Pods. It sets the
+            condition ReplicaFailure, and retries later.
+          note: "`kubectl describe replicaset` shows the reason in an event."
     - at: 40s
       say: A Pod without a CPU request is rejected, because it cannot be counted against the CPU quota.
       kubectl: apply -f manifests/bare.yaml
       refused: "must specify requests.cpu"
-      ask:
-        - question: Does a quota of one CPU reserve one CPU for the namespace?
-          after: 10s
-          choices:
-            - text: "Yes"
-              say: Only the requests of scheduled Pods reserve capacity on a node.
-            - text: "No"
-              right: true
-              say: A quota is an upper limit. The nodes may be full before it is reached.
+      stops:
+        - see: request pod/bare
+          where: {code: 403}
+          mark: resourcequota/team
+          output: true
+          title: A Pod without a request
+          say: >-
+            The quota adds up the CPU that each Pod **requests**. A Pod that states no request cannot be counted, so it
+            is refused.
+          ask:
+            question: Does a quota of one CPU reserve one CPU for the namespace?
+            after: 10s
+            choices:
+              - text: "Yes"
+                say: Only the requests of scheduled Pods reserve capacity on a node.
+              - text: "No"
+                right: true
+                say: A quota is an upper limit. The nodes may be full before it is reached.
     - at: 1m
       say: You raise the quota. The ReplicaSet controller does not watch quotas, so it waits for its next retry.
       kubectl: patch resourcequota team -n team -p '{"spec":{"hard":{"pods":"10"}}}'
+      stops:
+        - after: 1s
+          mark: resourcequota/team
+          title: The quota is raised
+          say: You allow ten Pods. There is room now, but no Pod is created.
+        - after: 1m50s
+          mark: replicaset/web-*
+          title: The controller still waits
+          say: >-
+            The controller does not watch quotas, so it waits for its next retry. That delay doubles after each failure.
+          note: It can reach 16 minutes and 40 seconds.
     - at: 3m
       say: A change to the Deployment triggers a new reconcile.
       kubectl: annotate deployment web -n team quota=raised
+      stops:
+        - see: pod_ready pod
+          all: true
+          after: 1s
+          title: A change triggers it
+          say: >-
+            Any change to the Deployment makes the controller try again at once. Pods {pods} are created, and all
+            {replicas} replicas are ready.
   expect:
     - eventually:
         get: events

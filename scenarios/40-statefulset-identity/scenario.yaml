@@ -19,38 +19,94 @@ spec:
       open: controller-manager
       say: A StatefulSet runs a database with two replicas. Each PVC is bound before its Pod starts.
       kubectl: apply -f manifests/db.yaml
+      stops:
+        - see: pod_bound pod/db-0
+          show: [statefulset/db, pvc/data-db-0, pvc/data-db-1]
+          title: The first Pod
+          say: >-
+            A **StatefulSet** gives its Pods fixed names and creates them in order. db-1 is not created until db-0 is
+            ready.
+        - see: statefulset.in-sync
+          after: 5s
+          mark: pvc/data-db-*
+          title: One volume for each Pod
+          say: >-
+            Each Pod has a separate **PersistentVolumeClaim** (PVC), a request for storage. Its data stays there when
+            the Pod is deleted.
     - at: 2m
       say: You delete db-0. Its replacement has the same name and uses the same PVC.
       kubectl: delete pod db-0
+      stops:
+        - see: deleted pod/db-0
+          title: A Pod is deleted
+          say: You delete db-0, which is Pod {pod}. The StatefulSet controller waits until it is completely gone.
+        - see: pod_ready pod/db-0
+          after: 1s
+          title: The same identity
+          say: >-
+            The new Pod {pod} is also called db-0, and uses the same PVC. This is the **stable identity** of a
+            StatefulSet.
     - at: 3m
       say: The node with both Pods fails. The control plane cannot tell whether the databases are still running.
       fault: {crash: node-2}
-      ask:
-        - question: Both Pods are Terminating, but no replacements are created. Why not?
-          after: 6m30s
-          choices:
-            - text: Their names are still in use
-              right: true
-              say: At most one db-0 may exist, and no kubelet has confirmed that the old one has stopped.
-            - text: Their PVCs have been deleted
-              say: The PVCs are kept when the Pods are deleted.
-            - text: The other nodes have no capacity
-              say: In that case there would be Pending Pods.
+      stops:
+        - see: fault
+          after: 1m
+          title: The node fails
+          say: >-
+            {target} is powered off, and its status becomes Unknown. Kubernetes waits five minutes before it **evicts**
+            the Pods, that is, deletes them.
+        - see: deleted pod
+          all: true
+          after: 30s
+          title: No replacements
+          say: Pods {pods} have been evicted, and are Terminating. A Deployment would have replaced them at once.
+          ask:
+            question: Both Pods are Terminating, but no replacements are created. Why not?
+            after: 6m30s
+            choices:
+              - text: Their names are still in use
+                right: true
+                say: At most one db-0 may exist, and no kubelet has confirmed that the old one has stopped.
+              - text: Their PVCs have been deleted
+                say: The PVCs are kept when the Pods are deleted.
+              - text: The other nodes have no capacity
+                say: In that case there would be Pending Pods.
+        - after: 20s
+          mark: pvc/data-db-*
+          title: At most one Pod
+          say: >-
+            The old Pods might still be running and writing. Two databases on one volume could corrupt it, so the
+            controller waits.
+          note: "`kubectl delete --force` removes a Pod from the API without waiting for its node."
+          ask:
+            question: What is the risk of --force if the node is running but unreachable?
+            after: 0s
+            choices:
+              - text: None, because it kills the container
+                say: It only removes the Pod object from the API.
+              - text: Two Pods write to the same volume
+                right: true
+                say: The Pod object is removed, but the old container keeps running.
+              - text: The data on the volume is deleted
+                say: The PVC and its data are kept.
     - at: 10m
       say: An administrator confirms that node-2 is powered off and force deletes both Pods.
       kubectl:
         - delete pod db-0 --force --grace-period=0
         - delete pod db-1 --force --grace-period=0
-      ask:
-        - question: What is the risk of --force if the node is running but unreachable?
-          choices:
-            - text: None, because it kills the container
-              say: It only removes the Pod object from the API.
-            - text: Two Pods write to the same volume
-              right: true
-              say: The Pod object is removed, but the old container keeps running.
-            - text: The data on the volume is deleted
-              say: The PVC and its data are kept.
+      stops:
+        - see: gone pod/db-1
+          mark: node/node-2
+          title: Force deletion
+          say: >-
+            An administrator has checked that node-2 is really off, and deletes both Pods with `--force`. Their names
+            are free again.
+        - see: pod_ready pod
+          all: true
+          after: 2s
+          title: Recovery
+          say: The new Pods {pods} start in order on working nodes. They have the old names and the old PVCs.
   expect:
     - stays:
         get: persistentvolumeclaims

@@ -28,20 +28,69 @@ spec:
       open: controller-manager
       say: You create three Jobs.
       kubectl: apply -f manifests/jobs.yaml
-      ask:
-        - question: The Job that always fails has backoffLimit 3. How many Pods will it create?
-          accept: [4, four]
-          answer: "Four: the first attempt and three retries."
-        - question: Why do the failed Pods still exist?
-          after: 1m50s
-          choices:
-            - text: They reserve resources
-              say: A terminated Pod reserves no CPU or memory.
-            - text: So that you can read their logs
-              right: true
-              say: They are deleted together with their Job.
-            - text: They will be restarted later
-              say: Failed is a terminal phase. Such a Pod never runs again.
+      stops:
+        - see: pod_ready pod/flaky-*
+          after: 1s
+          show: [job/flaky, job/hopeless, job/good]
+          mark: job/*
+          title: Three Jobs
+          say: >-
+            A **Job** runs Pods until enough of them have finished successfully. The programs of flaky and hopeless
+            always fail, and that of good works.
+          note: "`backoffLimit` is the number of retries."
+          ask:
+            question: The Job that always fails has backoffLimit 3. How many Pods will it create?
+            after: 0s
+            accept: [4, four]
+            answer: "Four: the first attempt and three retries."
+        - see: job.finished job/hopeless
+          after: 0s
+          title: No retry
+          say: >-
+            The Job hopeless fails after its first Pod. Its **podFailurePolicy** says that exit code 42 means invalid
+            input, which no retry can fix.
+        - after: 2s
+          mark: job/flaky
+          title: A delay before the retry
+          say: >-
+            The first Pod of flaky has failed too, but with an ordinary error. The controller waits 10 seconds, and then
+            creates a new Pod.
+        - see: job.finished job/good
+          after: 0s
+          title: A Job completes
+          say: The Job good has run two Pods at a time. Enough of them have succeeded, so it is Complete.
+          note: "`ttlSecondsAfterFinished` has started a timer that will delete it."
+        - see: job.back-off job/flaky
+          where: {failures: 3}
+          after: 1s
+          title: The delay doubles
+          say: >-
+            {failures:#Pod} of flaky have failed. The delay, called **backoff**, doubles each time: 10, 20, and now 40
+            seconds.
+          note: It grows to at most ten minutes.
+        - see: job.outcome.backoff-limit
+          after: 1s
+          title: The limit is reached
+          say: >-
+            The first attempt and {limit} retries have failed. The Job fails with BackoffLimitExceeded, and creates no
+            more Pods.
+          ask:
+            question: Why do the failed Pods still exist?
+            after: 1m50s
+            choices:
+              - text: They reserve resources
+                say: A terminated Pod reserves no CPU or memory.
+              - text: So that you can read their logs
+                right: true
+                say: They are deleted together with their Job.
+              - text: They will be restarted later
+                say: Failed is a terminal phase. Such a Pod never runs again.
+        - see: gone job/good
+          after: 1s
+          mark: job/good
+          title: Cleanup
+          say: >-
+            The timer has deleted the Job good with its Pods. The failed Jobs have no such setting, so their Pods stay.
   expect:
     - eventually:
         get: job/hopeless

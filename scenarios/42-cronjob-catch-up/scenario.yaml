@@ -18,32 +18,78 @@ spec:
     - at: 0s
       open: controller-manager
       kubectl: apply -f manifests/report.yaml
+      stops:
+        - see: cronjob.next-run
+          after: 1s
+          show: [cronjob/report]
+          title: A schedule
+          say: >-
+            A **CronJob** describes a task that runs on a schedule. `*/5 * * * *` means every five minutes, and it is
+            now 9:00.
+        - see: created job
+          show: [cronjob/report, job/report-*]
+          title: The first run
+          say: >-
+            At 9:05, the CronJob controller creates a **Job**, an object that runs a Pod to completion. The controller
+            is part of the controller manager.
+          note: The number in the Job's name is the scheduled minute, so no run is started twice.
+        - see: job.finished
+          after: 5s
+          mark: cronjob/report
+          title: The report is done
+          say: The Pod has completed, and the controller waits for 9:10. In a moment, the controller manager will crash.
+          ask:
+            question: The controller manager is down. Which component starts the report for 9:10?
+            after: 0s
+            choices:
+              - text: None, the run is missed
+                right: true
+                say: The CronJob controller is part of the controller manager.
+              - text: The cron daemon on a node
+                say: CronJobs do not use cron on the nodes.
+              - text: The scheduler
+                say: The scheduler assigns Pods to nodes. It does not run anything on a timetable.
     - at: 6m
       say: The first report has run. Now the controller manager crashes.
       fault: {crash: controller-manager}
-      ask:
-        - question: Which component starts the report that is scheduled for 9:10?
-          choices:
-            - text: None, the run is missed
-              right: true
-              say: The CronJob controller is part of the controller manager.
-            - text: The cron daemon on a node
-              say: CronJobs do not use cron on the nodes.
-            - text: The scheduler
-              say: The scheduler assigns Pods to nodes. It does not run anything on a timetable.
+      stops:
+        - see: fault
+          after: 1s
+          mark: controller-manager
+          title: The controller is down
+          say: >-
+            The timer is gone with the controller. The CronJob is only an object in the API, and cannot start anything.
+        - after: 19m50s
+          mark: cronjob/report
+          title: Four runs are missed
+          say: >-
+            It is almost 9:26, and the last run is still that of 9:05. No Job was created at 9:10, 9:15, 9:20 or 9:25.
     - at: 26m
       say: The controller manager is restarted.
       fault: {restart: controller-manager}
-      ask:
-        - question: Which field would skip a run that is more than 30 seconds late?
-          choices:
-            - text: activeDeadlineSeconds
-              say: That limits how long a Job may run.
-            - text: startingDeadlineSeconds
-              right: true
-              say: Without it, the most recent missed run is started, however late it is.
-            - text: concurrencyPolicy
-              say: That controls whether Jobs may overlap.
+      stops:
+        - see: created job
+          after: 2s
+          mark: cronjob/report
+          title: One run is made up
+          say: >-
+            The restarted controller creates one Job, for the most recent missed time. The three earlier runs are
+            skipped.
+          ask:
+            question: Which field would skip a run that is more than 30 seconds late?
+            after: 0s
+            choices:
+              - text: activeDeadlineSeconds
+                say: That limits how long a Job may run.
+              - text: startingDeadlineSeconds
+                right: true
+                say: Without it, the most recent missed run is started, however late it is.
+              - text: concurrencyPolicy
+                say: That controls whether Jobs may overlap.
+        - see: created job
+          after: 30s
+          title: Back on schedule
+          say: The run of 9:30 starts on time. A CronJob does not guarantee every run, so its task must cope with gaps.
   expect:
     - eventually:
         get: jobs

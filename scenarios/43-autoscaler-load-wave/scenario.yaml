@@ -21,27 +21,79 @@ spec:
       kubectl:
         - apply -f manifests/queue-60.yaml
         - apply -f manifests/worker.yaml
+      stops:
+        - see: deployment.complete
+          after: 1s
+          show: [configmap/external-metrics, hpa/worker, deployment/worker, replicas]
+          mark: configmap/external-metrics
+          title: Workers and a queue
+          say: >-
+            {replicas:#worker} process a queue of 60 messages. That number is an **external metric**, because it does
+            not come from the Pods.
+          note: Here it is read from a ConfigMap. A real cluster would query Prometheus or a cloud provider.
+        - see: hpa.tolerance hpa
+          after: 1m
+          title: The autoscaler
+          say: >-
+            A **HorizontalPodAutoscaler** (HPA) sets the number of replicas. Every 15 seconds it compares the messages
+            per worker with its target of {target_value}.
+          ask:
+            question: The queue grows to 300 messages. The target is 30 per worker. How many workers will there be?
+            after: 0s
+            accept: [10, ten]
+            answer: Ten. The HPA scales up in steps, one every 15 s.
     - at: 2m
       say: The queue grows to 300 messages.
       kubectl: apply -f manifests/queue-300.yaml
-      ask:
-        - question: There are 300 messages, and the target is 30 per worker. How many workers will there be?
-          accept: [10, ten]
-          answer: Ten. The HPA scales up in steps, one every 15 s.
+      stops:
+        - see: hpa.scale-limited hpa
+          after: 5s
+          title: The load rises
+          say: >-
+            Each worker has {usage} messages, so {recommended} workers are needed. The HPA scales only to {replicas} at
+            first.
+          note: By default, one step can at most double the replicas, or raise them to four.
+        - see: hpa.tolerance hpa
+          after: 10s
+          mark: replicas
+          title: Scaling up in steps
+          say: >-
+            Within half a minute, the replicas have caught up with the dashed line. {replicas} workers have {usage}
+            messages each.
     - at: 5m
       say: The queue drops back to 60 messages.
       kubectl: apply -f manifests/queue-60.yaml
-      ask:
-        - question: The queue is short again, but ten workers are still running. Why?
-          after: 2m
-          choices:
-            - text: Scale-down has a stabilization window
-              right: true
-              say: The HPA uses its highest recommendation of the last five minutes, in case the load returns.
-            - text: An HPA can only scale up
-              say: It also scales down, but later.
-            - text: The metric is five minutes old
-              say: The HPA reads the metric every 15 s.
+      stops:
+        - see: hpa.stabilized deployment
+          after: 1m
+          mark: replicas
+          title: The load drops
+          say: >-
+            The queue is short again, and {recommended} workers would be enough. But the solid line stays at {replicas}.
+          ask:
+            question: The queue is short again, but ten workers are still running. Why?
+            after: 2m
+            choices:
+              - text: Scale-down has a stabilization window
+                right: true
+                say: The HPA uses its highest recommendation of the last five minutes, in case the load returns.
+              - text: An HPA can only scale up
+                say: It also scales down, but later.
+              - text: The metric is five minutes old
+                say: The HPA reads the metric every 15 s.
+        - after: 2m
+          mark: hpa/worker
+          title: The stabilization window
+          say: >-
+            The HPA uses the highest number that was needed in the last {window_seconds:duration}. This **stabilization
+            window** keeps Pods for a load that returns soon.
+        - see: hpa.scale hpa
+          after: 30s
+          mark: replicas
+          title: Scaling down
+          say: >-
+            The window has passed, and the HPA scales to {replicas} in one step. It scales up within seconds, and down
+            only after minutes.
   expect:
     - always:
         get: deployment/worker

@@ -23,28 +23,85 @@ spec:
       open: controller-manager
       say: A topology spread constraint distributes six Pods over three zones.
       kubectl: apply -f manifests/web.yaml
+      stops:
+        - see: deployment.complete
+          after: 5s
+          show: [deployment/web]
+          mark: node/b-*
+          title: Three zones
+          say: >-
+            A **zone** is a group of nodes that can fail together, such as a data center. This cluster has the zones a,
+            b and c.
+        - after: 5s
+          mark: pod/web-*
+          title: The Pods are spread
+          say: >-
+            The Deployment has a **topology spread constraint**, which makes the scheduler put equally many Pods in each
+            zone.
+          note: Without it, nothing limits how many Pods one zone has.
+          ask:
+            question: Zone b loses power. How many of the six Pods keep serving?
+            after: 0s
+            accept: [4, four]
+            answer: Four. Each zone had two Pods.
     - at: 1m
       say: Zone b loses power.
       fault: {crash: b-1}
-      ask:
-        - question: How many of the six Pods keep serving?
-          accept: [4, four]
-          answer: Four. Each zone had two Pods.
+      stops: []
     - at: 1m
       fault: {crash: b-2}
+      stops:
+        - see: fault
+          after: 15s
+          mark: node/b-*
+          title: Zone b loses power
+          say: >-
+            Both nodes are off, but the API still shows them as Ready. The control plane waits 50 seconds for a
+            **heartbeat**, a node's regular sign of life.
+        - see: pod_unready pod
+          all: true
+          after: 0s
+          mark: deployment/web
+          title: The failure is detected
+          say: The nodes are marked Unknown, and Pods {pods} as not ready. {ready} of the {replicas} Pods still serve.
+        - see: taint-eviction.countdown
+          all: true
+          after: 5s
+          mark: node/b-*
+          title: One node at a time
+          say: >-
+            Each node gets a **taint**, a mark that removes its Pods after {seconds:duration}. The two timers differ,
+            because only one node of a zone is tainted every 10 seconds.
+        - see: pod_ready pod
+          all: true
+          after: 5s
+          title: Replacements
+          say: >-
+            The old Pods are deleted, and Pods {pods} replace them in the other zones. All {replicas} replicas are ready
+            again.
+          ask:
+            question: Power is restored in zone b. Do Pods move back there?
+            after: 0s
+            choices:
+              - text: Yes, to restore the spread
+                say: That requires a new rollout or a descheduler.
+              - text: No, they stay where they are
+                right: true
+                say: Spread constraints are only evaluated when a Pod is scheduled.
     - at: 10m
       say: Power is restored in zone b.
       fault: {restart: b-1}
-      ask:
-        - question: Do Pods move back to zone b?
-          choices:
-            - text: Yes, to restore the spread
-              say: That requires a new rollout or a descheduler.
-            - text: No, they stay where they are
-              right: true
-              say: Spread constraints are only evaluated when a Pod is scheduled.
+      stops: []
     - at: 10m
       fault: {restart: b-2}
+      stops:
+        - see: fault
+          after: 1m
+          mark: node/b-*
+          title: Zone b stays empty
+          say: >-
+            The nodes are Ready, but they have no Pods. The constraint applies only when a Pod is scheduled, so the next
+            rollout restores the spread.
   expect:
     - eventually:
         get: deployment/web

@@ -26,29 +26,75 @@ spec:
       open: controller-manager
       say: The DaemonSet runs one agent on each of four nodes.
       kubectl: apply -f manifests/agent.yaml
+      stops:
+        - see: daemonset.in-sync
+          after: 2s
+          show: [daemonset/agent]
+          title: One Pod on each node
+          say: A **DaemonSet** runs one Pod on every node, such as a monitoring agent. This cluster has {nodes:#node}.
     - at: 1m
       say: You roll out version 2. maxUnavailable is 1, so the nodes are updated one at a time.
       kubectl: set image daemonset/agent agent=example.com/agent:2
+      stops:
+        - see: deleted pod
+          after: 0s
+          title: The old Pod goes first
+          say: >-
+            You change the image to version 2. The controller deletes only Pod {pod}, because **maxUnavailable** allows
+            one node without a ready agent.
+        - see: pod_ready pod
+          title: Then the new Pod starts
+          say: >-
+            Pod {pod} runs version 2 on the same node, shown in a new colour. Only now may the controller update the
+            next node.
+        - see: daemonset.in-sync
+          after: 2s
+          mark: pod/agent-*
+          title: All nodes are updated
+          say: Node by node, all agents have been replaced. Next, you roll out version 3, which never becomes ready.
+          ask:
+            question: What prevents a version that never becomes ready from reaching all four nodes?
+            after: 0s
+            choices:
+              - text: Readiness and maxUnavailable
+                right: true
+                say: The next node is only updated once the new Pod on this node is available.
+              - text: An automatic rollback to version 2
+                say: Kubernetes never rolls back automatically.
+              - text: The rollout's progress deadline
+                say: A DaemonSet has no progress deadline.
     - at: 3m
       say: You roll out version 3, which never becomes ready.
       kubectl: set image daemonset/agent agent=example.com/agent:3
-      ask:
-        - question: What prevents this version from reaching all four nodes?
-          choices:
-            - text: Readiness and maxUnavailable
-              right: true
-              say: The next node is only updated once the new Pod on this node is available.
-            - text: An automatic rollback to version 2
-              say: Kubernetes never rolls back automatically.
-            - text: The rollout's progress deadline
-              say: A DaemonSet has no progress deadline.
+      stops:
+        - see: kubelet.container.not-ready
+          after: 5s
+          title: A broken version
+          say: >-
+            Pod {pod} runs version 3, but fails its **readiness probe**, the check of whether it works. So {node} counts
+            as unavailable.
+        - after: 2m
+          mark: daemonset/agent
+          title: The rollout is stuck
+          say: >-
+            Minutes later, {ready} nodes still run version 2. A DaemonSet has no deadline, so nothing reports that the
+            rollout is stuck.
+          ask:
+            question: You roll back to version 2. How many Pods does that replace?
+            after: 0s
+            accept: [1, one]
+            answer: One. The other three still run version 2.
     - at: 6m
       say: You roll back to version 2.
       kubectl: rollout undo daemonset/agent
-      ask:
-        - question: How many Pods does the rollback replace?
-          accept: [1, one]
-          answer: One. The other three still run version 2.
+      stops:
+        - see: pod_ready pod
+          after: 2s
+          title: The rollback
+          say: >-
+            `rollout undo` restores version 2, and Pod {pod} replaces the broken Pod. The other nodes were never
+            affected.
+          note: Each earlier Pod template is kept in an object called a ControllerRevision.
   expect:
     - eventually:
         get: daemonset/agent

@@ -18,31 +18,89 @@ spec:
     - at: 0s
       say: One Pod requests almost half of the node's CPU.
       kubectl: apply -f manifests/web.yaml
+      stops:
+        - see: pod_ready pod
+          after: 2s
+          figure: scheduler
+          mark: nodes
+          title: One node
+          say: >-
+            A Pod **requests** CPU, which the scheduler reserves for it on a node. Pod {pod} takes almost half of the
+            only node.
+          note: The Cluster Autoscaler is a program that adds and removes nodes.
+          ask:
+            question: What causes the Cluster Autoscaler to add nodes?
+            after: 0s
+            choices:
+              - text: High CPU usage on the node
+                say: It does not consider actual usage.
+              - text: Unschedulable Pods
+                right: true
+                say: Like the scheduler, it compares resource requests with the capacity of the nodes.
+              - text: The number of replicas
+                say: Six small Pods would not need another node.
     - at: 1m
       say: You scale to six replicas, but only two fit on the node.
       kubectl: scale deployment web --replicas=6
-      ask:
-        - question: What causes the Cluster Autoscaler to add nodes?
-          choices:
-            - text: High CPU usage on the node
-              say: It does not consider actual usage.
-            - text: Unschedulable Pods
-              right: true
-              say: Like the scheduler, it compares resource requests with the capacity of the nodes.
-            - text: The number of replicas
-              say: Six small Pods would not need another node.
+      stops:
+        - see: scheduler.insufficient-resources
+          after: 0s
+          mark: resources
+          title: No room
+          say: You scale to six replicas, but only two fit. The others are **unschedulable**, and stay Pending.
+        - see: cluster-autoscaler.scale-up.add-nodes
+          all: true
+          after: 5s
+          figure: cluster
+          show: [deployment/web]
+          mark: unscheduled
+          title: Nodes are ordered
+          say: >-
+            The Cluster Autoscaler finds Pods {pods} without a node. It calculates that they need {nodes:#node}, and
+            asks the cloud provider for them.
+        - see: created node
+          all: true
+          mark: node/pool-*
+          title: The nodes join
+          say: The machines have booted, and register as {names}. The Pods have waited for {elapsed:duration}.
+        - see: pod_ready pod
+          all: true
+          after: 1s
+          title: The Pods are scheduled
+          say: The scheduler assigns Pods {pods} to the new nodes. All {replicas} replicas are ready.
     - at: 6m
       say: You scale to zero replicas for the night.
       kubectl: scale deployment web --replicas=0
-      ask:
-        - question: The new nodes are empty. Why have they not been removed?
+      stops:
+        - see: gone pod
+          all: true
+          after: 2s
+          mark: node/pool-*
+          title: The nodes are empty
+          say: You scale to zero for the night. The new nodes are empty, but they are still there.
+          ask:
+            question: The new nodes are empty. Why have they not been removed?
+            after: 3m
+            choices:
+              - text: They must be unneeded for ten minutes
+                right: true
+                say: The delay avoids removing a node that is needed again soon, because adding one is slow.
+              - text: They must be drained manually
+                say: The Cluster Autoscaler drains nodes itself.
+        - see: cluster-autoscaler.scale-down.unneeded
+          all: true
           after: 3m
-          choices:
-            - text: They must be unneeded for ten minutes
-              right: true
-              say: The delay avoids removing a node that is needed again soon, because adding one is slow.
-            - text: They must be drained manually
-              say: The Cluster Autoscaler drains nodes itself.
+          title: Unneeded nodes
+          say: >-
+            A node is **unneeded** if its Pods request less than half of it and fit elsewhere. It is removed after
+            {delay_seconds:duration} in that state.
+          note: No node is removed within ten minutes of a scale-up.
+        - see: gone node
+          all: true
+          after: 2s
+          mark: node/node-1
+          title: The cluster shrinks
+          say: The autoscaler has removed {names}. It keeps node-1, which is not one of the nodes that it manages.
   expect:
     - eventually:
         get: events

@@ -22,30 +22,66 @@ spec:
       open: node/node-1
       say: You find a Pod that has no Deployment, and delete it.
       kubectl: delete pod gateway-node-1 --wait=false
-      ask:
-        - question: What happens to its container?
-          choices:
-            - text: It is stopped permanently
-              say: A static Pod cannot be controlled through the API.
-            - text: It is restarted
-              say: The kubelet follows the manifest file, which has not changed.
-            - text: It keeps running
-              right: true
-              say: Only the mirror Pod is deleted, and the kubelet recreates it.
+      stops:
+        - see: remark
+          show: [pod/gateway-node-1]
+          mark: pod/gateway-node-1
+          title: A Pod without a controller
+          say: "Pod {marked} has no Deployment: its owner is the node. You want to get rid of it with `kubectl delete`."
+          ask:
+            question: You delete this Pod. What happens to its container?
+            after: 0s
+            choices:
+              - text: It is stopped permanently
+                say: A static Pod cannot be controlled through the API.
+              - text: It is restarted
+                say: The kubelet follows the manifest file, which has not changed.
+              - text: It keeps running
+                right: true
+                say: Only the mirror Pod is deleted, and the kubelet recreates it.
+        - see: gone pod
+          mark: pod/gateway-node-1
+          title: It is deleted
+          say: The Pod object is removed from the API, as usual.
+        - see: pod_ready pod
+          after: 1s
+          title: It is back at once
+          say: >-
+            The **kubelet**, the agent on node-1, creates it again. The object has a new UID, but the container ID is
+            the same: the container never stopped.
+        - after: 10s
+          mark: node/node-1
+          title: A static Pod
+          say: >-
+            This is a **static Pod**: the kubelet runs it from a file on the node. The API has only a copy for you to
+            see, the **mirror Pod**.
+          note: With kubeadm, the control plane itself runs as static Pods.
     - at: 60s
       say: You drain its node.
       kubectl: drain node-1 --ignore-daemonsets
-      ask:
-        - question: The Pod is still running. How do you remove it?
-          after: 30s
-          choices:
-            - text: Run kubectl delete pod with --force
-              say: That also deletes only the mirror Pod.
-            - text: Scale its owner to zero replicas
-              say: Its owner is the Node, which cannot be scaled.
-            - text: Delete its manifest on the node
-              right: true
-              say: The file is usually in /etc/kubernetes/manifests.
+      stops:
+        - see: node_cordoned node
+          after: 10s
+          title: Draining does not help
+          say: >-
+            `kubectl drain` marks the node as cordoned and removes its Pods. It skips mirror Pods, so this one stays.
+          ask:
+            question: The Pod is still running. How do you remove it?
+            after: 30s
+            choices:
+              - text: Run kubectl delete pod with --force
+                say: That also deletes only the mirror Pod.
+              - text: Scale its owner to zero replicas
+                say: Its owner is the Node, which cannot be scaled.
+              - text: Delete its manifest on the node
+                right: true
+                say: The file is usually in /etc/kubernetes/manifests.
+        - after: 30s
+          mark: pod/gateway-node-1
+          title: The file decides
+          say: >-
+            The desired state of a static Pod is its file, so no request to the API can change it. To stop it, remove
+            the file from the node.
   expect:
     - eventually:
         get: pod/gateway-node-1

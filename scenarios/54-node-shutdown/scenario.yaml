@@ -20,30 +20,80 @@ spec:
     - at: 0s
       open: node/node-1
       kubectl: apply -f manifests/web.yaml
+      stops:
+        - see: deployment.complete
+          after: 5s
+          show: [deployment/web]
+          mark: node/node-1
+          title: Two kinds of node
+          say: >-
+            On node-1, **graceful node shutdown** is enabled: its kubelet, the node's agent, may delay a shutdown to
+            stop the Pods. node-2 has the default settings.
+          note: The kubelet's setting is `shutdownGracePeriod`.
+          ask:
+            question: node-1 shuts down. When are its Pods replaced?
+            after: 0s
+            choices:
+              - text: After almost six minutes
+                say: That applies to a node that stops without reporting it.
+              - text: Within a few seconds
+                right: true
+                say: The kubelet reports them as terminated, so the ReplicaSet controller replaces them.
     - at: 30s
       say: node-1 shuts down. Its kubelet reports the shutdown and terminates its Pods first.
       fault: {stop: node-1}
-      ask:
-        - question: When are the Pods on node-1 replaced?
-          choices:
-            - text: After almost six minutes
-              say: That applies to a node that stops without reporting it.
-            - text: Within a few seconds
-              right: true
-              say: The kubelet reports them as terminated, so the ReplicaSet controller replaces them.
+      stops:
+        - see: condition_changed node/node-1
+          where: {status: 'False'}
+          title: The kubelet reports it
+          say: node-1 is shutting down. Its kubelet sets the node to NotReady, so that it gets no new Pods.
+        - see: pod_ended pod
+          mark: node/node-1
+          title: The Pod is terminated
+          say: >-
+            The kubelet stops its containers, and reports their Pod as Terminated. The control plane now knows that a
+            replica is missing.
+        - see: deployment.complete
+          mark: deployment/web
+          title: A quick replacement
+          say: >-
+            A new Pod runs on another node. All {replicas} replicas are ready again, **{elapsed:duration}** after the
+            shutdown.
+          note: The old Pod stays in the API with the phase Failed.
+          ask:
+            question: node-2 shuts down without this setting. When are its Pods replaced?
+            after: 0s
+            choices:
+              - text: Only when the node comes back
+                say: They are evicted after they have tolerated the taint for 300 s.
+              - text: After almost six minutes
+                right: true
+                say: To the control plane, this looks the same as a power failure.
+              - text: Also within a few seconds
+                say: The kubelet does not report that they have stopped.
     - at: 2m
       say: node-2 shuts down. Its kubelet does not report the shutdown.
       fault: {stop: node-2}
-      ask:
-        - question: When are the Pods on node-2 replaced?
-          choices:
-            - text: Only when the node comes back
-              say: They are evicted after they have tolerated the taint for 300 s.
-            - text: After almost six minutes
-              right: true
-              say: To the control plane, this looks the same as a power failure.
-            - text: Also within a few seconds
-              say: The kubelet does not report that they have stopped.
+      stops:
+        - see: fault
+          after: 15s
+          title: node-2 reports nothing
+          say: >-
+            {target} just stops. The API still shows it and its Pods as Ready, until a grace period without a report has
+            passed.
+        - see: taint-eviction.countdown
+          all: true
+          after: 20s
+          title: A second wait
+          say: >-
+            The node is now Unknown, but it might only be unreachable. Kubernetes waits {seconds:duration} before it
+            deletes Pods {pods}.
+        - see: deployment.complete
+          mark: deployment/web
+          title: A slow replacement
+          say: >-
+            This time, the replicas are ready again after **{elapsed:duration}**. To the control plane, such a shutdown
+            looks like a power failure.
   expect:
     - eventually:
         get: node/node-1

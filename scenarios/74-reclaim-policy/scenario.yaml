@@ -18,37 +18,90 @@ spec:
       kubectl:
         - apply -f manifests/class.yaml
         - apply -f manifests/claims.yaml
+      stops:
+        - see: deployment.complete
+          after: 2s
+          show: [pvc/cache, pvc/contracts]
+          mark: pvc/*
+          title: Two claims
+          say: >-
+            A **PersistentVolumeClaim** (PVC) is a request for storage. Each of these two is bound to a volume that was
+            created for it.
+        - after: 2s
+          show: [pv/*]
+          mark: pv/*
+          title: Two volumes
+          say: >-
+            A **PersistentVolume** (PV) stands for the disk itself. Its **reclaim policy** says what happens to it when
+            its PVC is deleted.
+          note: A new PV copies the policy from its StorageClass, the template for such volumes.
     - at: 20s
       kubectl: exec deployment/office -- touch /data/lease.pdf
+      stops:
+        - see: command
+          after: 1s
+          mark: pod/office-*
+          title: Important data
+          say: Pod {marked} saves a file on the disk of the PVC contracts. Next, you delete the Pod and both PVCs.
+          ask:
+            question: What happens to the volume of the PVC cache?
+            after: 0s
+            choices:
+              - text: It is deleted with its data
+                right: true
+                say: The default reclaim policy of a StorageClass is Delete.
+              - text: It is kept for a later claim
+                say: A volume is only kept if its reclaim policy is Retain.
     - at: 30s
       say: You delete the Deployment and both PVCs.
-      ask:
-        question: What happens to the volume of the PVC cache?
-        choices:
-          - text: It is deleted with its data
-            right: true
-            say: The default reclaim policy of a StorageClass is Delete.
-          - text: It is kept for a later claim
-            say: A volume is only kept if its reclaim policy is Retain.
       kubectl: delete -f manifests/claims.yaml
+      stops:
+        - see: command
+          after: 10s
+          mark: pv/*
+          title: Delete or Retain
+          say: >-
+            The volume with the policy Delete is gone, with its data. The one with Retain is **Released**: it has no
+            PVC, but it keeps the file.
+          note: The deletion was a mistake, so you create both PVCs again.
+          ask:
+            question: Is the PVC contracts bound to its old volume again?
+            after: 0s
+            choices:
+              - text: Yes, because it has the same name
+                say: The PV references its claim by UID, and the new PVC has a different UID.
+              - text: No, it gets a new, empty volume
+                right: true
+                say: A Released PV is not bound to any new claim.
     - at: 55s
       kubectl: get pv -o custom-columns=CLAIM:.spec.claimRef.name,STATUS:.status.phase
+      stops: []
     - at: 1m
       say: The deletion was a mistake, so you recreate both PVCs.
-      ask:
-        question: Is the PVC contracts bound to its old volume again?
-        choices:
-          - text: Yes, because it has the same name
-            say: The PV references its claim by UID, and the new PVC has a different UID.
-          - text: No, it gets a new, empty volume
-            right: true
-            say: A Released PV is not bound to any new claim.
       kubectl: apply -f manifests/claims.yaml
+      stops:
+        - see: deployment.complete
+          after: 2s
+          mark: pv/*
+          title: Three volumes
+          say: >-
+            Both new PVCs get new, empty volumes. The Released volume still refers to the old PVC, although the new one
+            has the same name.
     - at: 1m30s
       kubectl: get pv -o custom-columns=CLAIM:.spec.claimRef.name,STATUS:.status.phase
+      stops: []
     - at: 1m40s
       kubectl: exec deployment/office -- ls /data/lease.pdf
       refused: exit code
+      stops:
+        - see: command
+          after: 1s
+          mark: pod/office-*
+          output: true
+          title: The file is not there
+          say: >-
+            The new Pod does not find the file. It is safe on the Released volume, but an administrator must make that
+            volume available again.
   expect:
     - eventually:
         get: persistentvolumes

@@ -15,31 +15,79 @@ spec:
   steps:
     - at: 0s
       kubectl: apply -f manifests/first.yaml
+      stops:
+        - see: pv.bound
+          after: 0s
+          show: [pvc/data]
+          mark: pvc/data
+          title: A claim for a disk
+          say: >-
+            A **PersistentVolumeClaim** (PVC) is a request for storage. This one gets a network disk with the access
+            mode **ReadWriteOnce**.
+        - see: pod_ready pod
+          after: 2s
+          mark: node/node-1
+          title: The disk is attached
+          say: Before Pod {pod} can start, the disk is **attached** to its node, as if it were plugged in.
+          ask:
+            question: A second Pod on the same node uses the same PVC. Does it start?
+            after: 0s
+            choices:
+              - text: Yes, Pods on a node can share it
+                right: true
+                say: The volume is attached to the node, and any Pod on that node can mount it.
+              - text: No, only one Pod can use the volume
+                say: That access mode is ReadWriteOncePod.
     - at: 40s
       say: A second Pod on the same node uses the same PVC.
-      ask:
-        question: Does it start?
-        choices:
-          - text: Yes, Pods on a node can share it
-            right: true
-            say: The volume is attached to the node, and any Pod on that node can mount it.
-          - text: No, only one Pod can use the volume
-            say: That access mode is ReadWriteOncePod.
       kubectl: apply -f manifests/neighbour.yaml
+      stops:
+        - see: pod_ready pod
+          after: 2s
+          mark: pvc/data
+          title: Two Pods share it
+          say: Pod {pod} runs too. ReadWriteOnce means one **node** at a time, and any number of Pods on that node.
+          ask:
+            question: A third Pod uses the PVC on node-2. Which status does `kubectl get pods` show for it?
+            after: 0s
+            choices:
+              - text: Running
+                say: The volume is still attached to node-1.
+              - text: ContainerCreating
+                right: true
+                say: The Pod is scheduled, and its kubelet waits for the volume to be attached.
     - at: 1m
       say: A third Pod uses the PVC from the other node.
-      ask:
-        question: Which status does `kubectl get pods` show for it?
-        choices:
-          - text: Running
-            say: The volume is still attached to node-1.
-          - text: ContainerCreating
-            right: true
-            say: The Pod is scheduled, and its kubelet waits for the volume to be attached.
       kubectl: apply -f manifests/stranger.yaml
+      stops:
+        - see: attach-detach.multi-attach pod
+          after: 30s
+          title: The other node must wait
+          say: >-
+            Pod {pod} is scheduled to {node}, but the disk is attached to {attached_to}. So the Pod stays in
+            ContainerCreating.
+          note: The scheduler does not check where a disk is attached. The Pod's events report a Multi-Attach error.
     - at: 2m
       say: You delete the Pods on node-1, so the volume can be attached to node-2.
       kubectl: delete deployment first neighbour
+      stops:
+        - see: gone pod
+          all: true
+          after: 1s
+          mark: node/node-1
+          title: The first Pods are deleted
+          say: No Pod on node-1 uses the disk any more. Only now can it be detached.
+        - see: attach-detach.attached pod
+          after: 0s
+          mark: node/node-2
+          title: The disk moves
+          say: The attach/detach controller has detached the disk from node-1, and attached it to node-2.
+        - see: pod_ready pod
+          after: 1s
+          title: The Pod starts
+          say: >-
+            Pod {pod} runs with the same data. Pods on several nodes at once would need storage that supports
+            ReadWriteMany.
   expect:
     - eventually:
         get: pods
