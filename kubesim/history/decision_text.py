@@ -62,9 +62,9 @@ def short_name(subject: str) -> str:
 
 def format_list(items: Sequence[Any]) -> str:
     """`a`, `a and b`, `a, b, c and 4 more`."""
-    words = [str(item) for item in items[:LISTED_MAX]]
-    if len(items) > LISTED_MAX:
-        words.append(f"{len(items) - LISTED_MAX} more")
+    words = [str(item) for item in items[: LISTED_MAX + 1]]
+    if len(items) > len(words):  # "1 more" would be no shorter than the item.
+        words[LISTED_MAX:] = [f"{len(items) - LISTED_MAX} more"]
     if len(words) < 2:
         return "".join(words)
     return f"{', '.join(words[:-1])} and {words[-1]}"

@@ -39,7 +39,7 @@ spec:
           say: You ask for {replicas:#replica}, and kubectl reports success. The quota counts Pods, and none exists yet.
         - see: pod_ready pod
           all: true
-          after: 1s
+          after: 4s
           mark: deployment/web
           title: Pods are missing
           say: >-

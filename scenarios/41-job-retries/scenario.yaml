@@ -39,7 +39,7 @@ spec:
             always fail, and that of good works.
           note: "`backoffLimit` is the number of retries."
           ask:
-            question: The Job that always fails has backoffLimit 3. How many Pods will it create?
+            question: The Job flaky has backoffLimit 3. How many Pods will it create?
             after: 0s
             accept: [4, four]
             answer: "Four: the first attempt and three retries."

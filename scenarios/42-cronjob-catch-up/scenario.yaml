@@ -88,6 +88,7 @@ spec:
                 say: That controls whether Jobs may overlap.
         - see: created job
           after: 30s
+          mark: cronjob/report
           title: Back on schedule
           say: The run of 9:30 starts on time. A CronJob does not guarantee every run, so its task must cope with gaps.
   expect:

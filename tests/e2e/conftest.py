@@ -61,6 +61,7 @@ PROGRAMS = {
     "test_packaging_files": ("kubectl", "bash"),
     "test_shell_and_agents": (),
     "test_neighbours": ("etcd", "etcdctl", "curl", "docker-compose"),
+    "test_lesson_library": ("chromium", "npm"),
     "test_lesson_page": ("npm", "chromium"),
     "test_service_figure": ("npm", "chromium"),
     "test_picture_lessons": ("node", "npm", "chromium"),

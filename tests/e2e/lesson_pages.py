@@ -16,6 +16,7 @@ from tempfile import TemporaryDirectory
 from tests.e2e.browser import Browser
 
 CHECKS = (Path(__file__).parent / "lesson_checks.js").read_text("utf-8")
+MOVING = "document.querySelector('#figure').classList.contains('is-moving')"
 STOP = "Number(document.documentElement.dataset.stop)"
 
 

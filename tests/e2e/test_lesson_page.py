@@ -9,19 +9,16 @@ from pathlib import Path
 import pytest
 
 from kubesim.history.web.report import report_of
-from kubesim.lessons.exercise.course import read_course
 from kubesim.lessons.scenario import find_scenario
 from tests.e2e.browser import Browser
 from tests.e2e.conftest import Served
-from tests.e2e.lesson_pages import STOP, open_lesson, problems_of_stop, visit_stops
+from tests.e2e.lesson_pages import MOVING, STOP, open_lesson, problems_of_stop, visit_stops
 from tests.e2e.live_pages import run_all_parts, run_part
 from tests.e2e.picture_pages import serious_violations
 from tests.history.stops.lessons import rows_of
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(300)]
 
-COURSE = [step.removeprefix("lesson/") for step in read_course("control-plane").steps if step.startswith("lesson/")]
-MOVING = "document.querySelector('#figure').classList.contains('is-moving')"
 FIGURE = "document.querySelector('#figure')"
 Report = Callable[..., Path]
 
@@ -35,28 +32,6 @@ def report(tmp_path_factory: pytest.TempPathFactory) -> Report:
         return page
 
     return write
-
-
-@pytest.mark.parametrize("name", COURSE)
-def test_every_stop_of_the_course_is_readable(browser: Browser, report: Report, name: str) -> None:
-    problems = []
-    for size, theme in (((1366, 768), "light"), ((390, 844), "dark")):
-        browser.resize(*size)
-        for number in visit_stops(browser, report(name), f"theme={theme}"):
-            found = problems_of_stop(browser) + serious_violations(browser)
-            problems += [f"stop {number} at {size[0]} px: {problem}" for problem in found]
-    assert problems == []
-    assert browser.complaints == []
-
-
-@pytest.mark.parametrize("name", COURSE)
-def test_every_movement_of_the_course_can_be_drawn(browser: Browser, report: Report, name: str) -> None:
-    browser.before_every_page("{ let time = 0; performance.now = () => (time += 400); }")
-    browser.resize(1366, 768)
-    for _ in visit_stops(browser, report(name)):
-        browser.run("document.querySelector('#stop-replay').click()")
-        browser.until(f"!{MOVING}")
-    assert browser.complaints == []
 
 
 def test_the_checks_find_a_text_that_is_small_clipped_or_overlapping(browser: Browser, report: Report) -> None:

@@ -5,6 +5,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { drawCluster } from "../../kubesim/history/web/page/figure_cluster.js";
+import { cutAt } from "../../kubesim/history/web/page/figure_cluster_panels.js";
 import { allShapes, arrow, flatten, pointAlong, text } from "../../kubesim/history/web/page/figure_shapes.js";
 import { messages, pod, timer } from "../../kubesim/history/web/page/figure_symbols.js";
 import { phasesOf, sceneAt } from "../../kubesim/history/web/page/figure_timing.js";
@@ -105,7 +106,7 @@ test("falsy items in nested lists of shapes are skipped", () => {
 
 test("a timer rounds up, ends at zero, and counts minutes for a long wait", () => {
   const shown = [49.2, 50, -3, 3600].flatMap((left) => wordsOf(timer("timer", 0, 0, left, 3600)));
-  assert.deepEqual(shown, ["50 s", "50 s", "0 s", "60 m"]);
+  assert.deepEqual(shown, ["50 s", "50 s", "0 s", "60 min"]);
 });
 
 test("every state of a Pod has a different shape, whatever its colour", () => {
@@ -151,4 +152,18 @@ test("the cluster shows a request with its controller, but not for long", () => 
 test("long node names that differ only at the end keep their end", () => {
   const words = clusterWords(["production-pool-europe-west-1", "production-pool-europe-west-2"], []);
   assert.equal(words.filter((word) => /^….*west-[12]$/.test(word)).length, 2);
+});
+
+test("a chart's line ends at the present, between two of its points", () => {
+  /** @type {Point[]} */
+  const points = [
+    [10, 0],
+    [20, 100],
+  ];
+  assert.deepEqual(cutAt(points, 5), []);
+  assert.deepEqual(cutAt(points, 15), [
+    [10, 0],
+    [15, 50],
+  ]);
+  assert.deepEqual(cutAt(points, 25), points);
 });

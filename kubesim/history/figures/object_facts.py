@@ -8,8 +8,8 @@ from typing import Any, Literal
 from kubesim.api.conditions import condition
 from kubesim.api.quantity import milli
 from kubesim.api.stored import Object
-from kubesim.history.figures.cluster_state import ClusterState, PodView, View, kind_of
-from kubesim.history.picture.entries import counts, owner_of, short, slice_of
+from kubesim.history.figures.cluster_state import ClusterState, PodView, View, kind_of, node_of
+from kubesim.history.picture.entries import counts, short, slice_of
 
 PODS_MAX = 5  # In one fact. The number of further Pods takes the place of one.
 LABELS_MAX = 2
@@ -124,7 +124,7 @@ def _pod(subject: Subject) -> Iterator[Fact]:
     statuses = (*(subject.status.get("initContainerStatuses") or ()), *(subject.status.get("containerStatuses") or ()))
     yield Fact("phase", subject.status.get("phase", "Pending"))
     if MIRROR in (subject.obj["metadata"].get("annotations") or {}):
-        yield Fact("owner", owner_of(subject.obj))
+        yield Fact("owner", f"Node {short(node_of(subject.obj))}")
         yield Fact("UID", subject.obj["metadata"].get("uid", "")[:8])
         yield from (Fact("container ID", each.get("containerID", "").rpartition("/")[2][:8]) for each in statuses[:1])
     for status in statuses:

@@ -75,7 +75,9 @@ def fill_words(spec: StopSpec, values: Mapping[str, Any], name_pod: Callable[[st
 
 def _with_pod_names(value: Any, name_pod: Callable[[str], str]) -> Any:
     if isinstance(value, list | tuple):
-        return [_with_pod_names(each, name_pod) for each in value]
+        named = [_with_pod_names(each, name_pod) for each in value]
+        is_pods = all(isinstance(each, str) and each.startswith("Pod ") for each in value)
+        return sorted(named, key=lambda name: (len(name), name)) if is_pods else named
     return name_pod(value) if isinstance(value, str) else value
 
 

@@ -8,18 +8,19 @@ import pytest
 from kubesim.history.figures.catalog import FIGURES
 from kubesim.lessons.exercise.course import read_course
 from kubesim.lessons.scenario import find_scenario, load_scenario
+from kubesim.lessons.scenario.library import library
 from tests.history.stops.lessons import lesson_stops
 
 COURSE = [step.removeprefix("lesson/") for step in read_course("control-plane").steps if step.startswith("lesson/")]
 
 
 @pytest.mark.parametrize("seed", [1, 2, 3])
-@pytest.mark.parametrize("name", COURSE)
-def test_every_stop_of_the_course_resolves(name, seed):
+@pytest.mark.parametrize("name", library())
+def test_every_stop_of_every_lesson_resolves(name, seed):
     written = [stop for step in load_scenario(find_scenario(name)).scenario.spec.steps for stop in step.stops]
     stops, warnings = lesson_stops(name, seed=seed)
     assert warnings == []
-    assert 8 <= len(written) == len(stops) <= 15
+    assert (8 if name in COURSE else 5) <= len(written) == len(stops) <= 15
     for stop in stops.values():
         assert stop.highlighted, stop.words.title
         assert stop.description, stop.words.title
@@ -33,9 +34,9 @@ def test_the_course_has_eight_lessons_with_a_figure_each():
     assert len(set().union(*figures)) == len(COURSE) == 8
 
 
-@pytest.mark.parametrize("name", ["list-and-watch", "pending-for-lack-of-cpu", "stale-proxy"])
-def test_the_written_stops_of_other_lessons_resolve(name):
-    assert [lesson_stops(name, seed=seed)[1] for seed in (1, 2, 3)] == [[], [], []]
+@pytest.mark.parametrize("name", library())
+def test_a_lesson_has_no_second_text_that_describes_its_run(name):
+    assert "What to look for" not in find_scenario(name).with_name("lesson.md").read_text(encoding="utf-8")
 
 
 def test_the_manual_lists_every_figure_with_its_marks():

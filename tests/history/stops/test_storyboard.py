@@ -108,6 +108,10 @@ spec:
         ("say: x, ask: {question: x, choices: [a, 'b}']}", "a brace is not part of a placeholder"),
         ("say: x, ask: {question: '{name}', after: 1s}", "cannot have placeholders"),
         ("note: x", "say"),
+        ("say: x, show: [requets]", "unknown panel 'requets'"),
+        ("say: x, show: [requests, memory]", "3 objects and one panel"),
+        ("say: x, show: [pod/a, pod/b, pod/c, pod/d]", "3 objects and one panel"),
+        ("say: x, ask: {question: '{pod}', answer: x, after: 0s}", "cannot have placeholders"),
     ],
 )
 def test_an_invalid_stop_is_rejected_with_its_line(tmp_path, fields, problem):

@@ -58,7 +58,7 @@ function footer(node, { x, y, width, height }, { padding, font, listsPods, hasSm
   const podTimers = listsPods ? [] : Object.values(node.details).map((each) => each.timer);
   const timer = [node.timer, ...podTimers].find((each) => running(each, now));
   const problem = listsPods ? "" : node.problem;
-  const words = [problem, node.hiddenPods && `+${node.hiddenPods} Pods`, node.disks && `disk: ${node.disks}`];
+  const words = [problem, node.hiddenPods && `+${node.hiddenPods} Pods`, node.disks && `attached disk: ${node.disks}`];
   const bottom = y + height - font * 0.9;
   return [
     timer && timerLine(node.key, x + padding, bottom, timer, now, options),
@@ -98,7 +98,7 @@ export function podsOf(node, area, layout, now) {
 function podRow({ key, letter, state, caption }, node, { x, y, width }, { font, isNarrow }, now) {
   const { name, status, restarts, timer: latest } = node.details[letter];
   const timer = running(latest, now);
-  const radius = isNarrow ? 21 : 26;
+  const radius = isNarrow ? 23 : 27;
   const counted = restarts ? `${restarts} restart${restarts === 1 ? "" : "s"}` : "";
   const isRoomy = width > font * 21;
   const timerWidth = timer ? 2 * radius + 8 : 0;
@@ -123,7 +123,7 @@ function podRow({ key, letter, state, caption }, node, { x, y, width }, { font, 
         }),
       timerRing(`timer ${key}`, x + width - radius, y, timer.due - now, timer.due - timer.began, {
         radius,
-        size: font,
+        size: isNarrow ? font : font - 2,
       }),
     ],
   ];

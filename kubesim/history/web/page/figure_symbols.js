@@ -79,10 +79,10 @@ export function ring(key, radius, share, colour, weight = 6) {
   return [circle(`${key} track`, 0, 0, radius, { stroke: "line", weight }), remaining];
 }
 
-/** `45 s`, and for a long wait `20 m`. @param {number} left In seconds. */
+/** `45 s`, and for a long wait `20 min`. @param {number} left In seconds. */
 export function countdown(left) {
   const seconds = Math.max(0, Math.ceil(left - 1e-6));
-  return seconds < 1000 ? `${seconds} s` : `${Math.ceil(seconds / 60)} m`;
+  return seconds <= 600 ? `${seconds} s` : `${Math.ceil(seconds / 60)} min`;
 }
 
 /**

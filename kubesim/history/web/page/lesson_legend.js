@@ -11,7 +11,7 @@ import { badge, pod, token } from "./figure_symbols.js";
 /** @type {Record<PodState, string>} */
 const POD_STATES = {
   ready: "ready Pod",
-  starting: "Pending or starting",
+  starting: "not ready yet",
   notReady: "not ready",
   terminating: "terminating",
   stopped: "stopped",
