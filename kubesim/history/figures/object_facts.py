@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any, Literal
 
@@ -15,6 +16,13 @@ PODS_MAX = 5  # In one fact. The number of further Pods takes the place of one.
 LABELS_MAX = 2
 MIRROR = "kubernetes.io/config.mirror"
 POD_SECURITY = "pod-security.kubernetes.io/"
+# The words of a container runtime's long pull error that give its cause.
+PULL_ERROR = re.compile("toomanyrequests|access denied|no basic auth|unauthorized|manifest unknown|not found", re.I)
+FAILING_PROBES = {
+    "kubelet.container.startup-failing": "startup",
+    "kubelet.probe.liveness-failed": "liveness",
+    "kubelet.probe.kill": "liveness",
+}
 
 Tone = Literal["text", "waiting", "failed", "running"]
 
@@ -137,10 +145,55 @@ def _pod(subject: Subject) -> Iterator[Fact]:
             yield Fact(status["name"], "running" if is_ready else "not ready", "running" if is_ready else "waiting")
         else:
             yield Fact(status["name"], (state.get("waiting") or {}).get("reason", "waiting"), "waiting")
+    yield from _kubelet_progress(subject)
     if restarts := sum(each.get("restartCount", 0) for each in statuses):
         yield Fact("restarts", str(restarts))
     for last in filter(None, ((each.get("lastState") or {}).get("terminated") for each in statuses)):
         yield Fact("last state", f"{last.get('reason', '')}, exit {last.get('exitCode', 0)}")
+    for ended in filter(None, ((each.get("state") or {}).get("terminated") for each in statuses)):
+        if ended.get("reason") == "Error" and ended.get("message"):
+            yield Fact("message", " ".join(ended["message"][:60].split()))
+    yield from _pod_settings(subject)
+
+
+def _kubelet_progress(subject: Subject) -> Iterator[Fact]:
+    """Yields what a Pod's status lacks: why its kubelet waits, the failures of a probe, and the steps of a stop."""
+    restart = subject.cluster.decision(subject.key, "kubelet.restart")
+    grace = subject.obj["metadata"].get("deletionGracePeriodSeconds")
+    if grace:
+        yield Fact("grace period", f"{grace} s")
+    for record in subject.cluster.decisions(subject.key):
+        rule = record.rule.id
+        values = record.values
+        if rule in FAILING_PROBES and not (restart and restart.number > record.number):
+            failures = values.get("failures", values["threshold"])
+            label = f"{values.get('probe', FAILING_PROBES[rule])} failures"
+            yield Fact(label, f"{failures} of {values['threshold']}", "failed", failures / values["threshold"])
+        elif rule in ("kubelet.container.image-pull-back-off", "kubelet.container.pull-secret-missing"):
+            yield from (Fact("pull error", words, "failed") for words in PULL_ERROR.findall(values["error"])[:1])
+        elif rule in ("kubelet.container.missing-config", "kubelet.volume.missing-source"):
+            key = re.search(r"find key (\S+)", values["error"])
+            for source in record.decision.waits_for[:1]:
+                yield Fact("needs key", key[1], "failed") if key else Fact("needs", short(source), "failed")
+        elif grace and rule == "kubelet.container.pre-stop":
+            yield Fact("preStop hook", "running", "waiting")
+        elif grace and rule == "kubelet.container.stopping":
+            yield Fact("signal", "SIGTERM", "waiting")
+        elif grace and rule == "kubelet.stop.sigkill":
+            yield Fact("signal", "SIGKILL", "failed")
+
+
+def _pod_settings(subject: Subject) -> Iterator[Fact]:
+    yield from (Fact("pull Secret", each.get("name", "")) for each in subject.spec.get("imagePullSecrets") or ())
+    for container in subject.spec.get("containers") or ():
+        for rule in container.get("restartPolicyRules") or ():
+            codes = rule.get("exitCodes") or {}
+            label = "exit" if codes.get("operator") == "In" else "exit not"
+            yield Fact(f"{label} {', '.join(map(str, codes.get('values') or ()))}", f"→ {rule.get('action', '')}")
+        if hook := (container.get("lifecycle") or {}).get("preStop"):
+            action = f"sleep {hook['sleep'].get('seconds', 0)}" if hook.get("sleep") else "HTTP request"
+            command = " ".join((hook.get("exec") or {}).get("command") or ()).removeprefix("sh -c ")
+            yield Fact("preStop hook", command[:60] or action)
 
 
 def _service(subject: Subject) -> Iterator[Fact]:
