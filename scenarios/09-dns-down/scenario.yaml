@@ -31,32 +31,94 @@ spec:
     - at: 0s
       say: You create a web server, a Service with a fixed cluster IP, and a client Pod named customer.
       kubectl: apply -f manifests/
+      stops:
+        - see: deployment.complete
+          after: 5s
+          show: [service/web]
+          mark: service/web
+          title: A name and an address
+          say: >-
+            The **Service** `web` forwards requests to its **endpoints**, two web server Pods. It has a name and an
+            address, the **cluster IP**.
+        - show: [service/web, deployment/coredns]
+          mark: deployment/coredns
+          title: CoreDNS
+          say: >-
+            **CoreDNS**, the cluster's DNS server, translates Service names to cluster IPs. An ordinary Deployment keeps
+            its Pods running.
+          note: >-
+            They are in kube-system, the **namespace** (group of objects) for system components. The figure does not
+            draw them.
+        - show: [service/web, deployment/coredns, service/kube-dns]
+          mark: service/kube-dns
+          title: The DNS Service
+          say: Pods send their DNS queries to another Service, `kube-dns`. Its endpoints are the CoreDNS Pods.
+        - see: client_request
+          after: 6s
+          show: [service/web, deployment/coredns, service/kube-dns, requests]
+          mark: requests
+          title: Two ways to connect
+          say: >-
+            The Pod `customer` sends requests to the name `web`, and also to its cluster IP. Each letter is a response
+            from that Pod.
     - at: 20s
       say: An administrator scales CoreDNS to zero replicas.
       kubectl: scale deployment coredns -n kube-system --replicas=0
-      ask:
-        - question: What will kubectl get pods show in the client's namespace?
-          choices:
-            - text: The web servers become unready
-              say: The web servers do not use DNS.
-            - text: The client Pod keeps restarting
-              say: A failed lookup does not stop its container.
-            - text: All Pods are Running and ready
-              right: true
-              say: None of the probes here depends on DNS.
-        - question: Requests to the cluster IP of the Service still work. What routes them to a Pod?
-          after: 15s
-          choices:
-            - text: A cache in CoreDNS
-              say: A request to an IP address needs no DNS lookup.
-            - text: The kernel of the client's node
-              right: true
-              say: It applies the rules that kube-proxy installed. DNS only resolves the name to the cluster IP.
-            - text: The API server
-              say: Traffic between Pods never passes through the API server.
+      stops:
+        - see: command
+          mark: deployment/coredns
+          title: CoreDNS is scaled to zero
+          say: An administrator scales CoreDNS to zero replicas, which will delete its Pods.
+          ask:
+            question: What will kubectl get pods show for the client and the web servers?
+            after: 0s
+            choices:
+              - text: Unready web servers
+                say: The web servers do not use DNS.
+              - text: A restarting client
+                say: A failed lookup does not stop its container.
+              - text: Only ready Pods
+                right: true
+                say: No health check of these Pods depends on DNS.
+        - after: 8s
+          mark: service/kube-dns
+          title: No DNS server
+          say: The Service `kube-dns` has no endpoints, so every DNS query is rejected.
+        - after: 6s
+          mark: requests
+          title: Only names fail
+          say: >-
+            Requests to the name `web` fail, because the client cannot look up its address. Requests to the cluster IP
+            still succeed.
+          ask:
+            question: What routes requests for a cluster IP to a Pod?
+            after: 15s
+            choices:
+              - text: A cache in CoreDNS
+                say: A request to an IP address needs no DNS lookup.
+              - text: The kernel of the client's node
+                right: true
+                say: Every node has forwarding rules for each cluster IP. They do not depend on DNS.
+              - text: The API server
+                say: Traffic between Pods never passes through the API server.
+        - mark: pod/*
+          title: Every Pod looks healthy
+          say: >-
+            Pods {marked} are still ready, so `kubectl get pods` shows no problem. The missing Pods belong to another
+            namespace, kube-system.
     - at: 40s
       say: CoreDNS is scaled back to two replicas.
       kubectl: scale deployment coredns -n kube-system --replicas=2
+      stops:
+        - see: deployment.complete deployment/coredns
+          after: 1s
+          mark: service/kube-dns
+          title: CoreDNS is back
+          say: CoreDNS is scaled up again. Its new Pods become the endpoints of `kube-dns`.
+        - after: 10s
+          mark: requests
+          title: Names resolve again
+          say: Both kinds of request succeed. If a Service's name fails but its cluster IP works, check DNS.
   expect:
     - always:
         get: deployment/web

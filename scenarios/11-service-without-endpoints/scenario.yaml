@@ -19,41 +19,113 @@ spec:
       open: node/node-1
       say: You create a shop with two replicas, its Service, and a client. The Pod label has a typo, "shopp".
       kubectl: apply -f manifests/shop.yaml
+      stops:
+        - see: deployment.complete
+          after: 5s
+          show: [deployment/shop]
+          mark: pod/shop-*
+          title: A shop
+          say: >-
+            Pods {marked} run a web shop. Their **Deployment**, which keeps them running, reports that both are ready
+            for requests.
+          note: The cards are objects that the cluster's API server stores. The nodes below them run the Pods.
+        - show: [deployment/shop, pod/customer]
+          mark: pod/customer
+          title: A client
+          say: >-
+            Pod {marked} is a client of the shop. It will connect through a **Service**: one stable address for a group
+            of Pods.
     - at: 20s
       say: The Pods are running. The client tries to connect.
       packet: {from: customer, to: shop, times: 5, answered: 0}
-      ask:
-        - question: The connection is refused. Which command shows why?
-          after: 5s
-          choices:
-            - text: kubectl get pods
-              say: It only shows healthy Pods.
-            - text: kubectl logs deployment/shop
-              say: No request has reached a Pod.
-            - text: kubectl describe service shop
-              right: true
-              say: It shows the selector and an empty list of endpoints.
+      stops:
+        - see: client_request
+          all: true
+          show: [deployment/shop, pod/customer, requests]
+          mark: requests
+          title: Connection refused
+          say: >-
+            The client sends {requests:#request} to the Service. Every connection is refused, although the shop's Pods
+            are ready.
+          ask:
+            question: The connection is refused. Which command shows why?
+            after: 5s
+            choices:
+              - text: kubectl get pods
+                say: It only shows healthy Pods.
+              - text: kubectl logs deployment/shop
+                say: No request has reached a Pod.
+              - text: kubectl describe service shop
+                right: true
+                say: It shows the selector and an empty list of endpoints.
+        - show: [deployment/shop, service/shop, requests]
+          mark: service/shop
+          title: No endpoints
+          say: >-
+            A Service forwards connections to its **endpoints**: the ready Pods that match its **selector**. This
+            Service has none.
+        - mark: deployment/shop
+          title: A typo in a label
+          say: >-
+            A selector finds Pods by their **labels**, which are name=value tags. It looks for `app=shop`, but these
+            Pods have `app=shopp`.
+          note: Kubernetes reports no error, because matching Pods could be created later.
     - at: 40s
       say: You change the selector to match the Pod label. No Pod is modified.
       kubectl: apply -f manifests/mended.yaml
+      stops:
+        - see: endpoints.all-ready
+          after: 3s
+          show: [deployment/shop, service/shop]
+          mark: service/shop
+          title: The selector matches
+          say: You change the selector to `{selector}`. The same Pods become endpoints at once, without a restart.
     - at: 45s
       say: The client tries again.
       packet: {from: customer, to: shop, times: 5, answered: 5}
+      stops:
+        - see: client_request
+          all: true
+          show: [deployment/shop, service/shop, requests]
+          mark: requests
+          title: The shop responds
+          say: The client tries again, and all {requests:#request} succeed. Each letter shows which Pod has responded.
     - at: 1m
       say: Now you scale the shop to zero replicas.
       kubectl: scale deployment/shop --replicas=0
-      ask:
-        - question: What does the client get when the shop has no Pods?
-          choices:
-            - text: HTTP 503 Service Unavailable
-              say: A Service forwards connections. It does not send HTTP responses.
-            - text: A DNS error for the Service name
-              say: The Service keeps its DNS name and its cluster IP.
-            - text: Connection refused, as before
-              right: true
-              say: To a client, a wrong selector and missing Pods look the same.
+      stops:
+        - see: command
+          mark: deployment/shop
+          title: Scaling to zero
+          say: Now you scale the Deployment to zero **replicas**, or copies of the Pod. This will delete both Pods.
+          ask:
+            question: What does the client get when the shop has no Pods?
+            after: 0s
+            choices:
+              - text: HTTP 503 Service Unavailable
+                say: A Service forwards connections. It does not send HTTP responses.
+              - text: A DNS error for the Service name
+                say: The Service keeps its DNS name and its cluster IP.
+              - text: Connection refused, as before
+                right: true
+                say: To a client, a wrong selector and missing Pods look the same.
+        - see: endpoints.no-pods
+          after: 3s
+          show: [deployment/shop, service/shop]
+          mark: service/shop
+          title: No endpoints again
+          say: >-
+            The selector is correct, but no Pod is left to match it. The Service keeps its address, the **cluster IP**.
     - at: 1m20s
       packet: {from: customer, to: shop, times: 5, answered: 0}
+      stops:
+        - see: client_request
+          all: true
+          show: [deployment/shop, service/shop, requests]
+          mark: requests
+          title: The same error
+          say: The connections are refused again. When a Service refuses connections, check its endpoints first.
+          note: If it has none, compare its selector with the Pods' labels, and check that the Pods are ready.
   expect:
     - eventually:
         get: deployment/shop

@@ -17,41 +17,97 @@ spec:
     - at: 0s
       say: The shop is running, and a client sends it five requests per second.
       kubectl: apply -f manifests/shop.yaml
+      stops:
+        - see: deployment.complete
+          after: 5s
+          show: [deployment/shop]
+          mark: pod/shop-*
+          title: A shop
+          say: >-
+            Pods {marked} run a web shop. Clients reach them through a **Service**: one stable address for a group of
+            Pods.
+        - see: client_request
+          after: 5s
+          show: [deployment/shop, requests]
+          mark: requests
+          title: Every request succeeds
+          say: The Pod `customer` keeps sending requests to that Service. Each letter shows which Pod has responded.
     - at: 1m
       say: A colleague deploys the mailer.
       kubectl: apply -f manifests/mailer.yaml
-      ask:
-        - question: About half of the requests are refused, and all Pods are ready. What do you check first?
-          after: 15s
-          choices:
-            - text: The logs of the CoreDNS Pods
-              say: The name resolved, or there would be no connection to refuse.
-            - text: The logs of the shop's containers
-              say: A refused connection never reaches the application.
-            - text: The endpoints of the Service
-              right: true
-              say: If half of the requests fail, half of the endpoints may be wrong.
-        - question: >-
-            The Service has four ready endpoints, but the shop has two Pods. Which field of the Service is wrong?
-          after: 25s
-          accept: [selector, label, labels]
-          answer: Its selector, app=shop. The mailer's Pods also have that label.
-        - question: How do you fix it?
-          after: 35s
-          choices:
-            - text: Scale the shop to more replicas
-              say: Fewer requests would fail, but some still would.
-            - text: Scale the mailer Deployment to zero
-              say: Then no mail is sent.
-            - text: Add part=web to the selector
-              right: true
-              say: The Service then selects only the shop's Pods.
+      stops:
+        - see: deployment.complete
+          after: 3s
+          show: [deployment/shop]
+          mark: pod/shop-mailer-*
+          title: A second application
+          say: A colleague deploys a mailer, which sends the shop's emails. Its Pods, {marked}, are ready too.
+        - after: 10s
+          show: [deployment/shop, requests]
+          mark: requests
+          title: Some requests fail
+          say: >-
+            Now {failed_requests} of the last {requests:#request} {failed_requests:?is|are} refused. The shop has not
+            changed, and no Pod has crashed.
+          ask:
+            question: About half of the requests are refused, and all Pods are ready. What do you check first?
+            after: 15s
+            choices:
+              - text: The cluster's DNS server
+                say: The client has found the address, or there would be no connection to refuse.
+              - text: The logs of the shop's containers
+                say: A refused connection never reaches the application.
+              - text: The endpoints of the Service
+                right: true
+                say: These are the Pods that it forwards to. Half of them may be wrong.
+        - after: 10s
+          show: [deployment/shop, service/shop, requests]
+          mark: service/shop
+          title: Too many endpoints
+          say: >-
+            The Service sends each connection to one of its **endpoints**, chosen at random. The mailer's Pods are among
+            them.
+          ask:
+            question: >-
+              The Service has four ready endpoints, but the shop has two Pods. Which field of the Service is wrong?
+            after: 25s
+            accept: [selector, label, labels]
+            answer: Its selector, app=shop. The mailer's Pods also have that label.
+        - after: 10s
+          show: [deployment/shop, service/shop, deployment/shop-mailer, requests]
+          mark: deployment/*
+          title: A shared label
+          say: >-
+            The Service's **selector** chooses its endpoints: every ready Pod with the **label** `app=shop`. The Pods of
+            both applications have that label.
+        - mark: pod/shop-mailer-*
+          title: No web server
+          say: Pods {marked} do not listen on any port, so they refuse every connection that the Service sends to them.
+          ask:
+            question: How do you fix it?
+            after: 35s
+            choices:
+              - text: Scale the shop to more replicas
+                say: Fewer requests would fail, but some still would.
+              - text: Scale the mailer Deployment to zero
+                say: Then no mail is sent.
+              - text: Add part=web to the selector
+                right: true
+                say: The Service then selects only the shop's Pods.
     - at: 1m45s
       say: >-
         The bug: the Service selects app=shop, which also matches the mailer, and the mailer listens on no port.
         `kubectl describe service shop` shows the selector and four endpoints, and
         `kubectl get pods -l app=shop -o wide` shows their Pods. To fix it yourself, run
         `kubesim start --scenario find-the-bug`.
+      stops:
+        - show: [deployment/shop, service/shop, deployment/shop-mailer, requests]
+          mark: service/shop
+          title: The bug is in the selector
+          say: >-
+            This selector matches too many Pods. With `app=shop, part=web`, it would match only the shop's, because a
+            Pod needs every label in it.
+          note: To fix it yourself, run `kubesim start --scenario find-the-bug`.
   traffic:
     - {name: customer, from: pod/customer, to: shop, at: 20s, rate: 5, answered: {min: 250}}
   expect:

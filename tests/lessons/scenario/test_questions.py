@@ -49,12 +49,12 @@ def test_on_a_terminal_the_run_waits_for_each_answer() -> None:
             return seen.decode()
 
         try:
-            assert "The bug:" not in until("Enter: show the answer", "\r")
+            assert "The bug is in the selector" not in until("Enter: show the answer", "\r")
             assert "The answer: The endpoints" in until("Press any key", " ")
             until(">  ", "its selector\n")
             assert "Correct." in until("Press any key", "q")
             end = until("expectations met")
-            assert "The bug:" in end
+            assert "The bug is in the selector" in end
             assert "Correct answers: 1 of 1." in end
             assert "How do you fix it" not in end
             assert process.wait() == 0
