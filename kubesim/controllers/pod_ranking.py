@@ -201,32 +201,32 @@ ALL_PODS = Rule(
 UNSCHEDULED = Rule(
     "pod-ranking.unscheduled",
     Effect.ACTS,
-    brief="deleted first, because it is not scheduled yet",
+    brief="a Pod was chosen because it is not scheduled yet",
     text=SELECTED + " because it was not scheduled yet, unlike Pod {kept}.",
 )
 EARLIER_PHASE = Rule(
     "pod-ranking.phase",
     Effect.ACTS,
-    brief="deleted first, because it is not running yet",
+    brief="a Pod was chosen because it is not running yet",
     text=SELECTED + " because it was in an earlier phase than Pod {kept} (Pending, then Unknown, then Running).",
 )
 NOT_READY = Rule(
     "pod-ranking.not-ready",
     Effect.ACTS,
-    brief="deleted first, because it is not ready",
+    brief="a Pod was chosen because it is not ready",
     text=SELECTED + " because it was not ready, unlike Pod {kept}.",
 )
 DELETION_COST = Rule(
     "pod-ranking.deletion-cost",
     Effect.ACTS,
-    brief="deleted first, because its pod-deletion-cost is lower",
+    brief="a Pod was chosen because its pod-deletion-cost is lower",
     text=SELECTED + " because its pod-deletion-cost was {cost}, and that of Pod {kept} was {kept_cost}.",
     controlled_by=COST_FIELD,
 )
 CROWDED_NODE = Rule(
     "pod-ranking.crowded-node",
     Effect.ACTS,
-    brief="deleted first, because its node has more replicas",
+    brief="a Pod was chosen because its node has more replicas",
     text=SELECTED
     + " because its node had {on_node:#Pod} of this workload, and the node of Pod {kept} had {kept_on_node}.",
     controlled_by=COST_FIELD,
@@ -234,21 +234,21 @@ CROWDED_NODE = Rule(
 READY_FOR_LESS_TIME = Rule(
     "pod-ranking.ready-time",
     Effect.ACTS,
-    brief="deleted first, because it became ready later",
+    brief="a Pod was chosen because it became ready later",
     text=SELECTED + " because it had been ready for a shorter time than Pod {kept}.",
     controlled_by=COST_FIELD,
 )
 MORE_RESTARTS = Rule(
     "pod-ranking.restarts",
     Effect.ACTS,
-    brief="deleted first, because it has restarted more often",
+    brief="a Pod was chosen because it has restarted more often",
     text=SELECTED + " because it had {restarts:#container restart}, and Pod {kept} had {kept_restarts}.",
     controlled_by=COST_FIELD,
 )
 NEWER = Rule(
     "pod-ranking.newer",
     Effect.ACTS,
-    brief="deleted first, because it is newer",
+    brief="a Pod was chosen because it is newer",
     text=SELECTED + " because it was newer than Pod {kept}.",
     controlled_by=COST_FIELD,
 )

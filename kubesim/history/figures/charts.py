@@ -107,7 +107,7 @@ class MemoryHistory:
 def _has_ended(run: Run, pod: Object) -> bool:
     status = pod.get("status") or {}
     statuses = (*(status.get("initContainerStatuses") or ()), *(status.get("containerStatuses") or ()))
-    own = next((each for each in statuses if each["name"] == run.container), {})
+    own: Object = next((each for each in statuses if each["name"] == run.container), {})
     attempt = own.get("restartCount", 0)
     state = own.get("state") or {}
     if attempt == run.attempt and "running" in state:

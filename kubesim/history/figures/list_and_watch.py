@@ -211,7 +211,7 @@ class ListAndWatchFigure(Figure):
             views = (cluster.pod_view(key, side[key]) if key in side else None for side in (stored, cached))
             return Slot(next(views), next(views), key in stale)
 
-        places = self._places.assign(list(stored | cached), [*focus.objects, *stale])
+        places = self._places.assign(list({**stored, **cached}), [*focus.objects, *stale])
         is_partitioned = watch == "open" and cluster.is_partitioned(self._client, "apiserver")
         return ListAndWatch(
             CLIENTS.get(self._client, KUBECTL),

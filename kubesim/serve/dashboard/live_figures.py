@@ -74,7 +74,7 @@ class LiveFigures:
         """Removes a reader from a figure."""
         figure.readers -= 1
         is_needed = figure.readers or (figure.name in ALWAYS_OBSERVING and not figure.subject)
-        if not is_needed and self._figures.pop((figure.name, figure.subject), None):
+        if not is_needed and self._figures.pop((figure.name, figure.subject), None) is not None:
             self._withdraw_details.pop(figure)()
 
     def process(self) -> None:
