@@ -18,24 +18,77 @@ spec:
       open: node/node-1
       say: The application cannot find its configuration and exits with code 1.
       kubectl: apply -f manifests/app.yaml
-      ask:
-        - question: The restart delays were 10, 20 and 40 seconds. What happens next?
-          after: 1m
-          choices:
-            - text: The delay doubles, up to five minutes
-              right: true
-              say: The kubelet keeps retrying, because the cause may be temporary.
-            - text: The Pod moves to another node
-              say: A Pod is bound to one node for its whole lifetime.
-            - text: The kubelet stops at six restarts
-              say: Six is the default backoffLimit of a Job. The kubelet has no such limit.
-        - question: Which kubectl command shows what the application printed before it exited?
-          after: 7m
-          accept: [logs]
-          answer: kubectl logs POD --previous shows the output of the container's previous run.
+      stops:
+        - see: kubelet.container.started
+          after: 1s
+          show: [deployment/app, pod/app-*]
+          title: The container starts
+          say: >-
+            The **kubelet**, the agent on each node, starts the container of Pod {pod}. The application needs a setting
+            that is missing.
+        - see: pod_restarted pod
+          title: A crash and a restart
+          say: >-
+            The application exits with **exit code** 1; any code except 0 means an error. The kubelet restarts the
+            container at once, in the same Pod.
+          note: The Pod's last state shows how the previous run ended. Start debugging there.
+        - see: pod_waits pod
+          title: CrashLoopBackOff
+          say: >-
+            After the second crash, the kubelet waits {timer:duration} before it restarts the container. This delay is a
+            **back-off**, and the status during it is **CrashLoopBackOff**.
+          note: This status is not the error itself. It only says that the kubelet is waiting.
+        - see: pod_waits pod
+          title: A longer delay
+          say: The container has crashed again. This time, the kubelet waits {timer:duration}.
+          ask:
+            question: The container keeps crashing. What happens in the long run?
+            after: 1m
+            choices:
+              - text: The delay doubles, up to five minutes
+                right: true
+                say: The kubelet keeps retrying, because the cause may be temporary.
+              - text: The Pod moves to another node
+                say: A Pod is bound to one node for its whole lifetime.
+              - text: The kubelet stops at six restarts
+                say: Six is the default backoffLimit of a Job. The kubelet has no such limit.
+        - see: pod_waits pod
+          where: {back_off: 1m20s}
+          title: The delay doubles
+          say: Each crash doubles the delay. After {restarts:#restart}, it is {timer:duration}.
+        - see: pod_waits pod
+          all: true
+          title: The longest delay
+          say: The delay stops growing at {timer:duration}, but the kubelet never stops retrying.
+          note: The delay is reset once the container has run for ten minutes.
+          ask:
+            question: Which kubectl command shows what the application printed before it exited?
+            after: 7m
+            accept: [logs]
+            answer: kubectl logs POD --previous shows the output of the container's previous run.
+        - after: 30s
+          mark: deployment/app
+          title: The Pod is not replaced
+          say: >-
+            The **Deployment** only ensures that {replicas:#Pod} of the application exists. It does not replace this
+            Pod, although the Pod is not **ready** to serve requests.
     - at: 8m
       say: You add the missing variable. The new Pod template creates a new Pod, which has no backoff.
       kubectl: set env deployment/app PORT=8080
+      stops:
+        - see: pod_bound pod
+          after: 0s
+          title: You add the setting
+          say: >-
+            You add the missing variable to the Deployment. Such a change creates a new Pod, {pod}, which has no
+            restarts and no back-off.
+        - see: deployment.complete
+          after: 5s
+          mark: pod/app-*
+          title: The cause is fixed
+          say: >-
+            Pod {marked} keeps running, and the old Pod is deleted. Restarts could not supply the setting: you had to
+            find the cause and fix it.
   expect:
     - eventually:
         get: pods

@@ -17,22 +17,76 @@ spec:
     - at: 0s
       open: node/node-1
       kubectl: apply -f manifests/dictionary.yaml
-      ask:
-        - question: The container keeps restarting. Is the application broken?
-          after: 1m30s
-          choices:
-            - text: Yes, it crashes while loading
-              say: The events show that the kubelet kills it.
-            - text: No, it just starts slowly
-              right: true
-              say: It needs 40 s, but the probe allows only three failures, 5 s apart.
-        - question: Which kind of probe delays the liveness probe until the application has started?
-          after: 2m50s
-          accept: [startup, startupProbe]
-          answer: A startup probe. Liveness and readiness probes only begin after it has succeeded.
+      stops:
+        - see: pod_ready pod
+          after: 3s
+          show: [deployment/dictionary, pod/dictionary-*]
+          title: A slow start
+          say: >-
+            The **kubelet**, the agent on the node, starts the container of Pod {pod}. Its application first loads a
+            dictionary, which takes 40 s.
+          note: The Pod shows as Ready, because it has no readiness probe, the check that it can serve requests.
+        - see: kubelet.probe.liveness-failed
+          title: A liveness probe
+          say: >-
+            Every {period:duration}, the kubelet runs a **liveness probe**, a check that the application still works.
+            The check fails, because the application is still loading.
+        - see: kubelet.probe.kill
+          after: 0s
+          title: The third failure
+          say: >-
+            After {threshold} failures in a row, the kubelet assumes that the application hangs, and kills the
+            container.
+          note: "The application's log shows no error. The cause is in the Pod's events: `kubectl describe pod`."
+          ask:
+            question: Does the application get more time to start after each restart?
+            after: 1m30s
+            choices:
+              - text: "Yes"
+                say: Only the delay before a restart grows. The probe stays the same.
+              - text: "No"
+                right: true
+                say: It needs 40 s, but the probe always allows only three failures, 5 s apart.
+        - see: pod_restarted pod
+          after: 1s
+          title: Back to the start
+          say: >-
+            The kubelet restarts the container, and the loading begins again. The application needs 40 s, but never gets
+            that long.
+          note: Exit code 137 means that the process was killed.
+        - see: pod_waits pod
+          after: 2s
+          title: CrashLoopBackOff
+          say: >-
+            After {restarts:#restart}, the kubelet waits before the next one. The status is **CrashLoopBackOff**,
+            although the application has never crashed.
+          ask:
+            question: Which kind of probe delays the liveness probe until the application has started?
+            after: 2m50s
+            accept: [startup, startupProbe]
+            answer: A startup probe. Liveness and readiness probes only begin after it has succeeded.
     - at: 3m
       say: You add a startup probe that allows two minutes for loading.
       kubectl: apply -f manifests/startup-probe.yaml
+      stops:
+        - see: kubelet.container.startup-failing
+          title: A startup probe
+          say: >-
+            You add a **startup probe**, which creates Pod {pod}. Until this probe succeeds once, the kubelet does not
+            run the liveness probe.
+        - see: kubelet.container.startup-failing
+          all: true
+          title: Time to load
+          say: >-
+            The startup probe has failed {failures:#time}, but it allows {threshold} failures. The container keeps
+            loading, without a restart.
+        - see: deployment.complete
+          after: 5s
+          mark: pod/dictionary-*
+          title: Ready without a restart
+          say: >-
+            The dictionary is loaded, the startup probe succeeds, and Pod {marked} replaces the old Pod. From now on,
+            the liveness probe can detect a real hang.
   expect:
     - eventually:
         get: events

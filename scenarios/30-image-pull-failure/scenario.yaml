@@ -19,29 +19,89 @@ spec:
     - at: 0s
       open: node/node-2
       kubectl: apply -f manifests/shop.yaml
+      stops:
+        - see: deployment.complete
+          after: 3s
+          show: [deployment/shop]
+          title: Version 1 runs
+          say: >-
+            A **Deployment** keeps {replicas:#Pod} of a shop running. Their **image**, the packaged application, is
+            `shop:1`. The part after the colon is its **tag**.
     - at: 20s
       say: You roll out version 2, but its image was never pushed.
       kubectl: set image deployment/shop shop=example.com/shop:2
-      ask:
-        - question: Which kubectl command shows the error message from the registry?
-          after: 30s
-          accept: [describe, events]
-          answer: kubectl describe pod shows it under Events. There are no logs, because the container has not started.
+      stops:
+        - see: kubelet.container.pulling
+          title: A new tag
+          say: >-
+            You change the tag to 2, which creates Pod {pod}. The **kubelet**, the agent on {node}, must **pull**
+            (download) the image from a server called a **registry**.
+        - see: pod_waits pod
+          where: {reason: ErrImagePull}
+          show: [deployment/shop, pod/shop-7*]
+          title: ErrImagePull
+          say: >-
+            This tag was never **pushed** (uploaded), so the registry cannot find it. The status **ErrImagePull** means
+            that a pull has just failed.
+          ask:
+            question: Which kubectl command shows the registry's full error message?
+            after: 30s
+            accept: [describe, events]
+            answer: >-
+              kubectl describe pod shows it under Events. There are no logs, because the container has not started.
+        - see: pod_waits pod
+          where: {reason: ImagePullBackOff}
+          title: ImagePullBackOff
+          say: >-
+            The kubelet waits {timer:duration} before it tries again. This delay is a **back-off**, and the status
+            during it is **ImagePullBackOff**.
+        - see: pod_waits pod
+          all: true
+          title: The delay doubles
+          say: Each failed pull doubles the delay. It is now {timer:duration}, and can grow to five minutes.
+        - after: 10s
+          mark: deployment/shop
+          title: No outage
+          say: >-
+            The Deployment still has {ready:#ready Pod}. It deletes an old Pod only when a new one is ready, so the shop
+            keeps serving.
+          ask:
+            question: The missing image is about to be pushed. When does the new Pod start?
+            after: 1m35s
+            choices:
+              - text: At the kubelet's next retry
+                right: true
+                say: The delay between retries doubles, up to five minutes.
+              - text: As soon as the image is pushed
+                say: A registry does not notify the kubelet of new tags.
+              - text: Only after you delete it
+                say: The kubelet never stops retrying.
     - at: 2m
       say: The build finishes and pushes the image.
       registry:
         publish: example.com/shop:2
         size: 40M
-      ask:
-        - question: When does the new Pod start?
-          choices:
-            - text: At the kubelet's next retry
-              right: true
-              say: The delay between retries doubles, up to five minutes.
-            - text: As soon as the image is pushed
-              say: A registry does not notify the kubelet of new tags.
-            - text: Only after you delete it
-              say: The kubelet never stops retrying.
+      stops:
+        - see: fault
+          after: 5s
+          mark: pod/shop-7*
+          title: The image is pushed
+          say: The registry now has the tag, but it does not notify the kubelet. Pod {marked} still waits for its timer.
+          note: Deleting the Pod would only reset the back-off.
+        - see: pod_ready pod
+          after: 0s
+          title: The next pull succeeds
+          say: >-
+            The timer expires, and the kubelet pulls the image. Pod {pod} starts, so the Deployment deletes an old Pod
+            and creates the next new one.
+        - see: deployment.complete
+          after: 3s
+          show: [deployment/shop]
+          title: Version 2 runs
+          say: >-
+            The Deployment replaces the old Pods, and {replicas:#Pod} now run `shop:2`. Once the image existed, you only
+            had to wait.
+          note: Each node keeps the image, so further Pods there start without a pull.
   expect:
     - eventually:
         get: pods

@@ -21,28 +21,80 @@ spec:
       open: node/node-1
       say: The Pod references a Secret that does not exist.
       kubectl: apply -f manifests/app.yaml
+      stops:
+        - see: kubelet.container.pulling
+          show: [secret/regcred, pod/app-*]
+          title: A private image
+          say: >-
+            The **kubelet**, the agent on {node}, must **pull** (download) the image of Pod {pod}. Its **registry**, the
+            server that stores the image, requires a password.
+        - mark: secret/regcred
+          title: A missing Secret
+          say: >-
+            The Pod's `imagePullSecrets` names `regcred`, a **Secret**: an object that stores credentials. This Secret
+            does not exist.
+          note: >-
+            The kubelet reports a warning, FailedToRetrieveImagePullSecret, and tries without a password, because the
+            image might be public.
+        - see: pod_waits pod
+          where: {reason: ImagePullBackOff}
+          all: true
+          title: Access denied
+          say: >-
+            The registry denies the pull. The kubelet waits before each retry, and the status meanwhile is
+            **ImagePullBackOff**.
+          ask:
+            question: You are about to create the Secret. Must you also recreate the Pod?
+            after: 25s
+            choices:
+              - text: "Yes"
+                say: The Pod already references the Secret. You would only need a new Pod to change that reference.
+              - text: "No"
+                right: true
+                say: The kubelet looks up the Secret on every retry.
     - at: 30s
       say: You create the Secret.
       kubectl: apply -f manifests/secret.yaml
-      ask:
-        - question: Do you need to recreate the Pod?
-          choices:
-            - text: "Yes"
-              say: The Pod already references the Secret. You would only need a new Pod to change that reference.
-            - text: "No"
-              right: true
-              say: The kubelet looks up the Secret on every retry.
+      stops:
+        - see: created secret
+          title: You create the Secret
+          say: >-
+            The Secret holds a user name and a password for this registry. Creating it does not trigger a pull: the Pod
+            still waits for its timer.
+          note: >-
+            The type `dockerconfigjson` means that it contains a Docker config file. The credentials apply only to the
+            registries in that file.
+        - see: pod_ready pod
+          after: 3s
+          title: The pull succeeds
+          say: >-
+            At its next retry, the kubelet finds the Secret and sends the credentials. Pod {pod} starts, and its image
+            is now stored on {node}.
+          ask:
+            question: A second Pod on this node will use the same image, without the Secret. Does it start?
+            after: 55s
+            choices:
+              - text: "Yes"
+                say: Only older versions of Kubernetes allowed that.
+              - text: "No"
+                right: true
+                say: The kubelet recorded that the image required credentials, so it checks with the registry again.
     - at: 90s
       say: A second Pod on the same node uses the same image, but has no imagePullSecrets.
       kubectl: apply -f manifests/stranger.yaml
-      ask:
-        - question: The image is already on the node. Does the second Pod start?
-          choices:
-            - text: "Yes"
-              say: Only older versions of Kubernetes allowed that.
-            - text: "No"
-              right: true
-              say: The kubelet recorded that the image required credentials, so it checks with the registry again.
+      stops:
+        - see: pod_bound pod
+          after: 0s
+          show: [secret/regcred, pod/app-*, pod/stranger-*]
+          title: A Pod without the Secret
+          say: Pod {pod} uses the same image on the same node, but it names no pull Secret.
+        - see: pod_waits pod
+          where: {reason: ImagePullBackOff}
+          title: Denied again
+          say: >-
+            The kubelet has recorded that this image required credentials, so it asks the registry again, which denies
+            access. Each Pod needs its own reference to the Secret.
+          note: Before Kubernetes v1.35, this Pod could have used the image on the node.
   expect:
     - eventually:
         get: events

@@ -36,28 +36,78 @@ spec:
     - at: 0s
       open: node/node-1
       kubectl: apply -f manifests/cache.yaml
-      ask:
-        - question: The container is close to its memory limit. What will its exit code be?
-          after: 50s
-          choices:
-            - text: "137"
-              right: true
-              say: That is 128 + 9 (SIGKILL). The reason is OOMKilled.
-            - text: "143"
-              say: That is 128 + 15 (SIGTERM), but the OOM killer sends SIGKILL.
-            - text: "1"
-              say: The process is killed, so it cannot set an exit code.
-        - question: Would doubling the memory limit fix the problem?
-          after: 3m30s
-          choices:
-            - text: "No"
-              right: true
-              say: The leak would only take longer to reach the limit.
-            - text: "Yes"
-              say: That only helps an application whose memory usage stops growing.
+      stops:
+        - see: pod_ready pod
+          after: 10s
+          show: [deployment/cache, pod/cache-*, memory]
+          mark: memory
+          title: A memory limit
+          say: >-
+            The chart shows the memory that the container of Pod {pod} uses. The line at the top is its **memory
+            limit**, the most that it may use.
+        - after: 45s
+          mark: memory
+          title: A memory leak
+          say: >-
+            The application has a **memory leak**: it keeps taking memory and never releases it. The Pod still looks
+            healthy.
+          ask:
+            question: The container is about to reach its memory limit. Can the application save its data first?
+            after: 50s
+            choices:
+              - text: Yes, it gets a warning
+                say: A deleted Pod gets time to exit. A container that exceeds its memory limit does not.
+              - text: No, it is killed at once
+                right: true
+                say: The kernel sends SIGKILL, a signal that a process cannot handle.
+        - see: pod_unready pod
+          title: OOMKilled
+          say: >-
+            At the limit, the Linux kernel kills the process. The reason is **OOMKilled**, where OOM means out of
+            memory.
+          note: >-
+            The exit code says how a process ended: 137 is 128 + 9, the number of the signal SIGKILL. The application's
+            log shows no error.
+        - see: pod_restarted pod
+          after: 25s
+          mark: memory
+          title: A restart
+          say: >-
+            The **kubelet**, the agent on the node, restarts the container. The new process starts with little memory,
+            but has the same leak.
+        - see: pod_waits pod
+          all: true
+          after: 3s
+          title: A slow crash loop
+          say: >-
+            The container is killed again and again. The kubelet now waits before each restart, and the status is
+            **CrashLoopBackOff**.
+          note: The delay doubles after each kill. Only the last state shows that memory is the cause.
+          ask:
+            question: Would doubling the memory limit fix the problem?
+            after: 3m30s
+            choices:
+              - text: "No"
+                right: true
+                say: The leak would only take longer to reach the limit.
+              - text: "Yes"
+                say: That only helps an application whose memory usage stops growing.
     - at: 4m
       say: You roll out a version that fixes the leak.
       kubectl: set image deployment/cache cache=example.com/cache:2
+      stops:
+        - see: deployment.complete
+          after: 5s
+          mark: pod/cache-*
+          title: A fixed version
+          say: You change the image to a version without the leak. Pod {marked} replaces the old Pod.
+        - after: 100s
+          mark: memory
+          title: The memory stays flat
+          say: >-
+            The new container stays far below the limit. A limit protects the node's other Pods from a leak, but only a
+            change to the application fixes it.
+          note: "A CPU limit works differently: a container that reaches it is slowed down (throttled), not killed."
   expect:
     - eventually:
         get: pods

@@ -23,27 +23,74 @@ spec:
       kubectl:
         - apply -f manifests/web.yaml
         - create deployment cache --image=memcached:1.6
+      stops:
+        - see: pod_ready pod
+          all: true
+          after: 3s
+          show: [deployment/web, deployment/cache]
+          mark: pod/*
+          title: Three pulls
+          say: >-
+            To start Pods {marked}, the nodes **pull** (download) their images from Docker Hub, a public **registry** of
+            images. That makes three pulls.
+        - mark: node/*
+          title: A shared limit
+          say: >-
+            Docker Hub has a **rate limit** for each IP address: here, three pulls in five minutes. Both nodes reach the
+            internet through one address, so they share the limit.
+          note: The real limit allows more pulls, in a longer period.
+          ask:
+            question: The next Pod needs a fourth pull. What will it show?
+            after: 25s
+            choices:
+              - text: Pending, with FailedScheduling
+                say: The scheduler does not contact registries.
+              - text: ImagePullBackOff
+                right: true
+                say: ErrImagePull comes first, just as for a misspelled image name. Only the event shows the difference.
+              - text: CrashLoopBackOff
+                say: That status only applies to a container that has already run.
     - at: 30s
       say: A new Deployment needs another image.
       kubectl: create deployment queue --image=nats:2
-      ask:
-        - question: This is the fourth pull. What will the Pod show?
-          choices:
-            - text: Pending, with FailedScheduling
-              say: The scheduler does not contact registries.
-            - text: ImagePullBackOff
-              right: true
-              say: ErrImagePull comes first, just as for a misspelled image name. Only the event shows the difference.
-            - text: CrashLoopBackOff
-              say: That status only applies to a container that has already run.
+      stops:
+        - see: pod_waits pod
+          where: {reason: ErrImagePull}
+          show: [deployment/web, deployment/cache, pod/queue-*]
+          title: Too many requests
+          say: >-
+            Pod {pod} needs another image, and the registry refuses the pull with `toomanyrequests`. Nothing is wrong
+            with the image, the node or the Pod.
+          note: That is HTTP status 429. `kubectl describe pod` shows the full message.
+        - see: pod_waits pod
+          where: {reason: ImagePullBackOff}
+          title: ImagePullBackOff
+          say: >-
+            The **kubelet**, the agent on {node}, waits {timer:duration} before it tries again. The status meanwhile is
+            **ImagePullBackOff**, just as for a misspelled image name.
     - at: 1m
       say: The web server image is cached on the nodes, so another replica starts without a pull.
       kubectl: scale deployment/web --replicas=3
-      ask:
-        - question: With which imagePullPolicy would the third web server also have needed the registry?
-          after: 30s
-          accept: [Always]
-          answer: With Always, which is the default for images with the tag latest.
+      stops:
+        - see: pod_ready pod/web-*
+          title: No pull is needed
+          say: >-
+            You add a third web server, and Pod {pod} starts at once. Its image is already on {node}, so the kubelet
+            does not contact the registry.
+          note: The Pod's `imagePullPolicy` decides this. Here it is `IfNotPresent`.
+          ask:
+            question: With which imagePullPolicy would the third web server also have needed the registry?
+            after: 30s
+            accept: [Always]
+            answer: With Always, which is the default for images with the tag latest.
+        - see: pod_waits pod/queue-*
+          all: true
+          title: The delay doubles
+          say: The registry refuses every retry for Pod {pod}. The delay doubles each time, and is now {timer:duration}.
+        - see: pod_ready pod/queue-*
+          title: The limit is reset
+          say: The five minutes have passed, so the next retry succeeds and Pod {pod} starts. You only had to wait.
+          note: "To avoid the wait, pull with an account, or from a mirror: a registry with copies of the images."
   expect:
     - eventually:
         get: pods

@@ -22,22 +22,75 @@ spec:
       kubectl:
         - apply -f manifests/workers.yaml
         - create deployment web --image=nginx:1.29
-      ask:
-        - question: A rule restarts the first worker. Where does it run?
-          choices:
-            - text: In the same Pod
-              right: true
-              say: The kubelet restarts the container and increases its restart count.
-            - text: In a replacement Pod
-              say: That requires a controller, such as the Job controller.
-        - question: The third worker's rule is RestartAllContainers. Does the init container also run again?
-          after: 1m30s
-          choices:
-            - text: "Yes"
-              right: true
-              say: The Pod restarts in place and keeps its name, IP address and volumes.
-            - text: "No"
-              say: Init containers are only skipped when a single container is restarted.
+      stops:
+        - see: pod_ready pod/together
+          after: 1s
+          show: [pod/patient, pod/strict, pod/together]
+          mark: pod/*
+          title: Three workers
+          say: >-
+            The three Pods on the cards have the **restart policy** Never: a container that exits is not restarted. The
+            fourth Pod, a web server, is not involved.
+        - mark: pod/patient
+          title: A restart rule
+          say: >-
+            A **restart rule** overrides the policy for certain **exit codes**, the numbers that a process returns when
+            it ends. `patient` and `strict` have the same rule: restart after code 42.
+          note: Kubernetes gives 42 no special meaning. The application's author chose it.
+          ask:
+            question: The Pod patient will exit with code 42. Where does its container run next?
+            after: 0s
+            choices:
+              - text: In the same Pod
+                right: true
+                say: The kubelet restarts the container and increases its restart count.
+              - text: In a replacement Pod
+                say: That requires a controller, such as the Job controller.
+        - see: pod_ended pod/strict
+          title: No rule matches
+          say: >-
+            `strict` exits with code 1. No rule matches, so the policy Never applies, and the Pod has failed
+            permanently.
+          note: Its message is what the application wrote to the file `/dev/termination-log`.
+        - see: pod_restarted pod/patient
+          title: The rule matches
+          say: >-
+            `patient` exits with code 42. The **kubelet**, the agent on the node, restarts the container in the same
+            Pod.
+        - see: pod_waits pod/patient
+          title: The delay still applies
+          say: >-
+            `patient` exits again. As after any repeated crash, the kubelet now waits before each restart, and the
+            status is **CrashLoopBackOff**.
+          note: The delay starts at 10 s and doubles each time.
+        - after: 5s
+          mark: pod/together
+          title: A rule for the whole Pod
+          say: >-
+            `together` has an **init container**, `prepare`, which ran to completion before the other two started. The
+            rule of `work` is **RestartAllContainers**.
+          ask:
+            question: A rule with RestartAllContainers restarts a Pod. Does its init container run again?
+            after: 58s
+            choices:
+              - text: "Yes"
+                right: true
+                say: The Pod restarts in place and keeps its name, IP address and volumes.
+              - text: "No"
+                say: Init containers are only skipped when a single container is restarted.
+        - see: pod_restarted pod/together
+          title: All containers are stopped
+          say: >-
+            `work` exits with code 42. The kubelet also kills `helper`, which has not failed, and removes all three
+            containers.
+          note: It skips their preStop hooks, and does not wait before the restart.
+        - see: pod_ready pod/together
+          after: 1s
+          title: A restart in place
+          say: >-
+            `prepare` has run again, and then the other two have started: {restarts:#restart} in total. It is still the
+            same Pod, with the same IP address and volumes.
+          note: This suits containers that depend on each other.
   expect:
     - eventually:
         get: pod/patient

@@ -18,27 +18,90 @@ spec:
     - at: 0s
       open: node/node-1
       kubectl: apply -f manifests/pods.yaml
+      stops:
+        - see: pod_ready pod
+          all: true
+          after: 3s
+          show: [pod/polite, pod/deaf, pod/late]
+          title: Three Pods
+          say: >-
+            The Pods `polite` and `late` run a web server, and `deaf` runs a shell script. You will delete all three at
+            once.
+        - mark: pod/polite
+          title: A preStop hook
+          say: >-
+            To stop a container, the node's agent, the **kubelet**, first runs its **preStop hook**, an optional
+            command. Then it sends **SIGTERM**, a signal that asks the process to exit.
+          ask:
+            question: The shell in the Pod deaf ignores SIGTERM. How will it be stopped?
+            after: 25s
+            choices:
+              - text: It is killed right after SIGTERM
+                say: The kubelet first gives it time to exit.
+              - text: It is killed after a time limit
+                right: true
+                say: That limit is the grace period. Then the kubelet sends SIGKILL.
+              - text: It is not stopped
+                say: The kubelet sends SIGKILL, a signal that cannot be ignored.
     - at: 30s
       say: You delete all three Pods. Each has a different grace period.
       kubectl: delete pod polite deaf late --wait=false
-      ask:
-        - question: The shell ignores SIGTERM. How is it stopped?
-          choices:
-            - text: By SIGKILL, immediately after SIGTERM
-              say: The kubelet waits for the whole grace period.
-            - text: By SIGKILL, after the grace period
-              right: true
-              say: Its exit code is then 137.
-            - text: It is not stopped
-              say: SIGKILL cannot be ignored.
-        - question: Does the run time of a preStop hook count toward the grace period?
-          after: 1m
-          choices:
-            - text: "No"
-              say: The grace period starts before the hook runs.
-            - text: "Yes"
-              right: true
-              say: If the hook uses all of it, the application gets only two more seconds.
+      stops:
+        - see: deleted pod
+          all: true
+          after: 0s
+          title: Terminating
+          say: >-
+            Deleting a Pod only marks it as **Terminating**. Its containers keep running, and get a **grace period**, a
+            time limit to exit.
+          note: >-
+            Each Pod sets its limit in `terminationGracePeriodSeconds`. After it, the signal SIGKILL ends the process by
+            force.
+        - after: 2s
+          mark: pod/late
+          title: The hook runs
+          say: >-
+            The hook of `late` needs 60 s, which is longer than its grace period. Its web server has not received
+            SIGTERM yet.
+          ask:
+            question: Does the kubelet wait for a preStop hook that takes longer than the grace period?
+            after: 2s
+            choices:
+              - text: "Yes"
+                say: The hook and the application share the grace period.
+              - text: "No"
+                right: true
+                say: It sends SIGTERM when the grace period ends, and the application gets only two more seconds.
+        - see: kubelet.container.stopping pod/late
+          title: The hook is too slow
+          say: >-
+            The grace period of `late` ends after {grace:duration}. The kubelet stops waiting for the hook, sends
+            SIGTERM, and allows only two more seconds.
+        - see: gone pod/late
+          after: 2s
+          mark: pod/polite
+          title: A useful delay
+          say: >-
+            `late` has exited and is gone. The hook of `polite` still sleeps, so its web server can keep answering
+            requests.
+          note: Meanwhile, every node learns that it must send no new requests to this Pod.
+        - see: pod_ended pod/polite
+          title: A clean exit
+          say: >-
+            After {elapsed:duration}, the hook ends and the kubelet sends SIGTERM. The web server exits with code 0,
+            which means success, long before its grace period ends.
+        - after: 4s
+          mark: pod/deaf
+          title: SIGTERM is ignored
+          say: >-
+            `deaf` has no hook, so the kubelet sent SIGTERM at once. Its shell ignores the signal and keeps running.
+          note: A container's main process, PID 1, only receives SIGTERM if it has a handler for that signal.
+        - see: pod_ended pod/deaf
+          title: SIGKILL
+          say: >-
+            After {elapsed:duration}, the grace period ends. The kubelet sends **SIGKILL**, which ends the process at
+            once, with exit code {code}.
+          note: An application that handles SIGTERM can finish its work first, and its Pod is deleted sooner.
   expect:
     - always:
         get: pod/polite

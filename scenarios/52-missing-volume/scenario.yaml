@@ -17,27 +17,59 @@ spec:
     - at: 0s
       open: node/node-1
       kubectl: apply -f manifests/app.yaml
-      ask:
-        - question: Which status will kubectl get pods show?
-          choices:
-            - text: ContainerCreating
-              right: true
-              say: Only the FailedMount event gives the reason.
-            - text: CreateContainerConfigError
-              say: That status appears when an environment variable references a missing ConfigMap.
-            - text: CrashLoopBackOff
-              say: No container has run yet.
+      stops:
+        - see: pod_bound pod
+          show: [configmap/app-settings]
+          mark: configmap/app-settings
+          title: Files from a ConfigMap
+          say: >-
+            A **ConfigMap** stores settings. Pod {pod} **mounts** one as a **volume**, so that its container sees them
+            as files, but this ConfigMap does not exist.
+        - after: 3s
+          show: [configmap/app-settings, pod/app-*]
+          mark: pod/app-*
+          title: ContainerCreating
+          say: >-
+            The **kubelet**, the agent on the node, creates no container until all volumes are mounted. The status stays
+            **ContainerCreating**, which does not look like an error.
+          ask:
+            question: The Pod stays in ContainerCreating. Which kubectl command shows the reason?
+            after: 10s
+            accept: [describe, events]
+            answer: kubectl describe pod lists the Pod's events. The event FailedMount names the missing ConfigMap.
+        - see: kubelet.volume.missing-source
+          where: {wait: 8}
+          title: The kubelet retries
+          say: Each attempt to mount the volume fails. The kubelet now waits {wait:duration} before it tries again.
+          note: It reports each failure as an **event**, a message about the Pod, with the reason FailedMount.
+        - see: kubelet.volume.missing-source
+          all: true
+          after: 2s
+          title: The delay doubles
+          say: The delay doubles after each failure, and is now {wait:duration}. It can grow to about two minutes.
+          ask:
+            question: You are about to create the ConfigMap. What else do you need to do?
+            after: 55s
+            choices:
+              - text: Delete the Pod
+                say: That is not necessary. It would only skip the wait for the next retry.
+              - text: Nothing, just wait
+                right: true
+                say: The kubelet mounts the ConfigMap at its next retry.
     - at: 60s
       say: You check the events and create the missing ConfigMap.
       kubectl: create configmap app-settings --from-literal=colour=blue
-      ask:
-        - question: What else do you need to do?
-          choices:
-            - text: Delete the Pod
-              say: That is not necessary. It would only skip the wait for the next retry.
-            - text: Nothing, just wait
-              right: true
-              say: The kubelet mounts the ConfigMap at its next retry.
+      stops:
+        - see: created configmap
+          after: 0s
+          title: You create the ConfigMap
+          say: The ConfigMap now exists, but that does not trigger a mount. The Pod still waits for its timer.
+        - see: pod_ready pod
+          title: The container starts
+          say: >-
+            At its next retry, the kubelet mounts the volume and starts the container. You did not need to recreate Pod
+            {pod}.
+          note: "If a Pod stays in ContainerCreating, read its events: the status does not give the reason."
   expect:
     - eventually:
         get: events
