@@ -20,7 +20,9 @@ from kubesim.client.gate import WRITES, Gate
 from kubesim.client.in_process import InProcessTransport
 from kubesim.sim import Simulation
 
-MOVED = "connection_moved"  # The event in the trace.
+# The events in the trace.
+CONNECTED = "connection_opened"
+MOVED = "connection_moved"
 Result = TypeVar("Result")
 
 
@@ -36,6 +38,8 @@ class BalancedTransport:
         self.server = list(transports)[
             sum(source.encode()) % len(transports)
         ]  # The choice is arbitrary but reproducible.
+        sim.trace.snapshots[f"{CONNECTED}/{source}"] = self._emit_connection
+        self._emit_connection()
 
     async def request(self, request: Request) -> Response:
         """Sends a request with any verb except watch."""
@@ -65,6 +69,10 @@ class BalancedTransport:
                     self._fail_over(server)
                 raise
         raise failure
+
+    def _emit_connection(self) -> None:
+        if CONNECTED in self._trace.details:
+            self._trace.emit(CONNECTED, client=self._source, new=self.server, servers=list(self._transports))
 
     def _is_cut(self, server: str) -> bool:
         return self._network.is_cut(self._source, server)

@@ -135,16 +135,19 @@ def _pod(subject: Subject) -> Iterator[Fact]:
         yield Fact("owner", f"Node {short(node_of(subject.obj))}")
         yield Fact("UID", subject.obj["metadata"].get("uid", "")[:8])
         yield from (Fact("container ID", each.get("containerID", "").rpartition("/")[2][:8]) for each in statuses[:1])
+    init_containers = subject.spec.get("initContainers") or ()
+    sidecars = {each["name"] for each in init_containers if each.get("restartPolicy") == "Always"}
     for status in statuses:
+        name = f"{status['name']} (sidecar)" if status["name"] in sidecars else status["name"]
         state = status.get("state") or {}
         if ended := state.get("terminated"):
             code = ended.get("exitCode", 0)
-            yield Fact(status["name"], f"{ended.get('reason', 'exited')}, exit {code}", "failed" if code else "text")
+            yield Fact(name, f"{ended.get('reason', 'exited')}, exit {code}", "failed" if code else "text")
         elif "running" in state:
             is_ready = status.get("ready")
-            yield Fact(status["name"], "running" if is_ready else "not ready", "running" if is_ready else "waiting")
+            yield Fact(name, "running" if is_ready else "not ready", "running" if is_ready else "waiting")
         else:
-            yield Fact(status["name"], (state.get("waiting") or {}).get("reason", "waiting"), "waiting")
+            yield Fact(name, (state.get("waiting") or {}).get("reason", "waiting"), "waiting")
     yield from _kubelet_progress(subject)
     if restarts := sum(each.get("restartCount", 0) for each in statuses):
         yield Fact("restarts", str(restarts))
@@ -194,6 +197,17 @@ def _pod_settings(subject: Subject) -> Iterator[Fact]:
             action = f"sleep {hook['sleep'].get('seconds', 0)}" if hook.get("sleep") else "HTTP request"
             command = " ".join((hook.get("exec") or {}).get("command") or ()).removeprefix("sh -c ")
             yield Fact("preStop hook", command[:60] or action)
+
+
+def _node(subject: Subject) -> Iterator[Fact]:
+    ready = condition(subject.obj, "Ready")
+    status = ready.get("status", "Unknown")
+    yield Fact("Ready", status, "running" if status == "True" else "failed")
+    if status != "True":
+        yield Fact("", ready.get("message", ""), "failed")
+    for each in subject.status.get("conditions") or ():
+        if each["type"] != "Ready" and each["status"] == "True":
+            yield Fact(each["type"], "True", "failed")
 
 
 def _service(subject: Subject) -> Iterator[Fact]:
@@ -360,6 +374,7 @@ BY_KIND: dict[str, Callable[[Subject], Iterator[Fact]]] = {
     "Job": _job,
     "Namespace": _namespace,
     "NetworkPolicy": _network_policy,
+    "Node": _node,
     "PersistentVolume": _volume,
     "PersistentVolumeClaim": _claim,
     "Pod": _pod,

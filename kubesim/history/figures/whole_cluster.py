@@ -14,6 +14,7 @@ from kubesim.api.traffic import CLIENT_REQUEST
 from kubesim.history.figures.charts import Chart, MemoryHistory, ReplicaHistory
 from kubesim.history.figures.client_requests import Client, ClientRequests
 from kubesim.history.figures.cluster_state import WORKLOAD_KINDS, ClusterState, PodView, View, kind_of, node_of
+from kubesim.history.figures.control_plane import CONNECTION_EVENTS, ControlPlane, Server
 from kubesim.history.figures.figure import Figure, Focus, Message, Places
 from kubesim.history.figures.node_views import (
     POWERED_OFF,
@@ -110,13 +111,15 @@ class WholeCluster(View, frozen=True):
     panel: str = ""
     clients: Sequence[Client] = ()
     chart: Chart | None = None
+    servers: Sequence[Server] = ()
+    is_etcd_full: bool = False
 
 
 class ClusterFigure(Figure):
     """The default figure, for everything that no other figure draws."""
 
     name = "cluster"
-    events = (REQUEST, CLIENT_REQUEST, CONTAINER_MEMORY)
+    events = (REQUEST, CLIENT_REQUEST, CONTAINER_MEMORY, *CONNECTION_EVENTS)
     marks = (*COMPONENTS, "unscheduled", *PANELS)
 
     def __init__(self, cluster: ClusterState) -> None:
@@ -130,12 +133,14 @@ class ClusterFigure(Figure):
         self._requests = ClientRequests(cluster)
         self._memory = MemoryHistory(cluster)
         self._replicas = ReplicaHistory()
+        self._control_plane = ControlPlane(cluster)
 
     @override
     def observe(self, moment: Moment) -> None:
         self._requests.observe(moment)
         self._memory.observe(moment)
         self._replicas.observe(moment)
+        self._control_plane.observe(moment)
 
     @override
     def is_routine(self, moment: Moment) -> bool:
@@ -182,6 +187,8 @@ class ClusterFigure(Figure):
             panel,
             self._requests.clients() if panel == "requests" else (),
             self._chart(panel, focus),
+            servers=self._control_plane.servers() or (),
+            is_etcd_full=self._control_plane.is_etcd_full,
         )
 
     def _choose_nodes(self, focus: Focus, *, has_panel: bool) -> tuple[list[str], list[str]]:
@@ -232,7 +239,8 @@ class ClusterFigure(Figure):
         if (obj := cluster.get(key)) is None:
             return ObjectCard(key, kind, short(key), [Fact("does not exist", "")], is_missing=True)
         is_subject = key in self._subjects(focus)
-        has_timer = (is_subject or key in self._targets(focus)) and kind_of(key) != "Pod"  # A Pod's is on its node.
+        # The timers of Pods and Nodes are drawn on the nodes.
+        has_timer = (is_subject or key in self._targets(focus)) and kind_of(key) not in ("Pod", "Node")
         timer = timer_of(cluster, key) if has_timer else None
         if timer and kind == "Deployment" and timer.label != "next retry":
             timer = None  # The HPA's card has its timer, and the figure `rolling-update` the progress deadline.
@@ -290,6 +298,7 @@ class ClusterFigure(Figure):
     def describe(self, focus: Focus) -> str:
         state = self.state(focus)
         sentences = [f"The {name} is stopped." for name in (*state.stopped, *state.stopped_replicas)]
+        sentences += self._control_plane.describe()
         sentences += [f"{each.kind} {each.name}: {_describe_facts(each.facts)}." for each in state.objects if each]
         if state.unscheduled_count:
             hidden = state.unscheduled_count - sum(map(bool, state.unscheduled))

@@ -4,7 +4,7 @@
 /** @import { Area, Layout, State } from "./figure_cluster_layout.js" */
 /** @import { Point, Scene, SentMessage } from "./figure_types.js" */
 
-import { narrowLayout, wideLayout } from "./figure_cluster_layout.js";
+import { narrowLayout, serverOf, wideLayout } from "./figure_cluster_layout.js";
 import { nodeCard, podsOf } from "./figure_cluster_nodes.js";
 import { objectCard } from "./figure_cluster_objects.js";
 import { panel } from "./figure_cluster_panels.js";
@@ -46,7 +46,7 @@ export function drawCluster(state, { isNarrow, now, messages: sent }) {
     TOP_ROW.map((name, index) => component(name, layout.components[index], state, calls, layout)),
     apiServer(state, layout),
     state.objects.map((object, index) => object && objectCard(object, layout.objects[index], layout, now)),
-    state.nodes.map((node, index) => nodeCard(node, state.nodes, layout.nodes[index], layout, now)),
+    state.nodes.map((node, index) => nodeCard(node, state, layout.nodes[index], layout, now)),
     rest && otherNodes(state.otherNodes, rest.x, rest.y, rest.width, rest.height, font),
     panel(state, layout, now),
     unscheduled(state, layout),
@@ -91,8 +91,10 @@ function component(name, { x, y, width, height }, state, calls, { font, heading,
     ? isNarrow && name === "etcd"
       ? "off"
       : "stopped"
-    : down && `${down} ${isNarrow ? "off" : "stopped"}`;
-  const detail = problem || ((name === "controller-manager" || isOtherClient) && sender);
+    : (down && `${down} ${isNarrow ? "off" : "stopped"}`) || (name === "etcd" && state.isEtcdFull && "full");
+  const server = serverOf(state, name);
+  const connection = server && `${isNarrow ? "" : "via "}${server.name}`;
+  const detail = problem || connection || ((name === "controller-manager" || isOtherClient) && sender);
   const middle = x + width / 2;
   return [
     name === "etcd" && path("storage", `M${middle} ${y + height}V${api.y}`),
@@ -105,7 +107,7 @@ function component(name, { x, y, width, height }, state, calls, { font, heading,
     detail &&
       text(middle, y + height / 2 + font * 0.68, detail, {
         size: font,
-        colour: problem ? "failed" : "quiet",
+        colour: problem || server?.isStopped ? "failed" : "quiet",
         fit: width - 6,
         ...MIDDLE,
       }),
@@ -116,7 +118,8 @@ function component(name, { x, y, width, height }, state, calls, { font, heading,
 function apiServer(state, { api, padding, font, heading, isNarrow }) {
   const y = api.y + (isNarrow ? 16 : 26);
   const isStopped = state.stopped.includes("apiserver");
-  const down = stoppedReplicas(state, "apiserver").join(", ");
+  const pair = state.servers?.length === 2 ? state.servers : []; // Of more servers, only the stopped ones are named.
+  const down = pair.length ? "" : stoppedReplicas(state, "apiserver").join(", ");
   const problem = isStopped ? "stopped" : down && `${down} stopped`;
   const hidden = state.hiddenWorkloads;
   const remark = problem || (hidden > 0 && `+${hidden} more workload${hidden === 1 ? "" : "s"}`);
@@ -124,6 +127,14 @@ function apiServer(state, { api, padding, font, heading, isNarrow }) {
     box("apiserver", api.x, api.y, api.width, api.height, { ...(isStopped && OFF), ...selectable("apiserver") }),
     title(padding + 2, y, NAMES.apiserver, { size: heading }),
     remark && text(heading * 7, y, remark, { size: font, colour: problem ? "failed" : "quiet", fit: font * 21 }),
+    !remark &&
+      pair.map(({ name, isStopped: isDown }, index) =>
+        text(heading * 7 + index * font * 10.5, y, `${name} ${isDown ? "stopped" : "running"}`, {
+          size: font,
+          colour: isDown ? "failed" : "running",
+          fit: font * 10.2,
+        }),
+      ),
   ];
 }
 

@@ -13,6 +13,7 @@ import { NARROW_WIDTH, WIDE } from "./figure_shapes.js";
 /** @typedef {{route: string, results: {letter?: string, colour?: number, failure?: string}[], failure: string}} Client */
 /** @typedef {{points: Point[], colour: number, label?: string, end?: number, isDashed?: boolean}} Line */
 /** @typedef {{title: string, lines: Line[], top: number, topLabel: string, isLimit?: boolean}} Chart */
+/** @typedef {{name: string, clients: string[], isStopped?: boolean}} Server */
 /**
  * @typedef {object} State
  * @property {string[]} stopped
@@ -26,6 +27,8 @@ import { NARROW_WIDTH, WIDE } from "./figure_shapes.js";
  * @property {string} [panel]
  * @property {Client[]} [clients]
  * @property {Chart} [chart]
+ * @property {Server[]} [servers]
+ * @property {boolean} [isEtcdFull]
  */
 /** @typedef {{x: number, y: number, width: number, height: number}} Area */
 /**
@@ -65,6 +68,9 @@ const placesUsed = (node) => node.pods.findLastIndex(Boolean) + 1;
 const columnsOf = (state) => Math.max(1, state.nodes.length + (state.otherNodes.length ? 1 : 0));
 /** @param {State} state */
 const hasFewPods = (state) => state.nodes.every((node) => placesUsed(node) <= LISTED_PODS_MAX);
+
+/** The API server that a component is connected to, if there are several. @param {State} state @param {string} client */
+export const serverOf = (state, client) => state.servers?.find(({ clients }) => clients.includes(client));
 
 /** @param {ObjectCard} card @param {number} factsMax */
 export const shownFacts = (card, factsMax) => (card.isSubject ? card.facts : card.facts.slice(0, factsMax));

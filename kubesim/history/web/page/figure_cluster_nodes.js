@@ -1,10 +1,10 @@
 // @ts-check
 // The nodes of the whole-cluster figure. A few Pods are listed with their names and timers; more form a grid.
 
-/** @import { Area, Layout, Node } from "./figure_cluster_layout.js" */
+/** @import { Area, Layout, Node, State } from "./figure_cluster_layout.js" */
 /** @import { Pod } from "./figure_types.js" */
 
-import { NARROW_ROW } from "./figure_cluster_layout.js";
+import { NARROW_ROW, serverOf } from "./figure_cluster_layout.js";
 import { running, timerLine } from "./figure_cluster_objects.js";
 import { STATUS_COLOURS } from "./figure_nodes.js";
 import { box, END, label, OFF, text, title } from "./figure_shapes.js";
@@ -24,19 +24,20 @@ function distinctName(name, nodes, room) {
   return name.length > room && isAmbiguous ? `…${name.slice(-kept)}` : name;
 }
 
-/** @param {Node} node @param {Node[]} nodes @param {Area} area @param {Layout} layout @param {number} now */
-export function nodeCard(node, nodes, area, layout, now) {
+/** @param {Node} node @param {State} state @param {Area} area @param {Layout} layout @param {number} now */
+export function nodeCard(node, state, area, layout, now) {
   const { x, y, width, height } = area;
   const { padding, font, heading } = layout;
   const { key, machine, status } = node;
   const inner = width - 2 * padding;
   const isStale = machine === "powered off" && status === "Ready";
-  const remarks = [machine === "running" ? "" : machine, node.remark].filter(Boolean);
+  const server = machine === "running" ? serverOf(state, `kubelet/${node.name}`) : undefined;
+  const remarks = [machine === "running" ? "" : machine, node.remark, server && `via ${server.name}`].filter(Boolean);
   // A narrow node has room for only one remark.
   const remark = (width < 290 ? remarks[0] : remarks.join(", ")) || (node.zone ? `zone ${node.zone}` : "");
   const top = y + heading;
   const fit = inner - font * 5;
-  const name = distinctName(node.name, nodes, fit / (heading * BOLD_CHARACTER_WIDTH));
+  const name = distinctName(node.name, state.nodes, fit / (heading * BOLD_CHARACTER_WIDTH));
   const meaning = { part: key, object: key, name: `Node ${node.name}` };
   return [
     box(key, x, y, width, height, { ...(machine === "powered off" && OFF), ...meaning }),
@@ -45,7 +46,7 @@ export function nodeCard(node, nodes, area, layout, now) {
     isStale && badge(`stale ${key}`, x + width - 10, y - 2, "stale"),
     text(x + padding, top + font * 1.35, remark, {
       size: font,
-      colour: machine === "running" ? "quiet" : "failed",
+      colour: machine === "running" && !server?.isStopped ? "quiet" : "failed",
       fit: inner,
     }),
     footer(node, area, layout, now),
