@@ -18,42 +18,113 @@ spec:
       open: scheduler
       say: Three web servers run behind a Service.
       kubectl: apply -f manifests/web.yaml
+      stops:
+        - see: pod_bound pod
+          all: true
+          after: 0s
+          show: [deployment/web]
+          mark: scheduler
+          title: One job
+          say: >-
+            The **scheduler** chooses a node for each new Pod, which is called **binding**. Here it binds Pods {pods},
+            and their nodes start them.
+          note: A binding sets one field of the Pod, `spec.nodeName`.
     - at: 30s
       say: The scheduler crashes.
       fault: {crash: scheduler}
+      stops:
+        - see: fault
+          mark: scheduler
+          title: The scheduler crashes
+          say: The scheduler crashes. The other components, and the {ready:#Pod}, are still running.
     - at: 40s
       say: Running Pods do not depend on the scheduler.
       packet: {from: node-1, to: web, times: 10, answered: 10}
+      stops:
+        - after: 1s
+          show: [deployment/web, requests]
+          mark: requests
+          title: Running Pods are not affected
+          say: >-
+            A client sends {requests:#request}, and the Pods answer all of them. A Pod that has a node no longer needs
+            the scheduler.
+          ask:
+            question: You are about to scale from three Pods to six. What happens to the new Pods?
+            after: 8s
+            choices:
+              - text: They stay Pending, and no error is reported
+                right: true
+                say: Even the error FailedScheduling comes from the scheduler.
+              - text: They get the error FailedScheduling
+                say: Only the scheduler reports that error, and it is down.
+              - text: A node with free space starts them
+                say: A node only starts the Pods that are bound to it.
     - at: 50s
       say: You scale to six replicas, and the ReplicaSet controller creates three Pods.
       kubectl: scale deployment/web --replicas=6
-      ask:
-        - question: What happens to the three new Pods?
-          choices:
-            - text: They stay Pending, with no events
-              right: true
-              say: Even the FailedScheduling event comes from the scheduler.
-            - text: They get FailedScheduling
-              say: Only the scheduler creates that event, and it is down.
-            - text: A free kubelet starts them
-              say: A kubelet only watches Pods that are bound to its node.
+      stops:
+        - see: created pod
+          all: true
+          after: 0s
+          show: [deployment/web]
+          mark: controller-manager
+          title: Pods are still created
+          say: >-
+            You scale to {replicas} Pods. The **controller manager** creates missing Pods, and it still works: it
+            creates {pods}.
+        - after: 20s
+          mark: unscheduled
+          title: Pending
+          say: >-
+            Pods {unscheduled} stay **Pending**: they exist in the API, but have no node. No error is reported, because
+            no scheduler has tried to bind them.
     - at: 1m20s
       say: You add a DaemonSet. Its controller creates a Pod for each node, but the scheduler must bind them.
       kubectl: apply -f manifests/agent.yaml
+      stops:
+        - see: created pod
+          all: true
+          after: 10s
+          show: [deployment/web, daemonset/agent]
+          mark: daemonset/agent
+          title: A DaemonSet waits, too
+          say: >-
+            You add a **DaemonSet**, which runs one Pod on every node. Its {pods:#Pod} also wait for the scheduler, so
+            none is ready.
+          note: Each of these Pods is restricted to one node, but only the scheduler binds it.
     - at: 1m50s
       say: A Pod that sets spec.nodeName bypasses the scheduler.
       kubectl: apply -f manifests/by-hand.yaml
+      stops:
+        - see: pod_ready pod
+          title: Without the scheduler
+          say: >-
+            You create Pod {pod} with `spec.nodeName` already set to {node}. It needs no binding, so it starts at once.
+          ask:
+            question: The scheduler is about to restart. What must you do to get the Pending Pods scheduled?
+            after: 25s
+            choices:
+              - text: Nothing
+                right: true
+                say: At startup, the scheduler reads all Pods that have no node.
+              - text: Delete them, so that they are created again
+                say: The scheduler works from the current state, so it does not matter when they were created.
     - at: 2m20s
       say: The scheduler is restarted.
       fault: {restart: scheduler}
-      ask:
-        - question: What do you need to do to get the Pending Pods scheduled?
-          choices:
-            - text: Nothing, they are picked up automatically
-              right: true
-              say: At startup, the scheduler lists all unscheduled Pods.
-            - text: Delete them so that they are recreated
-              say: The scheduler works from the current state, so missed watch events do not matter.
+      stops:
+        - see: fault
+          after: 5s
+          mark: scheduler
+          title: The scheduler returns
+          say: The scheduler restarts. It first waits about 15 s, to be sure that no other scheduler is active.
+        - see: pod_ready pod
+          all: true
+          after: 1s
+          title: Every Pod gets a node
+          say: >-
+            The scheduler finds the Pods without a node, and binds them. Its outage has delayed new Pods, but has not
+            affected running ones.
   expect:
     - always:
         get: deployment/web

@@ -16,32 +16,77 @@ spec:
     - at: 0s
       open: node/node-1
       kubectl: apply -f manifests/web.yaml
+      stops:
+        - see: daemonset.in-sync
+          after: 5s
+          show: [node/node-1, node/node-2]
+          mark: node/node-1
+          title: Two programs on a node
+          say: >-
+            A node's agent, the **kubelet**, calls the **container runtime** to start and stop containers. It also
+            reports to the API that the node is **Ready**.
+          note: The runtime here is containerd.
     - at: 30s
       say: containerd crashes on node-1.
       fault:
         crash: runtime/node-1
-      ask:
-        - question: What will the status of node-1's Ready condition be?
-          choices:
-            - text: "True"
-              say: A node that cannot start containers is not Ready.
-            - text: "False"
-              right: true
-              say: The kubelet is still running and reports the problem.
-            - text: Unknown
-              say: Unknown means that the kubelet has stopped sending heartbeats.
-        - question: What happens if you delete a Pod on node-1 now?
-          after: 1m30s
-          choices:
-            - text: It stays Terminating and keeps running
-              right: true
-              say: The kubelet needs the runtime to stop a container.
-            - text: It is removed after its 30 s grace period
-              say: The kubelet only confirms the deletion after the containers have stopped.
+      stops:
+        - see: fault
+          mark: node/node-1
+          title: The runtime crashes
+          say: The runtime on node-1 crashes. The kubelet keeps running, but can no longer reach it.
+          ask:
+            question: What will the status of node-1's Ready condition be?
+            after: 0s
+            choices:
+              - text: "True"
+                say: A node that cannot start containers is not Ready.
+              - text: "False"
+                right: true
+                say: The kubelet is still running, and reports the problem.
+              - text: Unknown
+                say: Unknown means that the kubelet has stopped reporting.
+        - see: condition_changed node
+          where: {status: "False"}
+          title: Ready=False
+          say: >-
+            After {elapsed:duration}, the kubelet reports **Ready=False**, with the reason. kubectl shows that as
+            NotReady.
+          note: "Ready=Unknown is different: it means that the kubelet has stopped reporting."
+        - see: node_tainted node
+          after: 5s
+          title: No new Pods
+          say: node-1 gets a **taint**, a mark that keeps new Pods away.
+        - after: 30s
+          mark: pod/web-*
+          title: The containers keep running
+          say: >-
+            Both web servers are still ready. Each Pod runs under a small separate process, a **shim**, which does not
+            stop with the runtime.
+          ask:
+            question: What happens if you delete a Pod on node-1 now?
+            after: 1m30s
+            choices:
+              - text: It stays Terminating and keeps running
+                right: true
+                say: The kubelet needs the runtime to stop a container.
+              - text: It is removed after 30 s
+                say: The kubelet only confirms the deletion after the containers have stopped.
     - at: 2m30s
       say: containerd is restarted.
       fault:
         restart: runtime/node-1
+      stops:
+        - see: condition_changed node
+          where: {status: "True"}
+          after: 2s
+          title: Ready again
+          say: The runtime restarts and reconnects to the shims, and node-1 is Ready again.
+        - mark: pod/web-*
+          title: No restart
+          say: >-
+            Pods {marked} have run all the time. A containerd crash blocks changes on its node, but does not stop the
+            containers.
   expect:
     - eventually:
         get: node/node-1

@@ -24,29 +24,88 @@ spec:
       open: node/node-1
       say: You deploy a shop whose Pods have memory requests and limits that cover their usage.
       kubectl: apply -f manifests/shop.yaml
+      stops:
+        - see: deployment.complete
+          after: 20s
+          show: [deployment/shop, memory]
+          mark: memory
+          title: Requests and limits
+          say: >-
+            A shop runs {replicas:#Pod}. Each has a memory **request**, which is reserved for it, and a **limit**, which
+            it cannot exceed.
+          note: Here both are 200Mi, and the Pods use much less.
     - at: 30s
       say: You deploy a report generator with no requests, so it fits on any node.
       kubectl: apply -f manifests/report.yaml
-      ask:
-        - question: Which Pod will the kubelet evict when memory runs low?
-          choices:
-            - text: The report generator
-              right: true
-              say: Pods that use more than their requests are evicted first.
-            - text: All Pods on the node
-              say: The kubelet evicts one Pod and then checks again.
-            - text: One of the shop's Pods
-              say: They stay within their requests.
-        - question: What would a memory limit of 300Mi have changed?
-          after: 10m
-          choices:
-            - text: The kubelet evicts the Pod sooner
-              say: The kernel enforces a memory limit by killing the container. The Pod is not evicted.
-            - text: The application is throttled
-              say: That is the effect of a CPU limit.
-            - text: The container is OOMKilled
-              right: true
-              say: It restarts in the same Pod, and the node never runs low on memory.
+      stops:
+        - see: pod_ready pod
+          after: 40s
+          show: [deployment/report, deployment/shop, memory]
+          mark: memory
+          title: A memory leak
+          say: >-
+            You add Pod {pod}, a report generator with no request and no limit. It has a **memory leak**: it uses more
+            memory every second.
+          ask:
+            question: When memory runs low, the node stops a Pod. Which one?
+            after: 0s
+            choices:
+              - text: The report generator
+                right: true
+                say: Pods that use more than their requests are stopped first.
+              - text: All Pods on the node
+                say: The node stops one Pod, and then checks again.
+              - text: One of the shop's Pods
+                say: They stay within their requests.
+        - see: condition_changed node
+          where: {type: MemoryPressure, status: "True"}
+          show: [deployment/report, deployment/shop, node/node-1, memory]
+          title: Memory pressure
+          say: >-
+            Less than 100Mi is left on the node. Its agent, the **kubelet**, reports the condition **MemoryPressure**.
+          note: The kubelet checks every ten seconds. The shop and the system use the rest of the memory.
+        - see: pod_ended pod
+          title: Eviction
+          say: >-
+            The kubelet **evicts** Pod {pod}: it stops the Pod to free its memory. The shop's Pods stay within their
+            requests, and keep running.
+          note: >-
+            Pods that exceed their requests are evicted first: by lowest priority, and then by how far they exceed them.
+        - see: scheduler.taint
+          after: 2s
+          mark: unscheduled
+          title: The replacement waits
+          say: The replacement, Pod {pod}, gets no node. node-1 has a **taint**, a mark that keeps Pods away.
+          note: This taint only keeps away Pods that have no requests and no limits. Their **QoS class** is BestEffort.
+        - after: 2m
+          mark: node/node-1
+          title: A waiting period
+          say: >-
+            The memory is free, but the kubelet keeps the condition for five minutes, so that it does not switch on and
+            off.
+        - see: pod_ready pod
+          after: 1m
+          mark: memory
+          title: The leak returns
+          say: The condition and the taint are removed. Pod {pod} starts, and has the same leak.
+          ask:
+            question: What would a memory limit of 300Mi have changed?
+            after: 10m
+            choices:
+              - text: The kubelet evicts the Pod sooner
+                say: Linux enforces a memory limit by killing the container. The Pod is not evicted.
+              - text: The application is slowed down
+                say: That is the effect of a CPU limit.
+              - text: The container is killed and restarted
+                right: true
+                say: It is OOMKilled and restarts in the same Pod. The node never runs low on memory.
+        - see: pod_ended pod
+          after: 5s
+          mark: memory
+          title: The cycle repeats
+          say: >-
+            Pod {pod} is evicted, too. Set a memory limit, so that a leak restarts one container and does not fill the
+            node.
   expect:
     - eventually:
         get: node/node-1

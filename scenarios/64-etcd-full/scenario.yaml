@@ -27,40 +27,109 @@ spec:
       kubectl:
         - apply -f manifests/web.yaml
         - apply -f manifests/settings.yaml
+      stops:
+        - see: deployment.complete
+          after: 15s
+          show: [deployment/web, configmap/settings]
+          mark: etcd
+          title: The database
+          say: >-
+            The API server stores every object in the database **etcd**. Here these are a Deployment, its Pods, and a
+            **ConfigMap**, which holds settings.
+        - figure: raft
+          mark: members
+          title: Three members
+          say: >-
+            etcd runs as {members} servers, called **members**, and each has a copy of all data. A copy may grow to a
+            **space quota**, 2 GB by default.
+          ask:
+            question: One member is about to reach its quota. The other two have free space. Will writes still succeed?
+            after: 55s
+            choices:
+              - text: No, all members reject them
+                right: true
+                say: An alarm raised by one member applies to all members.
+              - text: Yes, two of three are enough
+                say: Two members are enough if the third has failed, but they do not override its alarm.
     - at: 1m
       say: The database of one member reaches its quota.
       fault:
         fill: etcd-0
-      ask:
-        - question: The other two members have free space. Do writes still succeed?
-          choices:
-            - text: No, all members reject them
-              right: true
-              say: An alarm raised by one member applies to the whole etcd cluster.
-            - text: Yes, they are a quorum
-              say: A quorum tolerates a failed member, but it does not override an alarm.
+      stops:
+        - see: etcd_full
+          figure: cluster
+          mark: etcd
+          title: The NOSPACE alarm
+          say: >-
+            One member reaches its quota, and raises the **NOSPACE alarm**. All members must store the same data, so
+            etcd as a whole is full.
     - after: 1s
       say: All members reject writes, even a change to the replica count.
       kubectl: scale deployment/web --replicas=5
       refused: "etcdserver: mvcc: database space exceeded"
+      stops:
+        - see: request deployment
+          where: {code: 500}
+          figure: request
+          mark: etcd
+          title: A write is rejected
+          say: You try to scale the Deployment. The API server accepts the request, but etcd refuses to store it.
+          note: Even a small update needs space, because etcd keeps the old versions of each object.
+        - after: 5s
+          figure: cluster
+          show: [deployment/web, requests]
+          mark: requests
+          title: Applications keep running
+          say: Nothing can be scaled or repaired. But the running Pods still answer every request of their visitors.
+          ask:
+            question: You will delete an object. Is that enough to allow writes again?
+            after: 8s
+            choices:
+              - text: "Yes"
+                say: The old versions still take space, and the alarm stays on until an administrator turns it off.
+              - text: "No"
+                right: true
+                say: An administrator must remove old versions, shrink the database file, and turn off the alarm.
     - at: 1m10s
       say: A delete still works, as long as the object does not have to be updated first.
       kubectl: delete configmap/settings
-      ask:
-        - question: An object was deleted. Is that enough to allow writes again?
-          after: 10s
-          choices:
-            - text: "Yes"
-              say: A delete adds another revision, and the alarm stays active until it is disarmed.
-            - text: "No"
-              right: true
-              say: You must compact old revisions, defragment the database, and disarm the alarm.
+      stops:
+        - see: output
+          show: [deployment/web, configmap/settings]
+          mark: configmap/settings
+          output: true
+          title: A delete still works
+          say: You delete the ConfigMap, and etcd allows that. But it is still full.
+          note: "You could not delete a Pod in the usual way: it is first marked as terminating, which is an update."
+        - after: 1s
+          mark: node/*
+          title: Heartbeats fail, too
+          say: >-
+            etcd also rejects the nodes' **heartbeats**, their regular reports. Each timer shows the **grace period**
+            that is left for the next one.
+          note: When it ends, a node is normally marked as failed. But that is a write, too.
     - at: 1m30s
       say: An administrator compacts the history, defragments the database, and disarms the alarm.
       fault:
         free: etcd-0
+      stops:
+        - see: etcd_disarmed
+          after: 3s
+          mark: etcd
+          title: Freeing space
+          say: >-
+            An administrator removes old versions (**compaction**), shrinks the file (**defragmentation**), and turns
+            off the alarm. etcd is no longer full.
     - at: 1m40s
       kubectl: scale deployment/web --replicas=5
+      stops:
+        - see: deployment.complete
+          after: 1s
+          mark: deployment/web
+          title: Writes succeed
+          say: >-
+            You scale again, and {replicas} Pods run. A full etcd blocks changes until an administrator frees space and
+            turns off the alarm.
   expect:
     - always:
         get: deployment/web

@@ -16,41 +16,119 @@ spec:
   steps:
     - at: 0s
       kubectl: apply -f manifests/web.yaml
+      stops:
+        - see: deployment.complete
+          after: 5s
+          show: [deployment/web]
+          mark: apiserver
+          title: Two API servers
+          say: >-
+            All components read and change objects through an **API server**. This cluster has two, and each component
+            is connected to one of them.
+          ask:
+            question: apiserver-0 is about to crash. What must apiserver-1 do before it can serve its clients?
+            after: 55s
+            choices:
+              - text: Copy the data
+                say: The data is in etcd.
+              - text: Be elected leader
+                say: Schedulers and controller managers elect a leader. API servers do not.
+              - text: Nothing
+                right: true
+                say: All API servers are active at the same time.
+        - mark: etcd
+          title: One database
+          say: >-
+            Both API servers store their objects in the same database, **etcd**. So any of them can answer any request.
     - at: 1m
       say: One API server process crashes. Its machine refuses connections, so clients notice immediately.
       fault:
         crash: apiserver/apiserver-0
-      ask:
-        - question: What must happen before the other API server can serve requests?
-          choices:
-            - text: It must copy the data
-              say: The data is in etcd.
-            - text: It must be elected leader
-              say: Schedulers and controller managers use leader election. API servers do not.
-            - text: Nothing, it is already serving
-              right: true
-              say: All API servers are active at the same time.
+      stops:
+        - see: fault
+          mark: apiserver
+          title: A process crashes
+          say: >-
+            The process apiserver-0 crashes. Its machine is still up and resets the connections, so its clients get an
+            error at once.
+        - see: connection_moved
+          all: true
+          mark: controller-manager
+          title: Failover
+          say: >-
+            After {elapsed:duration}, its clients, such as the controller manager, are connected to apiserver-1. This
+            switch is called **failover**.
     - at: 1m5s
       say: The other API server handles the request.
       kubectl: scale deployment/web --replicas=5
+      stops:
+        - see: deployment.complete
+          title: One is enough
+          say: You scale to {replicas} Pods, and they start as usual. One API server is enough.
     - at: 1m30s
       say: The first API server restarts. Clients keep their existing connections to the second.
       fault:
         restart: apiserver/apiserver-0
+      stops:
+        - see: fault
+          after: 10s
+          mark: apiserver
+          title: Connections stay
+          say: apiserver-0 restarts. Every component keeps its working connection to apiserver-1.
     - at: 2m
       say: Now the machine of the second API server fails. Its clients get no error and must wait for a timeout.
       fault:
         crash: apiserver-1
+      stops:
+        - see: fault
+          mark: apiserver
+          title: A machine fails
+          say: >-
+            Now the whole machine of apiserver-1 fails. It sends no error, so all components keep waiting for its
+            responses.
     - at: 2m1s
       kubectl: scale deployment/web --replicas=7
-      ask:
-        - question: The controllers are still connected to the failed machine. Will they miss this change?
-          choices:
-            - text: No, they receive it late
-              right: true
-              say: After reconnecting, they resume their watches from the last resourceVersion they received.
-            - text: Yes, the event is lost
-              say: The change is stored in etcd, and the other API server can send it.
+      stops:
+        - see: scaled deployment
+          after: 2s
+          mark: deployment/web
+          title: No reaction
+          say: >-
+            You scale to {new} Pods through apiserver-0. The controller manager, which creates Pods, is still waiting
+            for apiserver-1.
+          ask:
+            question: The controller manager is still connected to the failed machine. Will it miss this change?
+            after: 0s
+            choices:
+              - text: No, it receives it late
+                right: true
+                say: After reconnecting, it asks for all changes since the last one that it received.
+              - text: Yes, the change is lost
+                say: The change is stored in etcd, and the other API server can send it.
+        - see: created pod
+          all: true
+          mark: controller-manager
+          title: A timeout
+          say: >-
+            After about 10 s without a response, the controller manager connects to apiserver-0. It receives your
+            change, and creates Pods {pods}.
+          note: >-
+            The real controller manager and scheduler exit at this point and are restarted, which takes a few more
+            seconds.
+        - see: pod_bound pod
+          all: true
+          after: 10s
+          title: The nodes wait longer
+          say: >-
+            The scheduler has chosen nodes for Pods {pods}, but they do not start. The nodes are still waiting for
+            apiserver-1.
+        - see: deployment.complete
+          after: 6s
+          mark: node/*
+          title: Recovery
+          say: >-
+            The nodes time out and reconnect too, and all {replicas} Pods run. No change is lost, but a failed machine
+            takes longer to notice than a crashed process.
   expect:
     - eventually:
         get: deployment/web

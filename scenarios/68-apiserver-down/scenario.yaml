@@ -23,37 +23,86 @@ spec:
     - at: 0s
       say: Three web servers receive a steady stream of requests.
       kubectl: apply -f manifests/web.yaml
+      stops:
+        - see: deployment.complete
+          after: 25s
+          show: [deployment/web, requests]
+          mark: apiserver
+          title: The API server
+          say: >-
+            kubectl, the nodes and all other components read and change objects through the **API server**. It stores
+            them in **etcd**, the database.
+        - mark: requests
+          title: Visitors
+          say: Visitors send requests to the {ready} web servers. Each letter is the Pod that has answered one request.
+          ask:
+            question: The only API server is about to be stopped. What do visitors of the web servers notice?
+            after: 28s
+            choices:
+              - text: Their connections are refused
+                say: Application traffic does not pass through the API server.
+              - text: Nothing, their requests succeed
+                right: true
+                say: Their requests follow network rules that are already installed on each node.
     - at: 30s
       say: The API server is stopped. kubectl now reports that the connection was refused.
       fault:
         stop: apiserver
-      ask:
-        - question: What do clients of the web servers notice?
-          choices:
-            - text: Their connections are refused
-              say: Application traffic does not pass through the API server.
-            - text: Nothing, requests succeed
-              right: true
-              say: Their packets are routed by rules that are already in the kernel of each node.
+      stops:
+        - see: fault
+          mark: apiserver
+          title: The API server stops
+          say: The API server is stopped. kubectl can no longer connect, and no component can read or change an object.
+          note: The scheduler and the controller manager are still running, but can do nothing.
     - at: 1m
       say: Clients are not affected. The containers keep running, and the Service rules are still in place.
       packet: {from: node-1, to: web, times: 10, answered: 10}
-      ask:
-        - question: If a container crashed now, would it be restarted?
-          after: 1m
-          choices:
-            - text: "Yes"
-              right: true
-              say: The kubelet has the Pod spec in memory and reports the restart later.
-            - text: "No"
-              say: The kubelet restarts containers without the control plane.
+      stops:
+        - after: 30s
+          mark: requests
+          title: Requests still succeed
+          say: >-
+            The Pods still answer every request. The containers and the network rules on the nodes, called the **data
+            plane**, do not need the API server.
+          ask:
+            question: If a container crashed now, would it be restarted?
+            after: 1m
+            choices:
+              - text: "Yes"
+                right: true
+                say: The kubelet, the node's agent, has the Pod's definition in memory. It reports the restart later.
+              - text: "No"
+                say: The kubelet, the node's agent, restarts containers without the API server.
     - at: 3m
       say: After two and a half minutes, the API server restarts. All of its data is in etcd.
       fault:
         restart: apiserver
+      stops:
+        - see: fault
+          after: 1s
+          mark: etcd
+          title: The API server returns
+          say: The API server restarts, and reads all objects from etcd. It stores nothing itself, so nothing is lost.
+        - see: heartbeat_resumed
+          all: true
+          mark: node/*
+          title: The nodes reconnect
+          say: >-
+            The nodes have kept retrying, and after {elapsed:duration} all of them are connected again. They are still
+            Ready, and have the same Pods.
+          note: >-
+            The controller that detects failed nodes could not reach the API server either, so it has marked no node as
+            failed.
     - at: 4m
       say: The API accepts changes again.
       kubectl: scale deployment/web --replicas=4
+      stops:
+        - see: pod_ready pod
+          after: 5s
+          title: Changes work again
+          say: >-
+            You scale to {replicas} Pods, and Pod {pod} starts. Without the API server, applications keep running, but
+            you cannot change them.
   expect:
     - always:
         get: deployment/web

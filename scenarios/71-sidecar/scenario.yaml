@@ -16,29 +16,78 @@ spec:
     - at: 0s
       open: node/node-1
       say: In the first Job, the proxy is a regular container.
-      ask:
-        question: The task exits after 20 seconds. What happens to the Job?
-        choices:
-          - text: It completes
-            say: A Pod only succeeds when all of its containers have exited successfully.
-          - text: It never completes
-            right: true
-            say: The proxy is a server, so it keeps running.
       kubectl: apply -f manifests/plain.yaml
+      stops:
+        - see: job.create-pods
+          show: [job/plain]
+          mark: job/plain
+          title: A Job
+          say: >-
+            A **Job** runs a Pod until it has completed its task. This task needs a helper, a proxy server, in the same
+            Pod.
+        - see: pod_ready pod
+          after: 2s
+          show: [job/plain, pod/plain-*]
+          title: Two containers
+          say: "Pod {pod} has two regular containers: `work` runs the task, and `proxy` is the helper."
+          ask:
+            question: The task exits after 20 seconds. What happens to the Job?
+            after: 0s
+            choices:
+              - text: It completes
+                say: A Pod only succeeds when all of its containers have exited successfully.
+              - text: It never completes
+                right: true
+                say: The proxy is a server, so it keeps running.
+        - see: pod_unready pod
+          title: The task exits
+          say: >-
+            `work` exits with code 0, which means success. But `proxy` is a server and never exits, so the Pod stays
+            Running.
+        - after: 30s
+          mark: job/plain
+          title: The Job never completes
+          say: The Job waits for the whole Pod, so it counts no completion.
     - at: 1m
       say: In the second Job, the proxy is a sidecar.
-      ask:
-        question: Init containers start before the main containers. When does the task start?
-        choices:
-          - text: When the proxy has exited
-            say: That applies to a regular init container.
-          - text: When the proxy has started
-            right: true
-            say: The kubelet waits for a sidecar to start, not to exit.
       kubectl: apply -f manifests/sidecar.yaml
+      stops:
+        - see: created job
+          show: [job/plain, job/with-sidecar]
+          title: A sidecar
+          say: >-
+            In a second Job, the proxy is a **sidecar**: an init container with `restartPolicy: Always`. **Init
+            containers** start before the regular ones.
+          ask:
+            question: The task normally waits until an init container has exited. When does it start with a sidecar?
+            after: 0s
+            choices:
+              - text: When the proxy has exited
+                say: That only applies to a regular init container.
+              - text: When the proxy has started
+                right: true
+                say: The kubelet, the node's agent, waits for a sidecar to start, not to exit.
+        - see: image_present pod
+          all: true
+          after: 100ms
+          show: [job/plain, job/with-sidecar, pod/with-sidecar-*]
+          title: The sidecar starts first
+          say: In Pod {pod}, the sidecar is already running, and `work` is about to start.
+        - see: pod_ended pod
+          title: The sidecar is stopped
+          say: When `work` exits, the node's agent, the **kubelet**, stops the sidecar. The Pod has succeeded.
+          note: The sidecar's exit code does not affect that result.
     - at: 1m50s
       say: The Job with the sidecar is complete. The other is still running, more than a minute after its task exited.
       kubectl: get jobs
+      stops:
+        - see: output
+          all: true
+          mark: job/with-sidecar
+          title: Complete
+          say: >-
+            The second Job is complete, and the first is still waiting. Make a helper a sidecar, so that it ends with
+            the task.
   expect:
     - never:
         get: job/plain

@@ -15,37 +15,88 @@ spec:
   steps:
     - at: 0s
       kubectl: apply -f manifests/painter.yaml
+      stops:
+        - see: deployment.complete
+          after: 3s
+          show: [configmap/paint, deployment/painter]
+          mark: configmap/paint
+          title: A ConfigMap
+          say: A **ConfigMap** stores settings outside the container image. This one sets `COLOUR` to red.
+          note: Its other key, `show`, is a script that prints what the container sees.
+          ask:
+            question: You will change the ConfigMap to blue. Does that make the Deployment replace its Pod?
+            after: 19s
+            choices:
+              - text: "Yes"
+                say: Only a change to the Pod template, the Deployment's description of its Pods, does that.
+              - text: "No"
+                right: true
+                say: The Deployment refers to the ConfigMap by name, and the name has not changed.
     - at: 20s
       say: All three values are red. You change the ConfigMap to blue.
-      ask:
-        question: Does this change make the Deployment replace its Pod?
-        choices:
-          - text: "Yes"
-            say: Only a change to the Pod template starts a rollout.
-          - text: "No"
-            right: true
-            say: The Pod template references the ConfigMap by name, and the name has not changed.
       kubectl:
         - exec deployment/painter -- sh /paint/show
         - patch configmap paint -p '{"data":{"COLOUR":"blue"}}'
+      stops:
+        - see: output
+          mark: pod/painter-*
+          output: true
+          title: Three ways to read it
+          say: >-
+            Pod {marked} reads the color as an environment variable, as a file in a **volume**, and through **subPath**.
+            All three are red.
+          note: >-
+            A volume shows the whole ConfigMap as a directory. With `subPath`, the container gets only one file of it.
+        - see: output
+          after: 1s
+          mark: configmap/paint
+          title: The ConfigMap changes
+          say: You change `COLOUR` to blue. The Deployment has not changed, so it keeps its Pod.
+          ask:
+            question: More than a minute after the change, which of the three values are blue?
+            after: 1m35s
+            choices:
+              - text: All three
+                say: Environment variables are set once, when the container starts.
+              - text: Only the file in the volume
+                right: true
+                say: The kubelet, the node's agent, updates volumes, but not subPath files.
+              - text: None
+                say: The kubelet, the node's agent, updates volumes about once a minute.
     - at: 2m
       say: More than a minute has passed.
-      ask:
-        question: Which of the three values are blue now?
-        choices:
-          - text: All three of them
-            say: Environment variables are set once, when the container starts.
-          - text: Only the volume file
-            right: true
-            say: The kubelet updates ConfigMap volumes, but not subPath mounts.
-          - text: None of the three yet
-            say: The kubelet updates ConfigMap volumes periodically.
       kubectl: exec deployment/painter -- sh /paint/show
+      stops:
+        - see: output
+          mark: pod/painter-*
+          output: true
+          title: Only the file changes
+          say: >-
+            The node's agent, the **kubelet**, has updated the file in the volume. The variable and the subPath file are
+            still red.
+        - mark: deployment/painter
+          title: No warning
+          say: The Deployment shows its Pod as ready. Nothing in the API reports that the Pod uses an outdated setting.
     - at: 2m10s
       say: A rollout restart creates a new Pod, which reads all three values again.
       kubectl: rollout restart deployment/painter
+      stops:
+        - see: gone pod
+          mark: pod/painter-*
+          title: A new Pod
+          say: >-
+            `kubectl rollout restart` replaces the Pods of a Deployment. Pod {marked} has started, and Pod {pod} is
+            deleted.
     - at: 2m50s
       kubectl: exec deployment/painter -- sh /paint/show
+      stops:
+        - see: output
+          mark: pod/painter-*
+          output: true
+          title: All three are blue
+          say: >-
+            Pod {marked} has read all three values at its start. After you change a ConfigMap, replace the Pods that use
+            it.
   expect:
     - never:
         get: replicasets

@@ -15,44 +15,121 @@ spec:
   steps:
     - at: 0s
       kubectl: apply -f manifests/web.yaml
+      stops:
+        - see: deployment.complete
+          after: 27s
+          show: [deployment/web, requests]
+          mark: requests
+          title: An upgrade while in use
+          say: >-
+            Customers send requests to {replicas} web servers, and each letter is the Pod that has answered. You will
+            upgrade Kubernetes without one failed request.
+          note: >-
+            An upgrade restarts every component with a new version. kubesim has only one version, and simulates the
+            restarts.
+        - mark: apiserver
+          title: The control plane first
+          say: >-
+            The **control plane** manages the cluster. It is upgraded before the **kubelets**, the agents on the nodes.
+          note: It consists of the API server, the scheduler, the controller manager and etcd.
+          ask:
+            question: Why is the control plane upgraded first?
+            after: 29s
+            choices:
+              - text: A kubelet must not be newer than the API server
+                right: true
+                say: A kubelet may be up to three minor versions older, but never newer.
+              - text: It sends the new kubelet to the nodes
+                say: The kubelet is installed by the package manager on each node.
     - at: 30s
       say: >-
         `kubeadm upgrade apply` replaces the static Pod manifests of the control plane. The API server is unavailable
         for a few seconds.
-      ask:
-        question: Why is the control plane upgraded first?
-        choices:
-          - text: A kubelet must not be newer than the API server
-            right: true
-            say: The version skew policy allows a kubelet to be up to three minor versions older, but never newer.
-          - text: It distributes the new kubelet binaries to the nodes
-            say: The kubelet is installed by the package manager on each node.
       fault: {stop: apiserver}
+      stops:
+        - see: fault
+          after: 4s
+          mark: apiserver
+          title: The API server restarts
+          say: >-
+            The API server is stopped for a few seconds, to start its new version. Requests still succeed, because they
+            do not pass through it.
+          note: On a real cluster, `kubeadm upgrade apply` does this.
     - at: 35s
       fault: {restart: apiserver}
+      stops: []
     - at: 1m10s
       say: You drain the first node.
       kubectl: drain node-1 --ignore-daemonsets
+      stops:
+        - see: deleted pod
+          mark: node/node-1
+          title: Draining a node
+          say: >-
+            You **drain** node-1. It is **cordoned**, so it gets no new Pods, and Pod {pod} is **evicted**: deleted, so
+            that it is replaced elsewhere.
+        - see: gone pod
+          after: 10s
+          mark: node/node-2
+          title: The node is empty
+          say: Both web servers now run on node-2, and no request has failed.
     - at: 1m40s
       say: On that node, you run `kubeadm upgrade node`, install the new kubelet and restart it.
       fault: {restart: kubelet/node-1}
+      stops:
+        - see: fault
+          after: 2s
+          mark: node/node-1
+          title: A new kubelet
+          say: You install the new kubelet on node-1, and restart it. The node is empty, so no web server is at risk.
     - at: 1m50s
       kubectl: uncordon node-1
+      stops:
+        - see: node_untainted node
+          after: 2s
+          title: Back in service
+          say: You **uncordon** node-1, so it accepts Pods again. Next is node-2, which runs both web servers.
+          ask:
+            question: You are about to drain node-2. What can prevent both Pods from being evicted at once?
+            after: 8s
+            choices:
+              - text: The Deployment's update strategy
+                say: The strategy only applies when you change the Pods of the Deployment.
+              - text: A PodDisruptionBudget
+                right: true
+                say: It sets how many Pods must stay available during a drain.
     - at: 2m
       say: You drain the second node, which now runs both Pods.
-      ask:
-        question: What prevents the drain from evicting both Pods at once?
-        choices:
-          - text: The Deployment's update strategy
-            say: The strategy only applies when the Pod template changes.
-          - text: The PodDisruptionBudget
-            right: true
-            say: The second eviction is rejected until a replacement Pod is ready.
       kubectl: drain node-2 --ignore-daemonsets
+      stops:
+        - see: eviction.refused
+          after: 0s
+          show: [deployment/web, pdb/web, requests]
+          mark: pdb/web
+          title: One Pod at a time
+          say: >-
+            A **PodDisruptionBudget** requires {desired:#available Pod}. One Pod is evicted, but the eviction of Pod
+            {pod} is refused.
+        - see: deleted pod
+          after: 0s
+          title: The second eviction
+          say: The drain tries again. A replacement is now ready on node-1, so Pod {pod} may be evicted.
     - at: 3m
       fault: {restart: kubelet/node-2}
+      stops:
+        - see: fault
+          after: 2s
+          mark: node/node-2
+          title: The second kubelet
+          say: node-2 is empty, and you upgrade its kubelet.
     - at: 3m10s
       kubectl: uncordon node-2
+      stops:
+        - see: node_untainted node
+          after: 30s
+          title: No downtime
+          say: You uncordon node-2. The upgrade is complete, and no request has failed.
+          note: node-2 stays empty, because Kubernetes does not move running Pods to balance the nodes.
   traffic:
     - name: customers
       from: node-1

@@ -79,3 +79,28 @@ def test_the_replicas_follow_the_metric_up_in_steps_and_down_late():
 )
 def test_a_target_prefers_the_users_objects(target, found):
     assert find_target(target, ["Pod kube-system/coredns-1", "Pod default/web-1", "Backup default/nightly"]) == found
+
+
+def test_the_clients_of_a_crashed_api_server_move_to_the_other_one():
+    crashed, _ = state_at("apiserver-dies", "A process crashes").servers
+    assert (crashed.is_stopped, crashed.clients) == (True, ["controller-manager", "kubelet/node-2"])
+    crashed, other = state_at("apiserver-dies", "Failover").servers
+    assert crashed.clients == []
+    assert {"controller-manager", "kubelet/node-2", "scheduler"} <= set(other.clients)
+
+
+def test_etcd_is_full_until_its_alarm_is_disarmed():
+    titles = ("The database", "The NOSPACE alarm", "A delete still works", "Freeing space")
+    assert [state_at("etcd-full", title).is_etcd_full for title in titles] == [False, True, True, False]
+
+
+def test_a_pod_card_names_its_sidecar():
+    facts = facts_of(card_of(state_at("sidecar", "The sidecar starts first"), "Pod"))
+    assert (facts["proxy (sidecar)"], facts["work"]) == ("running", "PodInitializing")
+
+
+def test_a_node_card_shows_its_abnormal_conditions():
+    down = card_of(state_at("container-runtime-crash", "Ready=False"), "Node")
+    assert facts_of(down) == {"Ready": "False", "": "container runtime is down"}
+    full = card_of(state_at("memory-pressure", "A waiting period"), "Node")
+    assert (facts_of(full), full.timer) == ({"Ready": "True", "MemoryPressure": "True"}, None)
