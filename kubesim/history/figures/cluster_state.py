@@ -22,6 +22,7 @@ from kubesim.sim import DecisionRecord
 
 WORKLOAD_KINDS = ("Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "ReplicationController", "Job", "CronJob")
 OTHER_WORKLOAD = 0  # The colour of Pods that a figure is not about.
+NAMED_COLOURS = {"green": 1, "blue": 3}  # A workload named `web-blue` must not be drawn in green.
 OWNERS_MAX = 4
 DELETED_MAX = 2000  # The letters and decisions of this many deleted objects are remembered.
 
@@ -193,7 +194,8 @@ class ClusterState:
         self._templates[key] = revision_key(pod)
 
     def _next_colour(self, app: str, revision: int) -> int:
-        return 1 + self._revisions.colour_of(app, revision)
+        colour = 1 + self._revisions.colour_of(app, revision)
+        return NAMED_COLOURS.get(app.rpartition("-")[2], colour) if revision <= 1 else colour
 
 
 def key_of(write: Write) -> str:

@@ -38,7 +38,9 @@ def _parse_part(title: str, text: str) -> Part:
     if asked is None:
         return Part(title, text.strip("\n"))
     listed = CHOICES.match(text, asked.end())
-    choices = [Choice(text=words, right=box == "x", say="") for box, words in CHOICE.findall(listed[0] if listed else "")]
+    choices = [
+        Choice(text=words, right=box == "x", say="") for box, words in CHOICE.findall(listed[0] if listed else "")
+    ]
     if listed is None or len(choices) < 2 or sum(choice.right for choice in choices) != 1:
         raise ValueError(
             f'the prediction in "{title}" needs an empty line and then a list of choices: '

@@ -2,6 +2,7 @@
 
 import pytest
 
+from kubesim.history.figures.cluster_state import NAMED_COLOURS
 from kubesim.history.figures.targets import find_target
 from tests.history.stops.lessons import final_state, lesson_stops
 
@@ -104,3 +105,8 @@ def test_a_node_card_shows_its_abnormal_conditions():
     assert facts_of(down) == {"Ready": "False", "": "container runtime is down"}
     full = card_of(state_at("memory-pressure", "A waiting period"), "Node")
     assert (facts_of(full), full.timer) == ({"Ready": "True", "MemoryPressure": "True"}, None)
+
+
+def test_a_workload_that_is_named_after_a_colour_is_drawn_in_it():
+    cards = state_at("blue-green", "The switch").objects
+    assert {card.name: card.colour for card in cards if card.kind == "Deployment"} == NAMED_COLOURS

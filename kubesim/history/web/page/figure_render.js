@@ -8,7 +8,7 @@ import { flatten } from "./figure_shapes.js";
 const SVG_NAMESPACE = "http://www.w3.org/2000/svg";
 const FADE_MILLISECONDS = 200;
 
-/** @typedef {{element: SVGElement, children: Map<string, Drawn>, style?: string, text?: string, fades: boolean}} Drawn */
+/** @typedef {{element: SVGElement, children: Map<string, Drawn>, style?: string, text?: string, fit?: number, fades: boolean}} Drawn */
 
 export class FigureCanvas {
   /** @type {Map<string, Drawn>} */ #drawn = new Map();
@@ -79,8 +79,9 @@ export class FigureCanvas {
     drawn.style = shape.style;
     if (typeof shape.children !== "string") {
       drawn.children = this.#patch(element, drawn.children, shape.children, isKnown && this.#isAnimated);
-    } else if (drawn.text !== shape.children) {
+    } else if (drawn.text !== shape.children || drawn.fit !== shape.fit) {
       drawn.text = shape.children;
+      drawn.fit = shape.fit;
       setText(/** @type {SVGTextElement} */ (element), shape.children, shape.fit);
     }
   }
