@@ -31,34 +31,83 @@ spec:
         You create a web server and two clients, friend and stranger. A Pod accepts all traffic until a policy selects
         it.
       kubectl: apply -f manifests/
-      ask:
-        - question: The next policy selects all Pods and allows no incoming traffic. What will a client see?
-          after: 18s
-          choices:
-            - text: Connection refused
-              say: That would require a reply, and none is sent.
-            - text: HTTP 403
-              say: A NetworkPolicy filters packets by IP address and port. It does not inspect HTTP.
-            - text: A timeout
-              right: true
-              say: Its packets are dropped without a reply.
+      stops:
+        - see: deployment.complete
+          after: 5s
+          show: [deployment/web]
+          mark: pod/web-*
+          title: Two web servers
+          say: Pods {marked} are web servers. Two other Pods, `friend` and `stranger`, are their clients.
+        - see: client_request
+          after: 6s
+          show: [deployment/web, requests]
+          mark: requests
+          title: All traffic is allowed
+          say: By default, every Pod can connect to every other Pod. Each letter is a response from that web server.
     - at: 20s
-      say: You apply a default-deny policy. It has no allow rules, so all incoming traffic is dropped.
+      say: You apply a default-deny policy. It has no allow rules, so all incoming traffic is blocked.
       kubectl: apply -f policies/deny.yaml
-      ask:
-        - question: A second policy will allow the Pod friend, and the first policy stays. Which client can connect?
-          after: 18s
-          choices:
-            - text: Only friend
-              right: true
-              say: Traffic is allowed if at least one policy allows it.
-            - text: Both clients
-              say: No policy allows the Pod stranger.
-            - text: Neither of them
-              say: A NetworkPolicy has only allow rules.
+      stops:
+        - see: output
+          show: [deployment/web, networkpolicy/deny-all, requests]
+          mark: networkpolicy/deny-all
+          title: Default deny
+          say: >-
+            You create a **NetworkPolicy**, a list of allowed connections. This one selects all Pods and allows no
+            incoming traffic.
+          note: "A selected Pod is **isolated**: it accepts only what a policy allows."
+          ask:
+            question: No incoming traffic is allowed. What will a client see?
+            after: 0s
+            choices:
+              - text: Connection refused
+                say: That would require a reply, and none is sent.
+              - text: HTTP 403
+                say: A NetworkPolicy filters packets by IP address and port. It does not inspect HTTP.
+              - text: A timeout
+                right: true
+                say: Its packets are dropped without a reply.
+        - after: 16s
+          mark: requests
+          title: Requests time out
+          say: The network drops the packets without a reply, so both clients wait until their requests time out.
+          note: Most network plugins, which enforce the policies, behave this way.
+        - mark: pod/web-*
+          title: The servers stay ready
+          say: Pods {marked} still show as ready, although no client can reach them.
+          note: Health checks would keep working too, because a node can always reach its own Pods.
     - at: 40s
-      say: Policies are additive. One policy cannot deny what another allows.
+      say: You apply a second policy, which allows traffic from the Pod friend.
       kubectl: apply -f policies/allow.yaml
+      stops:
+        - see: output
+          show: [deployment/web, networkpolicy/deny-all, networkpolicy/allow-friends, requests]
+          mark: networkpolicy/allow-friends
+          title: An allow rule
+          say: >-
+            A second policy selects the web servers by their **label**, `app=web`. It allows traffic from Pods with
+            `role=friend`.
+          note: Only the Pod `friend` has that label.
+          ask:
+            question: The default-deny policy still exists. Which client can connect?
+            after: 0s
+            choices:
+              - text: Only friend
+                right: true
+                say: Traffic is allowed if at least one policy allows it.
+              - text: Both clients
+                say: No policy allows the Pod stranger.
+              - text: Neither of them
+                say: A NetworkPolicy has only allow rules.
+        - after: 20s
+          mark: requests
+          title: One client connects
+          say: The Pod `friend` gets responses again. No policy allows `stranger`, so its requests still time out.
+        - mark: networkpolicy/*
+          title: Policies are additive
+          say: >-
+            Both policies apply, and a connection needs only one that allows it. So deny everything first, then allow
+            what each application needs.
   expect:
     - eventually:
         get: deployment/web

@@ -17,39 +17,103 @@ spec:
     - at: 0s
       say: You create a shop with a ClusterIP Service.
       kubectl: apply -f manifests/shop.yaml
+      stops:
+        - see: deployment.complete
+          after: 5s
+          show: [service/shop]
+          mark: service/shop
+          title: An internal Service
+          say: >-
+            The **Service** `shop` forwards requests to its **endpoints**, the shop's Pods. Its address, the cluster IP,
+            only works inside the cluster.
+        - mark: pod/ingress-nginx-controller-*
+          title: The ingress controller
+          say: >-
+            Pod {marked} on {node} is an **ingress controller**. It accepts HTTP requests from outside the cluster and
+            forwards them to Pods.
     - at: 20s
       say: The ingress controller responds to external requests, but has no routing rules yet.
       packet: {from: outside, to: "http://node-1/"}
+      stops:
+        - see: client_request
+          show: [service/shop, requests]
+          mark: requests
+          title: No rule matches
+          say: >-
+            A request from outside reaches the controller. It has no routing rules yet, so it responds with {failure},
+            Not Found.
     - at: 30s
       say: An Ingress routes / to the shop, and /blog to a Service that does not exist yet.
       kubectl: apply -f manifests/ingress.yaml
-      ask:
-        - question: What is the response to a request for /blog?
-          choices:
-            - text: HTTP 503
-              right: true
-              say: A rule matches, but its backend has no endpoints.
-            - text: HTTP 404
-              say: The controller returns 404 when no rule matches.
-            - text: The shop's home page
-              say: The longest matching path wins, even if its backend is unavailable.
+      stops:
+        - see: output
+          after: 5s
+          show: [service/shop, ingress/front-door, service/blog]
+          mark: ingress/front-door
+          title: An Ingress
+          say: >-
+            An **Ingress** holds the rules. This one routes the path `/` to the shop, and `/blog` to a Service that does
+            not exist yet.
+          ask:
+            question: What is the response to a request for /blog?
+            after: 0s
+            choices:
+              - text: 503 Service Unavailable
+                right: true
+                say: A rule matches, but it leads to no endpoints.
+              - text: 404 Not Found
+                say: The controller returns 404 when no rule matches.
+              - text: The shop's home page
+                say: The longest matching path wins, even if its Service is missing.
     - at: 40s
       packet: {from: outside, to: "http://node-1/"}
+      stops:
+        - see: client_request
+          show: [service/shop, ingress/front-door, service/blog, requests]
+          mark: requests
+          title: The shop responds
+          say: >-
+            The same request now matches the rule for `/`. The controller forwards it directly to one of the shop's
+            endpoints, Pod {pod}.
     - after: 0s
       packet: {from: outside, to: "http://node-1/blog"}
+      stops:
+        - see: client_request
+          mark: requests
+          title: A rule without endpoints
+          say: >-
+            A request for `/blog` matches both rules, and the longer path wins. It leads to no Pod, so the controller
+            responds with {failure}, Service Unavailable.
     - at: 1m
       say: You deploy the blog. The Ingress does not change.
       kubectl: apply -f manifests/blog.yaml
-      ask:
-        - question: The Ingress has the annotation rewrite-target /. Which path would the blog receive without it?
-          choices:
-            - text: /blog
-              right: true
-              say: By default the path is forwarded unchanged. Rewriting is a feature of some controllers.
-            - text: /
-              say: The blog only receives / because of the annotation.
+      stops:
+        - see: endpoints.all-ready
+          after: 3s
+          mark: service/blog
+          title: The blog is deployed
+          say: >-
+            You create the blog's Pod and Service. The controller finds the new endpoint, with no change to the Ingress.
+          ask:
+            question: A client requests /blog. By default, which path does a controller send to the Pod?
+            after: 0s
+            choices:
+              - text: /blog
+                right: true
+                say: The path is forwarded unchanged. This Ingress changes it to / with the annotation rewrite-target.
+              - text: /
+                say: That needs an extra setting, the annotation rewrite-target.
     - at: 1m20s
       packet: {from: outside, to: "http://node-1/blog"}
+      stops:
+        - see: client_request
+          mark: requests
+          title: One address, two Services
+          say: >-
+            Pod {pod} responds to `/blog`. Both applications share one address, and the path decides which one gets a
+            request.
+          note: >-
+            If the controller returns 404, check the Ingress rules. If it returns 503, check the Service's endpoints.
   expect:
     - stays:
         get: ingress/front-door

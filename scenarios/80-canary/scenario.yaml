@@ -28,28 +28,84 @@ spec:
     - at: 0s
       open: controller-manager
       kubectl: apply -f manifests/shop.yaml
+      stops:
+        - see: deployment.complete
+          after: 5s
+          show: [deployment/shop]
+          mark: deployment/shop
+          title: Version 1
+          say: A **Deployment** keeps {replicas:#Pod} of a shop running. They use version 1 of its image.
+        - show: [deployment/shop, service/shop]
+          mark: service/shop
+          title: One Service
+          say: >-
+            A **Service** sends requests to its **endpoints**: the ready Pods whose labels match its **selector**,
+            `app=shop`.
     - at: 20s
       say: You create a second Deployment whose Pod also has the label app=shop.
-      ask:
-        question: What share of the requests does it receive?
-        choices:
-          - text: One half
-            say: A Service balances across Pods, not across Deployments.
-          - text: One fifth
-            right: true
-            say: It is one of five ready endpoints.
       kubectl: apply -f manifests/canary.yaml
+      stops:
+        - see: created deployment
+          show: [deployment/shop, service/shop, deployment/shop-canary]
+          mark: deployment/shop-canary
+          title: A canary
+          say: >-
+            A **canary** tests a new version on part of the real traffic. You create a second Deployment, with one Pod
+            of version 2.
+          ask:
+            question: The new Pod also has the label app=shop. What share of the requests does it receive?
+            after: 0s
+            choices:
+              - text: One half
+                say: A Service balances across Pods, not across Deployments.
+              - text: One fifth
+                right: true
+                say: It is one of five ready endpoints.
+        - see: endpoints.all-ready
+          after: 3s
+          mark: service/shop
+          title: One more endpoint
+          say: >-
+            The selector ignores the label `track`, so the canary becomes one of {ready} endpoints. Each is equally
+            likely to get a connection.
+        - see: client_request
+          where: {failure: HTTP 500}
+          all: true
+          show: [deployment/shop, service/shop, deployment/shop-canary, requests]
+          mark: requests
+          title: Version 2 has a bug
+          say: >-
+            The canary, Pod {pod}, responds with an error, {failure}. The other letters are normal responses from
+            version 1.
+        - mark: deployment/shop-canary
+          title: Still ready
+          say: The canary's Pod still shows as ready. Only the responses to real requests reveal the bug.
     - at: 1m30s
       say: You notice the errors and delete the canary.
-      ask:
-        question: Would a rolling update to version 2 have stopped automatically?
-        choices:
-          - text: Yes, at the first HTTP errors
-            say: The Deployment controller does not monitor requests.
-          - text: No, it would have completed
-            right: true
-            say: A rollout only checks readiness, and these Pods are ready.
       kubectl: delete deployment shop-canary
+      stops:
+        - see: gone pod
+          after: 3s
+          show: [deployment/shop, service/shop, deployment/shop-canary]
+          mark: service/shop
+          title: The canary is deleted
+          say: You notice the errors and delete the canary. Only the Pods of version 1 remain as endpoints.
+          ask:
+            question: Would a rolling update, which replaces the Pods gradually, have stopped automatically?
+            after: 0s
+            choices:
+              - text: Yes, at the first HTTP errors
+                say: The Deployment controller does not monitor requests.
+              - text: No, it would have completed
+                right: true
+                say: A rollout only checks readiness, and these Pods are ready.
+        - after: 15s
+          show: [deployment/shop, service/shop, deployment/shop-canary, requests]
+          mark: requests
+          title: Recovery
+          say: >-
+            Every request succeeds again. The bug affected only about one request in five, and version 1 never stopped
+            running.
   traffic:
     - name: during
       from: node-1

@@ -16,31 +16,91 @@ spec:
     - at: 0s
       open: controller-manager
       kubectl: apply -f manifests/blue.yaml
+      stops:
+        - see: deployment.complete
+          after: 5s
+          show: [deployment/blue]
+          mark: deployment/blue
+          title: Blue is the old version
+          say: >-
+            The **Deployment** `blue` keeps {replicas:#Pod} of a shop running. They have two **labels**: `app=shop` and
+            `colour=blue`.
+        - show: [deployment/blue, service/shop]
+          mark: service/shop
+          title: The Service selects blue
+          say: "A **Service** sends requests to its **endpoints**: the ready Pods whose labels match its **selector**."
     - at: 25s
       say: You deploy green next to blue.
-      ask:
-        question: The green Pods have the label app=shop, which is in the Service's selector. Do they receive requests?
-        choices:
-          - text: Yes, half of them
-            say: The selector also requires colour=blue.
-          - text: No, none of them
-            right: true
-            say: A Pod must match all labels in a selector.
       kubectl: apply -f manifests/green.yaml
+      stops:
+        - see: created deployment
+          show: [deployment/blue, service/shop, deployment/green]
+          mark: deployment/green
+          title: Green is the new version
+          say: You deploy the new version, `green`, next to the old one and at the same size.
+          ask:
+            question: The green Pods also have the label app=shop. Do they receive requests?
+            after: 0s
+            choices:
+              - text: Yes, half of them
+                say: The selector also requires colour=blue.
+              - text: No, none of them
+                right: true
+                say: A Pod must match all labels in a selector.
+        - see: deployment.complete
+          after: 10s
+          show: [deployment/blue, service/shop, deployment/green, requests]
+          mark: requests
+          title: Green gets no requests
+          say: >-
+            Green is ready, but does not match `colour=blue`. The letters show that only the blue Pods respond, so you
+            can test green safely.
     - at: 50s
       say: You switch the Service's selector to green.
       kubectl: patch service shop -p '{"spec":{"selector":{"colour":"green"}}}'
+      stops:
+        - see: endpoints.all-ready
+          after: 0s
+          mark: service/shop
+          title: The switch
+          say: >-
+            You change the selector to `colour=green`. The green Pods replace the blue ones as the endpoints, in one
+            update.
+        - after: 3s
+          mark: requests
+          title: No request fails
+          say: >-
+            The newest responses, on the right, come from the green Pods. No request has failed, because both versions
+            were ready during the switch.
     - at: 1m20s
       say: A customer reports a problem, so you switch back to blue.
-      ask:
-        question: How many Pods have to start for this rollback?
-        choices:
-          - text: None
-            right: true
-            say: The blue Pods are still running.
-          - text: Two
-            say: That would be the case after a rolling update.
       kubectl: patch service shop -p '{"spec":{"selector":{"colour":"blue"}}}'
+      stops:
+        - see: command
+          mark: service/shop
+          title: A problem with green
+          say: >-
+            A customer reports a problem with the new version. You decide on a **rollback**: the Service must select
+            blue again.
+          ask:
+            question: How many Pods have to start for this rollback?
+            after: 0s
+            choices:
+              - text: None
+                right: true
+                say: The blue Pods are still running.
+              - text: Two
+                say: That would be the case after a rolling update.
+        - see: endpoints.all-ready
+          after: 3s
+          mark: requests
+          title: An immediate rollback
+          say: The blue Pods respond again at once, because they never stopped running.
+        - mark: deployment/*
+          title: The cost
+          say: >-
+            A **blue-green deployment** switches all traffic with one change to a selector. It needs twice as many Pods
+            while both versions run.
   traffic:
     - name: before
       from: node-1
