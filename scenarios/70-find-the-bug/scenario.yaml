@@ -74,7 +74,7 @@ spec:
             accept: [selector, label, labels]
             answer: Its selector, app=shop. The mailer's Pods also have that label.
         - after: 10s
-          show: [deployment/shop, service/shop, deployment/shop-mailer, requests]
+          show: [deployment/shop, service/shop, deployment/shop-mailer]
           mark: deployment/*
           title: A shared label
           say: >-
@@ -101,7 +101,7 @@ spec:
         `kubectl get pods -l app=shop -o wide` shows their Pods. To fix it yourself, run
         `kubesim start --scenario find-the-bug`.
       stops:
-        - show: [deployment/shop, service/shop, deployment/shop-mailer, requests]
+        - show: [deployment/shop, service/shop, deployment/shop-mailer]
           mark: service/shop
           title: The bug is in the selector
           say: >-
