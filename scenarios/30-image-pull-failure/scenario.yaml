@@ -26,7 +26,7 @@ spec:
           title: Version 1 runs
           say: >-
             A **Deployment** keeps {replicas:#Pod} of a shop running. Their **image**, the packaged application, is
-            `shop:1`. The part after the colon is its **tag**.
+            `shop:1`, where 1 is the **tag** that names a version.
     - at: 20s
       say: You roll out version 2, but its image was never pushed.
       kubectl: set image deployment/shop shop=example.com/shop:2

@@ -25,6 +25,15 @@ spec:
           say: >-
             A **ConfigMap** stores settings. Pod {pod} **mounts** one as a **volume**, so that its container sees them
             as files, but this ConfigMap does not exist.
+          ask:
+            question: The ConfigMap of a volume is missing. Does the container start?
+            after: 0s
+            choices:
+              - text: It starts without the files
+                say: That only happens if the volume is marked as optional.
+              - text: It waits for the ConfigMap
+                right: true
+                say: All volumes must be mounted first.
         - after: 3s
           show: [configmap/app-settings, pod/app-*]
           mark: pod/app-*

@@ -193,7 +193,7 @@ def test_a_course_leads_from_a_text_with_commands_to_a_lesson_that_waits(unstart
     browser.push("By topic")
     browser.push(load_scenario(find_scenario("missing-volume")).scenario.spec.title)
     browser.wait_for_page()
-    browser.push("ContainerCreating")
+    browser.push("It waits for the ConfigMap")
     browser.reads(".reply", "Correct.")
     assert "paused" in unstarted.kubesim("clock", "-p", "exercise")
     assert "No resources" in unstarted.kubectl("get", "pods")
