@@ -36,6 +36,7 @@ spec:
       packet: {from: outside, to: "http://node-1/"}
       stops:
         - see: client_request
+          where: {failure: HTTP 404}
           show: [service/shop, requests]
           mark: requests
           title: No rule matches
@@ -79,6 +80,7 @@ spec:
       packet: {from: outside, to: "http://node-1/blog"}
       stops:
         - see: client_request
+          where: {failure: HTTP 503}
           mark: requests
           title: A rule without endpoints
           say: >-
