@@ -130,6 +130,7 @@ def read_run(path: Path, *, keeps_rows: bool = False) -> RecordedRun:
 
 def run_of(lines: Sequence[Object], label: str) -> RecordedRun:
     """Summarizes the lines of a validated recording."""
+    lines = [line for line in lines if not line.get("for_stops")]  # A real cluster's recording lacks these kinds.
     try:
         outcome = ordered_outcome(lines, wider_facts)
     except (KeyError, TypeError, AttributeError, ValueError, IndexError) as error:

@@ -89,7 +89,8 @@ def _selected(selector: Object | None, everything: str) -> str:
 
 def _meter(label: str, done: int, desired: int) -> Fact:
     share = min(1, done / desired) if desired else 0
-    return Fact(label, f"{done} of {desired}", "waiting" if done < desired else "text", share)
+    words = f"{done} of {desired}" if done <= desired else f"{desired} + {done - desired}"
+    return Fact(label, words, "waiting" if done < desired else "text", share)
 
 
 def _workload(subject: Subject) -> Iterator[Fact]:

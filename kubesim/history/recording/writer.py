@@ -63,6 +63,8 @@ class RecordingWriter:
         fields: Object = {"verb": change.verb}
         if change.initial:
             fields["initial"] = True
+        if change.resource not in RECORDED:
+            fields["for_stops"] = True
         obj = change.object
         fields |= {"kind": change.kind, "namespace": change.new.namespace, "name": change.new.name, "object": obj}
         fields["rev"] = change.revision
