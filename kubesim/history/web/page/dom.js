@@ -8,7 +8,7 @@ export async function unpacked(element) {
   return new Response(new Blob([bytes]).stream().pipeThrough(new DecompressionStream("gzip"))).json();
 }
 
-const SVG = new Set(["svg", "g", "path", "rect", "circle", "line", "text", "title", "defs", "pattern", "marker"]);
+const SVG = new Set(["svg", "g", "path", "rect", "circle", "line", "text", "tspan", "title", "defs", "pattern", "marker"]);
 
 /** @type {(tag: string, properties?: Record<string, any>, ...children: (Node | string | undefined)[]) => HTMLElement} */
 export function make(tag, properties = {}, ...children) {

@@ -6,6 +6,7 @@
 import { $, enlarge, make, theme, unpacked } from "./dom.js";
 import { Inspector } from "./inspector.js";
 import { Lesson } from "./lesson.js";
+import { offerExport } from "./lesson_export.js";
 import { showLoadError, showSelection } from "./lesson_selection.js";
 
 const KEPT_PARAMETERS = ["embed", "ask", "theme", "wall"];
@@ -24,6 +25,7 @@ let inspector;
 
 const parameters = () => new URLSearchParams(location.hash.slice(1));
 const isLessonShown = () => !$("lesson").hidden;
+const isOneStop = () => root.classList.contains("one-stop");
 
 async function loadDetails() {
   details ??= await (await fetch(data.detailsAddress)).json();
@@ -49,6 +51,7 @@ function remember() {
 
 /** @param {string} key "" for the summary of the objects that a figure has no room for. @param {string} letter */
 function select(key, letter) {
+  if (isOneStop()) return;
   lesson.stage.finish();
   return key ? showSelection(key, letter, loadDetails(), lesson.index) : showDetails();
 }
@@ -88,6 +91,7 @@ async function recall() {
   const wantedTheme = wanted.get("theme");
   if (wantedTheme === "light" || wantedTheme === "dark") root.dataset.theme = wantedTheme;
   const isEmbedded = root.classList.toggle("embed", wanted.has("embed"));
+  root.classList.toggle("one-stop", wanted.get("embed") === "stop");
   if (wanted.has("wall")) enlarge($("wall"), true);
   lesson.asks = wanted.has("ask") ? wanted.get("ask") !== "0" : !isEmbedded;
   if (stops.length && !INSPECTOR_PARAMETERS.some((name) => wanted.has(name))) {
@@ -121,7 +125,8 @@ const KEYS = {
 addEventListener("keydown", (event) => {
   const target = /** @type {Element} */ (event.target);
   const isForTarget = target.closest?.(event.key === " " ? "button, input, dialog" : "input, dialog");
-  if (!isLessonShown() || !KEYS[event.key] || isForTarget || event.ctrlKey || event.metaKey || event.altKey) return;
+  if (!isLessonShown() || isOneStop()) return;
+  if (!KEYS[event.key] || isForTarget || event.ctrlKey || event.metaKey || event.altKey) return;
   event.preventDefault();
   KEYS[event.key]();
 });
@@ -132,6 +137,7 @@ addEventListener("onward", (event) => {
   lesson.labelNext();
 });
 addEventListener("beforeprint", print);
+offerExport(lesson, data.name);
 $("details-button").onclick = showDetails;
 $("lesson-theme").onclick = theme;
 $("selection-close").onclick = () => /** @type {HTMLDialogElement} */ ($("selection")).close();

@@ -7,6 +7,7 @@ import { entitle, frame, offer, read, tell } from "./panels.js";
 import { markDone, savePosition } from "./progress.js";
 
 const isEmbedded = link.embed !== null;
+const isOneStop = link.embed === "stop";
 // An embed is a guest on another page: it loads nothing large unasked, and keeps nothing.
 const keptClusters = isEmbedded ? [] : listed("kept").filter((key) => `${key}/`.startsWith(`${link.step}/`));
 let worker, isLive;
@@ -69,6 +70,9 @@ function addressAt(stop, cluster) {
   return address;
 }
 
+// The URL of the lesson outside any course.
+const addressOfLesson = () => new URL(addressOf(link.step.replace("/", "=")) + location.hash, location);
+
 // An earlier release stored one cluster for the whole lesson, which has the number 0.
 const clusterKey = (stop, number) => (Number(number) ? `${link.step}/${stop}/${number}` : link.step);
 
@@ -99,11 +103,14 @@ function showRecording({ title, text, stops }) {
   entitle(title);
   offer(isEmbedded || !text.length ? ["cluster"] : ["cluster", "text"], "cluster");
   const place = link.seconds && !link.stop ? `t=${link.seconds}` : `stop=${link.stop || 1}`;
-  const player = frame(fileOf(`film-${link.name}.html#${place}${isEmbedded ? "&embed" : ""}`), "Recording of the lesson");
+  const embed = isEmbedded ? `&embed=${isOneStop ? "stop" : ""}` : "";
+  const player = frame(fileOf(`film-${link.name}.html#${place}${embed}`), "Recording of the lesson");
+  player.dataset.address = LOCAL ? "" : addressOfLesson();
   $("take").hidden = false;
   $("take").onclick = () => tryStop(stops, player.contentDocument.documentElement?.dataset);
   offerEarlierClusters();
   $("bar").classList.add("has-recording");
+  $("bar").hidden = isOneStop;
   if (!isEmbedded) read(text);
   return new Promise((resolve) => afterFirstPicture(player, () => {
     preload("load");

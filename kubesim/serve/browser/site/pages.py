@@ -92,7 +92,7 @@ def lesson_files(name: str, player_data: bytes) -> Files:
 
 def first_page_data(name: str, data: Object) -> Object:
     """The part of a lesson's data that its stops need."""
-    return {field: data[field] for field in ("title", "stops", "failures")} | {"detailsAddress": f"details-{name}.json"}
+    return {field: data[field] for field in ("name", "title", "stops", "failures")} | {"detailsAddress": f"details-{name}.json"}
 
 
 def home_figure(player_data: bytes) -> bytes:
