@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import io
 import re
+import shlex
 from pathlib import Path
 
 import click
@@ -75,42 +76,63 @@ EXERCISE = """\
 """
 SCENARIO = """\
   title: A ReplicaSet replaces deleted Pods
-  about: |
-    The introduction that students read before the run.
+  about: A Deployment keeps its number of Pods, even if a user deletes them.
   cluster:
     nodes: 2
-  until: 1m
-  steps:
-    - at: 0s  # A step without `stops` gets automatic ones, which begin with its `say`.
-      say: A user creates a Deployment with two replicas.
+  until: 1m  # The length of the run, in virtual time.
+  steps:  # A step does something to the cluster. Its stops explain the result, one for each press of Next.
+    - at: 0s
       kubectl: apply -f start.yaml
-      ask:
-        - question: Which object created the Pods?
-          after: 10s
-          accept: [ReplicaSet]
-          answer: The ReplicaSet of the Deployment.
+      say: A user creates a Deployment.  # A live cluster shows this instead of the stops.
+      stops:
+        - see: deployment.complete  # The moment to stop at. `kubesim narrate DIRECTORY --moments` lists them all.
+          figure: cluster  # The figure of this stop and the following ones.
+          mark: deployment/web  # What the figure highlights; by default, the moment's object.
+          title: A Deployment
+          say: The **Deployment** {name} runs {replicas:#Pod}.  # The run fills in the values in braces.
     - at: 30s
       kubectl: delete pods -l app=web
-      stops:  # `kubesim narrate FOLDER --moments` lists what `see` can select, and the values for the sentences.
+      say: The user deletes its Pods.
+      stops:
         - see: deleted pod
-          all: true
+          all: true  # Stops at the last such moment of the step, and {pods} lists them all.
           title: Deletion
-          say: The user deletes {pods:?Pod|Pods} {pods}.
-          ask:
+          say: The user deletes {pods:?Pod|Pods} {pods}.  # `?` chooses the singular or the plural.
+          ask:  # The reader predicts the next stop.
             question: What happens next?
             choices:
-              - {text: No Pods are left, say: The desired state has not changed.}
-              - {text: New Pods are created, right: true}
+              - text: The Deployment stays without Pods
+                say: Deleting a Pod does not change the desired number of replicas.  # The feedback on this choice.
+              - text: New Pods are created
+                right: true
         - see: created pod
           all: true
           title: Replacement
-          say: The **ReplicaSet** controller creates {pods:?Pod|Pods} {pods}.
-  expect:
-    - say: Two Pods are available at the end
+          say: The **ReplicaSet** controller finds too few Pods, and creates {pods:?Pod|Pods} {pods}.
+          note: A Deployment manages its Pods through a ReplicaSet.  # Smaller text below the sentence.
+        - see: pod_ready pod
+          all: true
+          after: 1s  # Stops this long after the moment.
+          title: Recovery
+          say: The new Pods are scheduled and started, so {ready} of {replicas:#Pod} are ready again.
+  expect:  # `kubesim run` fails if the cluster does not behave as the lesson says.
+    - say: The Deployment is available at the end
       inTheEnd:
         get: deployment/web
-        where: {status.availableReplicas: 2}
+        where:
+          status.conditions[Available].status: "True"
 """
+NEXT_COMMANDS = """\
+Created {file}. Edit it, and then:
+
+  kubesim run {directory} --report {name}.html
+      runs the lesson, and writes a page that you can open in a browser
+  kubesim narrate {directory} --moments
+      lists the moments at which it can stop
+  kubesim share {directory} --site URL
+      prints a link for your students
+
+The tutorial is "Writing a lesson" in the manual (`kubesim course open`)."""
 LESSON = """\
 # A ReplicaSet replaces deleted Pods
 
@@ -165,7 +187,7 @@ def exercise(folder: Path) -> None:
 @new.command()
 @folder_argument
 def scenario(folder: Path) -> None:
-    """Create a scenario: timed steps, questions, expectations and the lesson's text.
+    """Create a lesson: timed steps, stops that explain them, a question and an expectation.
 
     \b
     Example:
@@ -174,7 +196,7 @@ def scenario(folder: Path) -> None:
     name = name_of(folder)
     write(folder, {**with_schema("scenario", HEAD.format(kind="Scenario", name=name) + SCENARIO), "start.yaml": START})
     write(folder, {"lesson.md": LESSON.format(name=name), "answers.md": ANSWERS, "narration.txt": narration(folder)})
-    click.echo(f"{folder / 'scenario.yaml'}: edit it; `kubesim run {folder}` runs it")
+    click.echo(NEXT_COMMANDS.format(file=folder / "scenario.yaml", directory=shlex.quote(str(folder)), name=name))
 
 
 def name_of(folder: Path) -> str:

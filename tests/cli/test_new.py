@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+import shlex
 from pathlib import Path
+
+import pytest
 
 from tests.cli.conftest import Call, Files
 
@@ -40,6 +43,17 @@ def test_a_new_scenario_runs_successfully(call: Call, tmp_path: Path) -> None:
     assert outcome.out.startswith((folder / "narration.txt").read_text())
     assert "kubesim run mine" in call("scenarios", "show", str(folder)).out
     assert "1. Scale" in call("scenarios", "show", str(folder), "--answers").out
+
+
+def test_the_commands_that_a_new_scenario_prints_show_all_of_its_stops(
+    call: Call, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    printed = call("new", "scenario", "my lessons/mine").out.replace("URL", "https://a.test/").splitlines()
+    run, narrate, share = (call(*shlex.split(line)[1:]) for line in printed if line.startswith("  kubesim "))
+    assert [(each.code, each.err) for each in (run, narrate, share)] == [(0, "")] * 3
+    assert all(title in run.out for title in ("A Deployment", "Deletion", "Replacement", "Recovery"))
+    assert (tmp_path / "mine.html").is_file()
 
 
 def test_existing_files_are_not_overwritten(call: Call, tmp_path: Path) -> None:
