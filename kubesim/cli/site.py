@@ -93,15 +93,17 @@ def share(folder: Path, address: str, *, embed: bool) -> None:
 
     The files are encoded in the URL fragment, so no server receives them. Anyone with the link can read them, including
     an exercise's solution. Hidden files and answers.md are not included. A directory with Python code is rejected.
+    A lesson with stops is run once, and the link also contains its recorded stops.
 
     \b
     Example:
       kubesim share my-exercise/ --site https://example.com/kubesim/
     """
     from kubesim.lessons.exercise import load_exercise
-    from kubesim.lessons.scenario import ScenarioError, load_scenario
+    from kubesim.lessons.scenario import ScenarioError
     from kubesim.serve.browser.journal import OpeningError
     from kubesim.serve.browser.links import MAIN_FILES, pack_directory, unpack
+    from kubesim.serve.browser.site.pages import has_stops, shared_stops
 
     folder = folder.parent if folder.name in MAIN_FILES else folder
     if not any((folder / name).is_file() for name in MAIN_FILES):
@@ -111,7 +113,10 @@ def share(folder: Path, address: str, *, embed: bool) -> None:
     with TemporaryDirectory() as place:  # Validates the link's content, not the local directory.
         try:
             main = unpack(text := pack_directory(folder), Path(place))
-            (load_scenario if main.name == "scenario.yaml" else load_exercise)(main)
+            if main.name == "exercise.yaml":
+                load_exercise(main)
+            elif has_stops(main):
+                text += f"&stops={shared_stops(main)}"
         except (OpeningError, ScenarioError) as error:
             raise click.UsageError(str(error).replace(f"{place}/", "")) from None
     click.echo(f"{address}{'?embed' if embed else ''}#shared={text}")

@@ -58,8 +58,9 @@ def test_the_browser_version_imports_nothing_that_a_browser_lacks() -> None:
 def test_a_shared_link_omits_secrets_and_refuses_python_files(tmp_path: Path) -> None:
     folder = shutil.copytree(find_scenario("node-failure").parent, tmp_path / "node-failure")
     (folder / ".env").write_text("TOKEN=1")
-    address, text = CliRunner().invoke(kubesim, ["share", str(folder), "--site", "https://a.test/k"]).stdout.split("=")
-    main = unpack(text.strip(), tmp_path / "opened")
+    link = CliRunner().invoke(kubesim, ["share", str(folder), "--site", "https://a.test/k"]).stdout
+    address, text = link.partition("&stops=")[0].split("=")
+    main = unpack(text, tmp_path / "opened")
     assert (address, main.read_text()) == ("https://a.test/k/#shared", (folder / "scenario.yaml").read_text())
     assert sorted(path.name for path in main.parent.iterdir()) == ["lesson.md", "manifests", "scenario.yaml"]
     (folder / "plugin.py").write_text("")

@@ -3,8 +3,10 @@
 /** @type {(id: string) => HTMLElement} */
 export const $ = (id) => document.getElementById(id);
 // Data stand in a page as text, compressed.
-export async function unpacked(element) {
-  const bytes = Uint8Array.from(atob(element.textContent), (letter) => letter.charCodeAt(0));
+export const unpacked = (element) => unpackedText(element.textContent);
+// A link uses the URL-safe alphabet of base64.
+export async function unpackedText(text) {
+  const bytes = Uint8Array.from(atob(text.replaceAll("-", "+").replaceAll("_", "/")), (letter) => letter.charCodeAt(0));
   return new Response(new Blob([bytes]).stream().pipeThrough(new DecompressionStream("gzip"))).json();
 }
 

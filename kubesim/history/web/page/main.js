@@ -8,18 +8,22 @@ import { Inspector } from "./inspector.js";
 import { Lesson } from "./lesson.js";
 import { offerExport } from "./lesson_export.js";
 import { showLoadError, showSelection } from "./lesson_selection.js";
+import { sharedLesson } from "./shared_lesson.js";
 
 const KEPT_PARAMETERS = ["embed", "ask", "theme", "wall"];
 const INSPECTOR_PARAMETERS = ["details", "at", "open", "hide", "show", "step"];
 const SAME_TIME_SECONDS = 0.0005;
 
 const root = document.documentElement;
-const data = await unpacked($("data"));
+// For a shared link, the browser version passes the stops through the frame. Such a lesson has no details.
+const data = await ($("data").textContent
+  ? unpacked($("data"))
+  : sharedLesson(frameElement?.getAttribute("data-stops") ?? ""));
 /** @type {Stop[]} */
 const stops = data.stops;
 const lesson = new Lesson(stops, { select, onChange: remember });
 // A report contains all of its data. In the browser version, all but the stops is loaded when it is needed.
-let details = data.detailsAddress ? undefined : data;
+let details = data.detailsAddress || data.isShared ? undefined : data;
 /** @type {Inspector | undefined} */
 let inspector;
 
@@ -51,7 +55,7 @@ function remember() {
 
 /** @param {string} key "" for the summary of the objects that a figure has no room for. @param {string} letter */
 function select(key, letter) {
-  if (isOneStop()) return;
+  if (isOneStop() || data.isShared) return;
   lesson.stage.finish();
   return key ? showSelection(key, letter, loadDetails(), lesson.index) : showDetails();
 }
@@ -138,6 +142,7 @@ addEventListener("onward", (event) => {
 });
 addEventListener("beforeprint", print);
 offerExport(lesson, data.name);
+$("details-button").hidden = Boolean(data.isShared);
 $("details-button").onclick = showDetails;
 $("lesson-theme").onclick = theme;
 $("selection-close").onclick = () => /** @type {HTMLDialogElement} */ ($("selection")).close();

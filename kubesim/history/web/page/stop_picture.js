@@ -64,7 +64,9 @@ function copyChildren(pen, parent) {
     const isText = shape.localName === "text";
     const inherited = isText ? TEXT_PROPERTIES : style.stroke === "none" ? [] : STROKE_PROPERTIES;
     const attributes = {
-      ...Object.fromEntries([...shape.attributes].flatMap(({ name, value }) => (GEOMETRY.test(name) ? [[name, value]] : []))),
+      ...Object.fromEntries(
+        [...shape.attributes].flatMap(({ name, value }) => (GEOMETRY.test(name) ? [[name, value]] : [])),
+      ),
       ...Object.fromEntries(inherited.map((name) => [name, style.getPropertyValue(name).replace(/(?<=\d)px/g, "")])),
       ...(!isGroup && paint(pen, "fill", style.fill, Number(style.fillOpacity))),
       ...(!isGroup && paint(pen, "stroke", style.stroke, Number(style.strokeOpacity))),
@@ -94,7 +96,9 @@ function runsOf(pen, element, size) {
     if (node instanceof Element) return node.localName === "svg" ? [] : runsOf(pen, node, size);
     const style = getComputedStyle(element);
     pen.font = `${style.fontStyle} ${style.fontWeight} ${size}px ${style.fontFamily}`;
-    return (node.textContent ?? "").split(/(?<= )/).map((words) => ({ words, style, width: pen.measureText(words).width }));
+    return (node.textContent ?? "")
+      .split(/(?<= )/)
+      .map((words) => ({ words, style, width: pen.measureText(words).width }));
   });
 }
 
@@ -139,7 +143,10 @@ function legendRows(pen, width, top) {
     x += indent + widthOf(runs) + MARGIN;
     const words = textLine(pen, runs, LEGEND_SIZE, left + indent, y);
     if (!symbol) return [words];
-    return [make("g", { transform: `translate(${left} ${y + 1}) scale(${scale})` }, ...copyChildren(pen, symbol)), words];
+    return [
+      make("g", { transform: `translate(${left} ${y + 1}) scale(${scale})` }, ...copyChildren(pen, symbol)),
+      words,
+    ];
   });
   return { elements, bottom: y + height };
 }

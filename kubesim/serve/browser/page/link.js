@@ -5,7 +5,7 @@ const shared = behind.get("shared") ?? "";
 const kind = shared ? undefined : ["lesson", "exercise", "practice"].find((each) => query.has(each));
 
 export const link = {
-  kind, shared, name: query.get(kind) ?? "", step: kind ? `${kind}/${query.get(kind)}` : "",
+  kind, shared, sharedStops: shared && (behind.get("stops") ?? ""), name: query.get(kind) ?? "", step: kind ? `${kind}/${query.get(kind)}` : "",
   course: query.get("course"), embed: query.get("embed"), seconds: Number(query.get("t")) || 0, stop: Number(query.get("stop")) || 0, theme: query.get("theme"),
   cluster: query.get("cluster"), manual: query.get("manual"), page: ["sandbox", "exercises", "start", "end"].find((each) => query.has(each)),
 };

@@ -14,7 +14,8 @@ const CONFLICT = 409;
  * @returns {Promise<void>}
  */
 export async function showLocalCluster(start, isNew, replace = false) {
-  if (link.shared) throw new Error("a shared link needs the browser version, which `kubesim site --serve` builds");
+  if (link.shared)
+    throw new Error("the cluster of a shared link needs the browser version, which `kubesim site --serve` builds");
   tell("Starting the cluster …", Number.NaN);
   const body = JSON.stringify({ step: link.step, seconds: start.seconds, isNew, replace });
   const response = await fetch("cluster", { method: "POST", body });

@@ -1,15 +1,16 @@
 // What a link opens with: a page of text, a lesson's recording, the library, or a cluster. A lesson, the library and the
 // start of a course preload Python in the background.
 
-import { $, make } from "../dom.js";
-import { LOCAL, SITE, addressOf, chooseCluster, fetched, fileOf, link, listed } from "./link.js";
+import { $, make, unpackedText } from "../dom.js";
+import { KEY, LOCAL, SITE, addressOf, chooseCluster, fetched, fileOf, link, listed } from "./link.js";
 import { entitle, frame, offer, read, tell } from "./panels.js";
 import { markDone, savePosition } from "./progress.js";
 
 const isEmbedded = link.embed !== null;
 const isOneStop = link.embed === "stop";
+const linkKey = KEY; // The keys of the clusters of a lesson begin with it.
 // An embed is a guest on another page: it loads nothing large unasked, and keeps nothing.
-const keptClusters = isEmbedded ? [] : listed("kept").filter((key) => `${key}/`.startsWith(`${link.step}/`));
+const keptClusters = isEmbedded ? [] : listed("kept").filter((key) => `${key}/`.startsWith(`${linkKey}/`));
 let worker, isLive;
 
 // Starts the cluster's worker with a request: "load" starts Python, and "download" only stores it for the next page.
@@ -48,7 +49,7 @@ function connect(cluster) {
 async function goLive(start, isNew = false) {
   for (const id of ["take", "earlier", "onward"]) $(id).hidden = true;
   $("bar").classList.remove("has-recording");
-  if (link.kind === "lesson" && !isEmbedded) {
+  if ((link.kind === "lesson" || link.sharedStops) && !isEmbedded) {
     Object.assign($("to-lesson"), { hidden: false, href: addressAt(new URL(location).searchParams.get("stop") ?? "1") });
   }
   tell("Loading the cluster …", NaN);
@@ -74,14 +75,14 @@ function addressAt(stop, cluster) {
 const addressOfLesson = () => new URL(addressOf(link.step.replace("/", "=")) + location.hash, location);
 
 // An earlier release stored one cluster for the whole lesson, which has the number 0.
-const clusterKey = (stop, number) => (Number(number) ? `${link.step}/${stop}/${number}` : link.step);
+const clusterKey = (stop, number) => (Number(number) ? `${linkKey}/${stop}/${number}` : linkKey);
 
 // Each press starts another cluster, so that it has the stop's state and the earlier ones are kept.
 // In Details, the reader may have moved from the stop to another time.
 function tryStop(stops, shown = {}) {
   const stop = Number(shown.stop) || Math.min(link.stop || 1, stops.length);
   const { figure, seconds } = { ...stops[stop - 1], ...(shown.seconds && { seconds: Number(shown.seconds) }) };
-  const number = 1 + Math.max(0, ...listed("kept").filter((key) => key.startsWith(`${link.step}/`)).map((key) => Number(key.split("/")[3])));
+  const number = 1 + Math.max(0, ...listed("kept").filter((key) => key.startsWith(`${linkKey}/`)).map((key) => Number(key.split("/")[3])));
   chooseCluster(clusterKey(stop, number));
   const address = addressAt(stop, number);
   if (seconds !== stops[stop - 1].seconds) address.searchParams.set("t", seconds);
@@ -104,9 +105,10 @@ function showRecording({ title, text, stops }) {
   offer(isEmbedded || !text.length ? ["cluster"] : ["cluster", "text"], "cluster");
   const place = link.seconds && !link.stop ? `t=${link.seconds}` : `stop=${link.stop || 1}`;
   const embed = isEmbedded ? `&embed=${isOneStop ? "stop" : ""}` : "";
-  const player = frame(fileOf(`film-${link.name}.html#${place}${embed}`), "Recording of the lesson");
+  const player = frame(fileOf(`${link.shared ? "shared" : `film-${link.name}`}.html#${place}${embed}`), "Recording of the lesson");
   player.dataset.address = LOCAL ? "" : addressOfLesson();
-  $("take").hidden = false;
+  player.dataset.stops = link.sharedStops;
+  $("take").hidden = Boolean(LOCAL && link.shared); // The files of a link run only in the browser's sandbox.
   $("take").onclick = () => tryStop(stops, player.contentDocument.documentElement?.dataset);
   offerEarlierClusters();
   $("bar").classList.add("has-recording");
@@ -129,8 +131,9 @@ function followStops(player) {
     player.contentWindow.dispatchEvent(new KeyboardEvent("keydown", { key, ctrlKey, metaKey, altKey }));
   });
   new MutationObserver(() => {
-    if ($("take").hidden) return; // The cluster is loading.
+    if (!$("bar").classList.contains("has-recording")) return; // The cluster is loading.
     history.replaceState(null, "", addressAt(dataset.stop));
+    if (link.shared) return;
     savePosition(dataset.stop);
     if ("isLast" in dataset) markDone(link.step);
   }).observe(player.contentDocument.documentElement, { attributeFilter: ["data-stop"] });
@@ -182,6 +185,16 @@ async function showStep() {
   return showCluster(library.item.title, { seconds: 0, ...lesson?.stops[link.stop - 1], ...(link.seconds && { seconds: link.seconds }) });
 }
 
+async function showShared() {
+  if (!link.sharedStops) return showCluster("A shared cluster", { seconds: link.seconds });
+  const lesson = await unpackedText(link.sharedStops).catch(() => undefined);
+  if (!lesson) return tell("This link is truncated or corrupted. Ask for it again, and copy all of it.");
+  if (link.cluster === null) return showRecording({ ...lesson, text: [] });
+  chooseCluster(clusterKey(link.stop, link.cluster));
+  const { seconds = 0, figure } = lesson.stops[link.stop - 1] ?? {};
+  return showCluster(lesson.title, { seconds, figure });
+}
+
 async function showLibrary() {
   await (await import("./library.js")).showLibrary();
   preload("download");
@@ -191,7 +204,7 @@ async function begin() {
   if (link.manual !== null) return (await import("./manual.js")).showManual();
   addEventListener("hashchange", () => location.reload()); // Another shared link.
   if (link.step) return showStep();
-  if (link.shared) return showCluster("A shared cluster", { seconds: link.seconds });
+  if (link.shared) return showShared();
   if (link.course && ["start", "end"].includes(link.page) && await (await import("./course_pages.js")).showCoursePage()) {
     return link.page === "start" && preload("download");
   }

@@ -4,6 +4,7 @@
     kubesim-HASH/               everything else; the name is a content hash, so browsers cache it forever
         *.js, dashboard.html    the dashboard, as `kubesim dashboard` serves it but for server.js
         film-NAME.html          the stops of a recorded lesson
+        shared.html             the stops of a shared link
         lesson-NAME.json        its title, its text, and the time and figure of each stop
         details-NAME.json       the rest of its recording, loaded when the reader selects Details or an object
         manifests-NAME.json     the YAML of its objects, loaded when one is opened

@@ -16,7 +16,7 @@ from kubesim.history.recording import decode_lines
 from kubesim.history.web import data_of, live_page
 from kubesim.history.web.manifests import manifests_of
 from kubesim.history.web.markdown import render_overview
-from kubesim.history.web.report import PADDING, bundle_modules, bundle_styles
+from kubesim.history.web.report import PADDING, bundle_modules, bundle_styles, pack_data
 from kubesim.history.web.rule_sources import all_rule_sources
 from kubesim.lessons.exercise.course import CourseProgress, overview, title_in
 from kubesim.lessons.scenario import load_scenario, run_scenario
@@ -26,6 +26,7 @@ from kubesim.serve.pinned_packages import Files
 from kubesim.sim import run
 
 HOME_LESSON = "desired-and-actual-state"
+STOP_FIELDS = ("name", "title", "stops", "failures")
 SITE_PAGE = PACKAGE / "serve" / "browser" / "page"
 LESSON_PAGE = PACKAGE / "history" / "web" / "page"
 # Type-checked scripts import by the path in the source tree. A site has those modules one directory above the script.
@@ -44,6 +45,7 @@ def page_files() -> Files:
     everything = overview(CourseProgress())
     texts = scripts | {
         "film.js": bundle_modules("main.js"),
+        "shared.html": live_page("Shared lesson", module="film.js"),
         "style.css": bundle_styles(),
         "rules.json": json.dumps(all_rule_sources()),
         "library.json": json.dumps(render_overview(everything)),
@@ -77,8 +79,7 @@ def lesson_files(name: str, player_data: bytes) -> Files:
     title = title_in(path)
     data = json.loads(player_data)
     # A lesson whose author has written stops needs no other text.
-    has_stops = any(step.stops for step in load_scenario(path).scenario.spec.steps)
-    text = [] if has_stops else lesson_text(path.parent)
+    text = [] if has_stops(path) else lesson_text(path.parent)
     stops = [{"seconds": stop["seconds"], "figure": stop["figure"]} for stop in data["stops"]]
     first = first_page_data(name, data)
     manifests = f"manifests-{name}.json"
@@ -90,9 +91,21 @@ def lesson_files(name: str, player_data: bytes) -> Files:
     }
 
 
+def has_stops(path: Path) -> bool:
+    """Whether the author of a scenario has written stops."""
+    return any(step.stops for step in load_scenario(path).scenario.spec.steps)
+
+
+def shared_stops(path: Path) -> str:
+    """Runs a lesson, and encodes its stops for a link, which page/shared_lesson.js reads."""
+    data = json.loads(record_lesson(path)[0])
+    packed = pack_data({field: data[field] for field in STOP_FIELDS})
+    return packed.replace("+", "-").replace("/", "_").rstrip("=")
+
+
 def first_page_data(name: str, data: Object) -> Object:
     """The part of a lesson's data that its stops need."""
-    return {field: data[field] for field in ("name", "title", "stops", "failures")} | {"detailsAddress": f"details-{name}.json"}
+    return {field: data[field] for field in STOP_FIELDS} | {"detailsAddress": f"details-{name}.json"}
 
 
 def home_figure(player_data: bytes) -> bytes:
