@@ -2,7 +2,11 @@
 
 from __future__ import annotations
 
+import gzip
+import json
+import re
 import shlex
+from base64 import urlsafe_b64decode
 from pathlib import Path
 
 import pytest
@@ -54,6 +58,25 @@ def test_the_commands_that_a_new_scenario_prints_show_all_of_its_stops(
     assert [(each.code, each.err) for each in (run, narrate, share)] == [(0, "")] * 3
     assert all(title in run.out for title in ("A Deployment", "Deletion", "Replacement", "Recovery"))
     assert (tmp_path / "mine.html").is_file()
+
+
+def test_the_tutorial_leads_to_a_link_with_five_stops(
+    call: Call, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    tutorial = (Path(__file__).parents[2] / "docs" / "writing-lessons.md").read_text("utf-8")
+    outcomes = []
+    for language, block in re.findall(r"```(console|yaml)\n(.*?)```", tutorial, re.DOTALL):
+        if language == "yaml":
+            Files(tmp_path / "my-lesson").change("scenario.yaml", "  expect:", f"{block}  expect:")
+        else:
+            outcomes += [call(*line.split()[2:]) for line in block.splitlines()]
+    assert {(each.code, each.err) for each in outcomes} == {(0, "")}
+    *_, moments, link = outcomes
+    assert "see: pod_ready pod" in moments.out
+    lesson = json.loads(gzip.decompress(urlsafe_b64decode(link.out.strip().partition("&stops=")[2] + "==")))
+    assert len(lesson["stops"]) == 5
+    assert f'says "{"".join(lesson["stops"][-1]["say"])}"' in tutorial
 
 
 def test_existing_files_are_not_overwritten(call: Call, tmp_path: Path) -> None:

@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+import gzip
+import json
 import subprocess
 import sys
+from base64 import urlsafe_b64decode, urlsafe_b64encode
 from collections.abc import Iterator
 
 import pytest
@@ -48,6 +51,15 @@ def test_a_course_leads_from_the_home_page_through_local_clusters_to_its_end(
     student.sees("Next: ", FRAME)
     assert "NotReady" in unstarted.kubesim("kubectl", "-p", "exercise", "--", "get", "nodes")
     assert browser.complaints == []
+
+    unstarted.kubesim("new", "scenario", folder := str(unstarted.home / "mine"))
+    link, _, packed = unstarted.kubesim("share", folder, "--site", root).strip().partition("&stops=")
+    lesson = json.loads(gzip.decompress(urlsafe_b64decode(f"{packed}==")))
+    lesson["stops"][0]["say"] = [["form", {"id": "forged"}, "Only ", ["a", {"href": "/cluster"}, "text"]]]
+    browser.open(f"{link}&stops={urlsafe_b64encode(gzip.compress(json.dumps(lesson).encode())).decode()}")
+    student.sees("1 of 4 Only text", FRAME)
+    assert browser.run(f"{FRAME}.querySelector('.say').children.length") == 0
+    assert "Try it yourself" not in browser.text()
 
     browser.open(f"{root}?practice=quorum&course=control-plane")
     student.sees("your changes to it are lost")

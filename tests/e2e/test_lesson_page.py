@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable
 from functools import cache
 from pathlib import Path
+from xml.etree import ElementTree
 
 import pytest
+from PIL import Image
 
 from kubesim.history.web.report import report_of
 from kubesim.lessons.scenario import find_scenario
@@ -15,6 +18,7 @@ from tests.e2e.conftest import Served
 from tests.e2e.lesson_pages import MOVING, STOP, open_lesson, problems_of_stop, visit_stops
 from tests.e2e.live_pages import run_all_parts, run_part
 from tests.e2e.picture_pages import serious_violations
+from tests.e2e.visitor import patiently
 from tests.history.stops.lessons import rows_of
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(300)]
@@ -182,4 +186,34 @@ def test_a_practice_draws_the_list_and_the_watch_of_the_student(unstarted: Serve
     browser.reads("#figure", "watch closed")
     drawn = browser.run("document.querySelector('#figure').textContent")
     assert all(each in drawn for each in ("kubectl is here", "watch Pods from", "MODIFIED ")), drawn
+    assert browser.complaints == []
+
+
+def test_a_stop_is_saved_as_pictures_and_embedded_alone(browser: Browser, report: Report, tmp_path: Path) -> None:
+    browser.resize(1366, 768)
+    browser.save_to(tmp_path)
+    open_lesson(browser, page := report("node-failure"), "stop=5&theme=dark")
+    texts = browser.run(f"[...{FIGURE}.querySelectorAll('text')].map((each) => each.textContent)")
+    for button in ("Export", "Save as SVG", "Save as PNG"):
+        browser.push(button)
+    svg, png = tmp_path / "node-failure-5.svg", tmp_path / "node-failure-5.png"
+    assert patiently(lambda: svg.exists() and png.exists())
+    assert {*texts, "Ready=Unknown", "ready Pod"} <= {*ElementTree.parse(svg).getroot().itertext(), ""}
+    assert not re.search(r"var\(|color\(|style=|class=", svg.read_text("utf-8"))
+    with Image.open(png) as picture:
+        assert (picture.width, picture.getpixel((0, 0))) == (2400, (0x14, 0x17, 0x1C, 255))
+    assert f'src="{page.name}#stop=5&amp;embed=stop"' in browser.run("document.querySelector('#export-code').value")
+
+    # Each text has the same place within its group as on the page.
+    places = "[...document.querySelectorAll('{} text')].map((each) => Math.round(each.getBBox().y))"
+    on_page = browser.run(places.format("#figure"))
+    browser.open(svg.as_uri())
+    assert browser.run(places.format("svg > g > g:first-of-type")) == pytest.approx(on_page, abs=1)
+
+    browser.resize(960, 690)
+    open_lesson(browser, page, "stop=5&embed=stop")
+    browser.press("ArrowRight")
+    assert browser.run(STOP) == 5
+    assert browser.text().startswith("Ready=Unknown After 50 s")
+    assert browser.run("[...document.querySelectorAll('button')].some((each) => each.checkVisibility())") is False
     assert browser.complaints == []

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import shutil
 from contextlib import closing
+from html import unescape
 from http.server import SimpleHTTPRequestHandler
 from pathlib import Path
 
@@ -167,6 +168,24 @@ def test_a_shared_exercise_is_repaired_in_the_editor_and_graded_by_its_teacher(
     assert "Solved; hints used: 0.\nThe final etcd state is identical" in unstarted.kubesim(
         "run", str(saved), "--shared", str(folder)
     )
+
+
+def test_a_shared_lesson_shows_its_stops_embeds_one_and_starts_a_cluster(
+    address: str, student: Student, unstarted: Served, tmp_path: Path
+) -> None:
+    unstarted.kubesim("new", "scenario", folder := str(tmp_path / "mine"))
+    student.browser.open(unstarted.kubesim("share", folder, "--site", address).strip())
+    student.sees("A Deployment 1 of 4", FRAME)
+    student.click("Next", FRAME)
+    student.sees("What happens next?", FRAME)
+    student.click("Export", FRAME)
+    code = student.until(f"{FRAME}.querySelector('#export-code').value")
+    student.click("Try it yourself")
+    student.until(READY)
+    assert json.loads(student.browser.run("kubesim.ask('journal')"))["start"]["seconds"] == 30
+    student.browser.open(unescape(code.split('"')[1]))
+    student.sees("Deletion The user deletes Pods A and B.", FRAME)
+    assert student.browser.text() == ""
 
 
 def test_the_site_runs_with_pyodide_from_a_cdn_and_draws_requests(site: Path, student: Student, tmp_path: Path) -> None:

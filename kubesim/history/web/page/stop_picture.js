@@ -11,8 +11,8 @@ const SENTENCE_SIZE = 22;
 const LEGEND_SIZE = 14;
 const LINE_HEIGHT = 1.4;
 const PNG_WIDTH = 2400;
-const GEOMETRY = /^(x|y|[xy][12]|c[xy]|r[xy]?|d|points|width|height|pathLength|transform)$/;
-const TEXT_PROPERTIES = ["font-family", "font-size", "font-weight", "text-anchor", "dominant-baseline"];
+const PAGE_ATTRIBUTE = /^(class|style|role|tabindex|aria-.*|data-.*)$/;
+const TEXT_PROPERTIES = ["font-family", "font-size", "font-weight", "text-anchor"];
 const STROKE_PROPERTIES = ["width", "dasharray", "dashoffset", "linecap", "linejoin"].map((name) => `stroke-${name}`);
 const NOT_IN_XML = /[^\t\n\r\u0020-\ud7ff\ue000-\ufffd\u{10000}-\u{10ffff}]/gu;
 
@@ -65,7 +65,7 @@ function copyChildren(pen, parent) {
     const inherited = isText ? TEXT_PROPERTIES : style.stroke === "none" ? [] : STROKE_PROPERTIES;
     const attributes = {
       ...Object.fromEntries(
-        [...shape.attributes].flatMap(({ name, value }) => (GEOMETRY.test(name) ? [[name, value]] : [])),
+        [...shape.attributes].flatMap(({ name, value }) => (PAGE_ATTRIBUTE.test(name) ? [] : [[name, value]])),
       ),
       ...Object.fromEntries(inherited.map((name) => [name, style.getPropertyValue(name).replace(/(?<=\d)px/g, "")])),
       ...(!isGroup && paint(pen, "fill", style.fill, Number(style.fillOpacity))),
@@ -106,11 +106,11 @@ function runsOf(pen, element, size) {
 function textLine(pen, runs, size, x, top) {
   const line = make("text", { x, y: top + size, "font-size": size });
   line.setAttributeNS("http://www.w3.org/XML/1998/namespace", "xml:space", "preserve");
-  runs.forEach(({ words, style }, index) => {
-    if (style === runs[index - 1]?.style) return line.lastElementChild?.append(words);
+  for (const [index, { words, style }] of runs.entries()) {
     const font = { "font-family": style.fontFamily, "font-weight": style.fontWeight, "font-style": style.fontStyle };
-    line.append(make("tspan", { ...font, ...paint(pen, "fill", style.color) }, words));
-  });
+    if (style === runs[index - 1]?.style) line.lastElementChild?.append(words);
+    else line.append(make("tspan", { ...font, ...paint(pen, "fill", style.color) }, words));
+  }
   return line;
 }
 
@@ -138,6 +138,7 @@ function legendRows(pen, width, top) {
     const scale = symbol ? height / symbol.viewBox.baseVal.height : 0;
     const indent = symbol ? symbol.viewBox.baseVal.width * scale + 4 : 0;
     const runs = runsOf(pen, entry, LEGEND_SIZE);
+    if (!symbol) runs[0].words += " "; // Between a Pod's letter and its name.
     if (x + indent + widthOf(runs) > width) [x, y] = [0, y + height];
     const left = x;
     x += indent + widthOf(runs) + MARGIN;
