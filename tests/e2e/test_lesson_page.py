@@ -199,7 +199,7 @@ def test_a_stop_is_saved_as_pictures_and_embedded_alone(browser: Browser, report
     svg, png = tmp_path / "node-failure-5.svg", tmp_path / "node-failure-5.png"
     assert patiently(lambda: svg.exists() and png.exists())
     assert {*texts, "Ready=Unknown", "ready Pod"} <= {*ElementTree.parse(svg).getroot().itertext(), ""}
-    assert not re.search(r"var\(|color\(|style=|class=", svg.read_text("utf-8"))
+    assert not re.search(r"var\(|color\(| style=|class=|pathLength", svg.read_text("utf-8"))
     with Image.open(png) as picture:
         assert (picture.width, picture.getpixel((0, 0))) == (2400, (0x14, 0x17, 0x1C, 255))
     assert f'src="{page.name}#stop=5&amp;embed=stop"' in browser.run("document.querySelector('#export-code').value")

@@ -11,7 +11,7 @@ const SENTENCE_SIZE = 22;
 const LEGEND_SIZE = 14;
 const LINE_HEIGHT = 1.4;
 const PNG_WIDTH = 2400;
-const PAGE_ATTRIBUTE = /^(class|style|role|tabindex|aria-.*|data-.*)$/;
+const PAGE_ATTRIBUTE = /^(class|style|pathLength|role|tabindex|aria-.*|data-.*)$/;
 const TEXT_PROPERTIES = ["font-family", "font-size", "font-weight", "text-anchor"];
 const STROKE_PROPERTIES = ["width", "dasharray", "dashoffset", "linecap", "linejoin"].map((name) => `stroke-${name}`);
 const NOT_IN_XML = /[^\t\n\r\u0020-\ud7ff\ue000-\ufffd\u{10000}-\u{10ffff}]/gu;
@@ -70,6 +70,7 @@ function copyChildren(pen, parent) {
       ...Object.fromEntries(inherited.map((name) => [name, style.getPropertyValue(name).replace(/(?<=\d)px/g, "")])),
       ...(!isGroup && paint(pen, "fill", style.fill, Number(style.fillOpacity))),
       ...(!isGroup && paint(pen, "stroke", style.stroke, Number(style.strokeOpacity))),
+      ...dashesInUnits(shape, style),
       ...(style.transform !== "none" && { transform: style.transform }),
       ...(style.opacity !== "1" && { opacity: style.opacity }),
     };
@@ -77,6 +78,15 @@ function copyChildren(pen, parent) {
     copy.append(...(isText ? [shape.textContent ?? ""] : copyChildren(pen, shape)));
     return copy;
   });
+}
+
+/** Only browsers scale dashes by `pathLength`, with which a timer is drawn. @param {Element} shape @param {CSSStyleDeclaration} style */
+function dashesInUnits(shape, style) {
+  if (!(shape instanceof SVGGeometryElement && shape.hasAttribute("pathLength"))) return {};
+  const unit = shape.getTotalLength() / shape.pathLength.baseVal;
+  const scaled = (/** @type {string} */ lengths) =>
+    lengths.replace(/([\d.e-]+)px/g, (_, length) => (length * unit).toFixed(2));
+  return { "stroke-dasharray": scaled(style.strokeDasharray), "stroke-dashoffset": scaled(style.strokeDashoffset) };
 }
 
 /** The attributes for any CSS colour. @param {CanvasRenderingContext2D} pen @param {string} name @param {string} colour */
