@@ -10,7 +10,7 @@ spec:
     and Ingress objects define which path is routed to which Service. Without a controller, an Ingress has no effect.
   seed: 1
   cluster:
-    nodes: 2
+    nodes: 1
     addons: [ingress]
   until: 2m
   steps:

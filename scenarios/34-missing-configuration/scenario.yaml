@@ -3,7 +3,7 @@ kind: Scenario
 metadata:
   name: missing-configuration
 spec:
-  title: "CreateContainerConfigError: a missing ConfigMap or key"
+  title: A missing ConfigMap or key
   tags: [CreateContainerConfigError, ConfigMap, environment variable, configMapKeyRef]
   about: |
     A container takes an environment variable from a ConfigMap that does not exist. The kubelet cannot create the
