@@ -115,7 +115,7 @@ function runsOf(pen, element, size) {
 /** @param {CanvasRenderingContext2D} pen @param {TextRun[]} runs @param {number} size @param {number} x @param {number} top */
 function textLine(pen, runs, size, x, top) {
   const line = make("text", { x, y: top + size, "font-size": size });
-  line.setAttributeNS("http://www.w3.org/XML/1998/namespace", "xml:space", "preserve");
+  line.setAttribute("xml:space", "preserve");
   for (const [index, { words, style }] of runs.entries()) {
     const font = { "font-family": style.fontFamily, "font-weight": style.fontWeight, "font-style": style.fontStyle };
     if (style === runs[index - 1]?.style) line.lastElementChild?.append(words);
