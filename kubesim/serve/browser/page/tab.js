@@ -100,9 +100,9 @@ function offerEarlierClusters() {
 }
 
 // Returns a promise of the lesson's window, once it shows a stop.
-function showRecording({ title, text, stops }) {
+function showRecording({ title, stops }) {
   entitle(title);
-  offer(isEmbedded || !text.length ? ["cluster"] : ["cluster", "text"], "cluster");
+  offer(["cluster"], "cluster");
   const place = link.seconds && !link.stop ? `t=${link.seconds}` : `stop=${link.stop || 1}`;
   const embed = isEmbedded ? `&embed=${isOneStop ? "stop" : ""}` : "";
   const player = frame(fileOf(`${link.shared ? "shared" : `film-${link.name}`}.html#${place}${embed}`), "Recording of the lesson");
@@ -113,7 +113,6 @@ function showRecording({ title, text, stops }) {
   offerEarlierClusters();
   $("bar").classList.add("has-recording");
   $("bar").hidden = isOneStop;
-  if (!isEmbedded) read(text);
   return new Promise((resolve) => afterFirstPicture(player, () => {
     preload("load");
     if (!isEmbedded) followStops(player); // An embed must not take the focus from the page around it.
@@ -189,7 +188,7 @@ async function showShared() {
   if (!link.sharedStops) return showCluster("A shared cluster", { seconds: link.seconds });
   const lesson = await unpackedText(link.sharedStops).catch(() => undefined);
   if (!lesson) return tell("This link is truncated or corrupted. Ask for it again, and copy all of it.");
-  if (link.cluster === null) return showRecording({ ...lesson, text: [] });
+  if (link.cluster === null) return showRecording(lesson);
   chooseCluster(clusterKey(link.stop, link.cluster));
   const { seconds = 0, figure } = lesson.stops[link.stop - 1] ?? {};
   return showCluster(lesson.title, { seconds, figure });

@@ -5,7 +5,7 @@
         *.js, dashboard.html    the dashboard, as `kubesim dashboard` serves it but for server.js
         film-NAME.html          the stops of a recorded lesson
         shared.html             the stops of a shared link
-        lesson-NAME.json        its title, its text, and the time and figure of each stop
+        lesson-NAME.json        its title, and the time and figure of each stop
         details-NAME.json       the rest of its recording, loaded when the reader selects Details or an object
         manifests-NAME.json     the YAML of its objects, loaded when one is opened
         home*.json, manual/     the data of the home page, and the pages of the manual

@@ -21,7 +21,6 @@ from kubesim.history.web.rule_sources import all_rule_sources
 from kubesim.lessons.exercise.course import CourseProgress, overview, title_in
 from kubesim.lessons.scenario import load_scenario, run_scenario
 from kubesim.lessons.scenario.library import PACKAGE, library
-from kubesim.serve.browser.lesson_text import lesson_text
 from kubesim.serve.pinned_packages import Files
 from kubesim.sim import run
 
@@ -75,16 +74,13 @@ def record_lesson(path: Path) -> tuple[bytes, str]:
 
 def lesson_files(name: str, player_data: bytes) -> Files:
     """What the page shows of a lesson without a cluster."""
-    path = library()[name]
-    title = title_in(path)
+    title = title_in(library()[name])
     data = json.loads(player_data)
-    # A lesson whose author has written stops needs no other text.
-    text = [] if has_stops(path) else lesson_text(path.parent)
     stops = [{"seconds": stop["seconds"], "figure": stop["figure"]} for stop in data["stops"]]
     first = first_page_data(name, data)
     manifests = f"manifests-{name}.json"
     return {
-        f"lesson-{name}.json": json.dumps({"title": title, "text": text, "stops": stops}).encode(),
+        f"lesson-{name}.json": json.dumps({"title": title, "stops": stops}).encode(),
         f"film-{name}.html": live_page(title, module="film.js", data=first).encode(),
         first["detailsAddress"]: msgspec.json.encode(data | {"stops": [], "manifests": manifests}),
         manifests: msgspec.json.encode(manifests_of(data["changes"])),
