@@ -24,8 +24,9 @@ spec:
           show: [deployment/app, pod/app-*]
           title: The container starts
           say: >-
-            The **kubelet**, the agent on each node, starts the container of Pod {pod}. The application needs a setting
-            that is missing.
+            The **kubelet**, the agent on each node, starts the container of Pod {pod}. Its application needs an
+            environment variable that is missing.
+          note: With `kubectl`, the command-line tool, you created a **Deployment**, which manages this Pod.
         - see: pod_restarted pod
           title: A crash and a restart
           say: >-
@@ -37,12 +38,14 @@ spec:
           say: >-
             After the second crash, the kubelet waits {timer:duration} before it restarts the container. This delay is a
             **back-off**, and the status during it is **CrashLoopBackOff**.
-          note: This status is not the error itself. It only says that the kubelet is waiting.
+          note: >-
+            This status is not the error itself: it only says that the kubelet is waiting. The Pod's phase, a rough
+            summary, stays Running.
         - see: pod_waits pod
           title: A longer delay
           say: The container has crashed again. This time, the kubelet waits {timer:duration}.
           ask:
-            question: The container keeps crashing. What happens in the long run?
+            question: The container keeps crashing. What happens over the next hour?
             after: 1m
             choices:
               - text: The delay doubles, up to five minutes
@@ -51,11 +54,12 @@ spec:
               - text: The Pod moves to another node
                 say: A Pod is bound to one node for its whole lifetime.
               - text: The kubelet stops at six restarts
-                say: Six is the default backoffLimit of a Job. The kubelet has no such limit.
+                say: The kubelet has no limit on the number of restarts.
         - see: pod_waits pod
           where: {back_off: 1m20s}
           title: The delay doubles
           say: Each crash doubles the delay. After {restarts:#restart}, it is {timer:duration}.
+          note: The ring counts down the seconds that are left.
         - see: pod_waits pod
           all: true
           title: The longest delay
@@ -70,15 +74,15 @@ spec:
           mark: deployment/app
           title: The Pod is not replaced
           say: >-
-            The **Deployment** only ensures that {replicas:#Pod} of the application exists. It does not replace this
-            Pod, although the Pod is not **ready** to serve requests.
+            The Deployment only ensures that {replicas:#Pod} of the application exists. It does not replace this Pod,
+            although the Pod is not **ready** to serve requests.
     - at: 8m
       say: You add the missing variable. The new Pod template creates a new Pod, which has no backoff.
       kubectl: set env deployment/app PORT=8080
       stops:
         - see: pod_bound pod
           after: 0s
-          title: You add the setting
+          title: You add the variable
           say: >-
             You add the missing variable to the Deployment. Such a change creates a new Pod, {pod}, which has no
             restarts and no back-off.
@@ -87,8 +91,8 @@ spec:
           mark: pod/app-*
           title: The cause is fixed
           say: >-
-            Pod {marked} keeps running, and the old Pod is deleted. Restarts could not supply the setting: you had to
-            find the cause and fix it.
+            Pod {marked} keeps running, and the old Pod is deleted. Restarts could not add the variable: you had to find
+            the cause and fix it.
   expect:
     - eventually:
         get: pods

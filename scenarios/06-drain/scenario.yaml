@@ -22,10 +22,13 @@ spec:
           after: 5s
           show: [deployment/web, daemonset/agent]
           mark: node/node-2
-          title: Two workloads
+          title: A node needs maintenance
           say: >-
-            node-2 needs maintenance, but it runs Pods. Some belong to the Deployment web, and one to a **DaemonSet**,
-            which runs a Pod on every node.
+            node-2 needs maintenance, so you will **drain** it: remove its Pods. They belong to a Deployment and a
+            DaemonSet.
+          note: >-
+            A **Deployment** keeps a number of identical Pods, its **replicas**, running. A **DaemonSet** runs one Pod
+            on every node.
     - at: 20s
       say: The PDB allows an eviction only if at most one of the six replicas is then unavailable.
       kubectl: apply -f manifests/budget.yaml
@@ -35,19 +38,19 @@ spec:
           show: [deployment/web, daemonset/agent, pdb/web]
           title: A disruption budget
           say: >-
-            A **PodDisruptionBudget** (PDB) limits how many Pods of web may be taken down on purpose. Here that is one
-            at a time.
-          note: "`kubectl drain` removes the Pods from a node before maintenance."
+            A **PodDisruptionBudget** (PDB) limits **disruptions**, such as Pods removed by a drain. Here, only one Pod
+            of `web` may be unavailable at a time.
+          note: A PDB does not block `kubectl delete pod`.
           ask:
             question: You drain node-2. What happens to its DaemonSet Pod?
             after: 0s
             choices:
               - text: It keeps running there
                 right: true
-                say: The DaemonSet controller would recreate it immediately, so drain skips it.
+                say: The DaemonSet would recreate it immediately, so drain skips it.
               - text: It moves to another node
                 say: The other nodes already run one agent each.
-              - text: It is evicted last
+              - text: It is removed last
                 say: With --ignore-daemonsets, drain skips it.
     - at: 30s
       say: You drain node-2. After the first eviction, the next one has to wait until the replacement is ready.
@@ -55,19 +58,21 @@ spec:
       stops:
         - see: node_cordoned node
           title: Cordon
-          say: First, `kubectl drain` **cordons** {name}. The scheduler assigns no new Pods to a cordoned node.
+          say: >-
+            First, `kubectl drain` **cordons** {name}. The scheduler, which chooses a node for each new Pod, now skips
+            this node.
         - see: deleted pod
           title: The first eviction
           say: >-
-            Then kubectl asks to **evict** each Pod: to delete it if the PDB allows that. The API server accepts this
-            for Pod {pod}.
+            Then kubectl asks the API server to **evict** each Pod of `web` there: to delete it if the PDB allows that.
+            This succeeds for Pod {pod}.
         - see: request pod
           where: {code: 429}
           after: 0s
           mark: pdb/web
           title: The budget is used up
           say: The PDB now allows no disruption, so the API server refuses the next eviction with status 429.
-          note: kubectl tries again every 5 seconds.
+          note: kubectl tries again every 5 seconds. The SIGKILL timer shows how long the evicted Pod may take to stop.
         - see: pod_ready pod
           after: 2s
           title: The replacement is ready
@@ -82,19 +87,19 @@ spec:
           mark: node/node-2
           title: The node is drained
           say: >-
-            Only the DaemonSet Pod is left on node-2. Its controller ignores the cordon and would recreate it, so
-            `--ignore-daemonsets` skips it.
-          note: Without that flag, `kubectl drain` fails on such a node.
+            Only the DaemonSet Pod is left on node-2. The drain skips it, because it would be recreated even on a
+            cordoned node.
+          note: Without `--ignore-daemonsets`, the drain fails on such a node.
           ask:
-            question: If node-2 had crashed instead, what would the PDB have done?
+            question: Suppose that a node crashes. What does the PDB do?
             after: 1m
             choices:
-              - text: Started replacements sooner
+              - text: It starts replacements sooner
                 say: A PDB does not create Pods.
-              - text: Nothing, it does not apply
+              - text: It cannot protect those Pods
                 right: true
-                say: A PDB only limits voluntary disruptions, such as a drain. A crash is involuntary.
-              - text: Kept five Pods available
+                say: A PDB only limits voluntary (planned) disruptions, such as a drain.
+              - text: It keeps five Pods available
                 say: A PDB can block evictions, but it cannot prevent failures.
     - at: 2m
       say: Maintenance is finished. node-2 accepts new Pods again, but running Pods do not move back.

@@ -44,8 +44,8 @@ spec:
           mark: deployment/coredns
           title: CoreDNS
           say: >-
-            **CoreDNS**, the cluster's DNS server, translates Service names to cluster IPs. An ordinary Deployment keeps
-            its Pods running.
+            **CoreDNS**, the cluster's DNS server, **resolves** (translates) Service names to cluster IPs. A
+            **Deployment** keeps the CoreDNS Pods running.
           note: >-
             They are in kube-system, the **namespace** (group of objects) for system components. The figure does not
             draw them.
@@ -59,8 +59,8 @@ spec:
           mark: requests
           title: Two ways to connect
           say: >-
-            The Pod `customer` sends requests to the name `web`, and also to its cluster IP. Each letter is a response
-            from that Pod.
+            The client Pod `customer` sends requests to the name `web`, and also to its cluster IP. Each letter shows
+            which Pod has responded.
     - at: 20s
       say: An administrator scales CoreDNS to zero replicas.
       kubectl: scale deployment coredns -n kube-system --replicas=0
@@ -68,7 +68,9 @@ spec:
         - see: command
           mark: deployment/coredns
           title: CoreDNS is scaled to zero
-          say: An administrator scales CoreDNS to zero replicas, which will delete its Pods.
+          say: >-
+            An administrator scales CoreDNS to zero **replicas**, or copies of the Pod. This will delete both CoreDNS
+            Pods.
           ask:
             question: What will kubectl get pods show for the client and the web servers?
             after: 0s
@@ -91,12 +93,12 @@ spec:
             Requests to the name `web` fail, because the client cannot look up its address. Requests to the cluster IP
             still succeed.
           ask:
-            question: What routes requests for a cluster IP to a Pod?
+            question: What forwards a request from a cluster IP to a Pod?
             after: 15s
             choices:
               - text: A cache in CoreDNS
                 say: A request to an IP address needs no DNS lookup.
-              - text: The kernel of the client's node
+              - text: Linux on the client's node
                 right: true
                 say: Every node has forwarding rules for each cluster IP. They do not depend on DNS.
               - text: The API server

@@ -35,6 +35,7 @@ spec:
           say: >-
             Pod {marked} is a client of the shop. It will connect through a **Service**: one stable address for a group
             of Pods.
+          note: Its card lists its only container, `shell`.
     - at: 20s
       say: The Pods are running. The client tries to connect.
       packet: {from: customer, to: shop, times: 5, answered: 0}
@@ -47,6 +48,7 @@ spec:
           say: >-
             The client sends {requests:#request} to the Service. Every connection is refused, although the shop's Pods
             are ready.
+          note: "`kubectl` is the command-line tool for a cluster."
           ask:
             question: The connection is refused. Which command shows why?
             after: 5s
@@ -61,14 +63,12 @@ spec:
         - show: [deployment/shop, service/shop, requests]
           mark: service/shop
           title: No endpoints
-          say: >-
-            A Service forwards connections to its **endpoints**: the ready Pods that match its **selector**. This
-            Service has none.
+          say: A Service forwards connections to its **endpoints**, the ready Pods in its group. This Service has none.
         - mark: deployment/shop
           title: A typo in a label
           say: >-
-            A selector finds Pods by their **labels**, which are name=value tags. It looks for `app=shop`, but these
-            Pods have `app=shopp`.
+            The Service's **selector** finds Pods by their **labels**, which are name=value tags. It looks for
+            `app=shop`, but these Pods have `app=shopp`.
           note: Kubernetes reports no error, because matching Pods could be created later.
     - at: 40s
       say: You change the selector to match the Pod label. No Pod is modified.
@@ -80,6 +80,7 @@ spec:
           mark: service/shop
           title: The selector matches
           say: You change the selector to `{selector}`. The same Pods become endpoints at once, without a restart.
+          note: To fix the label instead, you would have to recreate the Deployment.
     - at: 45s
       say: The client tries again.
       packet: {from: customer, to: shop, times: 5, answered: 5}

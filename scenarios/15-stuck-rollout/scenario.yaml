@@ -24,8 +24,9 @@ spec:
           mark: old
           title: A healthy Deployment
           say: >-
-            A Deployment runs {replicas:#Pod} of a shop. Its **ReplicaSet** creates them from one version of a template,
-            called a **revision**.
+            A **Deployment** keeps {replicas:#Pod} of a shop running. Its **ReplicaSet** creates them from a
+            **template**, a description of the Pod.
+          note: Each version of the template is a **revision**, and has a separate ReplicaSet.
         - mark: unavailable
           title: The limits of a rollout
           say: >-
@@ -72,16 +73,14 @@ spec:
                 say: That would break the limit of maxUnavailable.
               - text: It only reports the problem
                 right: true
-                say: It sets a condition in the Deployment's status.
+                say: It records the problem in the Deployment's status.
         - see: deployment.progress.deadline-exceeded
           mark: controller
           title: The progress deadline
           say: >-
-            After {deadline_seconds:duration} without progress, the controller reports that the **progress deadline**
-            has passed. It changes neither ReplicaSet.
-          note: >-
-            The reported reason is ProgressDeadlineExceeded. If the new Pods became ready later, the rollout would
-            continue.
+            After {deadline_seconds:duration} without progress, the **controller**, the program that runs the rollout,
+            reports ProgressDeadlineExceeded. It changes neither ReplicaSet.
+          note: The default deadline is 10 minutes. If the new Pods became ready later, the rollout would continue.
           ask:
             question: Which kubectl rollout command restores the old revision?
             after: 1m10s
@@ -95,22 +94,22 @@ spec:
           mark: new
           title: A rollback
           say: >-
-            `kubectl rollout undo` copies the previous template into the Deployment. Its ReplicaSet still exists, and
-            now counts as the new one: revision {new_revision}.
+            A **rollback** copies the previous template into the Deployment. The first ReplicaSet is reused, and is now
+            revision {new_revision}.
         - see: deleted pod
           all: true
           mark: old
           title: The broken Pods are deleted
           say: >-
-            The controller scales the broken revision down to {old_replicas}. Its Pods were not available, so the limit
-            allows that at once.
+            The controller scales the broken revision down to {old_replicas}. Its Pods were not available, so deleting
+            them does not break the lower limit.
         - see: deployment.complete
           after: 2s
-          mark: history
+          mark: now
           title: Recovery
           say: >-
-            All {replicas:#Pod} are available again. The readiness probe and the limit kept the shop running, but you
-            had to start the rollback.
+            All {replicas:#Pod} are available again. The readiness probe and the lower limit kept the shop running, but
+            you had to start the rollback.
   expect:
     - always:
         get: deployment/shop

@@ -26,26 +26,28 @@ spec:
           mark: client
           title: A request from a Pod
           say: >-
-            A status page runs in a Pod. It asks the **API server**, which checks every request in stages, for a list of
-            Pods.
+            A status page in a Pod asks the **API server** for a list of Pods. This server manages the cluster's
+            objects, and checks every request in stages.
         - mark: authentication
           title: A ServiceAccount
           say: >-
-            **Authentication** establishes who sent the request. The Pod's token identifies its **ServiceAccount**, an
-            account for programs.
+            **Authentication** checks who sent the request. The Pod sends a **token**, a secret text that identifies its
+            **ServiceAccount**: an account for programs.
           note: Kubernetes puts this token into a file in the container.
         - mark: authorization
           title: Forbidden
           say: >-
             **Authorization** decides what that account may do. No rule allows it to list Pods, so the response is
             **{status}**.
-          note: "The message names all that a rule needs: the user, verb, resource, API group and namespace."
+          note: >-
+            The message says which permission is missing: who may not do what, and in which namespace (group of
+            objects).
         - see: pod_waits pod
           figure: cluster
           title: The application fails
           say: >-
-            The status page exits with this error. Pod {pod} restarts its container again and again, with longer and
-            longer pauses.
+            The status page exits with this error. The node restarts the container of Pod {pod} with longer and longer
+            pauses, shown as CrashLoopBackOff.
     - at: 30s
       say: You create a Role that allows listing Pods.
       kubectl: apply -f manifests/role.yaml
@@ -97,6 +99,7 @@ spec:
           say: >-
             The same Pod sends the same token, and authorization now finds the RoleBinding. A permission needs both
             objects: a Role and a binding.
+          note: A request that only reads skips the other three stages.
   expect:
     - always:
         get: pods

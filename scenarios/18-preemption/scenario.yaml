@@ -28,9 +28,9 @@ spec:
           mark: nodes
           title: Full nodes
           say: >-
-            Each of the {pods:#report Pod} **requests** {request}, drawn as its width. The requests on a node must fit
-            to the left of the line.
-          note: These Pods have a low **priority**, a number that says how important a Pod is.
+            Each of these {pods:#Pod} **requests** (reserves) {request}, drawn as its width. The line marks a node's
+            **allocatable** CPU, the most that its Pods can request together.
+          note: These Pods create reports. They have a low **priority**, a number that says how important a Pod is.
     - at: 30s
       say: The checkout Pod requests one CPU. Each node has 200m free.
       kubectl: apply -f manifests/checkout.yaml
@@ -41,7 +41,7 @@ spec:
           say: >-
             Pod {pod} runs a shop's checkout, and has a high priority. The **scheduler**, which chooses a node for each
             Pod, may delete less important Pods for it.
-          note: A Pod gets its priority from a PriorityClass.
+          note: A Pod gets its priority from an object called a PriorityClass.
           ask:
             question: How many report Pods must be deleted to make room?
             after: 0s
@@ -56,13 +56,15 @@ spec:
         - see: attempt pod/checkout-*
           mark: filter
           title: No node has room
-          say: Pod {pod} requests {request}, but no node has more than {most_free} left.
+          say: >-
+            Pod {pod} requests {request}, but no node has more than {most_free} left. So no node is **feasible**: able
+            to run the Pod.
         - see: deleted pod
           title: Preemption
           say: The scheduler deletes Pod {pod}, the **victim**, which has a lower priority. This is **preemption**.
           note: The victim gets up to {seconds:duration} to stop, and its request counts until then.
           ask:
-            question: A controller creates a replacement for the preempted Pod. What happens to it?
+            question: A new report Pod replaces the preempted one. What happens to the new Pod?
             after: 25s
             choices:
               - text: It waits without a node
@@ -74,7 +76,8 @@ spec:
           mark: filter
           title: The replacement waits
           say: >-
-            The victim's replacement, Pod {pod}, fits on no node. No Pod has a lower priority, so it stays **Pending**.
+            The victim's replacement, Pod {pod}, fits on no node, and finds no Pod with a lower priority. It stays
+            **Pending**: it waits for a node.
         - see: pod_bound pod/checkout-*
           title: Room is free
           say: The victim has stopped, so the scheduler assigns Pod {pod} to {node}.
@@ -85,7 +88,7 @@ spec:
         - see: pod_ended pod
           mark: freed
           title: CPU becomes free
-          say: The traffic peak is over, and you remove the checkout Pod. Its request no longer counts.
+          say: Later, you remove the checkout Pod. The CPU that it requested is free again.
         - see: pod_ready pod
           title: The report runs again
           say: >-

@@ -45,6 +45,7 @@ spec:
           say: >-
             The chart shows the memory that the container of Pod {pod} uses. The line at the top is its **memory
             limit**, the most that it may use.
+          note: 1Mi is a mebibyte, about one megabyte.
         - after: 45s
           mark: memory
           title: A memory leak
@@ -63,18 +64,19 @@ spec:
         - see: pod_unready pod
           title: OOMKilled
           say: >-
-            At the limit, the Linux kernel kills the process. The reason is **OOMKilled**, where OOM means out of
-            memory.
+            At the limit, the **kernel**, the core of Linux, kills the process. The reason is **OOMKilled**, where OOM
+            means out of memory.
           note: >-
-            The exit code says how a process ended: 137 is 128 + 9, the number of the signal SIGKILL. The application's
-            log shows no error.
+            Exit code 137 is 128 + 9: signal 9, SIGKILL, has ended the process at once. The application's log shows no
+            error.
         - see: pod_restarted pod
           after: 25s
           mark: memory
           title: A restart
           say: >-
-            The **kubelet**, the agent on the node, restarts the container. The new process starts with little memory,
+            The **kubelet**, the agent on the node, restarts the container. The new process uses little memory at first,
             but has the same leak.
+          note: The Pod's last state shows how the previous run ended.
         - see: pod_waits pod
           all: true
           after: 3s
@@ -105,8 +107,8 @@ spec:
           mark: memory
           title: The memory stays flat
           say: >-
-            The new container stays far below the limit. A limit protects the node's other Pods from a leak, but only a
-            change to the application fixes it.
+            The new container stays far below the limit. A limit protects the node's other Pods, but only a change to
+            the application fixes a leak.
           note: "A CPU limit works differently: a container that reaches it is slowed down (throttled), not killed."
   expect:
     - eventually:

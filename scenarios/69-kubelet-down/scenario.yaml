@@ -25,18 +25,18 @@ spec:
           mark: heartbeats
           title: Kubelets report
           say: >-
-            Each node's agent, the **kubelet**, starts its containers and sends regular **heartbeats** to the API. The
-            API only knows what the kubelets report.
-          note: A heartbeat renews an object called a Lease.
+            On each node, an agent called the **kubelet** starts containers. It reports to the **API**, the cluster's
+            central server, and sends regular **heartbeats**.
+          note: A heartbeat shows that the kubelet is running. It renews an object called a Lease.
           ask:
-            question: The kubelet on node-2 is about to be stopped. What happens to the container there?
+            question: The kubelet on node-2 stops. What does the API say about the node 20 seconds later?
             after: 25s
             choices:
-              - text: It keeps running as before
+              - text: It is still Ready
                 right: true
-                say: A separate program, the container runtime, runs it.
-              - text: It stops with the kubelet
-                say: A container is not a child process of the kubelet.
+                say: A few missing heartbeats do not change a node's status.
+              - text: It is no longer Ready
+                say: That takes longer, because a heartbeat may only be late.
     - at: 30s
       say: The kubelet on node-2 is stopped.
       fault:
@@ -46,14 +46,15 @@ spec:
           mark: machine
           title: The kubelet stops
           say: >-
-            The kubelet on {failed_node} is stopped. The machine still works, and the container of Pod {failed_pods}
+            The kubelet on {failed_node} is stopped. The machine still works, and the web server in Pod {failed_pods}
             keeps serving requests.
+          note: A separate program, the container runtime, runs the containers.
         - after: 20s
           mark: timer
           title: No heartbeats
           say: >-
-            No heartbeat arrives from {failed_node}. The control plane waits for one during a **grace period** of
-            {grace:duration}.
+            No heartbeat arrives from {failed_node}. A **controller**, a program that watches the API, waits for one
+            during a **grace period** of {grace:duration}.
     - at: 1m
       say: The container on node-2 still serves requests.
       packet: {from: node-1, to: web, times: 12, answered: 12}
@@ -61,20 +62,22 @@ spec:
         - see: condition_changed node
           where: {status: Unknown}
           title: Ready=Unknown
-          say: A controller marks {name} as **Ready=Unknown**. It cannot tell a stopped kubelet from a failed machine.
+          say: >-
+            The controller marks {name} as **Ready=Unknown**. It does not know whether the kubelet or the whole machine
+            has failed.
         - see: endpoints_counted endpointslice
           mark: endpoints
           title: No more traffic
           say: >-
-            Pod {failed_pods} is removed from the **endpoints**, the Pods that receive clients' connections, although it
-            could still answer.
+            Pod {failed_pods} is no longer one of the ready **endpoints**, the Pods that receive clients' connections,
+            although it could still answer.
         - see: taint-eviction.countdown
           after: 20s
           mark: timer
           title: A second timer
           say: >-
-            The node gets a **taint**, a mark that keeps Pods away. Its Pod may stay for another {seconds:duration}, and
-            is then **evicted**: deleted in the API.
+            The node gets a **taint**, a mark that keeps Pods away. The Pod's **toleration** lets it stay for
+            {seconds:duration} in total, and then it is **evicted**: deleted in the API.
           ask:
             question: After the eviction, a replacement starts. How many web server containers are running then?
             after: 5m50s
@@ -82,14 +85,16 @@ spec:
             answer: Four. The container on node-2 is still running, because no kubelet has stopped it.
         - see: deleted pod
           title: Eviction
-          say: Pod {pod} is evicted, so the API shows it as terminating. Only its kubelet could stop the container.
+          say: >-
+            Pod {pod} is evicted, so the API shows it as Terminating. Its container keeps running, because no kubelet
+            stops it.
         - see: endpoints_counted endpointslice
           all: true
           mark: machine
           title: One container too many
           say: >-
-            A replacement runs on another node. The API counts {replicas:#Pod}, but the container on {failed_node} is
-            still running, too.
+            The **ReplicaSet**, which keeps {replicas:#Pod} running, has created a replacement. It does not count the
+            container that still runs on {failed_node}.
           note: That is dangerous for an application that must not run twice, such as a database.
     - at: 7m
       say: The evicted Pod's container is still running. Now the kubelet is restarted.

@@ -20,18 +20,21 @@ spec:
       stops:
         - see: deployment.complete
           after: 5s
-          show: [deployment/shop]
+          show: [deployment/shop, service/shop]
           mark: pod/shop-*
           title: A shop
           say: >-
             Pods {marked} run a web shop. Clients reach them through a **Service**: one stable address for a group of
             Pods.
+          note: Their **Deployment** keeps them running, and counts those that are ready for requests.
         - see: client_request
           after: 5s
-          show: [deployment/shop, requests]
+          show: [deployment/shop, service/shop, requests]
           mark: requests
           title: Every request succeeds
-          say: The Pod `customer` keeps sending requests to that Service. Each letter shows which Pod has responded.
+          say: >-
+            The Pod `customer` keeps sending requests, which the Service forwards to its Pods, the **endpoints**. Each
+            letter shows which Pod has responded.
     - at: 1m
       say: A colleague deploys the mailer.
       kubectl: apply -f manifests/mailer.yaml
@@ -65,7 +68,7 @@ spec:
           mark: service/shop
           title: Too many endpoints
           say: >-
-            The Service sends each connection to one of its **endpoints**, chosen at random. The mailer's Pods are among
+            The Service sends each connection to one of its endpoints, chosen at random. The mailer's Pods are among
             them.
           ask:
             question: >-
@@ -78,18 +81,19 @@ spec:
           mark: deployment/*
           title: A shared label
           say: >-
-            The Service's **selector** chooses its endpoints: every ready Pod with the **label** `app=shop`. The Pods of
-            both applications have that label.
-        - mark: pod/shop-mailer-*
+            The Service's **selector** chooses every ready Pod with the **label** (a name=value tag) `app=shop`. The
+            Pods of both applications have that label.
+        - show: [deployment/shop, service/shop, deployment/shop-mailer, requests]
+          mark: pod/shop-mailer-*
           title: No web server
-          say: Pods {marked} do not listen on any port, so they refuse every connection that the Service sends to them.
+          say: Pods {marked} run no web server, so they refuse every connection that the Service sends to them.
           ask:
             question: How do you fix it?
             after: 35s
             choices:
-              - text: Scale the shop to more replicas
+              - text: Run more Pods of the shop
                 say: Fewer requests would fail, but some still would.
-              - text: Scale the mailer Deployment to zero
+              - text: Stop the mailer
                 say: Then no mail is sent.
               - text: Add part=web to the selector
                 right: true
@@ -105,8 +109,8 @@ spec:
           mark: service/shop
           title: The bug is in the selector
           say: >-
-            This selector matches too many Pods. With `app=shop, part=web`, it would match only the shop's, because a
-            Pod needs every label in it.
+            This selector matches too many Pods. With `app=shop,part=web`, a Pod must have both labels, so only the
+            shop's Pods would match.
           note: To fix it yourself, run `kubesim start --scenario find-the-bug`.
   traffic:
     - {name: customer, from: pod/customer, to: shop, at: 20s, rate: 5, answered: {min: 250}}
