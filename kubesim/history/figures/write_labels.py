@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from kubesim.api.conditions import condition
 from kubesim.history.figures.cluster_state import ClusterState, key_of
 from kubesim.history.narration.events import Fact, What
 from kubesim.history.narration.meaning import facts_of_change
 from kubesim.history.recording.moments import Write
 
+EVICTED = "EvictionByEvictionAPI"
 LABELS = {
     What.CREATED: "create {kind_and_letter}",
     What.DELETED: "delete {kind_and_letter}",
@@ -35,6 +37,8 @@ def _label(fact: Fact, letter: str, write: Write) -> str:
     what = What.POD_READY if fact.get("is_ready") else fact.what
     if what is What.SCALED:
         return f"scale to {write.change.object['spec'].get('replicas', 0)}"
+    if what is What.DELETED and condition(write.change.object, "DisruptionTarget").get("reason") == EVICTED:
+        return f"evict Pod {letter}".strip()
     if what in (What.NODE_TAINTED, What.NODE_UNTAINTED):
         return f"{'add' if what is What.NODE_TAINTED else 'remove'} {fact.get('effect')} taint"
     if what is What.CONDITION_CHANGED and fact.kind == "Node":

@@ -4,7 +4,7 @@ import pytest
 
 from kubesim.history.figures.cluster_state import NAMED_COLOURS
 from kubesim.history.figures.targets import find_target
-from tests.history.stops.lessons import final_state, lesson_stops
+from tests.history.stops.lessons import final_state, labels_of, lesson_stops
 
 
 def state_at(lesson, title):
@@ -22,6 +22,10 @@ def facts_of(card):
 def test_a_card_shows_the_usage_of_a_quota():
     quota = card_of(state_at("quota", "The API server refuses"), "ResourceQuota")
     assert facts_of(quota) == {"pods": "3 of 3", "requests.cpu": "300m of 1"}
+
+
+def test_an_eviction_is_not_labelled_as_a_deletion():
+    assert labels_of(lesson_stops("drain", seed=1)[0]["The first eviction"])[-1].startswith("evict Pod ")
 
 
 def test_an_object_that_does_not_exist_yet_has_a_card():

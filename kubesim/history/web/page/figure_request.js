@@ -164,7 +164,8 @@ function verdict(gate, x, y, size) {
 /** @param {State} state @param {number} x @param {number} y @param {number} scale */
 function request({ number, verb = "", kind, outcome }, x, y, scale) {
   if (!number || outcome === "stored") return [];
-  const words = widthOf(`${verb} ${kind}`) < 105 ? `${verb} ${kind}` : verb.replace("collection", "");
+  const named = `${verb} ${kind}${verb === "list" && kind === "Pod" ? "s" : ""}`;
+  const words = widthOf(named) < 105 ? named : verb.replace("collection", "");
   return group(`request ${number}`, x, y, token("token", 0, 0, "request", words, scale));
 }
 
