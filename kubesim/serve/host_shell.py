@@ -85,7 +85,8 @@ async def run_kubesim(
     # After the node name, the arguments of `ssh` are not parsed as options: they go to the node's simulated shell.
     checked = words[:2] if words[:1] == ["ssh"] and not "".join(words[1:2]).startswith("-") else words
     if not is_known or not all(map(ARGUMENT.fullmatch, checked)):
-        console.err("Run this in a terminal on your machine, and create the files that it needs there.\n")
+        if words not in ([], ["--help"], ["-h"], ["help"]):
+            console.err("Run this in a terminal on your machine, and create the files that it needs there.\n")
         console.err(f"kubesim commands in this shell: {also}{', '.join(commands)}.\n")
         return 2
     # These options come first, because a student's trailing option would take one of them as its value.

@@ -61,6 +61,16 @@ def test_a_course_leads_from_the_home_page_through_local_clusters_to_its_end(
     assert browser.run(f"{FRAME}.querySelector('.say').children.length") == 0
     assert "Try it yourself" not in browser.text()
 
+    browser.open(f"{root}?lesson=quota&stop=4")
+    student.click("Try it yourself")
+    student.click("Replace it")
+    student.sees("ResourceQuota in team", FRAME)
+    student.sees("~ $", FRAME)
+    browser.run(f"{FRAME}.querySelector('.screen textarea').focus()")
+    browser.type("ls manifests")
+    browser.press("Enter")
+    student.sees("bare.yaml team.yaml web.yaml", FRAME)
+
     browser.open(f"{root}?practice=quorum&course=control-plane")
     student.sees("your changes to it are lost")
     student.click("Replace it")

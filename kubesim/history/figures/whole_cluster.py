@@ -246,6 +246,8 @@ class ClusterFigure(Figure):
             timer = None  # The HPA's card has its timer, and the figure `rolling-update` the progress deadline.
         facts = facts_of(cluster, key, obj)
         lines = FACTS_MAX - bool(timer) - any(each.pods for each in facts)  # Pods take two lines.
+        if (namespace := obj["metadata"].get("namespace") or "default") != "default":
+            kind = f"{kind} in {namespace}"
         return ObjectCard(key, kind, short(key), facts[:lines], self._colour(key), timer, is_subject=is_subject)
 
     def _node_card(self, key: str, pod_keys: list[str], pod_places: PodPlaces, focus: Focus) -> NodeCard:

@@ -50,14 +50,15 @@ class Cue(msgspec.Struct, frozen=True):
 
 
 class Omission(msgspec.Struct, frozen=True):
-    """A written stop that does not resolve."""
+    """A written stop that does not resolve. If it `is_shown`, it only lacks an object."""
 
     place: int
     reason: str
     step: int = -1
+    is_shown: bool = False
 
     def __str__(self) -> str:
-        return f"steps.{self.step}.stops.{self.place} is omitted: {self.reason}"
+        return f"steps.{self.step}.stops.{self.place}{'' if self.is_shown else ' is omitted'}: {self.reason}"
 
 
 class Selector:
@@ -80,7 +81,10 @@ class Selector:
     def check_type(self) -> None:
         """Raises CheckError if this version of kubesim never records the type."""
         if not is_known_type(self._type):
-            raise CheckError(f"see: {unknown(f'moment {self._type!r}', self._type, known_types())}")
+            topic = self._type.partition(".")[0]
+            related = [each for each in known_types() if each.startswith(f"{topic}.")]
+            problem = unknown(f"moment {self._type!r}", self._type, related or known_types())
+            raise CheckError(f"see: {problem} (without this stop, `kubesim narrate --moments` lists the moments)")
 
     def matches(self, occurrence: Occurrence) -> bool:
         """Whether it selects an occurrence. System objects match only by name."""

@@ -54,6 +54,7 @@ class Stop(msgspec.Struct, frozen=True):
     frames: Sequence[Frame] = ()
     revision: int = 0  # Of the last write before it. Several stops can share an instant.
     is_script: bool = False  # It shows the `say`, an action or a question of a step without written stops.
+    shown: Sequence[str] = ()  # Its `show`.
 
 
 class Storyboard:
@@ -82,10 +83,12 @@ class Storyboard:
         self._error: Frame | None = None  # The last frame with an error response.
         self._seconds = 0.0
         self._has_stop = self._has_lines = False
+        self._keys: set[str] = set()  # Of all objects so far. Only used for membership tests.
+        self._targets: dict[str, Omission] = {}  # What the stops show or mark, with the warning if it never exists.
 
     @property
     def warnings(self) -> list[str]:
-        """One for each written stop that is omitted."""
+        """One for each written stop that is omitted, or names an object that never exists."""
         return list(map(str, self.omissions))
 
     @property
@@ -115,6 +118,8 @@ class Storyboard:
                 self._begin_step(start, moment.seconds)
             elif isinstance(line := moment.source, Line) and (line.style == "step" or is_command_output(line)):
                 self._printed.append((self._count, line))
+            elif isinstance(write := moment.source, Write) and write.change.kind != "Event":
+                self._keys.add(key_of(write))
             self._chooser.add(self._count, moment)
             self._unobserved.append(moment)
             self._count += 1
@@ -123,6 +128,12 @@ class Storyboard:
             self._observe(self._moments_before(self._chooser.settled - (DRAWN_MOMENTS_MAX if self._draws else 0)))
             return stops
         stops += self._end_step(self._seconds, continues=False)
+        self.omissions += [
+            warning
+            for target, warning in self._targets.items()
+            if self._keys.isdisjoint(find_target(target, self._keys))
+        ]
+        self._targets.clear()
         if self._has_lines and not self._has_stop:
             spec = StopSpec("The end", f"The run ends after {format_seconds(self._seconds)}.")
             stops += self._stops_of([Cue(spec, self._count - 1, self._seconds)])
@@ -189,6 +200,9 @@ class Storyboard:
             words, named_words = self._words(cue, figure, focus)
         except SentenceError as error:
             return Omission(cue.place or 0, str(error))
+        for target in filter(is_target, (spec.mark, *focus.shown)):
+            reason = f"{target} does not exist at any time of the run"
+            self._targets.setdefault(target, Omission(cue.place or 0, reason, self._step, is_shown=True))
         lines, self.lines = self.lines, []
         command, output = self._command_of(cue, lines)
         self._earlier_command = self._command
@@ -207,6 +221,7 @@ class Storyboard:
             frames,
             self._cluster.revision,
             _is_script(cue),
+            focus.shown,
         )
 
     def _observe(self, moments: Iterable[Moment], recorder: FrameRecorder | None = None) -> None:

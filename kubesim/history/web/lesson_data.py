@@ -8,6 +8,7 @@ from collections.abc import Sequence
 import msgspec
 
 from kubesim.api.stored import Object
+from kubesim.history.figures.catalog import DEFAULT_FIGURE
 from kubesim.history.stops.storyboard import Stop, stops_of
 from kubesim.history.web.explanations import explain_stops
 from kubesim.history.web.markdown import render_inline, render_question
@@ -35,6 +36,7 @@ def stop_row(stop: Stop) -> Object:
         "command": stop.command,
         "output": list(stop.output),
         "figure": stop.figure,
+        "subject": ",".join(stop.shown) if stop.figure == DEFAULT_FIGURE else "",  # For the figure of a live cluster.
         "namesPods": bool(stop.output),
         "highlighted": list(stop.highlighted),
         "description": stop.description,

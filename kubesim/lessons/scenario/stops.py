@@ -103,7 +103,8 @@ def problem_with_stop(stop: Stop, figure: str) -> str:
         return problem
     marks = FIGURES[figure].marks if figure in FIGURES else (stop.mark,)  # An earlier stop has the error.
     if stop.mark and stop.mark not in marks and not is_target(stop.mark):
-        return f"mark: {unknown(f'part {stop.mark!r}', stop.mark, marks)} ({figure} has {', '.join(marks)})"
+        problem = unknown(f"part {stop.mark!r}", stop.mark, marks)
+        return f"mark: {problem} ({figure} has {', '.join(marks)}; write an object as KIND/NAME)"
     panels = [each for each in stop.show or () if not is_target(each)]
     if (panel := next((each for each in panels if each not in PANELS), None)) is not None:
         return f"show: {unknown(f'panel {panel!r}', panel, PANELS)} (write KIND/NAME, or one of {', '.join(PANELS)})"

@@ -168,7 +168,7 @@ class TabCluster:
         self.cluster = cluster = self._make_cluster()
         self.loop.set_exception_handler(partial(self._note_failure, Supervisor(cluster.sim, Log(sys.stderr))))
         self.workspace = Workspace(
-            cluster, self.ask, self._post, self.segment.attempts, given_files(described), self._values
+            cluster, self.ask, self._post, self.segment.attempts, described.given_files(), self._values
         )
         await self._boot()
         if self._values is not None:
@@ -263,14 +263,3 @@ def lesson_settings(file: Path) -> Settings:
     """The initial nodes and addons of a lesson."""
     scenario = load_scenario(file).scenario
     return Settings(nodes=tuple(node_names(scenario)), addons=tuple(scenario.spec.cluster.addons), scenario=str(file))
-
-
-def given_files(described: Description) -> dict[str, str]:
-    """The initial files in the student's home directory: those of an exercise, or a lesson's manifests."""
-    if described.exercise is not None:
-        return described.exercise.given_files()
-    if described.scenario is None:
-        return {}
-    folder = described.scenario.folder
-    paths = [path for path in sorted(folder.rglob("*.y*ml")) if path != described.scenario.path]
-    return {path.relative_to(folder).as_posix(): path.read_text("utf-8") for path in paths}

@@ -36,6 +36,16 @@ class Description:
         if self.control_plane is not None:
             self.nodes = {self.control_plane.node.name: self.control_plane.node}
 
+    def given_files(self) -> dict[str, str]:
+        """The initial files in the student's home directory: those of an exercise, or a lesson's manifests."""
+        if self.exercise is not None:
+            return self.exercise.given_files()
+        if self.scenario is None:
+            return {}
+        folder = self.scenario.folder
+        paths = [path for path in sorted(folder.rglob("*.y*ml")) if path != self.scenario.path]
+        return {path.relative_to(folder).as_posix(): path.read_text("utf-8") for path in paths}
+
     def cluster(self, seed: int, **chosen: Any) -> SimCluster:
         """Creates the cluster without booting it. `chosen` is passed on to SimCluster."""
         settings = self._settings

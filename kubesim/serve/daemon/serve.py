@@ -54,6 +54,7 @@ from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles.profile import Profile, Settings
 from kubesim.serve.profiles.tls import admin_digest, server_context
 from kubesim.sim import NANOSECONDS_PER_SECOND, SimLoop, Tasks, run
+from kubesim.sim.blocking_work import off_loop
 from kubesim.sim.clock import UNIX_EPOCH, wall_now
 from kubesim.system.processes import Signal, open_inherited
 from kubesim.system.streams import prepare_streams
@@ -259,7 +260,8 @@ class Service:
             log=self._log.write,
         )
         page_terminal = "kubesim.serve.dashboard.terminal:PageTerminal"
-        terminal = cache(lambda: resolve_name(page_terminal)(cluster, self._profile, self._exercise))
+        files = {} if self._settings.scenario_seconds is None else await off_loop(self._described.given_files)
+        terminal = cache(lambda: resolve_name(page_terminal)(cluster, self._profile, self._exercise, files))
         control.commands |= {  # These act on the profile, not its cluster, and are imported on first use.
             "POST course": lambda body: resolve_name("kubesim.serve.courses.course:course_overview")(
                 self._profile, body

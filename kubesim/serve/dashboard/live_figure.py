@@ -20,7 +20,10 @@ UNDRAWN_KINDS = ("Event", "Lease")
 
 
 class LiveFigure:
-    """A figure that observes every moment, and computes frames while it has readers. `subject` is an object's key."""
+    """A figure that observes every moment, and computes frames while it has readers.
+
+    `subject` is an object's key, such as `Node node-7`, or a stop's `show` joined by commas.
+    """
 
     def __init__(self, cluster: ClusterState, name: str, subject: str = "") -> None:
         self.name = name
@@ -29,7 +32,7 @@ class LiveFigure:
         self.count = 0  # Of all frames so far.
         self.builder = FIGURES[name](cluster)
         self._cluster = cluster
-        self._focus = Focus((subject,) if subject else ())
+        self._focus = Focus((subject,)) if " " in subject else Focus(shown=tuple(filter(None, subject.split(","))))
         self._frames: deque[Frame] = deque(maxlen=FRAMES_KEPT)
         self._description = ""
 

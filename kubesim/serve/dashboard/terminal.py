@@ -13,7 +13,7 @@ from __future__ import annotations
 import asyncio
 import codecs
 import json
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
@@ -44,11 +44,19 @@ WELCOME = "A simulated shell with kubectl. Its files last as long as the cluster
 class PageTerminal:
     """The shell, its output, and the file that is being edited."""
 
-    def __init__(self, cluster: SimCluster, profile: Profile, exercise: ServedExercise | None = None) -> None:
+    def __init__(
+        self,
+        cluster: SimCluster,
+        profile: Profile,
+        exercise: ServedExercise | None = None,
+        files: Mapping[str, str] | None = None,
+    ) -> None:
         self.shell = StudentShell(
             Kubectl(cluster.client), editor=self._edit, programs={"kubesim": self._kubesim},
             clock=cluster.sim.clock.unix_ns,
         )  # fmt: skip
+        for path, text in (files or {}).items():
+            self.shell.write(path, text)
         if exercise is not None:
             exercise.share_files(self.shell)
         self._cluster = cluster

@@ -133,3 +133,10 @@ def test_an_unknown_figure_is_reported_only_where_it_is_written(tmp_path):
     with pytest.raises(ScenarioError) as raised:
         load_scenario(path)
     assert str(raised.value).count("unknown figure") == 1
+
+
+def test_a_stop_that_names_an_object_that_never_exists_is_shown_with_a_warning():
+    rows = rows_of(find_scenario("quota"), "steps.0.stops.0.show=[resourcequota/taem, deployment/web]")
+    stops, warnings = stops_of(rows)
+    assert stops[0].shown == ("resourcequota/taem", "deployment/web")
+    assert warnings == ["steps.0.stops.0: resourcequota/taem does not exist at any time of the run"]

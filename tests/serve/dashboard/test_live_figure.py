@@ -166,3 +166,12 @@ async def test_a_figure_shows_the_node_that_it_was_opened_for() -> None:
     async with SimCluster(8) as cluster:
         nodes = Viewer(cluster, "node-failure", subject="Node node-7").state["nodes"]
         assert "node-7" in [node["name"] for node in nodes]
+
+
+async def test_the_figure_shows_the_objects_and_the_panel_of_a_stop(cluster: SimCluster) -> None:
+    await cluster.kubectl.run("create namespace team")
+    await cluster.kubectl.run("create configmap settings -n team")
+    await cluster.run_for(1)
+    state = Viewer(cluster, "cluster", subject="configmap/settings,requests").state
+    assert [(card["kind"], card["name"]) for card in state["objects"]] == [("ConfigMap in team", "settings")]
+    assert state["panel"] == "requests"

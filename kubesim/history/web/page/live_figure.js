@@ -184,7 +184,7 @@ export class LiveFigure {
     $("live-figure").dataset.figure = update.figure;
     setText("figure-title", title);
     setText("figure-back", update.default === "cluster" ? "← Whole cluster" : "← Back");
-    $("figure-back").hidden = isDefault;
+    $("figure-back").hidden = isDefault && !this.choice.subject;
     // The text of a lesson or a practice says what to do with its own figure.
     $("figure-advice").hidden = isDefault || !isEmpty?.(state);
     if ($("figure-advice").textContent !== advice.join(""))

@@ -45,12 +45,12 @@ export function ask(path, body = {}) {
 }
 
 // Boots the cluster of this link, or goes on with the kept one. Returns the figure that the dashboard opens with.
-export async function open({ figure = "", ...start }) {
+export async function open({ figure = "", subject = "", ...start }) {
   const key = link.embed === null ? KEY : undefined;
   keeps = Boolean(key) && await isOnlyTab();
   await ask("open", { start, key, keeps, isReset: listed("reset").includes(KEY) });
   tell(key && !keeps ? "This cluster is also open in another tab. Changes in this tab are not saved." : "");
-  return figure;
+  return figure ? { figure, subject } : {};
 }
 
 function isOnlyTab() {

@@ -9,7 +9,7 @@ const CONFLICT = 409;
 
 /**
  * Shows the link's cluster. It is started unless it is already running, or in any case with `isNew`.
- * @param {{seconds: number, figure?: string}} start @param {boolean} isNew
+ * @param {{seconds: number, figure?: string, subject?: string}} start @param {boolean} isNew
  * @param {boolean} replace The student has agreed to lose the cluster that is running.
  * @returns {Promise<void>}
  */
@@ -24,7 +24,8 @@ export async function showLocalCluster(start, isNew, replace = false) {
   if (!response.ok) throw new Error(await response.text());
   const { address } = await response.json();
   offer(["cluster"], "cluster");
-  frame(`${address}${start.figure ? `#figure=${start.figure}` : ""}`, "Dashboard of the cluster");
+  const { figure, subject = "" } = start;
+  frame(`${address}${figure ? `#${new URLSearchParams({ figure, subject })}` : ""}`, "Dashboard of the cluster");
   tell("");
   const reset = () =>
     confirm("Delete this cluster and start over?") && showLocalCluster(start, true, true).catch(report);

@@ -45,7 +45,7 @@ function connect(cluster) {
   return cluster;
 }
 
-// `start` has the `seconds` and the `figure` of a lesson's stop.
+// `start` has the `seconds`, the `figure` and its `subject` of a lesson's stop.
 async function goLive(start, isNew = false) {
   for (const id of ["take", "earlier", "onward"]) $(id).hidden = true;
   $("bar").classList.remove("has-recording");
@@ -81,13 +81,13 @@ const clusterKey = (stop, number) => (Number(number) ? `${linkKey}/${stop}/${num
 // In Details, the reader may have moved from the stop to another time.
 function tryStop(stops, shown = {}) {
   const stop = Number(shown.stop) || Math.min(link.stop || 1, stops.length);
-  const { figure, seconds } = { ...stops[stop - 1], ...(shown.seconds && { seconds: Number(shown.seconds) }) };
+  const { figure, subject, seconds } = { ...stops[stop - 1], ...(shown.seconds && { seconds: Number(shown.seconds) }) };
   const number = 1 + Math.max(0, ...listed("kept").filter((key) => key.startsWith(`${linkKey}/`)).map((key) => Number(key.split("/")[3])));
   chooseCluster(clusterKey(stop, number));
   const address = addressAt(stop, number);
   if (seconds !== stops[stop - 1].seconds) address.searchParams.set("t", seconds);
   if (!isEmbedded) history.replaceState(null, "", address);
-  return goLive({ figure, seconds }, true);
+  return goLive({ figure, subject, seconds }, true);
 }
 
 function offerEarlierClusters() {
@@ -190,8 +190,8 @@ async function showShared() {
   if (!lesson) return tell("This link is truncated or corrupted. Ask for it again, and copy all of it.");
   if (link.cluster === null) return showRecording(lesson);
   chooseCluster(clusterKey(link.stop, link.cluster));
-  const { seconds = 0, figure } = lesson.stops[link.stop - 1] ?? {};
-  return showCluster(lesson.title, { seconds, figure });
+  const { seconds = 0, figure, subject } = lesson.stops[link.stop - 1] ?? {};
+  return showCluster(lesson.title, { seconds, figure, subject });
 }
 
 async function showLibrary() {

@@ -34,7 +34,7 @@ export async function furnish(opening) {
   const figure = await opening;
   window.kubesim = { ask, hearers }; // For server.js in the frame.
   offer(["cluster", "text", "editor", "terminal"], link.embed || (link.kind === "lesson" ? "cluster" : "text"));
-  const dashboard = frame(fileOf(`dashboard.html#${new URLSearchParams(figure ? { figure } : {})}`), "Dashboard of the cluster");
+  const dashboard = frame(fileOf(`dashboard.html#${new URLSearchParams(figure)}`), "Dashboard of the cluster");
   const shareQuestion = () => dashboard.contentDocument.documentElement?.classList.toggle("is-asking", Boolean($("sheet").querySelector(".is-blocking")));
   new MutationObserver(shareQuestion).observe($("sheet"), { childList: true, subtree: true });
   dashboard.addEventListener("load", shareQuestion);

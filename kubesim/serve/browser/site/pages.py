@@ -76,7 +76,7 @@ def lesson_files(name: str, player_data: bytes) -> Files:
     """What the page shows of a lesson without a cluster."""
     title = title_in(library()[name])
     data = json.loads(player_data)
-    stops = [{"seconds": stop["seconds"], "figure": stop["figure"]} for stop in data["stops"]]
+    stops = [{field: stop[field] for field in ("seconds", "figure", "subject")} for stop in data["stops"]]
     first = first_page_data(name, data)
     manifests = f"manifests-{name}.json"
     return {
