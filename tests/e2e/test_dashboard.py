@@ -30,7 +30,7 @@ def test_the_dashboard_can_fail_a_node_and_shows_the_effects(served: Any, browse
     browser.until("document.querySelector('#pace').textContent.startsWith('The cluster is paused')")
     assert "paused" in served.kubesim("clock")
     browser.run("document.querySelector('[data-show=\"Node node-2\"]').click()")
-    browser.run("document.querySelector('.act-on').click()")
+    browser.push("Explain")
     browser.until("document.querySelector('.answer').textContent.includes('node-2 was stopped')")
     assert browser.complaints == []
 
@@ -209,7 +209,7 @@ def test_a_running_cluster_shows_its_reconciles_and_their_source(unstarted: Any,
     browser.reads("[data-owner^=ReplicaSet]", "2 desired, 2 actual, 2 ready")
     for _ in range(60):
         browser.press("ArrowLeft")
-        if "create 2 Pods" in browser.run("document.querySelector('#headline').textContent"):
+        if "requests 2 more" in browser.run("document.querySelector('#headline').textContent"):
             break
     browser.reads(".cm-reconcile.is-current", "was created")
     browser.reads(".cm-queues", "processing")
@@ -237,7 +237,7 @@ def test_the_dashboard_opens_with_a_figure_whose_components_open_by_keyboard(uns
     browser.run("document.querySelector('#figure-back').focus()")
     browser.press("Escape")
     browser.until("document.activeElement.dataset.object === 'component scheduler'")
-    browser.tab_to("node-2")
+    browser.tab_to("Node node-2")
     browser.press("Enter")
     browser.push("Show heartbeats")
     browser.reads("#figure", "grace period")

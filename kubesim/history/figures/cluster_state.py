@@ -14,8 +14,8 @@ from kubesim.api.stored import Object
 from kubesim.api.wire import ADDED, DELETED
 from kubesim.history.moment_order import Moment
 from kubesim.history.narration.events import Line, name_of
+from kubesim.history.picture.actors import LINK, POWER
 from kubesim.history.picture.entries import TROUBLE, app_of, by_number, is_of_system, owner_of, reason_of, short
-from kubesim.history.picture.overview import LINK, POWER
 from kubesim.history.picture.revisions import REVISION_KINDS, Revisions, revision_key, revision_number
 from kubesim.history.recording.moments import Write
 from kubesim.sim import DecisionRecord

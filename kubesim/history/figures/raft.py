@@ -12,8 +12,8 @@ from kubesim.history.figures.cluster_state import ClusterState, View, kind_of
 from kubesim.history.figures.figure import Figure, Focus, Message, MessageKind
 from kubesim.history.moment_order import Moment
 from kubesim.history.narration.events import Line
+from kubesim.history.picture.actors import POWER
 from kubesim.history.picture.etcd import MEMBERS
-from kubesim.history.picture.overview import POWER
 from kubesim.history.picture.raft_steps import quorum_of, term_at
 from kubesim.sim import Record
 

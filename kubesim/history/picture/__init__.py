@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 from kubesim.by_need import by_need
 
 if TYPE_CHECKING:
+    from kubesim.history.picture.actors import POWER
     from kubesim.history.picture.beats import headline_of, is_news, news_of
     from kubesim.history.picture.entries import (
         SIGN_WORDS,
@@ -26,14 +27,15 @@ if TYPE_CHECKING:
         short,
         total_requests,
     )
-    from kubesim.history.picture.overview import POWER, Picture, PictureBuilder, show
+    from kubesim.history.picture.overview import Picture, PictureBuilder, show
 else:
     __getattr__ = by_need(
         __name__,
+        actors="POWER",
         beats="headline_of is_news news_of",
         entries="SIGN_WORDS ClusterSummary Countdown Headline Node Pod Workload by_number clock_of is_of_system "
         "node_of pod_of short total_requests",
-        overview="POWER Picture PictureBuilder show",
+        overview="Picture PictureBuilder show",
     )
 
 __all__ = [

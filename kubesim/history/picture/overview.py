@@ -22,6 +22,7 @@ from kubesim.api.stored import Object
 from kubesim.history.narration.events import What, name_of
 from kubesim.history.narration.formats import span
 from kubesim.history.narration.narrator import HEARTBEAT_OVERDUE_SECONDS
+from kubesim.history.picture.actors import LINK, POWER
 from kubesim.history.picture.beats import are_alike, is_news
 from kubesim.history.picture.entries import (
     WHOLE,
@@ -52,8 +53,6 @@ from kubesim.plurals import pluralize
 SCALED = ("Deployment", "StatefulSet", "DaemonSet", "ReplicaSet")  # They say how many Pods they should have.
 WORKLOADS = (*SCALED, "Job", "CronJob")
 APISERVER = "Service default/kubernetes"
-POWER = {"crash": False, "stop": False, "restart": True, "start": True}  # Whether the target runs after the fault.
-LINK = {"partition": False, "repair": True}
 BROKEN_MAX = 3  # The maximum number of problems in a headline.
 Sort = TypeVar("Sort", bound=Part)
 

@@ -17,7 +17,7 @@ from typing import Any
 
 from kubesim.api.stored import Object
 from kubesim.api.traffic import REPORTED_SERVICES_MAX, TRAFFIC_WINDOW_SECONDS
-from kubesim.history.picture.overview import LINK
+from kubesim.history.picture.actors import LINK
 
 
 class ProxyEntries:

@@ -34,7 +34,7 @@ PROMISED = {
     "practice/change-the-spec": [r"web-\w+ scaled", "deployment-controller: .* scaled from 1"],
     "practice/request-stages": ['"jane" cannot create resource "pods"', "exceeded quota: limits"],
     "practice/watch-events": [r"\n\d+\n", "pod/shop labeled", r'"MODIFIED"\n"resourceVersion":"\d+"'],
-    "practice/one-reconcile": ["deployment-controller", "successfully rolled out", "revision 2 with 1 replica"],
+    "practice/one-reconcile": ["deployment-controller", "successfully rolled out", "starts revision 2"],
     "practice/filter-and-score": ["pod/report created", "anti-affinity"],
     "practice/heartbeats": [r"node-2 +\d{4}-", "node-2 +Ready", "Unknown"],
     "practice/service-rules": ["service/web exposed", "DNAT", "HTTP 200"],

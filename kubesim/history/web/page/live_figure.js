@@ -92,7 +92,6 @@ export class LiveFigure {
   constructor(handlers) {
     this.#handlers = handlers;
     this.stage = new Stage((key) => this.#select(key));
-    $("figure-button").hidden = false;
     $("figure-button").onclick = () =>
       this.#isShown ? handlers.openDetails(FIGURES[this.#update?.figure ?? ""]?.tables) : handlers.closeDetails();
     $("figure-back").onclick = () => this.back();
@@ -130,6 +129,7 @@ export class LiveFigure {
   show(now, isShown) {
     const update = this.#update;
     this.#isShown = isShown;
+    $("figure-button").hidden = false; // Not before the cluster has been loaded.
     setText("figure-button", isShown ? "Details" : "Back to the figure");
     $("live-figure").parentElement?.classList.toggle("has-figure", isShown);
     if (!isShown) this.#isDrawn = false;
