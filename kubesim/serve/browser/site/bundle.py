@@ -38,7 +38,8 @@ LEFT_OUT = re.compile(
     r"|_?yaml/_yaml|_yaml|rich/(__main__|_win\w+|layout|markdown|progress|prompt|syntax|traceback)"
     r"|_pyrepl|_pydatetime|_pyio|bdb|doctest|ftplib|imaplib|mailbox|multiprocessing|optparse|pdb|pickletools|plistlib"
     r"|poplib|profile|pstats|pydoc|smtplib|sqlite3|trace|unittest|wave|xml|xmlrpc"
-    r"|argparse|compileall|configparser|ctypes|fileinput|modulefinder|symtable|tomllib|zipapp"
+    r"|argparse|cmd|compileall|configparser|ctypes|fileinput|modulefinder|statistics|symtable|tomllib|zipapp"
+    r"|importlib/_bootstrap(_external)?"  # Python has them built in.
     r"|encodings/(cp(?!437)|mac|iso|koi|euc|shift)\w*)[/.].*"
     r"|.*(__pycache__/.*|\.dist-info/.*|\.pyi|\.zi|narration\.txt)"
 )
