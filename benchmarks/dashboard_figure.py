@@ -8,6 +8,7 @@ from __future__ import annotations
 import asyncio
 import tempfile
 import time
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from statistics import median
 
@@ -18,7 +19,6 @@ from kubesim.api.resources import PODS as POD_RESOURCE
 from kubesim.cluster import SimCluster
 from kubesim.serve.daemon.control_api import PREFIX, Control
 from kubesim.sim import SimLoop, run
-from kubesim.sim.blocking_work import off_loop
 from tests.e2e.browser import Browser
 
 NODES = 200
@@ -69,7 +69,9 @@ async def stepped() -> dict[str, list[tuple[float, float]]]:
         await cluster.kubectl.run("set image deployment/web nginx=nginx:1.28")
         url = await address(control)
         try:
-            return await off_loop(lambda: steps_in(url))
+            # A paused clock cannot step while a thread of the loop's executor runs.
+            with ThreadPoolExecutor(1) as thread:
+                return await asyncio.wrap_future(thread.submit(steps_in, url))
         finally:
             await control.stop()
             await loop.shutdown_default_executor()

@@ -54,6 +54,8 @@ class ClusterState:
         self.partitions: set[frozenset[str]] = set()
         self.latest_workload = ""  # The workload that was created or had its spec changed last.
         self._objects: dict[str, dict[str, Object]] = {}  # By kind, in the order of their creation.
+        self._user_objects: dict[str, dict[str, Object]] = {}  # Those outside the system namespaces.
+        self._pod_views: dict[str, PodView] = {}  # Computed on demand, and kept until the Pod changes.
         self._names: dict[str, tuple[str, str]] = {}  # The letter and suffix of each Pod, also after its deletion.
         self._owners: dict[str, str] = {}  # The controller of each existing Pod outside the system namespaces.
         self._letters_used = 0
@@ -92,7 +94,7 @@ class ClusterState:
 
     def all(self, kind: str) -> dict[str, Object]:
         """Returns the objects of a kind outside the system namespaces, oldest first."""
-        return {key: each for key, each in self._objects.get(kind, {}).items() if not is_of_system(key)}
+        return self._user_objects.get(kind, {}).copy()
 
     def node_keys(self) -> list[str]:
         """Returns the keys of all Nodes, with node-2 before node-10."""
@@ -144,12 +146,15 @@ class ClusterState:
 
     def pod_state(self, key: str) -> PodState:
         """Returns the state of an existing Pod."""
-        return state_of(self._objects["Pod"][key])[0]
+        return self.pod_view(key).state
 
     def pod_view(self, key: str, pod: Object | None = None) -> PodView:
         """Describes a Pod as it is now, or in the version `pod`, such as the one in a cache."""
-        state, caption = state_of(pod or self._objects["Pod"][key])
-        return PodView(key, self.letter_of(key), self.suffix_of(key), state, caption, self.colour_of(key))
+        if pod:
+            return PodView(key, self.letter_of(key), self.suffix_of(key), *state_of(pod), self.colour_of(key))
+        if key not in self._pod_views:
+            self._pod_views[key] = self.pod_view(key, self._objects["Pod"][key])
+        return self._pod_views[key]
 
     def _store(self, write: Write) -> None:
         change = write.change
@@ -159,19 +164,24 @@ class ClusterState:
         key = key_of(write)
         known = self._objects.setdefault(change.kind, {})
         current = None if change.verb == DELETED else change.object
+        self._pod_views.pop(key, None)
         if current is None:
             known.pop(key, None)
+            self._user_objects.get(change.kind, {}).pop(key, None)
             self._owners.pop(key, None)
             self._remember_deleted(key)
         else:
             known[key] = current
         if is_of_system(key):
             return
+        if current is not None:
+            self._user_objects.setdefault(change.kind, {})[key] = current
         if change.kind == "Pod" and current is not None:
             self._owners[key] = owner if kind_of(owner := owner_of(current)) in WORKLOAD_KINDS else ""
         if change.kind in REVISION_KINDS and change.verb == ADDED:
             app = short(owner_of(change.object) or key)
             self._colours[key] = self._next_colour(app, revision_number(change.object))
+            self._pod_views.clear()  # Its Pods may have been observed first.
         if change.kind == "Pod" and change.verb == ADDED:
             self._add_pod(key, change.object)
         elif change.kind in WORKLOAD_KINDS and current is not None and not owner_of(current):
@@ -183,6 +193,8 @@ class ClusterState:
         if len(self._deleted) > DELETED_MAX and self.get(oldest := self._deleted.popleft()) is None:
             for known in (self._names, self._colours, self._templates, self._decisions):
                 known.pop(oldest, None)
+            if kind_of(oldest) in REVISION_KINDS:  # Pods that it has left behind lose its colour.
+                self._pod_views.clear()
 
     def _add_pod(self, key: str, pod: Object) -> None:
         app, suffix = app_of(pod)

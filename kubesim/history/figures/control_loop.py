@@ -185,8 +185,7 @@ class ControlLoopFigure(Figure):
         }
 
     @override
-    def describe(self, focus: Focus) -> str:
-        state = self.state(focus)
+    def describe(self, state: ControlLoop, focus: Focus) -> str:
         stored, cached, reconcile = state.stored, state.cached, state.reconcile
         if stored.replicas is None:
             return "The API server stores no ReplicaSet."

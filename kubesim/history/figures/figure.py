@@ -84,8 +84,8 @@ class Figure(ABC):
         return {}
 
     @abstractmethod
-    def describe(self, focus: Focus) -> str:
-        """Returns the text alternative: what the figure shows now, in a few sentences."""
+    def describe(self, state: Any, focus: Focus) -> str:
+        """Returns the text alternative: what the figure's present `state` shows, in a few sentences."""
 
 
 class Places:

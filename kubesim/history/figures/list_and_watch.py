@@ -245,8 +245,7 @@ class ListAndWatchFigure(Figure):
         }
 
     @override
-    def describe(self, focus: Focus) -> str:
-        state = self.state(focus)
+    def describe(self, state: ListAndWatch, focus: Focus) -> str:
         slots = list(filter(None, state.slots))
 
         def contents(views: Sequence[PodView | None], count: int, revision: int | None) -> str:

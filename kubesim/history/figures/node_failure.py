@@ -300,8 +300,7 @@ class NodeFailureFigure(Figure):
         }
 
     @override
-    def describe(self, focus: Focus) -> str:
-        state = self.state(focus)
+    def describe(self, state: NodeFailure, focus: Focus) -> str:
         sentences = []
         for node in state.nodes:
             taint = f", has the taint {node.taint}" if node.taint else ""

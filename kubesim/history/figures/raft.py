@@ -223,8 +223,7 @@ class RaftFigure(Figure):
         }
 
     @override
-    def describe(self, focus: Focus) -> str:
-        state = self.state(focus)
+    def describe(self, state: RaftState, focus: Focus) -> str:
         sentences = []
         for each in state.members:
             role = each.role if each.role == "stopped" else f"a {each.role}"

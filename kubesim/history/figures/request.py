@@ -163,8 +163,7 @@ class RequestFigure(Figure):
         return {"client": _client_of(fields), "status": status_of(fields), "revision": revision}
 
     @override
-    def describe(self, focus: Focus) -> str:
-        state = self.state(focus)
+    def describe(self, state: RequestState, focus: Focus) -> str:
         if not state.number:
             return "No request has been recorded."
         passed = [name for (name, _), gate in zip(GATES.values(), state.gates, strict=True) if gate == "passed"]

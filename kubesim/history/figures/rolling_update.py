@@ -261,8 +261,8 @@ class RollingUpdateFigure(Figure):
         return values
 
     @override
-    def describe(self, focus: Focus) -> str:
-        state, values = self.state(focus), self.values(focus)
+    def describe(self, state: RollingUpdate, focus: Focus) -> str:
+        values = self.values(focus)
         if not state.sets:
             return "No Deployment has a ReplicaSet."
         sentences = [

@@ -374,8 +374,7 @@ class SchedulerFigure(Figure):
         }
 
     @override
-    def describe(self, focus: Focus) -> str:
-        state = self.state(focus)
+    def describe(self, state: Scheduling, focus: Focus) -> str:
         sentences = [f"Stage: {state.stage}", *state.lines] if state.subject else ["No Pod is being scheduled"]
         for node in state.nodes:
             used = (sum(each.share for each in node.pods) + node.small_share) / (node.limit or 1)

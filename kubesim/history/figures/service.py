@@ -379,8 +379,7 @@ class ServiceFigure(Figure):
         }
 
     @override
-    def describe(self, focus: Focus) -> str:
-        state = self.state(focus)
+    def describe(self, state: Forwarding, focus: Focus) -> str:
         if not state.service:
             return "There is no Service."
         rules = [

@@ -297,8 +297,7 @@ class ClusterFigure(Figure):
         return values
 
     @override
-    def describe(self, focus: Focus) -> str:
-        state = self.state(focus)
+    def describe(self, state: WholeCluster, focus: Focus) -> str:
         sentences = [f"The {name} is stopped." for name in (*state.stopped, *state.stopped_replicas)]
         sentences += self._control_plane.describe()
         sentences += [f"{each.kind} {each.name}: {_describe_facts(each.facts)}." for each in state.objects if each]

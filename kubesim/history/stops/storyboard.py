@@ -217,7 +217,7 @@ class Storyboard:
             output,
             name,
             self._highlighted(cue, figure, focus) if self._draws and figure else (),
-            figure.describe(focus) if self._draws and figure else "",
+            figure.describe(figure.state(focus), focus) if self._draws and figure else "",
             frames,
             self._cluster.revision,
             _is_script(cue),

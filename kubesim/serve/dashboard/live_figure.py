@@ -68,7 +68,7 @@ class LiveFigure:
 
     def update(self, added: int) -> Object:
         """Returns the last `added` frames, as far as they are kept, and the text alternative."""
-        self._description = self._description or self.builder.describe(self._focus)
+        self._description = self._description or self.builder.describe(self._frames[-1].state, self._focus)
         frames = msgspec.to_builtins(list(self._frames)[-added:])
         return {"figure": self.name, "frames": frames, "description": self._description}
 

@@ -114,7 +114,7 @@ def test_the_longer_log_of_a_former_leader_does_not_put_the_others_behind():
     state = figure.state(Focus())
     assert (state.last, state.newest, figure.values(Focus())["behind"]) == (11, "current", 0)
     assert [each.entries for each in state.members] == [[2], [2], [1] * 6]
-    assert "Its log has 30 entries" in figure.describe(Focus())
+    assert "Its log has 30 entries" in figure.describe(figure.state(Focus()), Focus())
 
 
 def test_an_alarm_does_not_hide_the_loss_of_the_quorum():
@@ -140,5 +140,5 @@ async def test_messages_are_traced_only_on_request_and_without_the_routine_ones(
 def test_a_recording_without_members_says_so():
     figure = RaftFigure(ClusterState())
     assert (figure.state(Focus()).members, figure.values(Focus())) == ([], {})
-    assert "etcdMembers: 3" in figure.describe(Focus())
-    assert " ".join(figure.state(Focus()).notice) == figure.describe(Focus())
+    assert "etcdMembers: 3" in figure.describe(figure.state(Focus()), Focus())
+    assert " ".join(figure.state(Focus()).notice) == figure.describe(figure.state(Focus()), Focus())

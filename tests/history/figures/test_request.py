@@ -80,7 +80,7 @@ def test_a_recording_without_requests_has_closed_gates():
     focus = Focus(mark="etcd")
     assert (list(figure.closing_frames(focus)), figure.values(focus)) == ([], {})
     assert set(figure.state(focus).gates) == {"closed"}
-    assert figure.describe(focus) == "No request has been recorded."
+    assert figure.describe(figure.state(focus), focus) == "No request has been recorded."
 
 
 def test_without_a_selection_the_latest_request_of_a_user_is_shown_with_its_response(tmp_path):

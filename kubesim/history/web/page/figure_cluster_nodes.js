@@ -59,7 +59,7 @@ function footer(node, { x, y, width, height }, { padding, font, listsPods, hasSm
   const podTimers = listsPods ? [] : Object.values(node.details).map((each) => each.timer);
   const timer = [node.timer, ...podTimers].find((each) => running(each, now));
   const problem = listsPods ? "" : node.problem;
-  const words = [problem, node.hiddenPods && `+${node.hiddenPods} Pods`, node.disks && `attached disk: ${node.disks}`];
+  const words = [problem, node.hiddenPods && `+${node.hiddenPods} more`, node.disks && `attached disk: ${node.disks}`];
   const bottom = y + height - font * 0.9;
   return [
     timer && timerLine(node.key, x + padding, bottom, timer, now, options),

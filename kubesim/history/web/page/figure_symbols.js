@@ -62,7 +62,13 @@ export function pod(key, x, y, view, options = {}) {
       dash: state === "terminating" ? `${size / 9} ${size / 11}` : "none",
     }),
     state === "starting" && path("half", lowerHalf, { stroke: "none", fill: colour, alpha: 0.35 }),
-    hasLetter && text(0, 0, view.letter, { size: Math.min(size, 60) * 0.46, bold: true, colour: ink, ...MIDDLE }),
+    hasLetter &&
+      text(0, 0, view.letter, {
+        size: Math.min(size, 60) * (view.letter.length > 2 ? 0.37 : 0.46),
+        bold: true,
+        colour: ink,
+        ...MIDDLE,
+      }),
     state in POD_BADGES && badge("badge", right - 2, 2 - bottom, POD_BADGES[state], Math.min(1, size / 46)),
   ];
   const name = `Pod ${view.letter}, ${view.key.split("/").at(-1)}, ${view.caption}`;
