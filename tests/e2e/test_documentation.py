@@ -42,8 +42,8 @@ SOURCES = [*sorted(ROOT.glob("kubesim/**/*.py")), *sorted(ROOT.glob("examples/**
 PROMPT, REMARK = re.compile(r"^\$ "), re.compile(r"\s{2,}#.*$|\s+>.*$")
 SPAN = re.compile(r"`(kubesim [^`]+)`")
 PLACEHOLDER = re.compile(r"[A-Z][A-Z_]*(=[A-Z])?|.*[…·].*|.*\b(HOST|NAME|FILE|URL)\b.*")
-# A real cluster, minutes of this machine's time, a broker, and what test_site.py tries.
-ELSEWHERE = ("--context", "--speed", "--mqtt", "kubesim site", "kubesim share")
+# A real cluster, minutes of this machine's time, a broker, and what test_site.py and test_course_pages.py try.
+ELSEWHERE = ("--context", "--speed", "--mqtt", "kubesim site", "kubesim share", "kubesim course open")
 WITHOUT_A_SERVED_CLUSTER = ("run", "scenarios", "version", "completion")
 QUESTIONS = ("trace-packet", "what-if", "exercise", "auth")
 NEEDS_A_REAL_CLUSTER = ("kubesim.interop.realcluster.session",)

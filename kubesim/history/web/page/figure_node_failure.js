@@ -295,9 +295,9 @@ function nodeMachine({ key, name, machine: state }, x, { machine, column, paddin
   return [
     box(`machine ${key}`, x, machine.y, column.width, machine.height, outline),
     isNarrow
-      ? text(x + column.width / 2, machine.y + 14, state, { ...options, ...MIDDLE })
+      ? text(x + column.width / 2, machine.y + 14, state.replace("stopped", "down"), { ...options, ...MIDDLE })
       : [
-          state !== "kubelet stopped" &&
+          !["kubelet stopped", "shutting down"].includes(state) &&
             title(x + padding, machine.y + 20, name, { size: 17, fit: isRunning ? 130 : 80 }),
           text(x + column.width - padding, machine.y + 20, state, { ...options, ...END }),
         ],
