@@ -106,17 +106,17 @@ spec:
       say: The partition ends. The old leader sees a higher Raft term and follows the new leader.
       fault:
         repair: [etcd-2, etcd-0]
-      stops: []
-    - after: 0s
-      fault:
-        repair: [etcd-2, etcd-1]
       stops:
         - see: fault
           mark: members
           title: The partition ends
           say: >-
-            The network works again. The old leader's log is out of date, and ends with entries that were never
-            committed.
+            The network is being repaired. The old leader's log is out of date, and ends with entries that were
+            never committed.
+    - after: 0s
+      fault:
+        repair: [etcd-2, etcd-1]
+      stops:
         - see: etcd_followed
           after: 0.5s
           mark: logs
