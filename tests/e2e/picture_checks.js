@@ -25,7 +25,7 @@ function expectedBox(actor) {
   if (actor.includes("kubelet")) return `node/${actor.split("/")[1] ?? ""}`;
   if (/^(cloud-controller-manager|cluster-autoscaler|disk-csi-controller)$/.test(actor)) return "clients";
   if (/controller|garbage-collector|autoscaler|-binder|-publisher/.test(actor)) return "controller-manager";
-  return ["scheduler", "etcd", "apiserver"].find((name) => actor.startsWith(name)) ?? "clients";
+  return ["scheduler", "etcd", "apiserver"].find((name) => actor.replace("kube-", "").startsWith(name)) ?? "clients";
 }
 
 /** Only the box of the current line's actor is marked as acting, and a client is listed under its own name. */
