@@ -98,5 +98,6 @@ def test_a_hook_fails_when_a_lesson_does(tmp_path: Path, monkeypatch: pytest.Mon
     author.kubesim("new", kind, "mine")
     hook = (*shlex.split(hooks[f"kubesim-{kind}s"]["entry"]), str(file))
     author.run(*hook)
-    file.write_text(file.read_text().replace("status.availableReplicas", "status.unavailableReplicas"))
+    met, unmet = {"scenario": ("[Available]", "[ReplicaFailure]"), "exercise": (".available", ".unavailable")}[kind]
+    file.write_text(file.read_text().replace(met, unmet))
     assert author.try_(*hook).code == 1
