@@ -7,6 +7,7 @@ from kubesim.labs.definition import CriCall, FaultSearch, Lab, Stage, StudentPro
 from kubesim.labs.errors import RuleViolationError
 from kubesim.labs.library import load_lab
 from kubesim.labs.run import Run, current_run
+from kubesim.labs.workloads import Step, Workload
 
 __all__ = [
     "CriCall",
@@ -15,7 +16,9 @@ __all__ = [
     "RuleViolationError",
     "Run",
     "Stage",
+    "Step",
     "StudentProgram",
+    "Workload",
     "Write",
     "current_run",
     "load_lab",

@@ -3,20 +3,33 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterator
-from functools import partial
+from dataclasses import replace
+from functools import partial, wraps
 from importlib.util import find_spec
-from itertools import islice
+from itertools import chain, islice
 from pathlib import Path
+from typing import NamedTuple
+
+import msgspec
 
 from kubesim.extras import install_advice
 from kubesim.labs.definition import Stage
-from kubesim.labs.errors import LabError
-from kubesim.labs.library import LoadedLab, title_of
-from kubesim.labs.results import LabResult, ScoreRow, StageResult
+from kubesim.labs.errors import ENDLESS_LOOP, LabError
+from kubesim.labs.library import LoadedLab, error_in_lab, title_of
+from kubesim.labs.results import Crash, Failure, LabResult, ScoreRow, StageResult
+from kubesim.labs.run import Run
 from kubesim.labs.stage_runner import StageRunner
 from kubesim.labs.submission import Submission
+from kubesim.labs.workloads import DEFAULT_SEED, Case, shrink
 
 REQUIRED_MODULES = ("kubernetes", "time_machine")
+
+
+class Outcome(NamedTuple):
+    """A finished run, and the rule that it broke."""
+
+    runner: StageRunner
+    failure: Failure | None
 
 
 def check_lab(
@@ -27,6 +40,7 @@ def check_lab(
     keep_going: bool = False,
     records: bool = False,
     scores: bool = True,
+    seed: int = DEFAULT_SEED,
     on_stage: Callable[[StageResult], object] | None = None,
 ) -> LabResult:
     """Checks the stages in order, and computes the score if all of them were checked and passed.
@@ -38,6 +52,7 @@ def check_lab(
         keep_going: Whether to continue after a stage has failed.
         records: Whether each result includes a recording.
         scores: Whether to compute the score.
+        seed: Selects the generated cases. A seed that the students do not know gives hidden tests.
         on_stage: Called with each result as soon as it is known.
 
     Raises:
@@ -53,7 +68,7 @@ def check_lab(
         StageRunner(lab, definition.prepare, submission).check()
     results: list[StageResult] = []
     for number in sorted(stages) or range(1, count + 1):
-        result = check_stage(lab, number, submission, records=records)
+        result = check_stage(lab, number, submission, records=records, seed=seed)
         results.append(result)
         if on_stage is not None:
             on_stage(result)
@@ -69,16 +84,68 @@ def check_dependencies(lab: LoadedLab) -> None:
         raise LabError(f"this lab needs the official Kubernetes client from {install_advice('labs')}")
 
 
-def check_stage(lab: LoadedLab, number: int, submission: Submission, *, records: bool) -> StageResult:
+def check_stage(
+    lab: LoadedLab, number: int, submission: Submission, *, records: bool, seed: int = DEFAULT_SEED
+) -> StageResult:
     """Runs a stage until one of its runs fails."""
     stage = lab.definition.stages[number - 1]
+    new_runner = partial(StageRunner, lab, submission=submission, records=records)
+    fixed = (Outcome(runner, runner.check()) for runner in runners_of(lab, stage, partial(new_runner, stage)))
     runs = 0
-    for runner in runners_of(lab, stage, partial(StageRunner, lab, stage, submission, records=records)):
+    crashes: dict[str, Crash] = {}
+    for outcome in chain(fixed, generated_outcomes(lab, stage, seed, new_runner)):
         runs += 1
-        if (failure := runner.check()) is not None:
+        for crash in outcome.runner.run.crashes:
+            crashes.setdefault(crash.location, crash)
+        if outcome.failure is not None:
             break
+    runner, failure = outcome
     recording = "" if runner.recorder is None else runner.recorder.finish(failure)
-    return StageResult(number, stage.name, title_of(lab.stage_text(stage)), runs, failure, recording)
+    title = title_of(lab.stage_text(stage))
+    return StageResult(number, stage.name, title, runs, failure, recording, tuple(crashes.values()))
+
+
+def generated_outcomes(
+    lab: LoadedLab, stage: Stage, seed: int, new_runner: Callable[[Stage], StageRunner]
+) -> Iterator[Outcome]:
+    """Runs the generated cases of a stage, and shrinks one that fails."""
+    if (workload := stage.workload) is None:
+        return
+
+    def check(case: Case) -> Outcome:
+        @wraps(stage.script)
+        async def script(run: Run) -> None:
+            await workload.script(run, case)
+
+        runner = new_runner(replace(stage, script=script))
+        if (failure := runner.check()) is None:
+            return Outcome(runner, None)
+        return Outcome(runner, msgspec.structs.replace(failure, example=tuple(map(str, case)), seed=seed))
+
+    try:
+        cases = list(workload.cases_of(stage.name, seed))
+    except Exception as error:
+        raise error_in_lab(lab.directory, error) from error
+    for case in cases:
+        yield smallest_outcome(case, check, workload.shrink_runs)
+
+
+def smallest_outcome(case: Case, check: Callable[[Case], Outcome], runs: int) -> Outcome:
+    """Runs a case. If it fails, returns the outcome of the smallest case that breaks the same rule."""
+    smallest = check(case)
+    if smallest.failure is None or (rule := smallest.failure.rule) == ENDLESS_LOOP:  # Each such run takes seconds.
+        return smallest
+
+    def still_fails(candidate: Case) -> bool:
+        nonlocal smallest
+        outcome = check(candidate)
+        if outcome.failure is None or outcome.failure.rule != rule:
+            return False
+        smallest = outcome
+        return True
+
+    shrink(case, still_fails, runs)
+    return smallest
 
 
 def runners_of(lab: LoadedLab, stage: Stage, new_runner: Callable[..., StageRunner]) -> Iterator[StageRunner]:

@@ -9,6 +9,7 @@ from typing import Any
 from kubesim.api.resources import Resource
 from kubesim.api.stored import Object
 from kubesim.cluster import CONTROL_PLANE
+from kubesim.labs.workloads import Workload
 from kubesim.runtime.cri import Container
 from kubesim.testing.faults import Exploration
 
@@ -100,6 +101,9 @@ class Stage:
         rules: Rules in addition to those of the lab.
         search: Makes this stage a fault search.
         programs: The names of the programs that take part. The default is all.
+        workload: Generated cases, which run after `script` has passed.
+        must_keep_running: For a stage that teaches how to handle an error: a program that crashes or exits after a
+            fault fails it. In other stages the program is restarted, and the result lists the crash.
     """
 
     script: Script
@@ -107,6 +111,8 @@ class Stage:
     rules: Sequence[Rule] = ()
     search: FaultSearch | None = None
     programs: Sequence[str] = ()
+    workload: Workload | None = None
+    must_keep_running: bool = False
 
     @property
     def name(self) -> str:

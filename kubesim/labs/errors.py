@@ -4,6 +4,7 @@ from __future__ import annotations
 
 # Each has a file in hints/.
 CRASH = "crash"
+UNHANDLED_ERROR = "unhandled-error"
 THREAD_CRASH = "thread-crash"
 NO_REQUESTS = "no-requests"
 ENDLESS_LOOP = "endless-loop"

@@ -23,10 +23,19 @@ class Failure(msgspec.Struct, frozen=True):
     source: str = ""  # The code in that line.
     faults: tuple[str, ...] = ()  # What the fault search had injected.
     timeline: tuple[TimelineLine, ...] = ()  # The last events.
+    example: tuple[str, ...] = ()  # The steps of the generated case that failed, after shrinking.
+    seed: int | None = None  # The seed of that case.
+
+
+class Crash(msgspec.Struct, frozen=True):
+    """A crash after an injected fault, which did not fail the stage because the program was restarted."""
+
+    message: str
+    location: str = ""
 
 
 class StageResult(msgspec.Struct, frozen=True):
-    """The verdict on one stage. The fault search has several `runs`."""
+    """The verdict on one stage. A fault search and a generated workload have several `runs`."""
 
     number: int
     name: str
@@ -34,6 +43,7 @@ class StageResult(msgspec.Struct, frozen=True):
     runs: int
     failure: Failure | None = None
     recording: str = ""  # Of the last run, as JSON lines, if it was requested.
+    crashes: tuple[Crash, ...] = ()  # The first one at each location.
 
 
 class ScoreRow(msgspec.Struct, frozen=True):

@@ -23,7 +23,8 @@ from kubesim.cluster import SimCluster
 from kubesim.history.recording.moments import FAULT, PROGRAM
 from kubesim.labs.connection import Connection, stored_objects
 from kubesim.labs.definition import CriRule, Lab, Rule, Stage, StudentProgram, Write
-from kubesim.labs.errors import CRASH, NO_REQUESTS, POLLING, LabError, RuleViolationError
+from kubesim.labs.errors import CRASH, NO_REQUESTS, POLLING, UNHANDLED_ERROR, LabError, RuleViolationError
+from kubesim.labs.results import Crash
 from kubesim.labs.submission import Submission
 from kubesim.testing.errors import ExitError, MistakeError
 from kubesim.testing.programs import Program, isolated_imports, program
@@ -48,6 +49,7 @@ class Run:
         state: Free for a script and its rules to share.
         score: The measurements of the lab's `score` script, by name.
         submission: The student's files.
+        must_keep_running: As in `Stage`. A script can change it, for a part of the stage.
     """
 
     cluster: SimCluster
@@ -61,6 +63,8 @@ class Run:
         self.state: dict[str, Any] = {}
         self.score: dict[str, str] = {}
         self.submission = submission
+        self.must_keep_running = stage.must_keep_running
+        self.crashes: list[Crash] = []  # Those that a fault explains.
         self.is_built_in = is_built_in  # The built-in components run instead of the student's programs.
         self.grace_seconds = 0.0  # Added to every deadline.
         self.replicas: dict[str, str] = {}  # By program: the name of a second replica that starts with it.
@@ -239,6 +243,9 @@ class Run:
 
     def _program_exited(self, error: Exception | None) -> None:
         """A program may exit and be restarted, but an exception that no fault explains is a bug."""
+        follows_fault = any(record.event == FAULT for record in self.cluster.sim.trace.records)
+        if follows_fault and self.must_keep_running:
+            self.fail(unhandled_error(error, self.submission))
         if error is None:
             self._last_exit = f"Your program exited at {self.now:g} s, and is restarted 10 s after each exit."
             if not self.connection.requests:
@@ -247,7 +254,9 @@ class Run:
         crash = crash_violation(error, self.submission)
         self.last_crash = error
         self._last_exit = crash.message
-        if not any(record.event == FAULT for record in self.cluster.sim.trace.records):
+        if follows_fault:
+            self.crashes.append(Crash(crash.message, crash.location))
+        else:
             self.fail(crash)
 
     def _judge(self, write: Write) -> None:
@@ -276,6 +285,15 @@ def crash_violation(error: BaseException, submission: Submission) -> RuleViolati
         return RuleViolationError(CRASH, f"Your program exited with {error.status}.")
     message = f"Your program crashed with {describe_error(error)}"
     return RuleViolationError(CRASH, message, submission.location_of_error(error))
+
+
+def unhandled_error(error: Exception | None, submission: Submission) -> RuleViolationError:
+    """Reports a crash or an exit in a stage whose task is to handle an error."""
+    task = "In this stage it must handle errors and keep running."
+    if error is None:
+        return RuleViolationError(UNHANDLED_ERROR, f"Your program exited. {task}")
+    crash = crash_violation(error, submission)
+    return RuleViolationError(UNHANDLED_ERROR, f"{crash.message}\n{task}", crash.location)
 
 
 def describe_error(error: BaseException) -> str:
