@@ -60,7 +60,7 @@ class StageRunner:
     def check(self) -> Failure | None:
         """Runs the stage, and returns the first broken rule. Raises LabError if the lab itself has an error."""
         seed = next((fault.number for fault in self._faults if fault.verb == ORDER), None)
-        watchdog = Watchdog(self.run.submission, self._virtual_seconds, self._end_from_another_thread)
+        watchdog = Watchdog(self.run.submission, self._progress, self._end_from_another_thread)
         try:
             with watchdog.watching(), restored_import_state():
                 run_simulation(self._run_cluster, permute_seed=seed, order=self._order)
@@ -115,8 +115,12 @@ class StageRunner:
             self.run.grace_seconds = self._stage.search.grace_seconds
         self.run.on_started[self._target] = process.begin
 
-    def _virtual_seconds(self) -> float:
-        return 0 if self._story is None else self.run.cluster.sim.loop.time()
+    def _progress(self) -> object:
+        """Changes with each virtual second and each event, such as a call of the student's code by the script."""
+        if self._story is None:
+            return None
+        sim = self.run.cluster.sim
+        return int(sim.loop.time()), len(sim.trace.records)
 
     def _end_from_another_thread(self, violation: RuleViolationError) -> None:
         if self._story is not None:

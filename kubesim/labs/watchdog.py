@@ -1,6 +1,7 @@
 """Interrupts student code that never lets virtual time pass.
 
-The limits are in CPU time, so a busy machine does not change the verdict. Imports are not counted.
+The limit is on the CPU time between two steps of the run, so neither a busy machine nor the size of a stage changes the
+verdict. Stacks are read only after the limit: a frame keeps its local variables alive, which a lab can observe.
 """
 
 from __future__ import annotations
@@ -22,7 +23,7 @@ from kubesim.labs.submission import Submission
 from kubesim.sim import threads
 
 SAMPLE_SECONDS = 0.05
-STALL_CPU_SECONDS_MAX = 3.0  # For one virtual second.
+STALL_CPU_SECONDS_MAX = 3.0
 MESSAGE = (
     "Your program keeps running without waiting for anything, so the cluster's clock cannot advance. "
     "This is usually an endless loop."
@@ -30,18 +31,21 @@ MESSAGE = (
 
 
 class Watchdog:
-    """Samples the run from a separate thread, in which it also calls `virtual_seconds` and `on_stall`."""
+    """Samples the run from a separate thread, in which it also calls `progress` and `on_stall`.
+
+    `progress` returns a different value after each step of the run. Importing a module is also a step.
+    """
 
     def __init__(
         self,
         submission: Submission,
-        virtual_seconds: Callable[[], float],
+        progress: Callable[[], object],
         on_stall: Callable[[RuleViolationError], None],
     ) -> None:
         self._on_stall = on_stall
         self.violation: RuleViolationError | None = None
         self._submission = submission
-        self._virtual_seconds = virtual_seconds
+        self._progress = progress
         self._is_over = threading.Event()
 
     @contextmanager
@@ -56,25 +60,20 @@ class Watchdog:
             thread.join()
 
     def _watch(self) -> None:
-        second = 0
+        last = None
+        modules_max = 0
         stalled_since = time.process_time()
         while not self._is_over.wait(SAMPLE_SECONDS):
-            stacks = all_stacks()
-            if second != int(self._virtual_seconds()) or any(map(self._is_importing, stacks.values())):
-                second = int(self._virtual_seconds())
+            modules_max = max(modules_max, len(sys.modules))
+            if (current := (self._progress(), modules_max)) != last:
+                last = current
                 stalled_since = time.process_time()
             elif time.process_time() - stalled_since > STALL_CPU_SECONDS_MAX:
-                for ident, stack in stacks.items():
-                    self._interrupt(ident, stack)
+                self._interrupt_all()
 
-    def _is_importing(self, stack: list[FrameType]) -> bool:
-        """Whether a library is being imported, as opposed to one of the student's modules."""
-        for frame in stack:
-            if self._submission.owns(frame.f_code.co_filename):
-                return False
-            if frame.f_code.co_name == "_find_and_load":
-                return True
-        return False
+    def _interrupt_all(self) -> None:
+        for ident, stack in all_stacks().items():
+            self._interrupt(ident, stack)
 
     def _interrupt(self, ident: int, stack: list[FrameType]) -> None:
         """Stops a thread if it is the student's and is busy. This is repeated, in case it catches the exception."""

@@ -170,3 +170,20 @@ def test_an_error_in_the_lab_is_not_blamed_on_the_student(lab_directory: Path, w
     extend_lab(lab_directory, "LAB.rules.append(lambda run, write: write.typo)\n")
     with pytest.raises(LabError, match=r"the lab has an error at .*lab\.py:\d+: AttributeError"):
         check_lab(load_lab(str(lab_directory)), write_program("create('one')"))
+
+
+def test_the_watchdog_does_not_keep_the_students_variables_alive(
+    lab_directory: Path, write_program: WriteProgram
+) -> None:
+    extend_lab(lab_directory, STORE_LAB)
+    student = write_program(
+        """
+        import weakref
+        def use(value):
+            time.sleep(0.2)  # In real time, so the watchdog samples the run.
+            return weakref.ref(value)
+        def answer():
+            return 41 if use(set())() is not None else 42
+        """
+    )
+    assert check_lab(load_lab(str(lab_directory)), student).failed_stage is None
