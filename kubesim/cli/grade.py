@@ -81,6 +81,9 @@ PARALLEL_MAX = 64
     type=click.Path(file_okay=False, writable=True, path_type=Path),
     help="Labs only: write Gradescope's results.json to this directory, or for a class to DIR/STUDENT.",
 )
+@click.option(
+    "--seed", type=int, metavar="NUMBER", help="Labs only: generate workloads that the students have not seen."
+)
 @click.option("--allow-scripts", is_flag=True, help="Run the code of students, exercises and labs without asking.")
 @click.option(
     "--output",
@@ -102,6 +105,7 @@ def grade(
     submission: Path | None,
     memory: int | None,
     gradescope: Path | None,
+    seed: int | None,
 ) -> int:
     """Grade exercises or labs. Every attempt gets a new cluster with different names and addresses.
 
@@ -120,7 +124,7 @@ def grade(
     try:
         if labs := labs_named(names):
             from kubesim.cli.grade_labs import LabOptions, grade_labs
-            from kubesim.grading.labs.worker import Limits
+            from kubesim.grading.labs.limits import Limits
 
             path = students or submission
             if path is None or (students and submission) or agents or times > 1:
@@ -128,7 +132,9 @@ def grade(
                     "for a lab, specify either --students or --submission, and no --agent or --times"
                 )
             limits = Limits(math.ceil(limit or LAB_CPU_SECONDS), memory or LAB_MEGABYTES)
-            options = LabOptions(path, students is None, limits, parallel, allow_scripts, output == "json", gradescope)
+            options = LabOptions(
+                path, students is None, limits, parallel, allow_scripts, output == "json", gradescope, seed
+            )
             grades = grade_labs(labs, options)
         elif submission or memory or gradescope:
             raise click.UsageError("--submission, --memory and --gradescope are only for labs; see `kubesim lab list`")

@@ -21,8 +21,8 @@ from kubesim.cli.trust import consent_for
 from kubesim.cli.visible import visible
 from kubesim.grading.attempts import Grade
 from kubesim.grading.labs.jobs import LabGrade, grade_submissions
+from kubesim.grading.labs.limits import Limits
 from kubesim.grading.labs.submissions import LabSubmission, prepare, read_student, read_students, skipped_metadata
-from kubesim.grading.labs.worker import Limits
 from kubesim.grading.submissions.entries import Ignored
 from kubesim.labs.checker import check_dependencies
 from kubesim.labs.library import LoadedLab, load_lab
@@ -44,6 +44,7 @@ class LabOptions:
     allow_scripts: bool
     prints_json: bool
     gradescope: Path | None
+    seed: int | None
 
 
 def grade_labs(lab_files: Sequence[Path], options: LabOptions) -> list[Grade]:
@@ -90,6 +91,6 @@ def run(submissions: Sequence[LabSubmission], options: LabOptions) -> list[LabGr
 
     try:
         show_progress(f"0 of {len(submissions)} graded")
-        return grade_submissions(submissions, options.limits, options.parallel, show)
+        return grade_submissions(submissions, options.limits, options.parallel, show, options.seed)
     finally:
         hide_progress()

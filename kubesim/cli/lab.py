@@ -3,28 +3,22 @@
 from __future__ import annotations
 
 import sys
-import threading
-from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager, suppress
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import click
-import msgspec
 
-from kubesim.cli.lab_output import print_failure, print_score, print_verdict
 from kubesim.cli.output import output_option, print_json
-from kubesim.cli.trust import consent_for
 from kubesim.cli.visible import visible
-from kubesim.labs import workspace
-from kubesim.labs.checker import check_dependencies, check_lab
-from kubesim.labs.errors import LabError
-from kubesim.labs.library import LoadedLab, find_lab, library, load_lab, title_of
-from kubesim.labs.results import LabResult
-from kubesim.labs.submission import CONFIG_FILE, Submission
-from kubesim.lessons.scenario import ScenarioError
+from kubesim.grading.labs.launcher import SpareWorker
+
+# The commands import `kubesim.labs` themselves, so that `check` can start its worker before that slow import.
+if TYPE_CHECKING:
+    from kubesim.labs.library import LoadedLab
 
 REPORT_FILE = "report.html"
-WATCH_SECONDS = 0.1
 
 directory_argument = click.argument(
     "directory", default=".", type=click.Path(exists=True, file_okay=False, path_type=Path)
@@ -33,7 +27,7 @@ directory_argument = click.argument(
 
 @click.group(short_help="Write a scheduler, a controller or a kubelet.")
 def lab() -> None:
-    """Write a component of Kubernetes in Python. kubesim runs it instead of the built-in one, and checks every write.
+    """Write a component of Kubernetes. kubesim runs it instead of the built-in one, and checks every write.
 
     \b
     Example:
@@ -52,6 +46,8 @@ def list_labs(output: str) -> int:
     Example:
       kubesim lab list
     """
+    from kubesim.labs.library import library, load_lab, title_of
+
     labs = [load_lab(name) for name in library()]
     rows = [
         {"name": each.name, "stages": len(each.definition.stages), "title": title_of(each.introduction)}
@@ -80,6 +76,10 @@ def start(name: str, directory: Path | None) -> int:
       kubesim lab start scheduler
       kubesim lab start ./teachers-lab my-solution
     """
+    from kubesim.labs import workspace
+    from kubesim.labs.checker import check_dependencies
+    from kubesim.labs.library import find_lab
+
     with reporting_errors():
         loaded = load_with_consent(find_lab(name))
         check_dependencies(loaded)
@@ -96,12 +96,13 @@ def start(name: str, directory: Path | None) -> int:
 @click.option("--stage", "stages", type=int, multiple=True, metavar="NUMBER", help="Check only this stage. Repeatable.")
 @click.option("--watch", "-w", is_flag=True, help="Check again whenever you save a file.")
 @click.option("--report", is_flag=True, help=f"Write the last run to {REPORT_FILE} and open it in the browser.")
+@click.option("--seed", type=int, metavar="NUMBER", help="Generate other workloads [default: 1].")
 @output_option
-def check(directory: Path, stages: Sequence[int], watch: bool, report: bool, output: str) -> int:
+def check(directory: Path, stages: Sequence[int], seed: int | None, output: str, *, watch: bool, report: bool) -> int:
     """Run your program through the stages, until one fails.
 
     For a failed stage it prints the broken rule, the line of your code, and a timeline that includes your program's
-    output. The exit code is then 1.
+    output. The exit code is then 1. In a terminal, `breakpoint()` in your program opens the debugger.
 
     \b
     Example:
@@ -111,12 +112,20 @@ def check(directory: Path, stages: Sequence[int], watch: bool, report: bool, out
     """
     if watch and output != "text":
         raise click.UsageError("--watch prints text; remove --output")
-    with reporting_errors():
+    if report and output != "text":
+        raise click.UsageError("--report prints text; remove --output")
+    with SpareWorker(has_terminal=sys.stdin.isatty() and sys.stderr.isatty()) as workers, reporting_errors():
+        from kubesim.cli.lab_check import Checker
+        from kubesim.labs import workspace
+        from kubesim.labs.checker import check_dependencies
+
         loaded = load_with_consent(workspace.lab_of(directory))
-        checker = Checker(loaded, directory, stages, report=report)
+        check_dependencies(loaded)
+        report_file = directory / REPORT_FILE if report else None
+        checker = Checker(loaded, directory, workers, stages=stages, seed=seed, report=report_file)
         if watch:
-            watch_files(loaded, directory, checker.check_after_change)
-        result = checker.check_as_json() if output == "json" else checker.check(stages)
+            checker.watch()
+        result = checker.check_as_json() if output == "json" else checker.check()
     return 0 if result.failed_stage is None else 1
 
 
@@ -129,6 +138,8 @@ def hint(directory: Path) -> int:
     Example:
       kubesim lab hint
     """
+    from kubesim.labs import workspace
+
     with reporting_errors():
         rule, hints, total = workspace.next_hints(load_with_consent(workspace.lab_of(directory)), directory)
     if not hints:
@@ -141,108 +152,20 @@ def hint(directory: Path) -> int:
     return 0
 
 
-class Checker:
-    """Checks a student's directory and prints the results."""
-
-    def __init__(self, loaded: LoadedLab, directory: Path, stages: Sequence[int], *, report: bool) -> None:
-        self._lab = loaded
-        self._directory = directory
-        self._stages = stages
-        self._report = report
-        self._is_report_open = False
-        self._failed_stage = 0
-
-    def check(self, stages: Sequence[int]) -> LabResult:
-        """Prints each verdict as soon as it is known, and then the failure or the score."""
-        result = check_lab(self._lab, self._directory, stages=stages, records=self._report, on_stage=print_verdict)
-        self._finish(result)
-        return result
-
-    def check_after_change(self) -> None:
-        """Begins with the stage that failed last, so that its verdict comes first. If it passes, checks all."""
-        if self._failed_stage > 1 and not self._stages:
-            result = check_lab(self._lab, self._directory, stages=[self._failed_stage], records=self._report)
-            if result.failed_stage is not None:
-                print_verdict(result.failed_stage)
-                self._finish(result)
-                return
-            click.echo(f"Stage {self._failed_stage} passes. Checking all stages.\n")
-        self.check(self._stages)
-
-    def check_as_json(self) -> LabResult:
-        """Prints the result as data."""
-        if self._report:
-            raise click.UsageError("--report prints text; remove --output")
-        result = check_lab(self._lab, self._directory, stages=self._stages)
-        print_json(msgspec.to_builtins(result))
-        return result
-
-    def _finish(self, result: LabResult) -> None:
-        texts = [workspace.write_stage_text(self._lab, self._directory, stage.number) for stage in result.stages]
-        workspace.save_result(self._directory, result)
-        failed = result.failed_stage
-        self._failed_stage = 0 if failed is None else failed.number
-        if failed is not None and failed.failure is not None:
-            print_failure(failed.failure)
-            click.echo(visible(f"\nThe task is in {texts[-1]}. For help, run `kubesim lab hint`."))
-        elif len(result.stages) == result.stage_count:
-            click.secho(f"\nAll {result.stage_count} stages pass.", fg="green", bold=True)
-            print_score(result.score)
-        if self._report and result.stages[-1].recording:
-            self._open_report(result.stages[-1].recording)
-
-    def _open_report(self, recording: str) -> None:
-        import webbrowser
-
-        from kubesim.cli.report import write_report
-        from kubesim.history.recording.writer import decode_lines
-
-        path = self._directory / REPORT_FILE
-        write_report(path, decode_lines(recording.encode().splitlines()))
-        if not self._is_report_open and sys.stdout.isatty():
-            self._is_report_open = webbrowser.open(path.resolve().as_uri())
-
-
-def watch_files(loaded: LoadedLab, directory: Path, check_again: Callable[[], None]) -> None:
-    """Calls `check_again` now and after every change to the student's files, until it is interrupted."""
-    checked = None
-    while True:
-        if (current := modification_times(loaded, directory)) != checked:
-            checked = current
-            click.clear()
-            try:
-                check_again()
-            except LabError as error:
-                click.echo(f"Error: {visible(str(error))}", err=True)
-            click.echo("\nWaiting for changes. Press Ctrl+C to stop.")
-        pause()
-
-
-def pause() -> None:
-    """Waits in real time before the files are compared again."""
-    threading.Event().wait(WATCH_SECONDS)
-
-
-def modification_times(loaded: LoadedLab, directory: Path) -> dict[Path, int]:
-    """When the configuration and each Python file were last saved."""
-    files = [directory / CONFIG_FILE]
-    with suppress(LabError):  # The check reports it.
-        files += Submission(directory, loaded.definition).python_files()
-    times = {}
-    for file in files:
-        with suppress(OSError):  # An editor may be replacing it.
-            times[file] = file.stat().st_mtime_ns
-    return times
-
-
 def load_with_consent(path: Path) -> LoadedLab:
     """Loads a lab. One that is not built in needs the user's consent, because it is Python code."""
+    from kubesim.cli.trust import consent_for
+    from kubesim.labs.library import load_lab
+
     return load_lab(str(path), consent_for(path))
 
 
 @contextmanager
 def reporting_errors() -> Iterator[None]:
     """Reports a problem with a lab or a student's directory as bad input."""
+    from kubesim.labs.errors import LabError
+    from kubesim.lessons.scenario import ScenarioError
+
     try:
         yield
     except (LabError, ScenarioError) as error:

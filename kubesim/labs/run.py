@@ -14,7 +14,7 @@ from contextvars import Context, ContextVar, copy_context
 from dataclasses import replace
 from functools import partial
 from types import SimpleNamespace
-from typing import Any, TypeVar, overload
+from typing import TYPE_CHECKING, Any, TypeVar, overload
 
 from kubesim.api.resources import Resource
 from kubesim.api.stored import Object
@@ -25,9 +25,13 @@ from kubesim.labs.connection import Connection, stored_objects
 from kubesim.labs.definition import CriRule, Lab, Rule, Stage, StudentProgram, Write
 from kubesim.labs.errors import CRASH, NO_REQUESTS, POLLING, UNHANDLED_ERROR, LabError, RuleViolationError
 from kubesim.labs.results import Crash
+from kubesim.labs.run_log import RunLog
 from kubesim.labs.submission import Submission
-from kubesim.testing.errors import ExitError, MistakeError
+from kubesim.testing.errors import ExitError, MistakeError, PanicError
 from kubesim.testing.programs import Program, isolated_imports, program
+
+if TYPE_CHECKING:
+    from kubesim.labs.student_executable import StudentExecutable
 
 LAB = "lab"  # The actor of a script's steps in the timeline.
 POLL_SECONDS = 0.25
@@ -72,6 +76,7 @@ class Run:
         self.last_crash: Exception | None = None
         self.started: list[str] = []  # The processes of the student's programs.
         self.on_started: dict[str, Callable[[], None]] = {}  # By process.
+        self.log = RunLog(submission, lambda: self.now)
         self._last_exit = ""
         self._programs = {each.name: each for each in lab.programs_of(stage)}
         self._modules_before = set(sys.modules)
@@ -220,18 +225,30 @@ class Run:
 
     # -- the student's programs -----------------------------------------------------------------------
 
-    def _make_program(self, definition: StudentProgram, client: Client) -> Program:
-        directory = self.submission.directory / definition.directory
-        environment = {"PYTHONPATH": str(directory), "NODE_NAME": definition.host, **definition.env}
+    def _make_program(self, definition: StudentProgram, client: Client) -> Program | StudentExecutable:
+        is_python = definition.name not in self.submission.executables
         try:
-            made = program(self.submission.commands[definition.name], env=environment)(client)
+            made = self._make_python(definition, client) if is_python else self._make_executable(definition, client)
         except MistakeError as error:
             raise LabError(f"cannot start {definition.name}: {error.args[0]}") from None
+        made.on_output = partial(self.log.write, client.name)
+        made.on_exit = self._program_exited
+        return made
+
+    def _make_executable(self, definition: StudentProgram, client: Client) -> StudentExecutable:
+        from kubesim.labs.student_executable import StudentExecutable  # It needs aiohttp.
+
+        executable = self.submission.executables[definition.name]
+        return StudentExecutable(client, executable, definition.env, self.submission)
+
+    def _make_python(self, definition: StudentProgram, client: Client) -> Program:
+        directory = self.submission.directory / definition.directory
+        environment = {"PYTHONPATH": str(directory), "NODE_NAME": definition.host, **definition.env}
+        made = program(self.submission.commands[definition.name], env=environment)(client)
         made.has_terminal = False
         made.may_use_kopf = False
         made.on_send = self.connection.note_sender
         made.on_start = self._unload_student_modules
-        made.on_exit = self._program_exited
         return made
 
     def _unload_student_modules(self) -> None:
@@ -243,6 +260,8 @@ class Run:
 
     def _program_exited(self, error: Exception | None) -> None:
         """A program may exit and be restarted, but an exception that no fault explains is a bug."""
+        if error is not None and not isinstance(error, ExitError):
+            self.log.write_traceback(error)
         follows_fault = any(record.event == FAULT for record in self.cluster.sim.trace.records)
         if follows_fault and self.must_keep_running:
             self.fail(unhandled_error(error, self.submission))
@@ -281,6 +300,8 @@ def current_run() -> Run:
 
 def crash_violation(error: BaseException, submission: Submission) -> RuleViolationError:
     """Reports an exception in the student's code."""
+    if isinstance(error, PanicError):
+        return RuleViolationError(CRASH, f"Your program crashed with {error.message}", error.location)
     if isinstance(error, ExitError):
         return RuleViolationError(CRASH, f"Your program exited with {error.status}.")
     message = f"Your program crashed with {describe_error(error)}"

@@ -9,15 +9,18 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any
 
-from kubesim.history.narration.events import Line
+from kubesim.history.recording.moments import PROGRAM
 from kubesim.labs.definition import ClusterOptions, Stage
 from kubesim.labs.errors import CRASH, INVARIANT, THREAD_CRASH, LabError, RuleViolationError
 from kubesim.labs.library import LoadedLab, error_in_lab
 from kubesim.labs.recording import Recorder
-from kubesim.labs.results import Failure, TimelineLine
+from kubesim.labs.results import Failure
 from kubesim.labs.run import CURRENT, Run, crash_violation, describe_error
 from kubesim.labs.submission import Submission
+from kubesim.labs.supervisor import SUPERVISOR, Supervisor
+from kubesim.labs.timeline import timeline_of
 from kubesim.labs.watchdog import Interrupted, Watchdog
+from kubesim.sim import Record
 from kubesim.sim import run as run_simulation
 from kubesim.sim.orders import DelayedOrder
 from kubesim.sim.threads import BlockedError
@@ -27,10 +30,9 @@ from kubesim.testing.fault import ORDER, Fault, InjectionPoints
 from kubesim.testing.operator_process import OperatorProcess
 from kubesim.testing.others import RecoveringCluster
 from kubesim.testing.play import order_of
-from kubesim.testing.story import Story, last_lines
+from kubesim.testing.story import Story
 
 SEED = 1
-TIMELINE_LINES = 14
 
 
 class StageRunner:
@@ -54,6 +56,8 @@ class StageRunner:
         self._target = target
         self._faults = faults
         self._order = order_of(faults)
+        self._supervisor = SUPERVISOR.get(Supervisor())
+        self.run.log.sink = self._supervisor.write_output
         self._story: Story | None = None
         self._process: OperatorProcess | None = None
 
@@ -61,13 +65,14 @@ class StageRunner:
         """Runs the stage, and returns the first broken rule. Raises LabError if the lab itself has an error."""
         seed = next((fault.number for fault in self._faults if fault.verb == ORDER), None)
         watchdog = Watchdog(self.run.submission, self._progress, self._end_from_another_thread)
+        self._supervisor.begin_run()
         try:
             with watchdog.watching(), restored_import_state():
                 run_simulation(self._run_cluster, permute_seed=seed, order=self._order)
         except (Exception, Interrupted, SystemExit) as error:
-            return self._describe(self._violation_of(watchdog.violation or self.run.error or error))
+            return self._failure_of(watchdog.violation or self.run.error or error)
         error_at_end = watchdog.violation or self.run.error
-        return None if error_at_end is None else self._describe(self._violation_of(error_at_end))
+        return None if error_at_end is None else self._failure_of(error_at_end)
 
     def injection_points(self) -> InjectionPoints:
         """Where faults can be injected into `target`, after a run without faults."""
@@ -80,6 +85,7 @@ class StageRunner:
         cluster = RecoveringCluster(**self._cluster_options())
         PRESENT.set(cluster)
         run.attach(cluster)
+        cluster.sim.trace.subscribe(self._log_output_of_imported_code)
         story = self._story = Story(cluster)
         try:
             await cluster.start(off=self._replaced() if run.is_built_in else ())
@@ -120,7 +126,13 @@ class StageRunner:
         if self._story is None:
             return None
         sim = self.run.cluster.sim
-        return int(sim.loop.time()), len(sim.trace.records)
+        return int(sim.loop.time()), len(sim.trace.records), self._supervisor.debugger_progress()
+
+    def _log_output_of_imported_code(self, record: Record) -> None:
+        """A lab that calls the student's code directly puts its output in the trace. Programs write to the log."""
+        fields = record.fields
+        if record.event == PROGRAM and fields.get("style") == "output" and fields["name"] not in self.run.started:
+            self.run.log.write(fields["name"], f"{fields['text']}\n")
 
     def _end_from_another_thread(self, violation: RuleViolationError) -> None:
         if self._story is not None:
@@ -146,23 +158,21 @@ class StageRunner:
             raise error_in_lab(self._lab.directory, error) from error
         raise error
 
-    def _describe(self, violation: RuleViolationError) -> Failure:
-        return Failure(
+    def _failure_of(self, error: BaseException) -> Failure:
+        violation = self._violation_of(error)
+        cause = student_error(error)
+        if violation.rule in (CRASH, THREAD_CRASH) and cause is not None and cause is not self.run.last_crash:
+            self.run.log.write_traceback(cause)
+        failure = Failure(
             violation.rule,
             violation.message,
             violation.location,
             self.run.submission.source_at(violation.location),
             tuple(map(str, self._faults)),
-            self._timeline(),
+            () if self._story is None else timeline_of(self.run, self._story.lines()),
         )
-
-    def _timeline(self) -> tuple[TimelineLine, ...]:
-        if self._story is None:
-            return ()
-        # The script and the student's programs report their own writes, with more detail than the narration has.
-        reported = {"kubectl", "you", *self.run.started}
-        lines = [line for line in self._story.lines() if not (line.revisions and line.actor in reported)]
-        return tuple(map(timeline_line, last_lines(lines, TIMELINE_LINES)))
+        self._supervisor.run_failed(failure)
+        return failure
 
 
 @contextmanager
@@ -177,6 +187,8 @@ def restored_import_state() -> Iterator[None]:
         sys.modules["__main__"] = main
 
 
-def timeline_line(line: Line) -> TimelineLine:
-    """Converts a line of the narration."""
-    return TimelineLine(line.seconds, line.actor, line.text, line.style)
+def student_error(error: BaseException | None) -> BaseException | None:
+    """The exception behind a verdict, such as that of a crashed thread."""
+    while isinstance(error, RuleViolationError | ThreadCrashError):
+        error = error.__cause__ or error.__context__
+    return error

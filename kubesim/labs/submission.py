@@ -1,4 +1,4 @@
-"""A student's solution: a directory with Python files, and the commands and settings in its kubesim-lab.yaml."""
+"""A student's solution: a directory with programs, and the commands and settings in its kubesim-lab.yaml."""
 
 from __future__ import annotations
 
@@ -6,21 +6,27 @@ import linecache
 import os
 import shlex
 import traceback
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from itertools import takewhile
 from pathlib import Path
 from types import FrameType
-from typing import TypeVar
+from typing import NamedTuple, TypeVar
 
 import msgspec
 import yaml
 
 from kubesim.api import go_yaml
-from kubesim.labs.definition import Lab
+from kubesim.cluster import CONTROL_PLANE
+from kubesim.labs.definition import Lab, StudentProgram
 from kubesim.labs.errors import LabError
 from kubesim.labs.library import read_text
+from kubesim.system import IS_WINDOWS
 from kubesim.system.files import with_slashes
+from kubesim.testing.errors import MistakeError
+from kubesim.testing.executables import is_python, parse_command
 
 CONFIG_FILE = "kubesim-lab.yaml"
+BUILD_DIRECTORY = ".kubesim-lab-build"
 
 Value = TypeVar("Value")
 
@@ -31,6 +37,15 @@ class Config(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     lab: str = ""  # The name of a built-in lab, or a lab's directory.
     commands: Mapping[str, str] = {}  # By program.
     settings: Mapping[str, str] = {}
+
+
+class Executable(NamedTuple):
+    """A program that is not Python. For `go run`, the first word is the file that `go_sources` are compiled to."""
+
+    words: Sequence[str]
+    variables: Mapping[str, str]
+    directory: Path
+    go_sources: Sequence[str] = ()
 
 
 def read_config(directory: Path) -> Config:
@@ -50,6 +65,11 @@ class Submission:
     def __init__(self, directory: Path, lab: Lab) -> None:
         self.directory = directory.resolve()
         config = read_config(self.directory)
+        if config.commands and not lab.programs:
+            raise LabError(
+                f"{self.directory / CONFIG_FILE}: this lab can only be written in Python, because it imports your "
+                "code instead of starting a program; remove `commands`"
+            )
         self.commands: dict[str, list[str]] = {}
         settings = dict(lab.settings)
         for program in lab.programs:
@@ -61,17 +81,31 @@ class Submission:
         self.commands = self._override("commands", self.commands, given)
         changed = {name: value for name, value in config.settings.items() if value != lab.settings.get(name)}
         self.settings = self._override("settings", settings, changed)
+        self.executables: dict[str, Executable] = {}  # The programs that are not Python.
+        for program in lab.programs:
+            home = self.directory if program.name in given else (self.directory / program.directory).resolve()
+            if executable := executable_of(program, lab, self.commands[program.name], home):
+                self.executables[program.name] = executable
         scripts = [Path(word) for words in self.commands.values() for word in words if word.endswith(".py")]
-        self._directories = list(dict.fromkeys([self.directory, *(script.parent for script in scripts)]))
+        homes = [executable.directory for executable in self.executables.values()]
+        self._directories = list(dict.fromkeys([self.directory, *(script.parent for script in scripts), *homes]))
         self._prefixes = tuple(f"{each}{os.sep}" for each in self._directories)
 
     def python_files(self) -> Iterator[Path]:
         """The student's Python files, without those of virtual environments and hidden directories."""
+        return self._files((".py",))
+
+    def program_files(self) -> Iterator[Path]:
+        """The files whose change calls for a new check: sources, and the executables that the student builds."""
+        yield from self._files((".py", ".go", "go.mod"))
+        yield from (Path(each.words[0]) for each in self.executables.values() if not each.go_sources)
+
+    def _files(self, suffixes: tuple[str, ...]) -> Iterator[Path]:
         for top in self._directories:
             for directory, subdirectories, files in os.walk(top):
                 is_environment = "pyvenv.cfg" in files
                 subdirectories[:] = [name for name in sorted(subdirectories) if name[0] != "." and not is_environment]
-                yield from (Path(directory, name) for name in sorted(files) if name.endswith(".py"))
+                yield from (Path(directory, name) for name in sorted(files) if name.endswith(suffixes))
 
     def owns(self, filename: str) -> bool:
         """Whether a code object's file is the student's."""
@@ -114,6 +148,33 @@ class Submission:
                     f'{self.directory / CONFIG_FILE}: unknown key "{name}" in {field}; this lab has: {known}'
                 )
         return {**defaults, **given}
+
+
+def executable_of(program: StudentProgram, lab: Lab, command: Sequence[str], directory: Path) -> Executable | None:
+    """How to start a command of a directory, or None if it is a Python program."""
+    try:
+        variables, words = parse_command(command)
+    except MistakeError:
+        raise LabError(f"{directory / CONFIG_FILE}: the command for {program.name} names no program") from None
+    if is_python(words):
+        return None
+    if lab.cri_rules or program.host != CONTROL_PLANE:
+        raise LabError(
+            f"{program.name} can only be written in Python, because it calls the container runtime through a Python "
+            f"module; change its command in {directory / CONFIG_FILE}"
+        )
+    if words[:2] != ["go", "run"]:
+        is_path = os.path.dirname(words[0]) or (directory / words[0]).is_file()
+        return Executable(
+            [os.path.abspath(directory / words[0]) if is_path else words[0], *words[1:]], variables, directory
+        )
+    sources = list(takewhile(lambda word: word.endswith(".go"), words[2:])) or words[2:3]
+    if not sources or any(source.startswith("-") for source in sources):
+        raise LabError(
+            f"{directory / CONFIG_FILE}: write `go run .` without build flags, or build the program yourself"
+        )
+    binary = directory / BUILD_DIRECTORY / (program.name + ".exe" * IS_WINDOWS)
+    return Executable([str(binary), *words[2 + len(sources) :]], variables, directory, sources)
 
 
 def split_command(command: str, directory: Path) -> list[str]:

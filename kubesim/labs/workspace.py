@@ -14,6 +14,7 @@ from kubesim.labs.results import LabResult
 from kubesim.labs.submission import CONFIG_FILE, read_config
 
 PROGRESS_FILE = ".kubesim-lab-progress.json"
+OUTPUT_FILE = "lab-output.txt"  # Of the run that failed in the last check.
 
 
 class Progress(msgspec.Struct, frozen=True):

@@ -82,6 +82,15 @@ def detached(*descriptors: int) -> dict[str, Any]:
     return {"start_new_session": True, "pass_fds": descriptors}
 
 
+def with_own_group() -> dict[str, Any]:
+    """Like `detached`, for a process that reads and writes the terminal through its inherited standard streams."""
+    if sys.platform == "win32":
+        import subprocess
+
+        return {"creationflags": subprocess.CREATE_NEW_PROCESS_GROUP}
+    return {"start_new_session": True}
+
+
 def tied_to_parent(before_exec: Callable[[], None] | None = None) -> dict[str, Any]:
     """The options of `Popen` for a process that Linux kills when this one ends, even by SIGKILL.
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ctypes
+import struct
 from ctypes import wintypes
 from functools import cache
 from pathlib import Path
@@ -19,15 +20,24 @@ INFINITE = 0xFFFFFFFF
 ERROR_SHARING_VIOLATION = 32
 STANDARD_HANDLES = (-10, -11, -12)  # By file descriptor.
 CONSOLE_CHARACTERS_MAX = 4096
+CURRENT_PROCESS = -1
+JOB_OBJECT_EXTENDED_LIMIT_INFORMATION = 9
+JOB_OBJECT_LIMIT_PROCESS_TIME = 0x2
+JOB_OBJECT_LIMIT_PROCESS_MEMORY = 0x100
+# JOBOBJECT_EXTENDED_LIMIT_INFORMATION: PerProcessUserTimeLimit, LimitFlags, and the four sizes at its end.
+JOB_LIMITS = struct.Struct(f"q8xI{92 if ctypes.sizeof(ctypes.c_size_t) == 8 else 76}xNNNN")
+TICKS_PER_SECOND = 10**7
 
 HANDLE = wintypes.HANDLE
 DWORD = wintypes.DWORD
 BOOL = wintypes.BOOL
 # The result type, followed by the parameter types.
 SIGNATURES: dict[str, tuple[Any, ...]] = {
+    "AssignProcessToJobObject": (BOOL, HANDLE, HANDLE),
     "CloseHandle": (BOOL, HANDLE),
     "CreateEventW": (HANDLE, wintypes.LPVOID, BOOL, BOOL, wintypes.LPCWSTR),
     "CreateFileW": (HANDLE, wintypes.LPCWSTR, DWORD, DWORD, wintypes.LPVOID, DWORD, DWORD, HANDLE),
+    "CreateJobObjectW": (HANDLE, wintypes.LPVOID, wintypes.LPCWSTR),
     "GetConsoleMode": (BOOL, HANDLE, wintypes.LPDWORD),
     "GetStdHandle": (HANDLE, DWORD),
     "OpenEventW": (HANDLE, DWORD, BOOL, wintypes.LPCWSTR),
@@ -35,6 +45,7 @@ SIGNATURES: dict[str, tuple[Any, ...]] = {
     "ReadConsoleW": (BOOL, HANDLE, wintypes.LPVOID, DWORD, wintypes.LPDWORD, wintypes.LPVOID),
     "SetConsoleMode": (BOOL, HANDLE, DWORD),
     "SetEvent": (BOOL, HANDLE),
+    "SetInformationJobObject": (BOOL, HANDLE, ctypes.c_int, wintypes.LPVOID, DWORD),
     "WaitForSingleObject": (DWORD, HANDLE, DWORD),
 }
 
@@ -81,6 +92,20 @@ def is_running(pid: int) -> bool:
         return bool(kernel32().WaitForSingleObject(process, 0) == WAIT_TIMEOUT)
     finally:
         kernel32().CloseHandle(process)
+
+
+def join_new_job() -> int:
+    """Creates a job object for this process and those that it starts."""
+    job = checked(kernel32().CreateJobObjectW(None, None))
+    checked(kernel32().AssignProcessToJobObject(job, CURRENT_PROCESS) or None)
+    return job
+
+
+def limit_job(job: int, memory_bytes: int, user_seconds: float = 0) -> None:
+    """Limits the committed memory of each process in a job, and its total CPU time in user mode unless that is 0."""
+    flags = JOB_OBJECT_LIMIT_PROCESS_MEMORY | (JOB_OBJECT_LIMIT_PROCESS_TIME if user_seconds else 0)
+    limits = JOB_LIMITS.pack(int(user_seconds * TICKS_PER_SECOND), flags, memory_bytes, 0, 0, 0)
+    checked(kernel32().SetInformationJobObject(job, JOB_OBJECT_EXTENDED_LIMIT_INFORMATION, limits, len(limits)) or None)
 
 
 def signal_event_name(pid: int, number: int) -> str:

@@ -24,3 +24,12 @@ class ExitError(RuntimeError):
     def __init__(self, status: object) -> None:
         super().__init__(f"the operator exits with {status}")
         self.status = status
+
+
+class PanicError(ExitError):
+    """A Go program has exited with a panic."""
+
+    def __init__(self, status: int, message: str, location: str) -> None:
+        super().__init__(status)
+        self.message = message
+        self.location = location

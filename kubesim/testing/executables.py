@@ -88,8 +88,9 @@ def executable(
 def is_python(command: str | Sequence[str]) -> bool:
     """Whether a command starts Python, a Python file or the script of an installed package."""
     first = Path(parse_command(command)[1][0]).name
-    is_script = bool(entry_points(group="console_scripts", name=first))
-    return is_script or first.startswith("python") or first.endswith(".py")
+    return (
+        first.startswith("python") or first.endswith(".py") or bool(entry_points(group="console_scripts", name=first))
+    )
 
 
 def parse_command(command: str | Sequence[str]) -> tuple[dict[str, str], list[str]]:

@@ -67,6 +67,7 @@ class ExternalProgram:
         self._cluster = present()
         self._loop = self._cluster.sim.loop
         self.informers = Informers(self._cluster.sim, client)  # None: it has its own.
+        self.directory: Path | None = None  # Its working directory, if not that of this process.
         self._client = client
         self._words = words
         self._variables = variables
@@ -80,17 +81,24 @@ class ExternalProgram:
             began = self._loop.time()
             status, output = await self._run_once()
             self._record(f"exits with {status}" if status else "exits", "warning")
-            exits = f"{self._client.name} exits with {status}"
-            for symptom, hint in HINTS.items():
-                if status and any(symptom in line for line in output.last_lines):
-                    raise MistakeError(output.after(f"{exits}: {hint}"))
-            if not self._has_connected:
-                raise MistakeError(output.after(f"{exits} before its first request: {NO_CONNECTION}"))
             short_lives = short_lives + 1 if status and self._loop.time() - began < SHORT_SECONDS else 0
-            if short_lives >= SHORT_LIVES_MAX:
-                raise BrokenInvariantError(output.after(f"crash loop: {exits} right after each start"))
+            self._exited(status, output, is_crash_loop=short_lives >= SHORT_LIVES_MAX)
             await asyncio.sleep(RESTART_SECONDS)
             self._record("is restarted", "change")
+
+    def _exited(self, status: int, output: Output, *, is_crash_loop: bool) -> None:
+        """Raises an error if the program is not to be restarted."""
+        exits = f"{self._client.name} exits with {status}"
+        for symptom, hint in HINTS.items():
+            if status and any(symptom in line for line in output.last_lines):
+                raise MistakeError(output.after(f"{exits}: {hint}"))
+        if not self._has_connected:
+            raise MistakeError(output.after(f"{exits} before its first request: {NO_CONNECTION}"))
+        if is_crash_loop:
+            raise BrokenInvariantError(output.after(f"crash loop: {exits} right after each start"))
+
+    def _printed(self, text: str) -> None:
+        """Called with all of the program's output, of which the trace has only a part."""
 
     async def _run_once(self) -> tuple[int, Output]:
         """Returns the program's exit code and output. It is killed if this task is cancelled."""
@@ -103,7 +111,9 @@ class ExternalProgram:
             # A file never blocks the program, as a full pipe would.
             log = stack.enter_context((home / "output.log").open("wb"))
             output = Output(
-                stack.enter_context((home / "output.log").open("rb")), partial(self._record, style="output")
+                stack.enter_context((home / "output.log").open("rb")),
+                partial(self._record, style="output"),
+                self._printed,
             )
             stack.callback(output.read)
             stack.callback(self._loop.call_later(CONNECT_SECONDS, self._check_connected, output).cancel)
@@ -150,6 +160,7 @@ class ExternalProgram:
         }
         command = [word.replace("{kubeconfig}", str(kubeconfig)) for word in self._words]
         options: dict[str, Any] = {"env": variables, "stdin": subprocess.DEVNULL, "stdout": log, "stderr": log}
+        options["cwd"] = self.directory
         try:
             if self._speed is not None:
                 return subprocess.Popen(command, **options, **detached(), **tied_to_parent()), None
@@ -174,17 +185,20 @@ class ExternalProgram:
 
 
 class Output:
-    """Follows the file with a program's output, and passes its lines to `on_line`."""
+    """Follows the file with a program's output, and passes its lines to `on_line` and all text to `on_text`."""
 
-    def __init__(self, file: BinaryIO, on_line: Callable[[str], None]) -> None:
+    def __init__(self, file: BinaryIO, on_line: Callable[[str], None], on_text: Callable[[str], None]) -> None:
         self.last_lines: deque[str] = deque(maxlen=LAST_LINES)
         self._file = file
         self._on_line = on_line
+        self._on_text = on_text
         self._lines_left = LINES_MAX
 
     def read(self) -> None:
         """Reads the new lines. A long stack trace is cut, so that a report still shows the panic's message."""
-        lines = [data[:LINE_LENGTH_MAX].decode(errors="replace").rstrip() for data in self._file if data.strip()]
+        text = self._file.read().decode(errors="replace")
+        self._on_text(text)
+        lines = [line[:LINE_LENGTH_MAX].rstrip() for line in text.split("\n") if line.strip()]
         panic = next((number for number, line in enumerate(lines) if line.startswith(PANICS)), len(lines))
         del lines[panic + OUTPUT_LINES_MAX :]
         self.last_lines += lines

@@ -22,6 +22,7 @@ from kubesim.sim import NANOSECONDS_PER_SECOND, Simulation
 from kubesim.sim.clock import wall_sleep
 from kubesim.sim.loop import SimLoop
 from kubesim.system.child_clock import ChildClock
+from kubesim.system.descendants import Descendants
 from kubesim.testing.errors import BrokenInvariantError
 from kubesim.testing.steps import name_in
 
@@ -51,6 +52,7 @@ class Lockstep:
         self._sim = sim
         self._name = name
         self._child = child
+        self._descendants = Descendants(child.process.pid)
         self._gate = gate
 
     async def run(self) -> None:
@@ -73,17 +75,17 @@ class Lockstep:
     async def _wait_until_idle(self) -> bool:
         """Waits until neither side has work, without advancing time. Returns false if the program has exited."""
         child = self._child
-        began_ns = child.cpu_ns()
+        began_ns = child.cpu_ns() + self._descendants.cpu_ns
         poll_seconds = POLL_SECONDS_MIN
         while child.process.poll() is None:
             before_ns = child.cpu_ns()
             await self._end_of_instant()  # The loop reads all sockets first.
-            if not child.is_idle():
+            if not (child.is_idle() and self._descendants.are_idle()):
                 wall_sleep(poll_seconds)
                 poll_seconds = min(1.5 * poll_seconds, POLL_SECONDS_MAX)
             elif child.cpu_ns() == before_ns:  # Otherwise it may have sent something that the loop has not read.
                 return True
-            if before_ns - began_ns > BUSY_SECONDS_MAX * NANOSECONDS_PER_SECOND:
+            if before_ns + self._descendants.cpu_ns - began_ns > BUSY_SECONDS_MAX * NANOSECONDS_PER_SECOND:
                 raise BrokenInvariantError(
                     f"{self._name} is in a busy loop: it has used {BUSY_SECONDS_MAX} s of CPU time without waiting"
                 )

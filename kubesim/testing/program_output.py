@@ -11,9 +11,13 @@ LINES_MAX = 10_000  # Per stream and start, so that a loop that prints cannot fi
 
 
 class ProgramOutput(io.TextIOBase):
-    """Passes each non-empty line to `on_line`. With `echoes`, it also writes to the `original` stream."""
+    """Passes each non-empty line to `on_line`. With `echoes`, it also writes to the `original` stream.
+
+    `on_text` receives all text, without the limits on lines.
+    """
 
     def __init__(self, original: TextIO, on_line: Callable[[str], None], *, echoes: bool) -> None:
+        self.on_text: Callable[[str], None] | None = None
         self._original = original
         self._on_line = on_line
         self._echoes = echoes
@@ -30,6 +34,8 @@ class ProgramOutput(io.TextIOBase):
             self._original.write(text)
         if self._is_reporting:
             return len(text)
+        if self.on_text is not None:
+            self.on_text(text)
         *lines, unfinished = (self._unfinished + text).split("\n")
         self._unfinished = unfinished[:LINE_LENGTH_MAX]
         for line in lines:
@@ -55,4 +61,5 @@ class ProgramOutput(io.TextIOBase):
 
     def end(self) -> None:
         """Stops passing lines on. A logging handler may keep this stream after the program has ended."""
+        self.on_text = None
         self._lines_left = 0

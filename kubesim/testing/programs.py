@@ -140,6 +140,7 @@ class Program:
         self.has_terminal = True  # Whether it uses the real standard streams, besides the trace.
         self.may_use_kopf = True  # Preparing for kopf imports it, which takes a second.
         self.on_send: Callable[[bytes], None] | None = None  # See `Container`.
+        self.on_output: Callable[[str], None] | None = None
         self.on_start: Callable[[], None] | None = None
         self.on_exit: Callable[[Exception | None], None] | None = None
         self._client = client
@@ -177,6 +178,7 @@ class Program:
     def _capture_output(self, container: Container) -> None:
         for name in ("stdout", "stderr"):
             output = ProgramOutput(getattr(sys, name), partial(self._record, style="output"), echoes=self.has_terminal)
+            output.on_text = self.on_output
             container.streams[name] = output
             container.at_end.callback(output.end)
         if not self.has_terminal:

@@ -2,12 +2,12 @@
 
 import json
 import os
+import re
 from pathlib import Path
 
 import pytest
 
-from kubesim.cli import lab as lab_command
-from kubesim.cli import trust
+from kubesim.cli import lab_check, trust
 from kubesim.extras import install_advice
 from kubesim.labs import checker
 from tests.cli.conftest import Call, call
@@ -76,7 +76,7 @@ def test_watch_checks_the_failed_stage_first_after_each_change(call: Call, monke
         Path("main.py").write_text(code)
         os.utime("main.py", (before + 2, before + 2))
 
-    monkeypatch.setattr(lab_command, "pause", save_next_version)
+    monkeypatch.setattr(lab_check, "pause", save_next_version)
     code, out, _ = call("lab", "check", "--watch")
     checks = [[line[:7] for line in each.splitlines() if line[:4] in ("PASS", "FAIL")] for each in out.split("Waiting")]
     assert checks == [["FAIL  1"], ["PASS  1", "FAIL  2"], ["FAIL  2"], ["PASS  1", "PASS  2"], []]
@@ -110,7 +110,9 @@ def test_a_missing_client_library_is_named_with_its_extra(call: Call, monkeypatc
         ("lab: [", (), "kubesim-lab.yaml: while parsing"),
         ("lab: scheduler\ncommand: x", (), "unknown field `command`"),
         ("lab: scheduler\ncommands: {mine: python a.py}", (), "this lab has: my-scheduler"),
-        ("lab: scheduler\ncommands: {my-scheduler: ./scheduler}", (), "is not a Python program"),
+        ("lab: scheduler\ncommands: {my-scheduler: ./scheduler}", (), "there is no program"),
+        ("lab: kubelet\ncommands: {my-kubelet: go run .}", (), "can only be written in Python"),
+        ("lab: store\ncommands: {my-store: go run .}", (), "can only be written in Python"),
         ("lab: scheduler", (), "there is no file"),
         ("lab: scheduler", ("--stage=9",), "has stages 1 to 8"),
     ],
@@ -120,3 +122,77 @@ def test_bad_input_is_explained(config: str, arguments: tuple[str, ...], message
     code, _, err = call("lab", "check", *arguments)
     assert code == 2
     assert message in err
+
+
+@pytest.mark.usefixtures("started")
+def test_the_whole_output_and_traceback_are_in_a_file_that_the_failure_names(call: Call) -> None:
+    code = "for number in range(20): print('line', number)\nprint('x' * 900)\nbreakpoint()\ndef fail(): 1 / 0\nfail()"
+    Path("main.py").write_text(code)
+
+    exit_code, out, err = call("lab", "check")
+
+    assert (exit_code, "skipped the breakpoint at main.py:3" in err) == (1, True)
+    assert "line 14" not in out
+    assert "(lines left out: 15 of the 21 that your program printed)" in out
+    assert "is in lab-output.txt" in out
+    output, traceback = Path("lab-output.txt").read_text().split("Traceback (most recent call last):\n")
+    printed = [*(f"line {number}" for number in range(20)), "x" * 900]
+    assert output.splitlines() == [f"0:00.000  mine  {line}" for line in printed]
+    assert re.findall(r'main.py", line (\d)|(ZeroDivisionError)', traceback) == [
+        ("5", ""),
+        ("4", ""),
+        ("", "ZeroDivisionError"),
+    ]
+
+
+@pytest.mark.usefixtures("started")
+def test_a_program_that_ends_the_process_fails_its_stage(call: Call) -> None:
+    Path("main.py").write_text("import posix\nprint('last words')\nposix._exit(0)")
+    code, out, _ = call("lab", "check", "--stage=2", "-o", "json")
+    result = json.loads(out)
+    [stage] = result["stages"]
+    assert (code, stage["number"], stage["failure"]["rule"]) == (1, 2, "crash")
+    assert "last words" in Path(result["output_file"]).read_text()
+
+
+GENERATED_LAB = """
+from kubesim.labs import Step, Workload
+
+class Number(Step, int):
+    __str__ = int.__repr__
+
+async def crashes(run):
+    run.note_fault("delay the start")
+    await run.start()
+
+async def rejects(run, steps):
+    await run.start()
+    raise RuleViolationError("rejected", "No case passes.")
+
+WORKLOAD = Workload(lambda random: [Number(random.randrange(10**9))], rejects)
+crashes.__name__ = "first"
+LAB = Lab(programs=LAB.programs, cluster=LAB.cluster, stages=[Stage(crashes), Stage(first, workload=WORKLOAD)])
+"""
+
+
+@pytest.mark.usefixtures("started")
+def test_a_seed_selects_the_workload_and_the_program_does_not_get_it(call: Call, lab_directory: Path) -> None:
+    with (lab_directory / "lab.py").open("a") as file:
+        file.write(GENERATED_LAB)
+    Path("main.py").write_text("import os, sys\nprint(sys.orig_argv, os.environ)\n" + SOLVES_FIRST_STAGE)
+
+    examples = [call("lab", "check", "--stage=2", *seed).out for seed in ((), ("--seed=987654321",))]
+
+    assert [re.findall(r"\(seed (\d+)\)", out) for out in examples] == [["1"], ["987654321"]]
+    assert len({re.findall(r"\n +1\. (\d+)\n", out)[0] for out in examples}) == 2
+    output = Path("lab-output.txt").read_text()
+    assert ("KUBECONFIG" in output, "987654321" in output) == (True, False)
+
+
+@pytest.mark.usefixtures("started")
+def test_a_stage_that_passes_lists_the_crashes_after_its_faults(call: Call, lab_directory: Path) -> None:
+    with (lab_directory / "lab.py").open("a") as file:
+        file.write(GENERATED_LAB)
+    Path("main.py").write_text("from api import create\ncreate('one')\n{}['key']")
+    code, out, _ = call("lab", "check", "--stage=1")
+    assert (code, "Your program crashed with KeyError: 'key' [main.py:3]" in out) == (0, True)

@@ -8,7 +8,6 @@ from zipfile import ZipFile
 
 import pytest
 
-from kubesim.grading.labs import process
 from kubesim.grading.labs.submissions import LabSubmission, prepare, read_students
 from kubesim.labs import load_lab
 from kubesim.labs.submission import Config, read_config
@@ -55,7 +54,7 @@ def test_a_runaway_program_fails_only_its_student(call: Call, lab_directory: Pat
         "exits": f"{UNTIL_SECOND}import posix\nposix._exit(0)",
         "floods": f"{UNTIL_SECOND}while True: os.write(1, b'x' * 10**6)",
         "memory": f"{UNTIL_SECOND}data = bytearray(3 * 10**9)",
-        "solves": f"{FIRST}create('two')\ntime.sleep(60)",
+        "solves": f"{FIRST}breakpoint()\ncreate('two')\ntime.sleep(60)",
     }
     students = write_class(tmp_path / "class", programs)
     options = ["--allow-scripts", "--output", "json", "--gradescope", str(tmp_path / "results")]
@@ -66,6 +65,7 @@ def test_a_runaway_program_fails_only_its_student(call: Call, lab_directory: Pat
     grades = {each["student"]: each for each in map(json.loads, out.splitlines())}
     assert {name: each["points"] for name, each in grades.items()} == {**dict.fromkeys(programs, 1), "solves": 2}
     assert "stage 2: the program ended the process with exit code 0" in grades["exits"]["problem"]
+    assert "skipped the breakpoint at main.py:4" in grades["solves"]["notes"][0]
     assert "more than 10 MB" in grades["floods"]["problem"]
     assert "2000 MB of memory" in grades["memory"]["problem"]
     results = json.loads((tmp_path / "results" / "exits" / "results.json").read_text())
@@ -73,10 +73,7 @@ def test_a_runaway_program_fails_only_its_student(call: Call, lab_directory: Pat
     assert "exit code 0" in results["tests"][1]["output"]
 
 
-def test_a_loop_that_cannot_be_interrupted_hits_the_cpu_limit(
-    call: Call, lab_directory: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(process, "WALL_SECONDS_PER_CPU_SECOND", 100)  # For a busy machine.
+def test_a_loop_that_cannot_be_interrupted_hits_the_cpu_limit(call: Call, lab_directory: Path, tmp_path: Path) -> None:
     students = write_class(tmp_path / "class", {"ana": "sum(range(10**15))"})
     code, _, err = call("grade", str(lab_directory), "--students", students, "--allow-scripts", "--limit", "3")
     assert (code, "exceeded the limit of 3 s of CPU time" in err) == (1, True)

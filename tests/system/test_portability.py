@@ -39,7 +39,7 @@ def sources() -> dict[str, str]:
 def test_only_the_system_package_uses_what_windows_lacks() -> None:
     """kubesim.system has a portable function for each of these."""
     found = [(name, match[0].strip()) for name, text in sources().items() for match in POSIX_ONLY.finditer(text)]
-    assert found == [("grading/labs/worker.py", "import resource")]
+    assert found == []
 
 
 def test_text_files_are_written_with_an_encoding() -> None:

@@ -1,61 +1,127 @@
-"""The process that checks one submission: `python -m kubesim.grading.labs.worker REQUEST`.
+"""The process that checks one submission: `python -m kubesim.grading.labs.worker SCRATCH_DIRECTORY PARENT_PID`.
 
 It reports each stage as soon as it is checked, so the earlier results survive if the student's code ends the process.
 """
 
 from __future__ import annotations
 
+import faulthandler
 import os
+import shutil
 import signal
 import sys
+import threading
+import traceback
 from contextlib import suppress
 from pathlib import Path
 
 import msgspec
 from msgspec.structs import replace
 
+from kubesim.grading.labs.launcher import OUTPUT_FILE, POLL_SECONDS, RECORDING_FILE, REPORTS_FILE, REQUEST_FILE
+from kubesim.grading.labs.limits import ExitCode, Monitor, stop_worker
+from kubesim.grading.labs.protocol import Finished, Notice, Problem, Report, Request, StageReport
 from kubesim.labs.checker import check_lab
+from kubesim.labs.debugger import Debugger, Terminal
+from kubesim.labs.errors import LabError
 from kubesim.labs.library import load_lab
-from kubesim.labs.results import StageResult
+from kubesim.labs.results import Failure, StageResult
 from kubesim.labs.run import describe_error
+from kubesim.labs.submission import Submission
+from kubesim.labs.supervisor import SUPERVISOR, Supervisor
+from kubesim.sim import threads
+from kubesim.system.processes import is_running
 
-MEGABYTE = 10**6
-OUTPUT_MEGABYTES_MAX = 10
 TEXT_LENGTH_MAX = 2000
-OUT_OF_MEMORY_EXIT_CODE = 90
 
 
-class Limits(msgspec.Struct, frozen=True):
-    """What one student's process may use for one lab."""
+class Worker(Supervisor):
+    """Checks a submission. The standard output is a file, which has the output of the current run."""
 
-    cpu_seconds: int
-    memory_megabytes: int
+    def __init__(self, scratch: Path, request: Request, parent: int) -> None:
+        self._scratch = scratch
+        self._request = request
+        self._reports = (scratch / REPORTS_FILE).open("wb", buffering=0)
+        self._output_files: dict[Failure, str] = {}
+        terminal = take_terminal() if request.has_terminal else None
+        self._debugger = Debugger(terminal, lambda text: self._report(Notice(text)), stop_worker)
+        self._monitor = Monitor(request.limits, parent, lambda: self._debugger.is_open)
+
+    def check(self) -> None:
+        """Checks the stages, and writes the reports."""
+        request = self._request
+        SUPERVISOR.set(self)
+        self._debugger.install()
+        faulthandler.enable()
+        try:
+            lab = load_lab(request.lab)
+            os.chdir(request.directory)
+            if Submission(Path(), lab.definition).executables:
+                self._monitor.may_be_idle = True
+                signal.signal(signal.SIGTERM, stop_worker)
+            result = check_lab(
+                lab,
+                Path(request.directory),
+                stages=request.stages,
+                keep_going=request.keep_going,
+                records=request.records,
+                scores=request.scores,
+                seed=request.seed,
+                on_stage=self._report_stage,
+            )
+            self._report(Finished(result.score))
+        except MemoryError:
+            os._exit(ExitCode.OUT_OF_MEMORY)
+        except LabError as error:
+            self._report(Problem(str(error)))
+        except Exception as error:
+            self._report(Problem(describe_error(error)))
+        except BaseException:  # Such as a KeyboardInterrupt that the student's code raises.
+            traceback.print_exc()
+            os._exit(1)
+
+    def begin_run(self) -> None:
+        """Discards the output of the previous run."""
+        with suppress(OSError):  # The student's code has closed it.
+            os.ftruncate(1, 0)
+            os.lseek(1, 0, os.SEEK_SET)
+
+    def write_output(self, text: str) -> None:
+        """Writes without a buffer, so that nothing is lost if the process is killed."""
+        with suppress(OSError):
+            os.write(1, text.encode(errors="replace"))
+
+    def run_failed(self, failure: Failure) -> None:
+        """Keeps the output, because shrinking continues with other runs."""
+        name = self._output_files.setdefault(failure, f"output-{len(self._output_files)}.txt")
+        shutil.copyfile(self._scratch / OUTPUT_FILE, self._scratch / name)
+
+    def debugger_progress(self) -> object:
+        """Differs from every earlier value while the debugger is open."""
+        return object() if self._debugger.is_open else self._debugger.prompts
+
+    def _report_stage(self, stage: StageResult) -> None:
+        if stage.recording:
+            (self._scratch / RECORDING_FILE).write_text(stage.recording, encoding="utf-8")
+        output_file = ""
+        if stage.failure is not None:
+            output_file = self._output_files.get(replace(stage.failure, example=(), seed=None), "")
+        self._report(StageReport(shortened(replace(stage, recording="")), output_file))
+        self._monitor.begin_stage()
+
+    def _report(self, report: Report) -> None:
+        self._reports.write(msgspec.json.encode(report) + b"\n")
 
 
-class Request(msgspec.Struct, frozen=True):
-    """`results` is the file for the reports: one JSON line with a `StageResult` or an error message each."""
-
-    lab: str
-    directory: str
-    results: str
-    limits: Limits
-
-
-def apply_limits(limits: Limits) -> None:
-    """Limits this process and its children. Windows has no such limits, so only the parent's timeout applies there."""
-    if sys.platform == "win32":
-        return
-    import resource
-
-    signal.signal(signal.SIGXFSZ, signal.SIG_DFL)  # Python ignores it, and the student's code could catch the OSError.
-    for kind, soft, extra in (
-        (resource.RLIMIT_CORE, 0, 0),
-        (resource.RLIMIT_CPU, limits.cpu_seconds, 2),  # SIGXCPU first, then SIGKILL.
-        (resource.RLIMIT_AS, limits.memory_megabytes * MEGABYTE, 0),
-        (resource.RLIMIT_FSIZE, OUTPUT_MEGABYTES_MAX * MEGABYTE, 0),
-    ):
-        with suppress(ValueError):  # A lower limit applies already, or macOS does not support this one.
-            resource.setrlimit(kind, (soft, soft + extra))
+def take_terminal() -> Terminal:
+    """Moves the terminal from the standard input and error to other descriptors, which only the debugger uses."""
+    terminal = Terminal(
+        os.fdopen(os.dup(0), encoding="utf-8", errors="replace"),
+        os.fdopen(os.dup(2), "w", buffering=1, encoding="utf-8", errors="replace"),
+    )
+    os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
+    os.dup2(1, 2)
+    return terminal
 
 
 def shortened(stage: StageResult) -> StageResult:
@@ -68,24 +134,24 @@ def shortened(stage: StageResult) -> StageResult:
     return replace(stage, failure=replace(failure, message=message, source=source, timeline=timeline))
 
 
-def check(request: Request) -> None:
-    """Checks every stage, and writes the reports."""
-    with open(request.results, "wb", buffering=0) as results:
+def receive_request(scratch: Path, parent: int) -> Request:
+    """Waits for the request, and deletes its file, so that the student's code cannot read the seed there."""
+    path = scratch / REQUEST_FILE
+    while not path.exists():
+        if not is_running(parent):
+            stop_worker()
+        threading.Event().wait(POLL_SECONDS)
+    request = msgspec.json.decode(path.read_bytes(), type=Request)
+    path.unlink()
+    return request
 
-        def report(value: StageResult | str) -> None:
-            results.write(msgspec.json.encode(value) + b"\n")
 
-        try:
-            lab = load_lab(request.lab)
-            apply_limits(request.limits)
-            directory = Path(request.directory)
-            check_lab(lab, directory, keep_going=True, scores=False, on_stage=lambda stage: report(shortened(stage)))
-        except MemoryError:
-            os._exit(OUT_OF_MEMORY_EXIT_CODE)
-        except Exception as error:
-            report(describe_error(error))
+def main(scratch: Path, parent: int) -> None:
+    """Serves one request."""
+    threads.TURN_SECONDS_MAX = threading.TIMEOUT_MAX  # That is elapsed time. `Monitor` detects a blocked program.
+    Worker(scratch, receive_request(scratch, parent), parent).check()
+    os._exit(0)  # Does not wait for the student's threads and exit handlers.
 
 
 if __name__ == "__main__":
-    check(msgspec.json.decode(sys.argv[1], type=Request))
-    os._exit(0)  # Does not wait for the student's threads and exit handlers.
+    main(Path(sys.argv[1]), int(sys.argv[2]))
