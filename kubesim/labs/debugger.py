@@ -47,7 +47,7 @@ class Debugger:
             location = "" if run is None else run.submission.location_in_stack(frame)
             self._skip(location or f"{frame.f_code.co_filename}:{frame.f_lineno}")
             return
-        when = f" at {clock(run.now).strip()}" if hasattr(run, "cluster") and run is not None else ""
+        when = f" at {clock(run.now).strip()}" if run is not None and hasattr(run, "cluster") else ""
         self._terminal.output.write(
             f"\nVirtual time stands still{when}. Commands: p EXPRESSION, n (next line), c (continue), q (quit).\n"
         )
@@ -75,13 +75,6 @@ class Prompt(pdb.Pdb):
             self._debugger.prompts += 1
             self._debugger.is_open = False
 
-    def do_quit(self, _: str) -> NoReturn:
-        """q(uit)
-
-        Stop the check.
-        """
+    def set_quit(self) -> None:
+        """Called by `quit`, and at the end of the input."""
         self._debugger.stop()
-
-    do_q = do_quit
-    do_exit = do_quit
-    do_EOF = do_quit  # noqa: N815

@@ -13,7 +13,10 @@ from kubesim.testing.story import is_program_output, last_lines
 TIMELINE_LINES = 14
 OMITTED = "omitted"  # The style of a line that says what the timeline leaves out.
 # What the narration predicts, and the built-in controller that would do it.
-PREDICTED_BY = {What.LOSS_DUE: "node-lifecycle-controller", What.EVICTION_DUE: "taint-eviction-controller"}
+PREDICTED_BY: dict[str, str] = {
+    What.LOSS_DUE: "node-lifecycle-controller",
+    What.EVICTION_DUE: "taint-eviction-controller",
+}
 
 
 def timeline_of(run: Run, story: Sequence[Line]) -> tuple[TimelineLine, ...]:

@@ -52,6 +52,7 @@ PROGRAMS = {
     "test_kubeconfig_names": ("kubectl",),
     "test_kubectl": ("kubectl",),
     "test_kubectl_versions": (),
+    "test_go_labs": ("go",),
     "test_labs": ("kubectl",),
     "test_long_use": ("kubectl", "chromium"),
     "test_library_commands": ("bash",),
