@@ -122,10 +122,10 @@ def reporting_errors() -> Iterator[None]:
 def compare(a: str | None, b: str | None, more_a: tuple[str, ...], more_b: tuple[str, ...], **given: Any) -> int:
     """Compare kubesim with a real cluster, or compare two recordings of one scenario.
 
-    The comparison covers the changes to each object, their messages, their order and their timing. Absolute times and
-    random names are ignored; objects are matched by owner, template and role. A and B are files (*.jsonl, *.jsonl.gz),
-    directories or glob patterns. With several runs, a difference counts only if every pair of runs shows it. The exit
-    code is 0 if nothing differs, 1 if something does, and 2 if a file is not a recording.
+    A replay on a real cluster is compared by the scenario's expectations, their times, and the state after each step.
+    Other recordings are compared event by event, ignoring absolute times and random names. A and B are files
+    (*.jsonl, *.jsonl.gz), directories or glob patterns. With several runs, a difference counts only if every pair of
+    runs shows it. The exit code is 0 if nothing differs, 1 if something does, and 2 if a file is not a recording.
 
     \b
     Example:
@@ -190,17 +190,17 @@ def selected_by_option(given: dict[str, Any]) -> click.Command | None:
 @output_option
 @reporting_errors()
 def scenario(name: str, output: str, **given: Any) -> int:
-    """Run a scenario on a real cluster (A) and in the simulator (B), and compare the runs.
+    """Run a scenario on a real cluster and in kubesim, and compare when each meets its expectations.
 
     \b
     Example:
       kubesim compare scenario rolling-update --recorded --report report.html
       kubesim compare scenario scale-up-and-down --context minikube --runs 3
     """
-    from kubesim.cli.compare_recordings import compare_scenario, show
+    from kubesim.cli.compare_lessons import compare_scenario
 
-    result = compare_scenario(real_runs(given, slack_seconds=0.0), name, comparison_rules(given))
-    return show(result, everything=given["everything"], report=given["report"], output=output)
+    shown = {"everything": given["everything"], "report": given["report"], "output": output}
+    return compare_scenario(real_runs(given), name, comparison_rules(given), **shown)
 
 
 @compare.command(short_help="Compare several lessons, in one table.")

@@ -1,4 +1,4 @@
-"""`kubesim compare lessons` and `selftest`: prints the results of several lessons as one table."""
+"""`kubesim compare scenario`, `lessons` and `selftest`: runs lessons on both sides, and prints the results."""
 
 from __future__ import annotations
 
@@ -7,21 +7,41 @@ from pathlib import Path
 
 import click
 
-from kubesim.cli.compare_table import NOTES_TITLE, print_differences, print_reasons
+from kubesim.cli.compare_recordings import show
+from kubesim.cli.compare_table import print_table
 from kubesim.cli.main import FAILED
 from kubesim.cli.real_options import print_message
 from kubesim.cli.replay import load
 from kubesim.cli.report import write_page
 from kubesim.cli.service_options import print_json
-from kubesim.history.compare.lesson_results import LessonResult, is_success, verdict_of
+from kubesim.history.compare.lesson_results import MARKS, LessonResult, is_success, verdict_of
 from kubesim.history.compare.pair import Rules
-from kubesim.interop.comparison.lessons import comparable_lessons, lesson_results
-from kubesim.interop.comparison.recordings import output_directory
+from kubesim.history.compare.runs import Report
+from kubesim.interop.comparison.errors import ComparisonError
+from kubesim.interop.comparison.lessons import LessonComparison, comparable_lessons, lesson_results
+from kubesim.interop.comparison.recordings import output_directory, without_paths
 from kubesim.interop.comparison.request import RealRuns
 from kubesim.interop.comparison.selftest import run_selftest
 
 API_VERSION = "kubesim.dev/lessons-comparison/v1"
-MARKS = {"agrees": "✔", "explained": "≈", "differs": "✘", "skipped": "-", "not run": "✘"}
+
+
+def compare_scenario(
+    request: RealRuns, scenario: str, rules: Rules, *, everything: bool, report: Path | None, output: str
+) -> int:
+    """Compares one scenario. Returns 1 if it differs. Without --keep, the recordings are deleted afterwards."""
+    loaded = load(scenario, force=False)
+    name = loaded.scenario.metadata.name
+    with output_directory(request.keep) as directory:
+        comparison = LessonComparison(request, {name: loaded}, rules, {name: directory}, print_message)
+        (result,) = comparison.run()
+    if result.report is not None:
+        found = without_paths(result.report) if request.keep is None else result.report
+        return show(found, everything=everything, report=report, output=output)
+    if not result.has_run:
+        raise ComparisonError(comparison.replayed[name].refusal or result.problem)
+    show_results([result], report=report, output=output)
+    return FAILED
 
 
 def compare_lessons(request: RealRuns, names: Sequence[str], rules: Rules, *, report: Path | None, output: str) -> int:
@@ -59,24 +79,23 @@ def show_results(results: Sequence[LessonResult], *, report: Path | None, output
         return
     print_results(results, cluster)
     if report is not None:
-        click.echo(f"HTML report with all differences and notes: {report}")
+        click.echo(f"HTML report with the table of every lesson: {report}")
 
 
 def print_results(results: Sequence[LessonResult], cluster: str) -> None:
-    """Prints the differences of each lesson, the reasons of all notes, the table and the verdict."""
-    reports = [result.report for result in results if result.report is not None]
+    """Prints the table of each lesson that needs an explanation, then one line for every lesson, and the verdict."""
     for result in results:
-        if result.report is not None and result.status == "differs":
-            click.secho(f"\n{result.name} (A is real, B is simulated)", bold=True)
-            for text in result.unmet:
-                click.echo(f"on the real cluster: {text}")
-            print_differences(result.report)
-    explained = [result.report for result in results if result.report is not None and result.status == "explained"]
-    print_reasons("Known differences", [item for report in explained for item in report.differences])
-    print_reasons(NOTES_TITLE, [item for report in reports for item in report.notes])
-    if reports:
+        if result.report is not None and (len(results) == 1 or needs_explanation(result.report)):
+            click.secho(f"\n{result.name}", bold=True)
+            print_table(result.report)
+    if any(result.report for result in results):
         click.echo(f"\nCompared with {cluster}:")
     width = max(len(result.name) for result in results)
     for result in results:
         click.echo(f"{MARKS[result.status]} {result.name:<{width}}  {result.status}: {result.summary}")
     click.secho(f"\n{verdict_of(results)}", bold=True)
+
+
+def needs_explanation(report: Report) -> bool:
+    """Whether anything differs, even for a known reason or in one run only."""
+    return bool(report.differences) or any(row.status != "agrees" for row in report.expectations or ())

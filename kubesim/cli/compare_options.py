@@ -12,7 +12,7 @@ import click
 from click.core import ParameterSource
 
 from kubesim.cli.report import write_page
-from kubesim.interop.comparison.request import LESSON_SLACK_SECONDS, PARALLEL, RUNS_MAX, RealRuns
+from kubesim.interop.comparison.request import PARALLEL, RUNS_MAX, RealRuns
 
 if TYPE_CHECKING:
     from kubesim.history.compare.findings import Tolerance
@@ -63,8 +63,8 @@ OPTIONS: dict[str, Callable[..., Callable[[Command], Command]]] = {
                                help="Skip the steps that the driver does not support."),
     "any_version": partial(click.option, "--any-version", is_flag=True, help="Accept any Kubernetes version."),
     "slack_seconds": partial(click.option, "--slack", "slack_seconds", type=click.FloatRange(0), metavar="SECONDS",
-                             help="Extra time for every expectation "
-                                  f"[default: 0 for one scenario, else {LESSON_SLACK_SECONDS:g}]."),
+                             help="How much longer a real cluster may take to meet an expectation that has no timer "
+                                  "[default: 30]."),
     "recorded": partial(click.option, "--recorded", is_flag=True,
                         help="Use the recordings of a real minikube that come with kubesim, instead of a cluster."),
     "runs": partial(click.option, "--runs", type=click.IntRange(1, RUNS_MAX), default=1, show_default=True,
@@ -78,12 +78,12 @@ OPTIONS: dict[str, Callable[..., Callable[[Command], Command]]] = {
     "tolerance": partial(click.option, "--tolerance", type=ToleranceType(), default="2s", show_default=True,
                          help="The allowed timing difference, measured from the cause: seconds, a percentage or both."),
     "strict": partial(click.option, "--strict", is_flag=True,
-                      help="Also count notes, and what varies between runs on the same real cluster."),
+                      help="Count every difference, even between events that vary on one real cluster."),
     "exact_nodes": partial(click.option, "--exact-nodes", is_flag=True,
                            help="Compare placements by node name, even among equal nodes."),
     "report": partial(click.option, "--report", metavar="FILE", type=click.Path(dir_okay=False, path_type=Path),
                       help="Write an HTML page with both runs side by side."),
-    "everything": partial(click.option, "--all", "everything", is_flag=True, help="Also show what is identical."),
+    "everything": partial(click.option, "--all", "everything", is_flag=True, help="Also show notes and matches."),
 }  # fmt: skip
 CLUSTER = (
     "context",
@@ -109,10 +109,10 @@ def options(*names: str, **settings: Any) -> Callable[[Command], Command]:
     return decorate
 
 
-def real_runs(given: dict[str, Any], *, slack_seconds: float = LESSON_SLACK_SECONDS) -> RealRuns:
-    """The request that the options describe. `slack_seconds` applies without --slack."""
+def real_runs(given: dict[str, Any]) -> RealRuns:
+    """The request that the options describe."""
     fields = {name: given[name] for name in RealRuns._fields if given.get(name) is not None}
-    request = RealRuns(slack_seconds=slack_seconds)._replace(**fields)
+    request = RealRuns(**fields)
     if request.recorded and (request.context or request.kubeconfig or request.runs > 1):
         raise click.UsageError("--recorded uses no cluster; omit --context, --kubeconfig and --runs")
     return request
@@ -125,4 +125,7 @@ def comparison_rules(given: dict[str, Any]) -> Rules:
     if given["report"] is not None:
         write_page(given["report"], "")
     is_default = click.get_current_context().get_parameter_source("tolerance") is ParameterSource.DEFAULT
-    return Rules(given["tolerance"], strict=given["strict"], exact_nodes=given["exact_nodes"], follows_delay=is_default)
+    slack = {} if given["slack_seconds"] is None else {"slack_seconds": given["slack_seconds"]}
+    return Rules(
+        given["tolerance"], strict=given["strict"], exact_nodes=given["exact_nodes"], follows_delay=is_default, **slack
+    )

@@ -1,17 +1,19 @@
-"""A comparison on a terminal: the summary first, then what differs, step by step."""
+"""A comparison on a terminal: a lesson's table of expectations, and what differs in each step."""
 
 from __future__ import annotations
 
 import sys
 import textwrap
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from statistics import median
 
+from rich.table import Table
 from rich.text import Text
 
 from kubesim.cli.terminal import Terminal
+from kubesim.history.compare.lesson_results import MARKS
 from kubesim.history.compare.pair import step_words
-from kubesim.history.compare.runs import Item, Report, by_reason
+from kubesim.history.compare.runs import Item, Report, side_description
 from kubesim.plurals import pluralize
 
 STYLES = {
@@ -19,68 +21,85 @@ STYLES = {
     "extra": "bold red", "varies": "dim",
 }  # fmt: skip
 ORDER = ("different", "missing", "extra", "later", "earlier", "same")
-NOTES_TITLE = "Notes: differences in wording and speed, not in behavior"
+ROW_STYLES = {"agrees": "dim", "explained": "yellow", "varies": "yellow", "differs": "bold red", "not recorded": "dim"}
+CELL_STYLES = {True: "green", False: "bold red", None: "dim"}
 VERDICT_WIDTH = 18
 INDENT = " " * VERDICT_WIDTH
 
 
 def print_report(report: Report, *, everything: bool) -> None:
     """Prints the whole report."""
-    console = Terminal(file=sys.stdout, highlight=False, soft_wrap=True)
-    for text in (*summary(report), *differences(report)):
-        console.print(text)
+    print_lines(heading(report))
+    if report.expectations is None:
+        print_lines([counts(report), *differences(report), *footnotes(report)])
+    else:
+        print_lines([Text()])
+        print_table(report)
     if everything:
-        for text in titled("The same in both", report.same, "same", report):
-            console.print(text)
-        for text in titled("Notes", report.notes, "", report):
-            console.print(text)
-    for text in footnotes(report):
-        console.print(text)
-    print_reasons(NOTES_TITLE, report.notes)
+        print_lines(titled("The same in both", report.same, "same", report))
+        print_lines(titled("Notes: events that differ, and do not decide the verdict", report.notes, "", report))
+    if report.expectations is not None:
+        print_lines([Text(), *lesson_verdict(report, everything=everything)])
 
 
-def print_differences(report: Report) -> None:
-    """Prints only the differences, with their known reasons."""
+def print_lines(lines: Iterable[Text]) -> None:
+    """Prints lines without wrapping them."""
     console = Terminal(file=sys.stdout, highlight=False, soft_wrap=True)
-    for text in (*differences(report), *footnotes(report)):
+    for text in lines:
         console.print(text)
 
 
-def print_reasons(title: str, items: Sequence[Item]) -> None:
-    """Prints the known reason of the items, each reason once, with a count and the largest example."""
-    console = Terminal(file=sys.stdout, highlight=False, soft_wrap=True)
-    if items:
-        console.print(Text(f"\n{title}", style="bold"))
-    for why, group in by_reason(items).items():
-        finding = max((item.finding for item in group), key=lambda each: abs(each.seconds))
-        subject = "" if finding.what == finding.expected else f" {finding.what}"
-        console.print(Text(f"{len(group):>5}  {why}"))
-        for line in (f"for example {finding.object}{subject}", f"A {finding.expected}", f"B {finding.found}"):
-            console.print(Text(f"         {line}", style="dim"))
+def print_table(report: Report) -> None:
+    """Prints when each side met each expectation of a lesson, and then the other differences."""
+    table = Table(*report.names, "", box=None, padding=(0, 2, 0, 0))
+    for column in table.columns[:2]:
+        column.no_wrap = True
+    for row in report.expectations or ():
+        cells = (Text(side.cell, style=CELL_STYLES[side.is_met]) for side in (row.a, row.b))
+        text = Text(row.text)
+        if row.remark:
+            text.append(f"\n{row.marked_remark}", style=ROW_STYLES[row.status])
+        table.add_row(*cells, text)
+    if table.rows:
+        console = Terminal(file=sys.stdout, highlight=False)
+        for segments in console.render_lines(table, pad=False):
+            line = Text.assemble(*((segment.text, segment.style or "") for segment in segments))
+            line.rstrip()
+            console.print(line)
+    print_lines([*differences(report), *footnotes(report)])
 
 
-def summary(report: Report) -> list[Text]:
-    """The lines that say what was compared, and the overall result."""
+def heading(report: Report) -> list[Text]:
+    """The lines that say what was compared."""
     lines = [Text(report.name or "two recordings", style="bold")]
-    for letter, runs in (("A", report.a), ("B", report.b)):
-        server = runs[0].meta.get("server") or runs[0].meta.get("serverVersion") or ""
-        more = f" and {len(runs) - 1} more" if len(runs) > 1 else ""
-        server = runs[0].replay.get("recordedOn") or server
-        lines.append(Text(f"  {letter}  {runs[0].label}{more}" + (f"  ({server})" if server else ""), style="dim"))
+    for name, runs in zip(report.names, (report.a, report.b), strict=True):
+        if about := side_description(runs):
+            lines.append(Text(f"  {name}  {about}", style="dim"))
     lines += [Text(f"  On the real cluster: {text}", style="dim") for text in report.adaptations]
-    if report.widened:
+    if report.widened and report.expectations is None:
         slow = f"The apiserver took {max(run.delay for run in (*report.a, *report.b)):.2f} s for a write"
         lines.append(Text(f"  {slow}, so times may differ by {report.widened:g} s (--tolerance).", style="dim"))
-    counts = [f"{count} {verdict}" for verdict in ORDER if (count := report.count(verdict))]
+    return lines
+
+
+def counts(report: Report) -> Text:
+    """The result of a comparison event by event."""
+    counted = [f"{count} {verdict}" for verdict in ORDER if (count := report.count(verdict))]
     known = sum(item.known is not None for item in report.differences)
-    told = ", ".join(counts) or "nothing to compare"
+    told = ", ".join(counted) or "nothing to compare"
     told += f" ({known} of the differences have a known reason)" if known else ""
     told += f"; {len(report.varying)} vary from run to run" if report.varying else ""
-    told += f"; {pluralize(len(report.notes), 'note')}" if report.notes else ""
-    verdict = "✔ no differences in behavior" if report.notes else "✔ no differences"
-    if report.differences:
-        verdict = "✘ the runs differ"
-    lines.append(Text.assemble((verdict, "bold red" if report.differences else "bold green"), f": {told}"))
+    verdict = ("✘ the runs differ", "bold red") if report.differences else ("✔ no differences", "bold green")
+    return Text.assemble(verdict, f": {told}")
+
+
+def lesson_verdict(report: Report, *, everything: bool) -> list[Text]:
+    """The result of a lesson's comparison, and what it rests on."""
+    style = "bold red" if report.differences else "bold green"
+    lines = [Text(f"{MARKS[report.status]} {report.headline}", style=style), Text(f"  {report.basis}")]
+    if report.notes and not everything:
+        notes = pluralize(len(report.notes), "note")
+        lines.append(Text(f"  Single events do not decide this. --all lists {notes} on them.", style="dim"))
     return lines
 
 
@@ -88,12 +107,13 @@ def differences(report: Report) -> list[Text]:
     """The differences grouped by step, followed by those that vary between runs."""
     lines: list[Text] = []
     step: int | None = None
-    for item in report.differences:
+    for item in report.other_differences:
         if item.finding.step != step:
             step = item.finding.step
             lines += [Text(), Text(step_title(report, step), style="bold")]
         lines += rendered(item, item.finding.verdict, report)
-    lines += titled("Not in every pair of runs", report.varying, "varies", report)
+    if report.expectations is None:
+        lines += titled("Not in every pair of runs", report.varying, "varies", report)
     return lines
 
 
@@ -126,8 +146,9 @@ def rendered(item: Item, verdict: str, report: Report) -> list[Text]:
     lines = [text]
     if verdict != "same":
         pairs = pairs if finding.aspect == "time" else 1  # Otherwise the text differs, not the times.
-        lines.append(Text(f"{INDENT}  A {spread(item.times_a, pairs) or finding.expected}"))
-        lines.append(Text(f"{INDENT}  B {spread(item.times_b, pairs) or finding.found}"))
+        a, b = (name.ljust(max(map(len, report.names))) for name in report.names)
+        lines.append(Text(f"{INDENT}  {a} {spread(item.times_a, pairs) or finding.expected}"))
+        lines.append(Text(f"{INDENT}  {b} {spread(item.times_b, pairs) or finding.found}"))
     return lines
 
 

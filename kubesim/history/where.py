@@ -24,7 +24,7 @@ from kubesim.api.resources import Resource
 from kubesim.api.stored import Stored
 from kubesim.kubectl import KubectlError
 from kubesim.kubectl.command import targets, unknown
-from kubesim.sim.clock import Clock, parse_timestamp
+from kubesim.sim.clock import Calendar, parse_timestamp
 
 MISSING = object()
 STEP = re.compile(r"([^.\[\]]+)|\[([^\]]+)\]")
@@ -52,7 +52,7 @@ class Where:
     References to other objects default to `namespace`. Only age tests need `clock`.
     """
 
-    def __init__(self, where: Mapping[str, Any], namespace: str = "default", clock: Clock | None = None) -> None:
+    def __init__(self, where: Mapping[str, Any], namespace: str = "default", clock: Calendar | None = None) -> None:
         self.wanted = where
         self.others: list[Resource] = []  # The kinds of the other objects that it reads.
         self.is_timed = False  # Whether time alone can change its verdict.

@@ -10,12 +10,21 @@ import os
 import time as wall
 from datetime import UTC, datetime, timedelta
 from functools import lru_cache
+from typing import Protocol
 
 from kubesim.sim.loop import NANOSECONDS_PER_SECOND, SimLoop
 
 VIRTUAL_EPOCH = datetime(2024, 1, 13, 9, 0, 0, tzinfo=UTC)
 DURATION_SECONDS_MAX = 2**63 // NANOSECONDS_PER_SECOND  # 292 years, the maximum of Go's time.Duration.
 UNIX_EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
+
+
+class Calendar(Protocol):
+    """Whatever can tell the date: a `Clock`, or the position in a recording."""
+
+    def unix_seconds(self) -> float:
+        """Seconds since 1970."""
+        ...
 
 
 class Clock:

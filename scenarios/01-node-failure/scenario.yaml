@@ -164,12 +164,14 @@ spec:
           status.conditions[Ready].reason: NodeStatusUnknown
       by: 1m56s
       say: Ready becomes Unknown once the Lease is 50 s old (the node controller checks every 5 s)
+      timing: {since: heartbeat, tolerance: 6s}
     - stays:
         get: node/node-2
         where:
           spec.taints[node.kubernetes.io/unreachable].key: node.kubernetes.io/unreachable
       by: 1m57s
       say: node-2 is tainted as unreachable
+      timing: {tolerance: 16s}
     - never:
         get: pods
         selector: app=web
@@ -187,6 +189,7 @@ spec:
       from: 1m
       by: 7m10s
       say: six ready replicas run on the remaining nodes
+      timing: {tolerance: 20s}
     - stays:
         get: pods
         selector: app=web
@@ -197,3 +200,6 @@ spec:
       from: 1m
       by: 7m
       say: the Pods on node-2 stay Terminating, because no kubelet confirms that they have stopped
+      timing:
+        since: {get: node/node-2, where: {spec.taints: {some: {effect: NoExecute}}}}
+        event: the NoExecute taint

@@ -135,6 +135,20 @@ spec:
           status.availableReplicas: {atLeast: 6}
       from: 59s
       say: at least six replicas are available throughout the update
+    - eventually:
+        get: deployment/web
+        where:
+          status.availableReplicas: 6
+      from: 1m
+      say: two old Pods are deleted before any new one is ready (maxUnavailable)
+    - eventually:
+        get: pods
+        selector: app=web
+        where:
+          metadata.deletionTimestamp: {exists: false}
+        count: 10
+      from: 1m
+      say: two extra Pods are created (maxSurge)
     - never:
         get: pods
         selector: app=web

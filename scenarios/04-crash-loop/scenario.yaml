@@ -101,6 +101,9 @@ spec:
           status.containerStatuses[app].state.waiting.reason: CrashLoopBackOff
       by: 30s
       say: the kubelet reports CrashLoopBackOff
+      timing:
+        later: 15s
+        because: before v1.35, a kubelet checks a crashed container only every 10 to 15 s
     - eventually:
         get: pods
         selector: app=app
@@ -108,7 +111,32 @@ spec:
           status.containerStatuses[app].restartCount: 5
       from: 2m30s
       by: 6m
-      say: "the fifth restart takes minutes: the delays are 10 + 20 + 40 + 80 seconds"
+      say: "the back-off doubles after each crash: 10, 20, 40, and 80 seconds before the fifth restart"
+      timing:
+        since:
+          get: pods
+          where:
+            status.containerStatuses[app].restartCount: 4
+            status.containerStatuses[app].state.running: {exists: false}
+        event: the crash
+        later: 15s
+        because: before v1.35, a kubelet checks a crashed container only every 10 to 15 s
+    - eventually:
+        get: pods
+        selector: app=app
+        where:
+          status.containerStatuses[app].restartCount: 6
+          status.containerStatuses[app].state.waiting.message: {contains: back-off 5m0s restarting}
+      say: the back-off stops growing at five minutes
+      timing:
+        since:
+          get: pods
+          where:
+            status.containerStatuses[app].restartCount: 6
+            status.containerStatuses[app].state.running: {exists: false}
+        event: the crash
+        later: 15s
+        because: before v1.35, a kubelet checks a crashed container only every 10 to 15 s
     - never:
         get: deployment/app
         where:

@@ -140,6 +140,7 @@ spec:
       from: 30s
       by: 1m50s
       say: no replica remains on node-2, and none moves back
+      timing: {tolerance: 12s}
     - eventually:
         get: pods
         selector: app=web

@@ -160,3 +160,6 @@ spec:
           status.readyReplicas: 6
       by: 2m50s
       say: after the restart, all six replicas become ready
+      timing:
+        earlier: 18s
+        because: minikube disables leader election, and kubesim's restarted component waits for the old Lease to expire

@@ -116,21 +116,38 @@ spec:
             and this delay.
   expect:
     - eventually:
-        get: deployment/rolling
+        get: pods
+        selector: app=rolling
         where:
-          status.updatedReplicas: 3
-          status.availableReplicas: 3
-      from: 41s
+          spec.containers[web].image: nginx:1.27
+          status.conditions[Ready].status: "True"
+        count: 3
+      from: 40s
       by: 60s
       say: the rolling update completes
-    - eventually:
-        get: deployment/recreated
+    - always:
+        get: deployment/rolling
         where:
-          status.updatedReplicas: 3
-          status.availableReplicas: 3
-      from: 41s
+          status.availableReplicas: {atLeast: 3}
+      from: 39s
+      say: three replicas are available throughout the rolling update
+    - eventually:
+        get: pods
+        selector: app=recreated
+        where:
+          spec.containers[web].image: nginx:1.27
+          status.conditions[Ready].status: "True"
+        count: 3
+      from: 40s
       by: 60s
-      say: the Recreate rollout completes, and sooner
+      say: the Recreate rollout completes
+    - never:
+        get: pods
+        selector: app=recreated
+        where:
+          status.phase: {oneOf: [Pending, Running]}
+        count: {min: 4}
+      say: Recreate creates no new Pod while an old one runs
     - eventually:
         get: endpointslices
         selector: kubernetes.io/service-name=recreated

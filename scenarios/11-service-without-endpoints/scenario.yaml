@@ -134,6 +134,13 @@ spec:
           status.readyReplicas: 2
       by: 20s
       say: both replicas are ready, although requests fail
+    - never:
+        get: endpointslices
+        selector: kubernetes.io/service-name=shop
+        where:
+          endpoints: {exists: true}
+      by: 40s
+      say: the Service has no endpoints while its selector matches no Pod
     - eventually:
         get: endpointslices
         selector: kubernetes.io/service-name=shop

@@ -125,6 +125,10 @@ spec:
       from: 1m30s
       by: 1m35s
       say: after a minute without progress, the Deployment reports ProgressDeadlineExceeded
+      timing:
+        since: {get: deployment/shop, where: {status.updatedReplicas: 2, status.availableReplicas: 3}}
+        event: the last progress
+        tolerance: 3s
     - always:
         get: deployment/shop
         where:

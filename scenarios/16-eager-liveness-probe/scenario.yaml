@@ -95,6 +95,9 @@ spec:
           message: Container dictionary failed liveness probe, will be restarted
       by: 30s
       say: an event reports that the kubelet kills the container, and why
+      timing:
+        since: {get: events, where: {reason: Unhealthy}}
+        event: the first failed probe
     - eventually:
         get: pods
         selector: app=dictionary
@@ -102,6 +105,7 @@ spec:
           status.containerStatuses[dictionary].restartCount: {atLeast: 3}
       by: 3m
       say: the container keeps restarting before it has loaded its data
+      timing: {tolerance: 10s}
     - stays:
         get: pods
         selector: app=dictionary
@@ -112,3 +116,4 @@ spec:
       from: 3m1s
       by: 4m
       say: with the startup probe, the container becomes ready without a restart
+      timing: {tolerance: 6s}

@@ -119,3 +119,7 @@ spec:
           status.conditions[Ready].status: "True"
       by: 1m50s
       say: with the RoleBinding, the next attempt succeeds
+      timing:
+        tolerance: 12s
+        later: 30s
+        because: before v1.35, a kubelet checks a crashed container only every 10 to 15 s

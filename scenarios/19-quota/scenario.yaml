@@ -14,7 +14,7 @@ spec:
   seed: 1
   cluster:
     nodes: 2
-  until: 4m
+  until: 1m45s
   steps:
     - at: 0s
       open: apiserver
@@ -100,13 +100,13 @@ spec:
           mark: resourcequota/team
           title: The quota is raised
           say: You allow ten Pods. There is room now, but no Pod is created.
-        - after: 1m50s
+        - after: 12s
           mark: replicaset/web-*
           title: The controller still waits
           say: >-
             The controller does not watch quotas, so it waits for its next retry. That delay doubles after each failure.
           note: It can reach 16 minutes and 40 seconds.
-    - at: 3m
+    - at: 1m15s
       say: A change to the Deployment triggers a new reconcile.
       kubectl: annotate deployment web -n team quota=raised
       stops:
@@ -141,13 +141,13 @@ spec:
         where:
           status.readyReplicas: 3
       from: 1m
-      by: 3m
-      say: two minutes after the quota was raised, the Pods are still missing
+      by: 1m15s
+      say: raising the quota does not create the missing Pods at once
     - stays:
         get: deployment/web
         namespace: team
         where:
           status.readyReplicas: 5
-      from: 3m
-      by: 3m10s
+      from: 1m15s
+      by: 1m25s
       say: the next reconcile creates the missing Pods

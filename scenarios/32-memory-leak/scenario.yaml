@@ -125,6 +125,9 @@ spec:
           status.containerStatuses[cache].restartCount: {atLeast: 2}
       by: 4m
       say: it is killed again after the restart
+      timing:
+        later: 15s
+        because: before v1.35, a kubelet checks a crashed container only every 10 to 15 s
     - never:
         get: pods
         where:

@@ -96,6 +96,7 @@ spec:
       from: 30s
       by: 60s
       say: the key is missing
+      timing: {tolerance: 15s}
     - stays:
         get: pods
         selector: app=painter
@@ -104,3 +105,4 @@ spec:
       from: 60s
       by: 90s
       say: the container starts automatically once the key exists
+      timing: {tolerance: 15s}

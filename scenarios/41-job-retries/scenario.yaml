@@ -108,6 +108,15 @@ spec:
         where: {status.failed: {atLeast: 4}}
       by: 1m10s
       say: the backoff delays of 10, 20 and 40 seconds add up to more than a minute
+    - eventually:
+        get: pods
+        selector: job-name=flaky
+        count: 4
+      say: the third retry waits 40 seconds
+      timing:
+        since: {get: job/flaky, where: {status.failed: 3}}
+        event: the third failure
+        tolerance: 5s
     - stays:
         get: job/flaky
         where: {status.failed: 4, "status.conditions[Failed].reason": BackoffLimitExceeded}
@@ -124,3 +133,6 @@ spec:
       from: 2m
       by: 3m
       say: two minutes after it completes, that Job and its Pods are deleted
+      timing:
+        since: {get: job/good, where: {"status.conditions[Complete].status": "True"}}
+        event: the Job completed

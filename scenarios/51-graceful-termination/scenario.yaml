@@ -118,21 +118,38 @@ spec:
       from: 35s
       by: 42s
       say: then nginx exits immediately on SIGTERM
+      timing:
+        since: {get: pod/polite, where: {metadata.deletionTimestamp: {exists: true}}}
+        event: the deletion
+        tolerance: 4s
     - always:
         get: pod/deaf
         count: 1
       from: 31s
       by: 49s
       say: the shell runs as PID 1 and ignores SIGTERM
+    - eventually:
+        get: pod/deaf
+        where:
+          status.containerStatuses: {some: {state.terminated.exitCode: 137}}
+      say: SIGKILL ends the shell with exit code 137
     - stays:
         get: pod/deaf
         count: 0
       from: 35s
       by: 52s
-      say: it is killed after its grace period of 20 seconds, with exit code 137
+      say: it is killed after its grace period of 20 seconds
+      timing:
+        since: {get: pod/deaf, where: {metadata.deletionTimestamp: {exists: true}}}
+        event: the deletion
+        tolerance: 4s
     - stays:
         get: pod/late
         count: 0
       from: 35s
       by: 39s
       say: a hook is stopped when the grace period ends, and the container gets two more seconds
+      timing:
+        since: {get: pod/late, where: {metadata.deletionTimestamp: {exists: true}}}
+        event: the deletion
+        tolerance: 4s

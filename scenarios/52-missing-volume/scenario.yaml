@@ -87,6 +87,16 @@ spec:
           message: 'MountVolume.SetUp failed for volume "settings" : configmap "app-settings" not found'
       by: 2s
       say: the FailedMount event names the volume and the reason
+    - eventually:
+        get: events
+        where:
+          reason: FailedMount
+          count: {atLeast: 7}
+      say: the delay doubles after each attempt, so the seventh comes after half a minute
+      timing:
+        since: {get: events, where: {reason: FailedMount}}
+        event: the first attempt
+        tolerance: 3s
     - always:
         get: pods
         selector: app=app

@@ -150,6 +150,10 @@ spec:
       from: 3m
       by: 4m10s
       say: after the restart, the node controller waits 50 seconds and then marks the node
+      timing:
+        since: {get: pods, selector: app=web, count: 5}
+        event: the controller manager resumed
+        tolerance: 6s
     - eventually:
         get: pods
         selector: app=web
@@ -159,3 +163,6 @@ spec:
       from: 3m
       by: 3m30s
       say: the two missing replicas are created
+      timing:
+        earlier: 18s
+        because: minikube disables leader election, and kubesim's restarted component waits for the old Lease to expire

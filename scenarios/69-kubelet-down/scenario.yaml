@@ -116,6 +116,7 @@ spec:
       from: 1m10s
       by: 1m30s
       say: after 50 seconds without a heartbeat, the node is marked Ready=Unknown
+      timing: {since: heartbeat, tolerance: 6s}
     - eventually:
         get: pods
         selector: app=web
@@ -125,6 +126,9 @@ spec:
       from: 6m
       by: 6m40s
       say: 300 seconds later, its Pod is evicted
+      timing:
+        since: {get: node/node-2, where: {spec.taints: {some: {effect: NoExecute}}}}
+        event: the NoExecute taint
     - stays:
         get: pods
         selector: app=web

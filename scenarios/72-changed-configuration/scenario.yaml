@@ -103,6 +103,11 @@ spec:
         count: 2
       by: 2m5s
       say: updating the ConfigMap does not start a rollout
+    - never:
+        get: pods
+        where:
+          status.containerStatuses: {some: {restartCount: {atLeast: 1}}}
+      say: no container is restarted either
     - inTheEnd:
         get: replicasets
         count: 2

@@ -130,3 +130,11 @@ spec:
           status.availableReplicas: 4
       from: 19s
       say: all four replicas of version 1 stay available
+    - eventually:
+        get: endpointslices
+        selector: kubernetes.io/service-name=shop
+        where:
+          endpoints[4].conditions.ready: true
+      from: 20s
+      by: 40s
+      say: the canary becomes the Service's fifth endpoint

@@ -128,3 +128,21 @@ spec:
         where:
           endpoints[2]: {exists: true}
       say: the Service never has endpoints from both versions
+    - eventually:
+        get: endpointslices
+        selector: kubernetes.io/service-name=shop
+        where:
+          endpoints[1]: {exists: true}
+          endpoints: {every: {targetRef.name: {matches: ^green-}}}
+      from: 50s
+      by: 52s
+      say: the new selector replaces all endpoints with the green Pods
+    - eventually:
+        get: endpointslices
+        selector: kubernetes.io/service-name=shop
+        where:
+          endpoints[1]: {exists: true}
+          endpoints: {every: {targetRef.name: {matches: ^blue-}}}
+      from: 1m20s
+      by: 1m22s
+      say: the rollback is just as quick

@@ -155,3 +155,6 @@ spec:
       from: 1m10s
       by: 1m35s
       say: after its restart, the actual state matches the desired state again
+      timing:
+        earlier: 18s
+        because: minikube disables leader election, and kubesim's restarted component waits for the old Lease to expire

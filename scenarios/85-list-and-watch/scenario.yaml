@@ -128,3 +128,6 @@ spec:
     - stays: {get: pods, selector: app=second, where: {status.phase: Running}}
       by: 1m35s
       say: the restarted scheduler finds it
+      timing:
+        earlier: 18s
+        because: minikube disables leader election, and kubesim's restarted component waits for the old Lease to expire

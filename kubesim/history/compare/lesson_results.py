@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Sequence
 from typing import Literal
 
@@ -12,12 +13,7 @@ from kubesim.history.compare.runs import Report, as_object
 from kubesim.plurals import pluralize
 
 Status = Literal["agrees", "explained", "differs", "skipped", "not run"]
-COUNTED = {
-    "explained": "Different for known reasons",
-    "differs": "Different without a known reason",
-    "not run": "Not run because of an error",
-    "skipped": "Skipped on this cluster",
-}
+MARKS = {"agrees": "✔", "explained": "≈", "differs": "✘", "skipped": "-", "not run": "✘"}
 
 
 class LessonResult(msgspec.Struct, frozen=True):
@@ -27,44 +23,28 @@ class LessonResult(msgspec.Struct, frozen=True):
     report: Report | None = None
     skipped: str = ""  # Why the cluster cannot run it.
     problem: str = ""  # The error that aborted it.
-
-    @property
-    def unmet(self) -> list[str]:
-        """The lesson's expectations that failed on the real cluster."""
-        runs = self.report.a if self.report is not None else ()
-        return list(dict.fromkeys(text for run in runs for text in run.unmet))
+    has_run: bool = False  # Whether the real cluster ran it to the end, so that the problem is kubesim's.
 
     @property
     def status(self) -> Status:
-        """If its expectations were met, it `agrees` with only notes, and is `explained` with only known differences."""
-        if self.report is None:
-            return "skipped" if self.skipped else "not run"
-        if self.unmet or any(item.known is None for item in self.report.differences):
+        """The verdict, or why there is none."""
+        if self.report is not None:
+            return self.report.status
+        if self.has_run:
             return "differs"
-        return "explained" if self.report.differences else "agrees"
+        return "skipped" if self.skipped else "not run"
 
     @property
     def summary(self) -> str:
-        """The counts of its findings, or why it has none."""
-        if self.report is None:
-            return self.skipped or self.problem
-        parts = [f"{len(self.report.same)} details are the same"]
-        if differences := self.report.differences:
-            known = sum(item.known is not None for item in differences)
-            parts.append(
-                pluralize(len(differences), "difference") + (f" ({known} with a known reason)" if known else "")
-            )
-        if self.unmet:
-            parts.append(pluralize(len(self.unmet), "unmet expectation"))
-        if self.report.notes:
-            parts.append(pluralize(len(self.report.notes), "note"))
-        return ", ".join(parts)
+        """What the verdict rests on, or why there is none."""
+        return self.report.summary if self.report is not None else self.skipped or self.problem
 
     def as_object(self) -> Object:
         """The result as plain data."""
         if self.report is None:
             return {"status": self.status, "skipped" if self.skipped else "problem": self.summary}
-        return {"status": self.status, **as_object(self.report, everything=False), "unmet": self.unmet}
+        unmet = [f"✘ {row.text}" for row in self.report.expectations or () if row.a.is_met is False]
+        return {"status": self.status, **as_object(self.report, everything=False), "unmet": unmet}
 
 
 def is_success(results: Sequence[LessonResult]) -> bool:
@@ -74,14 +54,16 @@ def is_success(results: Sequence[LessonResult]) -> bool:
 
 
 def verdict_of(results: Sequence[LessonResult]) -> str:
-    """One or two sentences on the whole comparison."""
-    compared = [result for result in results if result.report is not None]
-    agreeing = sum(result.status == "agrees" for result in compared)
-    lessons = pluralize(len(compared), "lesson")
-    sentences = [f"The real cluster behaves like kubesim in {agreeing} of the {lessons} that it ran."]
-    if not compared:
-        sentences = ["No lesson could be compared."]
-    for status, words in COUNTED.items():
-        if count := sum(result.status == status for result in results):
-            sentences.append(f"{words}: {pluralize(count, 'lesson')}.")
-    return " ".join(sentences)
+    """The verdict on the whole comparison, followed by the lessons that were left out."""
+    counts = Counter(result.status for result in results)
+    compared = pluralize(len(results) - counts["skipped"] - counts["not run"], "lesson")
+    both = " and ".join(next((each.report.names for each in results if each.report), ("the real cluster", "kubesim")))
+    if counts["differs"]:
+        verdict = f"{both} differ in {counts['differs']} of {compared}."
+    elif counts["explained"]:
+        verdict = f"{both} agree in {compared}, apart from known differences in timing in {counts['explained']}."
+    else:
+        verdict = f"{both} agree in {compared}." if counts["agrees"] else "No lesson could be compared."
+    if counts["not run"]:
+        verdict = f"An error aborted {pluralize(counts['not run'], 'lesson')}. {verdict}"
+    return verdict + (f" Skipped on this cluster: {counts['skipped']}." if counts["skipped"] else "")

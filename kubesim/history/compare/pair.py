@@ -61,7 +61,8 @@ class Rules(msgspec.Struct, frozen=True):
     tolerance: Tolerance = Tolerance()
     strict: bool = False
     exact_nodes: bool = False
-    follows_delay: bool = True  # Whether the tolerance grows on a slow cluster.
+    follows_delay: bool = True  # Whether the tolerance for events grows on a slow cluster.
+    slack_seconds: float = 30.0  # How much longer a real cluster may take to meet an expectation.
 
 
 class _Gap(msgspec.Struct):

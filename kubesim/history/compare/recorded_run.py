@@ -20,7 +20,6 @@ import msgspec
 
 from kubesim.api import json_codec
 from kubesim.api.files import read_lines
-from kubesim.api.meta import field
 from kubesim.api.stored import Object
 from kubesim.history.recording import Outcome, facts, ordered_outcome
 from kubesim.plurals import pluralize
@@ -28,6 +27,7 @@ from kubesim.plurals import pluralize
 SUFFIXES = (".jsonl", ".jsonl.gz")
 NO_SEED = -1  # The seed in the first line of a replay's recording.
 REPLAY = "replay"  # The entry of that line with the real nodes and the adaptations to them.
+LESSON = "lesson"  # The entry with the scenario's expectations.
 VERBS = ("ADDED", "MODIFIED", "DELETED")
 
 
@@ -56,13 +56,25 @@ class RecordedRun(msgspec.Struct, frozen=True):
     exits: dict[int, int]
     delay: float = 0.0  # See `delay_of`.
     rows: tuple[Object, ...] = ()
-    unmet: tuple[str, ...] = ()  # The narration of the expectations that failed.
 
     @property
     def replay(self) -> Object:
         """How the scenario was fitted to a real cluster; empty if the recording does not say."""
         found = self.meta.get(REPLAY)
         return found if isinstance(found, dict) else {}
+
+    @property
+    def is_simulated(self) -> bool:
+        """Whether kubesim ran the scenario in virtual time."""
+        return bool(self.meta.get("seed", NO_SEED) != NO_SEED)
+
+    @property
+    def cluster(self) -> str:
+        """`kubesim`, or the kind of the real cluster, such as `minikube`."""
+        if self.is_simulated:
+            return "kubesim"
+        kind = self.replay.get("cluster")
+        return str(kind) if kind and kind != "kubesim" else "cluster"
 
     @property
     def description(self) -> str:
@@ -79,30 +91,7 @@ class RecordedRun(msgspec.Struct, frozen=True):
     @property
     def has_real_containers(self) -> bool:
         """Whether the run was no simulation, and its nodes were not hollow."""
-        return self.meta.get("seed", NO_SEED) == NO_SEED and not self.has_hollow_nodes
-
-    @property
-    def has_crash_loop(self) -> bool:
-        """Whether a kubelet delayed the restart of a container."""
-        return any("Back-off restarting" in str(entry.change.get("message")) for entry in self.outcome.entries)
-
-    @property
-    def has_component_restart(self) -> bool:
-        """Whether a replay restarted the scheduler or the controller manager."""
-        restarted = (field(step, "fault.restart") for _, step in self.steps)
-        return bool(self.replay) and any(name in ("scheduler", "controller-manager") for name in restarted)
-
-    @property
-    def has_late_status(self) -> bool:
-        """Whether a real kubelet reported a Pod as Ready without first reporting that it was not."""
-        changes = ([entry.change.get(key) for key in ("condition", "from", "to")] for entry in self.outcome.entries)
-        return self.has_real_containers and any(change == ["ContainersReady", "", "True/"] for change in changes)
-
-    @property
-    def kubelet_starts(self) -> int:
-        """The number of times that a kubelet reported its start during the run."""
-        events = (entry for entry in self.outcome.entries if entry.kind == "Event")
-        return sum(entry.count for entry in events if entry.change["message"] == "Starting kubelet.")
+        return not self.is_simulated and not self.has_hollow_nodes
 
 
 def recordings_in(place: str) -> list[Path]:
@@ -143,8 +132,7 @@ def run_of(lines: Sequence[Object], label: str) -> RecordedRun:
             nodes.setdefault(line["name"], line["object"])
     steps = tuple((float(line["t"]), line["step"]) for line in lines if "step" in line)
     exits = {line["n"]: line["exit"] for line in lines if "exit" in line}
-    unmet = tuple(str(field(line, "line.text")) for line in lines if field(line, "line.style") == "failed")
-    return RecordedRun(label, lines[0]["meta"], outcome, nodes, steps, exits, delay_of(lines), unmet=unmet)
+    return RecordedRun(label, lines[0]["meta"], outcome, nodes, steps, exits, delay_of(lines))
 
 
 def delay_of(lines: Sequence[Object]) -> float:

@@ -3,29 +3,31 @@
 Even two runs of one real cluster differ randomly. A difference therefore counts only if every run of A shows it against
 every run of B: something always happens on one side and never on the other, or the two ranges of times are further
 apart than the tolerance. Differences in only some pairs are reported as varying.
-
-If one side is a replay, a difference in wording or in the speed of the real machine is a note and is not counted.
 """
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Sequence
 from functools import cached_property
 from statistics import median
+from typing import Literal
 
 import msgspec
 
 from kubesim.api.stored import Object
+from kubesim.history.compare.expectation_rows import Row
 from kubesim.history.compare.findings import Finding, KnownDifference, Tolerance, known_for
 from kubesim.history.compare.object_histories import change_in_words, object_of
 from kubesim.history.compare.pair import Rules, compare_pair
 from kubesim.history.compare.recorded_run import RecordedRun, RecordingError
 from kubesim.history.recording import Outcome
+from kubesim.plurals import pluralize
 
 DELAYS_TOLERATED = 20  # This matches the default tolerance of 2 s for an API server with a latency of 0.1 s.
 WIDENED_SECONDS_MAX = 10.0  # The shortest back-off must still show as a difference.
-SIMULTANEOUS_SECONDS = 0.5  # A replay watches each kind separately, so it can see an effect before its cause.
+REAL = "real"  # The labels of runs whose files are not kept, and the directories of those that are.
+SIMULATED = "simulated"
 VERDICTS = ("later", "earlier", "different", "missing", "extra")
 Times = tuple[float, ...]
 Identity = tuple[object, ...]  # A finding's identity, plus its number among equal findings.
@@ -46,7 +48,10 @@ class Item(msgspec.Struct, frozen=True):
 
 
 class Report(msgspec.Struct, frozen=True, dict=True):
-    """The comparison of all runs of A with all runs of B."""
+    """The comparison of all runs of A with all runs of B. Only `differences` decide whether they differ.
+
+    The comparison of a lesson has `expectations`, and the differences between its events are only `notes`.
+    """
 
     name: str
     a: tuple[RecordedRun, ...]
@@ -56,6 +61,55 @@ class Report(msgspec.Struct, frozen=True, dict=True):
     same: tuple[Item, ...]
     widened: float = 0.0  # The tolerance in seconds, if it was raised because of a slow API server.
     notes: tuple[Item, ...] = ()
+    expectations: tuple[Row, ...] | None = None
+    names: tuple[str, str] = ("A", "B")
+    is_repeated: bool = False  # Whether the lesson ran a second time, because the first run differed.
+
+    @property
+    def status(self) -> Literal["agrees", "explained", "differs"]:
+        """A lesson is `explained` if a time differs by no more than the lesson allows for a stated reason."""
+        if self.differences:
+            return "differs"
+        return "explained" if any(row.status == "explained" for row in self.expectations or ()) else "agrees"
+
+    @property
+    def other_differences(self) -> list[Item]:
+        """The differences that the table of expectations does not show."""
+        return [item for item in self.differences if item.finding.aspect != "expectation"]
+
+    @property
+    def headline(self) -> str:
+        """The verdict in one sentence."""
+        if self.expectations is None:
+            count = pluralize(len(self.differences), "detail")
+            return f"The two runs differ in {count}." if self.differences else "The two runs match."
+        both = " and ".join(self.names)
+        if self.status == "explained":
+            return f"{both} agree, apart from a known difference in timing."
+        return f"{both} {'differ' if self.differences else 'agree'}."
+
+    @property
+    def basis(self) -> str:
+        """The summary as a sentence."""
+        return f"There are {self.summary}." if self.differences else f"Compared: {self.summary}."
+
+    @property
+    def summary(self) -> str:
+        """What a lesson's verdict rests on."""
+        rows = [row for row in self.expectations or () if row.status != "not recorded"]
+        others = self.other_differences
+        parts = []
+        if differing := len(self.differences) - len(others):
+            parts.append(f"{differing} of {pluralize(len(rows), 'expectation')}")
+        if others:
+            parts.append(f"{pluralize(len(others), 'detail')} of the steps")
+        if parts:
+            told = f"differences in {' and '.join(parts)}"
+        else:
+            told = (
+                f"{pluralize(len(rows), 'expectation')} and the state after {pluralize(len(self.a[0].steps), 'step')}"
+            )
+        return told + ("; repeated once, because the first run differed" if self.is_repeated else "")
 
     @property
     def adaptations(self) -> list[str]:
@@ -71,12 +125,22 @@ class Report(msgspec.Struct, frozen=True, dict=True):
     @cached_property
     def known(self) -> list[KnownDifference]:
         """The distinct known reasons for its differences."""
-        return list(dict.fromkeys(item.known for item in (*self.differences, *self.varying) if item.known is not None))
+        varying = self.varying if self.expectations is None else ()
+        return list(dict.fromkeys(item.known for item in (*self.differences, *varying) if item.known is not None))
 
     def count(self, verdict: str) -> int:
         """How many items have this verdict."""
         items = self.same if verdict == "same" else self.differences
         return sum(item.finding.verdict == verdict for item in items)
+
+
+def side_description(runs: Sequence[RecordedRun]) -> str:
+    """The files and the cluster of one side."""
+    first = runs[0]
+    server = first.replay.get("recordedOn") or first.meta.get("server") or first.meta.get("serverVersion") or ""
+    if first.label in (REAL, SIMULATED):
+        return str(server) + (f", {len(runs)} runs" if len(runs) > 1 else "")
+    return first.label + (f" and {len(runs) - 1} more" if len(runs) > 1 else "") + (f" ({server})" if server else "")
 
 
 def compare_runs(a: Sequence[RecordedRun], b: Sequence[RecordedRun], rules: Rules) -> Report:
@@ -98,28 +162,14 @@ def compare_runs(a: Sequence[RecordedRun], b: Sequence[RecordedRun], rules: Rule
     differences = list[Item]()
     varying = list[Item]()
     same = list[Item]()
-    notes = list[Item]()
-    has_notes = not rules.strict and bool(a[0].replay or b[0].replay)
-    items = [item_of(found, times, name, given) for found in seen.values()]
-    for item in with_inherited_reasons(items, rules.tolerance.seconds):
-        if has_notes and item.known is not None and item.known.is_note:
-            notes.append(item)
-        elif item.finding.verdict != "same":
+    for item in (item_of(found, times, name, given) for found in seen.values()):
+        if item.finding.verdict != "same":
             (differences if item.pairs == len(pairs) else varying).append(item)
         elif item.pairs == len(pairs) or not is_elsewhere(item.finding, seen):
             same.append(item)
-    for group in (differences, varying, same, notes):
+    for group in (differences, varying, same):
         group.sort(key=lambda item: item.finding.step)
-    return Report(name, tuple(a), tuple(b), tuple(differences), tuple(varying), tuple(same), widened, tuple(notes))
-
-
-def by_reason(items: Iterable[Item]) -> dict[str, list[Item]]:
-    """Groups the items that have a known reason by that reason."""
-    groups: dict[str, list[Item]] = {}
-    for item in items:
-        if item.known is not None:
-            groups.setdefault(item.known.why, []).append(item)
-    return groups
+    return Report(name, tuple(a), tuple(b), tuple(differences), tuple(varying), tuple(same), widened)
 
 
 def circumstances(a: RecordedRun, b: RecordedRun) -> list[str]:
@@ -129,13 +179,6 @@ def circumstances(a: RecordedRun, b: RecordedRun) -> list[str]:
         "hollow": a.has_hollow_nodes or b.has_hollow_nodes,
         "containers in A": a.has_real_containers,
         "containers in B": b.has_real_containers,
-        "restart in A": a.has_real_containers and not b.has_hollow_nodes and a.kubelet_starts > b.kubelet_starts,
-        "restart in B": b.has_real_containers and not a.has_hollow_nodes and b.kubelet_starts > a.kubelet_starts,
-        "late status in A": a.has_late_status,
-        "late status in B": b.has_late_status,
-        "component restart in A": a.has_component_restart,
-        "component restart in B": b.has_component_restart,
-        "crash loop": any(run.has_real_containers and run.has_crash_loop for run in (a, b)),
         "releases": len(releases) > 1,
         "sizes": len(a.nodes) != len(b.nodes),
     }
@@ -173,24 +216,6 @@ def item_of(
         first = msgspec.structs.replace(first, seconds=round(median(each.seconds for each in found), 3))
     known = None if first.verdict == "same" else known_for(first, scenario, given)
     return Item(first, len(found), known, times[0].get(place, ()), times[1].get(place, ()))
-
-
-def with_inherited_reasons(items: list[Item], tolerance_seconds: float) -> Iterator[Item]:
-    """Gives a delay the known reason of an earlier, equally long delay in its step, which is its probable cause."""
-    causes = [item for item in items if item.known is not None and item.finding.aspect == "time" and item.times_a]
-    for item in items:
-        finding = item.finding
-        if item.known is not None or finding.aspect != "time" or not item.times_a:
-            yield item
-            continue
-        reasons = (
-            cause.known
-            for cause in causes
-            if cause.finding.step == finding.step
-            and min(cause.times_a) <= max(item.times_a) + SIMULTANEOUS_SECONDS
-            and abs(cause.finding.seconds - finding.seconds) <= tolerance_seconds
-        )
-        yield msgspec.structs.replace(item, known=next(reasons, None))
 
 
 def is_elsewhere(finding: Finding, seen: dict[Identity, list[Finding]]) -> bool:
@@ -231,6 +256,11 @@ def as_object(report: Report, *, everything: bool = True) -> Object:
         "differences": [item_object(item) for item in report.differences],
         "varying": [item_object(item) for item in report.varying],
     }
+    if report.expectations is not None:
+        found["status"] = report.status
+        found["sides"] = dict(zip("ab", report.names, strict=True))
+        found["expectations"] = [row.as_object() for row in report.expectations]
+        found["repeated"] = report.is_repeated
     if report.widened:
         found["toleranceSeconds"] = report.widened
     if report.notes:

@@ -1,7 +1,6 @@
-"""Renders two runs as one page: a summary, both timelines, the narration side by side, and the differences.
+"""Renders two runs as one page: the verdict, the expectations, the differences, both timelines and the narrations.
 
-Differences with a known reason are collapsed. Everything except the timelines is plain HTML and readable without
-JavaScript. All text from a recording is escaped.
+Everything except the timelines is plain HTML and readable without JavaScript. All text from a recording is escaped.
 """
 
 from __future__ import annotations
@@ -13,13 +12,15 @@ from html import escape
 from typing import NamedTuple
 
 from kubesim.api.stored import Object
-from kubesim.history.compare.runs import Item, Report, by_reason
+from kubesim.history.compare.runs import Item, Report, side_description
 from kubesim.history.narration.events import What
 from kubesim.history.web.compared_lives import object_part
 from kubesim.history.web.report import file_of
 from kubesim.history.web.run_data import data_of
 from kubesim.plurals import pluralize
 
+CELL_CLASSES = {True: "is-met", False: "is-unmet", None: "same"}
+LEGEND = ""
 LATE_SECONDS = 2.0  # A larger time difference is highlighted.
 ASIDE = ("output", "met", "failed")  # Recordings of real clusters do not have them.
 DRAWN = re.compile(r"(?<=-)[bcdfghjklmnpqrstvwxz2456789]{5,10}(-[bcdfghjklmnpqrstvwxz2456789]{5})?\b")
@@ -33,10 +34,13 @@ def compared_page(report: Report) -> str:
     datas = [data_of(run.rows if are_told else anonymous(run.rows)) for run in first]
     story = side_by_side(datas[0]["lines"], datas[1]["lines"], [*first[0].nodes, *first[1].nodes])
     title = datas[0]["title"] or report.name or "Two recordings"
-    parts = [*head(report, title), *adaptations(report), *timelines(report), *differences(report), *render_line(story)]
+    parts = [*head(report, title), *expectations(report), *differences(report), *timelines(report)]
+    narration = "\n".join(render_line(story, report.names))
+    parts.append(narration if report.expectations is None else render_details("Both narrations", narration))
+    parts += notes(report)
     parts.append(render_details("History of each object", "\n".join(object_part(report))))
     drawn = [data if data["lines"] else None for data in datas]
-    return file_of("compare.html", "compare.js", drawn, title=title, body="\n".join(parts))
+    return file_of("compare.html", "compare.js", drawn, title=title, body="\n".join([*parts, *adaptations(report)]))
 
 
 def anonymous(rows: Iterable[Object]) -> list[Object]:
@@ -47,35 +51,35 @@ def anonymous(rows: Iterable[Object]) -> list[Object]:
 
 
 def head(report: Report, title: str) -> Iterator[str]:
-    """Renders the title and the summary of the comparison."""
-    what, why = sentence(report)
+    """Renders the title and the verdict."""
     yield f'<header class="top"><h1>{escape(title)}</h1><p class="brand">kubesim compare</p></header>'
-    yield f'<section class="verdict-on-both"><h2>{escape(what)}</h2><p>{escape(why)}</p></section>'
+    yield f'<section class="verdict-on-both"><h2>{escape(report.headline)}</h2><p>{escape(basis(report))}</p></section>'
 
 
-def sentence(report: Report) -> tuple[str, str]:
-    """Returns the overall result and a sentence with details."""
-    new = [item for item in report.differences if item.known is None]
-    known = len(report.differences) - len(new)
+def basis(report: Report) -> str:
+    """What the verdict rests on."""
+    if report.expectations is not None:
+        return report.basis
     count = len(report.same)
     same = f"{pluralize(count, 'detail')} {'is' if count == 1 else 'are'} the same."
-    if report.notes and not report.differences:
-        return (
-            "The two runs match.",
-            f"{same} Wording and timing differ in {pluralize(len(report.notes), 'note')} below.",
-        )
     if not report.differences:
-        return "The two runs match.", f"Nothing differs; {same}"
-    if not new:
-        return f"The two runs match, except for {pluralize(known, 'detail')} with known reasons.", same
-    first = new[0].finding
-    more = (
-        f" {pluralize(known, 'more difference')} {'has a known reason' if known == 1 else 'have known reasons'}."
-        if known
-        else ""
-    )
-    what = f"The two runs differ in {pluralize(len(new), 'detail')}."
-    return what, f"First in step {first.step}: {first.object}, {first.what}. {same}{more}"
+        return same
+    first = report.differences[0].finding
+    return f"First in step {first.step}: {first.object}, {first.what}. {same}"
+
+
+def expectations(report: Report) -> Iterator[str]:
+    """Renders when each side met each expectation of a lesson."""
+    if not report.expectations:
+        return
+    yield '<table class="expectations"><caption class="heard">When each side met each expectation</caption><thead><tr>'
+    yield "".join(f'<th scope="col">{escape(name)}</th>' for name in (*report.names, "Expectation"))
+    yield "</tr></thead><tbody>"
+    for row in report.expectations:
+        cells = "".join(f'<td class="{CELL_CLASSES[side.is_met]}">{side.cell}</td>' for side in (row.a, row.b))
+        remark = f"<small>{escape(row.marked_remark)}</small>" if row.remark else ""
+        yield f'<tr data-status="{row.status}">{cells}<th scope="row">{escape(row.text)}{remark}</th></tr>'
+    yield "</tbody></table>"
 
 
 def adaptations(report: Report) -> Iterator[str]:
@@ -87,29 +91,27 @@ def adaptations(report: Report) -> Iterator[str]:
 def timelines(report: Report) -> Iterator[str]:
     """Renders the elements in which the script draws both timelines."""
     yield '<section class="both" aria-label="Both runs over time">'
-    for letter, runs in (("a", report.a), ("b", report.b)):
-        more = f" and {len(runs) - 1} more" if len(runs) > 1 else ""
-        server = runs[0].meta.get("server") or runs[0].meta.get("serverVersion") or ""
-        server = runs[0].replay.get("recordedOn") or server
-        name = f"{escape(runs[0].label + more)} <small>{escape(str(server))}</small>"
-        yield f'<h3><b class="letter">{letter.upper()}</b> {name}</h3>'
-        yield f'<div class="track is-still" id="{letter}"></div>'
+    for place, name, runs in zip("ab", report.names, (report.a, report.b), strict=True):
+        yield f'<h3><b class="letter">{escape(name)}</b> <small>{escape(side_description(runs))}</small></h3>'
+        yield f'<div class="track is-still" id="{place}"></div>'
+    yield LEGEND
     yield "</section>"
 
 
 def differences(report: Report, anchor: str = "differences") -> Iterator[str]:
-    """Renders the differences. Unexplained ones are expanded; the others are collapsed and grouped by reason."""
-    new = [item for item in report.differences if item.known is None]
-    if new:
-        yield f'<section id="{escape(anchor)}"><h2>Differences</h2>{items(new)}</section>'
-    for noun, listed in (("difference", report.differences), ("note", report.notes)):
-        for why, found in by_reason(listed).items():
-            link = next(item.known.link for item in found if item.known is not None)
-            content = f"<p><small>See {escape(link)} in the kubesim repository.</small></p>{items(found)}"
-            yield render_details(f"{pluralize(len(found), noun)}: {why}", content)
+    """Renders the differences that the table of expectations does not show."""
+    if found := report.other_differences:
+        yield f'<section id="{escape(anchor)}"><h2>Differences</h2>{items(found, report.names)}</section>'
+
+
+def notes(report: Report) -> Iterator[str]:
+    """Renders the differences that do not decide the verdict, collapsed."""
+    if report.notes:
+        title = f"{pluralize(len(report.notes), 'note')} on single events, which do not decide the verdict"
+        yield render_details(title, items(report.notes, report.names))
     if report.varying:
-        why = f"{pluralize(len(report.varying), 'detail')} vary: not all {report.pairs} pairs of runs show them"
-        yield render_details(why, items(report.varying))
+        title = f"{pluralize(len(report.varying), 'detail')} vary: not all {report.pairs} pairs of runs show them"
+        yield render_details(title, items(report.varying, report.names))
 
 
 def render_details(title: str, content: str) -> str:
@@ -117,30 +119,32 @@ def render_details(title: str, content: str) -> str:
     return f"<details><summary>{escape(title)}</summary>{content}</details>"
 
 
-def items(found: Iterable[Item]) -> str:
+def items(found: Iterable[Item], names: tuple[str, str]) -> str:
     """Renders a list of differences with the values of both sides."""
-    return '<ul class="findings">' + "".join(map(finding, found)) + "</ul>"
+    return '<ul class="findings">' + "".join(finding(item, names) for item in found) + "</ul>"
 
 
-def finding(item: Item) -> str:
+def finding(item: Item, names: tuple[str, str]) -> str:
     """One difference."""
     found = item.finding
     verdict = f"{abs(found.seconds):.1f} s {found.verdict}" if found.seconds else found.verdict
     sides = "".join(
-        f'<p><b class="letter">{letter}</b> {escape(text)}</p>'
-        for letter, text in (("A", found.expected), ("B", found.found))
+        f'<p><b class="letter">{escape(name)}</b> {escape(text)}</p>'
+        for name, text in zip(names, (found.expected, found.found), strict=True)
     )
+    if item.known is not None:
+        sides += f"<p><small>Known: {escape(item.known.why)}.</small></p>"
     return (
         f'<li class="{found.verdict}"><p><b>{escape(verdict)}</b> <code>{escape(found.object)}</code> '
         f"{escape(found.what)} <small>step {found.step}</small></p>{sides}</li>"
     )
 
 
-def render_line(story: Iterable[Passage]) -> Iterator[str]:
+def render_line(story: Iterable[Passage], names: tuple[str, str]) -> Iterator[str]:
     """Renders both narrations side by side. A line of B that matches A's is not repeated."""
     yield '<section class="story-of-both"><h2>Narration</h2>'
     yield '<table><caption class="heard">The narration of both runs, side by side</caption><thead><tr>'
-    yield '<th scope="col">A</th><th scope="col">B</th></tr></thead><tbody>'
+    yield "".join(f'<th scope="col">{escape(name)}</th>' for name in names) + "</tr></thead><tbody>"
     for passage in story:
         ours = "".join(map(line, passage.a))
         theirs = "".join(map(line, passage.b))

@@ -24,8 +24,12 @@ def object_part(report: Report) -> Iterator[str]:
     ours = histories_of(report.a[0].outcome)
     theirs = histories_of(report.b[0].outcome)
     troubled = {item.finding.object for item in report.differences}
+    a, b = report.names
     until = max([1.0, *(life[-1].time for life in (*ours.values(), *theirs.values()))])
-    odd = {(item.finding.object, item.finding.step, item.finding.what): item for item in report.differences}
+    odd = {
+        (item.finding.object, item.finding.step, item.finding.what): item
+        for item in (*report.notes, *report.differences)
+    }
     yield '<section id="objects">'
     if report.pairs > 1:
         yield (
@@ -36,10 +40,10 @@ def object_part(report: Report) -> Iterator[str]:
     for name, twin in pairs:
         role = without_pod_numbers(name or twin)
         is_open = " open" if role in troubled else ""
-        label = name if not twin or name == twin else f"{name or NO_OBJECT} (A), {twin} (B)"
+        label = name if not twin or name == twin else f"{name or NO_OBJECT} ({a}), {twin} ({b})"
         yield f"<details{is_open}><summary>{escape(label)}</summary>"
-        yield drawing(role, ours.get(name, []), theirs.get(twin, []), until)
-        yield from life_table(role, ours.get(name, []), theirs.get(twin, []), odd)
+        yield drawing(role, ours.get(name, []), theirs.get(twin, []), until, report.names)
+        yield from life_table(role, ours.get(name, []), theirs.get(twin, []), odd, report.names)
         yield "</details>"
     yield "</section>"
 
@@ -53,25 +57,28 @@ def first_time(ours: dict[str, History], theirs: dict[str, History], pair: tuple
     return ours[name][0].time if name else theirs[twin][0].time
 
 
-def drawing(role: str, ours: History, theirs: History, until: float) -> str:
+def drawing(role: str, ours: History, theirs: History, until: float, names: tuple[str, str]) -> str:
     """Draws two timelines with a mark for each change, which is described in a tooltip."""
-    parts = [f'<svg viewBox="0 0 {WIDTH} {2 * LANE + 6}" role="img" aria-label="{escape(role)}: A above, B below">']
-    for lane, (letter, life) in enumerate((("A", ours), ("B", theirs))):
+    label = escape(f"{role}: {names[0]} above, {names[1]} below")
+    parts = [f'<svg viewBox="0 0 {WIDTH} {2 * LANE + 6}" role="img" aria-label="{label}">']
+    for lane, (name, life) in enumerate(zip(names, (ours, theirs), strict=True)):
         middle = LANE * lane + LANE // 2
-        parts.append(f'<text x="4" y="{middle + 4}">{letter}</text>')
-        parts.append(f'<line x1="{MARGIN // 2}" y1="{middle}" x2="{WIDTH - 10}" y2="{middle}"/>')
+        parts.append(f'<text x="4" y="{middle + 4}">{escape(name)}</text>')
+        parts.append(f'<line x1="{MARGIN}" y1="{middle}" x2="{WIDTH - 10}" y2="{middle}"/>')
         for moment in life:
-            at = MARGIN // 2 + (WIDTH - 10 - MARGIN // 2) * moment.time / until
+            at = MARGIN + (WIDTH - 10 - MARGIN) * moment.time / until
             kind = "event" if moment.entry.kind == "Event" else "change"
             told = escape(f"{moment.time:.3f} s: {change_in_words(moment.entry)}")
             parts.append(f'<circle class="{kind}" cx="{at:.1f}" cy="{middle}" r="4"><title>{told}</title></circle>')
     return "".join(parts) + "</svg>"
 
 
-def life_table(role: str, ours: History, theirs: History, odd: dict[tuple[str, int, str], Item]) -> Iterator[str]:
+def life_table(
+    role: str, ours: History, theirs: History, odd: dict[tuple[str, int, str], Item], names: tuple[str, str]
+) -> Iterator[str]:
     """Renders each change with its time in both runs. The cell is empty if a run does not have the change."""
     yield f'<div class="wide"><table><caption>{escape(role)}</caption><thead><tr>'
-    yield "".join(f'<th scope="col">{head}</th>' for head in ("Step", "A", "B", "What", "Verdict"))
+    yield "".join(f'<th scope="col">{escape(head)}</th>' for head in ("Step", *names, "What", "Verdict"))
     yield "</tr></thead><tbody>"
     for step, words, times in side_by_side(ours, theirs):
         item = odd.get((role, step, words))

@@ -2,29 +2,32 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable
 from pathlib import Path
+
+from msgspec.structs import replace
 
 from kubesim.history.compare.lesson_results import LessonResult
 from kubesim.history.compare.pair import Rules
 from kubesim.interop.comparison.errors import ComparisonError
 from kubesim.interop.comparison.recordings import (
-    REAL,
     SUFFIX,
     compared,
     run_directories,
     save_recording,
     shipped_recordings,
-    simulate_beside,
     write_shipped,
 )
 from kubesim.interop.comparison.request import RealRuns, connect
+from kubesim.interop.comparison.simulating import SimulationError, predict, simulate_beside
 from kubesim.interop.realcluster.batch import Batch, Replayed
 from kubesim.interop.realcluster.interruption import run_until_interrupted
 from kubesim.lessons.scenario import Loaded, library, load_scenario
 from kubesim.sim import Simulation
 
 Progress = Callable[[str], None]
+SEEDS = 6  # A difference in the state alone must hold against this many simulated runs.
 
 
 def comparable_lessons(*, recorded: bool) -> dict[str, Loaded]:
@@ -39,38 +42,70 @@ def lesson_results(
     request: RealRuns, lessons: dict[str, Loaded], rules: Rules, directory: Path, progress: Progress
 ) -> list[LessonResult]:
     """Records both sides of each lesson in a subdirectory of `directory`, and compares them."""
-    directories = {name: run_directories(directory / name) for name in lessons}
-    replayed = {} if request.recorded else replay_lessons(request, lessons, directory, progress)
-    results = []
-    for name, loaded in lessons.items():
-        real, simulated = directories[name]
-        if request.recorded:
-            write_shipped(name, real)
-        elif replayed[name].skipped or replayed[name].error:
-            results.append(LessonResult(name, skipped=replayed[name].skipped, problem=replayed[name].error))
-            continue
+    return LessonComparison(request, lessons, rules, {name: directory / name for name in lessons}, progress).run()
+
+
+class LessonComparison:
+    """The comparison of some lessons, each with a directory for its recordings."""
+
+    def __init__(
+        self, request: RealRuns, lessons: dict[str, Loaded], rules: Rules, directories: dict[str, Path],
+        progress: Progress,
+    ) -> None:  # fmt: skip
+        self._request = request
+        self._lessons = lessons
+        self._rules = rules
+        self._directories = {name: run_directories(directory) for name, directory in directories.items()}
+        self._progress = progress
+        self._runs: Counter[str] = Counter()
+        self.replayed = {name: Replayed() for name in lessons}
+
+    def run(self) -> list[LessonResult]:
+        """Compares the lessons. One that differs in its only run is repeated once, because real clusters have races."""
+        names = list(self._lessons)
+        if self._request.recorded:
+            for name in names:
+                write_shipped(name, self._directories[name][0])
+            return [self._compare(name) for name in names]
+        self._replay(names)
+        results = {name: self._compare(name) for name in names}
+        differing = [name for name, result in results.items() if result.report and result.report.differences]
+        if differing and self._request.runs == 1:
+            for name in differing:
+                self._progress(f"{name}: {results[name].summary}; repeating it once")
+            self._replay(differing)
+            for name in differing:
+                if (report := self._compare(name).report) is not None:
+                    results[name] = LessonResult(name, replace(report, is_repeated=True))
+        return list(results.values())
+
+    def _replay(self, names: list[str]) -> None:
+        async def replay(sim: Simulation) -> dict[str, Replayed]:
+            lessons = {name: self._lessons[name] for name in names}
+            batch = Batch(sim, access, options, lessons, self._progress, self._save, predict)
+            await batch.run(parallel=self._request.parallel, runs=self._request.runs)
+            return batch.results
+
+        with connect(self._request) as (access, options):
+            self.replayed |= run_until_interrupted(replay)
+        self._progress("running the same in simulation")
+
+    def _save(self, name: str, recording: bytes) -> None:
+        self._runs[name] += 1
+        save_recording(self._directories[name][0] / f"{self._runs[name]}{SUFFIX}", recording)
+
+    def _compare(self, name: str) -> LessonResult:
+        replayed = self.replayed[name]
+        if replayed.skipped or replayed.error:
+            return LessonResult(name, skipped=replayed.skipped, problem=replayed.error)
+        real, simulated = self._directories[name]
         try:
-            simulate_beside(loaded, real, simulated)
-            results.append(LessonResult(name, compared((str(real),), (str(simulated),), rules)))
+            simulate_beside(self._lessons[name], real, simulated)
+            report = compared((str(real),), (str(simulated),), self._rules)
+            if report.differences and report.differences == tuple(report.other_differences) and not self._rules.strict:
+                # The state can depend on the scheduler's random choice between equal nodes.
+                simulate_beside(self._lessons[name], real, simulated, SEEDS)
+                report = compared((str(real),), (str(simulated),), self._rules)
+            return LessonResult(name, report)
         except ComparisonError as error:
-            results.append(LessonResult(name, problem=str(error)))
-    return results
-
-
-def replay_lessons(
-    request: RealRuns, lessons: dict[str, Loaded], directory: Path, progress: Progress
-) -> dict[str, Replayed]:
-    """Replays the lessons on the real cluster."""
-
-    def save(name: str, run: int, recording: bytes) -> None:
-        save_recording(directory / name / REAL / f"{run}{SUFFIX}", recording)
-
-    async def replay(sim: Simulation) -> dict[str, Replayed]:
-        batch = Batch(sim, access, options, lessons, progress, save)
-        await batch.run(parallel=request.parallel, runs=request.runs)
-        return batch.results
-
-    with connect(request) as (access, options):
-        results = run_until_interrupted(replay)
-    progress("running the same lessons in simulation")
-    return results
+            return LessonResult(name, problem=str(error), has_run=isinstance(error, SimulationError))

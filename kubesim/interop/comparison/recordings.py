@@ -1,38 +1,30 @@
-"""The recordings of both sides: their directories, the real ones that come with kubesim, and the simulated ones."""
+"""The recordings of both sides: their directories, the real ones that come with kubesim, and their comparison."""
 
 from __future__ import annotations
 
 import contextlib
 import gzip
-import io
 import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager
 from importlib import resources
 from importlib.resources.abc import Traversable
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
 from kubesim.history.compare.pair import Rules
 from kubesim.history.compare.recorded_run import (
     REPLAY,
-    RecordedRun,
     RecordingError,
     checked_lines,
     read_run,
     recordings_in,
 )
-from kubesim.history.compare.runs import Report, compare_runs
+from kubesim.history.compare.runs import REAL, SIMULATED, Report, compare_runs
 from kubesim.interop.comparison.errors import ComparisonError
 from kubesim.interop.comparison.request import RUNS_MAX
 
-if TYPE_CHECKING:
-    from kubesim.lessons.scenario import Loaded
-
-REAL = "real"
-SIMULATED = "simulated"
 SUFFIX = ".jsonl.gz"
 
 
@@ -72,29 +64,6 @@ def write_shipped(lesson: str, directory: Path) -> None:
     (directory / f"1{SUFFIX}").write_bytes(recordings[lesson].read_bytes())
 
 
-def simulate_beside(loaded: Loaded, real: Path, simulated: Path) -> None:
-    """Records a simulated run for each real one, on the same nodes and each with a different seed."""
-    from kubesim.interop.realcluster.fitting import simulated_counterpart
-
-    for index, path in enumerate(sorted(real.glob(f"*{SUFFIX}"))):
-        counterpart = simulated_counterpart(loaded, next(checked_lines(path))["meta"][REPLAY])
-        simulate(counterpart, loaded.scenario.spec.seed + index, simulated / path.name)
-
-
-def simulate(loaded: Loaded, seed: int, file: Path) -> None:
-    """Records one run in virtual time, without narration."""
-    from kubesim.cluster import NotReachedError
-    from kubesim.lessons.scenario import ScenarioError, run_scenario
-    from kubesim.sim import run
-
-    recording = io.BytesIO()
-    try:
-        run(lambda: run_scenario(loaded, lambda _: None, seed=seed, trace_to=recording))
-    except (ScenarioError, NotReachedError) as error:
-        raise ComparisonError(f"the simulated run: {error}") from None
-    save_recording(file, recording.getvalue())
-
-
 def save_recording(file: Path, recording: bytes) -> None:
     """Writes a recording, compressed and without a timestamp."""
     try:
@@ -104,11 +73,20 @@ def save_recording(file: Path, recording: bytes) -> None:
 
 
 def compared(left: tuple[str, ...], right: tuple[str, ...], rules: Rules) -> Report:
-    """Compares the recordings at these paths."""
+    """Compares the recordings at these paths: as a lesson if one side is a replay, and otherwise event by event."""
     try:
-        return compare_runs(read_all(left), read_all(right), rules)
+        sides = paths_of(left), paths_of(right)
+        has_replay = any(REPLAY in next(checked_lines(paths[0]))["meta"] for paths in sides)
+        # The HTML report needs the rows of each side's first run.
+        a, b = ([read_run(path, keeps_rows=has_replay or path == paths[0]) for path in paths] for paths in sides)
+        report = compare_runs(a, b, rules)
     except RecordingError as error:
         raise ComparisonError(str(error)) from None
+    if not has_replay:
+        return report
+    from kubesim.interop.comparison.verdict import judge_lesson
+
+    return judge_lesson(report, rules)
 
 
 def without_paths(report: Report) -> Report:
@@ -117,9 +95,9 @@ def without_paths(report: Report) -> Report:
     return replace(report, a=real, b=tuple(replace(run, label=SIMULATED) for run in report.b))
 
 
-def read_all(places: tuple[str, ...]) -> list[RecordedRun]:
-    """Reads the recordings at these paths, without duplicates."""
+def paths_of(places: tuple[str, ...]) -> list[Path]:
+    """The recordings at these paths, without duplicates."""
     paths = list(dict.fromkeys(path for place in places for path in recordings_in(place)))
     if len(paths) > RUNS_MAX:
         raise RecordingError(f"{len(paths)} runs on one side; at most {RUNS_MAX} are compared")
-    return [read_run(path, keeps_rows=number == 0) for number, path in enumerate(paths)]  # For the HTML report.
+    return paths

@@ -15,7 +15,6 @@ if TYPE_CHECKING:
 
 RUNS_MAX = 50
 PARALLEL = 4
-LESSON_SLACK_SECONDS = 10.0  # The lessons' deadlines assume that a container starts in a fraction of a second.
 
 
 class RealRuns(NamedTuple):
@@ -28,7 +27,6 @@ class RealRuns(NamedTuple):
     allowed: tuple[str, ...] = ()
     allow_disruption: bool = False
     skip_impossible: bool = False
-    slack_seconds: float = LESSON_SLACK_SECONDS
     keep: Path | None = None  # The directory for the results.
     any_version: bool = False
     parallel: int = PARALLEL
@@ -44,7 +42,7 @@ def connect(request: RealRuns) -> Iterator[tuple[Access, Options]]:
 
     options = Options(
         driver=request.driver, allowed_contexts=request.allowed, allow_disruption=request.allow_disruption,
-        skip_impossible=request.skip_impossible, slack_seconds=request.slack_seconds, any_version=request.any_version,
+        skip_impossible=request.skip_impossible, any_version=request.any_version,
     )  # fmt: skip
     try:
         yield access_of(load(request.kubeconfig), request.context), options

@@ -17,6 +17,7 @@ from kubesim.cluster import NotReachedError
 from kubesim.history.narration.events import What
 from kubesim.interop.realcluster.errors import RealClusterError, UnsuitableClusterError
 from kubesim.interop.realcluster.session import Options, Session
+from kubesim.interop.realcluster.settling import Predict
 from kubesim.lessons.scenario import Line, Loaded, ScenarioError
 from kubesim.plurals import pluralize
 from kubesim.sim import Simulation, Tasks
@@ -35,9 +36,10 @@ class Demand(msgspec.Struct, frozen=True):
 
 
 class Replayed(msgspec.Struct):
-    """Why a scenario has no recordings. Both fields are empty if it has."""
+    """Why a scenario has no recordings. All fields are empty if it has."""
 
-    skipped: str = ""  # Why this cluster cannot run it.
+    skipped: str = ""  # Why this cluster cannot run it, in a few words.
+    refusal: str = ""  # The same in full.
     error: str = ""  # Why its replay was aborted.
 
 
@@ -59,12 +61,12 @@ def next_to_start(waiting: Sequence[Demand], running: Sequence[Demand], free_mil
 class Batch:
     """The replays of several scenarios. `tell` receives the progress, each message only once.
 
-    `save` receives each recording as soon as it is complete, with the name of its scenario and the number of the run.
+    `save` receives each recording as soon as it is complete, with the name of its scenario.
     """
 
     def __init__(
         self, sim: Simulation, access: Access, options: Options, scenarios: Mapping[str, Loaded],
-        tell: Callable[[str], None], save: Callable[[str, int, bytes], None],
+        tell: Callable[[str], None], save: Callable[[str, bytes], None], predict: Predict | None = None,
     ) -> None:  # fmt: skip
         self._sim = sim
         self._access = access
@@ -72,6 +74,7 @@ class Batch:
         self._scenarios = scenarios
         self._print = tell
         self._save = save
+        self._predict = predict
         self._told: set[str] = set()
         self._running: list[Demand] = []
         self._finished = asyncio.Event()
@@ -107,6 +110,7 @@ class Batch:
                     await session.check(plan)
                 except UnsuitableClusterError as error:
                     self.results[name].skipped = error.summary
+                    self.results[name].refusal = str(error)
                     self._print(f"{name}: skipped: {error}")
                     continue
                 spec = loaded.scenario.spec
@@ -118,8 +122,8 @@ class Batch:
     async def _replay(self, demand: Demand, runs: int) -> None:
         result = self.results[demand.name]
         try:
-            for run in range(1, runs + 1):
-                self._save(demand.name, run, await self._record(demand.name))
+            for _ in range(runs):
+                self._save(demand.name, await self._record(demand.name))
             self._print(f"{demand.name}: finished")
         except (RealClusterError, ScenarioError, NotReachedError) as error:
             result.error = str(error)
@@ -143,7 +147,7 @@ class Batch:
             await session.check(plan)
             for note in (*plan.warnings, *plan.adaptations):
                 self._tell_once(f"{name}: {note}")
-            await session.play(loaded, plan, show, trace_to=recording)
+            await session.play(loaded, plan, show, trace_to=recording, predict=self._predict)
         return recording.getvalue()
 
     def _tell_once(self, text: str) -> None:

@@ -42,7 +42,8 @@ def requirements_of(loaded: Loaded) -> Requirements:
     nodes = node_names(loaded.scenario)
     targets = {name.rpartition("/")[2] for step in spec.steps if step.fault for name in step.fault.names}
     faulted = [node for node in nodes if node in targets]
-    checks = [each.check for each in spec.expect] + [step.when for step in spec.steps if step.when]
+    checks = [check for each in spec.expect for check in (each.check, each.cause) if check]
+    checks += [step.when for step in spec.steps if step.when]
     mentions = [manifests, [step.kubectl for step in spec.steps], [check.model_dump() for check in checks]]
     words = set(re.findall(r"[\w.-]+", json_codec.dumps(mentions, default=str).decode()))
     named = [node for node in nodes if node in words or node in targets]

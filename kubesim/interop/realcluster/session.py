@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable
+from functools import partial
 from types import TracebackType
 from typing import Self, TypeVar
 
@@ -24,7 +25,7 @@ from kubesim.api.stored import Object
 from kubesim.client.client import Client
 from kubesim.client.http import HttpTransport
 from kubesim.client.kubeconfig import Access
-from kubesim.history.compare.recorded_run import REPLAY
+from kubesim.history.compare.recorded_run import LESSON, REPLAY
 from kubesim.history.recording import Lines
 from kubesim.interop.realcluster import cleanup as cleaning
 from kubesim.interop.realcluster import safety
@@ -44,13 +45,16 @@ from kubesim.interop.realcluster.plan import Plan, fit_plan
 from kubesim.interop.realcluster.preparation import Pull, missing_images, pull_images, reserve_cpu
 from kubesim.interop.realcluster.renaming import Substitutions
 from kubesim.interop.realcluster.safety import check_permissions
+from kubesim.interop.realcluster.settling import Predict, settle
 from kubesim.interop.realcluster.stage import USER_AGENT, RealStage
 from kubesim.kubectl.remote import access_of
 from kubesim.lessons.scenario import Line, Loaded, RunResult
-from kubesim.lessons.scenario.expectations import TrackedExpectation
+from kubesim.lessons.scenario.expectations import allow_slack
+from kubesim.lessons.scenario.outline import Outline
 from kubesim.lessons.scenario.runner import StagedRun
 from kubesim.lessons.scenario.schema import Fault
 from kubesim.sim import Simulation, Tasks
+from kubesim.sim.blocking_work import off_loop
 
 Result = TypeVar("Result")
 
@@ -162,9 +166,12 @@ class Session:
 
     async def play(
         self, loaded: Loaded, plan: Plan, narrate: Callable[[Line], None], *, trace_to: Lines | None = None,
-        everything: bool = False,
+        everything: bool = False, predict: Predict | None = None,
     ) -> RunResult:  # fmt: skip
-        """Replays the scenario in its own namespace."""
+        """Replays the scenario in its own namespace.
+
+        With `predict`, each step waits until the cluster has settled, and only the recording can be judged.
+        """
 
         async def replay(stage: RealStage, description: Object) -> RunResult:
             played = StagedRun(
@@ -172,7 +179,12 @@ class Session:
                 everything=everything,
             )  # fmt: skip
             played.server = self.version.text
-            played.recording_meta = {REPLAY: description}
+            described = {**description, "cluster": safety.kind_of(self.access)}
+            played.recording_meta = {REPLAY: described, LESSON: Outline.of(loaded.scenario.spec).as_object()}
+            if predict is not None:
+                predicted = await off_loop(partial(predict, loaded, description))
+                played.before_step = partial(settle, stage.observer, predicted)
+                played.judged = []
             for entry in played.judged:
                 allow_slack(entry, self.options.slack_seconds, loaded.scenario.spec.until)
             return await played.play()
@@ -328,14 +340,6 @@ class Session:
     def _give_up(self) -> None:
         if not self._lost.done():
             self._lost.set_result(None)
-
-
-def allow_slack(entry: TrackedExpectation, seconds: float, until: float) -> None:
-    """Lets the change that an expectation waits for happen later. At least half of a time window is still checked."""
-    if entry.kind in ("eventually", "stays"):
-        entry.by_seconds = min(entry.by_seconds + seconds, until)
-    elif entry.from_seconds:
-        entry.from_seconds += min(seconds, (entry.by_seconds - entry.from_seconds) / 2)
 
 
 def describe_replay(plan: Plan, real_images: dict[str, str], failed_pulls: list[Pull]) -> Object:

@@ -14,7 +14,7 @@ from kubesim.api.selectors import Selector, parse_label_selector
 from kubesim.api.stored import Stored
 from kubesim.history.where import ANY_OF, MISSING, CheckError, Where, World, show, target_of, value_at
 from kubesim.lessons.scenario.schema import Check, Count
-from kubesim.sim.clock import Clock
+from kubesim.sim.clock import Calendar
 
 __all__ = ["MISSING", "CheckError", "ParsedCheck", "World", "count_of", "describe_count", "parse_check", "value_at"]
 
@@ -86,7 +86,7 @@ class ParsedCheck(msgspec.Struct, frozen=True):
         return self.selector is None or self.selector.matches(stored.object["metadata"].get("labels") or {})
 
 
-def parse_check(check: Check, clock: Clock | None = None) -> ParsedCheck:
+def parse_check(check: Check, clock: Calendar | None = None) -> ParsedCheck:
     """Parses the kind, selector, paths and tests. Raises CheckError if they are invalid. Age tests need `clock`."""
     resource, name = target_of(check.get)
     try:

@@ -11,7 +11,7 @@ from enum import Enum
 
 from kubesim.lessons.scenario.check import ParsedCheck, World, parse_check
 from kubesim.lessons.scenario.schema import Expectation
-from kubesim.sim.clock import Clock
+from kubesim.sim.clock import Calendar
 
 LASTING = ("stays", "inTheEnd")
 
@@ -107,8 +107,16 @@ class TrafficExpectation:
         return self.written or self.text
 
 
+def allow_slack(entry: TrackedExpectation, seconds: float, until: float) -> None:
+    """Lets the change that an expectation waits for happen later. At least half of a time window is still checked."""
+    if entry.kind in ("eventually", "stays"):
+        entry.by_seconds = min(entry.by_seconds + seconds, until)
+    elif entry.from_seconds:
+        entry.from_seconds += min(seconds, (entry.by_seconds - entry.from_seconds) / 2)
+
+
 def track_expectations(
-    expectations: list[Expectation], until: float, clock: Clock | None = None
+    expectations: list[Expectation], until: float, clock: Calendar | None = None
 ) -> list[TrackedExpectation]:
     """All expectations of a scenario, undecided."""
     return [

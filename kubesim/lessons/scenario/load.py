@@ -200,6 +200,8 @@ def _checks(loaded: Loaded, schema: Schema, *, runs_code: bool) -> Iterator[Call
     for index, expectation in enumerate(loaded.scenario.spec.expect):
         yield partial(check_check, loaded, schema, expectation.check, "spec", "expect", index, expectation.kinds[0])
         yield partial(_check_deadline, loaded, index, expectation)
+        if expectation.cause is not None:
+            yield partial(check_check, loaded, schema, expectation.cause, "spec", "expect", index, "timing", "since")
 
 
 def _check_figure(loaded: Loaded, index: int, name: str) -> None:

@@ -166,6 +166,9 @@ class StagedRun:
         self.viewer: Viewer | None = None
         self._events: frozenset[str] = frozenset()  # The trace records that are recorded.
         self.wait_for_answer: Callable[[Question], Awaitable[None]] | None = None
+        # Called with the number of a step that is due, and before the end. Its duration delays all later steps.
+        self.before_step: Callable[[int], Awaitable[None]] | None = None
+        self._delay_seconds = 0.0
 
     async def play(self) -> RunResult:
         """Runs all steps and returns the verdicts."""
@@ -173,7 +176,7 @@ class StagedRun:
         waited_for = [parse_check(step.when) for step in self.scenario.spec.steps if step.when is not None]
         checks = (*(one.check for one in self.judged), *waited_for)
         await cluster.observer.follow_all(resource for check in checks for resource in check.resources)
-        await cluster.observer.follow_all(filter(None, self._kinds_of_stops().values()))
+        await cluster.observer.follow_all(filter(None, self._more_kinds().values()))
         self.origin_ns = cluster.sim.clock.now_ns()
         self.has_started.set()
         if self._is_imported:
@@ -221,11 +224,11 @@ class StagedRun:
     async def _take_steps(self, tasks: Tasks) -> str:
         """Runs each step at its time, then waits for the end. Returns an error if a `when` was never met, else ""."""
         started = 0.0
-        until = self.scenario.spec.until
         for number, step in enumerate(self.scenario.spec.steps):
+            until = self.scenario.spec.until + self._delay_seconds
             if step.when is None:
-                due = step.at if step.at is not None else started + (step.after or 0)
-                await asyncio.sleep(max(0.0, due - self.now))
+                due = step.at + self._delay_seconds if step.at is not None else started + (step.after or 0)
+                await self._wait_until(due, number)
             elif step.timeout is not None and self.now + step.timeout <= until:
                 if missing := await self._wait_for(step.when, step.timeout):
                     self.narrator.say("", f"continuing after waiting {step.timeout:g} s for {missing}", "warning")
@@ -235,8 +238,15 @@ class StagedRun:
                 return f"{self.loaded.locate('spec', 'steps', number, 'when')}: steps.{number}.when: {in_vain}"
             started = self.now
             await self._take(number, step, tasks)
-        await asyncio.sleep(max(0.0, until - self.now))
+        await self._wait_until(self.scenario.spec.until + self._delay_seconds, len(self.scenario.spec.steps))
         return ""
+
+    async def _wait_until(self, due: float, number: int) -> None:
+        await asyncio.sleep(max(0.0, due - self.now))
+        if self.before_step is not None:
+            began = self.now
+            await self.before_step(number)
+            self._delay_seconds += self.now - began
 
     async def _wait_for(self, when: Check, seconds: float) -> str:
         """Waits until the check passes. On a timeout, returns the expected and the actual state."""
@@ -430,7 +440,7 @@ class StagedRun:
         self._writer = RecordingWriter(
             self._trace_to, self.stage.sim.trace, meta | self.recording_meta, viewer.add if viewer else None
         )
-        self._writer.more_kinds = self._kinds_of_stops()
+        self._writer.more_kinds = self._more_kinds()
         nodes = len(self.stage.observer.latest.get("Node", ()))
         self._records_heartbeats = HEARTBEAT in self._events and nodes <= HEARTBEAT_NODES_MAX and self._shows_heartbeats
         for known in self.stage.observer.initial():
@@ -445,9 +455,13 @@ class StagedRun:
     def _write_appendix(self, writer: RecordingWriter) -> None:
         """Writes nothing: the etcd and the trace of a real cluster cannot be read."""
 
-    def _kinds_of_stops(self) -> dict[str, Resource | None]:
-        steps = () if self.seed == NO_SEED else self.scenario.spec.steps  # A real cluster shows no written stops.
-        return kinds_named_by([stop for step in steps for stop in step.stops or ()])
+    def _more_kinds(self) -> dict[str, Resource | None]:
+        """The kinds to record besides the usual ones: for the stops, or on a real cluster for a comparison."""
+        spec = self.scenario.spec
+        if self.seed != NO_SEED:
+            return kinds_named_by([stop for step in spec.steps for stop in step.stops or ()])
+        checks = [parse_check(check) for each in spec.expect for check in (each.check, each.cause) if check]
+        return {resource.kind.lower(): resource for check in checks for resource in check.resources}
 
     def _noted(self, record: Record) -> None:
         if self._writer is not None and record.event in self._events:

@@ -261,6 +261,34 @@ class Step(Model):
         return [*self.ask, *filter(None, (stop.timed_question for stop in self.stops or ()))]
 
 
+class Timing(Model):
+    """How `kubesim compare` compares the times at which a real cluster and kubesim meet an expectation."""
+
+    since: Check | Literal["heartbeat"] | None = Field(
+        None,
+        description="What starts the timer that the expectation waits for: the last time that this check became true, "
+        "or the last `heartbeat` of a node that is marked Unknown. Default: the start of the step.",
+    )
+    event: str = Field("", description="Describes the check of `since`: `the taint`.")
+    tolerance: Seconds = Field(0, description="How far the times may differ by chance, such as a loop's period.")
+    later: Seconds = Field(0, description="How much later a real cluster may be in addition, for a known reason.")
+    earlier: Seconds = Field(0, description="How much earlier it may be.")
+    because: str = Field("", description="The reason for `later` or `earlier`.")
+
+    @model_validator(mode="after")
+    def _has_a_reason(self) -> Self:
+        if bool(self.later or self.earlier) != bool(self.because):
+            raise ValueError("later and earlier require because, and because requires one of them")
+        return self
+
+    @property
+    def cause(self) -> str:
+        """Describes the start of the timer."""
+        if isinstance(self.since, Check):
+            return self.event or "its cause"
+        return "the last heartbeat" if self.since else "the start of the step"
+
+
 class Expectation(Model):
     """A condition that must be met, or the run fails."""
 
@@ -272,6 +300,7 @@ class Expectation(Model):
     from_: Seconds = Field(0, alias="from", description="The start of the time window.")
     by: Seconds | None = Field(None, description="The end of the time window; default: the end of the run.")
     say: str = Field("", description="A description of the expectation.")
+    timing: Timing | None = Field(None, description="For a [comparison](../comparing.md#times) with a real cluster.")
 
     @model_validator(mode="after")
     def _one_kind(self) -> Self:
@@ -281,6 +310,8 @@ class Expectation(Model):
             raise ValueError("by is before from")
         if self.in_the_end is not None and (self.by is not None or self.from_):
             raise ValueError("inTheEnd cannot have from or by")
+        if self.timing is not None and (self.always or self.never):
+            raise ValueError("always and never are not met at a particular time, so they cannot have timing")
         return self
 
     @property
@@ -294,6 +325,12 @@ class Expectation(Model):
         check = getattr(self, to_snake(self.kinds[0]))
         assert isinstance(check, Check)
         return check
+
+    @property
+    def cause(self) -> Check | None:
+        """The check that starts its timer."""
+        since = self.timing.since if self.timing else None
+        return since if isinstance(since, Check) else None
 
 
 class RatePoint(Model):

@@ -1,0 +1,59 @@
+"""The table that leads a lesson's comparison: each expectation, and when each side met it."""
+
+from __future__ import annotations
+
+from typing import Literal
+
+import msgspec
+
+from kubesim.api.stored import Object
+
+RowStatus = Literal["agrees", "explained", "varies", "differs", "not recorded"]
+MARKS = {True: "✔", False: "✘", None: "-"}
+REMARK_MARKS = {"explained": "≈ ", "varies": "≈ ", "differs": "✘ "}
+
+
+class Observation(msgspec.Struct, frozen=True):
+    """What one run did about one expectation. Times are in seconds from the start of the run."""
+
+    is_met: bool | None  # None if the recording lacks a kind that the expectation reads.
+    at: float | None = None  # When it was met or violated. An `always` or a `never` that holds has no time.
+    cause_at: float | None = None  # When its timer started, if the lesson names that cause.
+    seen: str = ""  # The actual state, if it was not met.
+
+    @property
+    def cell(self) -> str:
+        """`✔ 1:42`."""
+        return MARKS[self.is_met] + ("" if self.at is None else f" {minutes(self.at)}")
+
+    def as_object(self) -> Object:
+        """The observation as plain data."""
+        found = {"met": self.is_met, "seconds": self.at, "causeSeconds": self.cause_at, "seen": self.seen or None}
+        return {key: value for key, value in found.items() if value is not None or key == "met"}
+
+
+class Row(msgspec.Struct, frozen=True):
+    """One expectation on both sides. `remark` gives a timer's duration, or says why the sides differ."""
+
+    text: str
+    a: Observation
+    b: Observation
+    status: RowStatus
+    remark: str = ""
+    step: int = 0  # The step during which it was decided.
+
+    @property
+    def marked_remark(self) -> str:
+        """The remark, with a mark unless both sides agree."""
+        return REMARK_MARKS.get(self.status, "") + self.remark
+
+    def as_object(self) -> Object:
+        """The row as plain data."""
+        found = {"expectation": self.text, "status": self.status, "a": self.a.as_object(), "b": self.b.as_object()}
+        return found | ({"remark": self.remark} if self.remark else {})
+
+
+def minutes(seconds: float) -> str:
+    """`1:42`."""
+    whole, rest = divmod(int(seconds + 0.001), 60)
+    return f"{whole}:{rest:02}"

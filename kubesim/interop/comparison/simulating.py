@@ -1,0 +1,78 @@
+"""The simulated side of a comparison: the same lesson, on the real cluster's nodes and with its step times."""
+
+from __future__ import annotations
+
+import io
+from pathlib import Path
+
+from kubesim.api import json_codec
+from kubesim.api.stored import Object
+from kubesim.cluster import NotReachedError
+from kubesim.history.compare.recorded_run import LESSON, REPLAY, checked_lines
+from kubesim.history.compare.settled_state import State
+from kubesim.interop.comparison.errors import ComparisonError
+from kubesim.interop.comparison.observing import end_of, states_before_steps
+from kubesim.interop.comparison.recordings import SUFFIX, save_recording
+from kubesim.interop.realcluster.fitting import simulated_counterpart
+from kubesim.lessons.scenario import Loaded, ScenarioError
+from kubesim.lessons.scenario.outline import Outline
+from kubesim.lessons.scenario.runner import ScenarioRun
+from kubesim.sim import run
+
+
+class SimulationError(ComparisonError):
+    """kubesim could not run a step."""
+
+
+def simulate_beside(loaded: Loaded, real: Path, simulated: Path, at_least: int = 0) -> None:
+    """Records a simulated run for each real one, and more to have `at_least`. Each has a different seed."""
+    outline = Outline.of(loaded.scenario.spec)
+    paths = sorted(real.glob(f"*{SUFFIX}"))
+    for index in range(max(len(paths), at_least)):
+        file = simulated / f"{index + 1}{SUFFIX}"
+        if file.exists():
+            continue
+        rows = list(checked_lines(paths[index % len(paths)]))
+        counterpart = with_times_of(rows, simulated_counterpart(loaded, rows[0]["meta"][REPLAY]))
+        save_recording(file, simulate(counterpart, loaded.scenario.spec.seed + index, outline))
+
+
+def predict(loaded: Loaded, replay: Object) -> list[State]:
+    """The state before each step and at the end, on the cluster that `replay` describes."""
+    try:
+        recording = simulate(simulated_counterpart(loaded, replay), loaded.scenario.spec.seed, Outline())
+    except SimulationError:
+        return []  # The comparison reports this after the replay.
+    return states_before_steps([json_codec.loads(line) for line in recording.splitlines()])
+
+
+def with_times_of(rows: list[Object], loaded: Loaded) -> Loaded:
+    """The scenario with each step as late as in a recording, where it may have waited for the cluster."""
+    spec = loaded.scenario.spec
+    starts = [row["t"] for row in rows if "step" in row]
+    if len(starts) != len(spec.steps):
+        return loaded
+    steps = [
+        step if step.when else step.model_copy(update={"at": start, "after": None})
+        for step, start in zip(spec.steps, starts, strict=True)
+    ]
+    delayed = spec.model_copy(update={"steps": steps, "until": end_of(rows)})
+    return loaded._replace(scenario=loaded.scenario.model_copy(update={"spec": delayed}))
+
+
+def simulate(loaded: Loaded, seed: int, outline: Outline) -> bytes:
+    """Records one run in virtual time. The recording contains `outline`, by which it is judged later."""
+    recording = io.BytesIO()
+
+    async def play() -> None:
+        played = ScenarioRun(loaded, lambda _: None, seed=seed, trace_to=recording)
+        played.recording_meta = {LESSON: outline.as_object()}
+        played.judged = []
+        async with played.cluster:
+            await played.play()
+
+    try:
+        run(play)
+    except (ScenarioError, NotReachedError) as error:
+        raise SimulationError(f"the real cluster ran every step, but kubesim did not: {error}") from None
+    return recording.getvalue()

@@ -1,0 +1,156 @@
+"""Decides whether two sides of a lesson agree: from its expectations, their times, and the state after each step.
+
+The differences between their events become notes. With several runs, a difference counts only if every pair shows it.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_right
+from collections.abc import Iterator, Sequence
+from itertools import product
+from typing import NamedTuple, get_args
+
+from msgspec.structs import replace
+from pydantic import ValidationError
+
+from kubesim.history.compare.expectation_rows import Observation, Row, RowStatus
+from kubesim.history.compare.findings import Aspect, Finding
+from kubesim.history.compare.pair import Rules, step_findings
+from kubesim.history.compare.recorded_run import LESSON, RecordedRun
+from kubesim.history.compare.runs import Item, Report
+from kubesim.history.compare.settled_state import State, differing_facts
+from kubesim.interop.comparison.errors import ComparisonError
+from kubesim.interop.comparison.observing import observe_expectations, states_before_steps
+from kubesim.lessons.scenario import library, load_scenario
+from kubesim.lessons.scenario.expectations import track_expectations
+from kubesim.lessons.scenario.outline import Outline
+from kubesim.lessons.scenario.schema import Timing
+
+BEST_FIRST = get_args(RowStatus)
+
+
+class Side(NamedTuple):
+    """All that the verdict uses of one run."""
+
+    name: str
+    run: RecordedRun
+    expectations: list[Observation]
+    states: list[State]
+
+    def step_at(self, seconds: float) -> int:
+        """The number of the step that was the last to start by then; -1 before the first."""
+        return bisect_right([start for start, _ in self.run.steps], seconds) - 1
+
+    def since_step(self, step: int, seconds: float) -> float:
+        """The time since a step started."""
+        return seconds - (self.run.steps[step][0] if step >= 0 else 0)
+
+
+def judge_lesson(events: Report, rules: Rules) -> Report:
+    """Turns the comparison of all events into that of a lesson. The runs must have their rows."""
+    outline = outline_of(events)
+    names = side_names(events.a[0], events.b[0])
+    a = [observe(names[0], run, outline, rules) for run in events.a]
+    b = [observe(names[1], run, outline, rules) for run in events.b]
+    pairs = list(product(a, b))
+    rows = tuple(
+        best_row([compare_expectation(entry.index, entry.text, outline, *pair, rules) for pair in pairs])
+        for entry in track_expectations(outline.expect, outline.until)
+    )
+    counted = ("differs", "explained") if rules.strict else ("differs",)
+    differences = [Item(finding_of(row), len(pairs)) for row in rows if row.status in counted]
+    found = [{each.identity: each for each in state_findings(*pair, rules)} for pair in pairs]
+    differences += [Item(each, len(pairs)) for key, each in found[0].items() if all(key in more for more in found)]
+    if rules.strict:
+        return replace(events, names=names, expectations=rows, differences=(*differences, *events.differences))
+    return replace(events, names=names, expectations=rows, differences=tuple(differences), notes=events.differences)
+
+
+def outline_of(events: Report) -> Outline:
+    """The expectations in the recordings, or else those of the built-in lesson. A simulated run has the newest."""
+    for run in sorted((*events.a, *events.b), key=lambda run: not run.is_simulated):
+        if LESSON in run.meta:
+            try:
+                return Outline.model_validate(run.meta[LESSON])
+            except ValidationError:
+                raise ComparisonError(f"{run.label}, line 1: `{LESSON}` does not contain valid expectations") from None
+    path = library().get(events.name)
+    return Outline() if path is None else Outline.of(load_scenario(path).scenario.spec)
+
+
+def side_names(a: RecordedRun, b: RecordedRun) -> tuple[str, str]:
+    """`minikube` and `kubesim`; A and B if both ran on the same kind of cluster."""
+    return (a.cluster, b.cluster) if a.cluster != b.cluster else ("A", "B")
+
+
+def observe(name: str, run: RecordedRun, outline: Outline, rules: Rules) -> Side:
+    """Evaluates one run."""
+    slack = None if run.is_simulated else rules.slack_seconds
+    return Side(name, run, observe_expectations(run.rows, outline, slack), states_before_steps(run.rows))
+
+
+def best_row(rows: Sequence[Row]) -> Row:
+    """The row of the pair of runs that agrees best. It `varies` if another pair differs."""
+    best = min(rows, key=lambda row: BEST_FIRST.index(row.status))
+    other = next((row for row in rows if row.status == "differs"), best)
+    if other.status == best.status:
+        return best
+    return replace(best, status="varies", remark=f"in another run: {other.remark}")
+
+
+def compare_expectation(index: int, text: str, outline: Outline, a: Side, b: Side, rules: Rules) -> Row:
+    """Compares what two runs did about one expectation."""
+    ours = a.expectations[index]
+    theirs = b.expectations[index]
+    if ours.is_met is None or theirs.is_met is None:
+        return Row(text, ours, theirs, "not recorded", "not compared: a recording lacks this kind of object")
+    step = min(a.step_at(ours.at or theirs.at or 0), b.step_at(theirs.at or ours.at or 0))
+    if unmet := [f"{side.name}: {seen.seen}" for side, seen in ((a, ours), (b, theirs)) if not seen.is_met]:
+        return Row(text, ours, theirs, "differs", "; ".join(unmet), step)
+    if ours.at is None or theirs.at is None:
+        return Row(text, ours, theirs, "agrees")
+    timing = outline.expect[index].timing or Timing()
+    if timing.since is None:
+        durations = a.since_step(step, ours.at), b.since_step(step, theirs.at)
+    elif ours.cause_at is None or theirs.cause_at is None:
+        side = a if ours.cause_at is None else b
+        return Row(text, ours, theirs, "differs", f"{side.name}: it was met before {timing.cause}", step)
+    else:
+        durations = ours.at - ours.cause_at, theirs.at - theirs.cause_at
+    status, remark = compare_durations(durations, timing, a, b, rules)
+    return Row(text, ours, theirs, status, remark, step)
+
+
+def compare_durations(
+    durations: tuple[float, float], timing: Timing, a: Side, b: Side, rules: Rules
+) -> tuple[RowStatus, str]:
+    """Compares the times from an expectation's cause to its effect, and describes them."""
+    (quick, least), (slow, most) = sorted(zip((a, b), durations, strict=True), key=lambda each: each[1])
+    allowed = max(rules.tolerance.seconds, rules.tolerance.share * least, timing.tolerance)
+    if timing.since is None and not slow.run.is_simulated:
+        allowed += rules.slack_seconds  # Without a named cause, the time includes the work of a real machine.
+    known = 0.0
+    if slow.run.is_simulated != quick.run.is_simulated:
+        known = timing.earlier if slow.run.is_simulated else timing.later
+    measured = f"{durations[0]:.0f} s on {a.name} and {durations[1]:.0f} s on {b.name} after {timing.cause}"
+    if most - least <= allowed:
+        return "agrees", measured if timing.since else ""
+    if most - least <= allowed + known:
+        return "explained", f"{measured}: {timing.because}"
+    return "differs", f"{measured}; the tolerance is {allowed + known:g} s"
+
+
+def finding_of(row: Row) -> Finding:
+    """A row that differs, in the form of all other differences."""
+    return Finding("different", "expectation", row.step, "Expectation", row.text, row.a.cell, row.b.cell)
+
+
+def state_findings(a: Side, b: Side, rules: Rules) -> Iterator[Finding]:
+    """Yields the differences between the steps themselves, and between the states at their ends."""
+    steps = step_findings(a.run, b.run, rules)
+    yield from (finding for finding in steps if finding.aspect == "step" and finding.verdict != "same")
+    for step, (ours, theirs) in enumerate(zip(a.states[1:], b.states[1:], strict=False)):
+        for name, what in differing_facts(ours, theirs):
+            aspect: Aspect = "endpoints" if name.startswith("Service/") else "state"
+            values = ours.get((name, what), "none"), theirs.get((name, what), "none")
+            yield Finding("different", aspect, step, name, f"{what} at the end of the step", *values)
