@@ -72,14 +72,18 @@ def print_table(report: Report) -> None:
 def heading(report: Report) -> list[Text]:
     """The lines that say what was compared."""
     lines = [Text(report.name or "two recordings", style="bold")]
-    for name, runs in zip(report.names, (report.a, report.b), strict=True):
-        if about := side_description(runs):
-            lines.append(Text(f"  {name}  {about}", style="dim"))
+    for name, runs in zip(aligned(report.names), (report.a, report.b), strict=True):
+        lines.append(Text(f"  {name}  {side_description(runs)}", style="dim"))
     lines += [Text(f"  On the real cluster: {text}", style="dim") for text in report.adaptations]
     if report.widened and report.expectations is None:
         slow = f"The apiserver took {max(run.delay for run in (*report.a, *report.b)):.2f} s for a write"
         lines.append(Text(f"  {slow}, so times may differ by {report.widened:g} s (--tolerance).", style="dim"))
     return lines
+
+
+def aligned(names: Sequence[str]) -> list[str]:
+    """The names of the sides, padded to the same width."""
+    return [name.ljust(max(map(len, names))) for name in names]
 
 
 def counts(report: Report) -> Text:
@@ -146,7 +150,7 @@ def rendered(item: Item, verdict: str, report: Report) -> list[Text]:
     lines = [text]
     if verdict != "same":
         pairs = pairs if finding.aspect == "time" else 1  # Otherwise the text differs, not the times.
-        a, b = (name.ljust(max(map(len, report.names))) for name in report.names)
+        a, b = aligned(report.names)
         lines.append(Text(f"{INDENT}  {a} {spread(item.times_a, pairs) or finding.expected}"))
         lines.append(Text(f"{INDENT}  {b} {spread(item.times_b, pairs) or finding.found}"))
     return lines

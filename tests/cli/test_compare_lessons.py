@@ -8,48 +8,71 @@ import re
 from pathlib import Path
 
 import pytest
-from msgspec import structs
 
 from kubesim.history.compare.lesson_results import LessonResult, is_success, verdict_of
-from kubesim.history.compare.pair import Rules
-from kubesim.interop.comparison.recordings import compared, shipped_recordings, simulate_beside, write_shipped
-from kubesim.lessons.scenario import library, load_scenario
+from kubesim.history.compare.runs import Report
+from kubesim.interop.comparison.recordings import shipped_recordings
 from tests.cli.conftest import Call
 
 DOCS = Path(__file__).parents[2] / "docs" / "comparing.md"
 
 
-def test_a_lesson_is_compared_with_a_real_minikube_without_a_cluster(call: Call, tmp_path: Path) -> None:
-    done = call("compare", "--scenario", "missing-volume", "--recorded", "--report", str(tmp_path / "report.html"))
+def test_a_lesson_is_compared_with_a_real_minikube_without_a_cluster(call: Call) -> None:
+    done = call("compare", "--scenario", "missing-volume", "--recorded")
     assert done.code == 0
-    assert re.search(r"A  real  \(Kubernetes v1.34.3 with 1 node on minikube .*locally built images", done.out)
-    assert "✔ no differences in behavior" in done.out
-    assert "the Kubernetes versions differ in this message or field" in done.out
-    assert "notes below" in (tmp_path / "report.html").read_text(encoding="utf-8")
-    assert call("compare", "--scenario", "missing-volume", "--recorded", "--strict").code == 1
+    assert re.search(r"minikube  Kubernetes v1.34.3 with 1 node on minikube .*locally built images", done.out)
+    assert re.search(r"\nminikube  kubesim\n✔ 0:0\d    ✔ 0:00   the FailedMount event names the volume", done.out)
+    assert re.search(r"3\d s on minikube and 32 s on kubesim after the first\s+attempt", done.out)
+    assert "✔ minikube and kubesim agree." in done.out
+    assert "event Pulled" not in done.out
+    assert "event Pulled" in call("compare", "scenario", "missing-volume", "--recorded", "--all").out
 
 
-def test_several_lessons_get_one_table_and_one_report(call: Call, tmp_path: Path) -> None:
+@pytest.mark.parametrize(
+    ("options", "code", "headline"),
+    [
+        ((), 0, "minikube and kubesim agree, apart from a known difference in timing."),
+        (("--strict",), 1, "minikube and kubesim differ."),
+    ],
+)
+def test_every_output_gives_the_same_verdict(
+    call: Call, tmp_path: Path, options: tuple[str, ...], code: int, headline: str
+) -> None:
     page = tmp_path / "report.html"
-    done = call("compare", "--lessons", "job-retries,eager-liveness-probe", "--recorded", "--report", str(page))
+    kept = tmp_path / "kept"
+    lesson = ("list-and-watch", "--recorded", *options)
+    done = call("compare", "scenario", *lesson, "--report", str(page), "--keep", str(kept))
+    again = call("compare", str(kept / "real"), str(kept / "simulated"), *options, "--output", "json")
+    assert (done.code, again.code, call("compare", "lessons", *lesson).code) == (code, code, code)
+    assert json.loads(again.out)["differs"] == bool(code)
+    assert headline in done.out
+    html = page.read_text(encoding="utf-8")
+    parts = [headline, 'class="expectations"', 'class="track', 'class="timeline-legend"']
+    assert sorted(parts, key=html.index) == parts
+
+
+def test_several_lessons_get_one_line_each_and_a_table_only_if_it_explains_something(
+    call: Call, tmp_path: Path
+) -> None:
+    page = tmp_path / "report.html"
+    done = call("compare", "--lessons", "job-retries,list-and-watch", "--recorded", "--report", str(page))
     assert done.code == 0
-    assert re.search(r"✔ job-retries +agrees: .*\n≈ eager-liveness-probe +explained: ", done.out)
-    assert "behaves like kubesim in 1 of the 2 lessons that it ran. Different for known reasons: 1 lesson." in done.out
-    assert re.search(r"On the real cluster: busybox:1.36 .* example.com/flaky:1<", page.read_text(encoding="utf-8"))
+    assert re.search(r"✔ job-retries +agrees: .*\n≈ list-and-watch +explained: ", done.out)
+    assert done.out.count("minikube  kubesim") == 1
+    assert "minikube and kubesim agree in 2 lessons, apart from known differences in timing in 1." in done.out
+    html = page.read_text(encoding="utf-8")
+    assert html.count('class="expectations"') == 2
+    assert re.search(r"On the real cluster: busybox:1.36 .* example.com/flaky:1<", html)
 
 
-def test_a_skipped_lesson_is_no_failure_but_an_unmet_expectation_or_an_error_is(tmp_path: Path) -> None:
-    (real := tmp_path / "real").mkdir()
-    write_shipped("life-of-a-request", real)
-    simulate_beside(load_scenario(library()["life-of-a-request"]), real, tmp_path)
-    report = compared((str(real),), (str(tmp_path),), Rules())
-    agrees = LessonResult("a", report)
-    unmet = LessonResult("b", structs.replace(report, a=(structs.replace(report.a[0], unmet=("✘ it runs",)),)))
+def test_a_skipped_lesson_is_no_failure_but_an_error_is() -> None:
+    agrees = LessonResult("a", Report("a", (), (), (), (), (), expectations=()))
     skipped = LessonResult("c", skipped="needs 2 schedulable nodes")
-    assert [result.status for result in (agrees, unmet, skipped)] == ["agrees", "differs", "skipped"]
+    aborted = LessonResult("d", problem="lost")
     assert is_success([agrees, skipped])
-    assert not any(map(is_success, ([skipped], [agrees, unmet], [agrees, LessonResult("d", problem="lost")])))
-    assert verdict_of([skipped]) == "No lesson could be compared. Skipped on this cluster: 1 lesson."
+    assert not any(map(is_success, ([skipped], [agrees, aborted])))
+    assert verdict_of([skipped]) == "No lesson could be compared. Skipped on this cluster: 1."
+    assert verdict_of([agrees, aborted]).startswith("An error aborted 1 lesson.")
 
 
 def test_the_recordings_are_small_and_do_not_identify_their_machine() -> None:

@@ -32,11 +32,11 @@ def test_compare_runs_a_scenario_on_both_clusters_and_finds_no_differences(behav
     cluster.kubesim("speed", "5", "-p", "demo")
     page, runs = cluster.home / "report.html", cluster.home / "runs"
     options = ("--scenario", "scale-up-and-down", "--context", "demo", "--keep", str(runs), "--report", str(page))
-    done = cluster.try_(*KUBESIM, "compare", *options, "--tolerance", "6s", "--slack", "5", seconds=200)
+    done = cluster.try_(*KUBESIM, "compare", *options, "--tolerance", "6s", seconds=200)
     assert done.code == 0, done.output
-    assert "✔ no differences" in done.output
+    assert "✔ cluster and kubesim agree." in done.output
     assert [path.name for path in sorted(runs.rglob("*.gz"))] == ["1.jsonl.gz", "1.jsonl.gz"]
-    assert "The two runs match." in page.read_text()
+    assert "cluster and kubesim agree." in page.read_text()
 
 
 def test_a_random_scenario_is_compared_and_a_missing_controller_is_found(cluster: Served) -> None:

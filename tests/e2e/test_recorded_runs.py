@@ -14,7 +14,7 @@ from tests.e2e.conftest import Served, report_retry
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 
 KUBESIM = (sys.executable, "-m", "kubesim.cli.main")
-MATCH = "✔ no differences"
+MATCH = "✔ kubesim and cluster agree."
 
 
 @pytest.mark.parametrize(
@@ -56,4 +56,9 @@ def replay_and_compare(cluster: Served, scenario: str, speed: int, slack: int, d
     done = cluster.try_(*KUBESIM, "replay", scenario, "--context", "demo", *options, seconds=400)
     if done.code:
         return done.output
-    return cluster.try_(*KUBESIM, "compare", str(simulated), str(recorded), "--tolerance", f"{slack + 2}s").output
+    compare = (*KUBESIM, "compare", str(simulated), str(recorded), "--tolerance", f"{slack + 2}s")
+    notes = json.loads(cluster.try_(*compare, "--output", "json").output).get("notes", [])
+    # Both sides are kubesim, so the same events must occur.
+    if events := [note for note in notes if note["aspect"] in ("event", "change") and "known" not in note]:
+        return json.dumps(events, indent=2)
+    return cluster.try_(*compare).output

@@ -58,7 +58,7 @@ COMMANDS = {
     "component": Command("component scheduler", "component_starts", SERVER),
     "replay": Command("replay scale-up-and-down --context kubesim", "kubectl"),
     "record": Command("record --attach --context kubesim -o recording.jsonl", "Ctrl-C", (0, 0, 0)),
-    "compare": Command("compare scenario scale-up-and-down --context kubesim", "run 1 of 1"),
+    "compare": Command("compare scenario scale-up-and-down --context kubesim", "scale-up-and-down: starting"),
     "service": Command("service kube-dns -n kube-system --url", "http://"),
     "watch": Command("watch", "Ctrl-C"),
     "logs": Command("logs --follow", "\n"),

@@ -19,8 +19,11 @@ from kubesim.history.web.report import file_of
 from kubesim.history.web.run_data import data_of
 from kubesim.plurals import pluralize
 
-CELL_CLASSES = {True: "is-met", False: "is-unmet", None: "same"}
-LEGEND = ""
+CELL_CLASSES = {True: "is-met", False: "is-failed", None: "same"}
+POD_STATES = {
+    "running": "ready", "waiting": "not ready", "failed": "failing", "unknown": "node unreachable",
+    "ending": "terminating or completed",
+}  # fmt: skip
 LATE_SECONDS = 2.0  # A larger time difference is highlighted.
 ASIDE = ("output", "met", "failed")  # Recordings of real clusters do not have them.
 DRAWN = re.compile(r"(?<=-)[bcdfghjklmnpqrstvwxz2456789]{5,10}(-[bcdfghjklmnpqrstvwxz2456789]{5})?\b")
@@ -94,7 +97,9 @@ def timelines(report: Report) -> Iterator[str]:
     for place, name, runs in zip("ab", report.names, (report.a, report.b), strict=True):
         yield f'<h3><b class="letter">{escape(name)}</b> <small>{escape(side_description(runs))}</small></h3>'
         yield f'<div class="track is-still" id="{place}"></div>'
-    yield LEGEND
+    entries = "".join(f'<li><i class="is-{state}"></i>{name}</li>' for state, name in POD_STATES.items())
+    yield f'<ul class="timeline-legend" aria-label="Legend"><li>Each bar is a Pod:</li>{entries}'
+    yield '<li><i class="is-fault"></i>fault</li><li>Busy moments are stretched, and idle time is shortened.</li></ul>'
     yield "</section>"
 
 

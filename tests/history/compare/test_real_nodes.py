@@ -1,4 +1,4 @@
-"""Compares our runs with recordings of real kubelets with containerd, and checks the reason for each difference."""
+"""Compares our runs with recordings of real kubelets with containerd,."""
 
 from __future__ import annotations
 
@@ -9,11 +9,11 @@ from msgspec import structs
 
 from kubesim.api.stored import Object
 from kubesim.cli.recording_file import record_scenario
-from kubesim.history.compare.findings import Finding, known_for
 from kubesim.history.compare.pair import Rules
 from kubesim.history.compare.recorded_run import delay_of, read_run, run_of
 from kubesim.history.compare.runs import Report, compare_runs
 from kubesim.history.recording import Names
+from kubesim.interop.comparison.verdict import judge_lesson
 from kubesim.interop.realcluster.renaming import Renaming
 
 RUNS = Path(__file__).parents[2] / "golden" / "real-runs"
@@ -25,35 +25,28 @@ def beside_ours(file: str, rules: Rules) -> Report:
 
 
 def test_no_difference_is_attributed_to_hollow_nodes_when_there_are_none() -> None:
-    """The real kubelet did restart during this recording."""
     report = beside_ours("node-failure-1.34.3", Rules())
     why = {" ".join(item.finding.what.split()[:2]): item.known and item.known.why for item in report.differences}
     assert not any("hollow" in known.why for known in report.known)
-    assert why["event Starting"] == "a real kubelet restarted, although no step restarts it"
     assert why["event Created"].startswith("the Kubernetes versions")
     assert why["phase Pending"].startswith("start and stop times of real containers")
 
 
 IMAGES = "whether a node has"
-PACE = "start and stop times of real containers"
-PROBES = "readiness probes"
-RELEASE = "the Kubernetes versions"
 
 
 @pytest.mark.parametrize(
-    ("file", "reasons"),
-    [
-        ("scale-up-and-down-1.36.2", [IMAGES, PACE]),
-        ("rolling-update-1.36.2", [IMAGES, PACE, PROBES]),
-        ("minikube-scale-up-and-down", [IMAGES, RELEASE, "one cluster has more nodes"]),
-        ("node-failure-1.34.3", [IMAGES, RELEASE, "a real kubelet", "the real machine", PACE, "a real scheduler"]),
-    ],
+    "file", ["scale-up-and-down-1.36.2", "rolling-update-1.36.2", "minikube-scale-up-and-down", "node-failure-1.34.3"]
 )
-def test_every_difference_to_a_real_run_has_its_reason(file: str, reasons: list[str]) -> None:
-    report = beside_ours(file, Rules())
-    for each in (report, compare_runs(report.b, report.a, Rules())):
-        assert [item.finding for item in each.differences if item.known is None] == []
-    assert all(known.why.startswith(reason) for known, reason in zip(report.known, reasons, strict=True))
+def test_these_real_runs_agree_with_their_lessons_on_either_side(file: str) -> None:
+    """They were recorded without a description of their nodes, which would select the comparison of a lesson."""
+    real = read_run(RUNS / f"real-{file}.jsonl.gz", keeps_rows=True)
+    rows = record_scenario(real.meta["scenario"]["name"])
+    ours = structs.replace(run_of(rows, "ours"), rows=tuple(rows))
+    for a, b in ((real, ours), (ours, real)):
+        report = judge_lesson(compare_runs([a], [b], Rules()), Rules())
+        assert report.differences == ()
+        assert {row.status for row in report.expectations} == {"agrees"}
 
 
 @pytest.mark.parametrize(("rules", "counts"), [(Rules(), []), (Rules(strict=True), [("20 times", "4 times")])])
@@ -67,25 +60,6 @@ def test_machine_speed_does_not_explain_differences_between_two_simulations() ->
     report = beside_ours("rolling-update-1.36.2", Rules())
     seeded = structs.replace(report.a[0], meta={**report.a[0].meta, "seed": 1})
     assert [known.why[:18] for known in compare_runs([seeded], report.b, Rules()).known] == [IMAGES]
-
-
-def test_a_later_restart_is_a_difference_in_a_crash_loop_and_otherwise_a_note() -> None:
-    late = Finding("earlier", "time", 0, "Pod/app", "restarts 2 → 3", "52 s", "38 s", -14)
-    found = [known_for(late, "crash-loop", ["containers in A", *more]) for more in (["crash loop"], [])]
-    assert [known and (known.why[:23], known.is_note) for known in found] == [
-        ("a real kubelet restarts", False),
-        (PACE[:23], True),
-    ]
-
-
-def test_wording_and_speed_are_notes_only_beside_a_fitted_replay_and_unless_strict() -> None:
-    plain = beside_ours("scale-up-and-down-1.36.2", Rules())
-    fitted = [structs.replace(plain.a[0], meta={**plain.a[0].meta, "replay": {"adaptations": ["a stand-in"]}})]
-    report = compare_runs(fitted, plain.b, Rules())
-    assert (plain.notes, report.differences) == ((), ())
-    assert report.notes == plain.differences
-    assert report.adaptations == ["a stand-in"]
-    assert compare_runs(fitted, plain.b, Rules(strict=True)).notes == ()
 
 
 def test_the_tolerance_follows_a_slow_apiserver_unless_it_is_given() -> None:

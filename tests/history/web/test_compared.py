@@ -10,7 +10,7 @@ import pytest
 from kubesim.history.compare.findings import KNOWN, Finding
 from kubesim.history.compare.recorded_run import run_of
 from kubesim.history.compare.runs import Item, Report
-from kubesim.history.web.compared import sentence, side_by_side
+from kubesim.history.web.compared import basis, side_by_side
 
 RUN = run_of([{"t": 0.0, "meta": {"scenario": {"name": "lesson"}}}], "a.jsonl")
 SAME = Item(Finding("same", "change", 0, "Pod/web", "is created", "", ""), 1)
@@ -21,15 +21,15 @@ EXPLAINED = msgspec.structs.replace(LATER, known=KNOWN[0])
 @pytest.mark.parametrize(
     ("found", "what", "why"),
     [
-        ((), "The two runs match.", "Nothing differs; 1 detail is the same."),
-        ((EXPLAINED,), "The two runs match, except for 1 detail with", "1 detail is the same."),
-        ((LATER, EXPLAINED), "The two runs differ in 1 detail.", "First in step 2: Pod/web, is Running."),
+        ((), "The two runs match.", "1 detail is the same."),
+        ((EXPLAINED,), "The two runs differ in 1 detail.", "First in step 2: Pod/web, is Running."),
+        ((LATER, EXPLAINED), "The two runs differ in 2 details.", "First in step 2: Pod/web, is Running."),
     ],
 )
-def test_one_sentence_says_whether_two_runs_differ(found: tuple[Item, ...], what: str, why: str) -> None:
-    said = sentence(Report("lesson", (RUN,), (RUN,), found, (), (SAME,)))
-    assert said[0].startswith(what)
-    assert said[1].startswith(why)
+def test_a_known_reason_does_not_change_the_headline(found: tuple[Item, ...], what: str, why: str) -> None:
+    report = Report("lesson", (RUN,), (RUN,), found, (), (SAME,))
+    assert report.headline == what
+    assert basis(report).startswith(why)
 
 
 def line(text: str, style: str = "change") -> dict[str, Any]:

@@ -263,15 +263,15 @@ def test_a_batch_skips_aborts_and_records_each_scenario_separately(tmp_path: Pat
     async def main() -> None:
         async with playground(tmp_path) as here:
             scenarios = {name: here.scenario(head % spec) for name, spec in specs.items()}
-            saved: list[tuple[str, int, bytes]] = []
+            saved: list[tuple[str, bytes]] = []
             batch = Batch(
                 Simulation(3), here.access, here.options, scenarios, here.told.append, lambda *run: saved.append(run)
             )
             await batch.run(parallel=2)
             assert batch.results["large"].skipped.startswith("needs 3 schedulable nodes, and the cluster has 2")
             assert 'pods "nothing" not found' in batch.results["rejected"].error
-            ((name, number, recording),) = saved
-            assert (name, number) == ("pulls", 1)
+            ((name, recording),) = saved
+            assert name == "pulls"
             lines = list(decode_lines(recording.splitlines()))
             assert [node["images"] for node in lines[0]["meta"]["replay"]["nodes"]] == [["nginx"], ["nginx"]]
             assert {line["name"] for line in lines if line.get("kind") == "Pod"} == {"a"}

@@ -1,0 +1,120 @@
+"""The verdict on a lesson, for recordings in which only the times and one counter vary."""
+
+from __future__ import annotations
+
+import asyncio
+
+import pytest
+from msgspec.structs import replace
+
+from kubesim.history.compare.pair import Rules
+from kubesim.history.compare.recorded_run import run_of
+from kubesim.history.compare.runs import compare_runs
+from kubesim.history.compare.settled_state import settled_state
+from kubesim.interop.comparison.errors import ComparisonError
+from kubesim.interop.comparison.verdict import judge_lesson
+from kubesim.interop.realcluster.settling import settle
+
+READY = {"get": "deployment/web", "where": {"status.readyReplicas": 2}}
+TIMER = {"since": {"get": "deployment/web"}, "event": "its creation"}
+KNOWN = {**TIMER, "later": "10s", "because": "it polls"}
+
+
+def recording(ready_at, *, real, expect, start=10.0, created_after=1.0, replicas=2):
+    """A step that is planned at 10 s creates a Deployment. `ready_at` counts from its creation."""
+
+    def change(time, verb, **status):
+        obj = {"metadata": {"name": "web", "namespace": "default"}, "status": status}
+        return {"t": time, "verb": verb, "kind": "Deployment", "namespace": "default", "name": "web", "object": obj}
+
+    lesson = {"expect": [expect], "stepTimes": [10], "until": 200}
+    meta = {"seed": -1, "replay": {"cluster": "minikube"}} if real else {"seed": 1}
+    rows = [
+        {"t": 0, "meta": {**meta, "lesson": lesson}},
+        {"t": start, "step": {"kubectl": ["apply"]}, "n": 0},
+        change(start + created_after, "ADDED"),
+        change(start + created_after + ready_at, "MODIFIED", readyReplicas=2, replicas=replicas),
+        {"t": start + 190, "end": True},
+    ]
+    return replace(run_of(rows, "run"), rows=tuple(rows))
+
+
+def judged(real, simulated):
+    return judge_lesson(compare_runs(real, simulated, Rules()), Rules())
+
+
+@pytest.mark.parametrize(
+    ("timing", "real", "status"),
+    [
+        (None, 71, "agrees"), (None, 73, "differs"), (None, 38, "agrees"), (None, 37, "differs"),
+        (TIMER, 42, "agrees"), (TIMER, 43, "differs"), (TIMER, 37, "differs"),
+        ({**TIMER, "tolerance": "5s"}, 35, "agrees"),
+        (KNOWN, 52, "explained"), (KNOWN, 53, "differs"), (KNOWN, 37, "differs"),
+    ],
+)  # fmt: skip
+def test_every_allowance_has_a_size_and_a_direction(timing, real, status) -> None:
+    expect = {"eventually": READY, "timing": timing}
+    sides = [recording(real, real=True, expect=expect)], [recording(40, real=False, expect=expect)]
+    assert judged(*sides).status == status
+    assert judged(*reversed(sides)).status == status
+
+
+def test_a_timer_is_measured_from_its_cause() -> None:
+    expect = {"eventually": READY, "timing": TIMER}
+    real = recording(40, real=True, expect=expect, created_after=25)
+    (row,) = judged([real], [recording(40, real=False, expect=expect)]).expectations
+    assert (row.status, row.a.cell, row.b.cell) == ("agrees", "✔ 1:15", "✔ 0:51")
+    assert row.remark == "40 s on minikube and 40 s on kubesim after its creation"
+
+
+def test_a_window_moves_with_a_step_that_started_late() -> None:
+    expect = {"eventually": READY, "by": "20s"}
+    sides = ([recording(5, real=real, expect=expect, start=70)] for real in (True, False))
+    assert judged(*sides).status == "agrees"
+
+
+@pytest.mark.parametrize(("real", "simulated"), [(5, 60), (60, 5), (5, 5)])
+def test_an_expectation_that_either_side_violates_is_a_difference(real, simulated) -> None:
+    expect = {"never": READY, "by": "40s"}
+    report = judged([recording(real, real=True, expect=expect)], [recording(simulated, real=False, expect=expect)])
+    (row,) = report.expectations
+    assert (report.status, row.a.is_met, row.b.is_met) == ("differs", real == 60, simulated == 60)
+
+
+def test_a_different_state_is_a_difference_although_all_expectations_are_met() -> None:
+    expect = {"eventually": READY}
+    report = judged([recording(5, real=True, expect=expect, replicas=3)], [recording(5, real=False, expect=expect)])
+    (item,) = report.differences
+    assert (item.finding.what, item.finding.expected, item.finding.found) == (
+        "replicas at the end of the step",
+        "3",
+        "2",
+    )
+
+
+def test_a_difference_in_one_of_two_real_runs_is_shown_and_does_not_count() -> None:
+    expect = {"eventually": READY, "timing": TIMER}
+    real = [recording(seconds, real=True, expect=expect) for seconds in (60, 40)]
+    report = judged(real, [recording(40, real=False, expect=expect)])
+    assert (report.status, report.expectations[0].status) == ("agrees", "varies")
+    assert report.expectations[0].remark.startswith("in another run: 60 s on minikube")
+
+
+def test_invalid_expectations_in_a_recording_are_an_error() -> None:
+    with pytest.raises(ComparisonError, match="does not contain valid expectations"):
+        judged(*([recording(5, real=real, expect={"soon": READY})] for real in (True, False)))
+
+
+async def test_a_step_waits_for_the_predicted_state_or_until_nothing_changes(cluster) -> None:
+    async def seconds_to_settle(predicted):
+        began = cluster.sim.clock.now()
+        await settle(cluster.observer, [predicted], 0)
+        return cluster.sim.clock.now() - began
+
+    await cluster.run_for(30)
+    empty = settled_state(cluster.observer.latest)
+    assert await seconds_to_settle(empty) == 0
+    await cluster.kubectl("run web --image=nginx")
+    assert 0 < await seconds_to_settle({**empty, ("Pod/web", "Pods that are Running, ready"): "1"}) < 15
+    await asyncio.sleep(1)
+    assert await seconds_to_settle(empty) == 15
