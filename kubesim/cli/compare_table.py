@@ -24,6 +24,7 @@ ORDER = ("different", "missing", "extra", "later", "earlier", "same")
 ROW_STYLES = {"agrees": "dim", "explained": "yellow", "varies": "yellow", "differs": "bold red", "not recorded": "dim"}
 CELL_STYLES = {True: "green", False: "bold red", None: "dim"}
 VERDICT_WIDTH = 18
+BASIS_WIDTH = 76
 INDENT = " " * VERDICT_WIDTH
 
 
@@ -100,7 +101,8 @@ def counts(report: Report) -> Text:
 def lesson_verdict(report: Report, *, everything: bool) -> list[Text]:
     """The result of a lesson's comparison, and what it rests on."""
     style = "bold red" if report.differences else "bold green"
-    lines = [Text(f"{MARKS[report.status]} {report.headline}", style=style), Text(f"  {report.basis}")]
+    lines = [Text(f"{MARKS[report.status]} {report.headline}", style=style)]
+    lines += [Text(f"  {line}") for line in textwrap.wrap(report.basis, BASIS_WIDTH)]
     if report.notes and not everything:
         notes = pluralize(len(report.notes), "note")
         lines.append(Text(f"  Single events do not decide this. --all lists {notes} on them.", style="dim"))

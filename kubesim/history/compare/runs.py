@@ -63,6 +63,7 @@ class Report(msgspec.Struct, frozen=True, dict=True):
     notes: tuple[Item, ...] = ()
     expectations: tuple[Row, ...] | None = None
     names: tuple[str, str] = ("A", "B")
+    allowance: str = ""  # A sentence on how far the times of the expectations may differ.
     is_repeated: bool = False  # Whether the lesson ran a second time, because the first run differed.
 
     @property
@@ -90,8 +91,9 @@ class Report(msgspec.Struct, frozen=True, dict=True):
 
     @property
     def basis(self) -> str:
-        """The summary as a sentence."""
-        return f"There are {self.summary}." if self.differences else f"Compared: {self.summary}."
+        """The summary and the tolerance, as sentences."""
+        summary = f"There are {self.summary}." if self.differences else f"Compared: {self.summary}."
+        return f"{summary} {self.allowance}"
 
     @property
     def summary(self) -> str:

@@ -11,6 +11,7 @@ from difflib import SequenceMatcher
 from html import escape
 from typing import NamedTuple
 
+from kubesim.api.meta import field
 from kubesim.api.stored import Object
 from kubesim.history.compare.runs import Item, Report, side_description
 from kubesim.history.narration.events import What
@@ -34,7 +35,7 @@ def compared_page(report: Report) -> str:
     first = report.a[0], report.b[0]
     # Otherwise both are narrated from their changes.
     are_told = all(any("line" in row for row in run.rows) for run in first)
-    datas = [data_of(run.rows if are_told else anonymous(run.rows)) for run in first]
+    datas = [data_of(without_verdicts(run.rows) if are_told else anonymous(run.rows)) for run in first]
     story = side_by_side(datas[0]["lines"], datas[1]["lines"], [*first[0].nodes, *first[1].nodes])
     title = datas[0]["title"] or report.name or "Two recordings"
     parts = [*head(report, title), *expectations(report), *differences(report), *timelines(report)]
@@ -44,6 +45,11 @@ def compared_page(report: Report) -> str:
     parts.append(render_details("History of each object", "\n".join(object_part(report))))
     drawn = [data if data["lines"] else None for data in datas]
     return file_of("compare.html", "compare.js", drawn, title=title, body="\n".join([*parts, *adaptations(report)]))
+
+
+def without_verdicts(rows: Iterable[Object]) -> list[Object]:
+    """Removes the verdicts that a run narrated. They may be of other expectations than those that are compared."""
+    return [row for row in rows if field(row, "line.style") not in ("met", "failed")]
 
 
 def anonymous(rows: Iterable[Object]) -> list[Object]:
@@ -99,7 +105,8 @@ def timelines(report: Report) -> Iterator[str]:
         yield f'<div class="track is-still" id="{place}"></div>'
     entries = "".join(f'<li><i class="is-{state}"></i>{name}</li>' for state, name in POD_STATES.items())
     yield f'<ul class="timeline-legend" aria-label="Legend"><li>Each bar is a Pod:</li>{entries}'
-    yield '<li><i class="is-fault"></i>fault</li><li>Busy moments are stretched, and idle time is shortened.</li></ul>'
+    yield '<li><i class="is-fault"></i>fault</li><li>● a component acts, which only kubesim records</li>'
+    yield "<li>Busy moments are stretched, and idle time is shortened.</li></ul>"
     yield "</section>"
 
 

@@ -61,9 +61,19 @@ def judge_lesson(events: Report, rules: Rules) -> Report:
     differences = [Item(finding_of(row), len(pairs)) for row in rows if row.status in counted]
     found = [{each.identity: each for each in state_findings(*pair, rules)} for pair in pairs]
     differences += [Item(each, len(pairs)) for key, each in found[0].items() if all(key in more for more in found)]
+    lesson = replace(events, names=names, expectations=rows, allowance=allowance_of(rules))
     if rules.strict:
-        return replace(events, names=names, expectations=rows, differences=(*differences, *events.differences))
-    return replace(events, names=names, expectations=rows, differences=tuple(differences), notes=events.differences)
+        return replace(lesson, differences=(*differences, *events.differences))
+    return replace(lesson, differences=tuple(differences), notes=events.differences)
+
+
+def allowance_of(rules: Rules) -> str:
+    """States the tolerance."""
+    share = f" or {rules.tolerance.share:.0%}" if rules.tolerance.share else ""
+    return (
+        f"Times may differ by {rules.tolerance.seconds:g} s{share}, unless the lesson allows more. "
+        f"Where no timer is measured, a real cluster may take {rules.slack_seconds:g} s longer."
+    )
 
 
 def outline_of(events: Report) -> Outline:

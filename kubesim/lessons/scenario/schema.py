@@ -265,15 +265,15 @@ class Timing(Model):
     """How `kubesim compare` compares the times at which a real cluster and kubesim meet an expectation."""
 
     since: Check | Literal["heartbeat"] | None = Field(
-        None,
+        default=None,
         description="What starts the timer that the expectation waits for: the last time that this check became true, "
         "or the last `heartbeat` of a node that is marked Unknown. Default: the start of the step.",
     )
-    event: str = Field("", description="Describes the check of `since`: `the taint`.")
-    tolerance: Seconds = Field(0, description="How far the times may differ by chance, such as a loop's period.")
-    later: Seconds = Field(0, description="How much later a real cluster may be in addition, for a known reason.")
-    earlier: Seconds = Field(0, description="How much earlier it may be.")
-    because: str = Field("", description="The reason for `later` or `earlier`.")
+    event: str = Field(default="", description="Describes the check of `since`: `the taint`.")
+    tolerance: Seconds = Field(default=0, description="How far the times may differ by chance: a loop's period.")
+    later: Seconds = Field(default=0, description="How much later a real cluster may be, for a known reason.")
+    earlier: Seconds = Field(default=0, description="How much earlier it may be.")
+    because: str = Field(default="", description="The reason for `later` or `earlier`.")
 
     @model_validator(mode="after")
     def _has_a_reason(self) -> Self:
