@@ -136,7 +136,8 @@ def type_words(model: type[BaseModel], name: str) -> str:
     annotation = model.model_fields[name].annotation
     for part in (annotation, *get_args(annotation)):  # The type itself, or a member of a union with None.
         if get_origin(part) is Literal:
-            return " or ".join(f"`{word}`" for word in get_args(part))
+            models = [f"[{found.__name__}](#{found.__name__.lower()})" for found in models_in(annotation)]
+            return " or ".join([*models, *(f"`{word}`" for word in get_args(part))])
     written = next(each.__annotations__[name] for each in model.__mro__ if name in each.__annotations__)
     text = re.sub(r"\bNone\b", "", str(written)).strip(" |")
     text = re.sub(r"tuple\[str, str\]", "list of two texts", text)
