@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import shutil
 import sys
 import threading
@@ -27,6 +28,7 @@ from kubesim.labs.submission import CONFIG_FILE, Submission
 from kubesim.labs.workloads import DEFAULT_SEED
 
 WATCH_SECONDS = 0.1
+SLOW_IMPORTS = ("kubernetes", "kubesim.testing.socket_pair_server")  # The next worker loads them between two checks.
 RECORDING_MEGABYTES_MAX = 200
 
 
@@ -68,6 +70,7 @@ class Checker:
 
     def watch(self) -> None:
         """Checks now and after every change to the student's files, until it is interrupted."""
+        gc.enable()  # The CLI disables it until a simulation starts, and this process runs none.
         checked = None
         while True:
             if (current := modification_times(self._lab, self._directory)) != checked:
@@ -78,7 +81,7 @@ class Checker:
                 except LabError as error:
                     click.echo(f"Error: {visible(str(error))}", err=True)
                 click.echo("\nWaiting for changes. Press Ctrl+C to stop.")
-                self._workers.prepare()
+                self._workers.prepare(SLOW_IMPORTS if self._lab.definition.programs else ())
             pause()
 
     def _check_after_change(self) -> None:

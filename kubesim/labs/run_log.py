@@ -6,7 +6,9 @@ import traceback
 from collections.abc import Callable
 
 from kubesim.history.narration.formats import clock
+from kubesim.history.recording.moments import PROGRAM
 from kubesim.labs.submission import Submission
+from kubesim.sim import Record
 
 CHARACTERS_MAX = 2_000_000
 CUT = f"\nThe output ends here, because it has more than {CHARACTERS_MAX:,} characters.\n"
@@ -22,6 +24,7 @@ class RunLog:
     def __init__(self, submission: Submission, now: Callable[[], float]) -> None:
         self.sink: Callable[[str], object] = lambda _: None
         self.line_count = 0
+        self._writers: set[str] = set()
         self._submission = submission
         self._now = now
         self._characters_left = CHARACTERS_MAX
@@ -30,6 +33,16 @@ class RunLog:
 
     def write(self, program: str, text: str) -> None:
         """Adds output, which may end in the middle of a line."""
+        self._writers.add(program)
+        self._write(program, text)
+
+    def copy_from_trace(self, record: Record) -> None:
+        """Adds a line of output that a lab has put only in the trace, for code that it calls directly."""
+        fields = record.fields
+        if record.event == PROGRAM and fields.get("style") == "output" and fields["name"] not in self._writers:
+            self._write(fields["name"], f"{fields['text']}\n")
+
+    def _write(self, program: str, text: str) -> None:
         *lines, unfinished = text.split("\n")
         for part in filter(None, (*(f"{line}\n" for line in lines), unfinished)):
             if part.strip() and not self._is_line_counted:

@@ -9,7 +9,6 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any
 
-from kubesim.history.recording.moments import PROGRAM
 from kubesim.labs.definition import ClusterOptions, Stage
 from kubesim.labs.errors import CRASH, INVARIANT, THREAD_CRASH, LabError, RuleViolationError
 from kubesim.labs.library import LoadedLab, error_in_lab
@@ -20,7 +19,6 @@ from kubesim.labs.submission import Submission
 from kubesim.labs.supervisor import SUPERVISOR, Supervisor
 from kubesim.labs.timeline import timeline_of
 from kubesim.labs.watchdog import Interrupted, Watchdog
-from kubesim.sim import Record
 from kubesim.sim import run as run_simulation
 from kubesim.sim.orders import DelayedOrder
 from kubesim.sim.threads import BlockedError
@@ -85,7 +83,7 @@ class StageRunner:
         cluster = RecoveringCluster(**self._cluster_options())
         PRESENT.set(cluster)
         run.attach(cluster)
-        cluster.sim.trace.subscribe(self._log_output_of_imported_code)
+        cluster.sim.trace.subscribe(run.log.copy_from_trace)
         story = self._story = Story(cluster)
         try:
             await cluster.start(off=self._replaced() if run.is_built_in else ())
@@ -127,12 +125,6 @@ class StageRunner:
             return None
         sim = self.run.cluster.sim
         return int(sim.loop.time()), len(sim.trace.records), self._supervisor.debugger_progress()
-
-    def _log_output_of_imported_code(self, record: Record) -> None:
-        """A lab that calls the student's code directly puts its output in the trace. Programs write to the log."""
-        fields = record.fields
-        if record.event == PROGRAM and fields.get("style") == "output" and fields["name"] not in self.run.started:
-            self.run.log.write(fields["name"], f"{fields['text']}\n")
 
     def _end_from_another_thread(self, violation: RuleViolationError) -> None:
         if self._story is not None:

@@ -9,7 +9,7 @@ import os
 import site
 import subprocess
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -23,6 +23,8 @@ REPORTS_FILE = "reports.jsonl"
 OUTPUT_FILE = "output.txt"  # The standard output and error of the current run.
 RECORDING_FILE = "recording.jsonl"  # Of the last stage.
 
+# Collecting garbage during the imports would only slow them down. A simulation enables the collector again.
+START = "import gc; gc.disable(); from kubesim.grading.labs.worker import main; main()"
 POLL_SECONDS = 0.02
 CLEANUP_SECONDS = 0.3
 INHERITED_VARIABLES = ("PATH", "LANG", "LC_ALL", "LD_LIBRARY_PATH", "PYTHONPATH", "SYSTEMROOT")
@@ -34,17 +36,18 @@ class WorkerProcess:
     Args:
         is_isolated: Whether it gets neither the user's variables, such as tokens, nor the user's home directory.
         has_terminal: Whether it can use this process's terminal for the debugger.
+        preloaded: Modules that it imports while it waits.
     """
 
-    def __init__(self, *, is_isolated: bool, has_terminal: bool = False) -> None:
+    def __init__(self, *, is_isolated: bool, has_terminal: bool = False, preloaded: Sequence[str] = ()) -> None:
         self._scratch = TemporaryDirectory(prefix="kubesim-lab-", ignore_cleanup_errors=True)
         self.scratch = Path(self._scratch.name)
         (self.scratch / REPORTS_FILE).touch()
         # -P keeps the student's files from shadowing the modules that the worker imports.
-        command = [sys.executable, "-X", "utf8", "-uP", "-m", "kubesim.grading.labs.worker"]
+        command = [sys.executable, "-X", "utf8", "-uP", "-c", START]
         with (self.scratch / OUTPUT_FILE).open("wb") as output:
             self._process = subprocess.Popen(
-                [*command, str(self.scratch), str(os.getpid())],
+                [*command, str(self.scratch), str(os.getpid()), *preloaded],
                 env=environment(self.scratch, is_isolated=is_isolated),
                 stdin=None if has_terminal else subprocess.DEVNULL,
                 stdout=output,
@@ -108,9 +111,11 @@ class SpareWorker:
         if self._spare is not None:
             self._spare.__exit__()
 
-    def prepare(self) -> WorkerProcess:
+    def prepare(self, preloaded: Sequence[str] = ()) -> WorkerProcess:
         """Starts the next worker, unless it is running already."""
-        self._spare = self._spare or WorkerProcess(is_isolated=False, has_terminal=self.has_terminal)
+        self._spare = self._spare or WorkerProcess(
+            is_isolated=False, has_terminal=self.has_terminal, preloaded=preloaded
+        )
         return self._spare
 
     def take(self) -> WorkerProcess:

@@ -1,4 +1,4 @@
-"""The process that checks one submission: `python -m kubesim.grading.labs.worker SCRATCH_DIRECTORY PARENT_PID`.
+"""The process that checks one submission. `launcher` starts it.
 
 It reports each stage as soon as it is checked, so the earlier results survive if the student's code ends the process.
 """
@@ -13,6 +13,7 @@ import sys
 import threading
 import traceback
 from contextlib import suppress
+from importlib import import_module
 from pathlib import Path
 
 import msgspec
@@ -146,12 +147,13 @@ def receive_request(scratch: Path, parent: int) -> Request:
     return request
 
 
-def main(scratch: Path, parent: int) -> None:
-    """Serves one request."""
+def main() -> None:
+    """Serves one request. The arguments are the scratch directory, the parent's process id and modules to import."""
+    scratch = Path(sys.argv[1])
+    parent = int(sys.argv[2])
+    for name in sys.argv[3:]:
+        with suppress(ImportError):  # The check reports it.
+            import_module(name)
     threads.TURN_SECONDS_MAX = threading.TIMEOUT_MAX  # That is elapsed time. `Monitor` detects a blocked program.
     Worker(scratch, receive_request(scratch, parent), parent).check()
     os._exit(0)  # Does not wait for the student's threads and exit handlers.
-
-
-if __name__ == "__main__":
-    main(Path(sys.argv[1]), int(sys.argv[2]))
