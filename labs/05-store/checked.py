@@ -9,6 +9,7 @@ from typing import Any
 from kubesim.labs import RuleViolationError, Run
 from kubesim.labs.errors import CRASH
 
+from .memory import TRACED, traced_values_in
 from .model import CompactedError, ConflictError, Entry, Model
 from .student import ERRORS, FILE, Outcome, as_entries, as_entry, call_student, show
 
@@ -23,7 +24,7 @@ class Disk:
         """Adds a record."""
         if not isinstance(record, str):
             raise TypeError(f"disk.append() takes a str, not a {type(record).__name__}; use json.dumps()")
-        self.records.append(str(record))
+        self.records.append(record)
 
     def read(self) -> list[str]:
         """All records, the oldest first."""
@@ -72,6 +73,8 @@ class CheckedStore:
 
     def restart(self) -> None:
         """Replaces the store with a new one on the same disk, and checks what it has recovered. Watches are lost."""
+        if self._notes_calls:
+            self._run.note("restarts your store")
         self.watches.clear()
         self._store = self._new_store()
         try:
@@ -82,6 +85,7 @@ class CheckedStore:
                 raise
             message = f"After a restart, {violation.message}"
             raise RuleViolationError("not-recovered", message, violation.location) from None
+        self._check_old_values_are_freed("After a restart", "")
 
     def current_revision(self) -> int:
         """Calls `current_revision`."""
@@ -96,8 +100,7 @@ class CheckedStore:
     def write(self, key: str, value: str | None, expected: int | None = None) -> int | None:
         """Calls `put`, or `delete` if the value is None."""
         state = f"The store was at revision {self.model.revision}, and the key at {self.model.revision_of(key)}."
-        # The model stores a copy of a tracked value, so that only the student's store keeps the original alive.
-        correct = outcome_of(partial(self.model.write, key, value and str(value), expected))
+        correct = outcome_of(partial(self.model.write, key, value, expected))
         due = [watch for watch in self.watches if correct.value and key.startswith(watch.prefix)]
         for watch in due:
             watch.pending.append(self.model.history[-1])
@@ -138,6 +141,18 @@ class CheckedStore:
         """Calls `compact`."""
         self.model.compacted = max(self.model.compacted, revision)
         self._check("wrong-compaction", "compact", [revision], Outcome(), lambda _: None)
+        self._check_old_values_are_freed(f"After compact({revision})", self.location)
+
+    def _check_old_values_are_freed(self, when: str, location: str) -> None:
+        dropped = [entry for entry in self.model.dropped_by_compaction() if TRACED.fullmatch(entry.value or "")]
+        held = traced_values_in(self._run, self._store) if dropped else set()
+        for entry in dropped:
+            if entry.value in held:
+                message = (
+                    f"{when}, your store still holds the old value {entry.value!r} of {entry.key} in memory. It was "
+                    f"overwritten or deleted at or before the compacted revision {self.model.compacted}."
+                )
+                raise RuleViolationError("history-kept", message, location)
 
     def _new_store(self) -> object:
         def create() -> object:

@@ -1,28 +1,22 @@
 """The key-value store lab. Seven stages call the student's store directly, and the last one runs a cluster on it."""
 
-import gc
-import weakref
 from contextlib import suppress
 from typing import Any
 
-from kubesim.api.resources import PODS
-from kubesim.labs import Lab, RuleViolationError, Run, Stage
+from kubesim.labs import Lab, Run, Stage, Workload
 
+from . import outages
 from .adapter import StoreClient
-from .calls import RandomCalls
+from .calls import KEYS, PREFIXES, VALUES, RandomCalls, workload
 from .checked import CheckedStore
+from .memory import traced_value
 from .model import CompactedError, ConflictError
+from .outages import Scale
 
 WEB = "/pods/web"
 DB = "/pods/db"
 NODE = "/nodes/node-1"
-DEADLINE_SECONDS = 60
-
-
-class TrackedValue(str):
-    """A string that supports weak references, which show whether the store still holds it."""
-
-    __slots__ = ("__weakref__",)
+LONG_HISTORY = 1100
 
 
 def with_history(run: Run, *, is_durable: bool = False) -> CheckedStore:
@@ -33,6 +27,20 @@ def with_history(run: Run, *, is_durable: bool = False) -> CheckedStore:
     return store
 
 
+def write_unusual_entries(store: CheckedStore) -> None:
+    """Writes every key and every value that the generated calls choose from."""
+    for index, key in enumerate(KEYS):
+        store.write(key, VALUES[index % len(VALUES)])
+
+
+async def write_long_history(run: Run, store: CheckedStore, count: int = LONG_HISTORY) -> None:
+    """Writes more than a buffer of a fixed size is likely to hold."""
+    for number in range(count):
+        store.write(NODE, f"heartbeat {number}")
+        if number % 50 == 0:
+            await run.wait(0.001)  # Virtual time must advance, or this looks like an endless loop.
+
+
 async def revisions(run: Run) -> None:
     """Every write gets the next revision."""
     store = with_history(run)
@@ -40,7 +48,13 @@ async def revisions(run: Run) -> None:
         store.get(key)
     store.write(DB, None)
     store.current_revision()
-    RandomCalls(run, store).make()
+    write_unusual_entries(store)
+    for key in KEYS:
+        store.get(key)
+    empty = CheckedStore(run)
+    empty.current_revision()
+    empty.get(WEB)
+    empty.write(WEB, None)
 
 
 async def compare_and_swap(run: Run) -> None:
@@ -59,8 +73,8 @@ async def compare_and_swap(run: Run) -> None:
             store.write(key, value, expected)
         store.get(key)
         store.current_revision()
-    calls = RandomCalls(run, store)
-    calls.make(calls.compare_and_swap)
+    await write_long_history(run, store, 300)
+    store.write(NODE, "NotReady", store.model.revision)
 
 
 async def snapshots(run: Run) -> None:
@@ -68,8 +82,13 @@ async def snapshots(run: Run) -> None:
     store = with_history(run)
     for revision in (None, 6, 5, 4, 3, 1):
         store.entries("/pods/", revision)
-    calls = RandomCalls(run, store)
-    calls.make(calls.compare_and_swap, calls.list_entries)
+    write_unusual_entries(store)
+    for prefix in PREFIXES:
+        store.entries(prefix)
+        store.entries(prefix, store.model.revision - 1)
+    await write_long_history(run, store)
+    for revision in (2, 5, 100):
+        store.entries("", revision)
 
 
 async def watches(run: Run) -> None:
@@ -80,8 +99,9 @@ async def watches(run: Run) -> None:
         store.write(key, value)
     store.cancel(watch)
     store.write(DB, "Running")
-    calls = RandomCalls(run, store)
-    calls.make(calls.compare_and_swap, calls.watch)
+    for prefix in dict.fromkeys(PREFIXES):
+        store.watch(prefix)
+    write_unusual_entries(store)
 
 
 async def resume(run: Run) -> None:
@@ -91,8 +111,11 @@ async def resume(run: Run) -> None:
         watch = store.watch("/pods/", after)
         store.write(WEB, f"restart {after}")
         store.cancel(watch)
-    calls = RandomCalls(run, store)
-    calls.make(calls.compare_and_swap, calls.watch, calls.resume)
+    write_unusual_entries(store)
+    for prefix in PREFIXES:
+        store.cancel(store.watch(prefix, 2))
+    await write_long_history(run, store)
+    store.watch("", 2)
 
 
 async def compaction(run: Run) -> None:
@@ -104,81 +127,46 @@ async def compaction(run: Run) -> None:
             store.entries("", revision)
         with suppress(CompactedError):
             store.cancel(store.watch("/pods/", revision))
-    check_old_values_are_freed(store)
-    calls = RandomCalls(run, store)
-    calls.make(calls.compare_and_swap, calls.list_entries, calls.resume, calls.compact)
-
-
-def check_old_values_are_freed(store: CheckedStore) -> None:
-    """Overwrites a key, compacts, and checks that the store has dropped its references to the old values."""
-    references = []
-    for number in range(3):
-        value = TrackedValue(f"heartbeat {number}")
-        references.append(weakref.ref(value))
-        store.write(NODE, value)
-        del value
+    for number, key in enumerate((NODE, NODE, DB)):
+        store.write(key, traced_value(number))
+    store.write(DB, None)
     store.write(NODE, "Ready")
-    store.compact(store.model.revision)
-    if any(reference() for reference in references):
-        gc.collect()
-    if kept := [str(reference()) for reference in references if reference()]:
-        message = f"After compact({store.model.revision}), your store still holds the old value {kept[0]!r} of {NODE}."
-        raise RuleViolationError("history-kept", message, store.location)
+    for revision in (8, 10, 11):
+        store.compact(revision)
 
 
 async def write_ahead_log(run: Run) -> None:
     """A new store recovers everything from the disk."""
     store = with_history(run, is_durable=True)
-
-    def restart() -> None:
-        run.note("restarts your store")
-        store.restart()
-
-    restart()
+    store.restart()
     store.watch("/pods/", 3)
     store.write(WEB, None)
     store.compact(7)
-    restart()
-    restart()
+    store.restart()
+    store.restart()
     with suppress(CompactedError):
         store.entries("", 6)
-    calls = RandomCalls(run, store)
-    calls.make(calls.compare_and_swap, calls.list_entries, calls.resume, calls.compact, restart)
+    write_unusual_entries(store)
+    store.restart()
+    await write_long_history(run, store)
+    store.restart()
+    store.entries("", 8)
 
 
 async def cluster(run: Run) -> None:
     """Two API servers, the controllers, the scheduler and a kubelet run on the store, under faults."""
-    client: StoreClient = run.state["client"]
-    await run.kubectl("create deployment web --image=nginx --replicas=2")
-    run.note_fault("crash my-store")
-    await client.crash(3)
-    await expect_pods(run, 2)
-    for replicas, compacts in ((1, False), (3, True)):
-        run.note_fault("disconnect the watches")
-        client.disconnect_watches()
-        await run.kubectl(f"scale deployment web --replicas={replicas}")
-        if compacts:
-            run.note_fault("compact the history")
-            client.store.compact(client.store.model.revision)
-        await run.wait(2)
-        client.resume_watches()
-        await expect_pods(run, replicas)
-    await run.kubectl("scale deployment web --replicas=2")
-    run.cluster.faults.crash("apiserver-1")
-    run.note_fault("crash my-store")
-    await client.crash(3)
-    run.cluster.faults.restart("apiserver-1")
-    await expect_pods(run, 2)
+    faults = (outages.CRASH, outages.DISCONNECT, outages.COMPACT, outages.CRASH_BOTH)
+    await outages.run_case(run, list(map(Scale, (2, 1, 3, 2), faults)))
+    cancel_equal_watches(with_history(run))
 
 
-async def expect_pods(run: Run, count: int) -> None:
-    """Waits until exactly `count` Pods exist, and all are Running."""
-
-    def problem() -> str:
-        phases = [pod["status"]["phase"] for pod in run.objects(PODS) if pod["metadata"]["namespace"] == "default"]
-        return "" if phases == ["Running"] * count else f"the phases of the Pods are {phases}"
-
-    await run.within(DEADLINE_SECONDS, "cluster-stuck", f"Deployment web has {count} running Pods", problem)
+def cancel_equal_watches(store: CheckedStore) -> None:
+    """Cancels the middle, the last and the first of several watches on one prefix."""
+    equal = [store.watch("/pods/", after) for after in (None, 3, None, 3)]
+    for index in (1, 3, 0):
+        store.cancel(equal[index])
+        store.write(WEB, f"restart {index}")
+        store.watch("/pods/")
 
 
 def cluster_on_store(run: Run) -> dict[str, Any]:
@@ -187,10 +175,21 @@ def cluster_on_store(run: Run) -> dict[str, Any]:
     return {"nodes": 1, "apiservers": 2, "without": ["proxy"], "etcd": lambda _sim, _source: client}
 
 
+CALLS = (
+    RandomCalls.compare_and_swap,
+    RandomCalls.list_entries,
+    RandomCalls.watch,
+    RandomCalls.resume,
+    RandomCalls.compact,
+    RandomCalls.restart,
+)
+# Each of these stages adds the next kind of call.
+SCRIPTS = (revisions, compare_and_swap, snapshots, watches, resume, compaction, write_ahead_log)
+
 LAB = Lab(
     cluster={"nodes": 0, "without": ["controller-manager", "scheduler", "proxy"]},
     stages=[
-        *map(Stage, (revisions, compare_and_swap, snapshots, watches, resume, compaction, write_ahead_log)),
-        Stage(cluster, cluster=cluster_on_store),
+        *(Stage(script, workload=workload(*CALLS[:index])) for index, script in enumerate(SCRIPTS)),
+        Stage(cluster, cluster=cluster_on_store, workload=Workload(outages.generate, outages.run_case, shrink_runs=4)),
     ],
 )

@@ -62,6 +62,12 @@ class Model:
         self._check_not_compacted(after)
         return [entry for entry in self.history if entry.revision > after and entry.key.startswith(prefix)]
 
+    def dropped_by_compaction(self) -> list[Entry]:
+        """The writes whose values were overwritten or deleted at or before the compacted revision."""
+        old = [entry for entry in self.history if entry.revision <= self.compacted]
+        newest = {entry.key: entry for entry in old}
+        return [entry for entry in old if entry is not newest[entry.key]]
+
     def _check_not_compacted(self, revision: int) -> None:
         if revision < self.compacted:
             raise CompactedError

@@ -48,3 +48,28 @@ def test_an_exception_is_a_crash(tmp_path: Path, stage: int, old: str, new: str,
     failure = failure_of(tmp_path, stage, old, new)
     assert failure.rule == "crash"
     assert error in failure.message
+
+
+def test_generated_calls_find_a_mistake_and_are_shrunk(tmp_path: Path) -> None:
+    failure = failure_of(tmp_path, 6, "self.compacted = revision", "self.compacted = revision; self.watches.clear()")
+    assert failure.rule == "missing-event"
+    assert [step.partition("(")[0] for step in failure.example] == ["watch", "compact", "put"]
+
+
+@pytest.mark.parametrize(
+    ("stage", "rule", "old", "new"),
+    [
+        (1, "wrong-revision", "return self.revision\n", "return self.revision if self.history else 0\n"),
+        (2, "wrong-conflict", "expected != current", "expected is not current"),
+        (3, "wrong-list", "if entry.key.startswith(prefix))", "if prefix <= entry.key < prefix + '~')"),
+        (5, "wrong-event", "in self.history:", "in self.history[-100:]:"),
+        (
+            6,
+            "history-kept",
+            "self._apply(entry)",
+            "self._apply(entry); globals().setdefault('log', []).append(str(entry))",
+        ),
+    ],
+)
+def test_a_stage_finds_a_mistake_at_a_boundary(tmp_path: Path, stage: int, rule: str, old: str, new: str) -> None:
+    assert failure_of(tmp_path, stage, old, new).rule == rule
