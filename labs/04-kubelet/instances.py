@@ -1,5 +1,6 @@
 """The actual state of a Pod: the container instances that the student's kubelet has started for it."""
 
+from kubesim.api.image_names import normalised
 from kubesim.api.resources import PODS
 from kubesim.api.stored import Object
 from kubesim.labs import Run
@@ -52,6 +53,28 @@ def phase_of(run: Run, pod: Object) -> str:
 def back_off_seconds(restart: int) -> int:
     """The delay before a restart. The first restart has the number 1."""
     return 0 if restart == 1 else min(BACK_OFF_SECONDS << (restart - 2), BACK_OFF_SECONDS_MAX)
+
+
+def back_off_left(run: Run, instances: list[Container]) -> float:
+    """The seconds until the latest instance, which has exited, may be restarted. It is negative after that time."""
+    waited = (run.cluster.sim.clock.now_ns() - instances[-1].finished_ns) / 1e9
+    return back_off_seconds(len(instances)) - waited
+
+
+def is_same_image(run: Run, node: str, image: str, other: str) -> bool:
+    """Whether two names or references stand for the same image."""
+    found = run.cluster.runtimes[node].image_status(other)
+    return normalised(image) == normalised(other) or (found is not None and image == found.ref)
+
+
+def label_of(pod: Object) -> str:
+    """The name of a Pod in a message. It includes any namespace other than `default`."""
+    return key_of(pod).removeprefix("default/")
+
+
+def key_of(pod: Object) -> str:
+    """NAMESPACE/NAME."""
+    return f"{pod['metadata']['namespace']}/{pod['metadata']['name']}"
 
 
 def pod_with_uid(run: Run, uid: str) -> Object | None:

@@ -1,179 +1,216 @@
 """The stages of the kubelet lab."""
 
-from kubesim.api.resources import LEASES, NODES
+from kubesim.api.stored import Object
 from kubesim.containers.profile import Profile
-from kubesim.labs import FaultSearch, Lab, RuleViolationError, Run, Stage, StudentProgram
+from kubesim.labs import FaultSearch, Lab, Run, Stage, StudentProgram
 from kubesim.testing import faults
 
-from . import rules
-from .instances import back_off_seconds
+from . import node, rules, steps
+from .generated import workload
+from .node import DEADLINE_SECONDS, KUBELET, NODE, SECOND_NODE
 from .pods import (
-    DEADLINE_SECONDS,
+    MISSING_IMAGE,
     NGINX,
-    NODE,
+    PULL_RETRY_SECONDS,
     SLEEP,
     create_pod,
+    delete_pod,
     exit_container,
+    expect_crash_loop,
+    expect_pull_error,
     expect_removed,
+    expect_restarted,
     expect_started,
     expect_status,
+    publish_image,
+    replace_pod,
 )
 
-KUBELET = "my-kubelet"
-LEASE_AGE_SECONDS_MAX = 20
-MISSING_IMAGE = "nginx:lastest"
+BROKEN = {"name": "app", "image": MISSING_IMAGE}
 
 
 async def take_over_node(run: Run) -> None:
-    """Replaces the built-in kubelet, which has created the Node and its Lease."""
-    await run.cluster.remove(f"kubelet/{NODE}")
-    await run.start()
+    """Replaces the built-in kubelet."""
+    await node.vacate_nodes(run)
+    await node.start_kubelet(run)
+
+
+async def start_pod(run: Run, label: str, *containers: Object, **spec: object) -> Object:
+    """Creates a Pod, and waits for its containers."""
+    pod = await create_pod(run, label, *containers, **spec)
+    await expect_started(run, pod)
+    return pod
+
+
+async def crash(run: Run, pod: Object, name: str, *codes: int) -> None:
+    """Makes a container exit with each code in turn, and waits for each restart."""
+    for code in codes:
+        exit_container(run, pod, name, code)
+        await expect_restarted(run, pod, name)
 
 
 async def start_containers(run: Run) -> None:
-    """A Pod with one container, a later one with two, and a Pod of another node."""
+    """Pods with one and with several containers, in two namespaces, and Pods that are not on this node."""
     await take_over_node(run)
-    await expect_started(run, await create_pod(run, "web", NGINX))
-    await create_pod(run, "not-yours", NGINX, nodeName="node-2")
-    await expect_started(run, await create_pod(run, "with-sidecar", NGINX, SLEEP))
+    await start_pod(run, "web", NGINX)
+    await create_pod(run, "not-yours", NGINX, nodeName=SECOND_NODE)
+    await create_pod(run, "not-bound", NGINX, nodeName="")
+    await start_pod(run, "with-sidecar", NGINX, SLEEP)
+    only_args = {"name": "first", "image": "busybox:1.36", "args": ["sleep", "7200"]}
+    only_command = {"name": "second", "image": "busybox:1.36", "command": ["sh", "-c", "sleep 7200"]}
+    await start_pod(run, "shop/web", only_args, only_command, NGINX)
     await run.wait(10)
 
 
 async def status(run: Run) -> None:
-    """A Pod that runs, and one with an image that cannot be pulled."""
+    """Pods that run, and Pods with an image that cannot be pulled at first."""
     await take_over_node(run)
-    broken = await create_pod(run, "broken", SLEEP, {**NGINX, "image": MISSING_IMAGE})
-    await expect_status(run, broken, "pull-error", reasons=("ErrImagePull", "ImagePullBackOff"))
-    web = await create_pod(run, "web", NGINX, SLEEP)
+    await expect_status(run, await start_pod(run, "shop/web", NGINX, SLEEP))
+    run.note_fault(f"delete the image {MISSING_IMAGE}")
+    broken = [await create_pod(run, "broken", SLEEP, BROKEN), await create_pod(run, "broken-2", BROKEN, SLEEP)]
+    for pod in broken:
+        await expect_pull_error(run, pod)
+    web = await create_pod(run, "web", NGINX)
     await expect_started(run, web, "pull-error")
     await expect_status(run, web)
+    publish_image(run)
+    for pod in broken:
+        await expect_started(run, pod, "pull-error", seconds=PULL_RETRY_SECONDS + DEADLINE_SECONDS)
+        await expect_status(run, pod)
 
 
 async def restart_policy(run: Run) -> None:
-    """Successful and failed exits under each restart policy."""
+    """Successful and failed exits under each restart policy, in the first and in the last container."""
     await take_over_node(run)
-    always = await create_pod(run, "always", SLEEP, restartPolicy="Always")
-    on_failure = await create_pod(run, "on-failure", SLEEP, restartPolicy="OnFailure")
-    never = await create_pod(run, "never", SLEEP, NGINX, restartPolicy="Never")
-    for pod in (always, on_failure, never):
-        await expect_started(run, pod)
-    exit_container(run, always, "sleep", 0)
-    exit_container(run, on_failure, "sleep", 1)
-    exit_container(run, never, "sleep", 3)
-    for pod in (always, on_failure):
-        await expect_started(run, pod, "not-restarted", restarts=1)
-    for pod in (always, on_failure, never):
+    always = await start_pod(run, "always", SLEEP, restartPolicy="Always")
+    on_failure = await start_pod(run, "on-failure", NGINX, SLEEP, restartPolicy="OnFailure")
+    for pod, code in ((always, 0), (on_failure, 1), (always, 1), (on_failure, 137), (always, 2)):
+        await crash(run, pod, "sleep", code)
         await expect_status(run, pod)
-    exit_container(run, on_failure, "sleep", 0)
-    exit_container(run, never, "nginx", 0)
-    for pod in (on_failure, never):
-        await expect_status(run, pod)
+    finishing = [(on_failure, 0, 0)]
+    for name, first, last in (("first-fails", 3, 0), ("last-fails", 0, 1), ("succeeds", 0, 0)):
+        finishing.append((await start_pod(run, name, NGINX, SLEEP, restartPolicy="Never"), first, last))
+    for index, container in enumerate(("nginx", "sleep")):
+        for pod, *codes in finishing:
+            exit_container(run, pod, container, codes[index])
+        for pod, *_ in finishing:
+            await expect_status(run, pod)
     await run.wait(10)
+    for pod, *_ in finishing:
+        await expect_status(run, pod)
 
 
 async def back_off(run: Run) -> None:
-    """A container that fails again and again, and a new Pod during its longest back-off."""
+    """A container that exits until its delay has reached the limit. Other containers are not delayed by it."""
     run.cri_rules.append(rules.restart_waits_for_back_off)
     await take_over_node(run)
-    crashing = await create_pod(run, "crashing", SLEEP)
-    await expect_started(run, crashing)
-    for restart in range(1, 5):
-        exit_container(run, crashing, "sleep", 1)
-        deadline = run.now + back_off_seconds(restart) + DEADLINE_SECONDS
+    crashing = await start_pod(run, "crashing", SLEEP, NGINX)
+    for restart, code in enumerate((1, 1, 1, 0, 2, 1, 1, 1), start=1):
         if restart == 4:
-            await run.wait(5)
-            await expect_started(run, await create_pod(run, "worker", SLEEP), "blocked-by-back-off", seconds=20)
-        if restart == 3:
-            await expect_status(run, crashing, reasons=("CrashLoopBackOff",))
-        await expect_started(run, crashing, "not-restarted", restarts=restart, seconds=round(deadline - run.now))
+            await run.wait(45)  # The delay begins at the exit, and not at the start.
+        exit_container(run, crashing, "sleep", code)
+        await expect_crash_loop(run, crashing, "sleep")
+        if restart == 6:
+            worker = await create_pod(run, "worker", SLEEP, restartPolicy="OnFailure")
+            await expect_started(run, worker, "blocked-by-back-off", seconds=20)
+            for pod, name in ((worker, "sleep"), (crashing, "nginx")):
+                exit_container(run, pod, name, 1)
+                await expect_restarted(run, pod, name, "blocked-by-back-off")
+            await crash(run, worker, "sleep", 1)
+            await expect_crash_loop(run, crashing, "sleep")
+        await expect_restarted(run, crashing, "sleep")
     await expect_status(run, crashing)
 
 
 async def termination(run: Run) -> None:
-    """A container that ignores SIGTERM, and a Pod that is deleted with force and created again."""
+    """Containers that ignore SIGTERM, Pods that have never run, and orphans, until no Pod is left."""
     await take_over_node(run)
-    slow = await create_pod(run, "slow", SLEEP)
-    web = await create_pod(run, "web", NGINX)
-    for pod in (slow, web):
-        await expect_started(run, pod)
-    await run.kubectl("delete pod slow --grace-period=45 --wait=false")
-    await expect_removed(run, slow, "not-terminated", seconds=45 + DEADLINE_SECONDS)
-    await run.wait(2)
-    await run.kubectl("delete pod web --force --grace-period=0")
-    new_web = await create_pod(run, "web", NGINX)
+    web = await start_pod(run, "web", NGINX)
+    await delete_pod(run, await create_pod(run, "not-yours", NGINX, nodeName=SECOND_NODE))
+    for label, seconds in (("slow", 45), ("shop/web", 5)):
+        pod = await start_pod(run, label, NGINX, SLEEP)
+        await expect_status(run, pod)
+        await delete_pod(run, pod, f"--grace-period={seconds}")
+        await expect_removed(run, pod, "not-terminated", seconds=seconds + DEADLINE_SECONDS)
+    broken = await create_pod(run, "broken", BROKEN)
+    await expect_pull_error(run, broken)
+    never_run = [await create_pod(run, "short-lived", NGINX), broken]
+    for pod in never_run:
+        await delete_pod(run, pod, "--grace-period=10")
+    for pod in never_run:
+        await expect_removed(run, pod, "not-terminated", seconds=10 + DEADLINE_SECONDS)
+    new_web = await replace_pod(run, web)
     await expect_removed(run, web, "orphaned-pod")
     await expect_started(run, new_web)
     await expect_status(run, new_web)
+    last = await start_pod(run, "last", SLEEP)
+    job = await start_pod(run, "job", SLEEP, restartPolicy="Never")
+    exit_container(run, job, "sleep", 0)
+    for pod in (last, job):
+        await expect_status(run, pod)
+    for pod in (job, new_web, last):
+        await delete_pod(run, pod, "--force")
+        await expect_removed(run, pod, "orphaned-pod")
 
 
 async def heartbeats(run: Run) -> None:
-    """The Lease stays fresh while a container takes long to stop, and the Node becomes Ready again."""
+    """The Lease stays fresh without Pods and while a container takes long to stop. The Node becomes Ready again."""
     await take_over_node(run)
-    slow = await create_pod(run, "slow", SLEEP, terminationGracePeriodSeconds=40)
-    await expect_started(run, slow)
-    await expect_heartbeats(run, 25, "no-heartbeat")
-    await run.kubectl("delete pod slow --wait=false")
-    await expect_heartbeats(run, 40, "heartbeat-blocked")
-
-    run.note(f"marks {NODE} Ready=Unknown, as the node controller does during a network partition")
-    unknown = {"type": "Ready", "status": "Unknown", "reason": "NodeStatusUnknown"}
-    await run.cluster.client.patch(NODES, NODE, {"status": {"conditions": [unknown]}}, subresource="status")
-
-    def problem() -> str:
-        condition = rules.ready_condition(run.objects(NODES)[0])
-        return "" if condition == "True" else f"its Ready condition is {condition}"
-
-    await run.within(DEADLINE_SECONDS, "node-not-ready", f"you report that {NODE} is Ready", problem)
-
-
-async def expect_heartbeats(run: Run, seconds: int, rule: str) -> None:
-    """Lets time pass, and checks the Lease every second."""
-    for _ in range(seconds):
-        await run.wait(1)
-        lease = run.get(LEASES, f"kube-node-lease/{NODE}") or {}
-        if not (renew_time := lease.get("spec", {}).get("renewTime")):
-            raise RuleViolationError(rule, f"The Lease of {NODE} has no renewTime.")
-        if abs(age := rules.seconds_since(run, renew_time)) > LEASE_AGE_SECONDS_MAX:
-            when = f"{abs(age):.1f} s {'old' if age > 0 else 'in the future'}"
-            message = f"The renewTime of the Lease {NODE} is {when}. The limit is {LEASE_AGE_SECONDS_MAX} s."
-            raise RuleViolationError(rule, message)
+    with node.checking_heartbeats(run):
+        await run.wait(50)
+        slow = await start_pod(run, "slow", SLEEP, terminationGracePeriodSeconds=40)
+        await delete_pod(run, slow)
+        await expect_removed(run, slow, "not-terminated", seconds=40 + DEADLINE_SECONDS)
+        for condition in ("Unknown", "False", "Unknown"):
+            await node.mark_not_ready(run, condition)
+            await node.expect_node_ready(run)
 
 
 async def adoption(run: Run) -> None:
-    """The kubelet is down while containers exit and a Pod is deleted."""
+    """The kubelet is killed during a back-off. While it is down, containers exit and Pods are created and deleted."""
+    run.cri_rules.append(rules.restart_waits_for_back_off)
     await take_over_node(run)
-    web = await create_pod(run, "web", NGINX)
-    worker = await create_pod(run, "worker", SLEEP)
-    job = await create_pod(run, "job", SLEEP, restartPolicy="Never")
-    old = await create_pod(run, "old", NGINX)
-    for pod in (web, worker, job, old):
-        await expect_started(run, pod)
-    exit_container(run, worker, "sleep", 1)
-    await expect_started(run, worker, "not-restarted", restarts=1)
+    web, old, deleted = [await start_pod(run, name, NGINX) for name in ("web", "old", "deleted")]
+    worker, crashing = [await start_pod(run, name, SLEEP) for name in ("worker", "crashing")]
+    job, done = [await start_pod(run, name, SLEEP, restartPolicy="Never") for name in ("job", "done")]
+    exit_container(run, done, "sleep", 2)
+    await crash(run, worker, "sleep", 1)
+    await crash(run, crashing, "sleep", 1, 1, 1, 1)
+    exit_container(run, crashing, "sleep", 1)
+    await run.wait(45)
 
-    run.cluster.faults.crash(KUBELET)
+    node.kill_kubelet(run)
     exit_container(run, worker, "sleep", 1)
     exit_container(run, job, "sleep", 0)
-    await run.kubectl("delete pod old --force --grace-period=0")
-    await run.wait(15)
-    run.cluster.faults.restart(KUBELET)
-    await expect_removed(run, old, "not-adopted")
-    await expect_started(run, worker, "not-adopted", restarts=2)
-    for pod in (web, worker, job):
-        await expect_status(run, pod, "not-adopted")
+    await delete_pod(run, old, "--force")
+    await delete_pod(run, deleted)
+    new = await create_pod(run, "new", NGINX)
+    await node.start_kubelet(run)
+    with node.checking_heartbeats(run):
+        for pod in (old, deleted):
+            await expect_removed(run, pod, "not-adopted")
+        await expect_started(run, new, "not-adopted")
+        for pod in (worker, crashing):
+            await expect_restarted(run, pod, "sleep", "not-adopted")
+        for pod in (web, worker, crashing, job, done, new):
+            await expect_status(run, pod, "not-adopted")
 
 
 async def fault_search(run: Run) -> None:
-    """The life of one Pod, which is repeated with one fault after another."""
+    """The life of one Pod and a correction of the Node, which are repeated with one fault after another."""
+    rule = "stuck-after-fault"
     await take_over_node(run)
     web = await create_pod(run, "web", NGINX)
-    await expect_started(run, web, "stuck-after-fault")
-    await expect_status(run, web, "stuck-after-fault")
+    await expect_started(run, web, rule)
+    await expect_status(run, web, rule)
     exit_container(run, web, "nginx", 1)
-    await expect_started(run, web, "stuck-after-fault", restarts=1)
-    await expect_status(run, web, "stuck-after-fault")
-    await run.kubectl("delete pod web --wait=false")
-    await expect_removed(run, web, "stuck-after-fault")
+    await expect_restarted(run, web, "nginx", rule)
+    await expect_status(run, web, rule)
+    await delete_pod(run, web)
+    await expect_removed(run, web, rule)
+    await node.mark_not_ready(run, "Unknown")
+    await node.expect_node_ready(run, rule)
+    await node.expect_heartbeat(run, rule)
 
 
 FAULTS = (
@@ -183,20 +220,20 @@ FAULTS = (
 LAB = Lab(
     programs=[StudentProgram(KUBELET, "python kubelet.py", host=NODE)],
     cluster={
-        "nodes": 1,
+        "nodes": 2,
         "behavior": Profile("kubelet-lab", missing_images=(MISSING_IMAGE,)),
         "without": ["proxy", "scheduler", "controller-manager", "ServiceAccount"],
     },
-    rules=[rules.status_is_true, rules.deletion_is_safe],
-    cri_rules=[rules.sandbox_is_needed, rules.start_is_allowed, rules.stop_is_allowed],
+    rules=[rules.writes_own_objects, rules.status_is_true, rules.deletion_is_safe],
+    cri_rules=[rules.sandbox_is_needed, rules.container_matches_spec, rules.start_is_allowed, rules.stop_is_allowed],
     stages=[
-        Stage(start_containers),
-        Stage(status),
-        Stage(restart_policy),
-        Stage(back_off),
-        Stage(termination),
-        Stage(heartbeats),
-        Stage(adoption),
-        Stage(fault_search, search=FaultSearch(FAULTS, runs=6)),
+        Stage(start_containers, workload=workload(steps.START)),
+        Stage(status, workload=workload(steps.STATUS), must_keep_running=True),
+        Stage(restart_policy, workload=workload(steps.RESTART_POLICY)),
+        Stage(back_off, workload=workload(steps.BACK_OFF)),
+        Stage(termination, workload=workload(steps.TERMINATION)),
+        Stage(heartbeats, workload=workload(steps.HEARTBEATS)),
+        Stage(adoption, workload=workload(steps.ADOPTION)),
+        Stage(fault_search, search=FaultSearch(FAULTS, runs=18)),
     ],
 )

@@ -13,6 +13,13 @@ LABS = {name: load_lab(name).definition for name in ("scheduler", "replicaset", 
 PROGRAMS = {name: replace(lab.programs[0], directory=f"../{name}") for name, lab in LABS.items()}
 
 
+async def start_components(run: Run, *labs: str) -> None:
+    """Starts the solutions of the labs, or of all labs."""
+    require_solutions(run, labs or list(LABS))
+    for lab in labs or LABS:
+        await start_component(run, lab)
+
+
 async def start_component(run: Run, lab: str) -> None:
     """Starts the solution of a lab. The kubelet runs on every node."""
     program = PROGRAMS[lab]
@@ -23,7 +30,9 @@ async def start_component(run: Run, lab: str) -> None:
         return
     for node in run.cluster.nodes:
         await run.cluster.remove(f"kubelet/{node.name}")
-        run.start_replica(program.name, f"{program.name}-{node.name}", host=node.name)
+        replica = f"{program.name}-{node.name}"
+        run.state.setdefault("node of", {})[replica] = node.name  # For the rules of the kubelet lab.
+        run.start_replica(program.name, replica, host=node.name)
         await run.wait(1)
 
 

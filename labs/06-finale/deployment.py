@@ -16,13 +16,22 @@ def scheduler_name(run: Run) -> str:
     return run.settings["schedulerName"] or "my-scheduler"
 
 
+def template_spec(run: Run) -> Object:
+    """The spec of the Deployment's Pods."""
+    container = {"name": "nginx", "image": "nginx:1.27", "resources": {"requests": {"cpu": "100m", "memory": "64Mi"}}}
+    return {
+        "schedulerName": scheduler_name(run),
+        "containers": [container],
+        "tolerations": [TOLERATION],
+        "terminationGracePeriodSeconds": 20,
+    }
+
+
 async def create_deployment(run: Run, replicas: int = REPLICAS) -> None:
     """Creates the Deployment web."""
     run.note(f"creates Deployment web with {replicas} replicas")
-    container = {"name": "nginx", "image": "nginx:1.27", "resources": {"requests": {"cpu": "100m", "memory": "64Mi"}}}
     labels = {"app": "web"}
-    spec = {"schedulerName": scheduler_name(run), "containers": [container], "tolerations": [TOLERATION]}
-    template = {"metadata": {"labels": labels}, "spec": spec}
+    template = {"metadata": {"labels": labels}, "spec": template_spec(run)}
     deployment = {
         "apiVersion": "apps/v1",
         "kind": "Deployment",
@@ -37,9 +46,18 @@ def pod_has_whole_spec(run: Run, write: Write) -> None:
     if (write.resource, write.verb, write.subresource) != (PODS, "create", "") or write.after is None:
         return
     spec = write.after["spec"]
-    if spec["schedulerName"] != scheduler_name(run) or TOLERATION not in spec.get("tolerations", ()):
-        message = f"You created Pod {write.name} without the schedulerName or the tolerations of its template."
+    if missing := [field for field, value in template_spec(run).items() if not contains(spec.get(field), value)]:
+        message = f"You created Pod {write.name}, but it differs from its template in: {', '.join(missing)}."
         raise RuleViolationError("incomplete-spec", message)
+
+
+def contains(stored: object, given: object) -> bool:
+    """Whether a stored value has all that was given. Defaults and admission plugins add more."""
+    if isinstance(given, dict):
+        return isinstance(stored, dict) and all(contains(stored.get(key), value) for key, value in given.items())
+    if isinstance(given, list):
+        return isinstance(stored, list) and all(any(contains(each, item) for each in stored) for item in given)
+    return stored == given
 
 
 def active_pods(run: Run, node: str = "") -> list[Object]:

@@ -6,6 +6,7 @@ can import the Python files of the reference.
 """
 
 import shutil
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -70,7 +71,11 @@ def test_a_wrong_solution_fails_first_at_its_stage(name: str, mistake: dict[str,
         assert path.read_text().count(edit["old"]) == 1, edit
         path.write_text(path.read_text().replace(edit["old"], edit["new"]))
 
-    failed = check_lab(load_lab(name), directory).failed_stage
+    lab = load_lab(name)
+    # To save time, the other stages run only their fixed examples.
+    stages = [each if each.name == mistake["stage"] else replace(each, workload=None) for each in lab.definition.stages]
+
+    failed = check_lab(replace(lab, definition=replace(lab.definition, stages=stages)), directory).failed_stage
 
     assert failed is not None
     assert failed.failure is not None

@@ -31,7 +31,7 @@
     - {file: ../../replicaset/reference/replicaset.py, old: "not pod.metadata.deletion_timestamp and ", new: ""}
 - name: sees-only-ready-sandboxes
   stage: node-recovery
-  rule: not-cleaned-up
+  rule: deleted-too-early
   edits:
     - file: ../../kubelet/reference/kubelet.py
       old: in self._runtime.list_pod_sandbox()

@@ -3,6 +3,11 @@
   rule: other-node
   edits:
     - {file: kubelet.py, old: 'field_selector=f"spec.nodeName={NODE_NAME}"', new: ""}
+- name: drops-args
+  stage: start-containers
+  rule: wrong-container
+  edits:
+    - {file: kubelet.py, old: " args=spec.args,", new: ""}
 - name: reports-running-after-the-first-container
   stage: status
   rule: false-status

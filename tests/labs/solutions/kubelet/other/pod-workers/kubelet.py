@@ -41,6 +41,10 @@ def latest_in(sandbox):
     return {each.name: each for each in runtime.list_containers(sandbox.id) if each.state in (RUNNING, EXITED)}
 
 
+def restart_time(instance):
+    return instance.finished_at.timestamp() + min(5 << instance.attempt, 300)
+
+
 def sync(pod):
     meta = pod.metadata
     if not sandbox_of(meta.uid):
@@ -48,7 +52,7 @@ def sync(pod):
     sandbox = sandbox_of(meta.uid)
     for spec in pod.spec.containers:
         old = latest_in(sandbox).get(spec.name)
-        if old and not (should_restart(pod, old) and time.time() - old.finished_at.timestamp() >= 5 << old.attempt):
+        if old and not (should_restart(pod, old) and time.time() >= restart_time(old)):
             continue
         try:
             runtime.pull_image(spec.image)
@@ -57,7 +61,7 @@ def sync(pod):
         attempt = old.attempt + 1 if old else 0
         runtime.start_container(
             runtime.create_container(
-                sandbox.id, name=spec.name, image=spec.image, command=spec.command, attempt=attempt
+                sandbox.id, name=spec.name, image=spec.image, command=spec.command, args=spec.args, attempt=attempt
             )
         )
         if old:
