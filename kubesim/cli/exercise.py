@@ -188,7 +188,7 @@ def print_goals(goals: list[dict[str, Any]]) -> None:
     """Prints the status of each goal, with points if the goals have different weights."""
     for goal in goals:
         seen = f" (now {goal['seen']})" if goal["seen"] else ""
-        if goal.get("temporary"):
+        if goal.get("temporary") or (seen and goal["lost"]):
             seen = f": {goal['seen']}"
         click.echo(f"{'✔' if goal['holds'] else '✘'} {visible(goal['say'] + seen)}")
     if any(goal["points"] != 1 for goal in goals):

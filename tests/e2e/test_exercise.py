@@ -66,6 +66,15 @@ def test_a_student_fixes_a_service_and_restarts_the_exercise(student: Student) -
     assert '"service-without-an-answer" is in progress, and your work in it would be lost' in told
 
 
+def test_a_restart_keeps_the_initial_state_that_goals_compare_with(student: Student) -> None:
+    main = (sys.executable, "-m", "kubesim.cli.main")
+    student.start("over-the-quota")
+    student.kubectl("patch", "quota", "team-search", "-n", "team-search", "-p", 'spec: {hard: {pods: "9"}}')
+    for command in ("stop", "start"):
+        assert student.try_(*main, command, "-p", "exercise").code == 0
+    assert "unchanged: resourcequota/team-search differed in spec.hard.pods" in student.exercise("check")[1]
+
+
 def test_exercises_in_third_party_formats_start_fail_are_solved_and_pass(
     student: Student, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:

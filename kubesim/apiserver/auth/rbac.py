@@ -60,8 +60,16 @@ class RbacIndex:
 
     def grants(self, user: User) -> list[Grant]:
         """What bindings grant to a user, ClusterRoleBindings first."""
+        return self.grants_of(subjects_of(user))
+
+    def subjects(self) -> list[Subject]:
+        """The subjects that have a binding, sorted."""
+        return sorted(subject for subject, bindings in self._bindings.items() if bindings)
+
+    def grants_of(self, subjects: Iterable[Subject]) -> list[Grant]:
+        """What bindings grant to these subjects, ClusterRoleBindings first."""
         found: dict[Key, tuple[Object, Subject]] = {}
-        for subject in subjects_of(user):
+        for subject in subjects:
             for key, binding in self._bindings.get(subject, {}).items():
                 found.setdefault(key, (binding, subject))
         return [self._grant(*found[key]) for key in sorted(found)]

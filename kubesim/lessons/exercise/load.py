@@ -13,7 +13,7 @@ from kubesim.kubectl import KubectlError
 from kubesim.kubectl.command import resource_named
 from kubesim.lessons.exercise.files import check_of
 from kubesim.lessons.exercise.parts import Part, parse_parts, printed_text
-from kubesim.lessons.exercise.schema import ExerciseFile, ExerciseSpec
+from kubesim.lessons.exercise.schema import ExerciseFile, ExerciseSpec, Unchanged
 from kubesim.lessons.scenario import Loaded, Scenario, ScenarioError
 from kubesim.lessons.scenario.load import (
     check_check,
@@ -24,7 +24,7 @@ from kubesim.lessons.scenario.load import (
     written_out,
 )
 from kubesim.lessons.scenario.runner import ADDONS_SECONDS
-from kubesim.lessons.scenario.schema import Spec, Step
+from kubesim.lessons.scenario.schema import Check, Spec, Step
 
 PREPARE_SECONDS = 20  # For each command that prepares the cluster.
 
@@ -81,6 +81,11 @@ def load_exercise(path: Path, consent: Consent = TRUSTED) -> Exercise:
             check_where(
                 start, {**goal.command.where, "prints": goal.command.prints}, "spec", "expect", index, "command"
             )
+        for number, entry in enumerate(goal.unchanged or ()):
+            check_unchanged(start, schema, entry, "spec", "expect", index, "unchanged", number)
+        for pods in () if goal.isolated is None else (goal.isolated, *goal.isolated.except_):
+            selection = Check.model_validate({"get": "pods", "selector": pods.selector})
+            check_check(start, schema, selection, "spec", "expect", index, "isolated")
         if goal.access is not None:
             check_resource(start, goal.access.resource, "spec", "expect", index, "access", "resource")
     for index, line in enumerate(spec.solution):
@@ -97,6 +102,14 @@ def read_parts(loaded: Loaded, question: str) -> list[Part]:
         return parse_parts(question)
     except ValueError as error:
         raise ScenarioError(f"{loaded.locate('spec', 'question')}: question: {error}") from None
+
+
+def check_unchanged(loaded: Loaded, schema: Schema, entry: Unchanged, *path: str | int) -> None:
+    """Raises ScenarioError for an unknown kind or field."""
+    where = {field.replace("[*]", "[0]"): {"exists": True} for field in (*entry.only, *entry.except_)}
+    if any("*" in field for field in entry.only):
+        raise ScenarioError(f"{loaded.locate(*path)}: {'.'.join(map(str, path[1:]))}: `only` does not accept *")
+    check_check(loaded, schema, entry.check.model_copy(update={"where": where}), *path)
 
 
 def check_where(loaded: Loaded, where: Mapping[str, Any], *path: str | int) -> None:

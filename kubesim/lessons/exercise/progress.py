@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterable, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
-from kubesim.api.resources import LEASES
+from kubesim.api.resources import LEASES, NAMESPACES, NETWORK_POLICIES, PODS, SERVICE_ACCOUNTS
 from kubesim.api.traffic import REFUSED
 from kubesim.apiserver.auth.attributes import Attributes
 from kubesim.apiserver.auth.users import User
@@ -19,12 +19,17 @@ from kubesim.history.recording import Change
 from kubesim.history.where import ANY_OF, Where, show
 from kubesim.kubectl.command import resource_named
 from kubesim.lessons.exercise.files import Workspace, check_of, judge, judge_objects, quoted
+from kubesim.lessons.exercise.initial_state import InitialState
+from kubesim.lessons.exercise.isolation import first_breach
 from kubesim.lessons.exercise.load import Exercise
-from kubesim.lessons.exercise.schema import Access, Command, Goal, Request
+from kubesim.lessons.exercise.permissions import current_grants, first_violation
+from kubesim.lessons.exercise.schema import Access, Command, Goal, Permissions, Request
+from kubesim.lessons.exercise.unchanged import ProtectedObjects
 from kubesim.lessons.scenario.check import MISSING, ParsedCheck, World, parse_check, value_at
 from kubesim.sim import Clock
 
 COMMAND_SECONDS = 10
+KINDS_OF_GOALS = {"isolated": (PODS, NAMESPACES, NETWORK_POLICIES), "permissions": (SERVICE_ACCOUNTS,)}
 SEEN_BY_SENDER = {REFUSED: "connection refused", "unresolved": "the DNS name does not resolve"}
 
 
@@ -56,11 +61,14 @@ def points_of(results: Sequence[Result]) -> int:
 class TrackedGoal:
     """A goal, and whether its check is true now, has ever been true, and has ever been false."""
 
-    def __init__(self, goal: Goal, clock: Clock) -> None:
+    def __init__(self, goal: Goal, clock: Clock, initial: InitialState) -> None:
         self.goal = goal
+        self._initial = initial
+        self.protected = [ProtectedObjects(entry) for entry in goal.unchanged or ()]
         self.check = None if goal.check is None else parse_check(goal.check, clock)
         named = [parse_check(check_of(value)) for value in goal.file.values] if goal.file is not None else []
         self.kinds = [kind for check in (self.check, *named) if check is not None for kind in check.resources]
+        self.kinds += [*(each.check.resource for each in self.protected), *KINDS_OF_GOALS.get(goal.kind, ())]
         self.is_given = False
         self.keeps_failure = False
         self._holds = self._has_held = self._has_failed = False
@@ -77,12 +85,24 @@ class TrackedGoal:
                 self._found = fields_found(self.check, world)
             self._has_held |= self._holds
             self._has_failed |= not self._holds
+        elif self.protected and not self._has_failed:
+            self._compare(world)
+
+    def _compare(self, world: World) -> None:
+        """Evaluates an `unchanged` goal. It has failed for good if an entry with `throughout` does not hold."""
+        changes = [(each, each.first_change(self._initial.objects[each.key], world)) for each in self.protected]
+        final = [change for each, change in changes if change and each.entry.throughout]
+        self._seen = next(iter(final or [change for _, change in changes if change]), "")
+        self._holds = not self._seen
+        self._has_failed = bool(final)
 
     def result(self) -> Result:
         """The current result. Active checks have not run yet."""
         if self.goal.kind in ("always", "never"):
             lost = self._has_held if self.goal.kind == "never" else self._has_failed
             return self.found(not lost)._replace(lost=lost)
+        if self.protected and self._has_failed:
+            return self.found(holds=False, seen=self._seen)._replace(lost=True)
         return self.found(self._has_held if self.goal.kind == "eventually" else self._holds, self._seen)
 
     def found(self, holds: bool, seen: str = "") -> Result:
@@ -92,13 +112,19 @@ class TrackedGoal:
 
 
 class Progress:
-    """Evaluates one exercise on one cluster after `begin`. `files` is the student's working directory."""
+    """Evaluates one exercise on one cluster after `begin`. `files` is the student's working directory.
 
-    def __init__(self, cluster: SimCluster, exercise: Exercise, files: Workspace = Path()) -> None:
+    After a restart, pass the `initial` state of the earlier run.
+    """
+
+    def __init__(
+        self, cluster: SimCluster, exercise: Exercise, files: Workspace = Path(), initial: InitialState | None = None
+    ) -> None:
+        self.initial = initial or InitialState()
         self._cluster = cluster
         self._files = files
         self.other_files: Callable[[str], str | None] = lambda _: None  # Reads files from a page's shell.
-        self._goals = [TrackedGoal(goal, cluster.sim.clock) for goal in exercise.spec.expect]
+        self._goals = [TrackedGoal(goal, cluster.sim.clock, self.initial) for goal in exercise.spec.expect]
         self._kinds = {resource.kind for watched in self._goals for resource in watched.kinds}
         self._is_timed = any(watched.check.is_timed for watched in self._goals if watched.check is not None)
         self._looking = False
@@ -109,11 +135,25 @@ class Progress:
         """Evaluates the goals for the first time, and starts to watch the kinds that they need."""
         observer = self._cluster.observer
         await observer.follow_all(kind for watched in self._goals for kind in watched.kinds)
+        self._complete_initial_state()
         results = await self.results()
         for watched, result in zip(self._goals, results, strict=True):
             watched.is_given = result.holds
         observer.listen(self._changed, needs_heartbeats=self._is_timed or LEASES.kind in self._kinds)
         return results
+
+    def _complete_initial_state(self) -> None:
+        observer = self._cluster.observer
+        observer.flush()
+        server = self._cluster.apiserver
+        for watched in self._goals:
+            for each in watched.protected:
+                self.initial.objects.setdefault(each.key, each.select(observer.latest))
+            if (goal := watched.goal.permissions) is not None and server is not None:
+                index = server.authorizer.index
+                self.initial.grants = self.initial.grants or current_grants(index)
+                rules = index.role_rules({"kind": "ClusterRole", "name": goal.role}, "")
+                self.initial.roles.setdefault(goal.role, rules or ())
 
     def require_continuously(self) -> None:
         """From now on, a `now` goal that fails for a moment stays failed."""
@@ -135,6 +175,12 @@ class Progress:
             return watched.found(answered == goal.request.answered, seen)
         if goal.access is not None:
             return watched.found(self._is_allowed(goal.access) == goal.access.allowed)
+        if goal.isolated is not None:
+            breach = first_breach(goal.isolated, self._cluster.observer.latest)
+            return watched.found(not breach, breach)
+        if goal.permissions is not None:
+            violation = self._violation(goal.permissions)
+            return watched.found(not violation, violation)
         if goal.file is not None:
             holds, seen = judge(goal.file, self._files, self._cluster.observer.latest)
             if not holds and self.other_files(goal.file.path) is not None:
@@ -186,6 +232,14 @@ class Progress:
         server = self._cluster.apiserver
         wanted = Attributes(access.verb, access.namespace, resource.group, resource.plural, subresource)
         return server is not None and server.authorizer.decide(user_with_groups(access.as_), wanted).allowed
+
+    def _violation(self, goal: Permissions) -> str:
+        server = self._cluster.apiserver
+        if server is None:
+            return "the API server is not running"
+        accounts = self._cluster.observer.latest.get(SERVICE_ACCOUNTS.kind, {})
+        role = self.initial.roles.get(goal.role, ())
+        return first_violation(goal, server.authorizer.index, self.initial.grants, role, accounts)
 
     def _changed(self, change: Change) -> None:
         if not self._looking and (self._is_timed or change.kind in self._kinds):

@@ -94,6 +94,68 @@ class Command(Model):
     where: dict[str, Any] = Field(default={}, description="Fields of the YAML or JSON that it prints.")
 
 
+class Unchanged(Model):
+    """Objects that must have the same labels, annotations, spec and data as when the exercise began.
+
+    The status and the fields that controllers write are not compared, so an identical replacement counts as unchanged.
+    """
+
+    get: str = Field(description="KIND/NAME, or KIND for all that existed when the exercise began.")
+    namespace: str = Field("default", description="`*` means all.")
+    selector: str = Field("", description="A label selector.")
+    only: Lines = Field(default=[], description="Compare only these fields: `spec.template.spec.containers[0].image`.")
+    except_: Lines = Field(
+        default=[], alias="except", description="Fields that may change: `spec.template.spec.containers[*].resources`."
+    )
+    throughout: bool = Field(False, description="true: a change or a deletion fails the goal even if it is undone.")
+
+    @property
+    def check(self) -> Check:
+        """The check that selects the objects."""
+        return Check.model_validate({"get": self.get, "namespace": self.namespace, "selector": self.selector})
+
+
+class Pods(Model):
+    """A selection of Pods."""
+
+    pod: str = Field("", description="The name of a Pod; by default, any.")
+    selector: str = Field("", description="A label selector.")
+    namespace: str = Field("default", description="`*` means all.")
+
+
+class Peer(Pods):
+    """Pods that may connect, or be connected to. `namespace: "*"` alone also includes addresses outside the cluster."""
+
+    ports: list[int] = Field(default=[], description="The allowed ports of the destination; by default, all.")
+
+
+class Isolated(Pods):
+    """Pods whose NetworkPolicies must allow no other connections than those in `except`.
+
+    The check tries existing and new Pods in existing and new namespaces, other addresses, and other ports.
+    """
+
+    direction: Literal["Ingress", "Egress"] = Field("Ingress", description="Incoming or outgoing connections.")
+    except_: list[Peer] = Field(default=[], alias="except", description="The allowed clients, or destinations.")
+
+
+class Permissions(Model):
+    """No user, group or ServiceAccount may have gained a permission since the exercise began, except as stated here."""
+
+    as_: str = Field(
+        "", alias="as", description="Who may gain some: `system:serviceaccount:NAMESPACE:NAME`, or a user."
+    )
+    role: str = Field("", description="The ClusterRole whose initial rules are the limit, such as `view`.")
+    namespace: str = Field("default", description="Where they may be granted; empty means cluster-wide.")
+    exactly: bool = Field(False, description="true: the user must also have all permissions of that role.")
+
+    @model_validator(mode="after")
+    def _complete(self) -> Self:
+        if bool(self.as_) != bool(self.role):
+            raise ValueError("`as` and `role` must be set together")
+        return self
+
+
 class Goal(Model):
     """A condition that must be true for the exercise to be solved."""
 
@@ -114,6 +176,11 @@ class Goal(Model):
     command: Command | None = Field(
         None, description="A command that must give the expected result when the student runs a check."
     )
+    unchanged: Annotated[list[Unchanged] | None, BeforeValidator(as_list)] = Field(
+        None, min_length=1, description="Objects that must be as they were when the exercise began."
+    )
+    isolated: Isolated | None = Field(None, description="Pods that must accept, or open, no other connections.")
+    permissions: Permissions | None = Field(None, description="The only RBAC permissions that may be granted.")
     points: int = Field(1, ge=1, description="The points for this goal.")
     check_durability: bool = Field(
         True, description="false: the exercise's durability check skips this goal, for example one about a certain Pod."
@@ -132,18 +199,19 @@ class Goal(Model):
 
     @property
     def must_be_durable(self) -> bool:
-        """Whether the durability check evaluates it. New Pods change neither the history nor a student's file."""
-        return self.check_durability and self.kind in ("now", "request", "access", "command")
+        """Whether the durability check evaluates it. New Pods change no history, file, spec or binding."""
+        return self.check_durability and self.kind in ("now", "request", "access", "command", "isolated")
 
     @property
     def check(self) -> Check | None:
-        """The goal's object check; None for an active check."""
+        """The goal's object check; None if it has none."""
         found = getattr(self, self.kind)
         return found if isinstance(found, Check) else None
 
 
-CHECKS = ("now", "eventually", "always", "never")
-QUESTIONS = ("request", "access", "file", "command")  # Active checks, which run when the student asks for a check.
+CHECKS = ("now", "eventually", "always", "never", "unchanged")
+# Active checks, which run when the student asks for a check.
+QUESTIONS = ("request", "access", "file", "command", "isolated", "permissions")
 
 
 class Repair(Model):

@@ -74,6 +74,7 @@ class Snapshot(msgspec.Struct, frozen=True):
     shell: Object  # The student's files and history.
     hints: int
     is_paused: bool
+    initial_state: bytes = b""  # What the goals of an exercise compare with.
 
 
 class StoredState(msgspec.Struct, frozen=True):

@@ -123,6 +123,7 @@ class TabCluster:
             self.workspace.shell.save(),
             hints_given(self._profile),
             is_paused=self.loop.mode is Mode.PAUSED,
+            initial_state=self.described.exercise.initial_state if self.described.exercise else b"",
         )
 
     def fast_forward(self) -> None:
@@ -208,6 +209,7 @@ class TabCluster:
         if self.first is not None or not self._settings.scenario:  # A lesson enables its addons itself.
             await addons.restore(self._settings.addons, as_they_are=bool(exercise and exercise.start))
         if exercise is not None:
+            exercise.initial_state = self.first.initial_state if self.first is not None else b""
             await exercise.begin(cluster, self.workspace.text_of)
         self.control = Control(
             cluster, addons=addons, name="tab", exercise=exercise, control_plane=self.described.control_plane,

@@ -20,6 +20,7 @@ from kubesim.lessons.exercise import Exercise, Progress, Result, Task, load_exer
 from kubesim.lessons.exercise.course import step_in
 from kubesim.lessons.exercise.durability import DurabilityCheck
 from kubesim.lessons.exercise.files import Workspace
+from kubesim.lessons.exercise.initial_state import InitialState
 from kubesim.lessons.exercise.parts import Part
 from kubesim.lessons.exercise.schema import SHELL_BLOCK, Goal
 from kubesim.lessons.exercise.trial import play_start
@@ -28,7 +29,7 @@ from kubesim.serve.courses.hints import give_hint, hints_given, with_profile_fla
 from kubesim.serve.courses.task_run import TaskProgress
 from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles.home import mark_step_done
-from kubesim.serve.profiles.profile import Profile
+from kubesim.serve.profiles.profile import Profile, write_atomically
 
 
 def read_exercise(path: Path, consent: Consent = TRUSTED) -> Exercise | Task:
@@ -47,6 +48,7 @@ class ServedExercise:
         self._profile = profile
         self._progress: Progress | None = None
         self._durability: DurabilityCheck | None = None
+        self.initial_state = b""  # An encoded InitialState. After a restart, set it before `begin`.
         self._began = ""
         self._is_ticked = False
         self._handed_in: dict[str, str] = {}  # Files submitted by shells in other processes.
@@ -87,10 +89,19 @@ class ServedExercise:
         self._began = cluster.sim.clock.timestamp()
         if isinstance(self._exercise, Exercise):
             files = files or Path(self._profile.settings().exercise_files)
-            self._progress = Progress(cluster, self._exercise, files)
+            self._progress = Progress(cluster, self._exercise, files, InitialState.decode(self.initial_state))
             self._progress.other_files = self._handed_in.get
             self._durability = DurabilityCheck(cluster, self._exercise)
             await self._progress.begin()
+            self.initial_state = self._progress.initial.encode()
+
+    async def begin_in_profile(self, cluster: SimCluster) -> None:
+        """Like `begin`, with the initial state that is stored in the profile. The first start stores it."""
+        file = self._profile.initial_state_file
+        with suppress(FileNotFoundError):
+            self.initial_state = file.read_bytes()
+        await self.begin(cluster)
+        write_atomically(file, self.initial_state)
 
     async def sheet(self) -> dict[str, Any]:
         """The student's view: the question, the hints so far, and the result of every goal."""

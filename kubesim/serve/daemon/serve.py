@@ -246,7 +246,7 @@ class Service:
             is_installed = name in cluster.enabled_addons or (name == DNS and coredns(cluster) is not None)
             await addons.restore((name,), as_they_are=is_exercise or is_installed)
         if self._exercise is not None:
-            await self._exercise.begin(cluster)
+            await self._exercise.begin_in_profile(cluster)
         control = Control(
             cluster,
             addons=addons,

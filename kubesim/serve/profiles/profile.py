@@ -107,6 +107,7 @@ class Profile:
         self.folder = home / name
         self.settings_file = self.folder / "profile.json"
         self.exercise_file = self.folder / "exercise.json"
+        self.initial_state_file = self.folder / "exercise-initial-state.json"
         self.pid_file = self.folder / "pid"
         self.log_file = self.folder / "service.log"
         self.state_file = self.folder / "state"
@@ -160,6 +161,7 @@ class Profile:
         self.state_file.unlink(missing_ok=True)
         self.volumes_file.unlink(missing_ok=True)
         self.story_file.unlink(missing_ok=True)
+        self.initial_state_file.unlink(missing_ok=True)
         first = msgspec.json.decode(self.exercise_file.read_bytes(), type=Settings)
         self.save(msgspec.structs.replace(first, port=self.settings().port))
 

@@ -150,7 +150,7 @@ async def test_goals_can_check_the_files_of_the_student(write: Write, tmp_path: 
         (
             "eventually: {get: configmap/note}",
             "",
-            "a goal must have exactly one of now, eventually, always, never, request, access, file, command",
+            "a goal must have exactly one of now, eventually, always, never, unchanged, request, access, file, command",
         ),
         ("[scale deployment/web", "[scael deployment/web", 'line 21: solution.0: "scael'),
         ("kind: Exercise", "kind: Scenario", "line 2: kind: expected 'Exercise'"),

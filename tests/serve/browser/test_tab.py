@@ -87,6 +87,20 @@ def test_a_download_is_graded_by_replay_so_forged_results_do_not_count(
     assert (code, "Not solved" in said, "has been edited" in said, "│" in said) == (1, True, True, False)
 
 
+def test_a_restart_from_a_snapshot_keeps_the_initial_state_of_the_exercise(
+    visit: Visit, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("kubesim.serve.browser.tab.REPLAYED_REVISIONS_MAX", 0)
+    first = visit(EXERCISE)
+    first.type("kubectl set image deployment/report report=nginx")
+    stored = msgspec.msgpack.decode(first.tab.kept())
+    page = visit(kept=msgspec.msgpack.encode(stored))
+    assert page.screen.startswith(RESTARTED)
+    assert page.ask("do/exercise")["goals"][-1]["seen"].endswith("image, which was example.com/report:2.1")
+    del stored["last"]["initial_state"]  # As an earlier release stored it.
+    assert visit(kept=msgspec.msgpack.encode(stored)).ask("do/exercise")["goals"][-1]["holds"]
+
+
 def test_a_shared_exercise_is_graded_on_the_teachers_own_files(visit: Visit, tmp_path: Path) -> None:
     folder = file_of(EXERCISE).parent
     page = visit(shared=pack_directory(folder))

@@ -1,0 +1,209 @@
+"""The goals `unchanged`, `isolated` and `permissions` reject every shortcut of their kind, and name it."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from kubesim.lessons.exercise import Progress, Result, load_exercise
+from kubesim.lessons.exercise.initial_state import InitialState
+from kubesim.lessons.exercise.trial import Attempt, attempt_at
+from kubesim.lessons.scenario import ScenarioError
+
+TEXT = """\
+apiVersion: kubesim.dev/v1alpha1
+kind: Exercise
+metadata: {name: mine}
+spec:
+  title: Shortcuts
+  question: Change nothing else.
+  cluster: {nodes: 2}
+  until: 15s
+  steps:
+    - kubectl:
+        - create deployment web --image=nginx
+        - create service nodeport web --tcp=80
+        - run db --image=nginx --labels=app=db
+        - run api --image=nginx --labels=app=api,tier=back
+        - create secret generic key --from-literal=key=hidden
+        - create serviceaccount bot
+  expect: [GOALS]
+  hints: [Look.]
+  solution: [create configmap note]
+  because: It is so.
+"""
+
+
+def exercise_with(directory: Path, *goals: str):
+    file = directory / "exercise.yaml"
+    file.write_text(TEXT.replace("GOALS", ", ".join(f"{{say: A goal, {goal}}}" for goal in goals)))
+    return load_exercise(file)
+
+
+async def after(attempt: Attempt, script: str) -> list[Result]:
+    assert await attempt.type([script]) == []
+    await attempt.cluster.run_for(2)
+    results = await attempt.progress.results()
+    assert all(each.holds != bool(each.seen) for each in results)
+    return results
+
+
+async def test_unchanged_accepts_identical_replacements_and_excepted_fields(tmp_path: Path) -> None:
+    goal = (
+        "unchanged: [{get: deployments, except: 'spec.template.spec.containers[*].resources'}, {get: service/web},"
+        " {get: pod/db}, {get: nodes}, {get: pod/api, only: 'spec.containers[0].image'}]"
+    )
+    scripts = (
+        "kubectl delete deployment/web service/web pod/db && kubectl create deployment web --image=nginx"
+        " && kubectl create service nodeport web --tcp=80 --save-config && kubectl run db --image=nginx -l app=db",
+        "kubectl rollout restart deployment/web && kubectl set resources deployment/web --limits=cpu=1",
+        "kubectl label pod api new=label && kubectl create deployment other --image=nginx",
+    )
+    async with attempt_at(exercise_with(tmp_path, goal), None, {}) as attempt:
+        for script in scripts:
+            assert (await after(attempt, script))[0].seen == "", script
+
+
+async def test_unchanged_names_the_field_and_holds_again_after_the_change_is_undone(tmp_path: Path) -> None:
+    goal = "unchanged: [{get: deployment/web}, {get: nodes}, {get: secret/key}]"
+    rows = (
+        (
+            "kubectl set image deployment/web nginx=httpd",
+            "deployment/web differs in spec.template.spec.containers[nginx].image, which was nginx",
+            "kubectl rollout undo deployment/web",
+        ),
+        (
+            "kubectl taint node node-2 gpu:PreferNoSchedule",
+            "node/node-2 differs in spec.taints[gpu], which was not set",
+            "kubectl taint node node-2 gpu-",
+        ),
+        (
+            "kubectl label node node-1 example.com/disk=ssd",
+            "node/node-1 differs in metadata.labels[example.com/disk], which was not set",
+            "kubectl label node node-1 example.com/disk-",
+        ),
+        (
+            "kubectl patch secret key -p 'stringData: {key: other}'",
+            "secret/key differs in data.key",
+            "kubectl patch secret key -p 'stringData: {key: hidden}'",
+        ),
+        (
+            "kubectl delete secret key",
+            "secret/key is deleted",
+            "kubectl create secret generic key --from-literal=key=hidden",
+        ),
+    )
+    exercise = exercise_with(tmp_path, goal, "unchanged: {get: secret/key, throughout: true}")
+    async with attempt_at(exercise, None, {}) as attempt:
+        for change, message, undo in rows:
+            assert (await after(attempt, change))[0].seen == message
+            now, throughout = await after(attempt, undo)
+            assert now.holds, undo
+        assert (throughout.lost, throughout.seen) == (True, "secret/key differed in data.key")
+
+
+async def test_a_stored_initial_state_is_used_and_a_missing_one_is_taken_from_the_cluster(tmp_path: Path) -> None:
+    exercise = exercise_with(tmp_path, "unchanged: {get: deployment/web}", "permissions: {}")
+    async with attempt_at(exercise, None, {}) as attempt:
+        stored = attempt.progress.initial.encode()
+
+        async def restarted(content: bytes) -> list[bool]:
+            progress = Progress(attempt.cluster, exercise, initial=InitialState.decode(content))
+            return [each.holds for each in await progress.begin()]
+
+        assert await restarted(stored) == [True, True]
+        await after(
+            attempt, "kubectl scale deploy/web --replicas=0; kubectl create rolebinding a --clusterrole=view --user=a"
+        )
+        assert await restarted(stored) == [False, False]
+        assert await restarted(b"") == [True, True]
+
+
+def policy(spec: str) -> str:
+    head = "apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: db}"
+    return f"echo '{{{head}, spec: {{podSelector: {{matchLabels: {{app: db}}}}, {spec}}}}}' | kubectl apply -f -"
+
+
+API = "{podSelector: {matchLabels: {app: api}}}"
+CLIENTS = {
+    API: "",
+    "{podSelector: {matchLabels: {tier: back}},"
+    " namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: default}}}": "",
+    "{podSelector: {matchExpressions: [{key: app, operator: In, values: [api, cron]}]}}": (
+        "a new Pod labeled app=cron in the namespace default"
+    ),
+    "{podSelector: {matchExpressions: [{key: tier, operator: Exists}]}}": (
+        "a new Pod labeled tier=other in the namespace default"
+    ),
+    "{podSelector: {matchExpressions: [{key: app, operator: NotIn, values: [web]}]}}": (
+        "a new Pod in the namespace default"
+    ),
+    "{podSelector: {matchLabels: {app: api}}, namespaceSelector: {}}": (
+        "a new Pod labeled app=api in the namespace kube-node-lease"
+    ),
+    "{namespaceSelector: {matchLabels: {team: qa}}}": "a new Pod in a new namespace labeled team=qa",
+    "{ipBlock: {cidr: 172.16.0.0/16, except: [172.16.0.0/24, 172.16.255.0/24]}}": "the address 172.16.1.0",
+}
+
+
+async def test_isolated_names_the_client_and_the_port_that_a_policy_admits(tmp_path: Path) -> None:
+    exercise = exercise_with(tmp_path, "isolated: {pod: db, except: [{pod: api, ports: [80]}]}")
+    async with attempt_at(exercise, None, {}) as attempt:
+
+        async def breach(rule: str) -> str:
+            return (await after(attempt, policy(f"ingress: [{{{rule}}}]")))[0].seen
+
+        assert not (await attempt.progress.results())[0].holds
+        for peer, client in CLIENTS.items():
+            assert await breach(f"from: [{peer}], ports: [{{port: 80}}]") == (
+                client and f"{client} can connect on TCP port 80"
+            )
+        assert await breach(f"from: [{API}]") == "the Pod default/api can connect on TCP port 81"
+        assert "UDP port 53" in await breach(f"from: [{API}], ports: [{{port: 80}}, {{port: 53, protocol: UDP}}]")
+        assert (await after(attempt, "kubectl delete pod db"))[0].seen == "there is no such Pod"
+
+
+async def test_isolated_checks_destinations_for_egress(tmp_path: Path) -> None:
+    goal = "isolated: {pod: db, direction: Egress, except: [{pod: api}, {namespace: '*', ports: [53]}]}"
+    rules = f"{{to: [{API}]}}, {{ports: [{{port: 53, protocol: UDP}}]}}"
+    async with attempt_at(exercise_with(tmp_path, goal), None, {}) as attempt:
+        assert (await after(attempt, policy(f"egress: [{rules}]")))[0].holds
+        (result,) = await after(attempt, policy(f"egress: [{rules}, {{ports: [{{port: 443}}]}}]"))
+        assert result.seen.startswith("the Pod default/web-")
+        assert result.seen.endswith("can be reached on TCP port 443")
+
+
+async def test_permissions_names_who_has_gained_or_lacks_a_permission(tmp_path: Path) -> None:
+    goal = "permissions: {as: 'system:serviceaccount:default:bot', role: view"
+    bind = "kubectl create rolebinding a --serviceaccount=default:bot"
+    rows = {
+        f"{bind} --clusterrole=view --serviceaccount=default:missing": "",
+        f"kubectl create role a --verb=get,delete --resource=pods && {bind} --role=a": '"bot/default" can delete pods',
+        f"{bind} --clusterrole=view --user=joe": 'User "joe" can ',
+        f"{bind} --clusterrole=view --group=system:serviceaccounts": 'Group "system:serviceaccounts" can',
+        f"{bind} --clusterrole=view -n kube-system": " in kube-system",
+        "kubectl create clusterrolebinding a --clusterrole=view --serviceaccount=default:bot": " cluster-wide",
+    }
+    clean = "kubectl delete rolebinding,clusterrolebinding a --ignore-not-found"
+    async with attempt_at(exercise_with(tmp_path, goal + "}", goal + ", exactly: true}"), None, {}) as attempt:
+        at_most, exactly = await attempt.progress.results()
+        assert at_most.holds
+        assert exactly.seen.startswith("system:serviceaccount:default:bot cannot ")
+        for script, message in rows.items():
+            for result in await after(attempt, f"{clean}; {clean} -n kube-system; {script}"):
+                assert (result.holds, message in result.seen) == (not message, True), script
+
+
+@pytest.mark.parametrize(
+    ("goal", "message"),
+    [
+        ("unchanged: {get: deployment/web, except: spec.replicaz}", "replicaz"),
+        ("unchanged: {get: pods, only: 'spec.containers[*].image'}", "`only` does not accept"),
+        ("isolated: {except: [{selector: 'a in'}]}", "selector"),
+        ("permissions: {as: jane}", "must be set together"),
+    ],
+)
+def test_an_invalid_goal_is_reported_with_its_line(tmp_path: Path, goal: str, message: str) -> None:
+    with pytest.raises(ScenarioError, match=rf"line \d+.*{message}"):
+        exercise_with(tmp_path, goal)
