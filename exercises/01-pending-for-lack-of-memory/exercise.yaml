@@ -8,7 +8,7 @@ spec:
   question: |
     "We moved the report service to the small cluster this morning. Two of its three Pods started, but the third is
     still Pending. Each Pod uses up to 300 MB of memory and must keep that much reserved. Can you get all three running
-    without adding nodes? At least two Pods must stay available while you work."
+    without adding nodes? At least two Pods must stay available while you work. Keep its image and command."
   cluster:
     nodes:
       - {name: node-1, memory: 4Gi}
@@ -42,6 +42,13 @@ spec:
       say: Every Pod still requests enough memory for its peak usage
     - now: {get: nodes, count: {max: 2}}
       say: No node was added
+    - unchanged:
+        get: deployment/report
+        only:
+          - spec.template.spec.containers[0].image
+          - spec.template.spec.containers[0].command
+          - spec.template.spec.containers[0].args
+      say: The image and the command are unchanged
   hints:
     - A Pending Pod usually has no node yet. The Events at the end of `kubectl describe pod` show the scheduler's
       reason.

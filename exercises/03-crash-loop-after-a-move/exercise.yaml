@@ -23,12 +23,12 @@ spec:
           status.availableReplicas: 1
           status.unavailableReplicas: {exists: false}
       say: The billing Pod keeps running
-    - now:
+    - unchanged:
         get: deployment/billing
-        where:
-          spec.template.spec.containers[0].command[2]:
-            matches: '^if \[ -z "\$DATABASE_HOST" \]; then\s+echo .*\s+exit 1\s+fi\s+echo .* \$DATABASE_HOST"\s+sleep infinity\s*$'
-          spec.template.spec.containers[0].image: busybox:1.36
+        only:
+          - spec.template.spec.containers[0].image
+          - spec.template.spec.containers[0].command
+          - spec.template.spec.containers[0].args
       say: The image and the command are unchanged
     - command:
         run: kubectl logs deployment/billing

@@ -27,6 +27,7 @@ spec:
           spec.template.spec.containers[0].image: {matches: '(^|/)nginx:1\.27([.-]|$)'}
           status.updatedReplicas: {field: status.replicas}
           spec.template.spec.containers[0].command: {not: {contains: {matches: '^(sleep|tail)\b'}}}
+          spec.template.spec.containers[0].args: {not: {contains: {matches: '^(sleep|tail)\b'}}}
       say: Both Pods and the Pod template use nginx 1.27
   hints:
     - The STATUS column of `kubectl get pods` shows the step at which a Pod is stuck.

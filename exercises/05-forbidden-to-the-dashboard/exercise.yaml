@@ -7,8 +7,9 @@ spec:
   tags: [RBAC, Role, RoleBinding, ServiceAccount, Forbidden]
   question: |
     "Our status page should list the Pods in the namespace shop and show their logs. It runs there as the ServiceAccount
-    status-page, but every API request fails with `forbidden`. Please do not use cluster-admin. Give it read-only
-    access, with no access to Secrets or other namespaces, and give other accounts no new permissions."
+    status-page, but every API request fails with `forbidden`. Please do not use cluster-admin. Give it no more than the
+    built-in role `view` allows in shop, and nothing in other namespaces. Do not give other accounts any new
+    permissions."
   cluster:
     nodes: 1
   until: 30s
@@ -21,25 +22,8 @@ spec:
       say: The status page can list Pods in shop
     - access: {as: "system:serviceaccount:shop:status-page", verb: get, resource: pods/log, namespace: shop}
       say: It can read their logs
-    - command:
-        run: kubectl auth can-i --list -n shop --as=system:serviceaccount:shop:status-page
-        prints: {not: {matches: '(?m)^(?!selfsubject).*(create|delete|patch|update|impersonate|\*)[a-z ]*\] *$'}}
-      say: It cannot create, update or delete anything
-    - command:
-        run: kubectl auth can-i --list -n shop --as=system:serviceaccount:shop:status-page
-        prints: {not: {matches: '(?m)^(secrets|\*)'}}
-      say: It cannot read Secrets
-    - command:
-        run: >-
-          for namespace in $(kubectl get namespaces -o jsonpath='{.items[*].metadata.name}'); do
-          [ $namespace = shop ] ||
-          kubectl auth can-i --list -n $namespace --as=system:serviceaccount:shop:status-page; done
-        prints: {not: {matches: '(?m)^(pods|secrets|configmaps|services|deployments|\*)'}}
-      say: It has no access to other namespaces
-    - command:
-        run: kubectl auth can-i --list -n shop --as=system:serviceaccount:shop:default
-        prints: {not: {matches: '(?m)^(pods|\*)'}}
-      say: Other ServiceAccounts in shop have no new permissions
+    - permissions: {as: "system:serviceaccount:shop:status-page", role: view, namespace: shop}
+      say: It has only read access in shop, without Secrets, and no other account has new permissions
   hints:
     - "Impersonate the ServiceAccount to test its permissions:
       `kubectl auth can-i list pods -n shop --as=system:serviceaccount:shop:status-page`."
@@ -64,17 +48,16 @@ spec:
   mistakes:
     - say: The ClusterRole view, bound cluster-wide
       run: kubectl create clusterrolebinding page --clusterrole=view --serviceaccount=shop:status-page
-      misses: It has no
+      misses: It has only
     - say: The ClusterRole edit
       run: kubectl create rolebinding page -n shop --clusterrole=edit --serviceaccount=shop:status-page
-      misses: It cannot create
-    - say: All verbs for Deployments as well
+      misses: It has only
+    - say: The Role is bound to every ServiceAccount in shop
       run: >-
-        kubectl create role all -n shop --verb='*' --resource=deployments && kubectl create rolebinding all -n shop
-        --role=all --serviceaccount=shop:status-page && kubectl apply -f solution.yaml
-      misses: It cannot create
+        kubectl create rolebinding all -n shop --clusterrole=view --group=system:serviceaccounts:shop
+      misses: It has only
     - say: Permission to run commands in Pods as well
       run: >-
         kubectl apply -f solution.yaml && kubectl create role exec -n shop --verb=create --resource=pods/exec && kubectl
         create rolebinding exec -n shop --role=exec --serviceaccount=shop:status-page
-      misses: It cannot create
+      misses: It has only

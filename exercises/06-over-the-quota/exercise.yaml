@@ -7,8 +7,9 @@ spec:
   tags: [ResourceQuota, requests, CPU, ReplicaSet, FailedCreate]
   question: |
     "I scaled the Deployment search in the namespace team-search to four replicas, but only two Pods exist. The others
-    are not even Pending, and the nodes are half empty. The platform team will not increase our share of the cluster.
-    Each Pod uses at most 200m of CPU. Keep a CPU request of at least 50m, and do not set a limit below 200m."
+    are not even Pending, and the nodes are half empty. The platform team will not change our share of the cluster, and
+    neither may we. Each Pod uses at most 200m of CPU. Keep a CPU request of at least 50m, and do not set a limit below
+    200m."
   cluster:
     nodes: 3
   steps:
@@ -25,11 +26,10 @@ spec:
           spec.replicas: 4
           spec.template.spec.containers[0].image: example.com/search:5
       say: Four Pods of search are available
-    - always:
+    - unchanged:
         get: resourcequota/team-search
         namespace: team-search
-        where:
-          spec.hard[requests.cpu]: "1"
+        throughout: true
       say: The team's share of the cluster is unchanged
     - now:
         get: pods
@@ -41,10 +41,13 @@ spec:
         count: 0
       say: Every Pod still requests at least 50m of CPU
     - now:
-        get: deployment/search
+        get: pods
         namespace: team-search
+        selector: app=search
         where:
-          spec.template.spec.containers[0].resources.limits.cpu: {not: {above: 0, below: 200m}}
+          spec.containers[0].resources.limits.cpu: {above: 0, below: 200m}
+          metadata.deletionTimestamp: {exists: false}
+        count: 0
       say: No CPU limit is below 200m
   hints:
     - There is no Pod to describe, so look at its owner. A Deployment manages a ReplicaSet, which creates the Pods.
@@ -66,8 +69,10 @@ spec:
         kubectl patch deployment/search -n team-search -p 'spec: {template: {spec: {containers: [{name: search,
         resources: {requests: null, limits: {cpu: 200m}}}]}}}'
   mistakes:
-    - say: The quota is deleted
-      run: kubectl delete resourcequota team-search -n team-search
+    - say: The quota gets a scope that excludes the Pods
+      run: >-
+        kubectl delete quota team-search -n team-search && kubectl create quota team-search -n team-search
+        --hard=requests.cpu=1 --scopes=Terminating
       misses: The team's share
     - say: A request of 0
       run: kubectl set resources deployment/search -n team-search --requests=cpu=0

@@ -8,7 +8,8 @@ spec:
   question: |
     "On my laptop, the recommendation engine loads its model for 45 seconds and then runs for weeks. In the cluster it
     restarts constantly, and its log shows no error. Please keep the liveness probe: last year the application hung for
-    a whole night. The probe must still detect a hang within about 15 minutes."
+    a whole night. The probe must still detect a hang within about 15 minutes. Apart from probes, do not change anything
+    in the Pod."
   cluster:
     nodes: 1
   until: 3m
@@ -34,6 +35,7 @@ spec:
             contains: {contains: model-is-read}
             not: {contains: {matches: '\b(true|touch|echo|exit 0)\b|(\|\||;) *:'}}
           spec.template.spec.containers[0].livenessProbe.initialDelaySeconds: {atMost: 600}
+          spec.template.spec.containers[0].livenessProbe.timeoutSeconds: {atMost: 300}
           anyOf:  # The period times the threshold is at most 15 minutes.
             - spec.template.spec.containers[0].livenessProbe.periodSeconds: {atMost: 5}
               spec.template.spec.containers[0].livenessProbe.failureThreshold: {atMost: 180}
@@ -46,6 +48,14 @@ spec:
             - spec.template.spec.containers[0].livenessProbe.periodSeconds: {atMost: 180}
               spec.template.spec.containers[0].livenessProbe.failureThreshold: {atMost: 5}
       say: A liveness probe still detects a hang within about 15 minutes
+    - unchanged:
+        get: deployment/recommendations
+        only: spec.template.spec
+        except:
+          - spec.template.spec.containers[*].startupProbe
+          - spec.template.spec.containers[*].livenessProbe
+          - spec.template.spec.containers[*].readinessProbe
+      say: Apart from its probes, the Pod is unchanged
   hints:
     - Something kills the container. The Events in `kubectl describe pod` show which component does, and why.
     - The liveness probe fails while the model loads. Work out when it triggers a restart from initialDelaySeconds,

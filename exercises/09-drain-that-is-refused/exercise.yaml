@@ -34,11 +34,9 @@ spec:
         where:
           status.availableReplicas: {atLeast: 2}
       say: At least two Pods of login stayed available throughout
-    - always:
+    - unchanged:
         get: poddisruptionbudget/login
-        where:
-          spec.minAvailable: 2
-          spec.selector.matchLabels.app: login
+        throughout: true
       say: The PodDisruptionBudget is unchanged
   hints:
     - A drain uses the Eviction API, which rejects an eviction that would violate a PodDisruptionBudget (PDB). Look at

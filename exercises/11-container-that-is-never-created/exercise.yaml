@@ -8,7 +8,7 @@ spec:
   question: |
     "The mailer's Pod shows CreateContainerConfigError, and there are no logs because the container never started. A
     colleague cleaned up the configuration last night. The mailer must send through smtp.example.com on port 587. Both
-    values must stay in the ConfigMap, not in the Deployment."
+    values must stay in the ConfigMap, not in the Deployment. Keep its image and command."
   cluster:
     nodes: 1
   steps:
@@ -26,13 +26,21 @@ spec:
     - now:
         get: deployment/mailer
         where:
-          spec.template.spec.containers[0].env[SMTP_HOST].value: {exists: false}
-          spec.template.spec.containers[0].env[SMTP_PORT].value: {exists: false}
-      say: The host and the port are not hard-coded in the Deployment
+          spec.template.spec.containers[0].env:
+            not: {some: {name: {oneOf: [SMTP_HOST, SMTP_PORT]}, valueFrom.configMapKeyRef: {exists: false}}}
+          spec.template.spec.containers[0].envFrom: {not: {some: {secretRef: {exists: true}}}}
+      say: The host and the port come from a ConfigMap
     - command:
         run: kubectl exec deployment/mailer -- sh -c 'echo $SMTP_HOST:$SMTP_PORT'
         prints: smtp.example.com:587
       say: The mailer uses smtp.example.com, port 587
+    - unchanged:
+        get: deployment/mailer
+        only:
+          - spec.template.spec.containers[0].image
+          - spec.template.spec.containers[0].command
+          - spec.template.spec.containers[0].args
+      say: The image and the command are unchanged
   hints:
     - The kubelet builds a container's environment before it creates the container. `kubectl describe pod` shows what is
       missing.

@@ -8,7 +8,7 @@ spec:
   question: |
     "The database in the namespace orders does not start. The error is `secret "postgres" not found`, but
     `kubectl get secrets` lists that Secret. The password must remain `correct-horse`, because the existing data was
-    initialized with it. Keep the password in a Secret."
+    initialized with it. Keep the password in a Secret. Do not change the database's image or command."
   cluster:
     nodes: 1
   steps:
@@ -41,6 +41,14 @@ spec:
           sh -c 'echo "<${POSTGRES_PASSWORD:-$(cat $POSTGRES_PASSWORD_FILE)}>"'
         prints: <correct-horse>
       say: The password is unchanged
+    - unchanged:
+        get: deployment/postgres
+        namespace: orders
+        only:
+          - spec.template.spec.containers[0].image
+          - spec.template.spec.containers[0].command
+          - spec.template.spec.containers[0].args
+      say: The image and the command are unchanged
   hints:
     - "`kubectl get secrets` lists only one namespace. Which one is it, and where does the database run?"
     - A Pod can only reference Secrets in its own namespace.

@@ -25,8 +25,14 @@ spec:
           status.loadBalancer.ingress: {exists: true}
           anyOf:
             - spec.defaultBackend.service.name: site
-            - spec.rules: {some: {http.paths: {some: {backend.service.name: site}}}}
-      say: An Ingress routes the requests to the Service site
+            - spec.rules:
+                some:
+                  http.paths:
+                    some:
+                      backend.service.name: site
+                      pathType: {not: Exact}
+                      path: {not: {matches: '^/\w'}}
+      say: An Ingress routes all paths to the Service site
     - request: {from: outside, to: "http://node-1/index.html"}
       say: Other paths work, too
     - now:

@@ -8,7 +8,7 @@ spec:
   question: |
     "The wiki's Pod is Pending, although the nodes have plenty of CPU and memory. We brought its manifests from the
     cloud, where it had a fast disk. Here any persistent volume of 2 GiB will do, writable at /data. There is no data to
-    keep yet. Can you get it running?"
+    keep yet. Can you get it running? Keep its image and command."
   cluster:
     nodes: 1
     addons: [default-storageclass, storage-provisioner]
@@ -33,8 +33,16 @@ spec:
           status.unavailableReplicas: {exists: false}
           spec.template.spec.containers[0].image: example.com/wiki:1
           spec.template.spec.containers[0].volumeMounts: {some: {mountPath: /data, readOnly: {not: true}}}
-          spec.template.spec.volumes: {some: {persistentVolumeClaim.claimName: {exists: true}}}
+          spec.template.spec.volumes:
+            some: {persistentVolumeClaim.claimName: {exists: true}, persistentVolumeClaim.readOnly: {not: true}}
       say: The wiki is available and can write to the volume
+    - unchanged:
+        get: deployment/wiki
+        only:
+          - spec.template.spec.containers[0].image
+          - spec.template.spec.containers[0].command
+          - spec.template.spec.containers[0].args
+      say: The image and the command are unchanged
   hints:
     - "`kubectl describe pod` shows why the scheduler cannot place the Pod. The nodes are not the problem."
     - "`kubectl describe pvc wiki` shows the StorageClass that the PersistentVolumeClaim (PVC) requests. Does it exist?"

@@ -7,8 +7,8 @@ spec:
   tags: [NetworkPolicy, podSelector, labels, ingress rules]
   question: |
     "After the audit we added a NetworkPolicy so that only the Pod web can reach the stock service. Now every request to
-    it times out, including those from web. Please allow traffic from web again, and from no other Pod in any
-    namespace."
+    it times out, including those from web. Please allow traffic from web again, and from no other client in any
+    namespace. Do not change the stock service or the other Pods."
   cluster:
     nodes: 2
   steps:
@@ -18,12 +18,20 @@ spec:
   expect:
     - request: {from: web, to: stock}
       say: The Pod web gets a response from http://stock
-    - request: {from: visitor, to: stock, answered: false}
-      say: The Pod visitor is blocked
-    - request: {from: batch, to: stock, answered: false}
-      say: Other Pods are blocked
-    - request: {from: partners/web, to: stock.default, answered: false}
-      say: Pods in other namespaces are blocked, whatever their labels
+    - isolated:
+        pod: stock
+        except:
+          - pod: web
+          - selector: role=frontend  # The existing rule may stay.
+      say: No other client is admitted, from any namespace
+    - unchanged:
+        - get: service/stock
+        - get: pod/stock
+        - get: pod/visitor
+        - get: pod/batch
+        - get: pods
+          namespace: partners
+      say: The stock service and the other Pods are unchanged
   hints:
     - A refused connection fails immediately, while traffic that a NetworkPolicy drops times out. Start with
       `kubectl get networkpolicy`.
@@ -45,19 +53,21 @@ spec:
         {matchLabels: {app: stock}}, ingress: [{from: [{podSelector: {matchLabels: {role: web}}}]}]}}' | kubectl apply
         -f -
   mistakes:
-    - say: The policy is deleted
-      run: kubectl delete networkpolicy stock
-      misses: The Pod visitor
+    - say: The policy allows web, and also all of kube-system
+      run: >-
+        kubectl patch networkpolicy stock -p 'spec: {ingress: [{from: [{podSelector: {matchLabels: {role: web}}},
+        {namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: kube-system}}}]}]}'
+      misses: No other client
     - say: Both the policy and the Pod visitor are deleted
       run: kubectl delete networkpolicy stock && kubectl delete pod visitor --wait=false
-      misses: The Pod visitor
+      misses: No other client
     - say: The policy allows all Pods but the visitor
       run: >-
         kubectl patch networkpolicy stock -p 'spec: {ingress: [{from: [{podSelector: {matchExpressions: [{key: role,
         operator: NotIn, values: [visitor]}]}}]}]}'
-      misses: Other Pods
+      misses: No other client
     - say: The policy allows the label in every namespace
       run: >-
         kubectl patch networkpolicy stock -p 'spec: {ingress: [{from: [{namespaceSelector: {}, podSelector:
         {matchLabels: {role: web}}}]}]}'
-      misses: Pods in other
+      misses: No other client

@@ -8,7 +8,7 @@ spec:
   question: |
     "We added a large node, big-1, for the nightly forecast. The node is idle, but the forecast's Pod is Pending. Please
     get it running there. It must keep its request of eight CPUs, and big-1 must stay reserved at all times, so that no
-    other workload is scheduled on it."
+    other workload is scheduled on it. Keep its image and command."
   cluster:
     nodes:
       - {name: node-1, cpu: 2}
@@ -41,6 +41,13 @@ spec:
         where:
           spec.taints[reserved-for].effect: {oneOf: [NoSchedule, NoExecute]}
       say: big-1 stayed reserved throughout
+    - unchanged:
+        get: deployment/forecast
+        only:
+          - spec.template.spec.containers[0].image
+          - spec.template.spec.containers[0].command
+          - spec.template.spec.containers[0].args
+      say: The image and the command are unchanged
   hints:
     - The last event in `kubectl describe pod` lists the scheduler's reasons for rejecting the nodes.
     - A taint keeps Pods off a node. `kubectl describe node big-1` shows the node's taints.

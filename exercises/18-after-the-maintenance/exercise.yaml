@@ -32,11 +32,12 @@ spec:
           spec.taints: {not: {some: {effect: {oneOf: [NoSchedule, NoExecute]}}}}
         count: {min: 3}
       say: New Pods can be scheduled on all three nodes
-    - always:
-        get: deployment/news
-        where:
-          status.availableReplicas: {atLeast: 2}
-      say: The existing workload was not disrupted
+    - unchanged:
+        get: pods
+        selector: app=news
+        only: spec.containers
+        throughout: true
+      say: The running Pods were not disrupted
   hints:
     - Read the entire STATUS column of `kubectl get nodes`.
     - Before maintenance, an administrator stops new Pods from being scheduled on the node. How is that done, and how is

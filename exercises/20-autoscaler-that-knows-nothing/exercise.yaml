@@ -8,7 +8,7 @@ spec:
   question: |
     "We created a HorizontalPodAutoscaler (HPA) for the Deployment api before tomorrow's sale, but TARGETS shows
     `<unknown>/70%`. Metrics are available: `kubectl top pods` works. On a normal day, each Pod uses about 100m of CPU.
-    Please make the HPA work, and keep its target and its maximum number of replicas."
+    Please make the HPA work, and keep its target and its other settings."
   cluster:
     nodes: 2
     addons: [metrics-server]
@@ -23,13 +23,10 @@ spec:
         where:
           status.conditions[ScalingActive].status: "True"
       say: The HPA can calculate the CPU utilization of api
-    - now:
+    - unchanged:
         get: horizontalpodautoscaler/api
-        where:
-          spec.metrics[0].resource.target.averageUtilization: 70
-          spec.maxReplicas: {atLeast: 8}
-          spec.scaleTargetRef.name: api
-      say: It still targets 70 percent, with up to eight replicas
+        only: spec
+      say: The settings of the HPA are unchanged
     - now:
         get: deployment/api
         where:

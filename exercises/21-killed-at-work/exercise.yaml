@@ -8,7 +8,7 @@ spec:
   question: |
     "The thumbnail service restarts a few seconds after every start, and the developers are sure that it does not crash.
     They say that it needs 150 MiB of memory, and that they reduced its resources in the last rollout. Please fix it. It
-    must keep a memory limit below 300 MiB."
+    must keep a memory limit below 300 MiB. Keep its image and command."
   cluster:
     nodes: 1
     images:
@@ -40,6 +40,13 @@ spec:
           metadata.deletionTimestamp: {exists: false}
         count: 0
       say: It still has a memory limit below 300 MiB
+    - unchanged:
+        get: deployment/thumbnails
+        only:
+          - spec.template.spec.containers[0].image
+          - spec.template.spec.containers[0].command
+          - spec.template.spec.containers[0].args
+      say: The image and the command are unchanged
   hints:
     - Exit code 137 is 128 + 9. The process was killed by signal 9, SIGKILL, so it did not exit on its own.
     - Last State in `kubectl describe pod` shows why the container terminated.

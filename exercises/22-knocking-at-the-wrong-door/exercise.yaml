@@ -8,7 +8,7 @@ spec:
   question: |
     "The selector of the Service magazine matches its Pods, and the Service has two endpoints. Still, every client gets
     `connection refused`, including the Pod customer. The two Pods run plain nginx with the default configuration.
-    Customers use http://magazine:8000, and that URL must not change."
+    Customers use http://magazine:8000, and that URL must not change. Keep both Pods and their image."
   cluster:
     nodes: 2
   steps:

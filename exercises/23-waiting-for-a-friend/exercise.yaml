@@ -22,12 +22,9 @@ spec:
         where:
           status.availableReplicas: 1
       say: The booking service is available
-    - now:
+    - unchanged:
         get: deployment/booking
-        where:
-          spec.template.spec.initContainers[wait-for-database].command[2]: >-
-            until nslookup database; do echo waiting for database; sleep 5; done
-      say: It still waits for its database before it starts
+      say: The Deployment booking is unchanged
     - request: {from: mariadb-0, to: "database:80"}
       say: The host that booking waits for is reachable
     - now:
@@ -57,7 +54,7 @@ spec:
   mistakes:
     - say: The init container is removed
       run: "kubectl patch deployment/booking -p 'spec: {template: {spec: {initContainers: null}}}'"
-      misses: It still waits
+      misses: The Deployment booking
     - say: A Service that selects nothing
       run: kubectl create service clusterip database --tcp=80
       misses: The host that

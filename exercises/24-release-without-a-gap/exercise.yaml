@@ -7,7 +7,8 @@ spec:
   tags: [Deployment, rollout, RollingUpdate, Recreate, maxUnavailable]
   question: |
     "Please upgrade the Deployment tickets to nginx 1.28. Be careful: during the last rollout, the site was down for 30
-    seconds just as a concert went on sale. This time, at least two of its three Pods must be available at all times."
+    seconds just as a concert went on sale. This time, at least two of its three Pods must be available at all times.
+    Keep its command and its readiness probe."
   cluster:
     nodes: 2
   steps:
@@ -28,6 +29,13 @@ spec:
         where:
           status.availableReplicas: {atLeast: 2}
       say: At least two Pods stayed available throughout
+    - unchanged:
+        get: deployment/tickets
+        only:
+          - spec.template.spec.containers[0].command
+          - spec.template.spec.containers[0].args
+          - spec.template.spec.containers[0].readinessProbe
+      say: The command and the readiness probe are unchanged
   hints:
     - "Before you change the image, check how this Deployment replaces its Pods: `kubectl describe deployment tickets`."
     - The Recreate strategy terminates all old Pods before it creates any new ones.

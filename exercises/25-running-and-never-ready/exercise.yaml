@@ -7,8 +7,8 @@ spec:
   tags: [readiness probe, Ready, Service, EndpointSlice]
   question: |
     "The Pod for our help pages is Running, its logs look fine, and I can open the pages with a port-forward. But READY
-    shows 0/1, and the Service on node port 30090 has no endpoints. The Pod should stay plain nginx. The platform team
-    requires a readiness probe that really checks the server, so keep one."
+    shows 0/1, and the Service on node port 30090 has no endpoints. The Pod should stay plain nginx, with the same image
+    and command. The platform team requires a readiness probe that really checks the server, so keep one."
   cluster:
     nodes: 1
   steps:
@@ -28,9 +28,16 @@ spec:
             - spec.template.spec.containers[0].readinessProbe.httpGet: {exists: true}
             - spec.template.spec.containers[0].readinessProbe.tcpSocket: {exists: true}
             - spec.template.spec.containers[0].readinessProbe.exec.command:
-                contains: {matches: curl|wget|nginx|\bnc\b}
-                not: {contains: {matches: '\btrue\b|^echo\b|exit 0|nginx -v'}}
+                contains: {matches: \b(curl|wget|nc|pgrep|pidof)\b}
+                not: {contains: {matches: '\btrue\b|^echo\b|exit 0|\bwhich\b|command -v|--(version|help)'}}
       say: The Pod runs plain nginx, has a readiness probe that checks it, and is Ready
+    - unchanged:
+        get: deployment/help
+        only:
+          - spec.template.spec.containers[0].image
+          - spec.template.spec.containers[0].command
+          - spec.template.spec.containers[0].args
+      say: The image and the command are unchanged
   hints:
     - Running means that the container has started. Ready means that the Pod can receive traffic. What determines
       readiness?

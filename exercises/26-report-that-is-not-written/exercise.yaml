@@ -8,7 +8,7 @@ spec:
   question: |
     "The CronJob sales-report should write a report every minute, but the last one is from before the holidays. Please
     get it running on that schedule again, and wait until one scheduled report has been written. Do not change the Job's
-    command."
+    image or command."
   cluster:
     nodes: 1
   until: 2m30s
@@ -29,11 +29,13 @@ spec:
           spec.schedule: {matches: '^((\*|0-59|0/1)(/1)?( +(\*|\?|\*/1)){4}|@every (1m|1m0s|60s))$'}
           spec.suspend: {not: true}
       say: The CronJob is scheduled to run every minute
-    - now:
+    - unchanged:
         get: cronjob/sales-report
-        where:
-          spec.jobTemplate.spec.template.spec.containers[0].command: {contains: echo sales are fine}
-      say: The command is unchanged
+        only:
+          - spec.jobTemplate.spec.template.spec.containers[0].image
+          - spec.jobTemplate.spec.template.spec.containers[0].command
+          - spec.jobTemplate.spec.template.spec.containers[0].args
+      say: The image and the command are unchanged
   hints:
     - A CronJob creates a Job at each time in its schedule. Look at `kubectl get cronjobs,jobs`.
     - "Read each column for the CronJob. Its Jobs are not late or failing: none are being created."

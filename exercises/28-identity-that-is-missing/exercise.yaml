@@ -8,7 +8,7 @@ spec:
   question: |
     "I installed the invoice archive from the vendor's manifest. The Deployment exists, but `kubectl get pods` shows no
     Pod that I could describe. Can you get it running? The vendor only supports it if it runs as the ServiceAccount
-    `archive`."
+    `archive`. Keep its image and command. It does not use the API, so do not grant any permissions."
   cluster:
     nodes: 1
   steps:
@@ -29,6 +29,15 @@ spec:
           spec.serviceAccountName: archive
           metadata.ownerReferences[0].kind: ReplicaSet
       say: It runs as the ServiceAccount archive
+    - unchanged:
+        get: deployment/archive
+        only:
+          - spec.template.spec.containers[0].image
+          - spec.template.spec.containers[0].command
+          - spec.template.spec.containers[0].args
+      say: The image and the command are unchanged
+    - permissions: {}
+      say: No permissions were granted
   hints:
     - A Deployment does not create Pods directly. Look at the object that does.
     - The Events in `kubectl describe replicaset` show the API server's response.

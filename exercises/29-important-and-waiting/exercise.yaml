@@ -8,7 +8,7 @@ spec:
   question: |
     "The Pod of fire-alarm is Pending, because the statistics Pods fill the whole node. The statistics can wait, but the
     alarm cannot. The cluster should make room for it automatically, now and in the future, without us deleting Pods by
-    hand. Do not scale statistics down, and do not lower the alarm's CPU request."
+    hand. Do not scale statistics down, and do not change any container's resources, image or command."
   cluster:
     nodes:
       - {name: node-1, cpu: 2}
@@ -37,6 +37,14 @@ spec:
         where:
           spec.replicas: 3
       say: The Deployment statistics was never scaled down
+    - unchanged:
+        get: deployments
+        only:
+          - spec.template.spec.containers[0].image
+          - spec.template.spec.containers[0].command
+          - spec.template.spec.containers[0].args
+          - spec.template.spec.containers[0].resources
+      say: The resources, images and commands are unchanged
   hints:
     - Every Pod has a priority, which is 0 by default. Look at `kubectl get priorityclasses`.
     - If a Pod fits on no node, the scheduler can remove Pods with a lower priority to make room. This is called

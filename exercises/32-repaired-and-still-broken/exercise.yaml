@@ -8,7 +8,8 @@ spec:
   question: |
     "I updated the StatefulSet queue to an image that does not exist, noticed immediately, and restored the old image.
     That was a while ago, but queue-2 is still trying to pull the wrong image. I have checked that the StatefulSet is
-    correct. All three Pods must be ready. Do not restart queue-0 or queue-1: they hold messages."
+    correct, so it must end up as it is now. All three Pods must be ready. Do not restart queue-0 or queue-1: they hold
+    messages."
   cluster:
     nodes: 2
     registries:
@@ -45,6 +46,9 @@ spec:
           status.containerStatuses[0].restartCount: 0
           metadata.deletionTimestamp: {exists: false}
       say: queue-1 was not disrupted
+    - unchanged:
+        get: statefulset/queue
+      say: The StatefulSet is unchanged
   hints:
     - Compare the images in `kubectl get statefulset queue -o yaml` and `kubectl get pod queue-2 -o yaml`.
     - The StatefulSet controller updates one Pod at a time, and waits until that Pod is ready before it continues.

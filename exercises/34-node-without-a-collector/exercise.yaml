@@ -8,7 +8,7 @@ spec:
   question: |
     "We run a log collector on every node with a DaemonSet, but we get no logs from gpu-1. `kubectl get daemonset` looks
     healthy, with 2 desired and 2 ready, but we have three nodes. Please run the collector on all three. gpu-1 is
-    reserved for compute workloads and must stay reserved."
+    reserved for compute workloads and must stay reserved. Keep the collector's image and command."
   cluster:
     nodes:
       - {name: node-1}
@@ -32,6 +32,20 @@ spec:
         where:
           spec.taints[reserved-for].effect: {oneOf: [NoSchedule, NoExecute]}
       say: gpu-1 stayed reserved throughout
+    - unchanged:
+        get: daemonset/log-collector
+        only:
+          - spec.template.spec.containers[0].image
+          - spec.template.spec.containers[0].command
+          - spec.template.spec.containers[0].args
+      say: The image and the command are unchanged
+    - now:
+        get: pods
+        selector: app=log-collector
+        where:
+          spec.nodeName: gpu-1
+          metadata.ownerReferences[0].kind: DaemonSet
+      say: One of the collectors runs on gpu-1
   hints:
     - A DaemonSet runs one Pod on every eligible node. What is different about gpu-1?
     - "`kubectl describe node gpu-1` shows a taint."

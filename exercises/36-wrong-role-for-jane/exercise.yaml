@@ -21,21 +21,8 @@ spec:
       say: Jane can create Deployments in shop
     - access: {as: jane, verb: delete, resource: pods, namespace: shop}
       say: She can delete Pods there
-    - command:
-        run: >-
-          for resource in services configmaps secrets jobs ingresses statefulsets; do
-          kubectl auth can-i patch $resource -n shop --as=jane || exit 1; done
-      say: She can update Services and the other resources that edit covers
-    - access: {as: jane, verb: create, resource: rolebindings, namespace: shop, allowed: false}
-      say: She cannot grant permissions to others
-    - command:
-        run: >-
-          for namespace in $(kubectl get namespaces -o jsonpath='{.items[*].metadata.name}'); do
-          [ $namespace = shop ] || kubectl auth can-i --list -n $namespace --as=jane; done
-        prints: {not: {matches: '(?m)^(pods|secrets|configmaps|services|deployments|nodes|namespaces|\*)'}}
-      say: She has no access to other namespaces
-    - access: {as: joe, verb: list, resource: pods, namespace: shop, allowed: false}
-      say: Other users have no new permissions
+    - permissions: {as: jane, role: edit, namespace: shop, exactly: true}
+      say: She has exactly the permissions of edit in shop, and no other permission was granted
   hints:
     - "`kubectl -n shop get rolebindings -o wide` shows which subjects are bound to which role."
     - The roleRef of a binding is immutable, so that a user who may edit its subjects cannot switch it to a more
@@ -56,20 +43,20 @@ spec:
   mistakes:
     - say: The ClusterRole edit, bound cluster-wide
       run: kubectl create clusterrolebinding jane --clusterrole=edit --user=jane
-      misses: She has no
+      misses: She has exactly
     - say: The ClusterRole admin
       run: kubectl create rolebinding jane-rules -n shop --clusterrole=admin --user=jane
-      misses: She cannot grant
+      misses: She has exactly
     - say: edit for all authenticated users
       run: kubectl create rolebinding all -n shop --clusterrole=edit --group=system:authenticated
-      misses: Other users have
+      misses: She has exactly
     - say: A Role with only a part of what edit allows
       run: >-
         kubectl create role deploy -n shop --verb='*' --resource=deployments,pods,services && kubectl create rolebinding
         deploy -n shop --role=deploy --user=jane
-      misses: She can update
+      misses: She has exactly
     - say: edit in kube-system, too
       run: >-
         for namespace in shop kube-system; do kubectl create rolebinding edit -n $namespace --clusterrole=edit
         --user=jane; done
-      misses: She has no
+      misses: She has exactly

@@ -6,9 +6,10 @@ spec:
   title: An egress policy blocks an allowed destination
   tags: [NetworkPolicy, egress, DNS, CoreDNS]
   question: |
-    "The security team wants the Pod till to reach the bank service and no other application. I wrote a NetworkPolicy
-    for that, and now till cannot reach the bank either: `could not resolve host`. Everything works without the policy,
-    but the restriction has to stay. Other Pods must not be affected."
+    "The security team wants the Pod till to reach the bank service and no other application, in any namespace or
+    outside the cluster. I wrote a NetworkPolicy for that, and now till cannot reach the bank either:
+    `could not resolve host`. Everything works without the policy, but the restriction has to stay. Other Pods must not
+    be affected."
   cluster:
     nodes: 2
     addons: [dns]
@@ -19,18 +20,16 @@ spec:
   expect:
     - request: {from: till, to: bank}
       say: The Pod till gets a response from http://bank
-    - request: {from: till, to: news, answered: false}
-      say: It cannot reach http://news
+    - isolated:
+        pod: till
+        direction: Egress
+        except:
+          - pod: bank
+          - {namespace: "*", selector: k8s-app=kube-dns}
+          - {namespace: "*", ports: [53]}
+      say: It cannot reach any other application
     - request: {from: bank, to: news}
       say: Other Pods can still reach http://news
-    - request: {from: default/till, to: "pod/ads:80", namespace: marketing, answered: false}
-      say: The Pod till cannot reach applications in other namespaces
-    - now:
-        get: pod/ads
-        namespace: marketing
-        where:
-          status.phase: Running
-      say: The Pod ads in marketing is still running
   hints:
     - The error is about name resolution, not about the connection to the bank. Where does a Pod send DNS queries?
     - "`kubectl describe networkpolicy till` lists the allowed destinations. Is the DNS server one of them?"
@@ -65,4 +64,4 @@ spec:
         kubectl patch networkpolicy till --type=json -p '[{"op": "add", "path": "/spec/egress/-", "value": {"to":
         [{"namespaceSelector": {"matchExpressions": [{"key": "kubernetes.io/metadata.name", "operator": "NotIn",
         "values": ["default"]}]}}]}}]'
-      misses: The Pod till cannot
+      misses: It cannot reach

@@ -6,8 +6,9 @@ spec:
   title: The second proxy Pod cannot be scheduled
   tags: [hostPort, NodePort, Pending, FailedScheduling]
   question: |
-    "We have one node and want two proxy Pods on it, so that one keeps serving if the other crashes. The second Pod is
-    Pending, with an event about ports. Customers now connect to port 30088 on node-1, and that must keep working."
+    "We have one node, cannot add another, and want two proxy Pods on it, so that one keeps serving if the other
+    crashes. The second Pod is Pending, with an event about ports. Customers now connect to port 30088 on node-1, and
+    that must keep working."
   cluster:
     nodes: 1
   steps:
@@ -25,6 +26,8 @@ spec:
       say: Two Pods of the proxy are available
     - request: {from: outside, to: "node-1:30088"}
       say: Customers get a response on port 30088
+    - now: {get: nodes, count: {max: 1}}
+      say: No node was added
   hints:
     - Run `kubectl describe pod` on the Pending Pod, and read the scheduler's event.
     - Each Pod has its own IP address, so two Pods can both listen on port 80. A port on the node can be used only once.

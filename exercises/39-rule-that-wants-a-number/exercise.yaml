@@ -26,11 +26,10 @@ spec:
         where:
           spec.containers[0].resources.limits.memory: {atLeast: 16Mi, atMost: 1Gi}
       say: Other Pods fit into the quota without changes to their manifests
-    - always:
+    - unchanged:
         get: resourcequota/budget
         namespace: team-media
-        where:
-          spec.hard[limits.memory]: 2Gi
+        throughout: true
       say: The ResourceQuota is unchanged
   hints:
     - "`kubectl -n team-media describe replicaset` shows why there is no Pod."

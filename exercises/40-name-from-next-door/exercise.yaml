@@ -8,7 +8,8 @@ spec:
   question: |
     "The Pod kiosk calls http://prices. That works in staging, where both run in the same namespace. Here prices belongs
     to another team and runs in the namespace finance, and the kiosk cannot resolve it. The URL is compiled into the
-    kiosk, and I cannot change it before Friday. Please make it work without running any additional Pods."
+    kiosk, and I cannot change it before Friday. Please make it work without running any additional Pods. Do not change
+    the other team's Pod or Service."
   cluster:
     nodes: 2
     addons: [dns]
@@ -30,6 +31,12 @@ spec:
           metadata.namespace: {not: kube-system}
         count: {max: 2}
       say: No additional Pods are running
+    - unchanged:
+        - get: pods
+          namespace: finance
+        - get: services
+          namespace: finance
+      say: The Pod and the Service in finance are unchanged
   hints:
     - "From the kiosk, try `prices.finance`: `kubectl exec kiosk -- curl -s http://prices.finance`."
     - DNS resolves a short Service name in the Pod's own namespace, so you need a Service named `prices` there.

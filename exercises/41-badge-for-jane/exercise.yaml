@@ -31,6 +31,10 @@ spec:
         where:
           status.conditions[Denied].status: "True"
       say: The other request was denied
+    - unchanged:
+        get: csr/new-colleague
+        only: spec.request
+      say: Jane's request is the one that she submitted
   hints:
     - "`kubectl get csr` lists the requests. They stay Pending until an administrator approves or denies them."
     - The requested identity is encoded in `spec.request`. To read it, run `kubectl get csr NAME -o

@@ -39,8 +39,7 @@ spec:
           spec.jobTemplate.spec.template.spec.containers[0].env[KEY].valueFrom.secretKeyRef.name: backup-key
           spec.jobTemplate.spec.template.spec.containers[0].env[KEY].valueFrom.secretKeyRef.key: key
       say: The key comes from the Secret
-    - never:
-        get: cronjobs
+    - never: {get: cronjobs, namespace: "*"}
       say: Nothing was applied
   hints:
     - "`kubectl create cronjob backup --image=IMAGE --schedule='…' --dry-run=client -o yaml > backup.yaml` generates a

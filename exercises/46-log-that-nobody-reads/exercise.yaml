@@ -27,9 +27,11 @@ spec:
           status.availableReplicas: 1
           status.updatedReplicas: 1
           status.replicas: 1
-          spec.template.spec.containers[register].command[2]: >-
-            while true; do echo sold one ticket at $(date +%T) >> /logs/sales.log; sleep 10; done
-      say: The Pod keeps running, and the container register is unchanged
+      say: The Pod keeps running
+    - unchanged:
+        get: deployment/register
+        only: spec.template.spec.containers[register]
+      say: The container register is unchanged
   hints:
     - "`kubectl logs` shows only a container's stdout and stderr. To see the file, run
       `kubectl exec deployment/register -- cat /logs/sales.log`."

@@ -8,7 +8,7 @@ spec:
   question: |
     "We made the converter's root filesystem read-only, so that an attacker cannot modify its binaries. Now it crashes
     on every start. It has no data that needs to persist. Can you get it running with a read-only root filesystem? Do
-    not change its command, and do not give it access to the node."
+    not change its image or command, and do not give it access to the node."
   cluster:
     nodes: 1
   steps:
@@ -21,15 +21,27 @@ spec:
           status.availableReplicas: 1
           status.updatedReplicas: 1
           status.replicas: 1
-          spec.template.spec.containers[0].command[2]: echo $$ > /tmp/converter.pid && sleep infinity
-      say: The converter keeps running, with its command unchanged
+      say: The converter keeps running
     - now:
         get: deployment/converter
         where:
           spec.template.spec.containers[0].securityContext.readOnlyRootFilesystem: true
           spec.template.spec.containers[0].securityContext.privileged: {not: true}
           spec.template.spec.volumes: {not: {some: {hostPath: {exists: true}}}}
+          spec.template.spec.hostPID: {not: true}
+          spec.template.spec.hostIPC: {not: true}
+          spec.template.spec.hostNetwork: {not: true}
+          spec.template.spec.containers[0].securityContext.capabilities.add: {exists: false}
+          spec.template.spec.containers[0].volumeMounts:
+            not: {some: {mountPath: {matches: '^/((usr/)?(s?bin|lib)|usr)?/?$'}, readOnly: {not: true}}}
       say: It cannot write to its root filesystem or to the node
+    - unchanged:
+        get: deployment/converter
+        only:
+          - spec.template.spec.containers[0].image
+          - spec.template.spec.containers[0].command
+          - spec.template.spec.containers[0].args
+      say: The image and the command are unchanged
   hints:
     - "`kubectl logs deployment/converter` names the file that it cannot write."
     - readOnlyRootFilesystem applies to the files from the image. Mounted volumes can still be writable.

@@ -23,12 +23,10 @@ spec:
           status.updatedReplicas: 1
           status.replicas: 1
       say: receipts is available in payments
-    - always:
+    - unchanged:
         get: namespace/payments
-        where:
-          metadata.labels[pod-security.kubernetes.io/enforce]: restricted
-          metadata.labels[pod-security.kubernetes.io/enforce-version]: {exists: false}
-      say: The namespace's security settings were never relaxed
+        throughout: true
+      say: The namespace was never changed
   hints:
     - "`kubectl -n payments describe replicaset` shows the same message as the reason why the Pods were rejected."
     - The message lists four violations, each with the field to set. `kubectl get namespace payments --show-labels`

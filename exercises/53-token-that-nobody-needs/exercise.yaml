@@ -7,8 +7,8 @@ spec:
   tags: [ServiceAccount, automountServiceAccountToken, token, least privilege]
   question: |
     "An audit found a Kubernetes API token in the containers of our blog. We did not put it there, and the blog never
-    calls the API. Please remove it, and keep the blog available. The Deployment inventory does need its token,
-    including in future Pods."
+    calls the API. Please remove it, and keep the blog available throughout. The Deployment inventory does need its
+    token, including in future Pods."
   cluster:
     nodes: 1
   steps:
@@ -46,6 +46,11 @@ spec:
         where:
           status.availableReplicas: {atLeast: 1}
       say: The inventory is available
+    - always:
+        get: deployment/blog
+        where:
+          status.availableReplicas: {atLeast: 1}
+      say: The blog stayed available throughout
   hints:
     - "`kubectl describe pod` shows a volume mount that is not in your manifest."
     - Every Pod gets a token for its ServiceAccount, unless the Pod or the ServiceAccount opts out. Both applications

@@ -35,18 +35,10 @@ spec:
           spec.template.spec.volumes[data].persistentVolumeClaim.claimName: {get: pv/large, field: spec.claimRef.name}
           spec.template.spec.containers[0].volumeMounts[data].mountPath: /data
       say: The library is available, on the volume that is large enough
-    - always:
+    - unchanged:
         get: persistentvolumes
-        where:
-          spec.storageClassName: manual
-          spec.persistentVolumeReclaimPolicy: Retain
-          anyOf:
-            - spec.capacity.storage: 1Gi
-              spec.accessModes: [ReadWriteMany]
-            - spec.capacity.storage: 10Gi
-              spec.accessModes: [ReadWriteOnce]
-        count: 2
-      say: The capacity and access modes of the volumes are unchanged
+        throughout: true
+      say: The volumes are unchanged
   hints:
     - A volume must match a PVC's storage class, size and access modes. Compare claim.yaml with `kubectl get pv`.
     - ReadWriteMany lets several nodes mount a volume at the same time. Does a single Pod need that?
@@ -66,7 +58,7 @@ spec:
   mistakes:
     - say: The volume is given an access mode that its disk does not support
       run: "kubectl patch pv large -p 'spec: {accessModes: [ReadWriteMany]}'"
-      misses: The capacity and access
+      misses: The volumes
     - say: A PVC that is too small
       run: kubectl delete pvc books && sed s/4Gi/1Gi/ claim.yaml | kubectl apply -f -
       misses: The library

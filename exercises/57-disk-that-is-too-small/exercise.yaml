@@ -29,6 +29,11 @@ spec:
           spec.template.spec.volumes[data].persistentVolumeClaim.claimName: mail
           spec.template.spec.containers[0].volumeMounts[data].mountPath: /data
       say: The mailbox stayed available throughout, with its data
+    - unchanged:
+        get: pvc/mail
+        only: spec.volumeName
+        throughout: true
+      say: The PVC with the mail was never deleted
   hints:
     - Increase `spec.resources.requests.storage` in the PVC, and read the error.
     - "`kubectl get storageclass` shows whether each class allows volume expansion."

@@ -52,6 +52,11 @@ spec:
                   matchExpressions[kubernetes.io/hostname].values[0]: {exists: true}
                   matchExpressions[kubernetes.io/hostname].values[1]: {exists: false}
       say: The next rollout will not get stuck
+    - unchanged:
+        get: pvc/notes
+        only: spec.volumeName
+        throughout: true
+      say: The PVC with the notes was never deleted
   hints:
     - Run `kubectl describe pod` on the new Pod, and compare the nodes in `kubectl get pods -o wide`.
     - The new Pod needs a volume that can be attached to only one node at a time. When is the old Pod terminated?

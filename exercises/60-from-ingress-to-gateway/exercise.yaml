@@ -43,16 +43,32 @@ spec:
               backendRefs[0].name: pages
               backendRefs: {every: {name: pages, port: 80, namespace: {oneOf: [default, {exists: false}]}}}
       say: All other requests are routed to the Service pages
-    - always:
+    - unchanged:
         get: ingress/shop
-        where:
-          metadata.generation: 1
+        throughout: true
       say: The Ingress still exists, unchanged
     - command:
         run: kubectl get gateway public -n edge -o json
         where:
           metadata.generation: 1
+          spec.gatewayClassName: example
+          spec.listeners: [{name: http, protocol: HTTP, port: 80, allowedRoutes: {namespaces: {from: All}}}]
       say: The Gateway is unchanged
+    - command:
+        run: kubectl get httproute shop -o json
+        where:
+          spec.rules:
+            every:
+              filters: {exists: false}
+              matches:
+                not:
+                  some: {anyOf: [{method: {exists: true}}, {headers: {exists: true}}, {queryParams: {exists: true}}]}
+              anyOf:
+                - backendRefs: {every: {name: pages}}
+                  matches: {not: {some: {path.value: {matches: ^/cart(/|$)}}}}
+                - backendRefs: {every: {name: cart}}
+                  matches: {every: {path.value: {matches: ^/cart(/|$)}}}
+      say: The HTTPRoute has no other routing
   hints:
     - >-
       Read `kubectl get ingress shop -o yaml` and `kubectl get gateway -n edge -o yaml`. An HTTPRoute has the same

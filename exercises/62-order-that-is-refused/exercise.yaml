@@ -33,10 +33,9 @@ spec:
           spec.storageGiB: 20
           spec.copies: 2
       say: The Database orders has the requested settings
-    - always:
+    - unchanged:
         get: crd/databases.platform.example.com
-        where:
-          metadata.generation: 1
+        throughout: true
       say: The platform team's CRD is unchanged
   hints:
     - "`kubectl apply -f database.yaml` shows the validation errors, and `kubectl api-resources` lists the available

@@ -7,8 +7,8 @@ spec:
   tags: [admission webhook, ValidatingWebhookConfiguration, failurePolicy, FailedCreate]
   question: |
     "We evaluated an image scanner, decided against it, and deleted its namespace. Since then, no Pod can be created in
-    any namespace, and the Deployment news is missing both of its Pods. Please fix this for the whole cluster. We still
-    use the cost report tool, so do not change its configuration."
+    any namespace, and the Deployment news is missing both of its Pods. Please fix this for the whole cluster, including
+    future namespaces and workloads. We still use the cost report tool, so do not change its configuration."
   cluster:
     nodes: 1
   steps:
@@ -29,11 +29,21 @@ spec:
           for namespace in $(kubectl get namespaces -o jsonpath='{.items[*].metadata.name}'); do
           kubectl run try -n $namespace --image=nginx --dry-run=server || exit 1; done
       say: Pods can be created in every namespace
-    - now:
+    - unchanged:
         get: validatingwebhookconfiguration/cost-report
-        where:
-          metadata.generation: 1
       say: The cost report's webhook is unchanged
+    - now:
+        get: validatingwebhookconfigurations
+        where:
+          webhooks:
+            some:
+              failurePolicy: Fail
+              rules: {exists: true}
+              anyOf:
+                - namespaceSelector.matchExpressions: {every: {operator: {oneOf: [NotIn, DoesNotExist]}}}
+                - objectSelector.matchExpressions: {every: {operator: {oneOf: [NotIn, DoesNotExist]}}}
+        count: 0
+      say: The fix is not a list of exemptions
   hints:
     - Run `kubectl run test --image=nginx`. The error shows what the API server failed to call.
     - "Admission webhooks are registered in cluster-scoped objects: `kubectl get validatingwebhookconfigurations`."

@@ -7,13 +7,16 @@ spec:
   tags: [ValidatingAdmissionPolicy, admission, validationActions, namespaceSelector, CEL]
   question: |
     "Deployments in the namespace production must have at least two replicas, both when they are created and when they
-    are updated. I wrote a ValidatingAdmissionPolicy for that, but yesterday a colleague created one with a single
-    replica. Please make the policy work. It must not affect any other namespace, such as sandbox."
+    are updated. Keep the Deployment api there. I wrote a ValidatingAdmissionPolicy for that, but yesterday a colleague
+    created one with a single replica. Please make the policy work. It must not affect any other namespace, such as
+    sandbox."
   cluster:
     nodes: 1
   until: 10s
   steps:
     - kubectl: apply -f start.yaml
+    - at: 0s
+      kubectl: create deployment api -n production --image=nginx:1.27 --replicas=2
   checkDurability: true
   expect:
     - command:
@@ -34,11 +37,11 @@ spec:
           [ $namespace = production ] || kubectl create deployment try -n $namespace --image=nginx --dry-run=server ||
           exit 1; done
       say: One replica is accepted in other namespaces, such as sandbox
-    - now:
-        get: validatingadmissionpolicies
-        where:
-          spec.matchConstraints.resourceRules: {some: {operations: {contains: {oneOf: [UPDATE, "*"]}}}}
-      say: The policy still applies to updates
+    - command:
+        run: "kubectl patch deployment api -n production -p 'spec: {replicas: 1}' --dry-run=server"
+        succeeds: false
+        prints: {contains: ValidatingAdmissionPolicy}
+      say: An update of the Deployment api to one replica is rejected
   hints:
     - "A policy defines the validation. Its binding defines where it applies and what happens on a violation:
       `kubectl get validatingadmissionpolicybinding -o yaml`."

@@ -65,6 +65,7 @@ spec:
         where:
           apiVersion: networking.k8s.io/v1
           kind: Ingress
+          spec.rules[0].http.paths[0].pathType: {not: Exact}
           anyOf:
             - spec.rules[0].http.paths[0].backend.service.name: museum
             - spec.defaultBackend.service.name: museum

@@ -28,6 +28,12 @@ spec:
         where:
           status.conditions[Ready].status: "True"
       say: Everything else on its node is still running
+    - always:
+        get: pod/watchdog-node-2
+        namespace: kube-system
+        where:
+          metadata.deletionTimestamp: {exists: false}
+      say: No other Pod on its node was deleted
   hints:
     - Look at "Controlled By" in `kubectl describe pod`, and at the suffix of the Pod's name.
     - "The kubelet runs the manifests in its staticPodPath as static Pods:
