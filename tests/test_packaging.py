@@ -5,6 +5,7 @@ from __future__ import annotations
 import subprocess
 import sys
 import sysconfig
+import tarfile
 import tomllib
 import venv
 import zipfile
@@ -64,10 +65,25 @@ def test_the_wheel_contains_data_files_but_no_tests_or_caches(wheel: Path) -> No
         "kubesim/history/web/page/style.css",
     } <= set(names)
     assert "kubesim/cli/top/top.tcss" in names
+    assert {"kubesim/cli/autograder/setup.sh", "kubesim/cli/autograder/run_autograder"} <= set(names)
     assert {name.rpartition("/")[2] for name in names if ".dist-info/licenses/" in name} == {"LICENSE", "NOTICE"}
     folders = {name.split("/")[0].partition("-")[0] for name in names}
     assert folders == {"kubesim", "kubesim_fidelity"}
     assert not [name for name in names if "__pycache__" in name or "/tests/" in name]
+
+
+@pytest.mark.timeout(180)
+def test_neither_the_sdist_nor_the_wheel_contains_a_solution_of_a_lab(wheel: Path, tmp_path: Path) -> None:
+    def contents(directory: Path, pattern: str) -> set[bytes]:
+        return {path.read_bytes() for path in directory.glob(pattern) if path.is_file()}
+
+    done(sys.executable, "-m", "hatchling", "build", "-t", "sdist", "-d", tmp_path, cwd=ROOT)
+    solutions = contents(ROOT / "tests/labs/solutions", "**/*") - contents(ROOT / "labs", "*/starter*/**/*") - {b""}
+    assert len(solutions) > 10
+    with tarfile.open(next(tmp_path.glob("kubesim-*.tar.gz"))) as sdist, zipfile.ZipFile(wheel) as archive:
+        files = {each.name: sdist.extractfile(each).read() for each in sdist if each.isfile()}
+        files |= {name: archive.read(name) for name in archive.namelist()}
+    assert [name for name, content in files.items() if content in solutions or "/tests/labs/" in name] == []
 
 
 def locked(name: str) -> dict[str, set[Version]]:

@@ -7,7 +7,7 @@ import os
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 import click
 
@@ -31,6 +31,16 @@ LAB_MEGABYTES = 2000
 PARALLEL_MAX = 64
 
 
+class Work(NamedTuple):
+    """Whose solutions of exercises to grade, and the directory for Gradescope's results."""
+
+    students: Path | None
+    submission: Path | None
+    agents: Sequence[str]
+    times: int
+    gradescope: Path | None
+
+
 @click.command(short_help="Grade the work of students or AI agents.")
 @click.argument("names", metavar="EXERCISE…", nargs=-1, required=True, shell_complete=exercise_names)
 @click.option(
@@ -43,7 +53,7 @@ PARALLEL_MAX = 64
     "--submission",
     metavar="DIR_OR_ZIP",
     type=click.Path(exists=True, path_type=Path),
-    help="Labs only: the submission of one student, instead of --students.",
+    help="The submission of one student, instead of --students.",
 )
 @click.option(
     "--agent",
@@ -79,7 +89,7 @@ PARALLEL_MAX = 64
     "--gradescope",
     metavar="DIR",
     type=click.Path(file_okay=False, writable=True, path_type=Path),
-    help="Labs only: write Gradescope's results.json to this directory, or for a class to DIR/STUDENT.",
+    help="Write Gradescope's results.json to this directory, or for a class to DIR/STUDENT.",
 )
 @click.option(
     "--seed", type=int, metavar="NUMBER", help="Labs only: generate workloads that the students have not seen."
@@ -136,12 +146,11 @@ def grade(
                 path, students is None, limits, parallel, allow_scripts, output == "json", gradescope, seed
             )
             grades = grade_labs(labs, options)
-        elif submission or memory or gradescope:
-            raise click.UsageError("--submission, --memory and --gradescope are only for labs; see `kubesim lab list`")
+        elif memory:
+            raise click.UsageError("--memory is only for labs; see `kubesim lab list`")
         else:
-            grades = grade_exercises(
-                names, students, agents, times, parallel, limit, allow_scripts=allow_scripts, output=output
-            )
+            work = Work(students, submission, agents, times, gradescope)
+            grades = grade_exercises(names, work, parallel, limit, allow_scripts=allow_scripts, output=output)
     except ServiceError as error:
         raise click.ClickException(str(error)) from None
     if output == "text":
@@ -176,9 +185,7 @@ def lab_file(name: str, built_in: Mapping[str, Path]) -> Path | None:
 
 def grade_exercises(
     names: Sequence[str],
-    students: Path | None,
-    agents: Sequence[str],
-    times: int,
+    work: Work,
     parallel: int,
     limit: float | None,
     *,
@@ -186,24 +193,31 @@ def grade_exercises(
     output: str,
 ) -> list[Grade]:
     """Grades the students or the agents in each exercise."""
+    from kubesim.cli.gradescope import exercise_report, write_gradescope
     from kubesim.grading.jobs import agent_jobs, student_jobs
 
-    if (students is None) == (not agents):
-        raise click.UsageError("specify either --students DIR or --agent COMMAND")
-    for command in agents:
+    path = work.students or work.submission
+    if (path is None) == (not work.agents) or (work.students and work.submission):
+        raise click.UsageError("specify either --students DIR or --agent COMMAND, or --submission DIR for one student")
+    if work.agents and work.gradescope:
+        raise click.UsageError("--gradescope needs --students or --submission")
+    for command in work.agents:
         try:
             split_command(command)
         except ValueError as error:
             raise click.UsageError(f"--agent {command}: {error}") from None
     exercises = exercises_named(names)
     with TemporaryDirectory(prefix="kubesim-submissions-") as scratch:
-        if students is None:
-            jobs = agent_jobs(exercises, agents, times, limit or AGENT_SECONDS)
+        if path is None:
+            jobs = agent_jobs(exercises, work.agents, work.times, limit or AGENT_SECONDS)
         else:
-            jobs = student_jobs(read_class(exercises, students, Path(scratch)), limit)
+            jobs = student_jobs(read_class(exercises, path, Path(scratch), is_one_student=not work.students), limit)
         if not allow_scripts:
             ask_before_scripts(exercises, jobs)
-        return run(jobs, parallel, output)
+        grades = run(jobs, parallel, output)
+    if work.gradescope is not None:
+        write_gradescope(work.gradescope, list(map(exercise_report, grades)), is_one_student=not work.students)
+    return grades
 
 
 def exercises_named(names: Sequence[str]) -> list[Exercise | Task]:
@@ -230,11 +244,13 @@ def path_of(exercise: Exercise | Task) -> Path:
     return (exercise.path if isinstance(exercise, Task) else exercise.start.path).resolve()
 
 
-def read_class(exercises: Sequence[Exercise | Task], path: Path, scratch: Path) -> list[Submission]:
+def read_class(
+    exercises: Sequence[Exercise | Task], path: Path, scratch: Path, *, is_one_student: bool
+) -> list[Submission]:
     """A submission for each student and exercise. Reports the files that belong to no student."""
     from kubesim.grading.submissions.grading import read_submissions
 
-    submissions, ignored = read_submissions(path, exercises, scratch)
+    submissions, ignored = read_submissions(path, exercises, scratch, is_one_student=is_one_student)
     for remark in ignored_remarks([each._asdict() for each in ignored]):
         click.echo(visible(remark), err=True)
     if not submissions:

@@ -14,7 +14,7 @@ from kubesim.api import json_codec
 from kubesim.api.consent import TRUSTED
 from kubesim.cli.exercise_cluster import confirm_scripts
 from kubesim.cli.grade_report import ignored_remarks
-from kubesim.cli.gradescope import write_class_results, write_results
+from kubesim.cli.gradescope import lab_report, write_gradescope
 from kubesim.cli.lab import reporting_errors
 from kubesim.cli.start import hide_progress, show_progress
 from kubesim.cli.trust import consent_for
@@ -22,8 +22,9 @@ from kubesim.cli.visible import visible
 from kubesim.grading.attempts import Grade
 from kubesim.grading.labs.jobs import LabGrade, grade_submissions
 from kubesim.grading.labs.limits import Limits
-from kubesim.grading.labs.submissions import LabSubmission, prepare, read_student, read_students, skipped_metadata
+from kubesim.grading.labs.submissions import LabSubmission, prepare, read_students, skipped_metadata
 from kubesim.grading.submissions.entries import Ignored
+from kubesim.grading.submissions.students import read_student
 from kubesim.labs.checker import check_dependencies
 from kubesim.labs.library import LoadedLab, load_lab
 
@@ -60,8 +61,7 @@ def grade_labs(lab_files: Sequence[Path], options: LabOptions) -> list[Grade]:
             confirm_scripts("This runs the students' Python files", list(origins))
         grades = run(submissions, options)
     if options.gradescope is not None:
-        write = write_results if options.is_one_student else write_class_results
-        write(options.gradescope, grades)
+        write_gradescope(options.gradescope, list(map(lab_report, grades)), is_one_student=options.is_one_student)
     return [each.grade for each in grades]
 
 

@@ -1,10 +1,11 @@
-"""`kubesim new`: creates a working scenario or exercise from a template."""
+"""`kubesim new`: creates a working scenario, exercise or Gradescope autograder from a template."""
 
 from __future__ import annotations
 
 import io
 import re
 import shlex
+import shutil
 from pathlib import Path
 
 import click
@@ -133,6 +134,14 @@ Created {file}. Edit it, and then:
       prints a link for your students
 
 The tutorial is "Writing a lesson" in the manual (`kubesim course open`)."""
+AUTOGRADER = Path(__file__).with_name("autograder")
+AUTOGRADER_STEPS = """\
+Created setup.sh and run_autograder in {directory}. Next:
+
+  1. Put kubesim's wheel in that directory. In a clone of kubesim, `pip wheel --no-deps .` builds it.
+  2. Create a zip archive of the directory's contents, with setup.sh at the top level.
+  3. Upload the archive on Gradescope's page "Configure Autograder".\
+"""
 LESSON = """\
 # A ReplicaSet replaces deleted Pods
 
@@ -152,11 +161,11 @@ ANSWERS = """\
 
 
 @click.group(
-    short_help="Create a scenario or an exercise from a template.",
+    short_help="Create a scenario, an exercise or an autograder.",
     context_settings={"help_option_names": ["-h", "--help"]},
 )
 def new() -> None:
-    """Create a directory with a small working scenario or exercise that you can edit.
+    """Create a directory with a small working scenario, exercise or autograder that you can edit.
 
     \b
     Example:
@@ -199,13 +208,52 @@ def scenario(folder: Path) -> None:
     click.echo(NEXT_COMMANDS.format(file=folder / "scenario.yaml", directory=shlex.quote(str(folder)), name=name))
 
 
+@new.command()
+@folder_argument
+@click.argument("names", metavar="NAME…", nargs=-1, required=True)
+def autograder(folder: Path, names: tuple[str, ...]) -> None:
+    """Create the setup.sh and run_autograder of a Gradescope autograder for labs, or for exercises.
+
+    A NAME is a built-in lab, exercise or course, or the directory of your own lab or exercise, which is copied.
+
+    \b
+    Example:
+      kubesim new autograder homework-1 impatient-probe over-the-quota
+    """
+    from kubesim.cli.grade import exercises_named, labs_named
+
+    check_is_empty(folder)
+    if not labs_named(names):
+        exercises_named(names)
+    own = {name: Path(name).resolve() for name in names if Path(name).exists()}
+    for name, path in own.items():
+        if not path.is_dir() or folder.resolve().is_relative_to(path):
+            raise click.UsageError(f"{name} must be a directory that does not contain {folder}")
+    listed = shlex.join(f"./{own[name].name}" if name in own else name for name in names)
+    scripts = {name: (AUTOGRADER / name).read_text(encoding="utf-8") for name in ("setup.sh", "run_autograder")}
+    write(folder, {name: text.replace("@NAMES@", listed) for name, text in scripts.items()})
+    try:
+        for name in scripts:
+            (folder / name).chmod(0o755)
+        for path in dict.fromkeys(own.values()):
+            shutil.copytree(path, folder / path.name)
+    except OSError as error:
+        raise click.ClickException(f"{folder} cannot be written ({error})") from None
+    click.echo(AUTOGRADER_STEPS.format(directory=folder))
+
+
+def check_is_empty(folder: Path) -> None:
+    """Raises an error if writing to the directory could overwrite something."""
+    if folder.exists() and (not folder.is_dir() or any(folder.iterdir())):
+        raise click.ClickException(f"{folder} is not empty; choose a new directory")
+
+
 def name_of(folder: Path) -> str:
     """The name of the new scenario or exercise. The directory must be empty, so that nothing is overwritten."""
     name = folder.resolve().name.lstrip("0123456789").removeprefix("-")
     if not NAME.fullmatch(name):
         raise click.UsageError(f'"{folder.name}" is not a valid name: use lowercase letters, digits and "-"')
-    if folder.exists() and (not folder.is_dir() or any(folder.iterdir())):
-        raise click.ClickException(f"{folder} is not empty; choose a new directory")
+    check_is_empty(folder)
     return name
 
 
@@ -228,6 +276,6 @@ def write(folder: Path, files: dict[str, str]) -> None:
     try:
         folder.mkdir(parents=True, exist_ok=True)
         for name, text in files.items():
-            (folder / name).write_text(text, encoding="utf-8")
+            (folder / name).write_text(text, encoding="utf-8", newline="\n")
     except OSError as error:
         raise click.ClickException(f"{folder} cannot be written ({error.strerror})") from None

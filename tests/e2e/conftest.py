@@ -31,6 +31,7 @@ GO_RUNTIME = {"GOGC": "400", "GOMAXPROCS": "1"}  # Saves a quarter of the CPU ti
 PROGRAMS = {
     "test_addons": ("kubectl",),
     "test_as_minikube": ("kubectl",),
+    "test_autograder": ("bash", "kubectl"),
     "test_both_kubectls": ("bash",),
     "test_classroom": ("chromium",),
     "test_comparing": ("kubectl",),

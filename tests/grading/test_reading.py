@@ -225,6 +225,7 @@ BULK = [f"m{number}.py" for number in range(30)]
 BESIDE_THE_SOLUTION = [
     [f".venv/lib/{name}" for name in BULK],
     [f"node_modules/{name}" for name in BULK],
+    [f"{directory}/{name}" for directory in (".git/objects", "__MACOSX") for name in BULK],
     ["env/pyvenv.cfg", "env/bin/pip", *(f"env/lib/{name}" for name in BULK)],
     ["pyvenv.cfg", "Scripts/pip", *(f"Lib/{name}" for name in BULK)],
     ["env/conda-meta/history", *(f"env/{name}" for name in BULK)],
@@ -241,7 +242,7 @@ def test_environments_and_dependencies_do_not_count_towards_the_limits(
         project = {**dict.fromkeys(names, b"#!/bin/sh"), "work/fix.sh": SCRIPT}
         files |= {f"directory-{number}/{name}": content for name, content in project.items()}
         files[f"archive-{number}.zip"] = zipped(project)
-    assert [(work_of(each), each.ignored) for each in read(tmp_path, files)] == [([SCRIPT], [])] * 10
+    assert [(work_of(each), each.ignored) for each in read(tmp_path, files)] == [([SCRIPT], [])] * 12
 
 
 def test_a_large_directory_is_read_last_and_its_unread_files_are_reported(

@@ -100,10 +100,12 @@ def test_no_code_runs_without_consent(call: Call, tmp_path: Path) -> None:
     assert not (tmp_path / "ran").exists()
 
 
-def test_a_virtual_environment_is_skipped_and_reported(call: Call, tmp_path: Path) -> None:
-    write_tree(tmp_path, dict.fromkeys(["env/pyvenv.cfg", "env/lib/store.py"], ""))
+def test_environments_and_metadata_are_skipped_and_reported(call: Call, tmp_path: Path) -> None:
+    write_tree(tmp_path, {"venv/pyvenv.cfg": ""})
+    for directory in (".git", ".venv/lib", "__MACOSX", "node_modules", "venv/lib"):
+        write_tree(tmp_path / directory, {"store.py": ""})
     _, _, err = call("grade", "store", "--submission", str(tmp_path))
-    assert "ignored env (metadata of an operating system or a tool)" in err
+    assert "ignored .git, .venv, __MACOSX, node_modules, venv (metadata of an operating system or a tool)" in err
     assert "no Python file was submitted" in err
 
 
@@ -119,7 +121,7 @@ def test_an_empty_submission_has_no_points(call: Call, tmp_path: Path) -> None:
         (["store"], "either --students or --submission"),
         (["store", "--agent", "x"], "no --agent"),
         (["store", "impatient-probe", "--students", "."], "impatient-probe is not a lab"),
-        (["impatient-probe", "--submission", "."], "only for labs"),
+        (["impatient-probe", "--submission", ".", "--memory", "500"], "only for labs"),
     ],
 )
 def test_wrong_options_are_explained(call: Call, arguments: list[str], message: str) -> None:

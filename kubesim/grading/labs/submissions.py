@@ -15,7 +15,7 @@ from kubesim.api import go_yaml, yaml_writer
 from kubesim.grading.submissions.entries import DiskEntry, Ignored, StudentFiles, SubmittedFile, UnreadableError
 from kubesim.grading.submissions.grading import write_files
 from kubesim.grading.submissions.names import COPY_NUMBER, ExerciseNames
-from kubesim.grading.submissions.students import Part, Roster, Student
+from kubesim.grading.submissions.students import Roster, Student
 from kubesim.labs.errors import LabError
 from kubesim.labs.library import LoadedLab, library
 from kubesim.labs.submission import CONFIG_FILE, Config
@@ -48,13 +48,6 @@ def read_students(path: Path, labs: Sequence[LoadedLab]) -> tuple[dict[str, Stud
     if not roster.students:
         raise LabError(f"{path} has no directories, zip archives or Python files; expected one per student")
     return dict(sorted(roster.students.items())), roster.ignored
-
-
-def read_student(path: Path) -> dict[str, Student]:
-    """The only student, whose submission is a directory, an archive or a file."""
-    entry = DiskEntry(path.resolve(), set())
-    part = Part(entry, PurePosixPath() if entry.is_container else PurePosixPath(entry.name), ())
-    return {entry.name: Student([part], [])}
 
 
 def skipped_metadata(students: Mapping[str, Student]) -> list[Ignored]:

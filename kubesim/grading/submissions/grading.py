@@ -13,11 +13,11 @@ from typing import NamedTuple
 
 from kubesim.grading.attempts import Grade, GradingAttempt, Solution, grade, grade_goals, not_graded
 from kubesim.grading.submissions.downloads import is_download, replay_download
-from kubesim.grading.submissions.entries import DiskEntry, Ignored, SubmittedFile, UnreadableError
+from kubesim.grading.submissions.entries import DiskEntry, Entry, Ignored, SubmittedFile, UnreadableError
 from kubesim.grading.submissions.exercises import assign_files
 from kubesim.grading.submissions.names import ExerciseNames
 from kubesim.grading.submissions.solutions import plan_solutions
-from kubesim.grading.submissions.students import Roster
+from kubesim.grading.submissions.students import Roster, read_student
 from kubesim.lessons.exercise import Exercise, Task
 from kubesim.lessons.exercise.library import exercises as library_exercises
 from kubesim.serve.errors import ServiceError
@@ -47,23 +47,33 @@ class Submissions(NamedTuple):
     ignored: list[Ignored]
 
 
-def read_submissions(path: Path, exercises: Sequence[Exercise | Task], scratch: Path) -> Submissions:
+def read_submissions(
+    path: Path, exercises: Sequence[Exercise | Task], scratch: Path, *, is_one_student: bool = False
+) -> Submissions:
     """Reads a directory or a zip archive, and copies what is graded into `scratch`."""
     names = [each.name for each in exercises]
     known = ExerciseNames([*names, *library_exercises()])
-    root = DiskEntry(path, set(), is_root=True)
-    try:
-        roster = Roster(root, ExerciseNames(names), known)
-    except UnreadableError as error:
-        raise ServiceError(f"{path}: {error}") from None
+    root: Entry
+    if is_one_student:
+        students = read_student(path)
+        root = next(iter(students.values())).parts[0].entry
+        ignored = []
+    else:
+        root = DiskEntry(path, set(), is_root=True)
+        try:
+            roster = Roster(root, ExerciseNames(names), known)
+        except UnreadableError as error:
+            raise ServiceError(f"{path}: {error}") from None
+        students = roster.students
+        ignored = roster.ignored
     submissions: list[Submission] = []
-    for name, student in sorted(roster.students.items()):
+    for name, student in sorted(students.items()):
         assigned = assign_files(student, names, known)
         for exercise in exercises:
             submission = prepare(name, exercise, assigned.files[exercise.name], scratch / str(len(submissions)))
             submission.ignored.extend(assigned.ignored)
             submissions.append(submission)
-    return Submissions(submissions, [*roster.ignored, *root.skipped_metadata()])
+    return Submissions(submissions, [*ignored, *root.skipped_metadata()])
 
 
 def prepare(student: str, exercise: Exercise | Task, files: Sequence[SubmittedFile], scratch: Path) -> Submission:

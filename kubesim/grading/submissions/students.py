@@ -8,11 +8,11 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
-from pathlib import PurePosixPath
+from pathlib import Path, PurePosixPath
 from typing import NamedTuple
 
 from kubesim.grading.submissions.downloads import is_download
-from kubesim.grading.submissions.entries import DEPTH_MAX, FILE_BYTES_MAX, Entry, Ignored, UnreadableError
+from kubesim.grading.submissions.entries import DEPTH_MAX, FILE_BYTES_MAX, DiskEntry, Entry, Ignored, UnreadableError
 from kubesim.grading.submissions.names import ExerciseNames, PlatformName, parse_platform_name, stem_of
 from kubesim.lessons.exercise.library import FILE
 
@@ -135,6 +135,13 @@ class Roster:
         """False for the extra files in a platform's export, such as a spreadsheet or an index page."""
         has_known_name = entry.name.lower().endswith(self._suffixes) or parse_platform_name(entry.name) is not None
         return entry.is_container or has_known_name or holds_download(entry)
+
+
+def read_student(path: Path) -> dict[str, Student]:
+    """The only student, whose submission is a directory, an archive or a file."""
+    entry = DiskEntry(path.resolve(), set())
+    part = Part(entry, PurePosixPath() if entry.is_container else PurePosixPath(entry.name), ())
+    return {entry.name: Student([part], [])}
 
 
 def holds_download(entry: Entry) -> bool:
