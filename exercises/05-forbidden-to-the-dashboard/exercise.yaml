@@ -23,6 +23,7 @@ spec:
     - access: {as: "system:serviceaccount:shop:status-page", verb: get, resource: pods/log, namespace: shop}
       say: It can read their logs
     - permissions: {as: "system:serviceaccount:shop:status-page", role: view, namespace: shop}
+      points: 4
       say: It has only read access in shop, without Secrets, and no other account has new permissions
   hints:
     - "Impersonate the ServiceAccount to test its permissions:

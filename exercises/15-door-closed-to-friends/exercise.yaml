@@ -23,6 +23,7 @@ spec:
         except:
           - pod: web
           - selector: role=frontend  # The existing rule may stay.
+      points: 2
       say: No other client is admitted, from any namespace
     - unchanged:
         - get: service/stock

@@ -22,6 +22,7 @@ spec:
     - access: {as: jane, verb: delete, resource: pods, namespace: shop}
       say: She can delete Pods there
     - permissions: {as: jane, role: edit, namespace: shop, exactly: true}
+      points: 4
       say: She has exactly the permissions of edit in shop, and no other permission was granted
   hints:
     - "`kubectl -n shop get rolebindings -o wide` shows which subjects are bound to which role."

@@ -27,6 +27,7 @@ spec:
           - pod: bank
           - {namespace: "*", selector: k8s-app=kube-dns}
           - {namespace: "*", ports: [53]}
+      points: 3
       say: It cannot reach any other application
     - request: {from: bank, to: news}
       say: Other Pods can still reach http://news

@@ -19,6 +19,7 @@ fi
 python3 -m pip install --quiet --target "$root/installer" 'py-rattler>=0.30,<0.31'
 PYTHONPATH=$root/installer python3 - "$root/kubesim" <<'PYTHON'
 import asyncio
+import os
 import sys
 
 import rattler
@@ -31,6 +32,7 @@ async def install(prefix):
 
 
 asyncio.run(install(sys.argv[1]))
+os._exit(0)  # rattler's threads can crash the interpreter while it shuts down.
 PYTHON
 
 "$root/kubesim/bin/python" -m pip install --quiet "${wheels[0]}[labs]"

@@ -115,6 +115,9 @@ class Unchanged(Model):
         return Check.model_validate({"get": self.get, "namespace": self.namespace, "selector": self.selector})
 
 
+UnchangedObjects = Annotated[list[Unchanged], Field(min_length=1), BeforeValidator(as_list)]
+
+
 class Pods(Model):
     """A selection of Pods."""
 
@@ -176,8 +179,8 @@ class Goal(Model):
     command: Command | None = Field(
         None, description="A command that must give the expected result when the student runs a check."
     )
-    unchanged: Annotated[list[Unchanged] | None, BeforeValidator(as_list)] = Field(
-        None, min_length=1, description="Objects that must be as they were when the exercise began."
+    unchanged: UnchangedObjects | None = Field(
+        None, description="Objects that must be as they were when the exercise began."
     )
     isolated: Isolated | None = Field(None, description="Pods that must accept, or open, no other connections.")
     permissions: Permissions | None = Field(None, description="The only RBAC permissions that may be granted.")

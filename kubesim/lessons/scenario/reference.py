@@ -91,6 +91,7 @@ NAMES = {
     "RegistryActions": "list of [RegistryAction](#registryaction)",
     "Seconds": "duration",
     "Sentence": "text",
+    "UnchangedObjects": "[Unchanged](#unchanged), or a list of them",
 }
 PLAIN = re.compile(r"[\w.]+")
 
