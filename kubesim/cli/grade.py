@@ -146,8 +146,8 @@ def grade(
                 path, students is None, limits, parallel, allow_scripts, output == "json", gradescope, seed
             )
             grades = grade_labs(labs, options)
-        elif memory:
-            raise click.UsageError("--memory is only for labs; see `kubesim lab list`")
+        elif memory or seed is not None:
+            raise click.UsageError("--memory and --seed are only for labs; see `kubesim lab list`")
         else:
             work = Work(students, submission, agents, times, gradescope)
             grades = grade_exercises(names, work, parallel, limit, allow_scripts=allow_scripts, output=output)

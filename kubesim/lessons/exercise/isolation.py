@@ -131,9 +131,9 @@ def edge_addresses(block: Object | None) -> list[str]:
     whole = ip_network(block["cidr"], strict=False)
     found = [whole[0], whole[-1]]
     for hole in (ip_network(cidr, strict=False) for cidr in block.get("except") or ()):
-        if hole[0] > whole[0]:
+        if hole[0] != whole[0]:
             found.append(hole[0] - 1)
-        if hole[-1] < whole[-1]:
+        if hole[-1] != whole[-1]:
             found.append(hole[-1] + 1)
     return list(map(str, found))
 
