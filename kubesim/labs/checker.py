@@ -117,7 +117,7 @@ def generated_outcomes(
         async def script(run: Run) -> None:
             await workload.script(run, case)
 
-        runner = new_runner(replace(stage, script=script))
+        runner = new_runner(replace(stage, script=script, cluster=workload.cluster or stage.cluster))
         if (failure := runner.check()) is None:
             return Outcome(runner, None)
         return Outcome(runner, msgspec.structs.replace(failure, example=tuple(map(str, case)), seed=seed))

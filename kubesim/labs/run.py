@@ -157,9 +157,11 @@ class Run:
             if not (found := problem()):
                 return
             if self.now >= deadline:
-                raise RuleViolationError(
-                    rule, f"Expected within {seconds:g} s: {expected}. But {found}.{self._clues()}"
-                )
+                raise self.missed_deadline(seconds, rule, expected, found)
+
+    def missed_deadline(self, seconds: float, rule: str, expected: str, problem: str) -> RuleViolationError:
+        """The error of `within`, for a script that keeps several deadlines at once."""
+        return RuleViolationError(rule, f"Expected within {seconds:g} s: {expected}. But {problem}.{self._clues()}")
 
     async def expect_no_polling(self, seconds: float, reads_max: int) -> None:
         """Lets time pass. More than `reads_max` get, list and watch requests break the rule `polling`."""

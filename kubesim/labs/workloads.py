@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from random import Random
 from typing import Any
@@ -25,7 +25,7 @@ Case = tuple[Step, ...]
 
 @dataclass(frozen=True)
 class Workload:
-    """The generated cases of a stage. Each runs on a new cluster, with the stage's options and rules.
+    """The generated cases of a stage. Each runs on a new cluster, with the stage's rules.
 
     Attributes:
         generate: Returns the steps of one case. It must depend only on the random stream that it receives.
@@ -34,12 +34,14 @@ class Workload:
             cluster.
         cases: The number of cases.
         shrink_runs: The maximum number of runs that are spent on shrinking a failing case.
+        cluster: Options that override those of the lab, instead of the stage's options.
     """
 
     generate: Callable[[Random], Iterable[Step]]
     script: Callable[[Any, Sequence[Any]], Awaitable[None]]
     cases: int = 1
-    shrink_runs: int = 30
+    shrink_runs: int = 60
+    cluster: Mapping[str, Any] | None = None
 
     def cases_of(self, stage: str, seed: int) -> Iterator[Case]:
         """The cases for a seed. Each has its own stream, so it does not depend on other cases or stages."""
