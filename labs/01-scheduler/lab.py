@@ -8,9 +8,11 @@ from kubesim.cluster.disabled import CONTROLLERS
 from kubesim.labs import FaultSearch, Lab, RuleViolationError, Run, Stage, StudentProgram, Write
 from kubesim.testing import faults
 
+from . import cases
 from .pods import HOSTNAME, ZONE, create_pods, expect_bound, node_affinity, node_of, pod_affinity
 from .rules import binding_is_feasible, node_is_least_allocated, requests_on
 from .scheduler_name import detect_scheduler_name
+from .workloads import workload
 
 CONFLICTS_MAX = 10
 # Every run boots a cluster, which is faster without the other controllers.
@@ -107,7 +109,8 @@ async def affinity(run: Run) -> None:
 
 
 async def watch(run: Run) -> None:
-    """An idle minute, short deadlines, and a cache that lags behind the scheduler's own Bindings."""
+    """An idle minute with a Pending Pod, short deadlines, and a cache that lags behind the scheduler's own Bindings."""
+    await create_pods(run, ["huge"], memory="5Gi")
     await run.start()
     await run.wait(5)
     await run.expect_no_polling(60, reads_max=15)
@@ -200,6 +203,7 @@ FAULTS = (
     | faults.late_events()
     | faults.repeated_events()
 )
+SCORED = [node_is_least_allocated]
 
 LAB = Lab(
     programs=[StudentProgram("my-scheduler", "python scheduler.py", replaces="scheduler")],
@@ -208,14 +212,20 @@ LAB = Lab(
     rules=[binding_is_feasible],
     prepare=Stage(detect_scheduler_name),
     stages=[
-        Stage(bind),
-        Stage(taints, cluster={"nodes": 4}),
-        Stage(resources),
-        Stage(scoring, rules=[node_is_least_allocated]),
-        Stage(affinity, cluster={"nodes": 4}),
-        Stage(watch),
-        Stage(conflicts),
-        Stage(fault_search, cluster={"nodes": 2}, search=FaultSearch(FAULTS, runs=12)),
+        Stage(bind, workload=workload(cases.bind, "not-bound")),
+        Stage(taints, cluster={"nodes": 4}, workload=workload(cases.taints, "filters-too-much")),
+        Stage(resources, workload=workload(cases.resources, "room-not-used")),
+        Stage(scoring, rules=SCORED, workload=workload(cases.scoring, "not-bound")),
+        Stage(affinity, cluster={"nodes": 4}, rules=SCORED, workload=workload(cases.affinity, "affinity-too-strict")),
+        Stage(watch, workload=workload(cases.watch, "room-not-used")),
+        Stage(conflicts, must_keep_running=True, workload=workload(cases.conflicts, "stuck-after-error")),
+        Stage(
+            fault_search,
+            cluster={"nodes": 2},
+            must_keep_running=True,
+            search=FaultSearch(FAULTS, runs=12),
+            workload=workload(cases.fault_search, "stuck-after-fault", seconds=90),
+        ),
     ],
     score=Stage(benchmark, cluster={"nodes": 4}),
 )

@@ -1,7 +1,7 @@
-"""The rules that judge each Binding."""
+"""The rules that judge each Binding, and the filters and loads that they are based on."""
 
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 
 from kubesim.api.quantity import milli, value
 from kubesim.api.resources import NODES, PODS
@@ -9,9 +9,10 @@ from kubesim.api.stored import Object
 from kubesim.labs import RuleViolationError, Run, Write
 from kubesim.testing.checks.placement import matches_node, placement_problems
 
-from .pods import scheduler_name
+from .pods import REQUIRED, scheduler_name
 
 MEBIBYTE = 2**20
+RESOURCES = ("cpu", "memory")
 
 
 def binding_is_feasible(run: Run, write: Write) -> None:
@@ -32,13 +33,9 @@ def objections(run: Run, pod: Object) -> Iterator[tuple[str, str]]:
     if node is None:
         yield "unknown-node", f"there is no such node. The nodes are {', '.join(nodes)}"
         return
-    others = [
-        (other, nodes[other["spec"]["nodeName"]])
-        for other in active_pods(run)
-        if other["spec"]["nodeName"] in nodes and other["metadata"]["uid"] != pod["metadata"]["uid"]
-    ]
-    for problem in placement_problems(pod, node, others, list(nodes.values()), {}):
-        yield explain(run, problem, pod, node)
+    for problem in problems_on(run, pod, node):
+        if problem != "anti-affinity of an existing Pod":  # kube-scheduler checks it, but no stage asks for it.
+            yield explain(run, problem, pod, node)
 
 
 def explain(run: Run, problem: str, pod: Object, node: Object) -> tuple[str, str]:
@@ -55,16 +52,17 @@ def explain(run: Run, problem: str, pod: Object, node: Object) -> tuple[str, str
     if problem == "node affinity":
         selector = pod["spec"].get("nodeSelector") or {}
         if not matches_node({"spec": {"nodeSelector": selector}}, node):
-            labels = ",".join(f"{key}={label}" for key, label in selector.items())
-            return "node-selector", f"that node does not have the label {labels} from the Pod's nodeSelector"
+            missing = {key: label for key, label in selector.items() if node["metadata"]["labels"].get(key) != label}
+            return "node-selector", f"that node lacks {describe_labels(missing)} from the Pod's nodeSelector"
         return "node-affinity", "that node's labels do not match the Pod's required node affinity"
     if problem == "Pod affinity":
-        return "pod-affinity", f"its podAffinity requires {describe_term(pod, 'podAffinity')}, and there is none"
-    if problem == "Pod anti-affinity":
         return (
-            "pod-anti-affinity",
-            f"its podAntiAffinity forbids {describe_term(pod, 'podAntiAffinity')}, and there is one",
+            "pod-affinity",
+            f"its podAffinity is not satisfied. It requires {describe_terms(pod, 'podAffinity', 'and')}",
         )
+    if problem == "Pod anti-affinity":
+        terms = describe_terms(pod, "podAntiAffinity", "or")
+        return "pod-anti-affinity", f"its podAntiAffinity forbids {terms}, and there is one"
     return "over-capacity", f"it does not fit there: {problem}"
 
 
@@ -80,27 +78,87 @@ def describe_shortage(run: Run, node: Object, resource: str) -> str:
     return f"that node's allocatable {resource} is {shown(allocatable)}, and its Pods now request {terms}"
 
 
-def describe_term(pod: Object, kind: str) -> str:
-    """The first term of a Pod's affinity or anti-affinity. The lab's Pods have only one."""
-    [[term, *_]] = pod["spec"]["affinity"][kind].values()
-    labels = ",".join(f"{key}={label}" for key, label in term["labelSelector"]["matchLabels"].items())
-    return f"a Pod with the label {labels} on a node with the same {term['topologyKey']}"
+def describe_terms(pod: Object, kind: str, conjunction: str) -> str:
+    """The terms of a Pod's affinity or anti-affinity."""
+    return f", {conjunction} ".join(
+        f"a Pod with {describe_labels(term['labelSelector']['matchLabels'])} "
+        f"on a node with the same {term['topologyKey']}"
+        for term in pod["spec"]["affinity"][kind][REQUIRED]
+    )
+
+
+def describe_labels(labels: Mapping[str, str]) -> str:
+    """Labels as in a selector: `app=web,tier=front`."""
+    return ",".join(f"{key}={label}" for key, label in labels.items())
 
 
 def node_is_least_allocated(run: Run, write: Write) -> None:
-    """No other node may have had less CPU requested. The stage's Pods are equal, so any measure of load agrees."""
+    """No feasible node may have had a smaller share of both CPU and memory requested.
+
+    As in kube-scheduler, the share may include the new Pod, and may be rounded to a whole percentage.
+    """
     if write.subresource != "binding" or write.after is None:
         return
+    own = requests_of(write.after)
     chosen = write.after["spec"]["nodeName"]
-    loads = {name_of(node): requests_on(run, name_of(node))["cpu"] for node in run.objects(NODES)}
-    loads[chosen] -= requests_of(write.after)["cpu"]
-    best = min(loads, key=loads.__getitem__)
-    if loads[best] < loads[chosen]:
+    loads = {name: requests_on(run, name) for name in feasible_nodes(run, write.after) if name != chosen}
+    loads[chosen] = requests_on(run, chosen) - own
+    # Concurrent Bindings can arrive in any order, so the scheduler may already count a Pending Pod on another node.
+    assumed = dict(loads)
+    for pod in pending_pods(run):
+        for name in (loads.keys() - {chosen}).intersection(feasible_nodes(run, pod)):
+            assumed[name] = assumed[name] + requests_of(pod)
+        if "podAntiAffinity" in write.after["spec"].get("affinity", {}) and feasible_nodes(run, pod):
+            return
+
+    def better_nodes(extra: Counter[str]) -> list[str]:
+        shares = {name: shares_of(run, name, load + extra) for name, load in assumed.items()}
+        return [name for name in shares if all(shares[name][each] < shares[chosen][each] - 0.01 for each in RESOURCES)]
+
+    def shown(name: str) -> str:
+        shares = shares_of(run, name, loads[name])
+        return f"{shares['cpu']:.0%} of its CPU and {shares['memory']:.0%} of its memory"
+
+    if (better := better_nodes(Counter())) and better_nodes(own):
         raise RuleViolationError(
             "not-least-allocated",
-            f"You bound {write.name} to {chosen}, whose Pods already requested {loads[chosen]}m CPU. "
-            f"The Pods on {best} requested only {loads[best]}m.",
+            f"You bound {write.name} to {chosen}, whose Pods already requested {shown(chosen)}. "
+            f"The Pods on {better[0]} requested only {shown(better[0])}.",
         )
+
+
+def shares_of(run: Run, name: str, requests: Counter[str]) -> dict[str, float]:
+    """Requests as shares of a node's allocatable resources."""
+    [node] = [each for each in run.objects(NODES) if name_of(each) == name]
+    allocatable = amounts_of(node["status"]["allocatable"])
+    return {resource: requests[resource] / allocatable[resource] for resource in RESOURCES}
+
+
+def feasible_nodes(run: Run, pod: Object) -> list[str]:
+    """The nodes that pass all filters. A scheduler may let a Pod tolerate a cordon, but need not."""
+    candidates = [node for node in run.objects(NODES) if matches_node(pod, node)]
+    return [
+        name_of(node)
+        for node in candidates
+        if not node["spec"].get("unschedulable") and not problems_on(run, pod, node)
+    ]
+
+
+def problems_on(run: Run, pod: Object, node: Object) -> list[str]:
+    """The filters that reject a node for a Pod."""
+    nodes = {name_of(each): each for each in run.objects(NODES)}
+    others = [
+        (other, nodes[other["spec"]["nodeName"]])
+        for other in active_pods(run)
+        if other["spec"]["nodeName"] in nodes and key_of(other) != key_of(pod)
+    ]
+    return placement_problems(pod, node, others, list(nodes.values()), {})
+
+
+def pending_pods(run: Run) -> list[Object]:
+    """The Pods that need the scheduler under test."""
+    unbound = [pod for pod in run.objects(PODS) if not pod["spec"].get("nodeName")]
+    return [pod for pod in unbound if pod["spec"]["schedulerName"] == scheduler_name(run)]
 
 
 def requests_on(run: Run, node: str) -> Counter[str]:
@@ -133,3 +191,8 @@ def amounts_of(quantities: Object) -> Counter[str]:
 def name_of(obj: Object) -> str:
     """An object's name."""
     return obj["metadata"]["name"]
+
+
+def key_of(pod: Object) -> str:
+    """A Pod's "namespace/name"."""
+    return f"{pod['metadata']['namespace']}/{name_of(pod)}"

@@ -9,18 +9,22 @@ from placement import select_node
 NAME = os.environ.get("SCHEDULER_NAME", "Async_Placer")
 
 
+def key_of(obj):
+    return f"{obj.metadata.namespace}/{obj.metadata.name}" if obj.metadata.namespace else obj.metadata.name
+
+
 async def follow(list_objects, cache, changed):
     while True:
         try:
             listed = await list_objects()
             cache.clear()
-            cache.update({each.metadata.name: each for each in listed.items})
+            cache.update({key_of(each): each for each in listed.items})
             changed.set()
             async with watch.Watch().stream(list_objects, resource_version=listed.metadata.resource_version) as events:
                 async for event in events:
-                    cache[event["object"].metadata.name] = event["object"]
+                    cache[key_of(event["object"])] = event["object"]
                     if event["type"] == "DELETED":
-                        del cache[event["object"].metadata.name]
+                        del cache[key_of(event["object"])]
                     changed.set()
         except Exception:
             await asyncio.sleep(1)

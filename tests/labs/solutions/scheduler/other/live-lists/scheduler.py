@@ -1,6 +1,8 @@
-"""A scheduler without a cache, threads or error handling: it lists after each event, and crashes on any error."""
+"""A scheduler without a cache: each watch event only triggers a round, which lists the Nodes and the Pods."""
 
 import argparse
+import threading
+import time
 
 from kubernetes import client, config, watch
 from placement import select_node
@@ -20,11 +22,27 @@ def schedule_pending_pods(api, scheduler_name):
             placed.append((pod, node))
 
 
+def trigger(list_objects):
+    while True:
+        try:
+            for _ in watch.Watch().stream(list_objects):
+                changed.set()
+        except client.ApiException:
+            changed.set()
+
+
 parser = argparse.ArgumentParser()
 parser.add_argument("--name", default="my-scheduler")
 name = parser.parse_args().name
 config.load_incluster_config()
 core = client.CoreV1Api()
-for event in watch.Watch().stream(core.list_pod_for_all_namespaces):
-    if event["type"] == "DELETED" or not event["object"].spec.node_name:
+changed = threading.Event()
+for function in (core.list_pod_for_all_namespaces, core.list_node):
+    threading.Thread(target=trigger, args=(function,), daemon=True).start()
+while changed.wait():
+    changed.clear()
+    try:
         schedule_pending_pods(core, name)
+    except Exception:
+        time.sleep(1)
+        changed.set()
