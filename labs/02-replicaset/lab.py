@@ -7,14 +7,25 @@ from kubesim.cluster.disabled import CONTROLLERS
 from kubesim.labs import FaultSearch, Lab, RuleViolationError, Run, Stage, StudentProgram
 from kubesim.testing import faults
 
+from . import cases
 from .election import Election, LockOutage
-from .replica_sets import SETTLE_SECONDS, active_pods, create_replica_set, expect_pods, expect_status
+from .replica_sets import (
+    DEADLINE_SECONDS,
+    PROGRAM,
+    RECOVERY_SECONDS,
+    SETTLE_SECONDS,
+    active_pods,
+    create_replica_set,
+    expect_pods,
+    expect_status,
+)
 from .rules import deleted_pod_is_surplus, new_pod_is_needed, pod_has_controller
+from .workloads import workload
 
-PROGRAM = "my-replicaset"
 IDLE_SECONDS = 60
 IDLE_READS_MAX = 15
-RECOVERY_SECONDS = 60  # Enough to exit, be restarted and wait for the Lease.
+EXPECTATION_SECONDS_MAX = 300
+EVENT_SECONDS = 15
 # Every run boots a cluster, which is faster without the other controllers.
 NEEDED_CONTROLLERS = (
     "deployment-controller",
@@ -129,6 +140,34 @@ async def relist(run: Run) -> None:
     await expect_pods(run, 2, "missed-deletion", seconds=RECOVERY_SECONDS)
     await run.kubectl("scale replicaset web --replicas=1")
     await expect_pods(run, 1, "watch-not-restarted")
+    await lose_a_new_pod(run)
+
+
+async def lose_a_new_pod(run: Run) -> None:
+    """A Pod is created and deleted while its events are lost, so that an expectation for it is never met."""
+    old = active_pods(run)
+
+    def new_pods() -> list[str]:
+        return [name for name in active_pods(run) if name not in old]
+
+    def problem() -> str:
+        return "" if new_pods() else "it is still missing"
+
+    run.connection.late_events(PODS, 2)
+    await run.kubectl(f"scale replicaset web --replicas={len(old) + 1}")
+    await run.within(DEADLINE_SECONDS, "wrong-pod-count", "you create a Pod", problem)
+    with run.connection.missed_events():
+        await run.kubectl(f"delete pod {new_pods()[0]} --force --grace-period=0")
+    run.connection.delay_seconds.clear()
+    seconds = EXPECTATION_SECONDS_MAX + RECOVERY_SECONDS
+    for number in range(seconds // EVENT_SECONDS):
+        await run.wait(EVENT_SECONDS)
+        if new_pods():
+            return
+        # The built-in controller also notices a timeout only at the next event.
+        annotation = {"metadata": {"annotations": {"example.com/event": str(number)}}}
+        await run.cluster.client.merge_patch(REPLICA_SETS, "web", annotation, "default")
+    raise run.missed_deadline(seconds, "expectation-never-met", "you replace the deleted Pod", problem())
 
 
 async def leader_election(run: Run) -> None:
@@ -187,13 +226,19 @@ LAB = Lab(
     cluster={"nodes": 1, "without": ["proxy", *(name for name in CONTROLLERS if name not in NEEDED_CONTROLLERS)]},
     rules=[new_pod_is_needed, deleted_pod_is_surplus],
     stages=[
-        Stage(reconcile),
-        Stage(ownership, rules=OWNED),
-        Stage(status, rules=OWNED),
-        Stage(informers, rules=OWNED),
-        Stage(expectations, rules=OWNED),
-        Stage(relist, rules=OWNED),
+        Stage(reconcile, workload=workload(cases.reconcile, has_status=False)),
+        Stage(ownership, rules=OWNED, workload=workload(cases.ownership, "wrong-owner", has_status=False)),
+        Stage(status, rules=OWNED, workload=workload(cases.status)),
+        Stage(informers, rules=OWNED, workload=workload(cases.informers, "slow-reaction", seconds=1)),
+        Stage(expectations, rules=OWNED, workload=workload(cases.expectations)),
+        Stage(relist, rules=OWNED, must_keep_running=True, workload=workload(cases.relist, "watch-not-restarted")),
         Stage(leader_election, rules=OWNED),
-        Stage(fault_search, rules=OWNED, search=FaultSearch(FAULTS, runs=8)),
+        Stage(
+            fault_search,
+            rules=OWNED,
+            must_keep_running=True,
+            search=FaultSearch(FAULTS, runs=8),
+            workload=workload(cases.fault_search, "stuck-after-fault", seconds=75),
+        ),
     ],
 )

@@ -4,7 +4,9 @@ from kubesim.api.resources import PODS, REPLICA_SETS
 from kubesim.api.stored import Object
 from kubesim.labs import Run
 
+PROGRAM = "my-replicaset"
 DEADLINE_SECONDS = 15
+RECOVERY_SECONDS = 60  # After 410 Gone, and for a new leader.
 # Between two steps, so that a cache that is a few seconds old never justifies a wrong write.
 SETTLE_SECONDS = 6
 LABELS = {"app": "web"}
@@ -96,14 +98,19 @@ async def expect_status(run: Run, key: str, replicas: int, ready: int, rule: str
         replica_set = run.get(REPLICA_SETS, key)
         if replica_set is None:
             return "the ReplicaSet was deleted"
-        expected = {
-            "replicas": replicas,
-            "readyReplicas": ready,
-            "availableReplicas": ready,
-            "observedGeneration": replica_set["metadata"]["generation"],
-        }
-        actual = {field: replica_set["status"].get(field, 0) for field in expected}
-        wrong = [field for field in expected if actual[field] != expected[field]]
-        return ", and ".join(f"status.{field} is {actual[field]} instead of {expected[field]}" for field in wrong)
+        return status_problem(replica_set, replicas, ready)
 
     await run.within(DEADLINE_SECONDS, rule, f"the status of ReplicaSet {key} describes its Pods", problem)
+
+
+def status_problem(replica_set: Object, replicas: int, ready: int) -> str:
+    """The fields of a ReplicaSet's status that differ from these numbers and its generation, or ""."""
+    expected = {
+        "replicas": replicas,
+        "readyReplicas": ready,
+        "availableReplicas": ready,
+        "observedGeneration": replica_set["metadata"]["generation"],
+    }
+    actual = {field: replica_set["status"].get(field, 0) for field in expected}
+    wrong = [field for field in expected if actual[field] != expected[field]]
+    return ", and ".join(f"status.{field} is {actual[field]} instead of {expected[field]}" for field in wrong)

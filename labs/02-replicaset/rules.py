@@ -36,7 +36,7 @@ def new_pod_is_needed(run: Run, write: Write) -> None:
         raise RuleViolationError("pod-template", message)
     key = key_of(replica_set)
     if field := differing_field(pod, replica_set["spec"]["template"]):
-        message = f"You created Pod {write.name} with other {field} than the template of ReplicaSet {key} has."
+        message = f"You created Pod {write.name}, which differs from the template of ReplicaSet {key} in `{field}`."
         raise RuleViolationError("pod-template", message)
     if "deletionTimestamp" in replica_set["metadata"]:
         message = f"You created Pod {write.name}, although ReplicaSet {key} is being deleted."
@@ -70,13 +70,20 @@ def replica_set_of(run: Run, pod: Object) -> Object | None:
 
 def differing_field(pod: Object, template: Object) -> str:
     """What a Pod did not copy from its template, or "". Admission plugins add to the spec, so it is never equal."""
-
-    def containers(obj: Object) -> list[tuple[object, ...]]:
-        return [(each["name"], each["image"], each.get("command")) for each in obj["spec"]["containers"]]
-
-    if not template["metadata"]["labels"].items() <= pod["metadata"].get("labels", {}).items():
+    if not contains(pod["metadata"].get("labels", {}), template["metadata"]["labels"]):
         return "labels"
-    return "" if containers(pod) == containers(template) else "containers"
+    if len(pod["spec"]["containers"]) != len(template["spec"]["containers"]):
+        return "containers"
+    return next((name for name, value in template["spec"].items() if not contains(pod["spec"].get(name), value)), "")
+
+
+def contains(whole: object, part: object) -> bool:
+    """Whether a JSON value has all fields and list items of another."""
+    if isinstance(whole, dict) and isinstance(part, dict):
+        return all(contains(whole.get(name), value) for name, value in part.items())
+    if isinstance(whole, list) and isinstance(part, list):
+        return all(any(contains(each, item) for each in whole) for item in part)
+    return whole == part or not (whole or part)
 
 
 def wrong_count(run: Run, rule: str, action: str, replica_set: Object) -> RuleViolationError:

@@ -48,7 +48,7 @@ def reconcile(replica_set):
     pods = [
         pod
         for pod in items(core.list_pod_for_all_namespaces)
-        if pod["metadata"]["ownerReferences"][0]["uid"] == metadata["uid"]
+        if any(owner["uid"] == metadata["uid"] for owner in pod["metadata"].get("ownerReferences", ()))
         and "deletionTimestamp" not in pod["metadata"]
         and pod["status"]["phase"] in ("Pending", "Running")
     ]
@@ -60,7 +60,8 @@ def reconcile(replica_set):
         core.create_namespaced_pod(metadata["namespace"], pod)
     elif missing < 0:
         core.delete_namespaced_pod(pods[0]["metadata"]["name"], metadata["namespace"], grace_period_seconds=0)
-    ready = sum(any(each["ready"] for each in pod["status"].get("containerStatuses", ())) for pod in pods)
+    conditions = [each for pod in pods for each in pod["status"].get("conditions", ())]
+    ready = sum((each["type"], each["status"]) == ("Ready", "True") for each in conditions)
     status = {"replicas": len(pods), "readyReplicas": ready, "availableReplicas": ready}
     status["observedGeneration"] = metadata["generation"]
     apps.patch_namespaced_replica_set_status(metadata["name"], metadata["namespace"], {"status": status})
