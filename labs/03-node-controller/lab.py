@@ -6,9 +6,12 @@ from kubesim.cluster.disabled import CONTROLLERS
 from kubesim.labs import FaultSearch, Lab, Run, Stage, StudentProgram, Write
 from kubesim.testing import faults
 
+from . import cases
 from .nodes import (
     DETECTION_SECONDS,
+    HEARTBEAT_SECONDS,
     NOT_READY,
+    SKEWS,
     UNREACHABLE,
     create_pod,
     expect_no_taints,
@@ -21,16 +24,16 @@ from .nodes import (
 from .rules import (
     CONCURRENT_TAINT,
     RECOVERING,
-    SKEWS,
     no_eviction_starts,
     node_condition_is_justified,
     nothing_is_deleted,
     pod_condition_is_justified,
+    taint_values_are_kept,
     taints_are_justified,
 )
+from .workloads import marking, marking_pods, opening, stopping_evictions, tainting, workload
 
 TOLERATION_SECONDS = 15
-HEARTBEAT_SECONDS = 10
 # Every run boots a cluster, which is faster without the other controllers.
 NEEDED_CONTROLLERS = (
     "node-ipam-controller",
@@ -173,15 +176,26 @@ LAB = Lab(
         "nodes": 2,
         "without": ["proxy", "scheduler", *(name for name in CONTROLLERS if name not in NEEDED_CONTROLLERS)],
     },
-    rules=[nothing_is_deleted, node_condition_is_justified, taints_are_justified, pod_condition_is_justified],
+    rules=[
+        nothing_is_deleted,
+        node_condition_is_justified,
+        taints_are_justified,
+        taint_values_are_kept,
+        pod_condition_is_justified,
+    ],
     stages=[
-        Stage(new_nodes),
-        Stage(heartbeats, cluster={"nodes": 3}),
-        Stage(taints),
-        Stage(pod_readiness),
-        Stage(clock_skew),
-        Stage(conflicts),
-        Stage(full_disruption),
-        Stage(fault_search, search=FaultSearch(FAULTS, runs=7)),
+        Stage(new_nodes, workload=workload(cases.new_nodes, opening)),
+        Stage(heartbeats, cluster={"nodes": 3}, workload=workload(cases.heartbeats, marking)),
+        Stage(taints, workload=workload(cases.taints, tainting)),
+        Stage(pod_readiness, workload=workload(cases.pod_readiness, marking_pods)),
+        Stage(clock_skew, workload=workload(cases.clock_skew, marking_pods)),
+        Stage(conflicts, must_keep_running=True, workload=workload(cases.conflicts, marking_pods)),
+        Stage(full_disruption, workload=workload(cases.full_disruption, stopping_evictions)),
+        Stage(
+            fault_search,
+            must_keep_running=True,
+            search=FaultSearch(FAULTS, runs=7),
+            workload=workload(cases.fault_search, stopping_evictions),
+        ),
     ],
 )

@@ -14,6 +14,8 @@ UNREACHABLE_TAINTS = (f"{UNREACHABLE}:NoSchedule", f"{UNREACHABLE}:NoExecute")
 HEALTH_TAINTS = (*NOT_READY_TAINTS, *UNREACHABLE_TAINTS)
 DEADLINE_SECONDS = 25
 DETECTION_SECONDS = 75
+HEARTBEAT_SECONDS = 10
+SKEWS = "skews"  # The key in `run.state` for how many seconds the clock of each node is ahead.
 
 
 def get_node(run: Run, name: str) -> Object:
@@ -34,16 +36,16 @@ def taints_of(node: Object) -> list[str]:
 
 
 def heartbeat_age_seconds(run: Run, node: Object) -> float:
-    """The true time since the node's Lease was renewed, or since the Node was created if it has no Lease."""
+    """The true time since the node's last heartbeat, in its Lease or its Ready condition, or since it was created."""
     name = node["metadata"]["name"]
     lease = run.get(LEASES, f"kube-node-lease/{name}")
-    if lease is None:
-        clock = run.cluster.sim.clock
-        timestamp = node["metadata"]["creationTimestamp"]
-    else:
-        clock = run.cluster.faults.hosts[name].clock  # It wrote the timestamp, and may be skewed.
-        timestamp = lease["spec"]["renewTime"]
-    return clock.unix_ns() / 1e9 - datetime.fromisoformat(timestamp).timestamp()
+    conditions = [each for each in node["status"].get("conditions", ()) if each["type"] == "Ready"]
+    timestamps = [each.get("lastHeartbeatTime") for each in conditions if each["status"] != "Unknown"]
+    timestamps.append(lease and lease["spec"]["renewTime"])
+    skew = run.state.get(SKEWS, {}).get(name, 0)
+    heartbeats = [datetime.fromisoformat(each).timestamp() - skew for each in timestamps if each]
+    created = datetime.fromisoformat(node["metadata"]["creationTimestamp"]).timestamp()
+    return run.cluster.sim.clock.unix_ns() / 1e9 - max([created, *heartbeats])
 
 
 async def create_pod(run: Run, name: str, node: str, *, namespace: str = "default", tolerates: int = 300) -> None:

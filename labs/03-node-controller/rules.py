@@ -4,12 +4,16 @@ from kubesim.api.resources import NODES, PODS
 from kubesim.api.stored import Object
 from kubesim.labs import RuleViolationError, Run, Write
 
-from .nodes import HEALTH_TAINTS, NOT_READY, heartbeat_age_seconds, ready_status, taints_of
+from .nodes import HEALTH_TAINTS, NOT_READY, SKEWS, UNREACHABLE_TAINTS, heartbeat_age_seconds, ready_status, taints_of
 
 GRACE_SECONDS_MIN = 40
+# The built-in controller also maintains these taints. All others are an administrator's.
+CONDITION_TAINTS = (
+    "disk-pressure", "memory-pressure", "network-unavailable", "not-ready", "pid-pressure", "unreachable",
+    "unschedulable",
+)  # fmt: skip
 # The keys of `run.state`.
 RECOVERING = "recovering"  # A node that has just come back. A controller may not have seen its heartbeat yet.
-SKEWS = "skews"  # By node: how many seconds its clock is ahead.
 CONCURRENT_TAINT = "concurrent taint"  # The taint that was added between the controller's read and its write.
 
 
@@ -34,11 +38,11 @@ def node_condition_is_justified(run: Run, write: Write) -> None:
     if status != "Unknown":
         message = f"You set Ready={status} on {write.name}. Only its kubelet can know whether it is ready."
         raise RuleViolationError("wrong-condition", message)
-    age = heartbeat_age_seconds(run, write.after)
+    age = heartbeat_age_seconds(run, write.before)
     if age >= GRACE_SECONDS_MIN or write.name == run.state.get(RECOVERING):
         return
     message = (
-        f"You marked {write.name} Ready=Unknown {age:.0f} s after its last heartbeat. "
+        f"You marked {write.name} Ready=Unknown after {age:.0f} s without a heartbeat. "
         f"The grace period must be at least {GRACE_SECONDS_MIN} s."
     )
     if skew := run.state.get(SKEWS, {}).get(write.name):
@@ -52,22 +56,39 @@ def taints_are_justified(run: Run, write: Write) -> None:
     if write.resource != NODES or write.before is None or write.after is None:
         return
     status = ready_status(write.after)
+    state = "has no Ready condition" if status == "missing" else f"is Ready={status}"
+    age = heartbeat_age_seconds(run, write.before)
     for taint in taints_only_in(write.before, write.after):
         message = f"Your write removed the taint {taint} from {write.name}"
         if taint == run.state.get(CONCURRENT_TAINT):
             raise RuleViolationError("lost-update", f"{message}. An administrator had added it after your read.")
-        if not taint.startswith("node.kubernetes.io/"):
+        if not is_condition_taint(taint):
             raise RuleViolationError("taint-lost", f"{message}. An administrator had set it.")
-        if taint == f"{NOT_READY}:NoSchedule" and status == "False":
-            raise RuleViolationError("node-not-ready", f"{message}, although the node is Ready=False.")
-    if status != "True" or write.name == run.state.get(RECOVERING):
+        if taint == f"{NOT_READY}:NoSchedule" and status in ("False", "missing") and age < GRACE_SECONDS_MIN:
+            raise RuleViolationError("node-not-ready", f"{message}, although the node {state}.")
+    if status == "Unknown" or age >= GRACE_SECONDS_MIN or write.name == run.state.get(RECOVERING):
         return
-    added = [taint for taint in taints_only_in(write.after, write.before) if taint in HEALTH_TAINTS]
-    if added and (age := heartbeat_age_seconds(run, write.after)) < GRACE_SECONDS_MIN:
-        message = (
-            f"You added the taint {added[0]} to {write.name}, which is Ready and sent a heartbeat {age:.0f} s ago."
-        )
+    unjustified = HEALTH_TAINTS if status == "True" else UNREACHABLE_TAINTS
+    if added := [taint for taint in taints_only_in(write.after, write.before) if taint in unjustified]:
+        message = f"You added the taint {added[0]} to {write.name}, which {state} and is within its grace period."
         raise RuleViolationError("healthy-node-tainted", message)
+
+
+def taint_values_are_kept(_run: Run, write: Write) -> None:
+    """An administrator's taint keeps its value, which tolerations can depend on."""
+    if write.resource != NODES or write.before is None or write.after is None:
+        return
+    values = {(each["key"], each["effect"]): each.get("value") for each in write.after["spec"].get("taints", ())}
+    for taint in write.before["spec"].get("taints", ()):
+        value = taint.get("value")
+        if value and values.get((taint["key"], taint["effect"]), value) != value:
+            message = f"Your write lost the value of the taint {taint['key']}={value} on {write.name}."
+            raise RuleViolationError("taint-lost", f"{message} An administrator had set it.")
+
+
+def is_condition_taint(taint: str) -> bool:
+    """Whether a node controller may remove a taint."""
+    return any(taint.startswith(f"node.kubernetes.io/{name}:") for name in CONDITION_TAINTS)
 
 
 def pod_condition_is_justified(run: Run, write: Write) -> None:
@@ -81,6 +102,9 @@ def pod_condition_is_justified(run: Run, write: Write) -> None:
         return
     if ready_status(node) == "True" and heartbeat_age_seconds(run, node) < GRACE_SECONDS_MIN:
         message = f"You set Ready={status} on Pod {write.name}, although its node {name} is Ready."
+        raise RuleViolationError("healthy-pod-changed", message)
+    if status == "True":
+        message = f"You set Ready=True on Pod {write.name}. Only its kubelet can know whether it is ready."
         raise RuleViolationError("healthy-pod-changed", message)
 
 

@@ -1,5 +1,6 @@
-"""Watches the Leases, has a grace period of 40 s, taints before it updates the status, and exits after any error."""
+"""Watches the Leases, has a grace period of 40 s, and taints before it updates the status."""
 
+import contextlib
 import threading
 import time
 
@@ -11,6 +12,7 @@ NOT_READY = "node.kubernetes.io/not-ready"
 config.load_kube_config()
 core = client.CoreV1Api()
 renewed = {}
+reported = {}
 
 
 def watch_leases():
@@ -19,11 +21,16 @@ def watch_leases():
 
 
 def ready(obj):
+    obj.status.conditions = obj.status.conditions or [client.V1NodeCondition(type="Ready", status="False")]
     return next(each for each in obj.status.conditions if each.type == "Ready")
 
 
 def is_silent(node):
-    return time.time() - renewed.setdefault(node.metadata.name, time.time()) > 40
+    name = node.metadata.name
+    if name not in reported or reported[name] != ready(node).last_heartbeat_time:
+        reported[name] = ready(node).last_heartbeat_time
+        renewed[name] = time.time()
+    return time.time() - renewed[name] > 40
 
 
 def reconcile(node, is_any_ready):
@@ -41,11 +48,10 @@ def reconcile(node, is_any_ready):
     if not is_lost:
         return
     for pod in core.list_pod_for_all_namespaces().items:
-        if pod.spec.node_name == name:
+        if pod.spec.node_name == name and pod.status.conditions:
             ready(pod).status = "False"
             core.replace_namespaced_pod_status(pod.metadata.name, pod.metadata.namespace, pod)
-    for condition in node.status.conditions:
-        condition.status = "Unknown"
+    ready(node).status = "Unknown"
     core.replace_node_status(name, node)
 
 
@@ -53,5 +59,6 @@ threading.Thread(target=watch_leases, daemon=True).start()
 while True:
     nodes = core.list_node().items
     for each in nodes:
-        reconcile(each, any(ready(node).status == "True" for node in nodes))
+        with contextlib.suppress(Exception):
+            reconcile(each, any(ready(node).status == "True" for node in nodes))
     time.sleep(10)
