@@ -218,7 +218,7 @@ def autograder(folder: Path, names: tuple[str, ...]) -> None:
 
     \b
     Example:
-      kubesim new autograder homework-1 impatient-probe over-the-quota
+      kubesim new autograder scheduler-lab scheduler
     """
     from kubesim.cli.grade import exercises_named, labs_named
 
