@@ -6,6 +6,7 @@ from contextlib import nullcontext
 from functools import partial
 from random import Random
 
+from kubesim.kubelet.node_config import NodeConfig
 from kubesim.labs import Run, Workload
 
 from . import node, rules, steps
@@ -27,15 +28,20 @@ CHANGE_COUNT = 8
 
 
 def workload(stage: int) -> Workload:
-    """The generated cases of the stage with this number."""
-    return Workload(lambda random: Generator(random, stage).steps(), partial(run_case, stage), shrink_runs=20)
+    """The generated cases of the stage with this number. Their node has another name than in the fixed examples."""
+    return Workload(
+        lambda random: Generator(random, stage).steps(),
+        partial(run_case, stage),
+        shrink_runs=20,
+        cluster={"nodes": [NodeConfig(name=node.SECOND_NODE)]},
+    )
 
 
 async def run_case(stage: int, run: Run, case_steps: Sequence[KubeletStep]) -> None:
-    """Runs the steps on another node than the fixed examples."""
+    """Runs the steps, and checks that the result lasts."""
     if stage >= steps.BACK_OFF:
         run.cri_rules.append(rules.restart_waits_for_back_off)
-    await node.vacate_nodes(run, node.SECOND_NODE)
+    await node.vacate_node(run)
     case = steps.Case(run, stage)
     with node.checking_heartbeats(run) if stage >= steps.HEARTBEATS else nullcontext():
         for step in (*case_steps, steps.Start()):

@@ -31,7 +31,7 @@ BROKEN = {"name": "app", "image": MISSING_IMAGE}
 
 async def take_over_node(run: Run) -> None:
     """Replaces the built-in kubelet."""
-    await node.vacate_nodes(run)
+    await node.vacate_node(run)
     await node.start_kubelet(run)
 
 
@@ -220,7 +220,7 @@ FAULTS = (
 LAB = Lab(
     programs=[StudentProgram(KUBELET, "python kubelet.py", host=NODE)],
     cluster={
-        "nodes": 2,
+        "nodes": 1,
         "behavior": Profile("kubelet-lab", missing_images=(MISSING_IMAGE,)),
         "without": ["proxy", "scheduler", "controller-manager", "ServiceAccount"],
     },

@@ -24,17 +24,16 @@ UP_SINCE = "up since"  # The kubelet's last start. It is missing while the kubel
 
 def own_node(run: Run) -> str:
     """The node of the student's kubelet."""
-    node: str = run.state[NODE_OF][KUBELET]
-    return node
+    return run.cluster.nodes[0].name
 
 
 def other_node(run: Run) -> str:
-    """The node that has no kubelet."""
+    """The name of a node that is not in this cluster."""
     return SECOND_NODE if own_node(run) == NODE else NODE
 
 
-async def vacate_nodes(run: Run, node: str = NODE) -> None:
-    """Removes the built-in kubelets, which have created the Nodes and Leases. The student's will run on `node`."""
+async def vacate_node(run: Run) -> None:
+    """Removes the built-in kubelet, which has created the Node and its Lease."""
 
     async def excuse_late_status(write: Write) -> None:
         """A deletion can still overtake a status write. No text announces that 404, so a crash is excused."""
@@ -42,11 +41,10 @@ async def vacate_nodes(run: Run, node: str = NODE) -> None:
         if is_late and (write.resource, write.subresource, write.before) == (PODS, "status", None):
             run.note_fault(f"delete Pod {write.name} just before the write of its status")
 
-    run.state[NODE_OF] = {KUBELET: node}
+    run.state[NODE_OF] = {KUBELET: own_node(run)}
     deleted = run.state[DELETED] = dict[str, float]()
     run.connection.before_write.append(excuse_late_status)
-    for each in run.cluster.nodes:
-        await run.cluster.remove(f"kubelet/{each.name}")
+    await run.cluster.remove(f"kubelet/{own_node(run)}")
 
 
 async def start_kubelet(run: Run) -> None:
