@@ -1,4 +1,4 @@
-// A scheduler that binds every Pod to node-1, for test_go_labs.py.
+// A scheduler that binds every Pod to the first node, for test_go_labs.py.
 package main
 
 import (
@@ -12,35 +12,40 @@ import (
 	"time"
 )
 
-type pod struct {
-	Metadata struct{ Name string }
+type object struct {
+	Metadata struct{ Name, Namespace string }
 	Spec     struct{ NodeName, SchedulerName string }
 }
 
 func main() {
 	// Virtual time has to wait for a child process that is still working.
 	config, _ := exec.Command("sh", "-c", `i=0; while [ $i -lt 100000 ]; do i=$((i+1)); done; cat "$KUBECONFIG"`).Output()
-	namespace := regexp.MustCompile(`http://[\d.:]+`).FindString(string(config)) + "/api/v1/namespaces/default"
+	api := regexp.MustCompile(`http://[\d.:]+`).FindString(string(config)) + "/api/v1"
 	if len(os.Args) > 1 {
 		panic(os.Args[1])
 	}
 	for ; ; time.Sleep(2 * time.Second) {
-		var pods struct{ Items []pod }
-		if response, err := http.Get(namespace + "/pods"); err == nil {
-			json.NewDecoder(response.Body).Decode(&pods)
-			response.Body.Close()
-		}
-		for _, each := range pods.Items {
-			if each.Spec.NodeName == "" && each.Spec.SchedulerName == "my-scheduler" {
-				bind(namespace, each.Metadata.Name)
+		nodes := list(api + "/nodes")
+		for _, pod := range list(api + "/pods") {
+			if pod.Spec.NodeName == "" && pod.Spec.SchedulerName == "my-scheduler" && len(nodes) > 0 {
+				bind(api+"/namespaces/"+pod.Metadata.Namespace, pod.Metadata.Name, nodes[0].Metadata.Name)
 			}
 		}
 	}
 }
 
-func bind(namespace, name string) {
-	fmt.Println("selected node-1 for", name)
-	binding := fmt.Sprintf(`{"metadata": {"name": %q}, "target": {"kind": "Node", "name": "node-1"}}`, name)
+func list(url string) []object {
+	var listed struct{ Items []object }
+	if response, err := http.Get(url); err == nil {
+		json.NewDecoder(response.Body).Decode(&listed)
+		response.Body.Close()
+	}
+	return listed.Items
+}
+
+func bind(namespace, name, node string) {
+	fmt.Println("selected", node, "for", name)
+	binding := fmt.Sprintf(`{"metadata": {"name": %q}, "target": {"kind": "Node", "name": %q}}`, name, node)
 	if response, err := http.Post(namespace+"/bindings", "application/json", strings.NewReader(binding)); err == nil {
 		response.Body.Close()
 	}
