@@ -58,7 +58,7 @@ def grade_labs(lab_files: Sequence[Path], options: LabOptions) -> list[Grade]:
         click.echo(NO_SANDBOX, err=True)
         if not options.allow_scripts:
             origins = dict.fromkeys(origin for each in submissions for origin in each.code_origins)
-            confirm_scripts("This runs the students' Python files", list(origins))
+            confirm_scripts("This runs the students' programs", list(origins))
         grades = run(submissions, options)
     if options.gradescope is not None:
         write_gradescope(options.gradescope, list(map(lab_report, grades)), is_one_student=options.is_one_student)

@@ -37,3 +37,9 @@ def test_a_program_that_does_not_compile_fails_with_the_compilers_message(call: 
     (tmp_path / "typo.go").write_text("package main\n\nvar nodes = missing\n")
     code, out, _ = call("lab", "check", write_solution(tmp_path, "go run ."))
     assert (code, "typo.go:3:13: undefined: missing" in out) == (1, True)
+
+
+def test_grading_builds_the_submitted_source(call: Call, tmp_path: Path) -> None:
+    submission = write_solution(tmp_path, "./scheduler no-cache")
+    _, out, _ = call("grade", "scheduler", "--submission", submission, "--allow-scripts", "-o", "json")
+    assert json.loads(out)["goals"][0]["seen"] == "crash: Your program crashed with panic: no-cache [main.go:25]"

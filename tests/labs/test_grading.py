@@ -171,13 +171,17 @@ def test_each_lab_gets_its_directory(tmp_path: Path) -> None:
         ("commands: {my-scheduler: python ../ben/scheduler.py}", False),
         ("commands: {my-scheduler: python /solutions/scheduler.py}", False),
         ("commands: {my-scheduler: python -m kubesim}", False),
+        ("commands: {my-scheduler: go run ./cmd --fast}", True),
+        ("commands: {my-scheduler: go run ../ben}", False),
+        ("commands: {my-scheduler: go run example.com/scheduler@latest}", False),
+        ("commands: {my-scheduler: ./scheduler}", False),
         ("commands: {other: python main.py}", False),
         ("{lab: ./easy, settings: {schedulerName: default-scheduler}}", False),
         ("stages: [1", False),
     ],
 )
 def test_only_commands_that_run_submitted_code_are_used(tmp_path: Path, config: str, is_used: bool) -> None:
-    files = {"ana/main.py": "", "ana/kubesim-lab.yaml": config, "ben/scheduler.py": ""}
+    files = {"ana/main.py": "", "ana/cmd/main.go": "", "ana/kubesim-lab.yaml": config, "ben/scheduler.py": ""}
     submission = submissions_in(tmp_path, files, "scheduler")["ana", "scheduler"]
     assert submission.directory is not None
     used = read_config(submission.directory)

@@ -18,9 +18,10 @@ from kubesim.grading.submissions.names import COPY_NUMBER, ExerciseNames
 from kubesim.grading.submissions.students import Roster, Student
 from kubesim.labs.errors import LabError
 from kubesim.labs.library import LoadedLab, library
-from kubesim.labs.submission import CONFIG_FILE, Config
+from kubesim.labs.submission import BUILD_DIRECTORY, CONFIG_FILE, Config
 
-SUFFIXES = (".py", ".yaml")
+CODE_SUFFIXES = (".py", ".go")
+SUFFIXES = (*CODE_SUFFIXES, ".yaml")
 CONFIG_BYTES_MAX = 10_000
 
 Files = Mapping[PurePosixPath, SubmittedFile]
@@ -62,7 +63,7 @@ def prepare(name: str, student: Student, lab: LoadedLab, graded: Sequence[str], 
     for part in student.parts:
         assignment = next(filter(None, map(ExerciseNames(graded).found_in, part.assignment)), "")
         reader.add(part.entry, assignment / part.path)
-    files = {file.path: file for file in reader.files}
+    files = {file.path: file for file in reader.files if BUILD_DIRECTORY not in file.path.parts}
     ignored = [*student.ignored, *reader.ignored]
     directory = find_directory(files, lab, is_only_lab=len(graded) == 1)
     if directory is None:
@@ -72,7 +73,7 @@ def prepare(name: str, student: Student, lab: LoadedLab, graded: Sequence[str], 
     contents = {str(path): file.content for path, file in files.items()}
     contents[str(directory / CONFIG_FILE)] = yaml_writer.dump({"commands": commands}, sort_keys=True).encode()
     ignored += write_files(contents, scratch / "files")
-    origins = [file.origin for path, file in files.items() if path.suffix == ".py"]
+    origins = [file.origin for path, file in files.items() if path.suffix in CODE_SUFFIXES]
     return LabSubmission(name, lab, scratch / "files" / directory, origins, notes, ignored)
 
 
@@ -80,7 +81,7 @@ def find_directory(files: Files, lab: LoadedLab, *, is_only_lab: bool) -> PurePo
     """The outermost directory that names the lab in its configuration, or else has the starter's files or its name."""
     names = ExerciseNames([lab.name, *library()])
     configured = {path.parent: lab_named_in(file, names) for path, file in files.items() if path.name == CONFIG_FILE}
-    code = [path for path in files if path.suffix == ".py" and configured.get(path.parent) is None]
+    code = [path for path in files if path.suffix in CODE_SUFFIXES and configured.get(path.parent) is None]
     starter = starter_files(lab)
     for candidates in (
         [directory for directory, name in configured.items() if name == lab.name],
@@ -131,9 +132,10 @@ def allowed_commands(files: Files, directory: PurePosixPath, lab: LoadedLab) -> 
     if config is None:
         return {}, [f"{CONFIG_FILE} is invalid, so the lab's defaults were used"]
     programs = [program.name for program in lab.definition.programs]
+    from_source = {name: built_from_source(command, files, directory) for name, command in config.commands.items()}
     commands = {
         name: command
-        for name, command in config.commands.items()
+        for name, command in from_source.items()
         if name in programs and runs_submitted_code(command, files, directory)
     }
     notes = [
@@ -149,8 +151,15 @@ def allowed_commands(files: Files, directory: PurePosixPath, lab: LoadedLab) -> 
     return commands, notes
 
 
+def built_from_source(command: str, files: Files, directory: PurePosixPath) -> str:
+    """Replaces a binary in a Go module with `go run .`, because the grade has to be that of the submitted source."""
+    program, _, arguments = command.strip().partition(" ")
+    is_binary = program.startswith("./") and not program.endswith(".py") and directory / "go.mod" in files
+    return f"go run . {arguments}".rstrip() if is_binary else command
+
+
 def runs_submitted_code(command: str, files: Files, directory: PurePosixPath) -> bool:
-    """Whether a command is `python FILE.py …` or `python -m MODULE …`, and names only the student's Python files."""
+    """Whether a command is `python FILE.py`, `python -m MODULE` or `go run`, and names only the student's code."""
 
     def is_submitted(name: str) -> bool:
         return PurePosixPath(posixpath.normpath(directory / name)) in files
@@ -159,7 +168,7 @@ def runs_submitted_code(command: str, files: Files, directory: PurePosixPath) ->
         words = [word for word in shlex.split(command) if word != "-u"]
     except ValueError:
         return False
-    if not all(is_submitted(word) for word in words if word.endswith(".py")):
+    if not all(is_submitted(word) for word in words if word.endswith(CODE_SUFFIXES)):
         return False
     match words:
         case [python, "-m", module, *_] if python.startswith("python"):
@@ -167,4 +176,8 @@ def runs_submitted_code(command: str, files: Files, directory: PurePosixPath) ->
             return is_submitted(f"{path}.py") or is_submitted(f"{path}/__main__.py")
         case [python, script, *_] if python.startswith("python"):
             return script.endswith(".py")
+        case ["go", "run", source, *_]:
+            package = PurePosixPath(posixpath.normpath(directory / source))
+            has_sources = any(path.parent == package and path.suffix == ".go" for path in files)
+            return source.endswith(".go") or (source.startswith(".") and has_sources)
     return False
