@@ -4,20 +4,20 @@ import reprlib
 import sys
 from collections.abc import Callable
 from contextlib import redirect_stdout
-from io import StringIO
+from functools import partial
 from types import FrameType
 from typing import Any, NamedTuple
 
 from kubesim.history.recording.moments import PROGRAM
 from kubesim.labs import Run
 from kubesim.labs.run import crash_violation
+from kubesim.testing.program_output import ProgramOutput
 
 from .model import CompactedError, ConflictError
 
 FILE = "store.py"
 NAME = "my-store"
 ERRORS = {error.__name__: error for error in (ConflictError, CompactedError)}
-OUTPUT_LENGTH_MAX = 1000  # For each call.
 
 SHORT = reprlib.Repr()
 SHORT.maxstring = 70
@@ -41,7 +41,11 @@ def call_student(run: Run, function: Callable[..., object], *arguments: object) 
             frames.append(frame)  # After the call, its line number is that of the return statement.
             sys.setprofile(previous)
 
-    output = StringIO()
+    def add_to_timeline(line: str) -> None:
+        run.cluster.sim.trace.emit(PROGRAM, name=NAME, text=line, style="output")
+
+    output = ProgramOutput(sys.stdout, add_to_timeline, echoes=False)
+    output.on_text = partial(run.log.write, NAME)
     try:
         with redirect_stdout(output):
             sys.setprofile(keep_first_frame)
@@ -52,8 +56,8 @@ def call_student(run: Run, function: Callable[..., object], *arguments: object) 
         return Outcome(error=type(error).__name__), run.submission.location_of_error(error)
     finally:
         sys.setprofile(previous)
-        for line in output.getvalue()[-OUTPUT_LENGTH_MAX:].splitlines():
-            run.cluster.sim.trace.emit(PROGRAM, name=NAME, text=line, style="output")
+        output.on_text = None
+        output.write("\n")  # Ends an unfinished line.
     if not frames:
         return Outcome(value), ""
     frame = frames.pop()
