@@ -77,7 +77,7 @@ class Work(NamedTuple):
     metavar="SECONDS",
     type=Number(1, 86400),
     help=f"The time limit of a program [default: {STUDENT_SECONDS}, for agents and replays {AGENT_SECONDS}, "
-    f"for a lab {LAB_CPU_SECONDS} of CPU time].",
+    f"for each stage of a lab {LAB_CPU_SECONDS} of CPU time].",
 )
 @click.option(
     "--memory",
