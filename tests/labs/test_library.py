@@ -1,8 +1,8 @@
 """Every built-in lab accepts its reference solution, and rejects a plausible mistake at each stage.
 
 solutions/LAB/reference/ is the solution. solutions/LAB/wrong.yaml lists edits of it, each with the stage and the rule
-that must catch it. Each directory in solutions/LAB/other/ is a correct solution in another style, which
-can import the Python files of the reference.
+that must catch it. With `solution`, the edits apply to another directory, and `skipsEarlierStages` saves time. Each
+directory in solutions/LAB/other/ is a correct solution in another style, which can import the files of the reference.
 """
 
 import shutil
@@ -65,18 +65,41 @@ def test_a_correct_solution_passes_every_stage(name: str, directory: Path, tmp_p
 @pytest.mark.parametrize(("name", "mistake"), WRONG)
 def test_a_wrong_solution_fails_first_at_its_stage(name: str, mistake: dict[str, Any], tmp_path: Path) -> None:
     # All solutions are copied, because one may refer to the files of another lab.
-    directory = shutil.copytree(SOLUTIONS, tmp_path / "solutions") / name / "reference"
+    directory = shutil.copytree(SOLUTIONS, tmp_path / "solutions") / name / mistake.get("solution", "reference")
     for edit in mistake["edits"]:
         path = directory / edit["file"]
         assert path.read_text().count(edit["old"]) == 1, edit
         path.write_text(path.read_text().replace(edit["old"], edit["new"]))
 
     lab = load_lab(name)
-    # To save time, the other stages run only their fixed examples.
-    stages = [each if each.name == mistake["stage"] else replace(each, workload=None) for each in lab.definition.stages]
+    # To save time, the other stages run only their fixed examples, and nothing is shrunk.
+    stages = [
+        replace(each, workload=each.workload and replace(each.workload, shrink_runs=0))
+        if each.name == mistake["stage"]
+        else replace(each, workload=None)
+        for each in lab.definition.stages
+        if each.name == mistake["stage"] or not mistake.get("skipsEarlierStages")
+    ]
 
     failed = check_lab(replace(lab, definition=replace(lab.definition, stages=stages)), directory).failed_stage
 
     assert failed is not None
     assert failed.failure is not None
     assert (failed.name, failed.failure.rule) == (mistake["stage"], mistake["rule"]), failed.failure.message
+
+
+def test_a_scheduler_that_counts_one_container_gets_an_example_with_one_node(tmp_path: Path) -> None:
+    directory = shutil.copytree(SOLUTIONS / "scheduler" / "reference", tmp_path / "scheduler")
+    placement = directory / "placement.py"
+    placement.write_text(placement.read_text().replace("in pod.spec.containers", "in pod.spec.containers[:1]"))
+
+    [stage] = check_lab(load_lab("scheduler"), directory, stages=[3], seed=2).stages
+
+    assert stage.failure is not None
+    assert stage.failure.rule == "over-capacity"
+    assert [step.split()[:2] for step in stage.failure.example] == [
+        ["add", "Node"],
+        ["create", "Pod"],
+        ["start", "your"],
+        ["create", "Pod"],
+    ]

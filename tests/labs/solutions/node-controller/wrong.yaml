@@ -48,3 +48,46 @@
       old: "node = self.mark_unknown(node)"
       new: "node = self.mark_unknown(node); self.mark_pods_not_ready(node)"
     - {file: node_controller.py, old: 'if ready_status(node) == "Unknown":', new: "if False:"}
+- name: removes-all-well-known-taints
+  stage: new-nodes
+  rule: taint-lost
+  skipsEarlierStages: true
+  edits:
+    - file: node_controller.py
+      old: "if taint.key not in (NOT_READY, UNREACHABLE)"
+      new: 'if not taint.key.startswith("node.kubernetes.io/")'
+- name: skips-nodes-without-a-lease
+  stage: heartbeats
+  rule: failure-not-detected
+  skipsEarlierStages: true
+  edits:
+    - file: node_controller.py
+      old: 'self.is_overdue(node) and ready_status(node) != "Unknown"'
+      new: 'self.is_overdue(node) and ready_status(node) != "Unknown" and self.heartbeats[node.metadata.uid][0][0]'
+- name: counts-only-leases-as-heartbeats
+  stage: taints
+  rule: marked-too-early
+  skipsEarlierStages: true
+  edits:
+    - file: node_controller.py
+      old: "(renew_time, ready and ready.last_heartbeat_time)"
+      new: "(renew_time,)"
+- name: crashes-after-a-conflict
+  stage: conflicts
+  rule: unhandled-error
+  skipsEarlierStages: true
+  edits:
+    - file: node_controller.py
+      old: "except client.ApiException as error:"
+      new: "except KeyboardInterrupt as error:"
+    - file: node_controller.py
+      old: "except Exception as error:"
+      new: "except KeyboardInterrupt as error:"
+- name: counts-a-node-that-is-not-ready
+  stage: full-disruption
+  rule: mass-eviction
+  skipsEarlierStages: true
+  edits:
+    - file: node_controller.py
+      old: 'any(ready_status(node) == "True" and not self.is_overdue(node) for node in nodes)'
+      new: 'any(ready_status(node) != "Unknown" for node in nodes)'

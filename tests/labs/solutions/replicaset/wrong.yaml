@@ -59,3 +59,43 @@
   edits:
     - {file: replicaset.py, old: "changed.wait(RESYNC_SECONDS)", new: "changed.wait()"}
     - {file: replicaset.py, old: "succeeded = False", new: "pass"}
+- name: copies-the-labels-of-the-selector
+  stage: reconcile
+  rule: pod-template
+  skipsEarlierStages: true
+  edits:
+    - file: replicaset.py
+      old: "labels=template.metadata.labels"
+      new: "labels=replica_set.spec.selector.match_labels"
+- name: keeps-deleted-replica-sets
+  stage: ownership
+  rule: pod-template
+  skipsEarlierStages: true
+  edits:
+    - file: informer.py
+      old: "self._objects.pop(changed.metadata.uid, None)"
+      new: '"replica" in self._list_objects.__name__ or self._objects.pop(changed.metadata.uid, None)'
+- name: reports-the-desired-replicas
+  stage: status
+  rule: wrong-status
+  skipsEarlierStages: true
+  edits:
+    - file: replicaset.py
+      old: '"replicas": len(pods)'
+      new: '"replicas": replica_set.spec.replicas'
+- name: reconciles-before-the-lists-arrive
+  stage: informers
+  rule: too-many-pods
+  skipsEarlierStages: true
+  edits:
+    - file: informer.py
+      old: "args=(self._list(),)"
+      new: "args=(None,)"
+- name: has-expectations-without-a-timeout
+  stage: relist
+  rule: expectation-never-met
+  skipsEarlierStages: true
+  edits:
+    - file: expectations.py
+      old: " or time.monotonic() > deadline"
+      new: ""
