@@ -1,7 +1,8 @@
 """Tracks a student's progress: observes the cluster from the start of the exercise and evaluates every goal.
 
-Object checks are evaluated once per instant of virtual time, after all its changes have been published. Active checks
-(a request, a permission) run on demand.
+Goals about the history (`always`, `never`, `eventually`, `throughout`) are evaluated after every change, because on a
+busy machine the observer publishes the changes of many seconds at once. Other object checks are evaluated after such a
+batch. Active checks (a request, a permission) run on demand.
 """
 
 from __future__ import annotations
@@ -29,6 +30,7 @@ from kubesim.lessons.scenario.check import MISSING, ParsedCheck, World, parse_ch
 from kubesim.sim import Clock
 
 COMMAND_SECONDS = 10
+HISTORY = ("always", "never", "eventually")
 KINDS_OF_GOALS = {"isolated": (PODS, NAMESPACES, NETWORK_POLICIES), "permissions": (SERVICE_ACCOUNTS,)}
 SEEN_BY_SENDER = {REFUSED: "connection refused", "unresolved": "the DNS name does not resolve"}
 
@@ -69,6 +71,7 @@ class TrackedGoal:
         named = [parse_check(check_of(value)) for value in goal.file.values] if goal.file is not None else []
         self.kinds = [kind for check in (self.check, *named) if check is not None for kind in check.resources]
         self.kinds += [*(each.check.resource for each in self.protected), *KINDS_OF_GOALS.get(goal.kind, ())]
+        self.is_about_history = goal.kind in HISTORY or any(each.entry.throughout for each in self.protected)
         self.is_given = False
         self.keeps_failure = False
         self._holds = self._has_held = self._has_failed = False
@@ -242,6 +245,9 @@ class Progress:
         return first_violation(goal, server.authorizer.index, self.initial.grants, role, accounts)
 
     def _changed(self, change: Change) -> None:
+        for watched in self._goals:
+            if watched.is_about_history and any(resource.kind == change.kind for resource in watched.kinds):
+                watched.look(self._cluster.observer.latest)
         if not self._looking and (self._is_timed or change.kind in self._kinds):
             self._looking = True
             loop = self._cluster.sim.loop

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Callable
 from pathlib import Path
 
@@ -9,6 +10,7 @@ import pytest
 
 from kubesim.api.resources import PODS
 from kubesim.cluster import SimCluster
+from kubesim.kubectl import Kubectl
 from kubesim.lessons.exercise import Exercise, Progress, load_exercise
 from kubesim.lessons.exercise.files import contains_text, read, write_given_files
 from kubesim.lessons.exercise.trial import play_start, trial
@@ -64,6 +66,28 @@ async def begun(exercise: Exercise, files: Path = Path()) -> tuple[SimCluster, P
     progress = Progress(cluster, exercise, files)
     await progress.begin()
     return cluster, progress
+
+
+async def test_intermediate_states_count_when_the_observer_publishes_late(
+    write: Write, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """A paced loop on a busy machine is never idle, so it does not reach the end of an instant."""
+    goal = "    - {say: Never scaled, unchanged: {get: deployment/web, throughout: true}}\n  hints:"
+    cluster, progress = await begun(write(("  hints:", goal)))
+    with monkeypatch.context() as busy:
+        busy.setattr(cluster.sim.loop, "call_at_end_of_instant", lambda *_: None)
+        for line in (
+            "scale deployment/web --replicas=1",
+            "run intruder --image=nginx",
+            "create configmap note",
+            "delete configmap/note pod/intruder --wait=false",
+            "scale deployment/web --replicas=2",
+        ):
+            await Kubectl(cluster.client, Path()).run(line)
+            await asyncio.sleep(40)
+    _, always, never, eventually, unchanged = await progress.results()
+    assert (always.lost, never.lost, eventually.holds, unchanged.lost) == (True, True, True, True)
+    await cluster.stop()
 
 
 async def test_intermediate_states_count_and_cannot_be_undone(write: Write) -> None:
