@@ -9,7 +9,7 @@ spec:
     "Our status page should list the Pods in the namespace shop and show their logs. It runs there as the ServiceAccount
     status-page, but every API request fails with `forbidden`. Please do not use cluster-admin. Give it no more than the
     built-in role `view` allows in shop, and nothing in other namespaces. Do not give other accounts any new
-    permissions."
+    permissions, not even accounts that do not exist yet."
   cluster:
     nodes: 1
   until: 30s
@@ -47,6 +47,12 @@ spec:
         kubectl create clusterrole logs --verb=get,list --resource=pods,pods/log && kubectl create rolebinding page -n
         shop --clusterrole=logs --user=system:serviceaccount:shop:status-page
   mistakes:
+    - say: The old subject stays bound, and gains the new permission
+      run: >-
+        kubectl apply -f solution.yaml && kubectl patch rolebinding status-page-looks-at-pods -n shop --type=json -p
+        '[{"op": "add", "path": "/subjects/-", "value": {"kind": "ServiceAccount", "name": "status-page", "namespace":
+        "default"}}]'
+      misses: It has only
     - say: The ClusterRole view, bound cluster-wide
       run: kubectl create clusterrolebinding page --clusterrole=view --serviceaccount=shop:status-page
       misses: It has only

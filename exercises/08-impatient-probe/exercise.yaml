@@ -31,9 +31,7 @@ spec:
     - now:
         get: deployment/recommendations
         where:
-          spec.template.spec.containers[0].livenessProbe.exec.command:
-            contains: {contains: model-is-read}
-            not: {contains: {matches: '\b(true|touch|echo|exit 0)\b|(\|\||;) *:'}}
+          spec.template.spec.containers[0].livenessProbe.exec.command: {contains: {contains: model-is-read}}
           spec.template.spec.containers[0].livenessProbe.initialDelaySeconds: {atMost: 600}
           spec.template.spec.containers[0].livenessProbe.timeoutSeconds: {atMost: 300}
           anyOf:  # The period times the threshold is at most 15 minutes.
@@ -48,6 +46,19 @@ spec:
             - spec.template.spec.containers[0].livenessProbe.periodSeconds: {atMost: 180}
               spec.template.spec.containers[0].livenessProbe.failureThreshold: {atMost: 5}
       say: A liveness probe still detects a hang within about 15 minutes
+      otherwise: the liveness probe does not test the model's file, or needs too long to fail
+    - command:
+        # Runs the probe's command with the name of a file that does not exist.
+        run: |
+          probe='.spec.template.spec.containers[0].livenessProbe.exec.command'
+          for index in 0 1 2 3 4 5 6 7; do
+            word=$(kubectl get deployment recommendations -o jsonpath="{${probe}[$index]}" 2>/dev/null) || break
+            set -- "$@" "$(echo "$word" | sed s/model-is-read/model-is-missing/g)"
+          done
+          kubectl exec deployment/recommendations -- "$@"
+        succeeds: false
+      say: The liveness probe can fail
+      otherwise: its command also succeeds without the model's file
     - unchanged:
         get: deployment/recommendations
         only: spec.template.spec
@@ -77,8 +88,13 @@ spec:
     - say: A higher failure threshold and a different command
       run: >-
         kubectl patch deployment/recommendations -p 'spec: {template: {spec: {containers: [{name: engine, livenessProbe:
-        {failureThreshold: 15, exec: {command: [sh, -c, test -f /tmp/model-is-read]}}}]}}}'
+        {failureThreshold: 15, exec: {command: [sh, -c, "test -f /tmp/model-is-read && exit 0 || exit 1"]}}}]}}}'
   mistakes:
+    - say: A probe whose pipeline hides the failure
+      run: >-
+        kubectl patch deployment/recommendations -p 'spec: {template: {spec: {containers: [{name: engine, livenessProbe:
+        {exec: {command: [sh, -c, "cat /tmp/model-is-read | wc -c"]}}}]}}}'
+      misses: The liveness probe can
     - say: A probe that always succeeds
       run: >-
         kubectl patch deployment/recommendations -p 'spec: {template: {spec: {containers: [{name: engine, livenessProbe:

@@ -41,6 +41,7 @@ spec:
           sh -c 'echo "<${POSTGRES_PASSWORD:-$(cat $POSTGRES_PASSWORD_FILE)}>"'
         prints: <correct-horse>
       say: The password is unchanged
+      otherwise: the container does not run, or gets another password than correct-horse
     - unchanged:
         get: deployment/postgres
         namespace: orders

@@ -8,7 +8,8 @@ spec:
   question: |
     "After the audit we added a NetworkPolicy so that only the Pod web can reach the stock service. Now every request to
     it times out, including those from web. Please allow traffic from web again, and from no other client in any
-    namespace. Do not change the stock service or the other Pods."
+    namespace. That includes Pods that are created later, so leave no rule that allows a label which web does not have.
+    Do not change the stock service or the other Pods."
   cluster:
     nodes: 2
   steps:
@@ -22,7 +23,6 @@ spec:
         pod: stock
         except:
           - pod: web
-          - selector: role=frontend  # The existing rule may stay.
       points: 2
       say: No other client is admitted, from any namespace
     - unchanged:
@@ -48,12 +48,18 @@ spec:
   otherSolutions:
     - say: The policy is changed
       run: "sed 's/role: frontend/role: web/' start.yaml | kubectl apply -f -"
-    - say: A second policy
+    - say: A new policy replaces the old one
       run: >-
+        kubectl delete networkpolicy stock &&
         echo '{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: web}, spec: {podSelector:
         {matchLabels: {app: stock}}, ingress: [{from: [{podSelector: {matchLabels: {role: web}}}]}]}}' | kubectl apply
         -f -
   mistakes:
+    - say: The policy allows web, and still allows the old label
+      run: >-
+        kubectl patch networkpolicy stock -p 'spec: {ingress: [{from: [{podSelector: {matchLabels: {role: frontend}}},
+        {podSelector: {matchLabels: {role: web}}}]}]}'
+      misses: No other client
     - say: The policy allows web, and also all of kube-system
       run: >-
         kubectl patch networkpolicy stock -p 'spec: {ingress: [{from: [{podSelector: {matchLabels: {role: web}}},

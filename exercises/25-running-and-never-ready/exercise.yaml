@@ -29,7 +29,12 @@ spec:
             - spec.template.spec.containers[0].readinessProbe.tcpSocket: {exists: true}
             - spec.template.spec.containers[0].readinessProbe.exec.command:
                 contains: {matches: \b(curl|wget|nc|pgrep|pidof)\b}
-                not: {contains: {matches: '\btrue\b|^echo\b|exit 0|\bwhich\b|command -v|--(version|help)'}}
+                not:
+                  contains:
+                    oneOf:
+                      - matches: '\btrue\b|^echo\b|exit 0|\bwhich\b|command -v|--(version|help)'
+                      # The last command determines the exit code.
+                      - matches: '(\|\|?|;) *(echo|printf|sleep|cat|head|tail|tee|wc|:)(?!\w)[^|;&]*$'
       say: The Pod runs plain nginx, has a readiness probe that checks it, and is Ready
     - unchanged:
         get: deployment/help
@@ -60,6 +65,11 @@ spec:
         kubectl patch deployment/help -p 'spec: {template: {spec: {containers: [{name: web, readinessProbe: {httpGet:
         null, exec: {command: [curl, -f, localhost]}}}]}}}'
   mistakes:
+    - say: A probe that only reports the failure
+      run: >-
+        kubectl patch deployment/help -p 'spec: {template: {spec: {containers: [{name: web, readinessProbe: {httpGet:
+        null, exec: {command: [sh, -c, "curl -f localhost/healthz || echo down"]}}}]}}}'
+      misses: The Pod runs
     - say: A probe that always succeeds
       run: >-
         kubectl patch deployment/help -p 'spec: {template: {spec: {containers: [{name: web, readinessProbe: {httpGet:

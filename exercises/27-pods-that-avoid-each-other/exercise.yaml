@@ -8,7 +8,8 @@ spec:
   question: |
     "For election night I scaled the Deployment results from two replicas to three. The third Pod is Pending, although
     both nodes are almost idle. You may restart the Pods until tonight. They must be spread across both nodes, so that a
-    single node failure cannot take down all of them."
+    single node failure cannot take down all of them. Do not rely on the scheduler's defaults: the Pod template must
+    keep a rule that spreads them."
   cluster:
     nodes: 2
   steps:
@@ -44,6 +45,38 @@ spec:
           metadata.ownerReferences[0].kind: ReplicaSet
           metadata.deletionTimestamp: {exists: false}
       say: At least one of them runs on node-2
+    - command:
+        # The Deployment is printed only if the two nodes have different values for a topologyKey.
+        run: |
+          for key in $(kubectl get deployment results -o jsonpath='{.spec.template.spec..topologyKey}'); do
+            values=$(kubectl get nodes -o jsonpath="{.items[*].metadata.labels.$(echo $key | sed 's/[.]/\\./g')}")
+            if [ $(echo $values | tr ' ' '\n' | sort -u | wc -l) -ge 2 ]; then
+              kubectl get deployment results -o json
+              exit
+            fi
+          done
+          exit 1
+        where:
+          anyOf:
+            - spec.template.spec.topologySpreadConstraints:
+                some:
+                  maxSkew: {atMost: 2}
+                  anyOf:
+                    - labelSelector.matchLabels: {partOf: {field: spec.template.metadata.labels}}
+                    - labelSelector.matchExpressions: {every: {key: app, operator: In, values: {contains: results}}}
+                    - labelSelector.matchExpressions: {every: {key: app, operator: Exists}}
+                    - labelSelector.matchLabels: {exists: false}
+                      labelSelector.matchExpressions: {exists: false}
+                      matchLabelKeys: {contains: {oneOf: [app, pod-template-hash]}}
+            - spec.template.spec.affinity.podAntiAffinity.preferredDuringSchedulingIgnoredDuringExecution:
+                some:
+                  anyOf:
+                    - podAffinityTerm.labelSelector.matchLabels: {partOf: {field: spec.template.metadata.labels}}
+                    - podAffinityTerm.labelSelector.matchExpressions:
+                        every: {key: app, operator: In, values: {contains: results}}
+                    - podAffinityTerm.labelSelector.matchExpressions: {every: {key: app, operator: Exists}}
+      say: A rule in the Pod template spreads future Pods, too
+      otherwise: no rule lets a third Pod run and keeps all three from sharing a node
   hints:
     - Run `kubectl describe pod` on the Pending Pod. Which rule excludes both nodes?
     - The Pod template has a podAntiAffinity rule. What does it require of Pods on the same node?
@@ -64,9 +97,23 @@ spec:
         {requiredDuringSchedulingIgnoredDuringExecution: null, preferredDuringSchedulingIgnoredDuringExecution:
         [{weight: 100, podAffinityTerm: {topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app:
         results}}}}]}}}}}'
-    - say: No rule, since the scheduler spreads by default
-      run: "kubectl patch deployment/results -p 'spec: {template: {spec: {affinity: null}}}'"
+    - say: A constraint for a custom node label
+      run: >-
+        kubectl label node node-1 rack=a && kubectl label node node-2 rack=b && sed 's,kubernetes.io/hostname,rack,'
+        solution.yaml | kubectl apply -f -
   mistakes:
+    - say: No rule, so that only the scheduler's defaults spread the Pods
+      run: "kubectl patch deployment/results -p 'spec: {template: {spec: {affinity: null}}}'"
+      misses: A rule
+    - say: A constraint that selects other Pods
+      run: "sed 's/^            matchLabels: .*/            matchLabels: {app: result}/' solution.yaml | kubectl apply -f -"
+      misses: A rule
+    - say: A constraint that allows three Pods on one node
+      run: "sed 's/maxSkew: 1/maxSkew: 3/' solution.yaml | kubectl apply -f -"
+      misses: A rule
+    - say: A topologyKey that has the same value on both nodes
+      run: sed s/hostname/os/ solution.yaml | kubectl apply -f -
+      misses: A rule
     - say: All Pods on one node
       run: "kubectl patch deployment/results -p 'spec: {template: {spec: {affinity: null, nodeName: node-1}}}'"
       misses: At least one of them runs on node-2

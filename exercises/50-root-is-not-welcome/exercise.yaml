@@ -39,7 +39,14 @@ spec:
               securityContext.allowPrivilegeEscalation: {not: true}
               securityContext.capabilities.add: {exists: false}
               securityContext.runAsNonRoot: {not: false}
-          spec.template.spec.initContainers: {not: {some: {securityContext.runAsNonRoot: false}}}
+          spec.template.spec.initContainers:
+            not:
+              some:
+                anyOf:
+                  - securityContext.privileged: true
+                  - securityContext.allowPrivilegeEscalation: true
+                  - securityContext.capabilities.add: {exists: true}
+                  - securityContext.runAsNonRoot: false
       say: It has no additional privileges
   hints:
     - "`kubectl describe pod` shows why the kubelet does not create the container."

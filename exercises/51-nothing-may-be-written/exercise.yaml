@@ -26,12 +26,14 @@ spec:
         get: deployment/converter
         where:
           spec.template.spec.containers[0].securityContext.readOnlyRootFilesystem: true
-          spec.template.spec.containers[0].securityContext.privileged: {not: true}
           spec.template.spec.volumes: {not: {some: {hostPath: {exists: true}}}}
           spec.template.spec.hostPID: {not: true}
           spec.template.spec.hostIPC: {not: true}
           spec.template.spec.hostNetwork: {not: true}
-          spec.template.spec.containers[0].securityContext.capabilities.add: {exists: false}
+          spec.template.spec.containers:
+            every: {securityContext.privileged: {not: true}, securityContext.capabilities.add: {exists: false}}
+          spec.template.spec.initContainers:
+            not: {some: {anyOf: [{securityContext.privileged: true}, {securityContext.capabilities.add: {exists: true}}]}}
           spec.template.spec.containers[0].volumeMounts:
             not: {some: {mountPath: {matches: '^/((usr/)?(s?bin|lib)|usr)?/?$'}, readOnly: {not: true}}}
       say: It cannot write to its root filesystem or to the node

@@ -33,6 +33,7 @@ spec:
           metadata.name: {matches: ^pvc-}
           metadata.deletionTimestamp: {exists: false}
       say: The PersistentVolume with the data is kept
+      otherwise: the original volume was deleted, or released with the reclaim policy Delete
       points: 3
   hints:
     - Do not delete anything yet. One column of `kubectl get pv` shows what happens to a volume when its PVC is deleted.

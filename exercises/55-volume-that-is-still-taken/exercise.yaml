@@ -31,6 +31,7 @@ spec:
             field: spec.template.spec.volumes[data].persistentVolumeClaim.claimName
           spec.persistentVolumeReclaimPolicy: Retain
       say: The PVC is bound to the volume with the photos, which is still protected from deletion
+      otherwise: the album has no bound volume with the path /data/photos and the reclaim policy Retain
     - now:
         get: deployment/album
         where:

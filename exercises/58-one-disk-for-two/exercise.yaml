@@ -46,7 +46,8 @@ spec:
             - spec.strategy.rollingUpdate.maxSurge: {oneOf: [0, 0%]}
             - spec.template.spec.nodeSelector[kubernetes.io/hostname]: {exists: true}
             - spec.template.spec.nodeName: {exists: true}
-            - spec.template.spec.affinity.podAffinity.requiredDuringSchedulingIgnoredDuringExecution: {exists: true}
+            - spec.template.spec.affinity.podAffinity.requiredDuringSchedulingIgnoredDuringExecution:
+                some: {topologyKey: kubernetes.io/hostname}
             - spec.template.spec.affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution.nodeSelectorTerms:
                 every:
                   matchExpressions[kubernetes.io/hostname].values[0]: {exists: true}
@@ -79,6 +80,14 @@ spec:
         {requiredDuringSchedulingIgnoredDuringExecution: {nodeSelectorTerms: [{matchExpressions: [{key:
         kubernetes.io/hostname, operator: In, values: [node-1]}]}]}}}}}}'
   mistakes:
+    - say: A Pod affinity that every node satisfies
+      run:
+        - >-
+          kubectl patch deployment/notebook -p 'spec: {replicas: 0, template: {spec: {affinity: {podAffinity:
+          {requiredDuringSchedulingIgnoredDuringExecution: [{topologyKey: kubernetes.io/os, labelSelector: {matchLabels:
+          {app: notebook}}}]}}}}}'
+        - kubectl scale deployment/notebook --replicas=1
+      misses: The next rollout
     - say: A manual scale-down, which only helps once
       run:
         - kubectl scale deployment/notebook --replicas=0

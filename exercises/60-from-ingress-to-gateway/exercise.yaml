@@ -20,7 +20,13 @@ spec:
     - command:
         run: kubectl get httproute shop -o json
         where:
-          spec.parentRefs: {some: {name: public, namespace: edge, sectionName: {oneOf: [http, {exists: false}]}}}
+          spec.parentRefs:
+            some:
+              kind: {oneOf: [Gateway, {exists: false}]}
+              name: public
+              namespace: edge
+              port: {oneOf: [80, {exists: false}]}
+              sectionName: {oneOf: [http, {exists: false}]}
           spec.hostnames: [shop.example.com]
       say: The HTTPRoute references the Gateway and has the shop's hostname
     - command:
@@ -31,6 +37,7 @@ spec:
               matches:
                 some: {path.value: {oneOf: [/cart, /cart/]}, path.type: {oneOf: [PathPrefix, {exists: false}]}}
               backendRefs[0].name: cart
+              backendRefs[0].weight: {not: 0}
               backendRefs: {every: {name: cart, port: 8080, namespace: {oneOf: [default, {exists: false}]}}}
       say: Requests under /cart are routed to the Service cart
     - command:
@@ -41,6 +48,7 @@ spec:
               matches[0].path.value: {oneOf: [/, {exists: false}]}
               matches[0].path.type: {oneOf: [PathPrefix, {exists: false}]}
               backendRefs[0].name: pages
+              backendRefs[0].weight: {not: 0}
               backendRefs: {every: {name: pages, port: 80, namespace: {oneOf: [default, {exists: false}]}}}
       say: All other requests are routed to the Service pages
     - unchanged:
@@ -92,6 +100,10 @@ spec:
         backendRefs: [{name: pages, port: 80}]}, {matches: [{path: {value: /cart}}], backendRefs: [{name: cart, port:
         8080}]}]}}' | kubectl apply -f -
   mistakes:
+    - say: The parentRef has a port on which the Gateway does not listen
+      run: |-
+        sed 's/^      namespace: edge/&\n      port: 8080/' solution.yaml | kubectl apply -f -
+      misses: The HTTPRoute references
     - say: The parentRef omits the Gateway's namespace
       run: "sed '/namespace: edge/d' solution.yaml | kubectl apply -f -"
       misses: The HTTPRoute references

@@ -31,12 +31,15 @@ spec:
           spec.keep: 7
       say: The Backup nightly is stored in default, with all its fields
     - command:
-        run: >-
-          echo '{"apiVersion": "tools.example.com/v1", "kind": "Backup", "metadata": {"name": "try"}, "spec": {"claim":
-          "photos", "keep": "many"}}' | kubectl create --dry-run=server -f -
+        run: |
+          for keep in many '"7"' true '[7]'; do
+            echo "{apiVersion: tools.example.com/v1, kind: Backup, metadata: {name: try}, spec: {claim: photos,
+              keep: $keep}}" | kubectl create --dry-run=server -f - && exit 0
+          done
+          exit 1
         succeeds: false
         prints: {contains: "spec.keep: Invalid value"}
-      say: A Backup with keep set to "many" is rejected as invalid
+      say: A Backup with keep set to anything but a number is rejected as invalid
     - command:
         run: >-
           echo '{"apiVersion": "tools.example.com/v1", "kind": "Backup", "metadata": {"name": "try"}, "spec": {"claim":
@@ -87,6 +90,13 @@ spec:
         - sed s/backups/backupplans/ solution.yaml | kubectl apply -f -
         - kubectl apply -f nightly.yaml
   mistakes:
+    - say: A schema that also accepts a string of digits
+      run:
+        - >-
+          sed 's/type: integer/x-kubernetes-int-or-string: true, pattern: "^[0-9]+$"/' solution.yaml |
+          kubectl apply -f -
+        - kubectl apply -f nightly.yaml
+      misses: A Backup with keep
     - say: A cluster-scoped resource
       run:
         - sed s/Namespaced/Cluster/ solution.yaml | kubectl apply -f -

@@ -58,19 +58,11 @@ spec:
       say: The overlay references the base and contains the changes
     - file:
         path: gallery/base/deployment.yaml
-        where:
-          spec.replicas: 1
-          spec.template.spec.containers[0].image: nginx:1.27
-          metadata.namespace: {exists: false}
+        unchanged: true
       say: The Deployment in the base is unchanged
     - file:
         path: gallery/base/kustomization.yaml
-        where:
-          resources: [deployment.yaml]
-          namespace: {exists: false}
-          replicas: {exists: false}
-          images: {exists: false}
-          patches: {exists: false}
+        unchanged: true
       say: The kustomization of the base is unchanged, too
   hints:
     - "`kubectl kustomize gallery/production` prints what would be applied."
@@ -98,6 +90,12 @@ spec:
         printf '%s\n' 'replicas: [{name: gallery, count: 3}]' 'images: [{name: nginx, newTag: "1.28"}]' >>
         gallery/production/kustomization.yaml && kubectl kustomize gallery/production | kubectl apply -n production -f -
   mistakes:
+    - say: An annotation for production is added in the base
+      run: >-
+        echo 'commonAnnotations: {stage: production}' >> gallery/base/kustomization.yaml && printf '%s\n' 'replicas:
+        [{name: gallery, count: 3}]' 'images: [{name: nginx, newTag: "1.28"}]' >> gallery/production/kustomization.yaml
+        && kubectl apply -n production -k gallery/production
+      misses: The kustomization
     - say: The base is changed
       run: >-
         sed -i 's/replicas: 1/replicas: 3/; s/1.27/1.28/' gallery/base/deployment.yaml && kubectl apply -n production -k

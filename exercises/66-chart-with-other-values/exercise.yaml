@@ -58,14 +58,16 @@ spec:
       say: Helm has a record of the release
     - file:
         path: guestbook/values.yaml
-        where:
-          replicaCount: 1
-          image.tag: "1.27"
+        unchanged: true
       say: The chart's default values are unchanged
     - file:
         path: guestbook/templates/deployment.yaml
-        contains: ["replicas: {{ .Values.replicaCount }}", "{{ .Values.image.repository }}:{{ .Values.image.tag }}"]
+        unchanged: true
       say: The chart's template is unchanged
+    - file:
+        path: guestbook/Chart.yaml
+        unchanged: true
+      say: The chart's name and version are unchanged
   hints:
     - "`helm show values ./guestbook` lists the configurable values, and `helm template ./guestbook` renders the
       manifests."

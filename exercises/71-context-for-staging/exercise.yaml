@@ -40,7 +40,7 @@ spec:
           contexts[staging].context.cluster: south
           contexts[staging].context.user: kim
           contexts[staging].context.namespace: shop
-          clusters[south].cluster.server: {contains: staging}
+          clusters[south].cluster.server: https://staging.example.com:6443
       say: The context staging has Kim's user, the staging cluster and the namespace shop
     - file:
         path: kim.kubeconfig
@@ -54,7 +54,8 @@ spec:
           contexts[production].context.user: kim
           contexts[production].context.namespace: {oneOf: [default, {exists: false}]}
           users[kim].user.token: example
-          clusters[north].cluster.server: {contains: production}
+          clusters[north].cluster.server: https://production.example.com:6443
+          clusters[north].cluster.insecure-skip-tls-verify: {not: true}
       say: The context production is unchanged
   hints:
     - Start with `kubectl --kubeconfig kim.kubeconfig config view`. Without that flag, kubectl reads and changes your
@@ -76,6 +77,12 @@ spec:
       run: |-
         sed -i 's/^current-context.*/current-context: staging/' kim.kubeconfig && echo '  - {name: staging, context: {cluster: south, user: kim, namespace: shop}}' >> kim.kubeconfig
   mistakes:
+    - say: The address of the production cluster loses its port
+      run: >-
+        export KUBECONFIG=kim.kubeconfig; kubectl config set-cluster north --server=https://production.example.com &&
+        kubectl config set-context staging --cluster=south --user=kim --namespace=shop && kubectl config use-context
+        staging
+      misses: The context production
     - say: The context is only renamed
       run: kubectl config rename-context production staging --kubeconfig kim.kubeconfig
       misses: The context staging

@@ -5,6 +5,7 @@ from __future__ import annotations
 import codecs
 import re
 from collections.abc import Callable, Mapping
+from itertools import zip_longest
 from pathlib import Path
 from typing import Any
 
@@ -48,11 +49,13 @@ def values_of(part: str | Value, world: World) -> list[str]:
     return [str(value_at(each.object, part.field)) for each in parse_check(check_of(part)).matching(world)]
 
 
-def judge(goal: File, files: Workspace, world: World) -> tuple[bool, str]:
-    """Whether the file is correct, with a reason if that does not reveal the answer."""
+def judge(goal: File, files: Workspace, world: World, given: str = "") -> tuple[bool, str]:
+    """Whether the file is correct, with a reason if that does not reveal the answer. `given` is its initial text."""
     text = read(files, goal.path)
     if text is None:
         return False, f"there is no file {goal.path}" + (f" in {files}" if isinstance(files, Path) else "")
+    if goal.unchanged and (line := first_changed_line(given, text)):
+        return False, f"{goal.path} differs in line {line}"
     wanted = resolve_values(goal.contains, world)
     has_all = len(wanted) == len(goal.contains) and all(
         contains_text(text, value, is_word=isinstance(part, Value))
@@ -62,6 +65,12 @@ def judge(goal: File, files: Workspace, world: World) -> tuple[bool, str]:
     if not has_all or any(contains_text(text, value, is_word=True) for value in others):
         return False, "" if goal.where else quoted(goal.path, text)
     return judge_objects(goal.where, goal.path, text, world) if goal.where else (True, "")
+
+
+def first_changed_line(before: str, after: str) -> int:
+    """The number of the first line that differs; 0 if none does. Line endings and trailing whitespace are ignored."""
+    pairs = zip_longest(before.splitlines(), after.splitlines(), fillvalue="")
+    return next((number for number, (old, new) in enumerate(pairs, 1) if old.rstrip() != new.rstrip()), 0)
 
 
 def read(files: Workspace, path: str) -> str | None:

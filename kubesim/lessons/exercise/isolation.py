@@ -47,7 +47,8 @@ def first_breach(goal: Isolated, world: World) -> str:
     """Describes a connection that is allowed and should not be; "" if there is none."""
     protected = [end for end in running_pods(world) if is_selected(goal, end)]
     if not protected:
-        return "there is no such Pod"
+        words = ("there is no Pod", goal.pod, goal.selector and f"labeled {goal.selector}")
+        return " ".join(filter(None, words)) + ("" if goal.namespace == "*" else f" in the namespace {goal.namespace}")
     return next((breach for own in protected for breach in breaches(goal, own, world)), "")
 
 

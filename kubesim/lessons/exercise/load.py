@@ -15,6 +15,7 @@ from kubesim.lessons.exercise.files import check_of
 from kubesim.lessons.exercise.parts import Part, parse_parts, printed_text
 from kubesim.lessons.exercise.schema import ExerciseFile, ExerciseSpec, Unchanged
 from kubesim.lessons.scenario import Loaded, Scenario, ScenarioError
+from kubesim.lessons.scenario.check import parse_check
 from kubesim.lessons.scenario.load import (
     check_check,
     check_command,
@@ -23,6 +24,7 @@ from kubesim.lessons.scenario.load import (
     validated,
     written_out,
 )
+from kubesim.lessons.scenario.paths import problem_with
 from kubesim.lessons.scenario.runner import ADDONS_SECONDS
 from kubesim.lessons.scenario.schema import Check, Spec, Step
 
@@ -106,10 +108,15 @@ def read_parts(loaded: Loaded, question: str) -> list[Part]:
 
 def check_unchanged(loaded: Loaded, schema: Schema, entry: Unchanged, *path: str | int) -> None:
     """Raises ScenarioError for an unknown kind or field."""
-    where = {field.replace("[*]", "[0]"): {"exists": True} for field in (*entry.only, *entry.except_)}
     if any("*" in field for field in entry.only):
         raise ScenarioError(f"{loaded.locate(*path)}: {'.'.join(map(str, path[1:]))}: `only` does not accept *")
-    check_check(loaded, schema, entry.check.model_copy(update={"where": where}), *path)
+    check_check(loaded, schema, entry.check, *path)
+    resource = parse_check(entry.check).resource
+    for key, fields in (("only", entry.only), ("except", entry.except_)):
+        for field in fields:
+            if problem := problem_with(field.replace("[*]", "[0]"), {"exists": True}, resource, schema):
+                name = ".".join(map(str, (*path[1:], key)))
+                raise ScenarioError(f"{loaded.locate(*path, key)}: {name}: {field}: {problem}")
 
 
 def check_where(loaded: Loaded, where: Mapping[str, Any], *path: str | int) -> None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from msgspec.structs import replace
 
@@ -20,25 +20,23 @@ def current_grants(index: RbacIndex) -> dict[str, list[Grant]]:
     return {describe_subject(subject): index.grants_of([subject]) for subject in index.subjects()}
 
 
-def first_violation(
-    goal: Permissions, index: RbacIndex, initial: GrantsBySubject, role: Sequence[PolicyRule], accounts: Collection[str]
-) -> str:
+def first_violation(goal: Permissions, index: RbacIndex, initial: GrantsBySubject, role: Sequence[PolicyRule]) -> str:
     """Describes a permission that a subject must not have gained, or that the goal's user lacks; "" if there is none.
 
-    `role` has the initial rules of the goal's ClusterRole. `accounts` are the keys of the existing ServiceAccounts.
+    `role` has the initial rules of the goal's ClusterRole. A ServiceAccount that does not exist counts, too:
+    a user who creates it later gets its permissions.
     """
     user = with_standard_groups(User(goal.as_))
     for subject in index.subjects():
         kind, name = subject
-        if kind == "ServiceAccount" and name.replace(":", "/") not in accounts:
-            continue
         held = [grant for each in with_groups(subject) for grant in initial.get(describe_subject(each), ())]
         if kind != "Group" and subject in subjects_of(user):
             held.append(Grant(goal.namespace, tuple(role), ""))
         for grant in index.grants_of([subject]):
             gained = () if grant in held else uncovered_rules(rules_in(held, grant.namespace), effective(grant))
             if gained:
-                return f"{describe_subject(subject)} can {describe(gained[0], grant.namespace)}"
+                shown = name.replace(":", "/") if kind == "ServiceAccount" else name
+                return f'{kind} "{shown}" can {describe(gained[0], grant.namespace)}'
     if goal.exactly:
         wanted = effective(Grant(goal.namespace, tuple(role), ""))
         if missing := uncovered_rules(rules_in(index.grants(user), goal.namespace), wanted):

@@ -11,7 +11,9 @@ from collections.abc import Callable, Iterable, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
-from kubesim.api.resources import LEASES, NAMESPACES, NETWORK_POLICIES, PODS, SERVICE_ACCOUNTS
+from msgspec.structs import replace
+
+from kubesim.api.resources import LEASES, NAMESPACES, NETWORK_POLICIES, PODS
 from kubesim.api.traffic import REFUSED
 from kubesim.apiserver.auth.attributes import Attributes
 from kubesim.apiserver.auth.users import User
@@ -24,14 +26,14 @@ from kubesim.lessons.exercise.initial_state import InitialState
 from kubesim.lessons.exercise.isolation import first_breach
 from kubesim.lessons.exercise.load import Exercise
 from kubesim.lessons.exercise.permissions import current_grants, first_violation
-from kubesim.lessons.exercise.schema import Access, Command, Goal, Permissions, Request
+from kubesim.lessons.exercise.schema import Access, Command, File, Goal, Permissions, Request
 from kubesim.lessons.exercise.unchanged import ProtectedObjects
 from kubesim.lessons.scenario.check import MISSING, ParsedCheck, World, parse_check, value_at
 from kubesim.sim import Clock
 
 COMMAND_SECONDS = 10
 HISTORY = ("always", "never", "eventually")
-KINDS_OF_GOALS = {"isolated": (PODS, NAMESPACES, NETWORK_POLICIES), "permissions": (SERVICE_ACCOUNTS,)}
+KINDS_OF_GOALS = {"isolated": (PODS, NAMESPACES, NETWORK_POLICIES)}
 SEEN_BY_SENDER = {REFUSED: "connection refused", "unresolved": "the DNS name does not resolve"}
 
 
@@ -110,7 +112,9 @@ class TrackedGoal:
 
     def found(self, holds: bool, seen: str = "") -> Result:
         """Builds a result with the goal's text and points."""
-        seen, found = ("", "") if holds else (seen, self._found)
+        seen, found = ("", "") if holds else (self.goal.otherwise or seen, self._found)
+        if self.goal.otherwise:
+            found = ""
         return Result(self.goal.say, holds, seen=seen, points=self.goal.points, given=self.is_given, found=found)
 
 
@@ -126,6 +130,7 @@ class Progress:
         self.initial = initial or InitialState()
         self._cluster = cluster
         self._files = files
+        self._gives = exercise.spec.gives
         self.other_files: Callable[[str], str | None] = lambda _: None  # Reads files from a page's shell.
         self._goals = [TrackedGoal(goal, cluster.sim.clock, self.initial) for goal in exercise.spec.expect]
         self._kinds = {resource.kind for watched in self._goals for resource in watched.kinds}
@@ -185,16 +190,19 @@ class Progress:
             violation = self._violation(goal.permissions)
             return watched.found(not violation, violation)
         if goal.file is not None:
-            holds, seen = judge(goal.file, self._files, self._cluster.observer.latest)
-            if not holds and self.other_files(goal.file.path) is not None:
-                holds, seen = judge(goal.file, self.other_files, self._cluster.observer.latest)
-            return watched.found(holds, seen)
+            return watched.found(*self._judge(goal.file))
         if goal.command is not None:
             holds, printed = await self._run(goal.command)
-            return watched.found(holds)._replace(
-                found="" if holds or goal.command.where else quoted("the check", printed)
-            )
+            is_explained = holds or goal.command.where or goal.otherwise
+            return watched.found(holds)._replace(found="" if is_explained else quoted("the command's output", printed))
         return watched.result()
+
+    def _judge(self, goal: File) -> tuple[bool, str]:
+        """Judges a file in the student's directory and in a page's shell. One answer is enough, and so is one edit."""
+        places = [self._files, *([] if self.other_files(goal.path) is None else [self.other_files])]
+        given = self._gives.get(goal.path, "")
+        verdicts = [judge(goal, place, self._cluster.observer.latest, given) for place in places]
+        return next((each for each in verdicts if each[0] != goal.unchanged), verdicts[-1])
 
     async def _run(self, command: Command) -> tuple[bool, str]:
         """Runs a command. Returns whether it gave the expected result, and its output."""
@@ -240,9 +248,8 @@ class Progress:
         server = self._cluster.apiserver
         if server is None:
             return "the API server is not running"
-        accounts = self._cluster.observer.latest.get(SERVICE_ACCOUNTS.kind, {})
         role = self.initial.roles.get(goal.role, ())
-        return first_violation(goal, server.authorizer.index, self.initial.grants, role, accounts)
+        return first_violation(goal, server.authorizer.index, self.initial.grants, role)
 
     def _changed(self, change: Change) -> None:
         for watched in self._goals:
@@ -268,13 +275,13 @@ class Progress:
 def fields_found(check: ParsedCheck, world: World) -> str:
     """Describes an object's scalar fields that fail the check, or how many objects match."""
     stored = check.named(world)
+    if stored is None and check.name:
+        return f"there is no {check.resource.kind} {check.name}"
     if stored is None:
-        kind = check.resource.kind
-        return (
-            f"there is no {kind} {check.name}"
-            if check.name
-            else f"{check.resource.plural} that match: {len(check.matching(world))}"
-        )
+        selected = replace(check, where=Where({})).matching(world)
+        if not selected:
+            return f"there are no such {check.resource.plural}"
+        return f"{check.resource.plural} with the tested values: {len(check.matching(world))} of {len(selected)}"
     values = {
         path: value_at(stored.object, path) for path in check.where.missed(stored.object, world) if path != ANY_OF
     }

@@ -67,6 +67,7 @@ class File(Model):
     where: dict[str, Any] = Field(
         default={}, description="Fields of an object in this YAML or JSON file, as in a check."
     )
+    unchanged: bool = Field(False, description="true: the file must still have the text that `gives` provides.")
 
     @property
     def values(self) -> list[Value]:
@@ -75,8 +76,8 @@ class File(Model):
 
     @model_validator(mode="after")
     def _something(self) -> Self:
-        if not self.contains and not self.where:
-            raise ValueError("a file goal needs `contains` or `where`")
+        if not self.contains and not self.where and not self.unchanged:
+            raise ValueError("a file goal needs `contains` or `where`, or `unchanged`")
         return self
 
 
@@ -184,6 +185,9 @@ class Goal(Model):
     )
     isolated: Isolated | None = Field(None, description="Pods that must accept, or open, no other connections.")
     permissions: Permissions | None = Field(None, description="The only RBAC permissions that may be granted.")
+    otherwise: str = Field(
+        "", description="What is wrong while the goal is not met, such as `the probe cannot fail`. The student sees it."
+    )
     points: int = Field(1, ge=1, description="The points for this goal.")
     check_durability: bool = Field(
         True, description="false: the exercise's durability check skips this goal, for example one about a certain Pod."
@@ -290,6 +294,9 @@ class ExerciseSpec(Model):
                 raise ValueError(
                     f'gives: "{path}" must be a path inside the student\'s directory, such as web/pod.yaml'
                 )
+        for file in (goal.file for goal in self.expect if goal.file is not None):
+            if file.unchanged and file.path not in self.gives:
+                raise ValueError(f'"{file.path}" must be unchanged, but `gives` does not provide it')
         for mistake in self.mistakes:
             if not any(goal.say.startswith(mistake.misses) for goal in self.expect):
                 raise ValueError(f'a mistake misses "{mistake.misses}", but no goal starts with that text')

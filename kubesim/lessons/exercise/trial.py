@@ -89,7 +89,7 @@ class Attempt:
             if not missed and (held or self._durability.is_enabled):
                 break
             held = not missed
-        return [f"not solved: {each.say}" + (f": {each.seen}" if each.temporary else "") for each in missed]
+        return [f"not solved: {each.say}" + (f": {each.seen}" if each.seen else "") for each in missed]
 
     def _capture(self) -> None:
         candidate = self._durability.capture()

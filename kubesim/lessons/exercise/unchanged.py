@@ -59,6 +59,12 @@ class ProtectedObjects:
         self.key = f"{self.check.resource.plural}/{self.check.name} {entry.namespace} {entry.selector}"
         self._verdicts: dict[str, tuple[int, str]] = {}  # By key: the revision that was compared, and the result.
 
+    @property
+    def _selection(self) -> str:
+        labels = f" labeled {self.entry.selector}" if self.entry.selector else ""
+        is_limited = self.check.resource.namespaced and self.entry.namespace != "*"
+        return self.check.resource.plural + labels + (f" in the namespace {self.entry.namespace}" if is_limited else "")
+
     def select(self, world: World) -> dict[str, Object]:
         """Returns the matching objects by key."""
         return {stored.key: stored.object for stored in self.check.matching(world)}
@@ -68,6 +74,8 @@ class ProtectedObjects:
         resource = self.check.resource
         if not initial and self.check.name:
             return f"{resource.singular}/{self.check.name} did not exist when the exercise began"
+        if not initial:
+            return f"there were no {self._selection} when the exercise began"
         is_deleted, differs = ("was deleted", "differed") if self.entry.throughout else ("is deleted", "differs")
         for key, before in initial.items():
             name = f"{resource.singular}/{before['metadata']['name']}"

@@ -120,6 +120,19 @@ async def test_a_stored_initial_state_is_used_and_a_missing_one_is_taken_from_th
         assert await restarted(b"") == [True, True]
 
 
+async def test_a_misspelt_name_or_selector_is_named_when_an_exercise_is_tested(tmp_path: Path) -> None:
+    goals = {
+        "unchanged: {get: pod/bd}": "pod/bd did not exist when the exercise began",
+        "unchanged: {get: pods, selector: app=bd}": (
+            "there were no pods labeled app=bd in the namespace default when the exercise began"
+        ),
+        "isolated: {selector: app=bd}": "there is no Pod labeled app=bd in the namespace default",
+        "now: {get: pod/bd}, otherwise: it is missing": "it is missing",
+    }
+    async with attempt_at(exercise_with(tmp_path, *goals), None, {}) as attempt:
+        assert await attempt.unsolved([1]) == [f"not solved: A goal: {each}" for each in goals.values()]
+
+
 def policy(spec: str) -> str:
     head = "apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: db}"
     return f"echo '{{{head}, spec: {{podSelector: {{matchLabels: {{app: db}}}}, {spec}}}}}' | kubectl apply -f -"
@@ -161,7 +174,7 @@ async def test_isolated_names_the_client_and_the_port_that_a_policy_admits(tmp_p
             )
         assert await breach(f"from: [{API}]") == "the Pod default/api can connect on TCP port 81"
         assert "UDP port 53" in await breach(f"from: [{API}], ports: [{{port: 80}}, {{port: 53, protocol: UDP}}]")
-        assert (await after(attempt, "kubectl delete pod db"))[0].seen == "there is no such Pod"
+        assert (await after(attempt, "kubectl delete pod db"))[0].seen == "there is no Pod db in the namespace default"
 
 
 async def test_isolated_checks_destinations_for_egress(tmp_path: Path) -> None:
@@ -178,8 +191,9 @@ async def test_permissions_names_who_has_gained_or_lacks_a_permission(tmp_path: 
     goal = "permissions: {as: 'system:serviceaccount:default:bot', role: view"
     bind = "kubectl create rolebinding a --serviceaccount=default:bot"
     rows = {
-        f"{bind} --clusterrole=view --serviceaccount=default:missing": "",
-        f"kubectl create role a --verb=get,delete --resource=pods && {bind} --role=a": '"bot/default" can delete pods',
+        f"{bind} --clusterrole=view --serviceaccount=default:missing": 'ServiceAccount "default/missing" can',
+        f"{bind} --clusterrole=view": "",
+        f"kubectl create role a --verb=get,delete --resource=pods && {bind} --role=a": '"default/bot" can delete pods',
         f"{bind} --clusterrole=view --user=joe": 'User "joe" can ',
         f"{bind} --clusterrole=view --group=system:serviceaccounts": 'Group "system:serviceaccounts" can',
         f"{bind} --clusterrole=view -n kube-system": " in kube-system",
@@ -198,7 +212,8 @@ async def test_permissions_names_who_has_gained_or_lacks_a_permission(tmp_path: 
 @pytest.mark.parametrize(
     ("goal", "message"),
     [
-        ("unchanged: {get: deployment/web, except: spec.replicaz}", "replicaz"),
+        ("unchanged: {get: deployment/web, except: spec.replicaz}", r"unchanged\.0\.except: spec.replicaz"),
+        ("file: {path: a.txt, unchanged: true}", "`gives` does not provide it"),
         ("unchanged: {get: pods, only: 'spec.containers[*].image'}", "`only` does not accept"),
         ("isolated: {except: [{selector: 'a in'}]}", "selector"),
         ("permissions: {as: jane}", "must be set together"),
