@@ -140,7 +140,12 @@ Created setup.sh and run_autograder in {directory}. Next:
 
   1. Put kubesim's wheel in that directory. In a clone of kubesim, `pip wheel --no-deps .` builds it.
   2. Create a zip archive of the directory's contents, with setup.sh at the top level.
-  3. Upload the archive on Gradescope's page "Configure Autograder".\
+  3. Upload the archive on Gradescope's page "Configure Autograder".
+
+With several exercises, tell the students to name each file after its exercise, such as over-the-quota.sh or
+over-the-quota.yaml, or to submit a directory of that name.
+
+The students' scripts and programs are not sandboxed. They can read the autograder's files and forge their results.\
 """
 LESSON = """\
 # A ReplicaSet replaces deleted Pods

@@ -74,8 +74,12 @@ def test_an_autograder_for_a_lab_succeeds_when_the_submission_fails(call: Call, 
     assert {test["status"] for test in results["tests"]} == {"failed"}
 
 
-def test_a_missing_wheel_and_an_unknown_name_are_reported(call: Call, tmp_path: Path) -> None:
+def test_a_missing_wheel_several_wheels_and_an_unknown_name_are_reported(call: Call, tmp_path: Path) -> None:
     assert "no-such-exercise" in call("new", "autograder", str(tmp_path / "source"), "no-such-exercise").err
     call("new", "autograder", str(tmp_path / "source"), "store")
     ended = run_script(tmp_path, "setup.sh")
     assert (ended.returncode, "wheel is missing" in ended.stderr) == (1, True)
+    for version in (1, 2):
+        (tmp_path / f"source/kubesim-{version}-py3-none-any.whl").touch()
+    ended = run_script(tmp_path, "setup.sh")
+    assert (ended.returncode, "keep only one: kubesim-1-py3-none-any.whl kubesim-2" in ended.stderr) == (1, True)

@@ -9,6 +9,10 @@ if [ ! -f "${wheels[0]}" ]; then
   echo "kubesim's wheel is missing in the autograder's zip archive; run \`pip wheel --no-deps .\` in a clone" >&2
   exit 1
 fi
+if [ "${#wheels[@]}" -gt 1 ]; then
+  echo "the autograder's zip archive has several wheels of kubesim; keep only one: ${wheels[*]##*/}" >&2
+  exit 1
+fi
 
 if ! python3 -m pip --version >/dev/null 2>&1; then
   apt-get update
