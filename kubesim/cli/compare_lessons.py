@@ -19,7 +19,7 @@ from kubesim.history.compare.pair import Rules
 from kubesim.history.compare.runs import Report
 from kubesim.interop.comparison.errors import ComparisonError
 from kubesim.interop.comparison.lessons import LessonComparison, comparable_lessons, lesson_results
-from kubesim.interop.comparison.recordings import output_directory, without_paths
+from kubesim.interop.comparison.recordings import output_directory
 from kubesim.interop.comparison.request import RealRuns
 from kubesim.interop.comparison.selftest import run_selftest
 
@@ -36,8 +36,7 @@ def compare_scenario(
         comparison = LessonComparison(request, {name: loaded}, rules, {name: directory}, print_message)
         (result,) = comparison.run()
     if result.report is not None:
-        found = without_paths(result.report) if request.keep is None else result.report
-        return show(found, everything=everything, report=report, output=output)
+        return show(result.report, everything=everything, report=report, output=output)
     if not result.has_run:
         raise ComparisonError(comparison.replayed[name].refusal or result.problem)
     show_results([result], report=report, output=output)

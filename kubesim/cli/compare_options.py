@@ -18,8 +18,8 @@ if TYPE_CHECKING:
     from kubesim.history.compare.findings import Tolerance
     from kubesim.history.compare.pair import Rules
 
-AMOUNT = re.compile(r"(\d+(?:\.\d+)?)\s*(ms|s|m|%)")
-SECONDS = {"ms": 0.001, "s": 1.0, "m": 60.0}
+AMOUNT = re.compile(r"(\d+(?:\.\d+)?)\s*(ms|s|m|%|)")
+SECONDS = {"ms": 0.001, "s": 1.0, "": 1.0, "m": 60.0}
 
 Command = Callable[..., Any]
 

@@ -12,7 +12,7 @@ from rich.text import Text
 
 from kubesim.cli.terminal import Terminal
 from kubesim.history.compare.lesson_results import MARKS
-from kubesim.history.compare.pair import step_words
+from kubesim.history.compare.pair import step_actions
 from kubesim.history.compare.runs import Item, Report, side_description
 from kubesim.plurals import pluralize
 
@@ -22,7 +22,7 @@ STYLES = {
 }  # fmt: skip
 ORDER = ("different", "missing", "extra", "later", "earlier", "same")
 ROW_STYLES = {"agrees": "dim", "explained": "yellow", "varies": "yellow", "differs": "bold red", "not recorded": "dim"}
-CELL_STYLES = {True: "green", False: "bold red", None: "dim"}
+CELL_STYLES = {"✔": "green", "✘": "bold red", "≠": "bold red", "-": "dim"}
 VERDICT_WIDTH = 18
 BASIS_WIDTH = 76
 INDENT = " " * VERDICT_WIDTH
@@ -55,8 +55,9 @@ def print_table(report: Report) -> None:
     table = Table(*report.names, "", box=None, padding=(0, 2, 0, 0))
     for column in table.columns[:2]:
         column.no_wrap = True
+    table.columns[-1].overflow = "fold"
     for row in report.expectations or ():
-        cells = (Text(side.cell, style=CELL_STYLES[side.is_met]) for side in (row.a, row.b))
+        cells = (Text(cell, style=CELL_STYLES[mark]) for cell, mark in zip(row.cells, row.marks, strict=True))
         text = Text(row.text)
         if row.remark:
             text.append(f"\n{row.marked_remark}", style=ROW_STYLES[row.status])
@@ -136,7 +137,7 @@ def step_title(report: Report, step: int) -> str:
     if not 0 <= step < len(report.a[0].steps):
         return "before the first step" if step < 0 else f"step {step}"
     seconds, what = report.a[0].steps[step]
-    return textwrap.shorten(f"step {step} (at {seconds:g} s) {step_words(what)}", 110, placeholder=" …")
+    return textwrap.shorten(f"step {step} (at {round(seconds, 1):g} s) {step_actions(what)}", 110, placeholder=" …")
 
 
 def rendered(item: Item, verdict: str, report: Report) -> list[Text]:

@@ -71,7 +71,8 @@ def load(scenario: str, *, force: bool) -> Loaded:
         raise click.UsageError(str(error)) from None
     if not loaded.scenario.spec.replayable and not force:
         raise click.UsageError(
-            f"{loaded.path}: this scenario is not marked replayable; --force runs it on a real cluster anyway"
+            f"{loaded.path}: this scenario is not marked replayable; set `replayable: true` in its spec if it can run "
+            "on a real cluster, or try it with `kubesim replay --force`"
         )
     return loaded
 

@@ -127,7 +127,7 @@ spec:
         where:
           status.containerStatuses[app].restartCount: 6
           status.containerStatuses[app].state.waiting.message: {contains: back-off 5m0s restarting}
-      say: the back-off stops growing at five minutes
+      say: after the seventh crash, the kubelet reports the maximum back-off of five minutes
       timing:
         since:
           get: pods

@@ -102,6 +102,13 @@ spec:
       from: 30s
       by: 31s
       say: a report Pod is preempted
+    - never:
+        get: pods
+        selector: app=report
+        where:
+          status.conditions[DisruptionTarget].reason: PreemptionByScheduler
+        count: {min: 2}
+      say: the scheduler preempts no more Pods than necessary
     - eventually:
         get: deployment/checkout
         where:

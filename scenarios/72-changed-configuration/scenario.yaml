@@ -9,6 +9,8 @@ spec:
     An application reads a color from a ConfigMap in three ways: as an environment variable, as a file in a volume, and
     as a file mounted with subPath. Then the ConfigMap is updated.
   replayable: true
+  replay:
+    sameOutput: [2, 4]
   cluster:
     nodes: 1
   until: 3m

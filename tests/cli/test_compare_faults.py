@@ -54,6 +54,10 @@ def limits(**changed):
     return result("controllers.deployment.plan.resolve_limits", partial(replace, **changed))
 
 
+def without_spared(found):
+    return replace(found, victims=found.victims + found.spared, spared=()) if hasattr(found, "victims") else found
+
+
 HEALTH = "controllers.node_lifecycle.health"
 DEPLOYMENT = "controllers.deployment"
 # The lesson, the fault, and words of the expectation or the state that must be reported.
@@ -64,7 +68,7 @@ FAULTS = {
     "node grace period of 60 s": ("node-failure", value(f"{HEALTH}.MONITOR_GRACE_PERIOD_NS", 60 * SECOND), "Lease"),
     "first back-off of 60 s": ("crash-loop", back_off(60.0, 300.0), "the back-off doubles"),
     "first back-off of 5 s": ("crash-loop", back_off(5.0, 300.0), "the back-off doubles"),
-    "back-off without a limit": ("crash-loop", back_off(10.0, 3000.0), "stops growing"),
+    "back-off without a limit": ("crash-loop", back_off(10.0, 3000.0), "maximum back-off"),
     "SIGKILL at once": ("graceful-termination", grace_period(lambda _: 0.1), "ignores SIGTERM"),
     "SIGKILL 8 s late": ("graceful-termination", grace_period(lambda seconds: seconds + 8), "grace period of 20"),
     "no preStop hook": ("graceful-termination", returns("kubelet.container_killer.pre_stop_of", None), "keeps serving"),
@@ -98,6 +102,14 @@ FAULTS = {
     "quota not enforced": ("quota", returns("apiserver.admission.resource_quota._exceeded_resources", []), "quota"),
     "exit codes not matched": ("job-retries", returns("controllers.job.policies.match_on_exit_codes", ""), "code 42"),
     "no preemption": ("preemption", returns("scheduler.plugins.default_preemption.potential_nodes", []), "preempted"),
+    "ConfigMap volumes not updated": (
+        "changed-configuration", value("kubelet.mounted_files.SYNC_SECONDS", 600.0), "prints",
+    ),
+    "no victim is spared": (
+        "preemption",
+        result("scheduler.preemption.candidates.VictimSearch.select_victims_on_node", without_spared),
+        "no more Pods",
+    ),
     "Pod Security not enforced": (
         "pod-security", returns("apiserver.admission.pod_security.PodSecurity.handles", False), "is rejected",
     ),

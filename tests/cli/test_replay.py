@@ -63,7 +63,7 @@ def test_a_scenario_that_is_not_marked_replayable_needs_force(call: Call, file: 
     scenario.write_text(f"{{apiVersion: kubesim.dev/v1alpha1, kind: Scenario, metadata: {{name: mine}}, spec: {spec}}}")
     code, _, err = call("replay", str(scenario), "--kubeconfig", file)
     assert code == 2
-    assert "is not marked replayable; --force runs it on a real cluster anyway" in err
+    assert "is not marked replayable; set `replayable: true`" in err
     code, _, err = call("replay", str(scenario), "--force", "--kubeconfig", file)
     assert (code, "cannot be reached" in err) == (2, True)
 

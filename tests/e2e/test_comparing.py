@@ -34,7 +34,7 @@ def test_compare_runs_a_scenario_on_both_clusters_and_finds_no_differences(behav
     options = ("--scenario", "scale-up-and-down", "--context", "demo", "--keep", str(runs), "--report", str(page))
     done = cluster.try_(*KUBESIM, "compare", *options, "--tolerance", "6s", seconds=200)
     assert done.code == 0, done.output
-    assert "✔ cluster and kubesim agree." in done.output
+    assert "✔ the cluster and kubesim agree." in done.output
     assert [path.name for path in sorted(runs.rglob("*.gz"))] == ["1.jsonl.gz", "1.jsonl.gz"]
     assert "cluster and kubesim agree." in page.read_text()
 

@@ -14,7 +14,7 @@ from tests.e2e.conftest import Served, report_retry
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 
 KUBESIM = (sys.executable, "-m", "kubesim.cli.main")
-MATCH = "✔ kubesim and cluster agree."
+MATCH = "✔ kubesim and the cluster agree."
 
 
 @pytest.mark.parametrize(

@@ -21,11 +21,6 @@ class Observation(msgspec.Struct, frozen=True):
     cause_at: float | None = None  # When its timer started, if the lesson names that cause.
     seen: str = ""  # The actual state, if it was not met.
 
-    @property
-    def cell(self) -> str:
-        """`✔ 1:42`."""
-        return MARKS[self.is_met] + ("" if self.at is None else f" {minutes(self.at)}")
-
     def as_object(self) -> Object:
         """The observation as plain data."""
         found = {"met": self.is_met, "seconds": self.at, "causeSeconds": self.cause_at, "seen": self.seen or None}
@@ -41,6 +36,19 @@ class Row(msgspec.Struct, frozen=True):
     status: RowStatus
     remark: str = ""
     step: int = 0  # The step during which it was decided.
+
+    @property
+    def marks(self) -> list[str]:
+        """A mark for each side. `≠` means that both met the expectation, but at different times."""
+        if self.status == "differs" and self.a.is_met and self.b.is_met:
+            return ["≠", "≠"]
+        return [MARKS[side.is_met] for side in (self.a, self.b)]
+
+    @property
+    def cells(self) -> tuple[str, str]:
+        """The mark and the time of each side, such as `✔ 1:42`."""
+        times = ["" if side.at is None else f" {minutes(side.at)}" for side in (self.a, self.b)]
+        return self.marks[0] + times[0], self.marks[1] + times[1]
 
     @property
     def marked_remark(self) -> str:

@@ -115,7 +115,14 @@ def step_actions(step: dict[str, object]) -> str:
 
 def step_words(step: dict[str, object]) -> str:
     """Describes a step without its time."""
-    return ", ".join(f"{key}: {value}" for key, value in step.items() if key != "at") or NOTHING
+    return ", ".join(action_words(key, value) for key, value in step.items() if key != "at") or NOTHING
+
+
+def action_words(key: str, value: object) -> str:
+    """`kubectl scale …`, or `fault: …`."""
+    if key == "kubectl" and isinstance(value, list):
+        return "; ".join(f"kubectl {line}" for line in value)
+    return f"{key}: {value}"
 
 
 def change_findings(a: Outcome, b: Outcome, pairs: Pairs, rules: Rules) -> Iterator[Finding]:

@@ -74,7 +74,7 @@ class RecordedRun(msgspec.Struct, frozen=True):
         if self.is_simulated:
             return "kubesim"
         kind = self.replay.get("cluster")
-        return str(kind) if kind and kind != "kubesim" else "cluster"
+        return str(kind) if kind and kind != "kubesim" else "the cluster"
 
     @property
     def description(self) -> str:

@@ -18,6 +18,7 @@ from kubesim.history.where import World
 State = dict[tuple[str, str], str]  # (`Deployment/web`, `readyReplicas`) -> value. A count of 0 is left out.
 Fact = tuple[str, str, object]
 
+EXISTS = "objects with this name"
 COUNTED_KINDS = (
     "Deployment", "ReplicaSet", "ReplicationController", "StatefulSet", "DaemonSet", "Job", "PodDisruptionBudget",
 )  # fmt: skip
@@ -106,7 +107,7 @@ def workload_facts(kind: str, stored: Stored) -> Iterator[Fact]:
             yield name, f"replicas of revision {revision}", field(obj, "spec.replicas")
         return
     name = label(kind, stored.namespace, stored.name)
-    yield name, "exists", True
+    yield name, EXISTS, 1
     yield from ((name, what, value) for what, value in (counters(kind, obj) or {}).items() if what not in IGNORED)
     for entry in field(obj, "status.conditions") or ():
         yield name, f"condition {entry['type']}", f"{entry['status']} ({entry.get('reason', '')})"

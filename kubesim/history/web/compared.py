@@ -20,7 +20,7 @@ from kubesim.history.web.report import file_of
 from kubesim.history.web.run_data import data_of
 from kubesim.plurals import pluralize
 
-CELL_CLASSES = {True: "is-met", False: "is-failed", None: "same"}
+CELL_CLASSES = {"✔": "is-met", "✘": "is-failed", "≠": "is-failed", "-": "same"}
 POD_STATES = {
     "running": "ready", "waiting": "not ready", "failed": "failing", "unknown": "node unreachable",
     "ending": "terminating or completed",
@@ -85,7 +85,9 @@ def expectations(report: Report) -> Iterator[str]:
     yield "".join(f'<th scope="col">{escape(name)}</th>' for name in (*report.names, "Expectation"))
     yield "</tr></thead><tbody>"
     for row in report.expectations:
-        cells = "".join(f'<td class="{CELL_CLASSES[side.is_met]}">{side.cell}</td>' for side in (row.a, row.b))
+        cells = "".join(
+            f'<td class="{CELL_CLASSES[mark]}">{cell}</td>' for cell, mark in zip(row.cells, row.marks, strict=True)
+        )
         remark = f"<small>{escape(row.marked_remark)}</small>" if row.remark else ""
         yield f'<tr data-status="{row.status}">{cells}<th scope="row">{escape(row.text)}{remark}</th></tr>'
     yield "</tbody></table>"

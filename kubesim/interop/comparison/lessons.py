@@ -17,6 +17,7 @@ from kubesim.interop.comparison.recordings import (
     run_directories,
     save_recording,
     shipped_recordings,
+    without_paths,
     write_shipped,
 )
 from kubesim.interop.comparison.request import RealRuns, connect
@@ -106,6 +107,6 @@ class LessonComparison:
                 # The state can depend on the scheduler's random choice between equal nodes.
                 simulate_beside(self._lessons[name], real, simulated, SEEDS)
                 report = compared((str(real),), (str(simulated),), self._rules)
-            return LessonResult(name, report)
+            return LessonResult(name, without_paths(report) if self._request.keep is None else report)
         except ComparisonError as error:
             return LessonResult(name, problem=str(error), has_run=isinstance(error, SimulationError))

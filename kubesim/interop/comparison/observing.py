@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from itertools import groupby
 
+from kubesim.api.meta import field
 from kubesim.api.resources import LEASES, SECRETS
 from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import DELETED
@@ -17,7 +18,7 @@ from kubesim.history.compare.recorded_run import LESSON
 from kubesim.history.compare.settled_state import State, settled_state
 from kubesim.history.recording.observer import RECORDED
 from kubesim.history.recording.scope import APPENDIX
-from kubesim.lessons.scenario.check import parse_check
+from kubesim.lessons.scenario.check import describe_count, parse_check
 from kubesim.lessons.scenario.expectations import TrackedExpectation, Verdict, allow_slack, track_expectations
 from kubesim.lessons.scenario.outline import Outline
 from kubesim.lessons.scenario.schema import Check, Timing
@@ -92,7 +93,9 @@ def observation_of(entry: TrackedExpectation, cause: Cause, rows: Sequence[Objec
     assert entry.at_seconds is not None, "the end decides every expectation"
     at = round(entry.at_seconds, 3)
     if entry.verdict is Verdict.FAILED:
-        return Observation(False, at, seen=entry.seen)
+        count = describe_count(entry.check.least, entry.check.most)
+        seen = entry.seen if entry.kind == "never" or entry.check.name else f"{count} should match, but {entry.seen}"
+        return Observation(False, None if entry.kind == "eventually" else at, seen=seen)
     if entry.kind in ("always", "never"):
         return Observation(True)
     return Observation(True, at, cause.last_before(at))
@@ -139,6 +142,17 @@ def apply_change(world: MutableWorld, row: Object) -> None:
         known.pop(stored.key, None)
     else:
         known[stored.key] = stored
+
+
+def outputs_of_steps(rows: Sequence[Object]) -> list[str]:
+    """What the commands of each step printed."""
+    outputs: list[list[str]] = []
+    for row in rows:
+        if "step" in row:
+            outputs.append([])
+        elif outputs and field(row, "line.style") == "output":
+            outputs[-1].append(str(field(row, "line.text")))
+    return ["\n".join(lines) for lines in outputs]
 
 
 def states_before_steps(rows: Sequence[Object]) -> list[State]:

@@ -15,12 +15,12 @@ from pydantic import ValidationError
 
 from kubesim.history.compare.expectation_rows import Observation, Row, RowStatus
 from kubesim.history.compare.findings import Aspect, Finding
-from kubesim.history.compare.pair import Rules, step_findings
+from kubesim.history.compare.pair import Rules, step_findings, step_words
 from kubesim.history.compare.recorded_run import LESSON, RecordedRun
 from kubesim.history.compare.runs import Item, Report
-from kubesim.history.compare.settled_state import State, differing_facts
+from kubesim.history.compare.settled_state import EXISTS, State, differing_facts
 from kubesim.interop.comparison.errors import ComparisonError
-from kubesim.interop.comparison.observing import observe_expectations, states_before_steps
+from kubesim.interop.comparison.observing import observe_expectations, outputs_of_steps, states_before_steps
 from kubesim.lessons.scenario import library, load_scenario
 from kubesim.lessons.scenario.expectations import track_expectations
 from kubesim.lessons.scenario.outline import Outline
@@ -36,6 +36,7 @@ class Side(NamedTuple):
     run: RecordedRun
     expectations: list[Observation]
     states: list[State]
+    outputs: list[str]
 
     def step_at(self, seconds: float) -> int:
         """The number of the step that was the last to start by then; -1 before the first."""
@@ -57,11 +58,16 @@ def judge_lesson(events: Report, rules: Rules) -> Report:
         best_row([compare_expectation(entry.index, entry.text, outline, *pair, rules) for pair in pairs])
         for entry in track_expectations(outline.expect, outline.until)
     )
-    counted = ("differs", "explained") if rules.strict else ("differs",)
-    differences = [Item(finding_of(row), len(pairs)) for row in rows if row.status in counted]
+    steps_run = min(len(side.outputs) for side in (*a, *b))
+    rows += tuple(
+        best_row([compare_output(step, *pair) for pair in pairs])
+        for step in outline.same_output
+        if 0 <= step < steps_run
+    )
+    differences = [Item(finding_of(row), len(pairs)) for row in rows if row.status == "differs"]
     found = [{each.identity: each for each in state_findings(*pair, rules)} for pair in pairs]
     differences += [Item(each, len(pairs)) for key, each in found[0].items() if all(key in more for more in found)]
-    lesson = replace(events, names=names, expectations=rows, allowance=allowance_of(rules))
+    lesson = replace(events, names=names, expectations=rows, allowance=allowance_of(rules), widened=0)
     if rules.strict:
         return replace(lesson, differences=(*differences, *events.differences))
     return replace(lesson, differences=tuple(differences), notes=events.differences)
@@ -96,7 +102,8 @@ def side_names(a: RecordedRun, b: RecordedRun) -> tuple[str, str]:
 def observe(name: str, run: RecordedRun, outline: Outline, rules: Rules) -> Side:
     """Evaluates one run."""
     slack = None if run.is_simulated else rules.slack_seconds
-    return Side(name, run, observe_expectations(run.rows, outline, slack), states_before_steps(run.rows))
+    expectations = observe_expectations(run.rows, outline, slack)
+    return Side(name, run, expectations, states_before_steps(run.rows), outputs_of_steps(run.rows))
 
 
 def best_row(rows: Sequence[Row]) -> Row:
@@ -115,16 +122,19 @@ def compare_expectation(index: int, text: str, outline: Outline, a: Side, b: Sid
     if ours.is_met is None or theirs.is_met is None:
         return Row(text, ours, theirs, "not recorded", "not compared: a recording lacks this kind of object")
     step = min(a.step_at(ours.at or theirs.at or 0), b.step_at(theirs.at or ours.at or 0))
-    if unmet := [f"{side.name}: {seen.seen}" for side, seen in ((a, ours), (b, theirs)) if not seen.is_met]:
+    if unmet := [f"on {side.name}, {seen.seen}" for side, seen in ((a, ours), (b, theirs)) if not seen.is_met]:
         return Row(text, ours, theirs, "differs", "; ".join(unmet), step)
     if ours.at is None or theirs.at is None:
         return Row(text, ours, theirs, "agrees")
     timing = outline.expect[index].timing or Timing()
     if timing.since is None:
         durations = a.since_step(step, ours.at), b.since_step(step, theirs.at)
+    elif ours.cause_at is None and theirs.cause_at is None:
+        remark = f"neither side recorded {timing.cause} before it; check timing.since in the scenario"
+        return Row(text, ours, theirs, "differs", remark, step)
     elif ours.cause_at is None or theirs.cause_at is None:
         side = a if ours.cause_at is None else b
-        return Row(text, ours, theirs, "differs", f"{side.name}: it was met before {timing.cause}", step)
+        return Row(text, ours, theirs, "differs", f"{side.name} met it before {timing.cause}", step)
     else:
         durations = ours.at - ours.cause_at, theirs.at - theirs.cause_at
     status, remark = compare_durations(durations, timing, a, b, rules)
@@ -140,7 +150,7 @@ def compare_durations(
     if timing.since is None and not slow.run.is_simulated:
         allowed += rules.slack_seconds  # Without a named cause, the time includes the work of a real machine.
     known = 0.0
-    if slow.run.is_simulated != quick.run.is_simulated:
+    if slow.run.is_simulated != quick.run.is_simulated and not rules.strict:
         known = timing.earlier if slow.run.is_simulated else timing.later
     measured = f"{durations[0]:.0f} s on {a.name} and {durations[1]:.0f} s on {b.name} after {timing.cause}"
     if most - least <= allowed:
@@ -150,9 +160,20 @@ def compare_durations(
     return "differs", f"{measured}; the tolerance is {allowed + known:g} s"
 
 
+def compare_output(step: int, a: Side, b: Side) -> Row:
+    """Compares what the commands of a step printed."""
+    start, action = a.run.steps[step]
+    text = f'{step_words({"kubectl": action.get("kubectl")})} prints "{a.outputs[step]}"'
+    ours = Observation(True, start)
+    theirs = Observation(a.outputs[step] == b.outputs[step], b.run.steps[step][0])
+    if theirs.is_met:
+        return Row(text, ours, theirs, "agrees")
+    return Row(text, ours, theirs, "differs", f'on {b.name}, it prints "{b.outputs[step]}"', step)
+
+
 def finding_of(row: Row) -> Finding:
     """A row that differs, in the form of all other differences."""
-    return Finding("different", "expectation", row.step, "Expectation", row.text, row.a.cell, row.b.cell)
+    return Finding("different", "expectation", row.step, "Expectation", row.text, *row.cells)
 
 
 def state_findings(a: Side, b: Side, rules: Rules) -> Iterator[Finding]:
@@ -161,6 +182,8 @@ def state_findings(a: Side, b: Side, rules: Rules) -> Iterator[Finding]:
     yield from (finding for finding in steps if finding.aspect == "step" and finding.verdict != "same")
     for step, (ours, theirs) in enumerate(zip(a.states[1:], b.states[1:], strict=False)):
         for name, what in differing_facts(ours, theirs):
+            if what != EXISTS and ours.get((name, EXISTS)) != theirs.get((name, EXISTS)):
+                continue
             aspect: Aspect = "endpoints" if name.startswith("Service/") else "state"
             values = ours.get((name, what), "none"), theirs.get((name, what), "none")
             yield Finding("different", aspect, step, name, f"{what} at the end of the step", *values)

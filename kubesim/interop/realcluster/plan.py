@@ -280,7 +280,9 @@ def warnings_of(loaded: Loaded, present: int) -> list[str]:
     wanted = len(node_names(loaded.scenario))
     found = []
     if present != wanted:
-        found.append(f"the scenario is for {wanted} nodes, the cluster has {present}: placements may differ")
+        found.append(
+            f"the scenario is for {pluralize(wanted, 'node')}, the cluster has {present}: placements may differ"
+        )
     if loaded.scenario.spec.traffic or any(step.packet is not None for step in loaded.scenario.spec.steps):
         found.append("connections and traffic are only generated in a simulation: these steps are skipped")
     if images := [image for image in spec.images if image not in loaded.scenario.spec.replay.stand_ins]:

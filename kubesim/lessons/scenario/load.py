@@ -197,11 +197,20 @@ def _checks(loaded: Loaded, schema: Schema, *, runs_code: bool) -> Iterator[Call
         yield partial(_check_etcd, loaded, index, step)
         if step.when is not None:
             yield partial(check_check, loaded, schema, step.when, "spec", "steps", index, "when")
+    yield partial(_check_same_output, loaded)
     for index, expectation in enumerate(loaded.scenario.spec.expect):
         yield partial(check_check, loaded, schema, expectation.check, "spec", "expect", index, expectation.kinds[0])
         yield partial(_check_deadline, loaded, index, expectation)
         if expectation.cause is not None:
             yield partial(check_check, loaded, schema, expectation.cause, "spec", "expect", index, "timing", "since")
+
+
+def _check_same_output(loaded: Loaded) -> None:
+    spec = loaded.scenario.spec
+    with_commands = [index for index, step in enumerate(spec.steps) if step.kubectl]
+    if wrong := [index for index in spec.replay.same_output if index not in with_commands]:
+        where = loaded.locate("spec", "replay", "sameOutput")
+        raise ScenarioError(f"{where}: replay.sameOutput: there is no step {wrong[0]} with a kubectl command")
 
 
 def _check_figure(loaded: Loaded, index: int, name: str) -> None:

@@ -17,11 +17,14 @@ class Outline(Model):
     expect: list[Expectation] = Field(default=[])
     step_times: list[float | None] = Field(default=[])  # None for a step without `at`.
     until: float = 0
+    same_output: list[int] = Field(default=[])
 
     @classmethod
     def of(cls, spec: Spec) -> Self:
         """The outline of a scenario."""
-        return cls.model_construct(expect=spec.expect, step_times=[step.at for step in spec.steps], until=spec.until)
+        times = [step.at for step in spec.steps]
+        outputs = spec.replay.same_output
+        return cls.model_construct(expect=spec.expect, step_times=times, until=spec.until, same_output=outputs)
 
     def as_object(self) -> Object:
         """The outline as plain data."""

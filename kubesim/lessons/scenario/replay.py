@@ -34,6 +34,9 @@ class ReplaySettings(Model):
     namespaces: list[str] = Field(
         default=[], description="The namespaces that it creates. Each gets a temporary name on a real cluster."
     )
+    same_output: list[int] = Field(
+        default=[], description="The steps, counted from 0, whose commands must print the same in a comparison."
+    )
 
     @model_validator(mode="after")
     def _distinct_stand_ins(self) -> Self:

@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 from typing import Annotated, Any, Literal, Self
 
-from pydantic import BeforeValidator, Field, model_validator
+from pydantic import BeforeValidator, Field, field_validator, model_validator
 from pydantic.alias_generators import to_snake
 
 from kubesim.api.selectors import parse_label_selector
@@ -275,8 +275,17 @@ class Timing(Model):
     earlier: Seconds = Field(default=0, description="How much earlier it may be.")
     because: str = Field(default="", description="The reason for `later` or `earlier`.")
 
+    @field_validator("since", mode="before")
+    @classmethod
+    def _is_a_cause(cls, value: object) -> object:
+        if isinstance(value, str) and value != "heartbeat":
+            raise ValueError("expected `heartbeat`, or a check such as {get: pod/web}")
+        return value
+
     @model_validator(mode="after")
-    def _has_a_reason(self) -> Self:
+    def _is_complete(self) -> Self:
+        if self.event and not isinstance(self.since, Check):
+            raise ValueError("event requires a check in since")
         if bool(self.later or self.earlier) != bool(self.because):
             raise ValueError("later and earlier require because, and because requires one of them")
         return self

@@ -63,8 +63,15 @@ def test_a_timer_is_measured_from_its_cause() -> None:
     expect = {"eventually": READY, "timing": TIMER}
     real = recording(40, real=True, expect=expect, created_after=25)
     (row,) = judged([real], [recording(40, real=False, expect=expect)]).expectations
-    assert (row.status, row.a.cell, row.b.cell) == ("agrees", "✔ 1:15", "✔ 0:51")
+    assert (row.status, *row.cells) == ("agrees", "✔ 1:15", "✔ 0:51")
     assert row.remark == "40 s on minikube and 40 s on kubesim after its creation"
+
+
+def test_a_cause_that_neither_side_has_is_blamed_on_the_scenario() -> None:
+    expect = {"eventually": READY, "timing": {"since": "heartbeat"}}
+    (row,) = judged(*([recording(5, real=real, expect=expect)] for real in (True, False))).expectations
+    assert (row.status, row.marks) == ("differs", ["≠", "≠"])
+    assert row.remark.endswith("check timing.since in the scenario")
 
 
 def test_a_window_moves_with_a_step_that_started_late() -> None:
