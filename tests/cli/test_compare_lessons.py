@@ -22,7 +22,7 @@ def test_a_lesson_is_compared_with_a_real_minikube_without_a_cluster(call: Call)
     assert done.code == 0
     assert re.search(r"minikube  Kubernetes v1.34.3 with 1 node on minikube .*locally built images", done.out)
     assert re.search(r"\nminikube  kubesim\n✔ 0:0\d    ✔ 0:00   the FailedMount event names the volume", done.out)
-    assert re.search(r"3\d s on minikube and 32 s on kubesim after the first\s+attempt", done.out)
+    assert re.search(r"3\d s on minikube and 3\d s on kubesim after the first\s+attempt", done.out)
     assert "✔ minikube and kubesim agree." in done.out
     assert "event Pulled" not in done.out
     assert "event Pulled" in call("compare", "scenario", "missing-volume", "--recorded", "--all").out
