@@ -8,7 +8,7 @@ spec:
   question: |
     "We created a HorizontalPodAutoscaler (HPA) for the Deployment api before tomorrow's sale, but TARGETS shows
     `<unknown>/70%`. Metrics are available: `kubectl top pods` works. On a normal day, each Pod uses about 100m of CPU.
-    Please make the HPA work, and keep its target and its other settings."
+    Please make the HPA work, and keep its target and its other settings. Normal load must not exceed 200% utilization."
   cluster:
     nodes: 2
     addons: [metrics-server]
@@ -39,7 +39,7 @@ spec:
           spec.containers[0].resources.requests.cpu: {not: {atLeast: 50m}}
           metadata.deletionTimestamp: {exists: false}
         count: 0
-      say: Normal load does not look like a traffic spike to the HPA
+      say: Normal load is at most 200% utilization
   hints:
     - Look at the conditions in `kubectl describe hpa api`. Which one is False, and why?
     - The target is a percentage, but the metrics report absolute usage. What is it a percentage of?
@@ -63,4 +63,4 @@ spec:
       misses: The HPA can
     - say: A CPU request that is far too small
       run: kubectl set resources deployment/api --requests=cpu=1m
-      misses: Normal load does
+      misses: Normal load is

@@ -76,7 +76,7 @@ spec:
                         every: {key: app, operator: In, values: {contains: results}}
                     - podAffinityTerm.labelSelector.matchExpressions: {every: {key: app, operator: Exists}}
       say: A rule in the Pod template spreads future Pods, too
-      otherwise: no rule lets a third Pod run and keeps all three from sharing a node
+      otherwise: no rule that allows three Pods spreads them over both nodes
   hints:
     - Run `kubectl describe pod` on the Pending Pod. Which rule excludes both nodes?
     - The Pod template has a podAntiAffinity rule. What does it require of Pods on the same node?
@@ -106,7 +106,7 @@ spec:
       run: "kubectl patch deployment/results -p 'spec: {template: {spec: {affinity: null}}}'"
       misses: A rule
     - say: A constraint that selects other Pods
-      run: "sed 's/^            matchLabels: .*/            matchLabels: {app: result}/' solution.yaml | kubectl apply -f -"
+      run: "sed '/^            matchLabels/s/results/result/' solution.yaml | kubectl apply -f -"
       misses: A rule
     - say: A constraint that allows three Pods on one node
       run: "sed 's/maxSkew: 1/maxSkew: 3/' solution.yaml | kubectl apply -f -"
