@@ -94,9 +94,9 @@ class Playground:
         (self.folder / "pod.yaml").write_text(POD)
         return load_scenario(self.folder / "scenario.yaml")
 
-    async def play(self, **changes: Any) -> list[dict[str, Any]]:
+    async def play(self, text: str = SCENARIO, **changes: Any) -> list[dict[str, Any]]:
         """A run of the scenario; its recording."""
-        loaded, recording = self.scenario(), io.BytesIO()
+        loaded, recording = self.scenario(text), io.BytesIO()
         async with self.session(**changes) as session:
             plan = await session.plan(loaded)
             await session.check(plan)
@@ -376,7 +376,7 @@ def test_losing_the_cluster_aborts_the_run_and_prints_the_cleanup_commands(
 
     async def main() -> None:
         async with playground(tmp_path) as here:
-            running = asyncio.ensure_future(here.play())
+            running = asyncio.ensure_future(here.play(SCENARIO.replace("until: 20s", "until: 1h")))
             await until(here.log.exists)
             await here.http_server.stop()
             with pytest.raises(RealClusterError, match=r"has not responded for 0.2 s: aborting the replay"):
