@@ -187,19 +187,26 @@ class Client:
     # -- in the program's thread ----------------------------------------------------------------------
 
     def _change(self, summary: str, call: Callable[[], Awaitable[Value]]) -> Value:
-        """Performs a call in the cluster, and shows it in the timeline."""
+        """Performs a call in the cluster, and shows it in the timeline. `summary` begins with the method."""
         location = self._run.caller_location()
 
         def record(text: str) -> None:
             self._run.cluster.sim.trace.emit(PROGRAM, name=self._process, text=f"{text}  [{location}]", style=REQUEST)
 
+        async def run_hooks(*, has_failed: bool) -> None:
+            for hook in tuple(self._run.after_cri_call):
+                await hook(summary.partition(" ")[0], has_failed)
+
         async def perform() -> Value:
             record(summary)
             try:
-                return await call()
+                result = await call()
             except CriError as error:
                 record(f"{summary} failed with {error.code}")
+                await run_hooks(has_failed=True)
                 raise
+            await run_hooks(has_failed=False)
+            return result
 
         return self._run.call_blocking(perform)
 

@@ -49,6 +49,7 @@ class Run:
         connection: Counts the programs' requests, and injects faults into their watches and writes.
         rules: The rules that judge each write. A script can add more.
         cri_rules: The same for calls to a container runtime.
+        after_cri_call: Awaited before a CRI call that changes something returns, with its method and whether it failed.
         settings: The lab's settings, with the student's values.
         state: Free for a script and its rules to share.
         score: The measurements of the lab's `score` script, by name.
@@ -63,6 +64,7 @@ class Run:
     def __init__(self, lab: Lab, stage: Stage, submission: Submission, *, is_built_in: bool = False) -> None:
         self.rules: list[Rule] = [*lab.rules, *stage.rules]
         self.cri_rules: list[CriRule] = [*lab.cri_rules]
+        self.after_cri_call: list[Callable[[str, bool], Awaitable[None]]] = []
         self.settings = submission.settings
         self.state: dict[str, Any] = {}
         self.score: dict[str, str] = {}

@@ -18,6 +18,7 @@ from .pods import (
     exit_container,
     expect_crash_loop,
     expect_pull_error,
+    expect_pull_retries,
     expect_removed,
     expect_restarted,
     expect_started,
@@ -73,6 +74,7 @@ async def status(run: Run) -> None:
     web = await create_pod(run, "web", NGINX)
     await expect_started(run, web, "pull-error")
     await expect_status(run, web)
+    await expect_pull_retries(run)
     publish_image(run)
     for pod in broken:
         await expect_started(run, pod, "pull-error", seconds=PULL_RETRY_SECONDS + DEADLINE_SECONDS)
@@ -194,6 +196,21 @@ async def adoption(run: Run) -> None:
             await expect_restarted(run, pod, "sleep", "not-adopted")
         for pod in (web, worker, crashing, job, done, new):
             await expect_status(run, pod, "not-adopted")
+    await interrupt_starts(run)
+
+
+async def interrupt_starts(run: Run) -> None:
+    """The kubelet is killed between two CRI calls, while it starts a Pod and while it restarts a container."""
+    rule = "not-adopted"
+    for label, method in (("sandbox-only", "RunPodSandbox"), ("created-only", "CreateContainer")):
+        async with node.restarting_after(run, method, "not-started"):
+            pod = await create_pod(run, label, NGINX, SLEEP)
+        await expect_started(run, pod, rule)
+        await expect_status(run, pod, rule)
+    async with node.restarting_after(run, "CreateContainer", "not-restarted"):
+        exit_container(run, pod, "sleep", 1)
+    await expect_restarted(run, pod, "sleep", rule)
+    await expect_status(run, pod, rule)
 
 
 async def fault_search(run: Run) -> None:

@@ -1,8 +1,8 @@
 """The student's node: starts and kills its kubelet, and checks its Lease and its Ready condition."""
 
 import asyncio
-from collections.abc import Iterator
-from contextlib import contextmanager
+from collections.abc import AsyncIterator, Iterator
+from contextlib import asynccontextmanager, contextmanager
 
 from kubesim.api.resources import LEASES, NODES, PODS
 from kubesim.labs import RuleViolationError, Run, Write
@@ -62,6 +62,25 @@ def kill_kubelet(run: Run) -> None:
     """Kills the student's kubelet."""
     del run.state[UP_SINCE]
     run.cluster.faults.crash(KUBELET)
+
+
+@asynccontextmanager
+async def restarting_after(run: Run, method: str, rule: str) -> AsyncIterator[None]:
+    """Kills the kubelet before its next call of a CRI method returns, and restarts it. The block causes that call."""
+    is_called = asyncio.Event()
+
+    async def block(called: str, has_failed: bool) -> None:
+        if called == method and not has_failed:
+            is_called.set()
+            await asyncio.Event().wait()  # Killing the kubelet cancels the call.
+
+    run.after_cri_call.append(block)
+    yield
+    await run.within(DEADLINE_SECONDS, rule, f"you call {method}", lambda: "" if is_called.is_set() else "you have not")
+    run.after_cri_call.remove(block)
+    run.note(f"kills {KUBELET} directly after {method}")
+    kill_kubelet(run)
+    await start_kubelet(run)
 
 
 async def wait_until_idle(run: Run) -> None:

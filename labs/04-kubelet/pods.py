@@ -1,10 +1,11 @@
 """Creates the Pods of the kubelet lab, and waits until the runtime and the API server show the expected state."""
 
+from itertools import pairwise
 from typing import Any
 
 from kubesim.api.resources import NAMESPACES, PODS
 from kubesim.api.stored import Object
-from kubesim.labs import Run
+from kubesim.labs import RuleViolationError, Run
 
 from .instances import (
     back_off_left,
@@ -22,6 +23,9 @@ from .node import DEADLINE_SECONDS, DELETED, own_node, wait_until_idle
 from .rules import REPLACED_AT, ready_condition, restart_waits_for_back_off
 
 PULL_RETRY_SECONDS = 300
+MISSING_SECONDS_MIN = 60
+MISSING_SECONDS_MAX = 1050  # Any delay that doubles without a limit has missed the deadline by then.
+STEADY_RETRIES = 6  # A delay that doubles never fits so often into the time since the first pull.
 REPORTED_BACK_OFF_SECONDS = 20  # A shorter delay may be over before the kubelet reports it.
 MISSING_IMAGE = "nginx:next"
 NGINX = {"name": "nginx", "image": "nginx"}
@@ -125,6 +129,27 @@ async def expect_pull_error(run: Run, pod: Object) -> None:
 
     expected = f"the status of Pod {label_of(pod)} shows the failed pull"
     await run.within(DEADLINE_SECONDS, "pull-error", expected, problem)
+
+
+async def expect_pull_retries(run: Run) -> None:
+    """Checks the delays between failed pulls. It ends early if they do not grow, which keeps the stage fast."""
+    pulls = [run.now]
+    limit = PULL_RETRY_SECONDS + DEADLINE_SECONDS
+
+    async def record(method: str, has_failed: bool) -> None:
+        if method == "PullImage" and has_failed:
+            pulls.append(run.now)
+
+    run.after_cri_call.append(record)
+    seconds: float = MISSING_SECONDS_MIN
+    while run.now < pulls[0] + min(seconds, MISSING_SECONDS_MAX):
+        await run.wait(5)
+        longest = max(later - earlier for earlier, later in pairwise([*pulls, run.now]))
+        if longest > limit:
+            message = f"You did not repeat the failed pull of {MISSING_IMAGE} for {longest:.0f} s."
+            raise RuleViolationError("pull-error", f"{message} The limit is {PULL_RETRY_SECONDS} s.")
+        seconds = max(seconds, STEADY_RETRIES * longest)
+    run.after_cri_call.remove(record)
 
 
 async def expect_crash_loop(run: Run, pod: Object, name: str) -> None:

@@ -1,7 +1,7 @@
 """The student's store, with each call compared with the model."""
 
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from functools import partial
 from typing import Any
@@ -99,7 +99,9 @@ class CheckedStore:
 
     def write(self, key: str, value: str | None, expected: int | None = None) -> int | None:
         """Calls `put`, or `delete` if the value is None."""
-        state = f"The store was at revision {self.model.revision}, and the key at {self.model.revision_of(key)}."
+        key_revision = self.model.revision_of(key)
+        key_state = f"at {key_revision}" if key_revision else "did not exist"
+        state = f"The store was at revision {self.model.revision}, and the key {key_state}."
         correct = outcome_of(partial(self.model.write, key, value, expected))
         due = [watch for watch in self.watches if correct.value and key.startswith(watch.prefix)]
         for watch in due:
@@ -155,13 +157,16 @@ class CheckedStore:
                 raise RuleViolationError("history-kept", message, location)
 
     def _new_store(self) -> object:
-        def create() -> object:
+        def import_class() -> object:
             store_class = getattr(self._run.import_file(FILE), "Store", None)
             if store_class is None:
                 raise NameError(f"{FILE} must define the class Store")
-            return store_class(self._disk)
+            return store_class
 
-        outcome = self._call("Store(disk)", create)
+        imported, location = call_student(self._run, import_class)
+        if imported.error:
+            raise RuleViolationError(CRASH, f"Importing {FILE} raised {imported.error}.", location)
+        outcome = self._call("Store(disk)", imported.value, self._disk)
         if outcome.error:
             raise RuleViolationError("not-recovered", f"Store(disk) raised {outcome.error}.", self.location)
         return outcome.value
@@ -219,7 +224,8 @@ class CheckedStore:
         if is_due:
             violation = not_logged(action)
         elif watch.pending:
-            message = f"{action}, but the next event of that watch is {show(watch.pending[0])}."
+            due = watch.pending[0]
+            message = f"{action}, but the next event of that watch is {show(due)}{hidden_difference(entry, due)}."
             violation = RuleViolationError("wrong-event", message)
         else:
             is_canceled = watch.cancel is not None and watch not in self.watches
@@ -255,8 +261,36 @@ def describe_difference(actual: Outcome, correct: Outcome) -> str:
     did = f"raised {actual.error}" if actual.error else f"returned {show(actual.value)}"
     must = f"raise {correct.error}" if correct.error else f"return {show(correct.value)}"
     text = f"{did}, but it must {must}"
-    if isinstance(actual.value, list) and isinstance(correct.value, list):
-        missing = [f"{show(each)} is missing" for each in correct.value if each not in actual.value]
-        extra = [f"{show(each)} must not be in the list" for each in actual.value if each not in correct.value]
-        text += ". " + next(iter(missing + extra), "Each key must occur once, in sorted order")
-    return text
+    if not (isinstance(actual.value, list) and isinstance(correct.value, list)):
+        return text + hidden_difference(actual.value, correct.value)
+    if show(actual.value) == show(correct.value):
+        text = "returned a wrong list"
+    index = first_difference(actual.value, correct.value)
+    given, expected = actual.value[index : index + 1], correct.value[index : index + 1]
+    found, needed = (show(each[0]) if each else "the end of the list" for each in (given, expected))
+    text += f". The first difference is at index {index}: {found} instead of {needed}"
+    missing = [f"{show(each)} is missing" for each in correct.value if each not in actual.value]
+    extra = [f"{show(each)} must not be in the list" for each in actual.value if each not in correct.value]
+    reason = next(iter(missing + extra), "Each key must occur once, in sorted order")
+    return f"{text}{hidden_difference(given, expected)}. {reason}"
+
+
+def hidden_difference(actual: object, correct: object) -> str:
+    """A further sentence for two values that look the same, because a long string in them is shortened."""
+    if show(actual) != show(correct):
+        return ""
+    if isinstance(actual, str) and isinstance(correct, str):
+        index = first_difference(actual, correct)
+        found, needed = (each[index : index + 20] for each in (actual, correct))
+        return f". From index {index}, the shortened string has {found!r} instead of {needed!r}"
+    if isinstance(actual, tuple | list) and isinstance(correct, tuple | list):
+        index = first_difference(actual, correct)
+        if index < min(len(actual), len(correct)):
+            return hidden_difference(actual[index], correct[index])
+    return ""
+
+
+def first_difference(actual: Sequence[object], correct: Sequence[object]) -> int:
+    """The first index at which two sequences differ, or the length of the shorter one."""
+    length = min(len(actual), len(correct))
+    return next((index for index in range(length) if actual[index] != correct[index]), length)

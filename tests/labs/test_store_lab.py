@@ -1,5 +1,6 @@
 """The messages of the store lab. test_library.py checks its solutions."""
 
+import re
 from pathlib import Path
 
 import pytest
@@ -48,6 +49,24 @@ def test_an_exception_is_a_crash(tmp_path: Path, stage: int, old: str, new: str,
     failure = failure_of(tmp_path, stage, old, new)
     assert failure.rule == "crash"
     assert error in failure.message
+    assert ("The call was" in failure.message) == (error == "SystemExit")
+
+
+def test_a_wrong_order_names_the_first_difference(tmp_path: Path) -> None:
+    failure = failure_of(tmp_path, 3, "sorted(", "(lambda found: sorted(found, key=lambda e: e.key.split('/')))(")
+    assert re.search(r"The first difference is at index \d+: (\(.*\)) instead of (?!\1)\(", failure.message)
+
+
+def test_a_difference_inside_a_shortened_value_is_named(tmp_path: Path) -> None:
+    failure = failure_of(
+        tmp_path, 8, "send(entry)", "send((entry[0], entry[1].replace('metadata', 'Metadata'), entry[2]))"
+    )
+    assert "the shortened string has 'Metadata" in failure.message
+
+
+def test_a_wrong_conflict_says_that_the_key_did_not_exist(tmp_path: Path) -> None:
+    failure = failure_of(tmp_path, 2, "expected != current", "current and expected != current")
+    assert failure.message.endswith("and the key did not exist.")
 
 
 def test_generated_calls_find_a_mistake_and_are_shrunk(tmp_path: Path) -> None:
