@@ -22,7 +22,7 @@ import threading
 import traceback
 import warnings
 from collections.abc import AsyncIterator, Callable, Iterator, Mapping, MutableMapping, Sequence
-from contextlib import ExitStack, asynccontextmanager, contextmanager, suppress
+from contextlib import ExitStack, asynccontextmanager, contextmanager, nullcontext, suppress
 from contextvars import copy_context
 from functools import cache, cached_property, partial, wraps
 from pathlib import Path
@@ -38,6 +38,7 @@ from kubesim.sim.threads import BlockedError, Call, Threads, owner, running
 from kubesim.system import IS_WINDOWS
 from kubesim.system.files import with_slashes
 from kubesim.system.sockets import pair_socket
+from kubesim.testing.client_defaults import ClientDefaults
 from kubesim.testing.errors import ExitError, ThreadCrashError
 
 if TYPE_CHECKING:
@@ -73,6 +74,7 @@ class Container(Threads):
         self.http_server: SocketPairServer | None = None  # From the first connection on.
         self.ended: asyncio.Future[Exception | None] = self.loop.create_future()
         self.at_end = ExitStack()
+        self.client_defaults: ClientDefaults | None = None  # None if the operator also runs outside its threads.
         self._cluster = cluster
         self._client = client
         self._context = copy_context()
@@ -164,6 +166,7 @@ class Container(Threads):
             with (
                 swapped(os.environ, **self._variables),
                 swapped(vars(sys), argv=self.arguments, **self.streams),
+                self.client_defaults.installed() if self.client_defaults else nullcontext(),
                 time_machine.travel(self._cluster.sim.clock.unix_seconds(), tick=False),
             ):
                 yield

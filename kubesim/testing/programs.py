@@ -35,6 +35,7 @@ from kubesim.history.recording.moments import PROGRAM
 from kubesim.sim import Simulation
 from kubesim.sim.threads import Call
 from kubesim.system.processes import split_command
+from kubesim.testing.client_defaults import ClientDefaults
 from kubesim.testing.conditions import present
 from kubesim.testing.container import Container
 from kubesim.testing.errors import ExitError, MistakeError
@@ -49,7 +50,6 @@ RESTART_SECONDS = 10.0
 SHORT_SECONDS = 5.0
 SHORT_LIVES_MAX = 4
 ERROR_LENGTH_MAX = 160
-OFFICIAL_CLIENTS = ("kubernetes", "kubernetes_asyncio")
 ASSIGNMENT = re.compile(r"[A-Za-z_]\w*=.*", re.DOTALL)
 
 Make = Callable[..., "Program"]
@@ -187,9 +187,12 @@ class Program:
     async def _run_once(self, container: Container) -> Exception | None:
         """Runs the program once, and returns the error that ended it."""
         is_reloaded = any(sources_of(self._words))
+        defaults = ClientDefaults()
+        container.client_defaults = defaults
 
         def main() -> None:
-            container.at_end.enter_context(isolated_client_configuration(is_reloaded=is_reloaded))
+            if not is_reloaded:  # A function may rely on a configuration that was loaded when its module was imported.
+                defaults.inherit()
             error = outcome_of(self._main)
             if error is None:
                 container.join()
@@ -209,29 +212,6 @@ def describe_exit(error: Exception | None) -> str:
         return f"exits with {error.status}"
     summary = textwrap.shorten(str(error), ERROR_LENGTH_MAX, placeholder=" …")
     return f"crashes with {type(error).__name__}: {summary}".removesuffix(": ")
-
-
-@contextmanager
-def isolated_client_configuration(*, is_reloaded: bool) -> Iterator[None]:
-    """Hides the official clients' default configuration, which may be that of the test's real cluster.
-
-    A program whose modules are reloaded has to load its configuration, as in a new process. A function may rely on one
-    that was loaded when its module was imported, so that one is replaced with the simulated cluster's.
-    """
-
-    def configurations() -> dict[str, Any]:
-        return {name: sys.modules[name].client.Configuration for name in OFFICIAL_CLIENTS if name in sys.modules}
-
-    before = {name: configuration._default for name, configuration in configurations().items()}
-    for name, configuration in configurations().items():
-        configuration._default = None
-        if before[name] is not None and not is_reloaded:
-            sys.modules[name].config.load_incluster_config()
-    try:
-        yield
-    finally:
-        for name, configuration in configurations().items():
-            configuration._default = before.get(name)
 
 
 def outcome_of(main: Callable[[], object]) -> Exception | None:

@@ -127,3 +127,27 @@ def test_only_a_function_inherits_that_a_configuration_was_loaded(
     assert lines_of(f"python {tmp_path / 'main.py'}") == unconfigured
     assert lines_of(print_host) == [(0, "mine", "host: https://127.0.0.1:2")]
     assert Configuration._default is real
+
+
+def test_a_replica_keeps_its_configuration_when_another_one_exits(tmp_path: Path) -> None:
+    (tmp_path / "main.py").write_text(
+        "import os, time\n"
+        "from kubernetes import client, config\n"
+        "config.load_kube_config()\n"
+        "client.CoreV1Api().list_namespace()\n"
+        "time.sleep(1 if os.environ['HOSTNAME'] == 'first' else 2)\n"
+        "print(client.Configuration.get_default_copy().host)\n"
+    )
+
+    async def main() -> list[Line]:
+        async with SimCluster(0, without=["controller-manager", "scheduler"]) as cluster:
+            PRESENT.set(cluster)
+            story = Story(cluster)
+            for name in ("first", "second"):
+                cluster.add(name, program(f"python {tmp_path / 'main.py'}"))
+            await cluster.run_for(3)
+            await story.catch_up()
+            return story.lines()
+
+    hosts = {line.actor: line.text for line in run(main) if line.style == "output"}
+    assert hosts == {"first": "http://127.0.0.1:1", "second": "http://127.0.0.1:1"}
