@@ -15,6 +15,7 @@ class ClientDefaults:
 
     def __init__(self) -> None:
         self._own: dict[str, object] = {}
+        self._is_installed = False
         self._loaded_outside = [name for name, each in configurations().items() if each._default is not None]
 
     def inherit(self) -> None:
@@ -25,12 +26,17 @@ class ClientDefaults:
     @contextmanager
     def installed(self) -> Iterator[None]:
         """Installs the program's defaults for one turn of its threads."""
+        if self._is_installed:  # A new thread takes its first turn inside that of the thread that starts it.
+            yield
+            return
+        self._is_installed = True
         outer = {name: each._default for name, each in configurations().items()}
         for name, each in configurations().items():
             each._default = self._own.get(name)
         try:
             yield
         finally:
+            self._is_installed = False
             for name, each in configurations().items():
                 self._own[name] = each._default
                 each._default = outer.get(name)

@@ -129,6 +129,17 @@ def test_only_a_function_inherits_that_a_configuration_was_loaded(
     assert Configuration._default is real
 
 
+def test_a_new_thread_has_the_configuration_that_was_just_loaded(tmp_path: Path) -> None:
+    (tmp_path / "main.py").write_text(
+        "import threading, time\n"
+        "from kubernetes import client, config\n"
+        "config.load_kube_config()\n"
+        "threading.Thread(target=lambda: print(client.Configuration.get_default_copy().host)).start()\n"
+        "time.sleep(600)\n"
+    )
+    assert lines_of(f"python {tmp_path / 'main.py'}") == [(0, "mine", "http://127.0.0.1:1")]
+
+
 def test_a_replica_keeps_its_configuration_when_another_one_exits(tmp_path: Path) -> None:
     (tmp_path / "main.py").write_text(
         "import os, time\n"
