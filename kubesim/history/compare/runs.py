@@ -142,7 +142,8 @@ def side_description(runs: Sequence[RecordedRun]) -> str:
     server = first.replay.get("recordedOn") or first.meta.get("server") or first.meta.get("serverVersion") or ""
     if first.label in (REAL, SIMULATED):
         return str(server) + (f", {len(runs)} runs" if len(runs) > 1 else "")
-    return first.label + (f" and {len(runs) - 1} more" if len(runs) > 1 else "") + (f" ({server})" if server else "")
+    files = f"{first.label} and {len(runs) - 1} more" if len(runs) > 1 else first.label
+    return f"{files} ({server})" if server else files
 
 
 def compare_runs(a: Sequence[RecordedRun], b: Sequence[RecordedRun], rules: Rules) -> Report:

@@ -31,7 +31,7 @@ DRAWN = re.compile(r"(?<=-)[bcdfghjklmnpqrstvwxz2456789]{5,10}(-[bcdfghjklmnpqrs
 
 
 def compared_page(report: Report) -> str:
-    """Renders the whole page, using the first run of each side."""
+    """Renders the whole page. The timelines and the narrations are those of each side's first run."""
     first = report.a[0], report.b[0]
     # Otherwise both are narrated from their changes.
     are_told = all(any("line" in row for row in run.rows) for run in first)

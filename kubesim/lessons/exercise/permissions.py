@@ -76,4 +76,6 @@ def describe(atom: PolicyRule, namespace: str) -> str:
     """Describes a single permission, as in `list secrets in shop`."""
     verb = "use any verb on" if atom.verbs[0] == ALL else atom.verbs[0]
     what = (atom.urls or atom.resources)[0]
-    return f"{verb} {'all resources' if what == ALL else what} {f'in {namespace}' if namespace else 'cluster-wide'}"
+    target = "all resources" if what == ALL else what
+    scope = f"in {namespace}" if namespace else "cluster-wide"
+    return f"{verb} {target} {scope}"
