@@ -11,6 +11,7 @@ from kubesim.api.meta import field
 from kubesim.api.resources import CRON_JOBS, JOBS, SERVICES
 from kubesim.api.selectors import equality_selector
 from kubesim.api.stored import Object, Stored
+from kubesim.availability.findings import Risk
 from kubesim.availability.monitor import Quorum, answering_pods
 from kubesim.availability.workloads import (
     Workload,
@@ -48,6 +49,7 @@ class Application(msgspec.Struct, frozen=True):
     quorums: tuple[Quorum, ...] = ()
     broken_services: tuple[str, ...] = ()  # They have no endpoint although all Pods are Ready.
     notes: tuple[str, ...] = ()
+    warnings: tuple[Risk, ...] = ()
 
 
 def find_workloads(cluster: SimCluster, objects: Sequence[Object]) -> tuple[Workload, ...]:

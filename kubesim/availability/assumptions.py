@@ -18,6 +18,7 @@ from kubesim.addons import Addons
 from kubesim.addons.network_disk import DRIVER
 from kubesim.api.resources import NAMESPACES, PRIORITY_CLASSES, RUNTIME_CLASSES, SECRETS, STORAGE_CLASSES
 from kubesim.api.stored import Object
+from kubesim.availability.findings import Untested
 from kubesim.availability.prerequisites import DISKS, foreign_storage_classes, supply_prerequisites
 from kubesim.availability.selection import listing, select_objects
 from kubesim.cluster import SimCluster
@@ -53,6 +54,7 @@ class Installation(msgspec.Struct, frozen=True):
     objects: tuple[Object, ...]  # In the order of creation, including the supplied ones. Each names its namespace.
     assumptions: tuple[str, ...]  # Complete sentences.
     addons: tuple[str, ...] = ()  # They are enabled before the objects are applied.
+    untested: tuple[Untested, ...] = ()
 
 
 async def install(cluster: SimCluster, objects: Sequence[Object]) -> Installation:

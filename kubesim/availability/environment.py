@@ -57,16 +57,24 @@ class ClusterShape(msgspec.Struct, frozen=True):
 class Environment:
     """A cluster with the application. `cluster` is a shape or a scenario; `directory` is for temporary files.
 
+    A new cluster fits all `releases`, so that they can be compared on the same nodes. By default, it fits `objects`.
+
     Raises ManifestError if an object is rejected, and ScenarioError or NotReachedError if the scenario fails.
     """
 
     def __init__(
-        self, objects: Sequence[Object], cluster: ClusterShape | Loaded, directory: Path, seed: int | None = None
+        self,
+        objects: Sequence[Object],
+        cluster: ClusterShape | Loaded,
+        directory: Path,
+        seed: int | None = None,
+        releases: Sequence[Sequence[Object]] = (),
     ) -> None:
         self._source = cluster if isinstance(cluster, Loaded) else None
         self._directory = directory
         self._install_seconds = 0.0 if self._source is None else self._source.scenario.spec.until
-        self._spec = _spec_of_scenario(cluster) if isinstance(cluster, Loaded) else _spec_of_shape(cluster, objects)
+        fitted = [obj for release in releases or [objects] for obj in release]
+        self._spec = _spec_of_scenario(cluster) if isinstance(cluster, Loaded) else _spec_of_shape(cluster, fitted)
         if seed is not None:
             self._spec["seed"] = seed
         self.installation = Installation((), ())

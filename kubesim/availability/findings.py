@@ -92,6 +92,29 @@ class Finding(msgspec.Struct, frozen=True, kw_only=True):
         return self.kind, self.subject, self.fix
 
 
+class WarningKind(StrEnum):
+    """A risk that the search cannot turn into an outage."""
+
+    NO_PRESTOP = "no-prestop"
+    NOT_SPREAD = "not-spread"
+
+
+class Risk(msgspec.Struct, frozen=True):
+    """A warning. It does not change the exit code."""
+
+    kind: WarningKind
+    subject: str  # `Deployment default/web`
+    summary: str  # One sentence without its period.
+    fix: Fix
+
+
+class Untested(msgspec.Struct, frozen=True):
+    """A workload about which the search says nothing."""
+
+    subject: str  # `Rollout default/web`
+    reason: str  # A clause, such as `its controller does not run`.
+
+
 class Report(msgspec.Struct, kw_only=True):
     """The result of a search."""
 
@@ -105,3 +128,5 @@ class Report(msgspec.Struct, kw_only=True):
     tolerated_seconds: float  # The longest downtime that was within the limits.
     notes: list[str]
     assumptions: list[str]
+    warnings: list[Risk]
+    untested: list[Untested]

@@ -76,6 +76,8 @@ class Search:
             tolerated_seconds=self._tolerated_seconds,
             notes=list(dict.fromkeys([*self._application.notes, *self._notes])),
             assumptions=[*self._environment.assumptions, REPAIRS],
+            warnings=list(self._application.warnings),
+            untested=list(self._environment.installation.untested),
         )
 
     async def _start(self) -> tuple[Placement, bool]:
