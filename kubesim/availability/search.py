@@ -12,7 +12,7 @@ from functools import partial
 import msgspec
 
 from kubesim.api.stored import Object
-from kubesim.availability.application import Application, find_workloads, inspect_application
+from kubesim.availability.application import Application, find_workloads
 from kubesim.availability.environment import Environment
 from kubesim.availability.findings import Disruption, DisruptionKind, Finding, FindingKind, Report
 from kubesim.availability.placement import Placement, Signature, placement_of
@@ -88,10 +88,8 @@ class Search:
             self._application = Application(find_workloads(cluster, objects))
             trial = Trial(scenario_run, self._application)
             findings = await trial.start()
-            if trial.is_complete:
-                quorums = self._options.quorums
-                self._application = inspect_application(cluster, objects, quorums, has_operators=self._has_operators)
-                findings += map(trial.inspector.without_endpoints, self._application.broken_services)
+            findings += await trial.inspect(objects, self._options.quorums, has_operators=self._has_operators)
+            self._application = trial.application
             for finding in findings:
                 self._add(finding)
             return placement_of(cluster), trial.is_complete

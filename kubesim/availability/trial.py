@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 
 from kubesim.api.conditions import is_ready
 from kubesim.api.resources import HORIZONTAL_POD_AUTOSCALERS, NODES, PODS
 from kubesim.api.stored import Object, Stored
-from kubesim.availability.application import Application
+from kubesim.availability.application import Application, inspect_application
 from kubesim.availability.disruptions import crashed, drain_command, drain_nodes, rollout_command
 from kubesim.availability.findings import Disruption, DisruptionKind, Finding, FindingKind
 from kubesim.availability.inspection import CRASH_NOTICED_SECONDS, Inspector, TimedCluster
@@ -64,6 +64,18 @@ class Trial:
         if commands := list(self._scale_down_commands()):
             await self._kubectl("The load is low, so the replicas are reduced to minReplicas.", commands)
         return await self._recover(FindingKind.NOT_STARTED)
+
+    async def inspect(
+        self, objects: Sequence[Object], quorums: Mapping[str, int | None], *, has_operators: bool
+    ) -> list[Finding]:
+        """Sets `application` after `start`, and returns the mistakes that show without a disruption.
+
+        It does nothing if the application has not started. The arguments are those of `inspect_application`.
+        """
+        if not self.is_complete:
+            return []
+        self.application = inspect_application(self.cluster, objects, quorums, has_operators=has_operators)
+        return [self.inspector.without_endpoints(each) for each in self.application.broken_services]
 
     async def disrupt(self, disruption: Disruption) -> list[Finding]:
         """Runs a disruption and its repair, and returns what went wrong. Outages of any length are included."""
