@@ -142,6 +142,8 @@ def below_tls(transport: asyncio.Transport) -> asyncio.Transport | None:
 
 def unsent_bytes(transport: asyncio.Transport) -> int:
     """Returns the number of buffered bytes, including the encrypted ones in the transport under TLS."""
+    if getattr(transport, "_ssl_protocol", transport) is None:  # asyncio detaches a TLS transport that is closed twice.
+        return 0
     below = below_tls(transport)
     return transport.get_write_buffer_size() + (0 if below is None else below.get_write_buffer_size())
 
@@ -191,5 +193,5 @@ class SlowReaders:
         self._seen = seen
 
     def _check_and_reschedule(self) -> None:
-        self.check()
         self.start()
+        self.check()

@@ -248,6 +248,9 @@ def test_unsent_bytes_include_the_buffer_below_tls(tmp_path: Path) -> None:
         assert written[0].get_write_buffer_size() == 0
         assert unsent_bytes(written[0]) > MUCH_BYTES // 2
         written[0].abort()
+        written[0].close()  # aiohttp and the SPDY transport both close a port forward's connection.
+        written[0].close()
+        assert unsent_bytes(written[0]) == 0
         writer.transport.abort()
         server.close()
 
