@@ -9,12 +9,16 @@ from typing import TYPE_CHECKING, Any
 import msgspec
 
 from kubesim.api.custom_resources import storage_row
-from kubesim.api.resources import Resource
+from kubesim.api.meta import with_fields
+from kubesim.api.resources import CUSTOM_RESOURCE_DEFINITIONS, Resource
 from kubesim.api.stored import Object
+from kubesim.api.wire import Options
 from kubesim.kubectl.manifests import read_manifests
 
 if TYPE_CHECKING:
     from hypothesis.strategies import SearchStrategy
+
+    from kubesim.cluster import SimCluster
 
 NAMES = ("blog", "shop", "docs", "wiki", "mail", "chat", "news", "maps")
 USUAL_NUMBER = 2  # For replicas and similar fields: many bugs need more than one.
@@ -105,6 +109,15 @@ def from_definition(definition: Object) -> CustomKind:
     row = storage_row(definition)
     fields = {name: getattr(row, name) for name in row.__struct_fields__}
     return CustomKind(**fields, definition=definition)
+
+
+async def install_crd(cluster: SimCluster, definition: Object) -> None:
+    """Creates or replaces a CRD. `kubectl apply` would copy it into an annotation, which is limited to 256 KiB."""
+    stored = cluster.get(CUSTOM_RESOURCE_DEFINITIONS, definition["metadata"].get("name", ""))
+    version = None if stored is None else str(stored.revision)
+    body = with_fields(definition, {"resourceVersion": version}, "metadata")
+    write = cluster.client.create if stored is None else cluster.client.update
+    await write(CUSTOM_RESOURCE_DEFINITIONS, body, options=Options(field_validation="Strict"))
 
 
 def example_of(schema: Object) -> Any:

@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import sys
+import traceback
+
 
 class BrokenInvariantError(AssertionError):
     """An invariant of the cluster or the operator was violated."""
@@ -12,6 +15,15 @@ class MistakeError(AssertionError):
 
     def __str__(self) -> str:
         return f"test setup error: {self.args[0]}"
+
+
+class SimulatorError(Exception):
+    """kubesim itself has failed. This says nothing about the operator, so it ends the search and is no finding."""
+
+    def __init__(self, cause: BaseException, request: str = "") -> None:
+        during = f" while handling {request}" if request else ""
+        super().__init__(f"internal error{during}, not a finding about the operator: {type(cause).__name__}: {cause}")
+        self.__cause__ = cause
 
 
 class ThreadCrashError(BrokenInvariantError):
@@ -33,3 +45,16 @@ class PanicError(ExitError):
         super().__init__(status)
         self.message = message
         self.location = location
+
+
+def is_internal(error: BaseException) -> bool:
+    """Whether kubesim raised an error unintentionally, and no code of the operator or the test was involved."""
+    frames = traceback.walk_tb(error.__traceback__)
+    modules = {frame.f_globals.get("__name__", "") for frame, _ in frames}
+    packages = {name.partition(".")[0] for name in modules}
+    # The errors of a Python program, such as a SyntaxError, pass through `programs`.
+    if packages - sys.stdlib_module_names != {"kubesim"} or "kubesim.testing.programs" in modules:
+        return False
+    if type(error) is AssertionError:
+        return (traceback.extract_tb(error.__traceback__)[-1].line or "").startswith("assert ")
+    return isinstance(error, Exception) and not type(error).__module__.startswith("kubesim.")

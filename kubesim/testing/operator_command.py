@@ -11,13 +11,15 @@ from typing import Any
 
 import msgspec
 
+from kubesim.api.meta import with_fields
 from kubesim.api.resources import SERVED, Resource
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
 from kubesim.kubectl.manifests import read_manifests
+from kubesim.sim import Chance
 from kubesim.testing import faults
 from kubesim.testing.container import account_folder
-from kubesim.testing.custom_kind import CustomKind, custom_kinds
+from kubesim.testing.custom_kind import CustomKind, custom_kinds, install_crd
 from kubesim.testing.errors import MistakeError
 from kubesim.testing.executables import KUBECONFIG, check_cluster_access, executable, is_python, parse_command
 from kubesim.testing.life_cycle import STEP_SECONDS
@@ -37,6 +39,7 @@ OPTION_NAMES = {
     "`seconds`": "--seconds or --runs",
 }
 KUSTOMIZE_FILES = ("kustomization", "kustomizeconfig")  # Kubebuilder puts them beside the manifests.
+PREFIX_LENGTH_MAX = 58  # The API server cuts `generateName`, so that the name is a DNS label.
 FAILING_FAMILIES: dict[str, Callable[[], faults.Exploration]] = {
     "detours": faults.detours,
     "framework-bugs": faults.lost_answers,
@@ -62,7 +65,8 @@ class OperatorCommand(msgspec.Struct, frozen=True, kw_only=True):
         if not self.crd and not self.apply:
             raise MistakeError("the operator needs work: name its CRD with --crd, or objects to create with --apply")
         kinds = [kind for path in self.crd for kind in kinds_in(path)]
-        steps = [objects_in(path) for path in self.apply]
+        chance = Chance(0)
+        steps = [[with_name(each, chance) for each in objects_in(path)] for path in self.apply]
         without = ["leader-election", *(self.without or ())]
         keeps = [kind_named(name, kinds) for name in self.keep]
         return OperatorTest(
@@ -106,6 +110,17 @@ def objects_in(path: Path) -> list[Object]:
     return [each.object for file in manifests or [path] for each in read_manifests(file)]
 
 
+def with_name(sample: Object, chance: Chance) -> Object:
+    """Generates the name of a sample with `generateName`, so that it and all names derived from it never vary."""
+    metadata = sample.get("metadata") or {}
+    prefix = metadata.get("generateName")
+    if metadata.get("name") or not prefix or not isinstance(prefix, str):
+        return sample
+    return with_fields(
+        sample, {"name": chance.generated_name(sample["kind"], "", prefix[:PREFIX_LENGTH_MAX])}, "metadata"
+    )
+
+
 def kinds_in(path: Path) -> list[CustomKind]:
     """The kinds that the CRDs in a file or a directory define."""
     definitions = [each for each in objects_in(path) if each["kind"] == "CustomResourceDefinition"]
@@ -129,7 +144,8 @@ def rules_in(path: Path) -> list[Object]:
 async def apply_in_turn(steps: Sequence[Sequence[Object]], cluster: SimCluster) -> None:
     """Applies the objects of each file, and gives the operator time for them."""
     for objects in steps:
-        await cluster.apply(*objects)
+        for each in objects:
+            await (install_crd(cluster, each) if each["kind"] == "CustomResourceDefinition" else cluster.apply(each))
         await cluster.run_for(STEP_SECONDS)
 
 

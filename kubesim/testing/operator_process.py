@@ -37,7 +37,7 @@ from kubesim.testing.fault import Fault, InjectionPoints, Write
 from kubesim.testing.hot_loops import HotLoopDetector
 from kubesim.testing.leadership import Leadership
 from kubesim.testing.others import OtherComponents, RecoveringCluster
-from kubesim.testing.steps import Steps, name_in
+from kubesim.testing.steps import Steps, metadata_in, name_in
 from kubesim.testing.watch_faults import OperatorStream, WatchFaults, starts_before
 
 STALE_SECONDS = 1.0  # An API server's cache does not lag for long.
@@ -297,11 +297,16 @@ class OperatorProcess:
         old = {"resource_version": str(self._old_revision), "resource_version_match": "Exact"}
         return msgspec.structs.replace(request, options=msgspec.structs.replace(request.options, **old))
 
-    def refused(self, request: Request, error: ForbiddenError) -> None:
+    @contextmanager
+    def reporting_denial(self, request: Request) -> Iterator[None]:
         """Fails the run if the operator's RBAC rules deny a request."""
-        if RBAC_DENIAL.search(error.message):
-            what = f"{request.verb} {request.resource.qualified}: {error.message}"
-            self._fail(BrokenInvariantError(f"{self.name} is not allowed to {what}"))
+        try:
+            yield
+        except ForbiddenError as error:
+            if RBAC_DENIAL.search(error.message):
+                what = f"{request.verb} {request.resource.qualified}: {error.message}"
+                self._fail(BrokenInvariantError(f"{self.name} is not allowed to {what}"))
+            raise
 
     def _planned_fault(self, verb: str, number: int, what: str = "") -> Fault | None:
         """Returns the fault that is planned at this point, and records it in the trace."""
@@ -342,9 +347,7 @@ def name_of(request: Request) -> str:
 
 def has_resource_version(request: Request) -> bool:
     """Whether a write has a resourceVersion, and so can conflict."""
-    if request.verb not in ("update", "patch") or not isinstance(request.body, dict):
-        return False
-    return bool((request.body.get("metadata") or {}).get("resourceVersion"))
+    return request.verb in ("update", "patch") and bool(metadata_in(request.body).get("resourceVersion"))
 
 
 def adds_finalizer(body: object) -> bool:
@@ -357,7 +360,7 @@ def adds_finalizer(body: object) -> bool:
 
 def has_owner(body: object) -> bool:
     """Whether an object has owner references."""
-    return isinstance(body, dict) and bool((body.get("metadata") or {}).get("ownerReferences"))
+    return bool(metadata_in(body).get("ownerReferences"))
 
 
 def is_over(obj: Object) -> bool:
@@ -382,10 +385,8 @@ class OperatorTransport:
         """Sends a request with any verb except watch."""
         await self._watches.delay_request()
         try:
-            response = await self._answer(request)
-        except ForbiddenError as error:
-            self._process.refused(request, error)
-            raise
+            with self._process.reporting_denial(request):
+                response = await self._answer(request)
         except NotFoundError:
             if request.verb == "list":
                 self._process.unserved[request.resource.qualified] = None
@@ -405,7 +406,8 @@ class OperatorTransport:
     async def watch(self, request: Request) -> WatchStream:
         """Starts a watch."""
         self._watches.resources.add(request.resource)
-        stream = await self._transport.watch(request)
+        with self._process.reporting_denial(request):
+            stream = await self._transport.watch(request)
         if not self._watches.are_any:
             return stream  # Unwrapped, so that events arrive in the same loop iteration as usual.
         disturbed = OperatorStream(stream, request.resource, self._watches)
@@ -416,4 +418,5 @@ class OperatorTransport:
 
     async def connect(self, request: Request) -> Session:
         """Connects to a process behind the apiserver."""
-        return await self._transport.connect(request)
+        with self._process.reporting_denial(request):
+            return await self._transport.connect(request)

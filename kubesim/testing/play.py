@@ -28,8 +28,8 @@ from kubesim.sim.orders import DelayedOrder, PriorityOrder
 from kubesim.testing import fault as verbs
 from kubesim.testing.conditions import PRESENT, ConditionScope
 from kubesim.testing.container import Container
-from kubesim.testing.custom_kind import CustomKind
-from kubesim.testing.errors import BrokenInvariantError, MistakeError
+from kubesim.testing.custom_kind import CustomKind, install_crd
+from kubesim.testing.errors import BrokenInvariantError, MistakeError, SimulatorError, is_internal
 from kubesim.testing.executables import Executable
 from kubesim.testing.fault import Fault, InjectionPoints
 from kubesim.testing.final_state import LeftoverObject, compare, existing_state_of, final_state_of, left_behind
@@ -141,6 +141,7 @@ class Runner:
         self._has_usual_life = False
         self._changed: Sequence[str] = ()
         self._uses_kopf = False
+        self._is_program = False  # Whether the operator reaches the cluster only over HTTP.
         self._started_at = ""  # The timestamp at which the operator started.
         self._failure: BrokenInvariantError | None = None
 
@@ -151,11 +152,13 @@ class Runner:
         failure: BaseException | None = None
         try:
             run(lambda: self._run_cluster(order), permute_seed=shuffled, order=order)
-        except (KeyboardInterrupt, SystemExit, MistakeError):
+        except (KeyboardInterrupt, SystemExit, MistakeError, SimulatorError):
             raise
         except BaseException as error:
             if self._story is None or self._process is None:
                 raise  # The cluster or its CRDs failed before the operator started.
+            if self._is_program and is_internal(error):
+                raise SimulatorError(error) from error
             failure = self._failure or error
         assert self._story is not None, "set as soon as there is a cluster"
         assert self._process is not None
@@ -184,7 +187,7 @@ class Runner:
         story = Story(cluster)
         async with cluster:
             for kind in self._subject.kinds:
-                await cluster.apply(kind.definition)
+                await install_crd(cluster, kind.definition)
             if self._subject.rules:
                 await allow(cluster, self._subject.name, self._subject.rules)
             await cluster.run_for(1 + LATER_SECONDS * self._draws)
@@ -206,6 +209,7 @@ class Runner:
         if isinstance(order, DelayedOrder):
             installed = cluster.faults.find(process.name)
             order.life = lambda: installed.life if isinstance(installed, Process) else None
+        self._is_program = self._subject.executable is not None or isinstance(cluster.running(process.name), Program)
         process.begin()
         self._started_at = cluster.sim.clock.timestamp()
         conditions = ConditionScope()

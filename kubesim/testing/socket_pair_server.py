@@ -14,18 +14,23 @@ from aiohttp import web
 from msgspec.structs import replace
 
 from kubesim.api.errors import TransportError
+from kubesim.api.session import Session
 from kubesim.api.wire import APPLY_PATCH, Request, Response, WatchStream
 from kubesim.apiserver import ApiServer
+from kubesim.apiserver.auth.users import User
+from kubesim.apiserver.component_statuses import is_component_status
 from kubesim.apiserver.http.handler import RequestHandler
 from kubesim.apiserver.http.listener import NO_TIMEOUT_SECONDS
 from kubesim.apiserver.http.metrics import Metrics
 from kubesim.apiserver.managed_fields.tracking import manager_of
+from kubesim.apiserver.reviews import is_review
 from kubesim.client.client import Client
 from kubesim.cluster import SimCluster
 from kubesim.serve.daemon.request_faults import hang_up
 from kubesim.serve.profiles import certificates
 from kubesim.sim import Tasks
 from kubesim.sim.wall_timers import WallTimer, WallTimers
+from kubesim.testing.errors import SimulatorError
 
 server_context = cache(certificates.server_context)
 
@@ -40,6 +45,7 @@ class SocketPairServer:
         server = cast("ApiServer", self._through)
         self._timers = VirtualTimers(loop)
         self._handler = RequestHandler(server, lambda _: client.credential, self._timers, Metrics(server, loop.time))
+        self._handler.on_unexpected_error = self._end_run
         self._handler.bind("kubesim")
         self._accepting = Tasks("handshakes")
         self._ends: list[socket.socket] = []
@@ -77,6 +83,11 @@ class SocketPairServer:
         for end in self._ends:
             end.close()
 
+    def _end_run(self, error: Exception, request: str) -> None:
+        """Otherwise the operator would get status 500, and be blamed for the consequences."""
+        failure = SimulatorError(error, request)
+        self._loop.call_exception_handler({"message": str(failure), "exception": failure})
+
     async def _handle(self, request: web.BaseRequest) -> web.StreamResponse:
         try:
             return await self._handler.handle(request)
@@ -96,8 +107,11 @@ class ServerProxy:
     def __getattr__(self, name: str) -> Any:
         return getattr(self._cluster.apiserver, name)
 
-    def check_access(self, request: Request) -> None:
-        """Skips the early authorization of a write, so that the transport sees its denial."""
+    def check_access(self, request: Request) -> User | None:
+        """Authorizes the requests that bypass the transport. For all others, the transport has to see a denial."""
+        if is_review(request.resource) or is_component_status(request.resource):
+            return self._cluster.apiserver.check_access(request)
+        return None
 
     async def handle(self, request: Request) -> Response:
         """Sends a request with any verb except watch."""
@@ -113,6 +127,13 @@ class ServerProxy:
         """Starts a watch."""
         try:
             return await self._transport.watch(sent_by(self._name, request))
+        except TransportError as error:
+            raise ConnectionResetError from error
+
+    async def connect(self, request: Request) -> Session:
+        """Opens a session, such as a log or an exec."""
+        try:
+            return await self._transport.connect(request)
         except TransportError as error:
             raise ConnectionResetError from error
 

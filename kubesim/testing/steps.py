@@ -161,7 +161,13 @@ def stuck_deletion_error(resource: Resource, stored: Stored) -> BrokenInvariantE
     return BrokenInvariantError(f"{resource.kind} {stored.key} was deleted but still exists (finalizers: {finalizers})")
 
 
+def metadata_in(body: object) -> Object:
+    """The metadata in the body of a request, which the API server has not validated yet."""
+    metadata = body.get("metadata") if isinstance(body, dict) else None
+    return metadata if isinstance(metadata, dict) else {}
+
+
 def name_in(body: object) -> str:
     """The name or generateName of an object that is about to be created."""
-    metadata: Object = (body.get("metadata") or {}) if isinstance(body, dict) else {}
+    metadata = metadata_in(body)
     return str(metadata.get("name") or metadata.get("generateName") or "")

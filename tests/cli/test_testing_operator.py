@@ -16,10 +16,10 @@ import pytest
 from click.testing import CliRunner, Result
 
 from kubesim.api.resources import CONFIG_MAPS
-from kubesim.cli.main import kubesim
+from kubesim.cli.main import kubesim, main
 from kubesim.cluster import SimCluster
 from kubesim.sim.clock import computing_seconds
-from kubesim.testing import executable, faults, simulate
+from kubesim.testing import crd, executable, faults, simulate
 from kubesim.testing.failure_file import COMMAND, FailureFile
 from kubesim.testing.operator_command import OperatorCommand
 from kubesim.testing.worker_pool import pickled
@@ -132,6 +132,24 @@ def test_leftover_objects_are_reported_until_an_option_decides_about_them() -> N
     assert "If not, add --fail-on leftovers" in search(*command).stdout
     assert "name its kind with --keep" in search("--fail-on=leftovers", *command).stdout
     assert search("--keep=ConfigMap", *command).exit_code == 0
+
+
+def test_a_crd_may_be_larger_than_an_annotation_and_a_sample_may_use_generate_name() -> None:
+    definition = crd(CRD).definition
+    definition["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["description"] = "x" * 300_000
+    Path("large.json").write_text(json.dumps(definition))
+    Path("sample.json").write_text(json.dumps({**crd(CRD).example(""), "metadata": {"generateName": "a" * 60}}))
+    files = ["--crd=large.json", "--apply=large.json", "--apply=sample.json"]
+    assert search(*files, "--runs=2", "python", "mine.py", "repaired").stdout.startswith("passed: ")
+
+
+def test_an_internal_error_has_its_own_exit_code(monkeypatch: pytest.MonkeyPatch, capsys) -> None:
+    monkeypatch.setattr("kubesim.apiserver.http.api.with_body", None)
+    monkeypatch.setattr("gc.disable", lambda: None)
+    with pytest.raises(SystemExit, match="3"):
+        main(["test", "operator", "--crd", CRD, "python", "mine.py"])
+    assert "Error: this is a bug in kubesim: SimulatorError: internal error while handling" in capsys.readouterr().err
+    assert not Path(".kubesim").exists()
 
 
 def test_a_request_outside_the_roles_is_a_finding() -> None:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
+from collections.abc import Callable
 from contextlib import suppress
 
 from aiohttp import web
@@ -67,6 +68,7 @@ class RequestHandler:
         revise: Revise = unchanged,
         intercept: Intercept | None = None,
     ) -> None:
+        self.on_unexpected_error: Callable[[Exception, str], None] = log_failed_request
         self._server = server
         self._credentials = credentials
         self._timers = timers
@@ -127,8 +129,8 @@ class RequestHandler:
             response = error_response(InternalError(str(error)))
         except (asyncio.CancelledError, ConnectionError):
             raise
-        except Exception:
-            log.exception("a request failed: %s %s", request.method, request.path)
+        except Exception as error:
+            self.on_unexpected_error(error, f"{request.method} {request.path}")
             response = error_response(
                 InternalError("Internal error occurred: unexpected error in kubesim; see `kubesim logs`")
             )
@@ -225,6 +227,11 @@ class RequestHandler:
     def _notify_idle(self) -> None:
         if self._idle is not None and not self._idle.done():
             self._idle.set_result(None)
+
+
+def log_failed_request(error: Exception, request: str) -> None:
+    """Logs a bug in kubesim with its traceback."""
+    log.error("a request failed: %s", request, exc_info=error)
 
 
 def error_response(error: ApiError) -> HttpResponse:
