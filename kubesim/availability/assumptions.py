@@ -55,6 +55,7 @@ class Installation(msgspec.Struct, frozen=True):
     assumptions: tuple[str, ...]  # Complete sentences.
     addons: tuple[str, ...] = ()  # They are enabled before the objects are applied.
     untested: tuple[Untested, ...] = ()
+    supplied: tuple[Object, ...] = ()  # Those of `objects` that stand for the cluster, not for the application.
 
 
 async def install(cluster: SimCluster, objects: Sequence[Object]) -> Installation:
@@ -92,7 +93,8 @@ def plan_installation(objects: Sequence[Object], existing: Sequence[Object] = ()
     if foreign := foreign_storage_classes(well_formed, existing):
         assumptions.append(f"A simulated driver serves these StorageClasses: {listing(foreign)}. {DISKS}.")
     needs_disks = foreign or any(obj.get("provisioner") == DRIVER for obj in ordered)
-    return Installation(tuple(ordered), tuple(assumptions), ("network-disk",) if needs_disks else ())
+    addons = ("network-disk",) if needs_disks else ()
+    return Installation(tuple(ordered), tuple(assumptions), addons, supplied=everything[len(selected) :])
 
 
 def _is_well_formed(obj: Object) -> bool:

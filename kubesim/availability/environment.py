@@ -110,7 +110,7 @@ class Environment:
         return load_scenario(self._write(self._directory / "installation", {"title": "Installation"}, replay))
 
     def _write(self, directory: Path, heading: Object, replay: Replay) -> Path:
-        manifests = {APPLICATION_FILE: list(map(_without_secret_values, self.installation.objects))}
+        manifests = {APPLICATION_FILE: list(map(without_secret_values, self.installation.objects))}
         first: Object = {"say": "The application is installed.", "kubectl": f"apply -f {APPLICATION_FILE}"}
         if not self.installation.objects:
             manifests = {}
@@ -123,7 +123,7 @@ class Environment:
         spec |= {name: list(items) for name, items in (("traffic", replay.traffic), ("expect", replay.expect)) if items}
         if self._source is not None:
             _copy_files(self._source, directory)
-        return write_files(files_of(scenario_named(directory.name, spec), manifests), directory)
+        return write_files(files_of(scenario_named(directory.name, spec), {**manifests, **replay.files}), directory)
 
 
 def format_time(seconds: float) -> str:
@@ -158,7 +158,7 @@ def _describe_cluster(cluster: ClusterShape | Loaded) -> list[str]:
     return [f"Each node has {cluster.cpu} CPUs and {cluster.memory} of memory, and runs nothing else."]
 
 
-def _without_secret_values(obj: Object) -> Object:
+def without_secret_values(obj: Object) -> Object:
     """Findings are shared and uploaded, so they keep only the keys of a Secret. No program reads the values."""
     if obj["kind"] != "Secret":
         return obj

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from enum import StrEnum
+from typing import Literal
 
 import msgspec
 
@@ -19,6 +20,7 @@ class DisruptionKind(StrEnum):
     CRASH = "crash"
     ZONE_LOSS = "zone-loss"
     NODE_UPGRADE = "node-upgrade"  # One drain after another, without waiting for the application.
+    UPGRADE = "upgrade"  # From the previous release. It is never part of a longer sequence.
 
 
 class Disruption(msgspec.Struct, frozen=True):
@@ -32,6 +34,8 @@ class Disruption(msgspec.Struct, frozen=True):
         match self.kind:
             case DisruptionKind.ROLLOUT:
                 return "rollout"
+            case DisruptionKind.UPGRADE:
+                return "upgrade from the previous release"
             case DisruptionKind.ZONE_LOSS:
                 return f"loss of zone {self.zone}"
             case DisruptionKind.NODE_UPGRADE:
@@ -47,6 +51,7 @@ def describe_sequence(sequence: Sequence[Disruption]) -> str:
 class FindingKind(StrEnum):
     """What went wrong."""
 
+    UPGRADE_REJECTED = "upgrade-rejected"
     NOT_STARTED = "not-started"
     OUTAGE = "outage"
     LOST_QUORUM = "lost-quorum"
@@ -72,6 +77,7 @@ class Replay(msgspec.Struct, frozen=True):
     until: float
     expect: tuple[Object, ...] = ()
     traffic: tuple[Object, ...] = ()
+    files: Mapping[str, list[Object]] = {}  # The manifests that the steps name.
 
 
 class Finding(msgspec.Struct, frozen=True, kw_only=True):
@@ -85,6 +91,7 @@ class Finding(msgspec.Struct, frozen=True, kw_only=True):
     fix: Fix
     replay: Replay
     seconds: float | None = None  # The downtime, for an outage or a lost quorum.
+    worse_than: str = ""  # Where a milder form of it is known: `the baseline, in which it lasts 7 s`.
 
     @property
     def identity(self) -> tuple[object, ...]:
@@ -95,6 +102,7 @@ class Finding(msgspec.Struct, frozen=True, kw_only=True):
 class WarningKind(StrEnum):
     """A risk that the search cannot turn into an outage."""
 
+    REMOVED = "removed"
     NO_PRESTOP = "no-prestop"
     NOT_SPREAD = "not-spread"
 
@@ -115,8 +123,22 @@ class Untested(msgspec.Struct, frozen=True):
     reason: str  # A clause, such as `its controller does not run`.
 
 
+class Accepted(msgspec.Struct, frozen=True):
+    """A finding or a warning that is not reported."""
+
+    kind: str
+    subject: str
+    by: Literal["annotation", "baseline", "previous-release"]
+    reason: str
+
+    @property
+    def is_finding(self) -> bool:
+        """False for a warning."""
+        return self.kind in list(FindingKind)
+
+
 class Report(msgspec.Struct, kw_only=True):
-    """The result of a search."""
+    """The result of a search. Until it is reviewed, `findings` has every occurrence of each mistake."""
 
     findings: list[Finding]
     workloads: list[str]
@@ -130,3 +152,18 @@ class Report(msgspec.Struct, kw_only=True):
     assumptions: list[str]
     warnings: list[Risk]
     untested: list[Untested]
+    has_upgrade: bool = False  # Whether the upgrade from a previous release was tested.
+    accepted: list[Accepted] = []
+    obsolete: list[Accepted] = []  # Annotations and entries of the baseline that match nothing.
+
+    @property
+    def accepted_findings(self) -> list[Accepted]:
+        """`accepted` without the warnings."""
+        return [each for each in self.accepted if each.is_finding]
+
+
+def subject_of(obj: Object) -> str:
+    """`Service default/web`, or `StorageClass fast` for an object without a namespace."""
+    metadata = obj["metadata"]
+    key = f"{metadata['namespace']}/{metadata['name']}" if metadata.get("namespace") else metadata["name"]
+    return f"{obj['kind']} {key}"

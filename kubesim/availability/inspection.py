@@ -74,6 +74,10 @@ class Inspector:
         """Adds the action that is about to be taken to the replay."""
         self._steps.append((self._run.now, step))
 
+    def replay(self) -> Replay:
+        """The steps so far, without expectations."""
+        return Replay(tuple(self._steps), math.ceil(self._run.now + 1))
+
     def note_early_repair(self) -> None:
         """Notes that a node is about to come back although its Pods have not been replaced."""
         self._early_repair_ns = self._cluster.sim.clock.now_ns()

@@ -18,15 +18,18 @@ RENDERERS = {
 HELM_PULL_LINES = ("Pulled: ", "Digest: ")  # Helm prints these before the manifests of a chart from an OCI registry.
 
 
-def read_application(paths: Sequence[Path]) -> list[Object]:
+def read_application(paths: Sequence[Path], ignored: Path | None = None) -> list[Object]:
     """Reads the objects of files and directories, in order. `-` is standard input.
+
+    A file with the name of `ignored` is left out of directories, so that a baseline can be next to the manifests.
 
     Raises:
         ManifestError: A file is unreadable or invalid, or a path has no objects. The message says what to do.
     """
     objects: list[Object] = []
     for path in paths:
-        found = [obj for file in _manifest_files(path) for obj in _read_file(file)]
+        files = [file for file in _manifest_files(path) if ignored is None or file == path or file.name != ignored.name]
+        found = [obj for file in files for obj in _read_file(file)]
         if not found and str(path) == "-":
             raise ManifestError("standard input has no Kubernetes objects; check the command before the pipe")
         if not found:

@@ -1,61 +1,78 @@
-"""Presents the result of a search as text, as JSON data and as JUnit XML, and saves its findings as scenarios."""
+"""Presents the result of a search as text and as JSON data, and saves its findings as scenarios."""
 
 from __future__ import annotations
 
 import re
 import shlex
 import textwrap
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
-from xml.etree import ElementTree
 
 import msgspec
 
 from kubesim.api.stored import Object
-from kubesim.availability.environment import Environment
-from kubesim.availability.findings import Finding, FindingKind, Report, describe_sequence
-from kubesim.history.decision_text import format_seconds
+from kubesim.availability.findings import (
+    Accepted,
+    DisruptionKind,
+    Finding,
+    FindingKind,
+    Report,
+    Risk,
+    describe_sequence,
+)
+from kubesim.history.decision_text import format_list, format_seconds
 from kubesim.plurals import pluralize
 
 WIDTH = 100
 LABEL_WIDTH = 12
+NAME_LENGTH_MAX = 100
 Saved = tuple[Finding, Path]  # A finding and the directory of its scenario.
+ACCEPTED_BY = {
+    "annotation": "accepted by an annotation",
+    "baseline": "accepted by the baseline",
+    "previous-release": "also in the previous release",
+}
+OBSOLETE = {
+    "annotation": "The annotation kubesim.dev/accept-{kind} of {subject} no longer applies. Remove it.",
+    "baseline": "The baseline's entry {kind} of {subject} no longer applies. Remove it, or pass --update-baseline.",
+}
 
 
-def save_findings(report: Report, environment: Environment, directory: Path) -> list[Saved]:
-    """Writes one scenario for each finding into a subdirectory. Raises OSError if that fails."""
+def save_findings(report: Report, save: Callable[[Finding, Path], None], directory: Path) -> list[Saved]:
+    """Calls `save` with a subdirectory for each finding."""
     saved: dict[str, Saved] = {}
     for finding in report.findings:
-        stem = name = re.sub(r"[^a-z0-9]+", "-", f"{finding.kind}-{finding.subject.rpartition('/')[2]}".lower())
+        stem = re.sub(r"[^a-z0-9]+", "-", f"{finding.kind}-{finding.subject.rpartition('/')[2]}".lower())
+        stem = stem[:NAME_LENGTH_MAX].rstrip("-")
+        name = stem
         number = 1
         while name in saved:
             number += 1
             name = f"{stem}-{number}"
-        environment.save(finding, directory / name)
+        save(finding, directory / name)
         saved[name] = finding, directory / name
     return list(saved.values())
 
 
-def as_text(report: Report, saved: Sequence[Saved]) -> Iterator[str]:
-    """The lines for a terminal. The verdict comes last."""
-    for heading, sentences in (("Assumptions", report.assumptions), ("Notes", report.notes)):
-        if sentences:
-            yield f"{heading}:"
-            yield from (_wrap(sentence, "  - ") for sentence in sentences)
-            yield ""
-    singles = [each for each in saved if each[0].kind is FindingKind.SINGLE_REPLICA]
+def as_text(report: Report, saved: Sequence[Saved], *, is_verbose: bool) -> Iterator[str]:
+    """The lines for a terminal. The findings come first, and the verdict last."""
+    singles = [each for each in saved if _is_plain_single_replica(each[0])]
     for finding, path in (each for each in saved if each not in singles):
         yield f"✘ {finding.summary}"
-        yield from _details(finding, path)
+        yield from details(finding, path)
         yield ""
     if singles:
-        yield _single_replicas(singles)
+        yield from _single_replicas(singles)
         yield ""
-    yield from _verdict(report)
+    yield from remarks(report, is_verbose=is_verbose)
+    yield _verdict(report)
 
 
-def _details(finding: Finding, path: Path) -> Iterator[str]:
+def details(finding: Finding, path: Path) -> Iterator[str]:
+    """The lines below a finding's summary."""
     yield _wrap(describe_sequence(finding.sequence), "  Sequence:")
+    if finding.worse_than:
+        yield _wrap(f"than in {finding.worse_than}", "  Worse:")
     for index, sentence in enumerate(finding.cause):
         yield _wrap(sentence, "" if index else "  Cause:")
     yield _wrap(f"{finding.fix.field} of {finding.fix.object}", "  Change:")
@@ -63,26 +80,89 @@ def _details(finding: Finding, path: Path) -> Iterator[str]:
     yield f"{'  Replay:':{LABEL_WIDTH}}kubesim run {shlex.quote(str(path))}"
 
 
-def _single_replicas(singles: Sequence[Saved]) -> str:
-    names = ", ".join(f"{each.subject.rpartition('/')[2]} ({format_seconds(each.seconds or 0)})" for each, _ in singles)
-    return (
-        f"✘ Single replica, down when its Pod is lost: {names}. Raise spec.replicas, or pass "
-        f"--allow-single-replica. Replay: kubesim run {shlex.quote(str(singles[0][1]))}"
-    )
-
-
-def _verdict(report: Report) -> Iterator[str]:
+def remarks(report: Report, *, is_verbose: bool) -> Iterator[str]:
+    """The lines about everything that does not change the exit code."""
+    yield from _warnings(report.warnings)
+    lines = [_wrap(OBSOLETE[each.by].format(kind=each.kind, subject=each.subject), "! ") for each in report.obsolete]
+    lines += [_wrap(f"{each.subject} was not tested: {each.reason}.", "? ") for each in report.untested]
+    lines += [_wrap(note, "Note: ") for note in report.notes]
+    if lines:
+        yield from (*lines, "")
+    if is_verbose:
+        accepted = [f"{each.kind} of {each.subject}: {describe_acceptance(each)}" for each in report.accepted]
+        for heading, sentences in (("Not reported", accepted), ("Assumptions", report.assumptions)):
+            if sentences:
+                yield from (f"{heading}:", *(_wrap(sentence, "  - ") for sentence in sentences), "")
+    else:
+        yield from _count_accepted(report.accepted)
+        count = pluralize(len(report.assumptions), "assumption")
+        yield f"The result rests on {count}, such as that the programs work; --verbose lists them."
     if report.tolerated_seconds:
         yield f"The longest tolerated downtime was {format_seconds(report.tolerated_seconds)}."
     if report.skipped:
         yield f"{pluralize(report.skipped, 'similar sequence')} did not run; --exhaustive runs them."
-    findings = f"✘ {pluralize(len(report.findings), 'finding')}" if report.findings else "✔ No findings"
+
+
+def describe_acceptance(accepted: Accepted) -> str:
+    """`accepted by the baseline (REASON)`."""
+    return f"{ACCEPTED_BY[accepted.by]} ({accepted.reason})" if accepted.reason else ACCEPTED_BY[accepted.by]
+
+
+def _is_plain_single_replica(finding: Finding) -> bool:
+    is_upgrade = any(each.kind is DisruptionKind.UPGRADE for each in finding.sequence)
+    return finding.kind is FindingKind.SINGLE_REPLICA and not finding.worse_than and not is_upgrade
+
+
+def _single_replicas(singles: Sequence[Saved]) -> Iterator[str]:
+    names = ", ".join(f"{each.subject.rpartition('/')[2]} ({format_seconds(each.seconds or 0)})" for each, _ in singles)
+    yield _wrap(f"Single replica, down when its Pod is lost: {names}", "✘ ")
+    advice = (
+        "Raise spec.replicas. To accept this, pass --allow-single-replica, or annotate a workload with "
+        "kubesim.dev/accept-single-replica: REASON."
+    )
+    yield _wrap(advice, "  Change:")
+    yield f"{'  Replay:':{LABEL_WIDTH}}kubesim run {shlex.quote(str(singles[0][1]))}"
+
+
+def _warnings(warnings: Sequence[Risk]) -> Iterator[str]:
+    """Warnings with the same fix share their lines."""
+    groups: dict[tuple[str, str, str], list[Risk]] = {}
+    for each in warnings:
+        groups.setdefault((each.kind, each.fix.field, each.fix.advice), []).append(each)
+    for first, *others in groups.values():
+        yield _wrap(f"Warning ({first.kind}): {first.summary}", "! ")
+        if others:
+            yield _wrap(", ".join(each.subject for each in others), "  Also:")
+        yield _wrap(f"{first.fix.field} of {'each' if others else first.fix.object}", "  Change:")
+        yield _wrap(first.fix.advice, "")
+        yield ""
+
+
+def _count_accepted(accepted: Sequence[Accepted]) -> Iterator[str]:
+    for by, phrase in ACCEPTED_BY.items():
+        own = [each for each in accepted if each.by == by]
+        findings = sum(each.is_finding for each in own)
+        counts = {"finding": findings, "warning": len(own) - findings}
+        if own:
+            counted = " and ".join(pluralize(count, noun) for noun, count in counts.items() if count)
+            yield f"Not reported: {counted}, {phrase}."
+
+
+def _verdict(report: Report) -> str:
     cluster = f"on {pluralize(report.nodes, 'node')} in {pluralize(report.zones, 'zone')}"
-    if report.sequences:
-        tested = f"{pluralize(len(report.workloads), 'workload')} and {pluralize(len(report.services), 'Service')}"
-        yield f"{findings} in {pluralize(report.sequences, 'sequence')} of disruptions, for {tested} {cluster}."
-    else:
-        yield f"{findings}: the application does not start {cluster}, so no disruption was tried."
+    noun = "new finding" if report.accepted_findings else "finding"
+    findings = f"✘ {pluralize(len(report.findings), noun)}"
+    if not report.sequences:
+        return f"{findings}: the application does not start {cluster}, so no disruption was tried."
+    sequences = f"{pluralize(report.sequences, 'sequence')} of disruptions"
+    runs = f"the upgrade and {sequences}" if report.has_upgrade else sequences
+    tested = f"{pluralize(len(report.workloads), 'workload')} and {pluralize(len(report.services), 'Service')}"
+    scope = f"in {runs}, for {tested} {cluster}"
+    if report.findings:
+        return f"{findings} {scope}."
+    if report.untested:
+        return f"? No {noun}s {scope}. Not tested: {format_list([each.subject for each in report.untested])}."
+    return f"✔ No {noun}s {scope}."
 
 
 def _wrap(text: str, label: str) -> str:
@@ -104,29 +184,10 @@ def as_data(report: Report, saved: Sequence[Saved]) -> Object:
             "sequence": msgspec.to_builtins(finding.sequence),
             "cause": finding.cause,
             "fix": msgspec.to_builtins(finding.fix),
+            "worse_than": finding.worse_than,
             "scenario": str(path),
         }
         for finding, path in saved
     ]
-    return {"ok": not findings, **msgspec.structs.asdict(report), "findings": findings}
-
-
-def as_junit(report: Report, saved: Sequence[Saved]) -> str:
-    """A JUnit report: a failed test case for each finding, and a passed one for each other workload and Service."""
-    blamed = {name for finding, _ in saved for name in (finding.subject, finding.fix.object)}
-    others = [name for name in (*report.workloads, *report.services) if name not in blamed]
-    skipped = 0 if report.sequences else len(others)
-    counts = {"tests": str(len(saved) + len(others)), "failures": str(len(saved)), "skipped": str(skipped)}
-    root = ElementTree.Element("testsuites", counts)
-    suite = ElementTree.SubElement(root, "testsuite", counts, name="kubesim test app", errors="0")
-    for finding, path in saved:
-        case = ElementTree.SubElement(suite, "testcase", classname=finding.subject, name=path.name)
-        failure = ElementTree.SubElement(case, "failure", type=finding.kind.value, message=finding.summary)
-        failure.text = "\n".join(_details(finding, path))
-    for name in others:
-        case = ElementTree.SubElement(suite, "testcase", classname=name, name="available")
-        if skipped:
-            ElementTree.SubElement(case, "skipped", message="The application does not start.")
-    ElementTree.SubElement(suite, "system-out").text = "\n".join([*report.assumptions, *report.notes])
-    ElementTree.indent(root)
-    return f'<?xml version="1.0" encoding="utf-8"?>\n{ElementTree.tostring(root, encoding="unicode")}\n'
+    data: Object = msgspec.to_builtins(msgspec.structs.replace(report, findings=[]))
+    return {"ok": not findings, **data, "findings": findings}

@@ -34,6 +34,11 @@ class SearchOptions(msgspec.Struct, frozen=True):
     quorums: Mapping[str, int | None] = {}  # By workload: how many Pods have to work; None for a majority.
     is_exhaustive: bool = False
 
+    def tolerates(self, finding: Finding) -> bool:
+        """Whether a finding is downtime within the limits."""
+        is_allowed = finding.kind is FindingKind.SINGLE_REPLICA and self.allows_single_replicas
+        return finding.seconds is not None and (is_allowed or finding.seconds <= self.max_downtime_seconds)
+
 
 class Search:
     """One search. `objects` are the application's manifests; `on_sequence` is called before each sequence runs."""
@@ -49,8 +54,8 @@ class Search:
         self._has_operators = any(map(is_custom, objects))
         self._options = options
         self._on_sequence = on_sequence
-        self._application = Application(())
-        self._findings: dict[tuple[object, ...], Finding] = {}
+        self.application = Application(())
+        self._findings: list[Finding] = []
         self._notes: list[str] = []
         self._situations: set[Signature] = set()  # Only used for membership tests.
         self._sequences = 0
@@ -59,24 +64,23 @@ class Search:
         self._tolerated_seconds = 0.0
 
     def run(self) -> Report:
-        """Runs the search. Raises ApplicationError if there is nothing to test."""
+        """Returns every occurrence of a mistake. Raises ApplicationError if there is nothing to test."""
         self._on_sequence(())
         initial, has_started = run(self._start)
         if has_started:
             self._explore(initial)
-        kinds = list(FindingKind)
         return Report(
-            findings=sorted(self._findings.values(), key=lambda each: (kinds.index(each.kind), each.subject)),
-            workloads=[each.subject for each in self._application.workloads],
-            services=[f"Service {key}" for group in self._application.services for key in group.keys],
+            findings=self._findings,
+            workloads=[each.subject for each in self.application.workloads],
+            services=[f"Service {key}" for group in self.application.services for key in group.keys],
             nodes=len(initial.nodes),
             zones=len(initial.zones),
             sequences=self._sequences,
             skipped=self._skipped,
             tolerated_seconds=self._tolerated_seconds,
-            notes=list(dict.fromkeys([*self._application.notes, *self._notes])),
+            notes=list(dict.fromkeys([*self.application.notes, *self._notes])),
             assumptions=[*self._environment.assumptions, REPAIRS],
-            warnings=list(self._application.warnings),
+            warnings=list(self.application.warnings),
             untested=list(self._environment.installation.untested),
         )
 
@@ -85,11 +89,11 @@ class Search:
         objects = self._environment.installation.objects
         async with self._environment.started() as scenario_run:
             cluster = scenario_run.cluster
-            self._application = Application(find_workloads(cluster, objects))
-            trial = Trial(scenario_run, self._application)
+            self.application = Application(find_workloads(cluster, objects))
+            trial = Trial(scenario_run, self.application)
             findings = await trial.start()
             findings += await trial.inspect(objects, self._options.quorums, has_operators=self._has_operators)
-            self._application = trial.application
+            self.application = trial.application
             for finding in findings:
                 self._add(finding)
             return placement_of(cluster), trial.is_complete
@@ -105,7 +109,7 @@ class Search:
                     seen.add(placement.signature)
                     reached.append((sequence, placement))
             frontier = reached
-            nodes = initial.nodes_of(each for each in self._application.workloads if each.kind != "DaemonSet")
+            nodes = initial.nodes_of(each for each in self.application.workloads if each.kind != "DaemonSet")
             if depth == 1 < self._options.depth and len(nodes) > 1:  # It counts as longer than one disruption.
                 self._try((Disruption(DisruptionKind.NODE_UPGRADE, nodes),))
 
@@ -113,8 +117,8 @@ class Search:
         """The sequences that are one disruption longer: first those with a new situation, then the others."""
         familiar = []
         for sequence, placement in frontier:
-            for disruption in placement.disruptions(self._application):
-                situations = set(placement.situations(self._application, disruption))
+            for disruption in placement.disruptions(self.application):
+                situations = set(placement.situations(self.application, disruption))
                 if situations <= self._situations:
                     familiar.append((*sequence, disruption))
                 else:
@@ -134,7 +138,7 @@ class Search:
 
     async def _run_trial(self, sequence: Disruptions) -> Placement | None:
         async with self._environment.started() as scenario_run:
-            trial = Trial(scenario_run, self._application)
+            trial = Trial(scenario_run, self.application)
             await trial.start()
             for disruption in sequence[:-1]:
                 await trial.disrupt(disruption)
@@ -145,16 +149,7 @@ class Search:
             return placement_of(trial.cluster) if trial.is_complete else None
 
     def _add(self, finding: Finding) -> None:
-        """Keeps for each mistake the shortest sequence, and among those the one with the longest downtime."""
-        is_allowed = finding.kind is FindingKind.SINGLE_REPLICA and self._options.allows_single_replicas
-        if finding.seconds is not None and (is_allowed or finding.seconds <= self._options.max_downtime_seconds):
-            self._tolerated_seconds = max(self._tolerated_seconds, finding.seconds)
-            return
-        known = self._findings.setdefault(finding.identity, finding)
-        if _rank(finding) < _rank(known):
-            self._findings[finding.identity] = finding
-
-
-def _rank(finding: Finding) -> tuple[int, float]:
-    is_upgrade = any(each.kind is DisruptionKind.NODE_UPGRADE for each in finding.sequence)
-    return 2 if is_upgrade else len(finding.sequence), -(finding.seconds or 0)
+        if self._options.tolerates(finding):
+            self._tolerated_seconds = max(self._tolerated_seconds, finding.seconds or 0)
+        else:
+            self._findings.append(finding)

@@ -44,13 +44,18 @@ PROBES = ("startupProbe", "readinessProbe")
 
 
 class Trial:
-    """One sequence of disruptions on a cluster to which the application has just been applied."""
+    """One sequence of disruptions on a cluster to which the application has just been applied.
 
-    def __init__(self, scenario_run: TimedCluster, application: Application) -> None:
+    With the `inspector` of an earlier trial on the same cluster, its replays include that trial's steps.
+    """
+
+    def __init__(
+        self, scenario_run: TimedCluster, application: Application, inspector: Inspector | None = None
+    ) -> None:
         self.cluster = scenario_run.cluster
         self.application = application
         self.is_complete = False  # Whether the application is in its desired state, so that the sequence can go on.
-        self.inspector = Inspector(scenario_run)
+        self.inspector = inspector or Inspector(scenario_run)
         self._run = scenario_run
         self._objects = {each: current(self.cluster, each) for each in application.workloads}
         self._pod_seconds = max(map(_seconds_to_replace_pod, self._objects.values()))
@@ -63,7 +68,7 @@ class Trial:
         """Waits until the application runs, with the fewest replicas that its HorizontalPodAutoscalers allow."""
         if commands := list(self._scale_down_commands()):
             await self._kubectl("The load is low, so the replicas are reduced to minReplicas.", commands)
-        return await self._recover(FindingKind.NOT_STARTED)
+        return await self.recover(FindingKind.NOT_STARTED)
 
     async def inspect(
         self, objects: Sequence[Object], quorums: Mapping[str, int | None], *, has_operators: bool
@@ -86,7 +91,7 @@ class Trial:
                 findings = await self._roll_out()
             else:
                 findings = await self._take_nodes_out(disruption)
-                findings += await self._recover(FindingKind.NOT_RECOVERED)
+                findings += await self.recover(FindingKind.NOT_RECOVERED)
         return [*findings, *self.inspector.downtime(monitor.outages)]
 
     def _scale_down_commands(self) -> Iterator[str]:
@@ -101,7 +106,7 @@ class Trial:
         commands = [rollout_command(each) for each, obj in self._objects.items() if can_roll_out(obj)]
         if commands:
             await self._kubectl("A rollout replaces the Pods, as any change of a Pod template would.", commands)
-        return await self._recover(FindingKind.STUCK_ROLLOUT)
+        return await self.recover(FindingKind.STUCK_ROLLOUT)
 
     async def _take_nodes_out(self, disruption: Disruption) -> list[Finding]:
         if disruption.kind in (DisruptionKind.CRASH, DisruptionKind.ZONE_LOSS):
@@ -115,12 +120,12 @@ class Trial:
 
     async def _crash(self, nodes: Sequence[str]) -> list[Finding]:
         subject = f"{format_list(nodes)} {'is' if len(nodes) == 1 else 'are'}"
-        await self._align()
+        await self.align()
         self.inspector.record({"say": f"{subject} powered off.", "fault": [{"crash": node} for node in nodes]})
         with crashed(self.cluster, nodes):
             await self.cluster.run_for(CRASH_NOTICED_SECONDS)
             findings = await self._wait_for_replacements(nodes, CRASH_SECONDS - CRASH_NOTICED_SECONDS)
-            await self._align()
+            await self.align()
             self.inspector.record({"say": f"{subject} powered on.", "fault": [{"restart": node} for node in nodes]})
         return findings
 
@@ -131,7 +136,7 @@ class Trial:
         pods = placement_of(self.cluster).count(self.application.workloads, [node])
         timeout_seconds = PROGRESS_DEADLINE_SECONDS + pods * self._pod_seconds
         step = {"say": f"{node} is drained.", "kubectl": drain_command(node, timeout_seconds)}
-        await self._align()
+        await self.align()
         self.inspector.record(step)
         drain = await drain_nodes(self.cluster, [node], timeout_seconds)
         findings = []
@@ -152,7 +157,7 @@ class Trial:
         self.inspector.note_early_repair()
         return self.inspector.unschedulable_pods()
 
-    async def _recover(self, kind: FindingKind) -> list[Finding]:
+    async def recover(self, kind: FindingKind) -> list[Finding]:
         """Waits until all workloads are complete and stay so, or until none makes progress."""
         if await self._wait_while_progressing():
             await self.cluster.run_for(CALM_SECONDS + self._longest_startup_seconds())
@@ -226,12 +231,12 @@ class Trial:
         return max((each.behaviour.ready_after_seconds for pod in pods for each in pod.running()), default=0.0)
 
     async def _kubectl(self, say: str, commands: list[str]) -> None:
-        await self._align()
+        await self.align()
         self.inspector.record({"say": say, "kubectl": commands})
         for command in commands:
             await self.cluster.kubectl.run(command)
 
-    async def _align(self) -> None:
+    async def align(self) -> None:
         """Waits for a time that a scenario can state exactly, and at which no periodic task of the cluster runs."""
         await self.cluster.run_for(math.floor(self._run.now) + 1.25 - self._run.now)
 

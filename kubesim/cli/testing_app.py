@@ -20,7 +20,7 @@ from kubesim.cli.visible import visible
 
 if TYPE_CHECKING:
     from kubesim.availability.environment import ClusterShape
-    from kubesim.availability.findings import Disruption, Report
+    from kubesim.availability.findings import Report
     from kubesim.availability.report import Saved
     from kubesim.lessons.scenario import Loaded
 
@@ -51,6 +51,21 @@ def check_quantity(_ctx: click.Context, _: click.Parameter, value: str | None) -
 
 @click.command("app", short_help="Test whether an application stays available.")
 @click.argument("files", metavar="FILE…", nargs=-1, type=click.Path(allow_dash=True, path_type=Path))
+@click.option(
+    "--from",
+    "previous",
+    metavar="OLD",
+    multiple=True,
+    type=click.Path(allow_dash=True, path_type=Path),
+    help="The previous release: test the upgrade from it, and report only what is new or worse. Can be repeated.",
+)
+@click.option(
+    "--baseline",
+    metavar="FILE",
+    type=click.Path(dir_okay=False, path_type=Path),
+    help="Do not report the findings in this file, unless they are worse.",
+)
+@click.option("--update-baseline", is_flag=True, help="Write the current findings to the baseline, and accept them.")
 @click.option("--nodes", type=click.IntRange(1, NODES_MAX), help="The number of nodes [default: 3].")
 @click.option(
     "--zones", type=click.IntRange(1), help="The number of zones [default: 3 if Pods refer to zones, else 1]."
@@ -91,6 +106,7 @@ def check_quantity(_ctx: click.Context, _: click.Parameter, value: str | None) -
     "--output", "-o", type=click.Choice(["text", "json", "yaml", "junit"]), default="text", help="The output format."
 )
 @click.option("--junit", metavar="FILE", type=click.Path(dir_okay=False, path_type=Path), help="Also write JUnit XML.")
+@click.option("-v", "--verbose", is_flag=True, help="Also list the assumptions and the accepted findings.")
 def app(files: tuple[Path, ...], on: str | None, seed: int | None, save_to: Path, **options: Any) -> int:
     """Test whether an application stays available during rollouts, drains, node crashes and zone losses.
 
@@ -101,14 +117,16 @@ def app(files: tuple[Path, ...], on: str | None, seed: int | None, save_to: Path
     Example:
       kubesim test app manifests/ --nodes 6 --zones 3
       helm template CHART | kubesim test app - --quorum etcd
+      kubesim test app new.yaml --from old.yaml --baseline baseline.yaml
     """
-    from kubesim.availability.environment import Environment
+    from kubesim.availability.acceptance import Review, read_annotations, unannotated_mistakes
+    from kubesim.availability.baseline import read_baseline, write_baseline
     from kubesim.availability.manifests import read_application
+    from kubesim.availability.releases import Release
     from kubesim.availability.report import save_findings
-    from kubesim.availability.search import Search, SearchOptions
+    from kubesim.availability.search import SearchOptions
 
-    if not files and on is None:
-        raise click.UsageError("specify the application's manifests: a file, a directory, or - for standard input")
+    check_usage(files, on, options)
     limits = SearchOptions(
         depth=options["depth"],
         max_downtime_seconds=options["max_downtime"],
@@ -118,13 +136,31 @@ def app(files: tuple[Path, ...], on: str | None, seed: int | None, save_to: Path
     )
     with bad_input_as_errors(), tempfile.TemporaryDirectory(prefix="kubesim-test-app-") as directory:
         cluster = choose_cluster(on, options)
-        objects = read_application(files)
-        environment = Environment(objects, cluster, Path(directory), seed)
+        path = options["baseline"]
+        baseline = read_baseline(path, may_be_missing=options["update_baseline"]) if path else {}
+        objects = read_application(files, ignored=path)
+        previous = read_application(options["previous"], ignored=path)
+        release = Release(objects, previous, cluster, Path(directory), seed)
+        annotations = read_annotations(release.environment.installation.objects)
         with Progress() as progress:
-            report = Search(environment, objects, limits, progress.show).run()
-        saved = save_findings(report, environment, save_to)
-        print_report(report, saved, options["output"], options["junit"])
+            report = release.test(limits, progress.show)
+        if options["update_baseline"] and report.sequences:
+            write_baseline(path, unannotated_mistakes(report, annotations), baseline)
+            baseline = read_baseline(path)
+            click.echo(visible(f"Wrote the baseline {path}. Add a reason to each new entry."), err=True)
+        report = Review(annotations, baseline, release.previous_mistakes).apply(report)
+        print_report(report, save_findings(report, release.save, save_to), options)
     return FAILED if report.findings else 0
+
+
+def check_usage(files: Sequence[Path], on: str | None, options: dict[str, Any]) -> None:
+    """Raises a UsageError if the arguments do not fit together."""
+    if not files and (on is None or options["previous"]):
+        raise click.UsageError("specify the application's manifests: a file, a directory, or - for standard input")
+    if [*files, *options["previous"]].count(Path("-")) > 1:
+        raise click.UsageError("standard input can be read only once; save one release in a file")
+    if options["update_baseline"] and options["baseline"] is None:
+        raise click.UsageError("--update-baseline needs the file to write: add --baseline FILE")
 
 
 def choose_cluster(on: str | None, options: dict[str, Any]) -> ClusterShape | Loaded:
@@ -163,7 +199,7 @@ def bad_input_as_errors() -> Iterator[None]:
 
 
 class Progress:
-    """Shows the current sequence in one line of standard error, if that is a terminal."""
+    """Shows the current run in one line of standard error, if that is a terminal."""
 
     def __init__(self) -> None:
         self._is_shown = sys.stderr.isatty()
@@ -175,27 +211,27 @@ class Progress:
     def __exit__(self, *_: object) -> None:
         self._replace_line("")
 
-    def show(self, sequence: Sequence[Disruption]) -> None:
-        """Shows the sequence that is about to run."""
-        from kubesim.availability.findings import describe_sequence
-
-        self._count += bool(sequence)
-        self._replace_line(f"Sequence {self._count}: {describe_sequence(sequence)}" if sequence else "Installing")
+    def show(self, description: str) -> None:
+        """Shows the run that is about to begin."""
+        self._count += 1
+        self._replace_line(f"Run {self._count}: {description}")
 
     def _replace_line(self, text: str) -> None:
         if self._is_shown:
             click.echo(f"\r\x1b[K{text[: shutil.get_terminal_size().columns - 1]}", nl=False, err=True)
 
 
-def print_report(report: Report, saved: Sequence[Saved], output: str, junit: Path | None) -> None:
+def print_report(report: Report, saved: Sequence[Saved], options: dict[str, Any]) -> None:
     """Prints the report in the requested format, and writes the JUnit file."""
-    from kubesim.availability.report import as_data, as_junit, as_text
+    from kubesim.availability.junit import as_junit
+    from kubesim.availability.report import as_data, as_text
 
-    if junit is not None:
+    output = options["output"]
+    if (junit := options["junit"]) is not None:
         junit.parent.mkdir(parents=True, exist_ok=True)
         junit.write_text(as_junit(report, saved), encoding="utf-8")
     if output == "text":
-        click.echo(visible("\n".join(as_text(report, saved))))
+        click.echo(visible("\n".join(as_text(report, saved, is_verbose=options["verbose"]))))
     elif output == "junit":
         click.echo(as_junit(report, saved), nl=False)
     else:

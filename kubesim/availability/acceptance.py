@@ -1,0 +1,184 @@
+"""Decides which findings and warnings are reported: those that are neither accepted nor in the previous release."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from typing import TypeVar
+
+import msgspec
+
+from kubesim.api.meta import field
+from kubesim.api.stored import Object
+from kubesim.availability.findings import (
+    Accepted,
+    DisruptionKind,
+    Finding,
+    FindingKind,
+    Report,
+    Risk,
+    WarningKind,
+    subject_of,
+)
+from kubesim.history.decision_text import format_seconds
+from kubesim.kubectl.manifests import ManifestError
+
+ANNOTATION = "kubesim.dev/accept-"
+KINDS = tuple(each.value for each in (*FindingKind, *WarningKind))
+UPGRADE_KINDS = (FindingKind.UPGRADE_REJECTED, WarningKind.REMOVED)
+# Which of these similar disruptions reveals a mistake depends on the placement, so they count as one.
+SAME_AS = {DisruptionKind.UPGRADE: DisruptionKind.ROLLOUT, DisruptionKind.NODE_UPGRADE: DisruptionKind.DRAIN}
+INSTALLATION = "installation"
+# Downtime varies with the timing of probes and heartbeats. It is worse only if it exceeds the known value by both.
+WORSE_FACTOR = 1.25
+WORSE_SECONDS = 10
+
+Key = tuple[str, str]  # A kind and a subject.
+Extent = dict[str, float]  # For each kind of disruption that reveals a mistake, the longest downtime; 0 if it has none.
+Problem = TypeVar("Problem", Finding, Risk)
+
+
+class Known(msgspec.Struct, frozen=True):
+    """A mistake that a baseline or the previous release has."""
+
+    after: Extent = {}
+    reason: str = ""
+
+
+def read_annotations(objects: Sequence[Object]) -> dict[Key, str]:
+    """The reasons with which objects accept findings. Raises ManifestError for an unknown kind or an empty reason."""
+    reasons = {}
+    for obj in objects:
+        annotations = {**(field(obj, "spec.template.metadata.annotations") or {}), **_annotations_of(obj)}
+        for name in (each for each in annotations if each.startswith(ANNOTATION)):
+            kind = name.removeprefix(ANNOTATION)
+            if kind not in KINDS:
+                raise ManifestError(f"{subject_of(obj)}: the annotation {name} must end in one of {', '.join(KINDS)}")
+            reason = " ".join(str(annotations[name] or "").split())
+            if reason.lower() in ("", "true", "false"):
+                raise ManifestError(f"{subject_of(obj)}: the value of {name} must say why the finding is accepted")
+            reasons[kind, subject_of(obj)] = reason
+    return reasons
+
+
+def known_mistakes(problems: Iterable[Finding | Risk]) -> dict[Key, Known]:
+    """Summarizes all occurrences of each mistake."""
+    known: dict[Key, Known] = {}
+    for problem in problems:
+        after = known.setdefault((problem.kind.value, problem.subject), Known({})).after
+        if isinstance(problem, Finding):
+            occasion = _occasion(problem)
+            after[occasion] = max(after.get(occasion, 0), problem.seconds or 0)
+    return known
+
+
+def unannotated_mistakes(report: Report, annotations: Mapping[Key, str]) -> dict[Key, Known]:
+    """What a baseline needs so that nothing of a report is left."""
+    problems: list[Finding | Risk] = [*report.findings, *report.warnings]
+    return known_mistakes(each for each in problems if _annotated_key(each, annotations) is None)
+
+
+def is_known(problem: Finding | Risk, known: Mapping[Key, Known]) -> bool:
+    """Whether the same mistake is known after the same kind of disruption, with about as much downtime or more."""
+    entry = known.get((problem.kind.value, problem.subject))
+    if entry is None or isinstance(problem, Risk):
+        return entry is not None
+    seconds = entry.after.get(_occasion(problem))
+    if seconds is None or (seconds and problem.seconds is None):  # An outage without a duration does not end.
+        return False
+    return (problem.seconds or 0) <= max(seconds * WORSE_FACTOR, seconds + WORSE_SECONDS)
+
+
+def _annotated_key(problem: Finding | Risk, annotations: Mapping[Key, str]) -> Key | None:
+    """The annotation that accepts a problem. It is on the subject or on the object to change."""
+    keys = ((problem.kind.value, each) for each in (problem.subject, problem.fix.object))
+    return next((key for key in keys if key in annotations), None)
+
+
+class Review:
+    """Filters the occurrences of a search. `previous` is None unless the upgrade from a release was tested."""
+
+    def __init__(
+        self, annotations: Mapping[Key, str], baseline: Mapping[Key, Known], previous: Mapping[Key, Known] | None
+    ) -> None:
+        self._annotations = annotations
+        self._baseline = baseline
+        self._previous = previous
+
+    def apply(self, report: Report) -> Report:
+        """Keeps one occurrence of each mistake to report. If the application does not start, nothing is accepted."""
+        if not report.sequences:
+            return msgspec.structs.replace(report, findings=shortest(report.findings))
+        problems: list[Finding | Risk] = [*report.findings, *report.warnings]
+        findings = [self._marked(each) for each in shortest(self._reported(report.findings))]
+        warnings = self._reported(report.warnings)
+        reported = {(each.kind.value, each.subject) for each in (*findings, *warnings)}
+        accepted = {(each.kind.value, each.subject): found for each in problems if (found := self._acceptance(each))}
+        return msgspec.structs.replace(
+            report,
+            findings=findings,
+            warnings=warnings,
+            accepted=[each for key, each in accepted.items() if key not in reported],
+            obsolete=self._obsolete(problems),
+        )
+
+    def _reported(self, problems: Sequence[Problem]) -> list[Problem]:
+        return [each for each in problems if self._acceptance(each) is None]
+
+    def _acceptance(self, problem: Finding | Risk) -> Accepted | None:
+        kind = problem.kind.value
+        if key := _annotated_key(problem, self._annotations):
+            return Accepted(kind, problem.subject, "annotation", self._annotations[key])
+        if is_known(problem, self._baseline):
+            return Accepted(kind, problem.subject, "baseline", self._baseline[kind, problem.subject].reason)
+        if is_known(problem, self._previous or {}):
+            return Accepted(kind, problem.subject, "previous-release", "")
+        return None
+
+    def _marked(self, finding: Finding) -> Finding:
+        """Says why a known mistake is reported nevertheless."""
+        for source, known in (("the baseline", self._baseline), ("the previous release", self._previous or {})):
+            if entry := known.get((finding.kind.value, finding.subject)):
+                return msgspec.structs.replace(finding, worse_than=f"{source}, {_describe(entry, finding)}")
+        return finding
+
+    def _obsolete(self, problems: Sequence[Finding | Risk]) -> list[Accepted]:
+        """The entries that match nothing. Those about an upgrade are judged only if one was tested."""
+        used = {_annotated_key(each, self._annotations) for each in problems}
+        occurring = known_mistakes(problems)
+        entries = [Accepted(*key, "annotation", why) for key, why in self._annotations.items() if key not in used]
+        entries += [
+            Accepted(*key, "baseline", entry.reason) for key, entry in self._baseline.items() if key not in occurring
+        ]
+        return [each for each in entries if self._previous is not None or each.kind not in UPGRADE_KINDS]
+
+
+def shortest(findings: Sequence[Finding]) -> list[Finding]:
+    """Keeps for each mistake the shortest sequence, and among those the one with the longest downtime."""
+    best: dict[tuple[object, ...], Finding] = {}
+    for finding in findings:
+        best[finding.identity] = min(best.get(finding.identity, finding), finding, key=_rank)
+    kinds = list(FindingKind)
+    return sorted(best.values(), key=lambda each: (kinds.index(each.kind), each.subject))
+
+
+def _rank(finding: Finding) -> tuple[int, float]:
+    is_node_upgrade = any(each.kind is DisruptionKind.NODE_UPGRADE for each in finding.sequence)
+    return 2 if is_node_upgrade else len(finding.sequence), -(finding.seconds or 0)
+
+
+def _occasion(finding: Finding) -> str:
+    if not finding.sequence:
+        return INSTALLATION
+    kind = finding.sequence[-1].kind
+    return SAME_AS.get(kind, kind).value
+
+
+def _describe(entry: Known, finding: Finding) -> str:
+    occasion = _occasion(finding)
+    if occasion not in entry.after:
+        return f"in which no {occasion} has this effect"
+    return f"in which it lasts {format_seconds(entry.after[occasion])}"
+
+
+def _annotations_of(obj: Object) -> Object:
+    return obj["metadata"].get("annotations") or {}

@@ -1,0 +1,69 @@
+"""Reads and writes the baseline: a YAML file of accepted findings and warnings that a team keeps in its repository."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Annotated, Literal
+
+import msgspec
+
+from kubesim.api import yaml_writer
+from kubesim.availability.acceptance import KINDS, Key, Known
+from kubesim.kubectl.manifests import ManifestError, compose, read_text
+from kubesim.system.files import replace_file
+
+HEADER = """\
+# What `kubesim test app --baseline` accepts. `--update-baseline` rewrites this file, and keeps each `reason`.
+# `after` has the disruptions that reveal a finding, with its downtime in seconds.
+"""
+
+
+class Entry(msgspec.Struct, forbid_unknown_fields=True):
+    """An accepted mistake."""
+
+    kind: str
+    subject: str
+    after: dict[str, Annotated[float, msgspec.Meta(ge=0, le=1e9)]] = {}
+    reason: str | None = ""
+
+
+class BaselineFile(msgspec.Struct, forbid_unknown_fields=True):
+    """The format of the file."""
+
+    version: Literal[1]
+    accepted: list[Entry] | None = None
+
+
+def read_baseline(path: Path, *, may_be_missing: bool = False) -> dict[Key, Known]:
+    """Raises ManifestError if the file is missing or is not a baseline."""
+    if not path.exists():
+        if may_be_missing:
+            return {}
+        raise ManifestError(f"{path}: this baseline does not exist; create it with --update-baseline")
+    _, documents = compose(read_text(path), str(path))
+    if len(documents) > 1:
+        raise ManifestError(f"{path} is not a baseline: it has several YAML documents")
+    try:
+        entries = [each for document in documents for each in msgspec.convert(document, BaselineFile).accepted or ()]
+    except msgspec.ValidationError as error:
+        raise ManifestError(f"{path} is not a baseline: {error}") from None
+    if unknown := [each.kind for each in entries if each.kind not in KINDS]:
+        raise ManifestError(f'{path}: the kind "{unknown[0]}" must be one of {", ".join(KINDS)}')
+    return {(each.kind, each.subject): Known(each.after, each.reason or "") for each in entries}
+
+
+def write_baseline(path: Path, mistakes: Mapping[Key, Known], before: Mapping[Key, Known]) -> None:
+    """Writes the mistakes in a stable order, with the reasons that they had `before`. Raises OSError if that fails."""
+    entries = []
+    for kind, subject in sorted(mistakes):
+        entry: dict[str, object] = {"kind": kind, "subject": subject}
+        if after := mistakes[kind, subject].after:
+            entry["after"] = {occasion: math.ceil(after[occasion]) for occasion in sorted(after)}
+        entries.append(entry | {"reason": before.get((kind, subject), Known()).reason})
+    path = path.resolve()
+    path.parent.mkdir(parents=True, exist_ok=True)
+    temporary = path.with_name(f".{path.name}.new")
+    temporary.write_text(HEADER + yaml_writer.dump({"version": 1, "accepted": entries}, width=120), encoding="utf-8")
+    replace_file(temporary, path)

@@ -1,0 +1,103 @@
+"""Tests a release of an application: alone, or in comparison with the previous release and as an upgrade from it."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from pathlib import Path
+
+import msgspec
+
+from kubesim.api.stored import Object
+from kubesim.availability.acceptance import Key, Known, is_known, known_mistakes
+from kubesim.availability.application import ApplicationError
+from kubesim.availability.environment import ClusterShape, Environment
+from kubesim.availability.findings import DisruptionKind, Finding, FindingKind, Report, Untested, describe_sequence
+from kubesim.availability.search import Disruptions, Search, SearchOptions
+from kubesim.availability.upgrade import METHOD, Upgrade
+from kubesim.availability.upgrade_plan import plan_upgrade, removals
+from kubesim.kubectl import ManifestError
+from kubesim.lessons.scenario import Loaded
+
+
+class Release:
+    """A release in a cluster that also fits the `previous` one.
+
+    Raises what `Environment` raises.
+    """
+
+    def __init__(
+        self,
+        objects: Sequence[Object],
+        previous: Sequence[Object],
+        cluster: ClusterShape | Loaded,
+        directory: Path,
+        seed: int | None,
+    ) -> None:
+        self._objects = objects
+        self._previous_objects = previous
+        self._directory = directory
+        self._create_environment: Callable[[Sequence[Object], str], Environment] = lambda release, name: Environment(
+            release, cluster, directory / name, seed, [previous, objects]
+        )
+        self.environment = self._create_environment(objects, "new")
+        self._previous_environment = self.environment
+        self.previous_mistakes: dict[Key, Known] | None = None  # Set by `test` if the upgrade was tested.
+
+    def test(self, options: SearchOptions, on_progress: Callable[[str], None]) -> Report:
+        """Returns every occurrence of a mistake. Raises ApplicationError if there is nothing to test."""
+
+        def show(sequence: Disruptions) -> None:
+            on_progress(describe_sequence(sequence))
+
+        report = Search(self.environment, self._objects, options, show).run()
+        if not self._previous_objects or not report.sequences:
+            return report
+        try:
+            return self._compare(report, options, on_progress)
+        except (ApplicationError, ManifestError) as error:
+            reason = f"the previous release is unusable, so no finding counts as known: {error}"
+            return msgspec.structs.replace(report, untested=[*report.untested, Untested("The upgrade", reason)])
+
+    def save(self, finding: Finding, directory: Path) -> None:
+        """Writes a finding as a scenario."""
+        is_upgrade = any(each.kind is DisruptionKind.UPGRADE for each in finding.sequence)
+        environment = self._previous_environment if is_upgrade else self.environment
+        environment.save(finding, directory)
+
+    def _compare(self, report: Report, options: SearchOptions, on_progress: Callable[[str], None]) -> Report:
+        def show(sequence: Disruptions) -> None:
+            on_progress(f"{describe_sequence(sequence)} (previous release)")
+
+        previous = self._create_environment(self._previous_objects, "previous")
+        self._previous_environment = previous
+        search = Search(previous, self._previous_objects, _for_objects(options, previous.installation.objects), show)
+        before = search.run()
+        if not before.sequences:
+            raise ApplicationError(before.findings[0].summary)
+        on_progress("upgrade")
+        plan = plan_upgrade(previous.installation, self.environment.installation)
+        findings = Upgrade(previous, search.application, plan, self._directory / "upgrade").run()
+        self.previous_mistakes = known_mistakes([*before.findings, *before.warnings])
+        tolerated = [each.seconds or 0 for each in findings if options.tolerates(each)]
+        added = [each for each in findings if not options.tolerates(each) and not _is_explained(each, report.findings)]
+        return msgspec.structs.replace(
+            report,
+            findings=[*added, *report.findings],
+            warnings=[*removals(plan), *report.warnings],
+            tolerated_seconds=max(report.tolerated_seconds, *tolerated, 0),
+            assumptions=[*report.assumptions, METHOD],
+            has_upgrade=True,
+        )
+
+
+def _is_explained(finding: Finding, others: Sequence[Finding]) -> bool:
+    """Whether the new release has a finding of its upgrade in any rollout, or already after its installation."""
+    is_broken = any(each.kind is FindingKind.NOT_STARTED and each.subject == finding.subject for each in others)
+    return is_known(finding, known_mistakes(others)) or (is_broken and finding.kind is FindingKind.OUTAGE)
+
+
+def _for_objects(options: SearchOptions, objects: Sequence[Object]) -> SearchOptions:
+    """Leaves out the quorums of workloads that only the new release has."""
+    names = {obj["metadata"]["name"] for obj in objects if "template" in (obj.get("spec") or {})}
+    quorums = {name: members for name, members in options.quorums.items() if name.rpartition("/")[2] in names}
+    return msgspec.structs.replace(options, quorums=quorums)

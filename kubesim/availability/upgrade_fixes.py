@@ -1,0 +1,80 @@
+"""Finds the cause and the field to change when the upgrade from the previous release goes wrong."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from kubesim.api.errors import ApiError
+from kubesim.api.meta import field
+from kubesim.api.stored import Object
+from kubesim.availability.findings import Fix
+from kubesim.availability.upgrade_plan import UpgradePlan
+from kubesim.availability.workloads import Workload
+
+SERVER_SIDE_ONLY = "Client-side apply accepts the change. Helm 4 and Flux use server-side apply, and Argo CD can."
+VALUE_LENGTH_MAX = 60
+RECREATE = "Keep the old value, or give the object a new name, so that the upgrade replaces it."
+# (Kind, the beginning of the rejected field) → the advice.
+REJECTED_FIELDS = {
+    ("Job", "spec"): "A Job cannot be changed. Name it after the release, or make it a Helm or Argo CD hook.",
+    ("Deployment", "spec.strategy"): (
+        "The defaulted rollingUpdate stays, because no release has set it. First deploy a release that sets "
+        "rollingUpdate explicitly, then change the type and remove it."
+    ),
+    ("StatefulSet", "spec.updateStrategy"): "The defaulted rollingUpdate stays. Set rollingUpdate: null.",
+    ("StatefulSet", "spec"): (
+        "Keep the old value, or delete the StatefulSet with `kubectl delete --cascade=orphan` before the upgrade."
+    ),
+    ("", "spec.selector"): "Keep the old selector. Labels that change, such as a version, belong only in the template.",
+    ("PersistentVolumeClaim", "spec"): "Keep the old value, or create a second PVC and copy the data.",
+}
+STATEFUL_SET_FIELDS = ("selector", "serviceName", "podManagementPolicy", "volumeClaimTemplates")
+ONE_AT_A_TIME = "Change the Pods in one release, and the Service in the next."
+
+
+def for_rejection(subject: str, plan: UpgradePlan, error: ApiError) -> tuple[str, Fix]:
+    """The API server's reason for rejecting an object, without the dump of its value; and the fix."""
+    obj = plan.new[subject]
+    cause = next(iter((error.details or {}).get("causes") or ()), {})
+    path = cause.get("field") or "spec"
+    reason = f"{path}: {_without_long_value(cause['message'])}" if cause.get("message") else error.message
+    if (obj["kind"], path) == ("StatefulSet", "spec") and subject in plan.old:
+        path = next((f"spec.{each}" for each in _changed(plan, subject, STATEFUL_SET_FIELDS)), path)
+    rows = REJECTED_FIELDS.items()
+    advice = next((text for (kind, start), text in rows if kind in ("", obj["kind"]) and path.startswith(start)), "")
+    if not advice and "immutable" not in reason and "not change" not in reason:
+        advice = "A new installation works, but the existing object keeps a field that conflicts. Set that to null."
+    return f"The API server answers: {reason.rstrip('.')}.", Fix(subject, path, advice or RECREATE)
+
+
+def for_outage(service: str, plan: UpgradePlan, workloads: Sequence[Workload]) -> tuple[str, Fix] | None:
+    """The change that took the endpoints from a Service of the old `workloads`; None if the rollout alone did."""
+    if _changed(plan, service, ["selector"]):
+        advice = f"Select only labels that the Pods of both releases have. {ONE_AT_A_TIME}"
+        return "The new selector does not match the running Pods.", Fix(service, "spec.selector", advice)
+    if _target_ports(plan.old[service]) != _target_ports(plan.new[service]):
+        advice = f"Use a port name that the Pods of both releases declare. {ONE_AT_A_TIME}"
+        return "The running Pods do not have the new targetPort.", Fix(service, "spec.ports[].targetPort", advice)
+    for subject in (each.subject for each in workloads):
+        if subject in plan.deleted or subject in plan.recreated:
+            advice = "Keep the old workload in this release, and remove it in the next."
+            return f"{subject} is deleted before its replacement is Ready.", Fix(subject, "metadata.name", advice)
+    return None
+
+
+def _changed(plan: UpgradePlan, subject: str, names: Sequence[str]) -> list[str]:
+    """Those of the fields in an object's spec that differ between the releases."""
+    old = plan.old[subject]["spec"]
+    new = plan.new[subject]["spec"]
+    return [name for name in names if old.get(name) != new.get(name)]
+
+
+def _target_ports(service: Object) -> set[object]:
+    return {port.get("targetPort") or port["port"] for port in field(service, "spec.ports") or ()}
+
+
+def _without_long_value(message: str) -> str:
+    """`Invalid value: {…}: field is immutable` can quote a whole Pod template."""
+    problem, _, rest = message.partition(": ")
+    value, _, detail = rest.rpartition(": ")
+    return f"{problem}: {detail}" if len(value) > VALUE_LENGTH_MAX else message

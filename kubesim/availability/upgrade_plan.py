@@ -1,0 +1,96 @@
+"""Decides what an upgrade from one release to the next applies and deletes."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+
+import msgspec
+
+from kubesim.api.meta import field
+from kubesim.api.stored import Object
+from kubesim.availability.assumptions import Installation
+from kubesim.availability.findings import Fix, Risk, WarningKind, subject_of
+from kubesim.availability.selection import HOOK
+
+# Annotation → a part of the value with which Helm, Argo CD or Flux delete an object before they create it again.
+RECREATED = {
+    HOOK: "",
+    "argocd.argoproj.io/hook": "",
+    "argocd.argoproj.io/sync-options": "Force=true",
+    "kustomize.toolkit.fluxcd.io/force": "nabled",
+}
+# The same for an object that they keep although the release no longer has it.
+KEPT = {
+    HOOK: "",
+    "helm.sh/resource-policy": "keep",
+    "argocd.argoproj.io/sync-options": "Prune=false",
+    "kustomize.toolkit.fluxcd.io/prune": "isabled",
+}
+# Kind → why its removal is worth a warning, and the advice.
+REMOVALS = {
+    "Service": ("its clients lose their address", "Keep it until no client uses it."),
+    "PersistentVolumeClaim": ("its data can be lost", "Keep it, or back up its volume first."),
+}
+ORPHANED_VOLUMES = ("no Pod uses its volumes afterwards", "Keep its name, or migrate the data.")
+
+
+class UpgradePlan(msgspec.Struct, frozen=True):
+    """The difference between two releases. Objects are named by their subject, such as `Service default/web`."""
+
+    old: Mapping[str, Object]
+    new: Mapping[str, Object]
+    applied: tuple[str, ...]  # New or changed, in the order of installation.
+    recreated: tuple[str, ...]  # Those of `applied` that are deleted first.
+    deleted: tuple[str, ...]
+
+    @property
+    def updated(self) -> list[str]:
+        """The existing objects that are changed in place."""
+        return [each for each in self.applied if each in self.old and each not in self.recreated]
+
+
+def plan_upgrade(previous: Installation, release: Installation) -> UpgradePlan:
+    """Compares two releases. What kubesim supplies stands for the cluster, so it is created but never changed."""
+    old = {subject_of(obj): obj for obj in previous.objects}
+    new = {subject_of(obj): obj for obj in release.objects}
+    supplied = {subject_of(obj) for obj in (*previous.supplied, *release.supplied)}
+    applied = [name for name in new if name not in old or (new[name] != old[name] and name not in supplied)]
+    recreated = [name for name in applied if name in old and _is_recreated(old[name], new[name])]
+    deleted = [name for name in old if name not in new and name not in supplied and not _is_kept(old[name])]
+    return UpgradePlan(old, new, tuple(applied), tuple(recreated), tuple(reversed(deleted)))
+
+
+def removals(plan: UpgradePlan) -> Iterator[Risk]:
+    """Warnings about what the upgrade takes away from clients and data, which the manifests do not show."""
+    for subject in plan.deleted:
+        obj = plan.old[subject]
+        removal = ORPHANED_VOLUMES if field(obj, "spec.volumeClaimTemplates") else REMOVALS.get(obj["kind"])
+        if removal is not None:
+            summary = f"The upgrade deletes {subject}, so {removal[0]}"
+            yield Risk(WarningKind.REMOVED, subject, summary, Fix(subject, "metadata.name", removal[1]))
+    for subject in (each for each in plan.updated if plan.new[each]["kind"] == "Service"):
+        remaining = _port_references(plan.new[subject])
+        if gone := [each for each in _port_references(plan.old[subject]) if each not in remaining]:
+            summary = f"{subject} no longer has the port {' or '.join(gone)}, which its clients may use"
+            advice = "Add the new port beside the old one, and remove the old one when no client uses it."
+            yield Risk(WarningKind.REMOVED, subject, summary, Fix(subject, "spec.ports", advice))
+
+
+def _port_references(service: Object) -> list[str]:
+    """The numbers and names by which clients can refer to the ports of a Service."""
+    ports = field(service, "spec.ports") or ()
+    return list(dict.fromkeys(str(port[key]) for port in ports for key in ("port", "name") if port.get(key)))
+
+
+def _is_recreated(old: Object, new: Object) -> bool:
+    has_expired = old["kind"] == "Job" and field(old, "spec.ttlSecondsAfterFinished") is not None
+    return has_expired or _has_annotation(new, RECREATED)
+
+
+def _is_kept(obj: Object) -> bool:
+    return obj["kind"] == "Namespace" or _has_annotation(obj, KEPT)
+
+
+def _has_annotation(obj: Object, parts: Mapping[str, str]) -> bool:
+    annotations = obj["metadata"].get("annotations") or {}
+    return any(name in annotations and part in str(annotations[name]) for name, part in parts.items())
