@@ -3,8 +3,8 @@ description: Starts a simulated Kubernetes cluster, or tests whether an applicat
 branding: {icon: box, color: blue}
 inputs:
   nodes:
-    description: The number of nodes.
-    default: "3"
+    description: The number of nodes. By default, a cluster has 3, and a test has as many as the application needs.
+    default: ""
   speed:
     description: The speed of the clock, in virtual seconds per real second.
     default: "1"
@@ -17,6 +17,15 @@ inputs:
   manifests:
     description: Files or directories, one per line. If set, the action runs `kubesim test app` on them and starts no cluster.
     default: ""
+  render:
+    description: A shell command that prints the manifests, such as `helm template ./chart`. It is used like `manifests`.
+    default: ""
+  compare-with:
+    description: A branch, tag or commit with the previous release, usually the pull request's base branch. Empty means none.
+    default: ""
+  baseline:
+    description: The file of accepted findings, which `kubesim test app --update-baseline` writes.
+    default: ""
   test-options:
     description: Further options for `kubesim test app`, separated by spaces, such as `--zones 3 --max-downtime 1m`.
     default: ""
@@ -25,10 +34,10 @@ outputs:
     description: The path of the cluster's kubeconfig. Later steps also get it as $KUBECONFIG.
     value: ${{ steps.start.outputs.kubeconfig }}
   junit:
-    description: With `manifests`, the path of the JUnit XML report.
+    description: With `manifests` or `render`, the path of the JUnit XML report.
     value: ${{ steps.start.outputs.junit }}
   findings:
-    description: With `manifests`, the directory with a scenario for each finding.
+    description: With `manifests` or `render`, the directory with a scenario for each finding.
     value: ${{ steps.start.outputs.findings }}
 runs:
   using: composite
@@ -41,6 +50,9 @@ runs:
         ADDONS: ${{ inputs.addons }}
         PYTHON: ${{ inputs.python }}
         MANIFESTS: ${{ inputs.manifests }}
+        RENDER: ${{ inputs.render }}
+        COMPARE_WITH: ${{ inputs.compare-with }}
+        BASELINE: ${{ inputs.baseline }}
         TEST_OPTIONS: ${{ inputs.test-options }}
       run: |
         home="$RUNNER_TEMP/kubesim"
@@ -54,22 +66,10 @@ runs:
         kubesim="$home/bin/kubesim$exe"
         ln -sf "$scripts/kubesim$exe" "$kubesim"
         echo "$home/bin" >> "$GITHUB_PATH"
-        if [ -n "$MANIFESTS" ]; then
-          results=$(mktemp -d "$home/test.XXXXXX")  # A job may test several applications.
-          printf '%s\n' "junit=$results/junit.xml" "findings=$results/findings" >> "$GITHUB_OUTPUT"
-          arguments=(--junit "$results/junit.xml" --save "$results/findings")
-          if [ "$NODES" != 3 ]; then arguments+=(--nodes "$NODES"); fi  # The default must not conflict with --on.
-          set -f
-          arguments+=($TEST_OPTIONS --)
-          while read -r path; do
-            if [ -n "$path" ]; then arguments+=("$path"); fi
-          done <<< "$MANIFESTS"
-          code=0
-          "$kubesim" test app "${arguments[@]}" 2>&1 | tee "$results/report.txt" || code=$?
-          { printf '### kubesim test app\n\n'; sed 's/^/    /' "$results/report.txt"; } >> "$GITHUB_STEP_SUMMARY"
-          exit "$code"
+        if [ -n "$MANIFESTS$RENDER" ]; then
+          exec bash "$GITHUB_ACTION_PATH/packaging/github/test-app.sh" "$kubesim" "$home"
         fi
         export KUBECONFIG="$home/kubeconfig" KUBESIM_HOME="$home/profiles"
-        "$kubesim" start --nodes "$NODES" --speed "$SPEED" --addons "$ADDONS"
+        "$kubesim" start --nodes "${NODES:-3}" --speed "$SPEED" --addons "$ADDONS"
         printf '%s\n' "KUBECONFIG=$KUBECONFIG" "KUBESIM_HOME=$KUBESIM_HOME" >> "$GITHUB_ENV"
         echo "kubeconfig=$KUBECONFIG" >> "$GITHUB_OUTPUT"

@@ -22,8 +22,8 @@ All other names are private. [Testing](../testing.md) and [Notebooks](../noteboo
 """
 TESTING = (
     "simulate", "crd", "program", "kopf_operator", "always", "never", "eventually", "until", "leads_to",
-    "service_answers", "stays_available", "survives", "availability.rollout", "availability.drain",
-    "availability.crash", "availability.zone_loss", "checked_cluster", "executable",
+    "install_application", "service_answers", "stays_available", "survives", "availability.rollout",
+    "availability.drain", "availability.crash", "availability.zone_loss", "checked_cluster", "executable",
 )  # fmt: skip
 SECTIONS = {
     "A simulated cluster": ("kubesim.cluster.SimCluster", "kubesim.kubelet.NodeConfig", "kubesim.sim.run"),

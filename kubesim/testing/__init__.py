@@ -5,7 +5,7 @@
 * `program` and `kopf_operator` create an operator from a Python command or from kopf handlers.
 * `executable` creates one from any other command, such as a Go binary.
 * `always`, `never`, `eventually`, `until` and `leads_to` assert conditions over time.
-* `service_answers`, `stays_available` and `survives` test an application's availability.
+* `install_application`, `service_answers`, `stays_available` and `survives` test an application's availability.
 * `checked_cluster` is a cluster whose invariants are checked, for any test framework.
 * `kubesim.testing.plugin` has the pytest fixtures `cluster` and `sim`, which need no import.
 * `kubesim.testing.strategies` generates nodes, Pods, Deployments, faults and disruptions with Hypothesis.
@@ -23,7 +23,7 @@ from kubesim.by_need import by_need
 
 if TYPE_CHECKING:
     from kubesim.testing import faults
-    from kubesim.testing.availability import service_answers, stays_available, survives
+    from kubesim.testing.availability import install_application, service_answers, stays_available, survives
     from kubesim.testing.clusters import checked_cluster
     from kubesim.testing.conditions import always, eventually, leads_to, never, until
     from kubesim.testing.custom_kind import crd
@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 
 _find = by_need(
     __name__,
-    availability="service_answers stays_available survives",
+    availability="install_application service_answers stays_available survives",
     clusters="checked_cluster",
     conditions="always eventually leads_to never until",
     custom_kind="crd",
@@ -49,6 +49,7 @@ __all__ = [
     "eventually",
     "executable",
     "faults",
+    "install_application",
     "kopf_operator",
     "leads_to",
     "never",

@@ -8,19 +8,46 @@ A Service is named NAME or NAMESPACE/NAME.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from collections.abc import Mapping, Sequence
+from contextlib import AbstractContextManager
+from operator import methodcaller
+from os import PathLike
+from pathlib import Path
 
 import msgspec
 
-from kubesim.availability.application import Application, find_workloads, inspect_application
+from kubesim.api.resources import CUSTOM_RESOURCE_DEFINITIONS
+from kubesim.api.stored import Object
+from kubesim.availability.application import Application, find_workloads
+from kubesim.availability.assumptions import BEHAVIOR, install
 from kubesim.availability.findings import Disruption, DisruptionKind, Finding, describe_sequence
+from kubesim.availability.manifests import read_application
 from kubesim.availability.monitor import OutageMonitor, answering_pods
 from kubesim.availability.placement import placement_of
 from kubesim.availability.trial import Trial
 from kubesim.cluster import SimCluster
 from kubesim.testing.conditions import present
-from kubesim.testing.errors import BrokenInvariantError
+from kubesim.testing.errors import BrokenInvariantError, MistakeError
+
+# pytest leaves this module out of the traceback of a failure whose message is complete.
+__tracebackhide__ = methodcaller("errisinstance", (BrokenInvariantError, MistakeError))
+
+
+async def install_application(*manifests: str | PathLike[str] | Object) -> list[str]:
+    """Installs an application as `kubesim test app` does, and returns the assumptions. It does not wait for the Pods.
+
+    The test needs `@pytest.mark.cluster(behavior="healthy")`, and its nodes have to fit the application.
+
+    Args:
+        *manifests: Files, directories or objects.
+    """
+    cluster = present()
+    if cluster.behavior != BEHAVIOR:
+        raise MistakeError(f'install_application needs @pytest.mark.cluster(behavior="{BEHAVIOR}")')
+    objects: list[Object] = []
+    for each in manifests:
+        objects += [each] if isinstance(each, dict) else read_application([Path(each)])
+    return list((await install(cluster, objects)).assumptions)
 
 
 def service_answers(cluster: SimCluster, service: str) -> bool:
@@ -31,27 +58,17 @@ def service_answers(cluster: SimCluster, service: str) -> bool:
     return bool(answering_pods(cluster, _key(service)))
 
 
-@contextmanager
-def stays_available(service: str, *more: str, max_downtime: float = 0) -> Iterator[None]:
+def stays_available(service: str, *more: str, max_downtime: float = 0) -> AbstractContextManager[None]:
     """Fails the test if a Service does not answer for more than `max_downtime` seconds in total during the block."""
-    with OutageMonitor(present(), [_key(each) for each in (service, *more)]) as monitor:
-        yield
-    downtime: dict[str, float] = {}
-    for outage in monitor.outages:
-        downtime[outage.subject] = downtime.get(outage.subject, 0) + outage.seconds
-    lines = [
-        f"{subject} had no endpoint that answers for {seconds:g} s; max_downtime is {max_downtime:g}"
-        for subject, seconds in downtime.items()
-        if seconds > max_downtime
-    ]
-    if lines:
-        raise BrokenInvariantError("\n".join(lines))
+    return _DowntimeLimit([_key(each) for each in (service, *more)], max_downtime)
 
 
 async def survives(
     *disruptions: Disruption, max_downtime: float = 0, quorums: Mapping[str, int | None] | None = None
 ) -> None:
-    """Waits until all workloads run, then runs and repairs each disruption. Any finding fails the test.
+    """Waits until all workloads run, then runs and repairs each disruption.
+
+    Any finding fails the test, including a Service that has no endpoint before the first disruption.
 
     Args:
         *disruptions: Results of `rollout`, `drain`, `crash` and `zone_loss` in `kubesim.testing.availability`.
@@ -62,7 +79,9 @@ async def survives(
     cluster.observer.flush()
     trial = Trial(_RunningTest(cluster), Application(find_workloads(cluster, ())))
     _fail_on(await trial.start())
-    trial.application = inspect_application(cluster, (), quorums or {}, has_operators=True)
+    # Without custom resources, no operator can create the Pods for a Service that selects none.
+    has_operators = bool(cluster.all(CUSTOM_RESOURCE_DEFINITIONS))
+    _fail_on(await trial.inspect((), quorums or {}, has_operators=has_operators))
     for disruption in [_with_nodes(cluster, each) for each in disruptions]:
         findings = await trial.disrupt(disruption)
         _fail_on([each for each in findings if each.seconds is None or each.seconds > max_downtime])
@@ -79,13 +98,37 @@ def drain(node: str) -> Disruption:
 
 
 def crash(node: str) -> Disruption:
-    """A node is powered off until its Pods have been replaced, for at most 15 minutes."""
+    """A node is powered off until its Pods have been replaced, for at most 10 minutes."""
     return Disruption(DisruptionKind.CRASH, (node,))
 
 
 def zone_loss(zone: str) -> Disruption:
     """All nodes of a zone crash at the same time."""
     return Disruption(DisruptionKind.ZONE_LOSS, zone=zone)
+
+
+class _DowntimeLimit:
+    """A class, because `contextmanager` would add its frame to the traceback of a failure."""
+
+    def __init__(self, services: Sequence[str], max_downtime: float) -> None:
+        self._monitor = OutageMonitor(present(), services)
+        self._max_downtime = max_downtime
+
+    def __enter__(self) -> None:
+        self._monitor.__enter__()
+
+    def __exit__(self, error_type: type[BaseException] | None, *_: object) -> None:
+        self._monitor.__exit__()
+        downtime: dict[str, float] = {}
+        for outage in self._monitor.outages:
+            downtime[outage.subject] = downtime.get(outage.subject, 0) + outage.seconds
+        lines = [
+            f"{subject} had no endpoint that answers for {seconds:g} s; max_downtime is {self._max_downtime:g}"
+            for subject, seconds in downtime.items()
+            if seconds > self._max_downtime
+        ]
+        if lines and error_type is None:
+            raise BrokenInvariantError("\n".join(lines))
 
 
 class _RunningTest:

@@ -1,4 +1,4 @@
-# A workflow that tests whether a Helm chart stays available. OWNER is the account that hosts kubesim.
+# A workflow that tests whether a change of a Helm chart is safe to deploy. OWNER is the account that hosts kubesim.
 name: availability
 on: [pull_request]
 jobs:
@@ -6,15 +6,16 @@ jobs:
     runs-on: ubuntu-latest
     steps:
       - uses: actions/checkout@v5
-      - run: helm template my-release ./chart > rendered.yaml
       - id: kubesim
         uses: OWNER/kubesim@main
         with:
-          manifests: rendered.yaml
-          nodes: "4"
-          test-options: --zones 2 --max-downtime 30s
-      - if: failure() && steps.kubesim.outputs.findings
+          render: helm template shop ./chart --namespace shop
+          compare-with: ${{ github.base_ref }}
+          baseline: kubesim-baseline.yaml
+      - if: always() && steps.kubesim.outputs.junit
         uses: actions/upload-artifact@v7
         with:
-          name: findings
-          path: ${{ steps.kubesim.outputs.findings }}
+          name: availability
+          path: |
+            ${{ steps.kubesim.outputs.junit }}
+            ${{ steps.kubesim.outputs.findings }}

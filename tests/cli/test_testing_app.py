@@ -76,10 +76,11 @@ def test_downtime_within_the_limit_is_no_finding() -> None:
 def test_single_replicas_share_one_line_and_can_be_allowed() -> None:
     both = f"{SINGLE}---\n{SINGLE.replace('web', 'api')}"
     lines = invoke("test", "app", "-", "--depth=1", stdin=both).stdout.splitlines()
-    (line,) = [each for each in lines if "api" in each or "web" in each]
-    assert line.startswith("✘ Single replica")
-    assert "api (" in line
-    assert "web (" in line
+    assert lines[0].startswith("✘ Single replica")
+    assert "api (" in lines[0]
+    assert "web (" in lines[0]
+    assert sum(each.startswith("✘") for each in lines) == 2  # The other line is the verdict.
+    assert sum("assumption" in each or "programs work" in each for each in lines) == 1
     assert report_of("-", "--allow-single-replica", stdin=SINGLE)["ok"]
 
 

@@ -60,7 +60,7 @@ PROGRAMS = {
     "test_mqtt": ("kubectl", "mosquitto", "mosquitto_pub", "openssl"),
     "test_mqtt_memory": ("kubectl", "mosquitto"),
     "test_notebooks": (),
-    "test_packaging_files": ("kubectl", "bash"),
+    "test_packaging_files": ("kubectl", "bash", "git"),
     "test_shell_and_agents": (),
     "test_neighbours": ("etcd", "etcdctl", "curl", "docker-compose"),
     "test_lesson_library": ("chromium", "npm"),

@@ -53,17 +53,44 @@ def run_action(runner: Served, temp: Path, given: dict[str, str]) -> Done:
 
 def test_the_action_tests_an_application(unstarted: Served, runner_temp: Path) -> None:
     """A finding fails the step, and is in the summary and the outputs."""
-    steps = yaml.safe_load((ROOT / "packaging/github/test-app.yml").read_text())["jobs"]["test"]["steps"]
-    given = next(step["with"] for step in steps if step.get("id") == "kubesim")
     manifest = unstarted.home / "my app.yaml"
     manifest.write_text(SINGLE_REPLICA)
-    done = run_action(unstarted, runner_temp, {**given, "manifests": f"{manifest}\n\n"})
+    given = {"manifests": f"{manifest}\n\n", "nodes": "4", "test-options": "--zones 2 --depth 1"}
+    done = run_action(unstarted, runner_temp, given)
     assert done.code == 1, done.output
     assert "1 finding" in (unstarted.home / "GITHUB_STEP_SUMMARY").read_text()
     outputs = dict(line.split("=", 1) for line in (unstarted.home / "GITHUB_OUTPUT").read_text().splitlines())
     assert "<failure" in Path(outputs["junit"]).read_text()
     assert [path.parent.name for path in Path(outputs["findings"]).glob("*/scenario.yaml")] == ["single-replica-web"]
     assert "kubeconfig" not in outputs
+
+
+def test_the_job_of_the_manual_compares_with_the_base_branch(
+    unstarted: Served, runner_temp: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The pull request is a shallow clone. A script stands in for Helm."""
+    workflow = (ROOT / "packaging/github/test-app.yml").read_text()
+    assert workflow.partition("\n")[2] in (ROOT / "docs/testing-applications.md").read_text()
+    given = next(step["with"] for step in yaml.safe_load(workflow)["jobs"]["test"]["steps"] if "id" in step)
+    origin = unstarted.home / "origin"
+    (origin / "chart").mkdir(parents=True)
+    (origin / "chart" / "app.yaml").write_text(SINGLE_REPLICA)
+    (origin / given["baseline"]).write_text("{version: 1, accepted: [{kind: outage, subject: Service default/old}]}")
+    script = f"""
+        cd {shlex.quote(str(origin))}; git init -q -b main; git add .; commit="git -c user.name=a -c user.email=a@b commit"
+        $commit -qm one; git checkout -qb change; sed -i.old 's/app: web/app: shop/g' chart/app.yaml; $commit -qam two
+        git clone -q --depth=1 "file://$PWD" ../clone
+        mkdir ../tools; printf '#!/bin/sh\\ncat "$3/app.yaml"\\n' > ../tools/helm; chmod +x ../tools/helm
+    """
+    unstarted.run("bash", "-ec", script)
+    unstarted.environment["PATH"] = f"{unstarted.home / 'tools'}:{unstarted.environment['PATH']}"
+    monkeypatch.chdir(unstarted.home / "clone")
+    done = run_action(unstarted, runner_temp, {**given, "compare-with": "main", "test-options": "--depth 1"})
+    assert done.code == 1, done.output
+    assert "✘ The upgrade of Deployment default/web is rejected" in done.output
+    assert "Single replica" not in done.output
+    assert "entry outage of Service default/old no longer applies" in done.output
+    assert len(unstarted.run("git", "worktree", "list").splitlines()) == 1
 
 
 def test_the_example_of_the_action_passes(unstarted: Served, runner_temp: Path) -> None:

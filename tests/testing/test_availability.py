@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable
+from pathlib import Path
 
 import pytest
 from hypothesis import Phase, given, settings
@@ -11,11 +12,20 @@ from kubesim.api.resources import DEPLOYMENTS
 from kubesim.cluster import SimCluster
 from kubesim.kubelet import NodeConfig
 from kubesim.sim import run
-from kubesim.testing import always, checked_cluster, eventually, service_answers, stays_available, survives
-from kubesim.testing.availability import crash, drain, zone_loss
+from kubesim.testing import (
+    always,
+    checked_cluster,
+    eventually,
+    install_application,
+    service_answers,
+    stays_available,
+    survives,
+)
+from kubesim.testing.availability import crash, drain, rollout, zone_loss
 from kubesim.testing.strategies import FaultAt, disruptions, fault_schedules
 from tests.seeding import seeded
 
+EXAMPLES = Path(__file__).parents[2] / "examples" / "availability"
 ZONED = [NodeConfig("node-1", zone="a"), NodeConfig("node-2", zone="a"), NodeConfig("node-3", zone="b")]
 few = settings(max_examples=8, deadline=None, phases=[Phase.generate])
 
@@ -111,6 +121,30 @@ async def test_a_blocked_drain_fails_with_its_cause(cluster: SimCluster) -> None
     await cluster.kubectl.run("create poddisruptionbudget web --selector=app=web --min-available=1")
     with pytest.raises(AssertionError, match=rf"(?s)after: drain of {node}.*spec\.minAvailable"):
         await survives(drain(node))
+
+
+@pytest.mark.parametrize(
+    ("flag", "field"), [("--selector=app=wbe", "spec.selector"), ("--target-port=http", "targetPort")]
+)
+async def test_a_service_without_endpoints_does_not_survive(cluster: SimCluster, flag: str, field: str) -> None:
+    await cluster.kubectl.run("create deployment web --image=nginx")
+    await cluster.kubectl.run(f"expose deployment web --port=80 {flag}")
+    with pytest.raises(AssertionError, match=rf"(?s)has no endpoint.*change: .*{field}") as raised:
+        await survives(crash("node-1"))
+    assert [each.path.name for each in raised.traceback.filter(raised)] == [Path(__file__).name]
+
+
+@pytest.mark.cluster(behavior="healthy")
+async def test_manifests_are_installed_as_by_the_command(cluster: SimCluster) -> None:
+    assumptions = await install_application(EXAMPLES / "recreate" / "broken.yaml")
+    assert assumptions[0].startswith("The programs work")
+    with pytest.raises(AssertionError, match=r"change: spec\.strategy\.type"):
+        await survives(rollout())
+
+
+async def test_installing_manifests_needs_programs_that_work(cluster: SimCluster) -> None:
+    with pytest.raises(AssertionError, match='behavior="healthy"'):
+        await install_application(EXAMPLES / "recreate" / "broken.yaml")
 
 
 @pytest.mark.cluster(nodes=ZONED)

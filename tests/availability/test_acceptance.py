@@ -1,0 +1,106 @@
+"""Accepting findings of `kubesim test app` with a baseline or an annotation, and the JUnit report."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from xml.etree import ElementTree
+
+import click
+import pytest
+from click.testing import CliRunner
+from hypothesis import given
+from hypothesis import strategies as st
+
+from kubesim.availability.findings import Accepted, Finding, FindingKind, Fix, Replay, Report, Untested
+from kubesim.availability.junit import as_junit
+from kubesim.cli.main import kubesim
+from tests.availability.test_upgrade import SINGLE, WEB
+
+BASELINE = ("--baseline", "app/baseline.yaml")
+
+
+@pytest.fixture(autouse=True)
+def in_temporary_directory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
+    Path("app").mkdir()
+
+
+def check(manifests: str, *options: str):
+    Path("app/app.yaml").write_text(manifests, encoding="utf-8")
+    arguments = ["test", "app", "app", "--depth=1", *options]
+    return CliRunner().invoke(kubesim, arguments, standalone_mode=False, catch_exceptions=False)
+
+
+def annotated(manifests: str, annotation: str) -> str:
+    return manifests.replace("{name: web}", f"{{name: web, annotations: {{kubesim.dev/accept-{annotation}}}}}")
+
+
+def test_a_baseline_accepts_a_finding_until_it_is_worse_or_gone() -> None:
+    path = Path(BASELINE[1])
+    assert check(SINGLE, *BASELINE, "--update-baseline").return_value == 0
+    path.write_text(path.read_text(encoding="utf-8").replace("reason: ''", "reason: Für Tests"), encoding="utf-8-sig")
+    accepted = check(SINGLE, *BASELINE, "--update-baseline", "--verbose")
+    assert "single-replica of Deployment default/web: accepted by the baseline (Für Tests)" in accepted.stdout
+
+    worse = check(SINGLE.replace("{port: http}", "{port: http}, initialDelaySeconds: 90"), *BASELINE)
+    assert worse.return_value == 1
+    assert "  Sequence: drain of node-1\n  Worse:    than in the baseline, in which it lasts " in worse.stdout
+
+    repaired = check(WEB, *BASELINE)
+    assert repaired.return_value == 0
+    assert "! The baseline's entry single-replica of Deployment default/web no longer applies" in repaired.stdout
+
+
+def test_an_annotation_accepts_a_finding_and_is_reported_when_it_is_obsolete() -> None:
+    accepted = check(annotated(SINGLE, "single-replica: Internal tool"), "-ojunit")
+    assert accepted.return_value == 0
+    (skipped,) = ElementTree.fromstring(accepted.stdout).iter("skipped")
+    assert skipped.get("message") == "accepted by an annotation (Internal tool)"
+    obsolete = check(annotated(WEB, "single-replica: Internal tool"))
+    assert "The annotation kubesim.dev/accept-single-replica of Deployment default/web no" in obsolete.stdout
+
+
+def test_an_application_that_does_not_start_is_never_accepted_and_keeps_its_baseline() -> None:
+    Path(BASELINE[1]).write_text("version: 1\n", encoding="utf-8")
+    broken = SINGLE.replace("image: web:1", "image: web:1\n        envFrom: [{configMapRef: {name: missing}}]")
+    assert check(annotated(broken, "not-started: Later"), *BASELINE, "--update-baseline").return_value == 1
+    assert Path(BASELINE[1]).read_text(encoding="utf-8") == "version: 1\n"
+
+
+@pytest.mark.parametrize(
+    ("manifests", "baseline", "options", "message"),
+    [
+        (annotated(WEB, "outages: Later"), None, (), "must end in one of"),
+        (annotated(WEB, "outage: 'true'"), None, (), "must say why"),
+        (WEB, None, BASELINE, "create it with --update-baseline"),
+        (WEB, None, ("--update-baseline",), "add --baseline FILE"),
+        (WEB, None, ("-", "--from", "-"), "only once"),
+        (WEB, WEB, (*BASELINE, "--update-baseline"), "is not a baseline"),
+        (WEB, "{version: 1, accepted: [{kind: outage}]}", BASELINE, "missing required field `subject`"),
+        (WEB, "{version: 1, accepted: [{kind: down, subject: x}]}", BASELINE, 'the kind "down" must be'),
+    ],
+    ids=lambda value: value if isinstance(value, str) and "\n" not in value else "",
+)
+def test_bad_input_gets_a_clear_error_and_overwrites_nothing(manifests, baseline, options, message) -> None:
+    if baseline is not None:
+        Path(BASELINE[1]).write_text(baseline, encoding="utf-8")
+    with pytest.raises(click.ClickException) as raised:
+        check(manifests, *options)
+    assert message in raised.value.format_message()
+    assert baseline is None or Path(BASELINE[1]).read_text(encoding="utf-8") == baseline
+
+
+@given(st.text(st.characters() | st.sampled_from('\x00\x1b\ud800\uffff<&]>"')))
+def test_the_junit_report_is_well_formed_for_any_text(text: str) -> None:
+    fix = Fix(text, text, text)
+    finding = Finding(
+        kind=FindingKind.OUTAGE, subject=text, summary=text, sequence=(), cause=(text,), fix=fix, replay=Replay((), 0)
+    )
+    report = Report(
+        findings=[finding], workloads=[f"Pod {text}"], services=[], nodes=1, zones=1, sequences=1, skipped=0,
+        tolerated_seconds=0, notes=[text], assumptions=[text], warnings=[], untested=[Untested(text, text)],
+        accepted=[Accepted("outage", text, "annotation", text)],
+    )  # fmt: skip
+    suite = ElementTree.fromstring(as_junit(report, [(finding, Path(text))]).encode())[0]
+    assert [suite.get(name) for name in ("tests", "failures", "skipped")] == ["4", "1", "2"]
+    assert len(suite.findall("testcase")) == 4

@@ -1,0 +1,126 @@
+"""`kubesim test app --from`: the upgrade between two releases, and only what is new or worse."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+from click.testing import CliRunner
+
+from kubesim.api import json_codec
+from kubesim.cli.main import kubesim
+from kubesim.lessons.scenario import load_scenario, run_scenario
+from kubesim.sim import run
+
+WEB = """
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: web}
+spec:
+  replicas: 2
+  selector: {matchLabels: {app: web}}
+  template:
+    metadata: {labels: {app: web}}
+    spec:
+      containers:
+      - name: web
+        image: web:1
+        ports: [{name: http, containerPort: 8080}]
+        readinessProbe: {tcpSocket: {port: http}}
+---
+apiVersion: v1
+kind: Service
+metadata: {name: shop}
+spec: {selector: {app: web}, ports: [{port: 80, targetPort: http}]}
+"""
+JOB = """---
+apiVersion: batch/v1
+kind: Job
+metadata: {name: migrate}
+spec: {template: {spec: {restartPolicy: Never, containers: [{name: migrate, image: "web:1"}]}}}
+"""
+HOOK = JOB.replace("{name: migrate}", "{name: migrate, annotations: {helm.sh/hook: 'pre-install,pre-upgrade'}}")
+SINGLE = WEB.replace("replicas: 2", "replicas: 1")
+RECREATE = "strategy: {type: Recreate}\n  replicas"
+SERVICE = "Service default/shop"
+DEPLOYMENT = "Deployment default/web"
+
+
+def command(directory: Path, old: str, new: str, *options: str):
+    (directory / "old.yaml").write_text(old, encoding="utf-8")
+    (directory / "new.yaml").write_text(new.replace("web:1", "web:2"), encoding="utf-8")
+    arguments = [str(directory / "new.yaml"), "--from", str(directory / "old.yaml"), "--save", str(directory)]
+    return CliRunner().invoke(
+        kubesim, ["test", "app", *arguments, "--depth=1", *options], standalone_mode=False, catch_exceptions=False
+    )
+
+
+def compare(directory: Path, old: str, new: str, *options: str):
+    return json_codec.loads(command(directory, old, new, "-ojson", *options).stdout)
+
+
+def changes(report):
+    return [(each["kind"], each["fix"]["object"], each["fix"]["field"]) for each in report["findings"]]
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "expected"),
+    [
+        (WEB + HOOK, WEB + HOOK, []),
+        (WEB + JOB, WEB + JOB, [("upgrade-rejected", "Job default/migrate", "spec.template")]),
+        (WEB, WEB.replace("http", "api"), [("outage", SERVICE, "spec.ports[].targetPort")]),
+        (WEB, WEB.replace("8080", "9090"), []),
+        (
+            WEB.replace("targetPort: http", "targetPort: 8080"),
+            WEB.replace("targetPort: http", "targetPort: 8080").replace("8080", "9090"),
+            [("outage", SERVICE, "spec.ports[].targetPort")],
+        ),
+        (WEB, WEB.replace("{name: web}", "{name: web-2}"), [("outage", DEPLOYMENT, "metadata.name")]),
+        (
+            WEB,
+            WEB.replace("replicas", RECREATE),
+            [
+                ("upgrade-rejected", DEPLOYMENT, "spec.strategy.rollingUpdate"),
+                ("outage", DEPLOYMENT, "spec.strategy.type"),
+            ],
+        ),
+    ],
+    ids=["hook", "job", "renamed-port", "named-port", "moved-port", "renamed-deployment", "strategy"],
+)
+def test_the_upgrade_is_judged_and_its_findings_replay(tmp_path, old, new, expected) -> None:
+    report = compare(tmp_path, old, new)
+    assert changes(report) == expected
+    assert report["has_upgrade"]
+    for finding in report["findings"]:
+        loaded = load_scenario(Path(finding["scenario"]) / "scenario.yaml")
+        assert run(lambda loaded=loaded: run_scenario(loaded, lambda _: None)).ok
+
+
+def test_no_limit_tolerates_the_outage_after_a_changed_selector(tmp_path) -> None:
+    versioned = SINGLE.replace("app: web", "app: web, version: v1")
+    report = compare(tmp_path, versioned, versioned.replace("version: v1", "version: v2"), "--max-downtime=1h")
+    assert changes(report) == [("upgrade-rejected", DEPLOYMENT, "spec.selector"), ("outage", SERVICE, "spec.selector")]
+    assert "field is immutable" in report["findings"][0]["cause"][0]
+
+
+def test_a_known_finding_is_not_reported_and_a_removed_port_is_a_warning(tmp_path) -> None:
+    result = command(tmp_path, SINGLE, SINGLE.replace("port: 80,", "port: 81,"))
+    assert result.return_value == 0
+    assert result.stdout.startswith(f"! Warning (removed): {SERVICE} no longer has the port 80")
+    assert "Not reported: 1 finding" in result.stdout
+    assert result.stdout.splitlines()[-1].startswith("✔ No new findings in the upgrade and ")
+
+
+def test_a_known_finding_is_reported_if_another_disruption_now_causes_it(tmp_path) -> None:
+    explicit = SINGLE.replace("replicas", "strategy: {rollingUpdate: {maxSurge: 1}}\n  replicas")
+    (finding,) = compare(tmp_path, explicit, SINGLE.replace("replicas", RECREATE))["findings"]
+    assert (finding["kind"], finding["sequence"][0]["kind"]) == ("single-replica", "rollout")
+    assert finding["worse_than"] == "the previous release, in which no rollout has this effect"
+
+
+@pytest.mark.parametrize("old", [WEB.replace("replicas: 2", "replicas: -1"), JOB], ids=["invalid", "no-workload"])
+def test_an_unusable_previous_release_does_not_block_its_repair(tmp_path, old) -> None:
+    result = command(tmp_path, old, WEB)
+    assert result.return_value == 0
+    assert "? The upgrade was not tested" in result.stdout
+    assert "✔" not in result.stdout
