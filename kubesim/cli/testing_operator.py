@@ -65,7 +65,7 @@ class ReplayableCommand(click.Command):
 @click.option("--keep", metavar="KIND", multiple=True, help="The only kinds that may outlive their custom resource.")
 @click.option("--nodes", type=click.IntRange(1, 100), metavar="N", default=3, help="The number of nodes (default 3).")
 @click.option("--without", metavar="COMPONENTS", type=ComponentsType(), help="Disable these built-in components.")
-@click.option("--speed", type=SPEED, metavar="N", help="Run a binary in paced time, at N times real time.")
+@click.option("--speed", type=SPEED, metavar="N", help="Run a child process, at N times real time.")
 @output_option
 @click.argument("command", nargs=-1, required=True)
 @click.pass_context
@@ -79,7 +79,10 @@ def operator(ctx: click.Context, /, output: str, **options: Any) -> None:
     The operator gets the simulated cluster's $KUBECONFIG; {kubeconfig} in COMMAND is that path. Go runs in virtual time
     on Linux on x86-64, and elsewhere in slower, paced time. See docs/testing-operators.md in the kubesim repository.
 
-    The exit code is 1 if there are findings, and 2 if the test cannot run.
+    A Python program runs in kubesim's interpreter, whichever one COMMAND names, so install both in one environment.
+    With --speed it runs as a child process with its own interpreter, in paced time.
+
+    The exit code is 1 if there are findings, 2 if the test cannot run, and 3 for a bug in kubesim.
 
     \b
     Example:
@@ -142,7 +145,7 @@ def searching(
         on_progress = line.show if shows_progress else None
         search = Search(test.subject(), test.exploration(), seconds, runs, workers=workers, on_progress=on_progress)
         if search.notice:
-            click.echo(visible(search.notice), err=True)
+            click.echo(visible(with_option_names(search.notice)), err=True)
         with collecting_rarely():
             yield search
     except MistakeError as error:
@@ -188,6 +191,8 @@ def print_result(test: str, search: Search, *, has_failed: bool) -> None:
     if isinstance(reason, Exception) and not isinstance(reason, AssertionError):  # From a Python operator.
         show("".join(traceback.format_exception(reason, limit=-TRACEBACK_FRAMES)))
     show(report_findings(test, search.findings))
+    if search.skipped:
+        show(f"\n{search.skipped}")
     show(f"\nfailed: {pluralize(len(search.findings), 'finding')} in {search.runs} runs")
 
 
@@ -201,7 +206,7 @@ def as_data(test: str, search: Search, *, has_failed: bool) -> dict[str, Any]:
     coverage["questions"] = [with_option_names(each) for each in coverage["questions"]]
     return {
         "passed": not has_failed,
-        "time": "paced" if search.notice else "virtual",
+        "time": "paced" if search.is_paced else "virtual",
         "findings": findings_as_data(test, search.findings),
         "coverage": coverage,
     }

@@ -40,6 +40,7 @@ from kubesim.system.files import with_slashes
 from kubesim.system.sockets import pair_socket
 from kubesim.testing.client_defaults import ClientDefaults
 from kubesim.testing.errors import ExitError, ThreadCrashError
+from kubesim.testing.interpreters import HiddenTestRunners
 
 if TYPE_CHECKING:
     from kubesim.testing.socket_pair_server import SocketPairServer
@@ -75,6 +76,7 @@ class Container(Threads):
         self.ended: asyncio.Future[Exception | None] = self.loop.create_future()
         self.at_end = ExitStack()
         self.client_defaults: ClientDefaults | None = None  # None if the operator also runs outside its threads.
+        self.hidden_modules: HiddenTestRunners | None = None
         self._cluster = cluster
         self._client = client
         self._context = copy_context()
@@ -167,6 +169,7 @@ class Container(Threads):
                 swapped(os.environ, **self._variables),
                 swapped(vars(sys), argv=self.arguments, **self.streams),
                 self.client_defaults.installed() if self.client_defaults else nullcontext(),
+                self.hidden_modules.installed() if self.hidden_modules else nullcontext(),
                 time_machine.travel(self._cluster.sim.clock.unix_seconds(), tick=False),
             ):
                 yield

@@ -81,12 +81,25 @@ def described(resource: Resource, stored: Stored) -> Any:
 def plain(value: Any, drawn: str = "") -> Any:
     """Removes the fields that differ between runs. `drawn` replaces a random suffix."""
     if isinstance(value, dict):
-        return {name: plain(each) for name, each in value.items() if each and not VOLATILE_FIELDS.fullmatch(name)}
+        kept = {name: plain(each) for name, each in value.items() if each and not VOLATILE_FIELDS.fullmatch(name)}
+        return with_plain_keys(kept)
     if isinstance(value, list):
         return sorted(map(plain, value), key=str)
     if isinstance(value, str):
         return "a date" if DATE.fullmatch(value) else UID.sub("…", DRAWN_SUFFIX.sub(drawn, value))
     return value
+
+
+def with_plain_keys(values: Mapping[str, Any]) -> dict[str, Any]:
+    """Removes UIDs and random suffixes from the keys of a map. Keys that become equal are numbered by their values."""
+    groups: dict[str, list[Any]] = {}
+    for key, value in values.items():
+        groups.setdefault(plain(key, "-…"), []).append(value)
+    return {
+        key if number == 1 else f"{key} ({number})": value
+        for key, group in groups.items()
+        for number, value in enumerate(sorted(group, key=str) if len(group) > 1 else group, 1)
+    }
 
 
 def compare(undisturbed: FinalState, disturbed: FinalState, drawn: VaryingValues) -> str:

@@ -4,8 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
+from kubesim.api.resources import Resource
 from kubesim.api.stored import Stored
 from kubesim.testing.errors import BrokenInvariantError
+
+
+def is_kopf_peering(resource: Resource) -> bool:
+    """Whether a resource is kopf's equivalent of a Lease, in which each process records its identity and heartbeats."""
+    return resource.plural in ("kopfpeerings", "clusterkopfpeerings")
 
 
 class Leadership:

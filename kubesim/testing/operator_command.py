@@ -34,6 +34,7 @@ OPTION_NAMES = {
     "set explore=faults.everything() | faults.detours()": "add --fail-on detours",
     "set explore=faults.everything() | faults.lost_answers()": "add --fail-on framework-bugs",
     "add its kind to `keeps`": "name its kind with --keep",
+    "with executable(COMMAND)": "with --speed 20",
     "in `kinds`": "with --crd",
     "`seconds` or `runs`": "--seconds or --runs",
     "`seconds`": "--seconds or --runs",
@@ -94,7 +95,7 @@ class OperatorCommand(msgspec.Struct, frozen=True, kw_only=True):
         if not is_python(self.command):
             return executable(self.command, speed=self.speed)
         if self.speed is not None:
-            raise MistakeError("a Python program always runs in virtual time: omit --speed")
+            return executable(self.command, env={"PYTHONUNBUFFERED": "1"}, speed=self.speed)
         if find_spec("time_machine") is None:
             raise MistakeError('a Python program needs the extra "testing": pip install ".[testing]" in the checkout')
         variables, words = parse_command(self.command)
@@ -154,6 +155,7 @@ class WithoutTerminal:
 
     def __init__(self, make: Callable[..., Program]) -> None:
         self.__name__ = make.__name__
+        self.notice: str = vars(make)["notice"]
         self._make = make
 
     def __call__(self, *arguments: Any) -> Program:

@@ -1,7 +1,7 @@
 """The operator under test as the cluster sees it: its writes are numbered, and faults are injected at them.
 
-A transport between the operator and the API server (`SimCluster.between`) does this transparently. Writes of Events and
-Leases are not counted.
+A transport between the operator and the API server (`SimCluster.between`) does this transparently. Writes of Events,
+Leases and kopf's peering objects are not counted.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ from kubesim.testing import fault as verbs
 from kubesim.testing.errors import BrokenInvariantError
 from kubesim.testing.fault import Fault, InjectionPoints, Write
 from kubesim.testing.hot_loops import HotLoopDetector
-from kubesim.testing.leadership import Leadership
+from kubesim.testing.leadership import Leadership, is_kopf_peering
 from kubesim.testing.others import OtherComponents, RecoveringCluster
 from kubesim.testing.steps import Steps, metadata_in, name_in
 from kubesim.testing.watch_faults import OperatorStream, WatchFaults, starts_before
@@ -47,7 +47,6 @@ REACTION_SECONDS = 30.0  # The time after a fault for the operator to restart or
 RECONNECTED_SECONDS = 120.0  # A connection times out after 45 s, and an informer backs off for at most 60 s.
 
 LASTING = (verbs.LATE, verbs.LATE_ONE, verbs.ORDER, verbs.PRIORITIES, verbs.DELAY, verbs.REPEAT, verbs.UNEVEN)
-UNCOUNTED = frozenset({"events", "leases"})
 CHANGED = "kubesim.dev/changed-meanwhile"
 VERSION_REQUIRED = "must be specified for an update"
 # An RBAC denial. Other 403 errors depend on the cluster's state: an exceeded quota, a terminating namespace.
@@ -340,6 +339,11 @@ class OperatorProcess:
         self._recovered_at = max(self._recovered_at, self.cluster.sim.clock.now() + seconds)
 
 
+def is_counted(resource: Resource) -> bool:
+    """Whether a write to a resource is part of the operator's work."""
+    return resource.plural not in ("events", "leases") and not is_kopf_peering(resource)
+
+
 def name_of(request: Request) -> str:
     """The name of what is written."""
     return request.name or name_in(request.body)
@@ -396,7 +400,7 @@ class OperatorTransport:
         return response
 
     async def _answer(self, request: Request) -> Response:
-        if request.verb in WRITES and request.resource.plural not in UNCOUNTED:
+        if request.verb in WRITES and is_counted(request.resource):
             return await self._process.write(self._replica, request, self._transport)
         response = await self._transport.request(self._process.listed(request) if request.verb == "list" else request)
         if request.resource == LEASES and request.verb in WRITES and response.stored is not None:

@@ -33,6 +33,8 @@ from kubesim.testing.errors import BrokenInvariantError, MistakeError, Simulator
 from kubesim.testing.executables import Executable
 from kubesim.testing.fault import Fault, InjectionPoints
 from kubesim.testing.final_state import LeftoverObject, compare, existing_state_of, final_state_of, left_behind
+from kubesim.testing.interpreters import check_imports
+from kubesim.testing.leadership import is_kopf_peering
 from kubesim.testing.life_cycle import LIFE, default_life_cycle
 from kubesim.testing.operator_process import OperatorProcess, has_owner
 from kubesim.testing.others import RecoveringCluster
@@ -159,6 +161,8 @@ class Runner:
                 raise  # The cluster or its CRDs failed before the operator started.
             if self._is_program and is_internal(error):
                 raise SimulatorError(error) from error
+            if self._is_program and not self._planned:
+                check_imports(error)
             failure = self._failure or error
         assert self._story is not None, "set as soon as there is a cluster"
         assert self._process is not None
@@ -215,9 +219,10 @@ class Runner:
         conditions = ConditionScope()
         await self._run_body(cluster, process)
         is_empty = not process.steps.seen and cluster.sim.clock.timestamp() == self._started_at
-        if self._subject.kinds and not process.steps.made:
+        kinds = [kind for kind in self._subject.kinds if not is_kopf_peering(kind)]
+        if kinds and all(is_kopf_peering(resource) for resource, _ in process.steps.made):
             self._has_usual_life = True
-            await default_life_cycle(cluster, self._subject.kinds, **self._life)
+            await default_life_cycle(cluster, kinds, **self._life)
         if self._subject.is_slow:
             await asyncio.sleep(PATIENCE_SECONDS)
         await self._settle(cluster, process)
@@ -241,7 +246,7 @@ class Runner:
                     raise MistakeError(f"the test created nothing, so the operator has no work ({error})") from error
             raise
         except (KubectlError, InvalidError, UnknownKindError, NameError, ImportError) as error:
-            if self._planned or process.writes:
+            if self._planned or (process.writes and not isinstance(error, ImportError)):
                 raise
             raise MistakeError(str(error)) from error
 

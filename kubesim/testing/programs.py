@@ -20,7 +20,7 @@ import textwrap
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
 from contextvars import ContextVar
-from functools import partial
+from functools import cache, partial
 from importlib.metadata import entry_points
 from importlib.util import find_spec
 from io import StringIO
@@ -39,6 +39,7 @@ from kubesim.testing.client_defaults import ClientDefaults
 from kubesim.testing.conditions import present
 from kubesim.testing.container import Container
 from kubesim.testing.errors import ExitError, MistakeError
+from kubesim.testing.interpreters import HiddenTestRunners, other_interpreter_notice
 from kubesim.testing.program_output import ProgramOutput
 from kubesim.testing.worker_main import RECIPE
 
@@ -58,7 +59,8 @@ Make = Callable[..., "Program"]
 def program(command: str | Sequence[str] | Callable[[], object], *, env: Mapping[str, str] | None = None) -> Make:
     """Creates an operator from a command or from a function without parameters. `env` adds environment variables.
 
-    A command is `python FILE`, `python -m MODULE`, or the script of an installed package, such as `kopf run`.
+    A command is `python FILE`, `python -m MODULE`, or the script of an installed package, such as `kopf run`. It
+    runs in this interpreter, whichever one it names.
     """
     return with_recipe(program_factory(command, dict(env or {})), partial(program, command, env=env))
 
@@ -71,6 +73,7 @@ def program_factory(command: str | Sequence[str] | Callable[[], object], variabl
     words = split_command(command) if isinstance(command, str) else list(map(str, command))
     while words and ASSIGNMENT.fullmatch(words[0]):
         name, _, variables[name] = words.pop(0).partition("=")
+    notice = other_interpreter_notice(words[0]) if words else ""
     if words and Path(words[0]).name.startswith("python") and not words[0].endswith(".py"):
         words = words[2:] if words[1:2] == ["-u"] else words[1:]
     files, modules = sources_of(words)
@@ -86,9 +89,8 @@ def program_factory(command: str | Sequence[str] | Callable[[], object], variabl
             f'"{command}" is not a Python program: use `python FILE.py`, `python -m MODULE` or the script of an '
             "installed package; use `executable` for other programs"
         )
-    return operator_factory(
-        next(iter([*(file.stem for file in files), *modules[-1:], Path(words[0]).name])), main, words, variables
-    )
+    name = next(iter([*(file.stem for file in files), *modules[-1:], Path(words[0]).name]))
+    return operator_factory(name, main, words, variables, notice)
 
 
 def kopf_operator(handlers: str | Path | kopf.OperatorRegistry, **options: Any) -> Make:
@@ -116,15 +118,20 @@ def with_recipe(made: Make, recipe: Callable[[], Make]) -> Make:
     return made
 
 
-def operator_factory(name: str, main: Callable[[], object], words: Sequence[str], variables: Mapping[str, str]) -> Make:
+def operator_factory(
+    name: str, main: Callable[[], object], words: Sequence[str], variables: Mapping[str, str], notice: str = ""
+) -> Make:
     """Returns the factory that `simulate` and `SimCluster.add` call at each start, with the client as last argument."""
 
     def operator(*arguments: Simulation | Client) -> Program:
         client = arguments[-1]
         assert isinstance(client, Client), "both pass one"
-        return Program(client, main, words, variables)
+        made = Program(client, main, words, variables)
+        made.notice = notice
+        return made
 
     operator.__name__ = name
+    vars(operator)["notice"] = notice
     return operator
 
 
@@ -138,6 +145,7 @@ class Program:
         self.informers = Informers(self._cluster.sim, client)  # None: it has its own.
         self.handlers = KopfHandlers()
         self.has_terminal = True  # Whether it uses the real standard streams, besides the trace.
+        self.notice = ""  # Says that the command names another interpreter.
         self.may_use_kopf = True  # Preparing for kopf imports it, which takes a second.
         self.on_send: Callable[[bytes], None] | None = None  # See `Container`.
         self.on_output: Callable[[str], None] | None = None
@@ -153,6 +161,8 @@ class Program:
         HANDLERS.set(self.handlers)
         clock = self._cluster.sim.clock
         short_lives = 0
+        if self.notice and self.has_terminal:
+            self._record(self.notice, "warning")
         while True:
             container = Container(self._cluster, self._client)
             began = clock.now()
@@ -189,6 +199,7 @@ class Program:
         is_reloaded = any(sources_of(self._words))
         defaults = ClientDefaults()
         container.client_defaults = defaults
+        container.hidden_modules = HiddenTestRunners()
 
         def main() -> None:
             if not is_reloaded:  # A function may rely on a configuration that was loaded when its module was imported.
@@ -236,15 +247,21 @@ def sources_of(words: Sequence[str]) -> tuple[list[Path], list[str]]:
     return files, [name for flag, name in pairwise(words) if flag in ("-m", "--module")]
 
 
+@cache
+def script_modules(program_name: str) -> list[str]:
+    """The module of an installed package's script; none if there is no such script."""
+    return [each.module for each in entry_points(group="console_scripts", name=Path(program_name).name)]
+
+
 @contextmanager
 def isolated_imports(words: Sequence[str], python_path: str, *, may_use_kopf: bool) -> Iterator[None]:
     """On exit, unloads the program's modules and resets its kopf handlers and logging configuration."""
     files, modules = sources_of(words)
     folders = [str(file.parent) for file in files] + [str(Path.cwd())] * bool(modules)
     folders += [str(Path(each).resolve()) for each in python_path.split(os.pathsep) if each]
-    packages = {name.partition(".")[0] for name in modules} - {"kopf"}
+    packages = {name.partition(".")[0] for name in (*modules, *script_modules(words[0]))} - {"kopf", "kubesim"}
     with ExitStack() as undoing:
-        if may_use_kopf and find_spec("kopf") and (files or modules):
+        if may_use_kopf and find_spec("kopf") and (files or modules or packages):
             import kopf
 
             undoing.callback(kopf.set_default_registry, before := kopf.get_default_registry())

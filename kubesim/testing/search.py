@@ -9,6 +9,7 @@ This module needs no test framework. `kubesim.testing.report` turns the findings
 from __future__ import annotations
 
 import gc
+import re
 import sys
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing
@@ -21,8 +22,8 @@ from kubesim.cluster import NotReachedError
 from kubesim.sim.clock import computing_seconds, wall_seconds
 from kubesim.testing.coverage import Coverage, Tried, coverage_of
 from kubesim.testing.errors import BrokenInvariantError, MistakeError
-from kubesim.testing.fault import AGAIN, AT_WRITES, DRAWS, GROWN, OTHER_AWAY, OTHER_SLOW, Fault, Faults
-from kubesim.testing.faults import GROWING_SECONDS, Exploration, detours, lost_answers, round_robin
+from kubesim.testing.fault import AGAIN, AT_WRITES, DRAWS, GROWN, OTHER_AWAY, OTHER_SLOW, REPLICA, Fault, Faults
+from kubesim.testing.faults import GROWING_SECONDS, Exploration, detours, lost_answers, round_robin, second_replica
 from kubesim.testing.final_state import compare
 from kubesim.testing.findings import Arguments, Failure, first_line, known_bug_in
 from kubesim.testing.life_cycle import LIFE
@@ -42,6 +43,11 @@ WRITE_FAULTS_WITHIN = 100  # A plan that has faults at writes has one among this
 FAMILIES_OF_A_LONG_PLAN = 10  # With these, the limit ends the search before the plan does.
 SECONDS_PER_RUN_MIN = 0.03
 OTHER_DRAWS = (Fault(DRAWS, 1),)
+PORT_IN_USE = re.compile("address already in use|only one usage of each socket address", re.IGNORECASE)
+REPLICA_SKIPPED = (
+    "The fault family second_replica was skipped: a second replica cannot start, because its port is in use. To test "
+    "a failover, turn off the operator's listeners, for example with --health-probe-bind-address=0"
+)
 
 
 class Progress(NamedTuple):
@@ -97,6 +103,7 @@ class Search:
         self._runs_with_faults = 0
         self._shrinking_runs = 0
         self._last_finding_run = 0
+        self.skipped = ""  # Says which fault family cannot be tried, and why.
         self.runs = 0
         self.runs_in_workers = 0
 
@@ -107,8 +114,13 @@ class Search:
 
     @property
     def notice(self) -> str:
-        """Says that the operator runs in paced time; "" if it runs in virtual time."""
-        return "" if self._subject.executable is None else self._subject.executable.notice
+        """Says that the operator runs in paced time, or not in the interpreter that it names; otherwise ""."""
+        return getattr(self._subject.operator, "notice", "")
+
+    @property
+    def is_paced(self) -> bool:
+        """Whether the operator keeps the real clock."""
+        return self._subject.is_paced
 
     def with_new_budget(self) -> Search:
         """The same search, with none of its time or runs used."""
@@ -150,7 +162,7 @@ class Search:
         """What has been tried, and what is left."""
         advice = "To fail the test for it, set explore=faults.everything() | faults.lost_answers()"
         questions = [*self._questions.values(), *(f"{each.known_bug} {advice}" for each in self._known)]
-        questions += filter(None, [self.notice])
+        questions += filter(None, [self.skipped, self.notice])
         return coverage_of(test, self.runs, self._exploration or Exploration(), self._tried, questions)
 
     def _start_examples(self, examples: Sequence[Arguments]) -> list[tuple[Arguments, Tried]]:
@@ -171,7 +183,8 @@ class Search:
         """The runs for one example, the most promising first."""
         if self._exploration is not None:
             for faults in self._exploration.faults_of(tried.seen.other_objects_first()):
-                yield PlannedRun(faults, arguments, tried)
+                if not (self.skipped and has_second_replica(faults)):
+                    yield PlannedRun(faults, arguments, tried)
 
     def _explore(self, plan: Iterator[PlannedRun], workers: SearchWorkers) -> None:
         if self._is_over():
@@ -211,11 +224,30 @@ class Search:
     def _try(self, planned: PlannedRun) -> None:
         spent_seconds = wall_seconds if self._subject.is_paced else computing_seconds  # A paced run mostly waits.
         began = spent_seconds()
-        result = self._run_with_faults(planned.faults, planned.arguments)
+        result = self._run_unless_port_is_in_use(planned)
         self._seconds_used += spent_seconds() - began
+        if result is None:
+            return
         planned.tried.add(planned.faults, result.run.injected)
         if result.reason and not any(map(result.is_like, self.findings)):
             self._add_finding(result)
+
+    def _run_unless_port_is_in_use(self, planned: PlannedRun) -> Failure | None:
+        """Skips `second_replica` if both replicas need one port. On a real cluster, each Pod has a separate address."""
+        if not has_second_replica(planned.faults):
+            return self._run_with_faults(planned.faults, planned.arguments)
+        if self.skipped:  # The run was planned before that.
+            return None
+        try:
+            result = self._run_with_faults(planned.faults, planned.arguments)
+            if not result.reason or not PORT_IN_USE.search(f"{result.reason}\n{result.run.story}"):
+                return result
+        except MistakeError as error:
+            if not PORT_IN_USE.search(str(error)):
+                raise
+        self._exploration = (self._exploration or Exploration()) - second_replica()
+        self.skipped = REPLICA_SKIPPED
+        return None
 
     def _add_finding(self, failure: Failure) -> None:
         number = self.runs
@@ -351,6 +383,11 @@ class Search:
 
     def _is_asking(self, family: Callable[[], Exploration]) -> bool:
         return self._exploration is not None and family.__name__ in self._exploration.asking
+
+
+def has_second_replica(faults: Faults) -> bool:
+    """Whether two copies of the operator run at once."""
+    return any(fault.verb == REPLICA for fault in faults)
 
 
 def may_be_intended(faults: Faults, run: Run, without: Run) -> bool:

@@ -20,6 +20,7 @@ from kubesim.cluster import ADMIN, SimCluster
 from kubesim.testing.custom_kind import SIZES
 from kubesim.testing.errors import BrokenInvariantError
 from kubesim.testing.fault import AGAIN, GROWN, Fault, Step
+from kubesim.testing.leadership import is_kopf_peering
 
 SCAFFOLDING = (CUSTOM_RESOURCE_DEFINITIONS, NAMESPACES)
 DETOUR_SECONDS = 20.0  # After each part of a detour.
@@ -50,7 +51,11 @@ class Steps:
     @property
     def roots(self) -> dict[Place, Stored]:
         """The objects that the test created for the operator to reconcile."""
-        return {place: stored for place, stored in self.made.items() if place[0] not in SCAFFOLDING}
+        return {
+            (resource, key): stored
+            for (resource, key), stored in self.made.items()
+            if resource not in SCAFFOLDING and not is_kopf_peering(resource)
+        }
 
     def has_made(self, resource: Resource, key: str) -> bool:
         """Whether the test has created this object. An operator may know less of its kind than the cluster does."""

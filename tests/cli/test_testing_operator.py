@@ -172,7 +172,7 @@ def test_a_request_outside_the_roles_is_a_finding() -> None:
         (["sh", "-authentication-kubeconfig=real.yaml"], "could connect"),
         (["KUBECONFIG=real.yaml", "sh"], "could connect"),
         (["KUBECONFIG=real.yaml", "python", "mine.py"], "could connect"),
-        (["--speed=5", "python", "mine.py"], "omit --speed"),
+        (["python", "-m", "no_such_operator"], "A Python operator runs in kubesim's interpreter"),
         (["--crd=secret.yaml", "sh"], "--crd expects a CustomResourceDefinition"),
         (["--crd=mine.py", "sh"], "mine.py"),
         (["--rbac=secret.yaml", "sh"], "--rbac expects a Role"),
