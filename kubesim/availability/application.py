@@ -6,27 +6,22 @@ from collections.abc import Mapping, Sequence
 
 import msgspec
 
-from kubesim.addons import ADDONS
-from kubesim.api.meta import field
-from kubesim.api.resources import CRON_JOBS, JOBS, SERVICES
+from kubesim.api.resources import SERVICES
 from kubesim.api.selectors import equality_selector
 from kubesim.api.stored import Object, Stored
 from kubesim.availability.findings import Risk
 from kubesim.availability.monitor import Quorum, answering_pods
 from kubesim.availability.workloads import (
+    SYSTEM_NAMESPACES,
     Workload,
     current,
     desired_replicas,
     labels_of,
-    pod_template,
+    pod_templates,
     pods_by_workload,
     workloads_of,
 )
 from kubesim.cluster import SimCluster
-
-SYSTEM_NAMESPACES = {"kube-system"} | {
-    obj["metadata"]["name"] for addon in ADDONS.values() for obj in addon.objects if obj["kind"] == "Namespace"
-}
 
 
 class ApplicationError(Exception):
@@ -54,7 +49,7 @@ class Application(msgspec.Struct, frozen=True):
 
 def find_workloads(cluster: SimCluster, objects: Sequence[Object]) -> tuple[Workload, ...]:
     """The workloads among the installed objects; without any objects, those of the cluster's users."""
-    found = tuple(each for each in workloads_of(cluster) if _is_tested(each.kind, each.key, objects))
+    found = tuple(each for each in workloads_of(cluster) if is_tested(each.kind, each.key, objects))
     if not found:
         raise ApplicationError("there is nothing to test: no Deployment, StatefulSet, DaemonSet or Pod was found")
     return found
@@ -79,7 +74,7 @@ def inspect_application(
             skipped["individual Pods of a workload"].append(service.key)
         elif selected and answering_pods(cluster, service.key):
             groups.setdefault(tuple(selected), []).append(service.key)
-        elif not _is_tested("Service", service.key, objects):
+        elif not is_tested("Service", service.key, objects):
             continue
         elif not selected and (has_operators or _may_select_other_pods(cluster, service)):
             skipped["no Pod of these workloads"].append(service.key)
@@ -102,7 +97,8 @@ def selected_pods(service: Stored, pods: Sequence[Stored]) -> list[Stored]:
     return [pod for pod in pods if pod.namespace == service.namespace and selector.matches(labels_of(pod.object))]
 
 
-def _is_tested(kind: str, key: str, objects: Sequence[Object]) -> bool:
+def is_tested(kind: str, key: str, objects: Sequence[Object]) -> bool:
+    """Whether an object is among the installed `objects`; without any, whether it belongs to the cluster's users."""
     namespace, _, name = key.partition("/")
     if not objects:
         return namespace not in SYSTEM_NAMESPACES
@@ -115,11 +111,9 @@ def _is_tested(kind: str, key: str, objects: Sequence[Object]) -> bool:
 def _may_select_other_pods(cluster: SimCluster, service: Stored) -> bool:
     """Whether the selector fits a Job, a workload without Pods, or Pods that could add a label such as a role."""
     selector: dict[str, str] = service.object["spec"]["selector"]
-    owners = [cluster.get(each.resource, each.key) for each in workloads_of(cluster)]
-    for owner in (*owners, *cluster.all(JOBS), *cluster.all(CRON_JOBS)):
-        if owner is None or owner.namespace != service.namespace:
+    for owner, template in pod_templates(cluster).items():
+        if owner.namespace != service.namespace:
             continue
-        template = pod_template(field(owner.object, "spec.jobTemplate") or owner.object)
         labels = labels_of(template)
         shared = [key for key in selector if key in labels]
         can_label_itself = template["spec"].get("serviceAccountName", "default") != "default"

@@ -169,6 +169,9 @@ def _expressions(term: Object) -> list[NodeSelectorRequirement]:
 def _for_spreading(exposure: Exposure, key: str) -> Fix:
     placement = exposure.placement
     domains, noun = (len(placement.zones), "zones") if key == ZONE else (len(placement.nodes), "nodes")
+    if domains == 1:
+        advice = f"No placement survives the loss of the only {noun[:-1]}. Use more {noun}, and spread over them."
+        return exposure.fix(CONSTRAINTS, advice)
     if math.ceil(exposure.pods / domains) > exposure.spare:
         advice = f"No placement in {domains} {noun} survives the loss of one. Use more {noun}, and spread over them."
         return exposure.fix(CONSTRAINTS, advice)

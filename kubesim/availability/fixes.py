@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from kubesim.api.disruption import SYNC_FAILED, condition_of
 from kubesim.api.meta import field
 from kubesim.api.selectors import label_selector
 from kubesim.api.stored import Object, Stored
@@ -81,7 +82,7 @@ def for_blockers(workload: Workload, obj: Object, reasons: Sequence[Statement], 
     if workload.kind == "Pod":
         return Fix(workload.subject, "kind", "No controller replaces this Pod when it is evicted. Use a Deployment.")
     advice = next((each.remedy for each in reversed(reasons) if each.remedy), "Resolve the cause.")
-    return Fix(workload.subject, "spec.template", advice)
+    return Fix(workload.subject, "spec.jobTemplate" if workload.kind == "CronJob" else "spec.template", advice)
 
 
 def _for_rollout(workload: Workload, rules: Sequence[str]) -> Fix | None:
@@ -149,11 +150,22 @@ def for_budgets(budgets: Sequence[Stored]) -> Fix | None:
     """The fix for the PDBs of a Pod, given their state while all Pods were Ready; None if they allow an eviction."""
     if len(budgets) > 1:
         advice = "A Pod cannot be evicted if several PodDisruptionBudgets select it. Keep only one."
-        return Fix(subject_name(budgets[-1]), "spec.selector", advice)
+        return Fix(subject_name(min(reversed(budgets), key=_requirements)), "spec.selector", advice)
     if not budgets or field(budgets[0].object, "status.disruptionsAllowed"):
         return None
+    if condition_of(budgets[0].object["status"]).get("reason") == SYNC_FAILED:
+        advice = (
+            "Select only the Pods of one Deployment or StatefulSet. With maxUnavailable or a percentage, a Pod of a "
+            "Job or DaemonSet blocks all evictions, even after it has finished."
+        )
+        return Fix(subject_name(budgets[0]), "spec.selector", advice)
     advice = "Allow at least one disruption: use maxUnavailable: 1, or run more replicas than minAvailable."
     return Fix(subject_name(budgets[0]), budget_field(budgets[0]), advice)
+
+
+def _requirements(budget: Stored) -> int:
+    """The PDB with the fewest requirements is the one that most likely selects too much."""
+    return sum(len(field(budget.object, f"spec.selector.{name}") or ()) for name in ("matchLabels", "matchExpressions"))
 
 
 def for_service(subject: str, reasons: Sequence[Statement]) -> Fix:
@@ -175,4 +187,6 @@ def max_unavailable_field(workload: Workload) -> str:
 
 def pod_field(workload: Workload, name: str) -> str:
     """The path of a field of the Pod's spec in a workload."""
+    if workload.kind == "CronJob":
+        return f"spec.jobTemplate.spec.template.spec.{name}"
     return f"spec.{name}" if workload.kind == "Pod" else f"spec.template.spec.{name}"

@@ -8,7 +8,7 @@ from typing import Protocol
 
 from kubesim.api.conditions import condition
 from kubesim.api.meta import field
-from kubesim.api.resources import POD_DISRUPTION_BUDGETS, PODS, SERVICES, Resource
+from kubesim.api.resources import JOBS, POD_DISRUPTION_BUDGETS, PODS, SERVICES, Resource
 from kubesim.api.stored import Object, Stored
 from kubesim.availability import downtime_fixes, fixes
 from kubesim.availability.application import Application, ServiceGroup
@@ -17,10 +17,17 @@ from kubesim.availability.environment import format_time
 from kubesim.availability.findings import Disruption, DisruptionKind, Finding, FindingKind, Fix, Replay
 from kubesim.availability.monitor import Outage
 from kubesim.availability.placement import Placement
-from kubesim.availability.workloads import Workload, current, desired_replicas, pods_by_workload, workload_of
+from kubesim.availability.workloads import (
+    Workload,
+    current,
+    desired_replicas,
+    pod_templates,
+    pods_by_workload,
+    workload_of,
+)
 from kubesim.cluster import SimCluster
 from kubesim.cluster.waiting import nanoseconds
-from kubesim.history.decision_text import format_seconds
+from kubesim.history.decision_text import format_list, format_seconds
 from kubesim.history.why import ClusterHistory, why
 from kubesim.history.why.statement import Statement
 
@@ -106,6 +113,22 @@ class Inspector:
         fix = fixes.for_service(subject, reasons)
         return self._finding(FindingKind.NOT_STARTED, subject, f"{subject} has no endpoint", reasons, fix, check)
 
+    def stuck_job(self, owner: Workload, job: Stored) -> Finding:
+        """A Job without a Pod that runs or has succeeded. `owner` is its CronJob, or the Job itself."""
+        reasons = self._reasons(JOBS, job.key)
+        fix = fixes.for_blockers(owner, job.object, reasons)
+        check = {"get": f"job/{job.name}", "namespace": job.namespace, "where": {"status.succeeded": {"exists": False}}}
+        summary = f"{owner.subject} cannot run"
+        return self._finding(FindingKind.NOT_STARTED, owner.subject, summary, reasons, fix, check)
+
+    def rejected_job(self, cron_job: Workload, error: str) -> Finding:
+        """A CronJob whose Job the API server has just rejected."""
+        fix = Fix(cron_job.subject, "spec.jobTemplate", "Change it, or the quota or policy that rejects the Job.")
+        summary = f"{cron_job.subject} cannot run"
+        cause = [Statement(f"The API server rejected its Job: {error}.")]
+        check = _reference(cron_job) | {"where": {"status.lastSuccessfulTime": {"exists": False}}}
+        return self._finding(FindingKind.NOT_STARTED, cron_job.subject, summary, cause, fix, check)
+
     def blocked_drain(self, node: str, drain: Drain) -> list[Finding]:
         """One finding for each workload of the application whose Pods could not be evicted."""
         findings: dict[Workload, Finding] = {}
@@ -121,13 +144,21 @@ class Inspector:
             if (fix := fixes.for_budgets(budgets)) is None:  # The PDB only waits for a replacement.
                 reasons += self._reasons(workload.resource, workload.key)
                 fix = fixes.for_blockers(workload, self._objects[workload], reasons)
-            else:
+            elif len(budgets) == 1:
+                reasons += self._also_selected(budgets[0], workload)
                 reasons += self._reasons(POD_DISRUPTION_BUDGETS, budgets[0].key)[:1]
             summary = f"{workload.subject} blocks the drain of {node}"
             check = {"get": f"pod/{pod.name}", "namespace": pod.namespace, "where": {"spec.nodeName": node}}
             kind = FindingKind.BLOCKED_DRAIN
             findings[workload] = self._finding(kind, workload.subject, summary, reasons, fix, check)
         return list(findings.values())
+
+    def _also_selected(self, budget: Stored, workload: Workload) -> list[Statement]:
+        templates = pod_templates(self._cluster).items()
+        selected = [each for each, template in templates if fixes.budgets_of(template, each.namespace, [budget])]
+        if not (others := [each.subject for each in selected if each != workload]):
+            return []
+        return [Statement(f"PodDisruptionBudget {budget.name} also selects the Pods of {format_list(others)}.")]
 
     def unschedulable_pods(self) -> list[Finding]:
         """One finding for each workload with a Pod that fits on none of the remaining nodes."""
@@ -142,6 +173,9 @@ class Inspector:
                 self.notes.append(f"A Pod of {workload.subject} is Pending while a node is unavailable: {intent}.")
                 continue
             fix = fixes.for_blockers(workload, self._objects[workload], reasons)
+            if fix.advice == fixes.NO_NODE_LEFT[1] and not self._placement.has_spare_node(self._sequence[-1]):
+                self.notes.append(f"The cluster has no other node for {workload.subject} while one is unavailable.")
+                continue
             summary = f"A Pod of {workload.subject} cannot be scheduled on the remaining nodes"
             where = {"status.conditions[PodScheduled].status": "False"}
             check = {"get": f"pod/{pod.name}", "namespace": pod.namespace, "where": where}

@@ -2,6 +2,7 @@
 
 Two nodes are symmetric if they are configured alike, run Pods of the same workloads, and are in symmetric zones. A
 disruption of one then stands for both. A node or zone whose name occurs in a Pod or a volume is symmetric to no other.
+A finished Pod counts only if a PodDisruptionBudget selects it: it can block the drain of every node but its own.
 """
 
 from __future__ import annotations
@@ -13,11 +14,13 @@ import msgspec
 
 from kubesim.api import json_codec
 from kubesim.api.conditions import is_ready
-from kubesim.api.resources import NODES, PERSISTENT_VOLUMES
-from kubesim.api.services import ZONE
+from kubesim.api.meta import field
+from kubesim.api.resources import NODES, PERSISTENT_VOLUMES, POD_DISRUPTION_BUDGETS, PODS
+from kubesim.api.services import TERMINAL_PHASES, ZONE
 from kubesim.api.stored import Stored
 from kubesim.availability.application import Application
 from kubesim.availability.findings import Disruption, DisruptionKind
+from kubesim.availability.fixes import budgets_of
 from kubesim.availability.workloads import RESOURCES, Workload, labels_of, pod_template, pods_by_workload
 from kubesim.cluster import SimCluster
 
@@ -32,6 +35,7 @@ class PlacedNode(msgspec.Struct, frozen=True):
     labels: dict[str, str]
     configuration: str  # What the scheduler can tell it apart by.
     workloads: tuple[Workload, ...]  # Sorted.
+    is_schedulable: bool = True  # For a Pod without tolerations.
 
     @property
     def zone(self) -> str:
@@ -69,6 +73,12 @@ class Placement(msgspec.Struct, frozen=True):
         wanted = set(workloads)
         return tuple(node.name for node in self.nodes if wanted.intersection(node.workloads))
 
+    def has_spare_node(self, disruption: Disruption) -> bool:
+        """Whether a disruption leaves a node that is neither tainted nor cordoned."""
+        lost = 1 if disruption.kind is DisruptionKind.NODE_UPGRADE else len(disruption.nodes)
+        affected = sum(node.is_schedulable for node in self.nodes if node.name in disruption.nodes)
+        return sum(node.is_schedulable for node in self.nodes) > min(lost, affected)
+
     def disruptions(self, application: Application) -> list[Disruption]:
         """The disruptions that affect the application, without symmetric ones. Cheaper ones come first."""
         used = self.nodes_of(application.workloads)
@@ -78,8 +88,9 @@ class Placement(msgspec.Struct, frozen=True):
             nodes.setdefault((self._zone_signature(node.zone), node.signature), node)
             zones.setdefault(self._zone_signature(node.zone), node.zone)
         found = [Disruption(DisruptionKind.ROLLOUT)]
-        for kind in (DisruptionKind.DRAIN, DisruptionKind.CRASH):
-            found += [Disruption(kind, (node.name,)) for node in nodes.values()]
+        if len(self.nodes) > 1:  # The Pods of the only node have nowhere to go, so it is never drained.
+            found += [Disruption(DisruptionKind.DRAIN, (node.name,)) for node in nodes.values()]
+        found += [Disruption(DisruptionKind.CRASH, (node.name,)) for node in nodes.values()]
         for zone in zones.values():
             members = tuple(node.name for node in self.nodes if node.zone == zone)
             if zone and 1 < len(members) < len(self.nodes):
@@ -114,7 +125,19 @@ def placement_of(cluster: SimCluster) -> Placement:
             constraints.append([spec.get(name) for name in ("nodeName", "nodeSelector", "affinity")])
     text = json_codec.dumps(constraints).decode()
     working = [node for node in cluster.all(NODES) if _is_working(cluster, node)]
-    return Placement(tuple(_placed(node, on_node.get(node.name, []), text) for node in working))
+    finished = _finished_pods_of_budgets(cluster)
+    return Placement(tuple(_placed(node, on_node.get(node.name, []), text, finished) for node in working))
+
+
+def _finished_pods_of_budgets(cluster: SimCluster) -> list[tuple[str, str]]:
+    """The node and the PDB of each finished Pod that a PDB selects."""
+    budgets = cluster.all(POD_DISRUPTION_BUDGETS)
+    return [
+        (pod.object["spec"].get("nodeName", ""), budget.key)
+        for pod in cluster.all(PODS)
+        if field(pod.object, "status.phase") in TERMINAL_PHASES
+        for budget in budgets_of(pod.object, pod.namespace, budgets)
+    ]
 
 
 def _stored(cluster: SimCluster, workload: Workload) -> Stored | None:
@@ -130,12 +153,16 @@ def _is_working(cluster: SimCluster, node: Stored) -> bool:
     return node.name in cluster.runtimes and is_ready(node.object)
 
 
-def _placed(node: Stored, workloads: list[Workload], constraints: str) -> PlacedNode:
+def _placed(node: Stored, workloads: list[Workload], constraints: str, finished: list[tuple[str, str]]) -> PlacedNode:
     labels = labels_of(node.object)
     relevant = {
         key: value for key, value in labels.items() if key not in (HOSTNAME, ZONE) or f'"{value}"' in constraints
     }
     spec = node.object["spec"]
     configuration = [relevant, spec.get("taints"), spec.get("unschedulable"), node.object["status"].get("allocatable")]
+    configuration.append(sorted({budget for name, budget in finished if name == node.name}))
+    is_tainted = any(taint["effect"] != "PreferNoSchedule" for taint in spec.get("taints") or ())
     encoded = json_codec.dumps(configuration, sort_keys=True).decode()
-    return PlacedNode(node.name, labels, encoded, tuple(sorted(workloads)))
+    return PlacedNode(
+        node.name, labels, encoded, tuple(sorted(workloads)), not (is_tainted or spec.get("unschedulable"))
+    )

@@ -7,9 +7,10 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 
 from kubesim.api.conditions import is_ready
-from kubesim.api.resources import HORIZONTAL_POD_AUTOSCALERS, NODES, PODS
+from kubesim.api.resources import HORIZONTAL_POD_AUTOSCALERS, JOBS, NODES, PODS
 from kubesim.api.stored import Object, Stored
-from kubesim.availability.application import Application, inspect_application
+from kubesim.availability import jobs
+from kubesim.availability.application import Application, inspect_application, is_tested
 from kubesim.availability.disruptions import crashed, drain_command, drain_nodes, rollout_command
 from kubesim.availability.findings import Disruption, DisruptionKind, Finding, FindingKind
 from kubesim.availability.inspection import CRASH_NOTICED_SECONDS, Inspector, TimedCluster
@@ -29,9 +30,11 @@ from kubesim.availability.workloads import (
 from kubesim.cluster import NotReachedError
 from kubesim.history.decision_text import format_list, format_seconds
 from kubesim.history.recording import Change
+from kubesim.kubectl.errors import FAILURES
 
 CRASH_SECONDS = 600  # Enough to notice the crash (50 s), evict the Pods (300 s) and start their replacements.
 CORDON_SECONDS = 300
+JOB_SECONDS = 600  # Enough for Jobs that wait for each other because of a quota.
 PROGRESS_DEADLINE_SECONDS = 600  # The default of a Deployment.
 UPGRADE_SECONDS = 30  # How long the upgrade of a drained node takes.
 CALM_SECONDS = 20  # More than one period of the HorizontalPodAutoscaler.
@@ -62,13 +65,20 @@ class Trial:
         self._ready_pods: set[str] = set()  # The UIDs of the Pods that have ever been Ready.
         self._progress_at = 0.0
         self._changes = 0
+        self._rejected_jobs: dict[Workload, Finding] = {}  # By CronJob.
         self.cluster.observer.listen(self._on_change, needs_heartbeats=False)
 
     async def start(self) -> list[Finding]:
-        """Waits until the application runs, with the fewest replicas that its HorizontalPodAutoscalers allow."""
+        """Waits until the application runs, with the fewest replicas that its HorizontalPodAutoscalers allow.
+
+        Then each CronJob runs once.
+        """
         if commands := list(self._scale_down_commands()):
             await self._kubectl("The load is low, so the replicas are reduced to minReplicas.", commands)
-        return await self.recover(FindingKind.NOT_STARTED)
+        findings = await self.recover(FindingKind.NOT_STARTED)
+        if self.is_complete:
+            await self._run_jobs()
+        return findings
 
     async def inspect(
         self, objects: Sequence[Object], quorums: Mapping[str, int | None], *, has_operators: bool
@@ -80,7 +90,10 @@ class Trial:
         if not self.is_complete:
             return []
         self.application = inspect_application(self.cluster, objects, quorums, has_operators=has_operators)
-        return [self.inspector.without_endpoints(each) for each in self.application.broken_services]
+        findings = [self.inspector.without_endpoints(each) for each in self.application.broken_services]
+        stuck = {owner: self.inspector.stuck_job(owner, job) for owner, job in jobs.stuck_jobs(self.cluster).items()}
+        failed = stuck | self._rejected_jobs
+        return [*findings, *(each for owner, each in failed.items() if is_tested(owner.kind, owner.key, objects))]
 
     async def disrupt(self, disruption: Disruption) -> list[Finding]:
         """Runs a disruption and its repair, and returns what went wrong. Outages of any length are included."""
@@ -101,6 +114,23 @@ class Trial:
             fewest = max(1, spec["minReplicas"])
             if target in self._objects and self._objects[target]["spec"].get("replicas", 0) > fewest:
                 yield f"scale {target.kind.lower()}/{target.name} -n {target.namespace} --replicas={fewest}"
+
+    async def _run_jobs(self) -> None:
+        for cron_job, command in list(jobs.run_commands(self.cluster)):
+            step = {"say": f"CronJob {cron_job.name} runs once.", "kubectl": command}
+            await self.align()
+            self.inspector.record(step)
+            try:
+                await self.cluster.kubectl.run(command)
+            except FAILURES as error:
+                step["refused"] = str(error).rpartition(": ")[2]
+                self._rejected_jobs[cron_job] = self.inspector.rejected_job(cron_job, str(error))
+            await self.cluster.run_for(1)  # The controllers have to see the Job first.
+        if jobs.unfinished_jobs(self.cluster):
+            await self._wait(lambda: not jobs.unfinished_jobs(self.cluster), JOB_SECONDS)
+        if commands := list(jobs.hook_deletions(self.cluster)):
+            await self._kubectl("The hooks that have succeeded are deleted, as their annotations request.", commands)
+            await self.cluster.run_for(CALM_SECONDS)
 
     async def _roll_out(self) -> list[Finding]:
         commands = [rollout_command(each) for each, obj in self._objects.items() if can_roll_out(obj)]
@@ -196,7 +226,7 @@ class Trial:
         return False
 
     def _on_change(self, change: Change) -> None:
-        if change.kind not in RESOURCES:
+        if change.kind not in RESOURCES and change.resource is not JOBS:
             return
         self._changes += 1
         if change.resource is PODS and change.new.uid not in self._ready_pods and _is_ready(change.new):

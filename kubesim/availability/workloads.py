@@ -4,11 +4,14 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
+from kubesim.addons import ADDONS
 from kubesim.api.conditions import is_ready
 from kubesim.api.meta import controller_of, field
 from kubesim.api.resources import (
+    CRON_JOBS,
     DAEMON_SETS,
     DEPLOYMENTS,
+    JOBS,
     PODS,
     REPLICA_SETS,
     REPLICATION_CONTROLLERS,
@@ -21,6 +24,10 @@ from kubesim.cluster import SimCluster
 
 RESOURCES = {
     row.kind: row for row in (DEPLOYMENTS, STATEFUL_SETS, DAEMON_SETS, REPLICA_SETS, REPLICATION_CONTROLLERS, PODS)
+}
+BATCH_RESOURCES = {row.kind: row for row in (JOBS, CRON_JOBS)}
+SYSTEM_NAMESPACES = {"kube-system"} | {
+    obj["metadata"]["name"] for addon in ADDONS.values() for obj in addon.objects if obj["kind"] == "Namespace"
 }
 
 
@@ -44,7 +51,7 @@ class Workload(NamedTuple):
     @property
     def resource(self) -> Resource:
         """Its API resource."""
-        return RESOURCES[self.kind]
+        return RESOURCES.get(self.kind) or BATCH_RESOURCES[self.kind]
 
 
 def workloads_of(cluster: SimCluster) -> list[Workload]:
@@ -55,6 +62,15 @@ def workloads_of(cluster: SimCluster) -> list[Workload]:
         for stored in cluster.all(resource)
         if controller_of(stored.object) is None and (resource is not PODS or _keeps_running(stored.object))
     ]
+
+
+def pod_templates(cluster: SimCluster) -> dict[Workload, Object]:
+    """The Pod template of each workload, Job and CronJob, whether or not it has Pods now."""
+    found = {each: pod_template(current(cluster, each)) for each in workloads_of(cluster)}
+    for kind, resource in BATCH_RESOURCES.items():
+        for stored in (each for each in cluster.all(resource) if controller_of(each.object) is None):
+            found[Workload(kind, stored.namespace, stored.name)] = pod_template(stored.object)
+    return found
 
 
 def _keeps_running(pod: Object) -> bool:
@@ -89,8 +105,16 @@ def current(cluster: SimCluster, workload: Workload) -> Object:
 
 def pod_template(workload: Object) -> Object:
     """The metadata and spec of a workload's Pods."""
-    template: Object = workload["spec"].get("template", workload)
+    owner = workload["spec"].get("jobTemplate", workload)
+    template: Object = owner["spec"].get("template", owner)
     return template
+
+
+def containers_of(template: Object) -> list[Object]:
+    """The containers of a Pod or a Pod template that keep running, including sidecars."""
+    spec = template["spec"]
+    sidecars = [each for each in spec.get("initContainers", ()) if each.get("restartPolicy") == "Always"]
+    return [*spec["containers"], *sidecars]
 
 
 def labels_of(obj: Object) -> dict[str, str]:

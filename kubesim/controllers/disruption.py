@@ -34,6 +34,7 @@ from kubesim.client.workqueue import WorkQueue
 from kubesim.controllers.controller import Controller, ControllerContext
 from kubesim.controllers.custom_kinds import CustomKinds
 from kubesim.controllers.disruption_status import (
+    NOT_UPDATED,
     SCALE_UNKNOWN,
     build_disrupted_pod_map,
     decide_budget,
@@ -217,6 +218,8 @@ class DisruptionController(Controller):
                 f'Chose "{found[0].name}" arbitrarily.'
             )
             self.recorder.event(pod, WARNING, "MultiplePodDisruptionBudgets", message)
+        for other in found[1:]:
+            self.decide(other, NOT_UPDATED(chosen=found[0].name))
         if found:
             self.enqueue(found[0])
 

@@ -186,6 +186,15 @@ NO_PODS = Rule(
     remedy="Make `spec.selector` match the labels of the Pods.",
     controlled_by="spec.selector",
 )
+NOT_UPDATED = Rule(
+    "pdb.overlaps",
+    Effect.REFUSES,
+    brief="shares Pods with {chosen}, so its status is not updated",
+    text="The status of PodDisruptionBudget {name} can be out of date, because PodDisruptionBudget {chosen} selects "
+    "some of the same Pods. When such a Pod changes, the disruption controller updates only one of them.",
+    remedy="Change the selectors or delete PodDisruptionBudgets until only one selects each Pod.",
+    controlled_by="spec.selector",
+)
 NO_EXPECTED_PODS = Rule(
     "pdb.no-expected-pods",
     Effect.REFUSES,

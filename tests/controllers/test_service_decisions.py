@@ -63,3 +63,13 @@ async def test_the_arithmetic_of_a_pdb(sim, plane):
         await cluster.pod("three", owners=[job])
         await cluster.at(4)
         deciding(sim, PDB, "pdb.sync-failed")
+
+
+async def test_the_second_pdb_of_a_pod_does_not_claim_to_select_nothing(sim, plane):
+    async with plane(sim, [DisruptionController]) as cluster:
+        spec = {"selector": {"matchLabels": {"app": "web"}}, "minAvailable": 1}
+        for name in ("all", "web"):
+            await create(cluster, POD_DISRUPTION_BUDGETS, name, spec=spec)
+        await cluster.pod("one", ready="True")
+        await cluster.at(1)
+        deciding(sim, PDB, "pdb.overlaps", chosen="all")
