@@ -9,7 +9,7 @@ import msgspec
 
 from kubesim.api.stored import Object
 from kubesim.availability.acceptance import Key, Known, is_known, known_mistakes
-from kubesim.availability.application import ApplicationError
+from kubesim.availability.application import Application, ApplicationError
 from kubesim.availability.environment import ClusterShape, Environment
 from kubesim.availability.findings import DisruptionKind, Finding, FindingKind, Report, Untested, describe_sequence
 from kubesim.availability.search import Disruptions, Search, SearchOptions
@@ -53,10 +53,13 @@ class Release:
         if not self._previous_objects or not report.sequences:
             return report
         try:
-            return self._compare(report, options, on_progress)
+            application, before = self._test_previous(options, on_progress)
         except (ApplicationError, ManifestError) as error:
-            reason = f"the previous release is unusable, so no finding counts as known: {error}"
+            reason = f"the previous release cannot be tested ({error}), so no finding counts as known"
             return msgspec.structs.replace(report, untested=[*report.untested, Untested("The upgrade", reason)])
+        self.previous_mistakes = known_mistakes([*before.findings, *before.warnings])
+        on_progress("upgrade")
+        return self._with_upgrade(report, application, options)
 
     def save(self, finding: Finding, directory: Path) -> None:
         """Writes a finding as a scenario."""
@@ -64,20 +67,21 @@ class Release:
         environment = self._previous_environment if is_upgrade else self.environment
         environment.save(finding, directory)
 
-    def _compare(self, report: Report, options: SearchOptions, on_progress: Callable[[str], None]) -> Report:
+    def _test_previous(self, options: SearchOptions, on_progress: Callable[[str], None]) -> tuple[Application, Report]:
         def show(sequence: Disruptions) -> None:
             on_progress(f"{describe_sequence(sequence)} (previous release)")
 
         previous = self._create_environment(self._previous_objects, "previous")
         self._previous_environment = previous
         search = Search(previous, self._previous_objects, _for_objects(options, previous.installation.objects), show)
-        before = search.run()
-        if not before.sequences:
-            raise ApplicationError(before.findings[0].summary)
-        on_progress("upgrade")
-        plan = plan_upgrade(previous.installation, self.environment.installation)
-        findings = Upgrade(previous, search.application, plan, self._directory / "upgrade").run()
-        self.previous_mistakes = known_mistakes([*before.findings, *before.warnings])
+        report = search.run()
+        if not report.sequences:
+            raise ApplicationError(report.findings[0].summary)
+        return search.application, report
+
+    def _with_upgrade(self, report: Report, application: Application, options: SearchOptions) -> Report:
+        plan = plan_upgrade(self._previous_environment.installation, self.environment.installation)
+        findings = Upgrade(self._previous_environment, application, plan, self._directory / "upgrade").run()
         tolerated = [each.seconds or 0 for each in findings if options.tolerates(each)]
         added = [each for each in findings if not options.tolerates(each) and not _is_explained(each, report.findings)]
         return msgspec.structs.replace(

@@ -20,7 +20,7 @@ from kubesim.availability.findings import (
     Risk,
     describe_sequence,
 )
-from kubesim.history.decision_text import format_list, format_seconds
+from kubesim.history.decision_text import format_seconds
 from kubesim.plurals import pluralize
 
 WIDTH = 100
@@ -161,7 +161,7 @@ def _verdict(report: Report) -> str:
     if report.findings:
         return f"{findings} {scope}."
     if report.untested:
-        return f"? No {noun}s {scope}. Not tested: {format_list([each.subject for each in report.untested])}."
+        return f"? No {noun}s {scope}, but not everything was tested."
     return f"✔ No {noun}s {scope}."
 
 

@@ -72,6 +72,7 @@ class Upgrade:
                 before.inspector.begin(Disruption(DisruptionKind.ROLLOUT), placement, self._application)
                 for subject in plan.deleted:
                     await self._kubectl(before, f"delete --ignore-not-found -f {_file('old', subject)}")
+                await cluster.run_for(1)  # The observer has to see the new workloads.
                 workloads = find_workloads(cluster, list(plan.new.values()))
                 after = Trial(scenario_run, Application(workloads), before.inspector)
                 stuck = await after.recover(FindingKind.STUCK_ROLLOUT)

@@ -76,7 +76,7 @@ async def survives(
         quorums: By workload name, how many of its Pods have to work; None for a majority.
     """
     cluster = present()
-    cluster.observer.flush()
+    await cluster.run_for(1)  # The observer has to see the objects that the test has just created.
     trial = Trial(_RunningTest(cluster), Application(find_workloads(cluster, ())))
     _fail_on(await trial.start())
     # Without custom resources, no operator can create the Pods for a Service that selects none.

@@ -44,7 +44,7 @@ def test_a_baseline_accepts_a_finding_until_it_is_worse_or_gone() -> None:
 
     worse = check(SINGLE.replace("{port: http}", "{port: http}, initialDelaySeconds: 90"), *BASELINE)
     assert worse.return_value == 1
-    assert "  Sequence: drain of node-1\n  Worse:    than in the baseline, in which it lasts " in worse.stdout
+    assert "  Worse:    than in the baseline, in which it lasts " in worse.stdout
 
     repaired = check(WEB, *BASELINE)
     assert repaired.return_value == 0

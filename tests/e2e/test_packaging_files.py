@@ -77,7 +77,8 @@ def test_the_job_of_the_manual_compares_with_the_base_branch(
     (origin / "chart" / "app.yaml").write_text(SINGLE_REPLICA)
     (origin / given["baseline"]).write_text("{version: 1, accepted: [{kind: outage, subject: Service default/old}]}")
     script = f"""
-        cd {shlex.quote(str(origin))}; git init -q -b main; git add .; commit="git -c user.name=a -c user.email=a@b commit"
+        cd {shlex.quote(str(origin))}; git init -q -b main; git add .
+        commit="git -c user.name=a -c user.email=a@b commit"
         $commit -qm one; git checkout -qb change; sed -i.old 's/app: web/app: shop/g' chart/app.yaml; $commit -qam two
         git clone -q --depth=1 "file://$PWD" ../clone
         mkdir ../tools; printf '#!/bin/sh\\ncat "$3/app.yaml"\\n' > ../tools/helm; chmod +x ../tools/helm
