@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 
 import msgspec
 
-from kubesim.api.resources import SERVICES
+from kubesim.api.resources import HORIZONTAL_POD_AUTOSCALERS, INGRESSES, POD_DISRUPTION_BUDGETS, SERVICES, Resource
 from kubesim.api.selectors import equality_selector
 from kubesim.api.stored import Object, Stored
 from kubesim.availability.findings import Risk
-from kubesim.availability.monitor import Quorum, answering_pods
+from kubesim.availability.monitor import Quorum, answering_pods, backends_of
+from kubesim.availability.risks import WorkloadRisks, autoscaler_risks, unused_budget
+from kubesim.availability.routing import Misrouting, ServiceRouting, ingress_mistakes
 from kubesim.availability.workloads import (
     SYSTEM_NAMESPACES,
     Workload,
@@ -45,6 +47,7 @@ class Application(msgspec.Struct, frozen=True):
     broken_services: tuple[str, ...] = ()  # They have no endpoint although all Pods are Ready.
     notes: tuple[str, ...] = ()
     warnings: tuple[Risk, ...] = ()
+    misroutings: tuple[Misrouting, ...] = ()
 
 
 def find_workloads(cluster: SimCluster, objects: Sequence[Object]) -> tuple[Workload, ...]:
@@ -63,32 +66,98 @@ def inspect_application(
     pods = {each: found for each, found in pods_by_workload(cluster).items() if each in workloads}
     if not pods:
         raise ApplicationError("there is nothing to test: the workloads have no Pods; check their replicas and nodes")
-    groups: dict[tuple[Workload, ...], list[str]] = {}
-    broken = []
-    skipped: dict[str, list[str]] = {"individual Pods of a workload": [], "no Pod of these workloads": []}
+    templates = {each: template for each, template in pod_templates(cluster).items() if _can_have_pods(cluster, each)}
+    services = _Services(cluster, pods, templates)
     for service in cluster.all(SERVICES):
-        if not service.object["spec"].get("selector") or service.object["spec"]["type"] == "ExternalName":
-            continue
-        selected = {each: count for each in pods if (count := len(selected_pods(service, pods[each])))}
-        if any(count < len(pods[each]) for each, count in selected.items()):
-            skipped["individual Pods of a workload"].append(service.key)
-        elif selected and answering_pods(cluster, service.key):
-            groups.setdefault(tuple(selected), []).append(service.key)
-        elif not is_tested("Service", service.key, objects):
-            continue
-        elif not selected and (has_operators or _may_select_other_pods(cluster, service)):
-            skipped["no Pod of these workloads"].append(service.key)
-        else:
-            broken.append(service.key)
-    services = [ServiceGroup(tuple(keys), each, sum(len(pods[one]) for one in each)) for each, keys in groups.items()]
+        if service.object["spec"].get("selector") and service.object["spec"]["type"] != "ExternalName":
+            services.add(service, is_own=is_tested("Service", service.key, objects), has_operators=has_operators)
+    groups = [
+        ServiceGroup(tuple(keys), each, sum(len(pods[one]) for one in each)) for each, keys in services.groups.items()
+    ]
     resolved = [each for name, members in quorums.items() for each in _quorums(cluster, workloads, name, members)]
-    measured = [*(each for group in groups for each in group), *(each.workload for each in resolved)]
+    measured = [*(each for group in groups for each in group.workloads), *(each.workload for each in resolved)]
     notes = [
-        f"Services that select {what} are not measured: {', '.join(keys)}." for what, keys in skipped.items() if keys
+        f"Services that select {what} are not measured: {', '.join(keys)}." for what, keys in services.skipped.items()
     ]
     if unmeasured := ", ".join(each.subject for each in pods if each not in measured):
         notes.append(f"Downtime is measured only behind a working Service or with --quorum, so not for {unmeasured}.")
-    return Application(workloads, tuple(services), tuple(resolved), tuple(broken), tuple(notes))
+    mistakes = [*services.mistakes, *_other_mistakes(cluster, objects, pods, groups, has_operators=has_operators)]
+    return Application(
+        workloads,
+        tuple(groups),
+        tuple(resolved),
+        tuple(services.broken),
+        tuple(notes),
+        tuple(dict.fromkeys(each for each in mistakes if isinstance(each, Risk))),
+        tuple(each for each in mistakes if isinstance(each, Misrouting)),
+    )
+
+
+class _Services:
+    """Sorts Services into those that are measured, those that are skipped, and those that do not work."""
+
+    def __init__(
+        self, cluster: SimCluster, pods: Mapping[Workload, Sequence[Stored]], templates: Mapping[Workload, Object]
+    ) -> None:
+        self.groups: dict[tuple[Workload, ...], list[str]] = {}
+        self.skipped: dict[str, list[str]] = {}  # By what they select.
+        self.broken: list[str] = []
+        self.mistakes: list[Misrouting | Risk] = []
+        self._cluster = cluster
+        self._pods = pods
+        self._templates = templates
+
+    def add(self, service: Stored, *, is_own: bool, has_operators: bool) -> None:
+        """`is_own`: it is part of the application, so its mistakes are reported."""
+        pods = self._pods
+        selected = {each: count for each in pods if (count := len(selected_pods(service, pods[each])))}
+        if any(count < len(pods[each]) for each, count in selected.items()):
+            self.skipped.setdefault("individual Pods of a workload", []).append(service.key)
+            return
+        routing = ServiceRouting(self._cluster, service, self._templates)
+        mistakes = list(routing.mistakes()) if is_own and backends_of(self._cluster, service.key) else []
+        self.mistakes += mistakes
+        if selected and answering_pods(self._cluster, service.key):
+            strangers = routing.strangers()
+            if serving := tuple(each for each in selected if each not in strangers):
+                self.groups.setdefault(serving, []).append(service.key)
+            self.mistakes += routing.warnings() if is_own else ()
+        elif not is_own or mistakes:
+            return
+        elif not selected and (has_operators or _may_select_other_pods(self._cluster, service)):
+            self.skipped.setdefault("no Pod of these workloads", []).append(service.key)
+        else:
+            self.broken.append(service.key)
+
+
+def _other_mistakes(
+    cluster: SimCluster,
+    objects: Sequence[Object],
+    pods: Mapping[Workload, Sequence[Stored]],
+    groups: Sequence[ServiceGroup],
+    *,
+    has_operators: bool,
+) -> Iterator[Misrouting | Risk]:
+    """With `has_operators`, a PodDisruptionBudget may select Pods that an operator creates."""
+
+    def own(resource: Resource) -> list[Stored]:
+        return [each for each in cluster.all(resource) if is_tested(resource.kind, each.key, objects)]
+
+    for workload in pods:
+        services = [key for group in groups if workload in group.workloads for key in group.keys]
+        yield from WorkloadRisks(cluster, workload, services)
+    for ingress in own(INGRESSES):
+        yield from ingress_mistakes(cluster, ingress)
+    for autoscaler in own(HORIZONTAL_POD_AUTOSCALERS):
+        yield from autoscaler_risks(cluster, autoscaler, pods, objects)
+    templates = pod_templates(cluster)
+    for budget in () if has_operators else own(POD_DISRUPTION_BUDGETS):
+        yield from unused_budget(budget, templates)
+
+
+def _can_have_pods(cluster: SimCluster, owner: Workload) -> bool:
+    obj = current(cluster, owner)
+    return desired_replicas(obj) > 0 and not obj["spec"].get("suspend")
 
 
 def selected_pods(service: Stored, pods: Sequence[Stored]) -> list[Stored]:

@@ -19,6 +19,7 @@ from kubesim.api.stored import Object, Stored
 from kubesim.api.views import NodeSelectorRequirement
 from kubesim.availability.findings import Disruption, DisruptionKind, Fix
 from kubesim.availability.fixes import (
+    PREFERRED,
     REQUIRED,
     budget_field,
     budgets_of,
@@ -32,7 +33,6 @@ from kubesim.history.decision_text import format_list
 from kubesim.sim import subject_name
 
 READINESS_PROBE = "containers[].readinessProbe"
-PREFERRED = "preferredDuringSchedulingIgnoredDuringExecution"
 CONSTRAINTS = "topologySpreadConstraints"
 
 

@@ -54,6 +54,7 @@ class FindingKind(StrEnum):
     UPGRADE_REJECTED = "upgrade-rejected"
     NOT_STARTED = "not-started"
     OUTAGE = "outage"
+    PARTIAL_OUTAGE = "partial-outage"
     LOST_QUORUM = "lost-quorum"
     STUCK_ROLLOUT = "stuck-rollout"
     BLOCKED_DRAIN = "blocked-drain"
@@ -104,7 +105,14 @@ class WarningKind(StrEnum):
 
     REMOVED = "removed"
     NO_PRESTOP = "no-prestop"
+    SHORT_GRACE_PERIOD = "short-grace-period"
     NOT_SPREAD = "not-spread"
+    NO_PDB = "no-pdb"
+    UNDECLARED_PORT = "undeclared-port"
+    MIXED_BACKENDS = "mixed-backends"
+    EARLY_LIVENESS_PROBE = "early-liveness-probe"
+    MISSING_TARGET = "missing-target"
+    AUTOSCALING = "autoscaling"
 
 
 class Risk(msgspec.Struct, frozen=True):

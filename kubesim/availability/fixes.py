@@ -14,6 +14,7 @@ from kubesim.history.why.statement import Statement
 from kubesim.sim import DecisionRecord, subject_name
 
 REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
+PREFERRED = "preferredDuringSchedulingIgnoredDuringExecution"
 REQUESTS = "containers[].resources.requests"
 LARGER_NODES = "If the real nodes are larger or more, pass --cpu, --memory, --nodes or --on."
 NO_NODE_LEFT = ("tolerations", "No available node accepts the Pod. Tolerate the taints of more nodes, or add a node.")

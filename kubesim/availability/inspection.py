@@ -17,10 +17,13 @@ from kubesim.availability.environment import format_time
 from kubesim.availability.findings import Disruption, DisruptionKind, Finding, FindingKind, Fix, Replay
 from kubesim.availability.monitor import Outage
 from kubesim.availability.placement import Placement
+from kubesim.availability.ports import PodPorts, client_ports
+from kubesim.availability.routing import Misrouting
 from kubesim.availability.workloads import (
     Workload,
     current,
     desired_replicas,
+    pod_template,
     pod_templates,
     pods_by_workload,
     workload_of,
@@ -113,6 +116,11 @@ class Inspector:
         fix = fixes.for_service(subject, reasons)
         return self._finding(FindingKind.NOT_STARTED, subject, f"{subject} has no endpoint", reasons, fix, check)
 
+    def misrouted(self, mistake: Misrouting) -> Finding:
+        """A Service or an Ingress that sends requests to a port that does not exist."""
+        cause = [Statement(mistake.cause)]
+        return self._finding(mistake.kind, mistake.subject, mistake.summary, cause, mistake.fix, mistake.check)
+
     def stuck_job(self, owner: Workload, job: Stored) -> Finding:
         """A Job without a Pod that runs or has succeeded. `owner` is its CronJob, or the Job itself."""
         reasons = self._reasons(JOBS, job.key)
@@ -195,10 +203,25 @@ class Inspector:
                 yield self._downtime(FindingKind.LOST_QUORUM, summary, own, [quorum.workload], quorum.members)
 
     def _outage(self, group: ServiceGroup, outages: list[Outage]) -> Finding:
-        summary = f"{outages[0].subject} has no endpoint that answers for {self._duration(outages)}"
-        if group.pods == len(group.workloads):  # Also for a Service across single replicas, such as a gossip ring.
-            return self._downtime(FindingKind.SINGLE_REPLICA, summary, outages, group.workloads[:1], 1)
-        return self._downtime(FindingKind.OUTAGE, summary, outages, group.workloads, 1)
+        longest = max(outages, key=lambda outage: outage.seconds)
+        workloads = self._behind_port(group, longest) or group.workloads
+        # The ports of one Pod fail within moments of each other.
+        is_partial = longest.ports and (longest.is_inferred or not longest.is_over or workloads != group.workloads)
+        where = f" on port {format_list(longest.ports)}" if is_partial else ""
+        summary = f"{longest.subject} has no endpoint that answers{where} for {self._duration(outages)}"
+        pods = self._placement.count(workloads, self._placement.nodes_of(workloads))
+        if pods == len(workloads):  # Also for a Service across single replicas, such as a gossip ring.
+            return self._downtime(FindingKind.SINGLE_REPLICA, summary, outages, workloads[:1], 1)
+        return self._downtime(FindingKind.OUTAGE, summary, outages, workloads, 1)
+
+    def _behind_port(self, group: ServiceGroup, outage: Outage) -> tuple[Workload, ...]:
+        """The workloads that serve the failed ports of a Service whose other ports answered."""
+        service = self._cluster.get(SERVICES, outage.subject.removeprefix("Service "))
+        ports = [] if service is None else [port for port in client_ports(service) if port["port"] in outage.ports]
+        pods = {
+            each: PodPorts(self._cluster, each.namespace, pod_template(self._objects[each])) for each in group.workloads
+        }
+        return tuple(each for each, pod in pods.items() if any(map(pod.servers, ports)))
 
     def _downtime(
         self, kind: FindingKind, summary: str, outages: list[Outage], workloads: Sequence[Workload], needed: int
@@ -243,10 +266,11 @@ class Inspector:
         """Clients that send requests to a Service from shortly before its outage until shortly after it."""
         kind, _, key = outage.subject.partition(" ")
         service = self._cluster.get(SERVICES, key) if kind == "Service" else None
-        if service is None:
+        if service is None or outage.is_inferred:
             return ()
         is_headless = service.object["spec"].get("clusterIP") == "None"
         ports = [each for each in field(service.object, "spec.ports") or () if each["protocol"] == "TCP"]
+        ports = [each for each in ports if each["port"] in outage.ports or not outage.ports]
         if not ports:
             return ()
         port = ports[0]["targetPort"] if is_headless and isinstance(ports[0]["targetPort"], int) else ports[0]["port"]

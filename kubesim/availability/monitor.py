@@ -1,5 +1,7 @@
 """Measures outages: the periods in which a Service has no endpoint that answers, or a workload has no quorum.
 
+A Service is also unavailable while that is true of only one of its ports, provided that the port has answered before.
+
 An endpoint answers if kube-proxy would send traffic to it and a process in its Pod listens on the port. The container
 runtimes are asked for that, because the API shows the Pods of a crashed node as Ready for almost a minute, and a Pod
 without a readiness probe as Ready before it listens. NetworkPolicies and traffic policies are not evaluated.
@@ -12,9 +14,8 @@ without a readiness probe as Ready before it listens. NetworkPolicies and traffi
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import ExitStack
-from functools import partial
 from typing import Self
 
 import msgspec
@@ -24,6 +25,7 @@ from kubesim.api.resources import ENDPOINT_SLICES, PODS, SERVICES
 from kubesim.api.services import service_of_slice
 from kubesim.api.stored import Stored
 from kubesim.api.views import EndpointSlice
+from kubesim.availability.ports import PodPorts, client_ports
 from kubesim.availability.workloads import Workload, pods_by_workload
 from kubesim.cluster import SimCluster
 from kubesim.cluster.waiting import nanoseconds
@@ -41,6 +43,8 @@ class Outage(msgspec.Struct, frozen=True):
     start_ns: int
     end_ns: int
     is_over: bool = True  # False: it still lasted at `end_ns`.
+    ports: tuple[int, ...] = ()  # The ports of the Service that failed first, if its other ports still answered.
+    is_inferred: bool = False  # Its Pods lack the port. The simulated programs would accept requests on any port.
 
     @property
     def seconds(self) -> float:
@@ -63,6 +67,7 @@ class Backend(msgspec.Struct, frozen=True):
     node: str
     port: int | None  # None: the Service has no ports.
     protocol: str
+    port_name: str = ""  # In the Service.
 
 
 class OutageMonitor:
@@ -73,13 +78,11 @@ class OutageMonitor:
 
     def __init__(self, cluster: SimCluster, services: Sequence[str], quorums: Sequence[Quorum] = ()) -> None:
         self._cluster = cluster
-        self._checks: dict[str, Callable[[], object]] = {
-            f"Service {key}": partial(answering_pods, cluster, key) for key in services
-        }
-        self._checks |= {each.workload.subject: partial(has_quorum, cluster, each) for each in quorums}
+        # The number and protocol of each port that has answered. Only used for membership tests.
+        self._working_ports: dict[str, set[tuple[int, str]]] = {key: set() for key in services}
+        self._quorums = quorums
         self._ended: list[Outage] = []
-        self._down_since_ns: dict[str, int] = {}
-        self._checked_ns = 0
+        self._lasting: dict[str, Outage] = {}
         self._is_active = False
         self._is_check_due = False
         self._nodes: set[str] = set()  # Those whose runtime is followed. Only used for membership tests.
@@ -101,11 +104,10 @@ class OutageMonitor:
     def outages(self) -> list[Outage]:
         """All outages so far, in the order in which they began."""
         self._check()
-        lasting = [Outage(name, since_ns, self._checked_ns, False) for name, since_ns in self._down_since_ns.items()]
-        return sorted([*self._ended, *lasting], key=lambda outage: outage.start_ns)
+        return sorted([*self._ended, *self._lasting.values()], key=lambda outage: outage.start_ns)
 
     def _on_object(self, change: Change) -> None:
-        if change.resource is ENDPOINT_SLICES or change.resource is PODS:
+        if change.resource in (ENDPOINT_SLICES, PODS, SERVICES):
             self._request_check()
 
     def _on_container(self, _pod_uid: str, container: Container) -> None:
@@ -127,12 +129,37 @@ class OutageMonitor:
         self._cluster.observer.flush()
         self._follow_new_nodes()
         self._is_check_due = False
-        self._checked_ns = now_ns = self._cluster.sim.clock.now_ns()
-        for subject, is_available in self._checks.items():
-            if not is_available():
-                self._down_since_ns.setdefault(subject, now_ns)
-            elif (since_ns := self._down_since_ns.pop(subject, now_ns)) < now_ns:
-                self._ended.append(Outage(subject, since_ns, now_ns))
+        now_ns = self._cluster.sim.clock.now_ns()
+        for key in self._working_ports:
+            self._note(f"Service {key}", self._service_outage(key, now_ns), now_ns)
+        for quorum in self._quorums:
+            outage = Outage(quorum.workload.subject, now_ns, now_ns, is_over=False)
+            self._note(outage.subject, None if has_quorum(self._cluster, quorum) else outage, now_ns)
+
+    def _note(self, subject: str, present: Outage | None, now_ns: int) -> None:
+        if present is not None:
+            self._lasting[subject] = msgspec.structs.replace(self._lasting.get(subject, present), end_ns=now_ns)
+        elif (outage := self._lasting.pop(subject, None)) is not None and outage.start_ns < now_ns:
+            self._ended.append(msgspec.structs.replace(outage, end_ns=now_ns, is_over=True))
+
+    def _service_outage(self, key: str, now_ns: int) -> Outage | None:
+        """The outage that would begin now, according to the current spec of the Service."""
+        cluster = self._cluster
+        backends = backends_of(cluster, key)
+        listening = [each for each in backends if answers(cluster, each)]
+        names = {each.port_name for each in listening if not _is_closed(cluster, key, each)}
+        outage = Outage(f"Service {key}", now_ns, now_ns, is_over=False)
+        service = cluster.get(SERVICES, key)
+        if service is None or not names:
+            return msgspec.structs.replace(outage, is_inferred=bool(listening))
+        if not names <= {port.get("name", "") for port in service.object["spec"].get("ports", ())}:
+            return None  # A port has just been renamed, and the EndpointSlices are about to follow.
+        ports = {(port["port"], port["protocol"]): port.get("name", "") for port in client_ports(service)}
+        working = self._working_ports[key]
+        working.update(port for port, name in ports.items() if name in names)
+        failed = {port[0]: name for port, name in ports.items() if port in working and name not in names}
+        is_inferred = any(each.port_name in failed.values() for each in listening)
+        return msgspec.structs.replace(outage, ports=tuple(failed), is_inferred=is_inferred) if failed else None
 
     def _follow_new_nodes(self) -> None:
         for node, runtime in self._cluster.runtimes.items():
@@ -146,7 +173,19 @@ class OutageMonitor:
 
 def answering_pods(cluster: SimCluster, service: str) -> list[str]:
     """The Pods that answer connections to a Service now, on any of its ports. All names are NAMESPACE/NAME."""
-    return list(dict.fromkeys(each.pod for each in backends_of(cluster, service) if answers(cluster, each)))
+    listening = (each for each in backends_of(cluster, service) if answers(cluster, each))
+    return list(dict.fromkeys(each.pod for each in listening if not _is_closed(cluster, service, each)))
+
+
+def _is_closed(cluster: SimCluster, service: str, backend: Backend) -> bool:
+    """A program that is assumed to work listens on every port, so its manifest has to show a wrong targetPort."""
+    stored = cluster.get(SERVICES, service)
+    pod = cluster.get(PODS, backend.pod)
+    started = _started_containers(cluster, backend.node, backend.uid)
+    if stored is None or pod is None or not all(each.is_assumed_healthy for each in started):
+        return False
+    ports = (port for port in client_ports(stored) if port["targetPort"] == backend.port)
+    return any(PodPorts(cluster, pod.namespace, pod.object).is_closed(port) for port in ports)
 
 
 def backends_of(cluster: SimCluster, service: str) -> list[Backend]:
@@ -157,22 +196,23 @@ def backends_of(cluster: SimCluster, service: str) -> list[Backend]:
         if service in service_of_slice(stored):
             for backend, is_endpoint_ready in _serving_endpoints(cluster, stored):
                 (ready if is_endpoint_ready else terminating).append(backend)
-    return ready or terminating
+    served = {each.port_name for each in ready}
+    return [*ready, *(each for each in terminating if each.port_name not in served)]
 
 
 def _serving_endpoints(cluster: SimCluster, stored: Stored) -> Iterator[tuple[Backend, bool]]:
     endpoint_slice = stored.view(EndpointSlice)
-    ports = [(each.port, each.protocol) for each in endpoint_slice.ports]
+    ports = [(each.port, each.protocol, each.name or "") for each in endpoint_slice.ports]
     if not ports and not _has_ports(cluster, service_of_slice(stored)[0]):
-        ports = [(None, "")]
+        ports = [(None, "", "")]
     for endpoint in endpoint_slice.endpoints:
         conditions = endpoint.conditions
         is_endpoint_ready = conditions is None or conditions.ready is not False
         is_draining = conditions is not None and conditions.serving and conditions.terminating
         if (pod := endpoint.target_ref) is not None and (is_endpoint_ready or is_draining):
-            for port, protocol in ports:
+            for port in ports:
                 yield (
-                    Backend(f"{pod.namespace}/{pod.name}", pod.uid, endpoint.node_name, port, protocol),
+                    Backend(f"{pod.namespace}/{pod.name}", pod.uid, endpoint.node_name, *port),
                     is_endpoint_ready,
                 )
 

@@ -1,0 +1,204 @@
+"""Finds the warnings about workloads: settings that cause incidents, but whose effect the search cannot show.
+
+The effect depends on what is not simulated, such as the load, the delay of proxies, or the other Pods of a cluster.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping, Sequence
+
+from kubesim.api import json_codec
+from kubesim.api.meta import field
+from kubesim.api.resources import POD_DISRUPTION_BUDGETS, SERVICES
+from kubesim.api.selectors import label_selector
+from kubesim.api.stored import Object, Stored
+from kubesim.availability.findings import Fix, Risk, WarningKind, subject_of
+from kubesim.availability.fixes import PREFERRED, REQUIRED, budget_field, budgets_of, pod_field
+from kubesim.availability.ports import PodPorts, client_ports, probed_ports
+from kubesim.availability.workloads import (
+    RESOURCES,
+    Workload,
+    containers_of,
+    current,
+    desired_replicas,
+    labels_of,
+    pod_template,
+)
+from kubesim.cluster import SimCluster
+from kubesim.sim import subject_name
+
+SLEEP = re.compile(r"\bsleep (\d+)s?\b")
+# The options and variables with which a program keeps serving for a while after SIGTERM.
+SHUTDOWN_DELAY = re.compile(r"(shutdown|termination|drain)[-_.]?(delay|wait|grace)|AcceptGraceTimeout", re.IGNORECASE)
+
+
+class WorkloadRisks:
+    """The warnings about one workload that has Pods. `services` are the keys of the Services that it answers for."""
+
+    def __init__(self, cluster: SimCluster, workload: Workload, services: Sequence[str]) -> None:
+        self._cluster = cluster
+        self._workload = workload
+        self._subject = workload.subject
+        self._object = current(cluster, workload)
+        self._template = pod_template(self._object)
+        self._pod = PodPorts(cluster, workload.namespace, self._template)
+        self._replicas = desired_replicas(self._object)
+        self._has_replicas = self._replicas > 1 and workload.kind != "DaemonSet"
+        stored = (cluster.get(SERVICES, key) for key in services)
+        self._ports = [port for service in stored if service is not None for port in client_ports(service)]
+
+    def __iter__(self) -> Iterator[Risk]:
+        yield from self._shutdown()
+        yield from self._spreading()
+        yield from self._evictions()
+        yield from self._governing_service()
+        for container in self._pod.containers:
+            yield from self._probe_ports(container)
+            yield from self._early_liveness_probe(container)
+
+    def _shutdown(self) -> Iterator[Risk]:
+        """Only a Pod whose traffic another one can take over gains anything from a delay."""
+        if not self._ports or (self._replicas < 2 and field(self._object, "spec.strategy.type") != "RollingUpdate"):
+            return
+        servers = [each for port in self._ports for each in self._pod.servers(port)] or self._pod.containers
+        hooks = [hook for each in servers if (hook := field(each, "lifecycle.preStop"))]
+        settings = [each.get(name) for each in servers for name in ("command", "args", "env")]
+        grace_seconds = self._template["spec"]["terminationGracePeriodSeconds"]
+        if not hooks and not SHUTDOWN_DELAY.search(json_codec.dumps(settings).decode()):
+            summary = f"{self._subject} has no preStop hook, so requests can fail in each rollout"
+            advice = (
+                "Proxies still send requests just after SIGTERM. Add sleep: {seconds: 5}, unless the program waits."
+            )
+            yield self._risk(WarningKind.NO_PRESTOP, summary, "containers[].lifecycle.preStop", advice)
+        elif (seconds := max(map(_sleep_seconds, hooks), default=0)) >= max(grace_seconds, 1):
+            summary = (
+                f"The preStop hook of {self._subject} sleeps {seconds} s, but the grace period is {grace_seconds} s"
+            )
+            advice = "Make it longer than the hook and the program's shutdown together, or requests are cut off."
+            yield self._risk(WarningKind.SHORT_GRACE_PERIOD, summary, "terminationGracePeriodSeconds", advice)
+
+    def _spreading(self) -> Iterator[Risk]:
+        spec = self._template["spec"]
+        anti_affinity = field(spec, "affinity.podAntiAffinity") or {}
+        preferred = (each["podAffinityTerm"] for each in anti_affinity.get(PREFERRED, ()))
+        terms = [*spec.get("topologySpreadConstraints", ()), *anti_affinity.get(REQUIRED, ()), *preferred]
+        labels = labels_of(self._template)
+        is_spread = any(label_selector(term.get("labelSelector")).matches(labels) for term in terms)
+        ports = [port for container in self._pod.containers for port in container.get("ports", ())]
+        has_host_port = any(port.get("hostPort") or spec.get("hostNetwork") for port in ports)
+        if self._has_replicas and not is_spread and not has_host_port:
+            summary = f"Nothing keeps the {self._replicas} replicas of {self._subject} on different nodes"
+            advice = "Add a constraint for kubernetes.io/hostname whose labelSelector matches these Pods."
+            yield self._risk(WarningKind.NOT_SPREAD, summary, "topologySpreadConstraints", advice)
+
+    def _evictions(self) -> Iterator[Risk]:
+        if not self._has_replicas or not self._ports:
+            return
+        budgets = budgets_of(self._template, self._workload.namespace, self._cluster.all(POD_DISRUPTION_BUDGETS))
+        summary = f"Drains can evict all {self._replicas} Pods of {self._subject} at the same time"
+        if not budgets:
+            budget = f"PodDisruptionBudget {self._workload.key}"
+            fix = Fix(budget, "spec.maxUnavailable", "Create this PodDisruptionBudget with maxUnavailable: 1.")
+            yield Risk(WarningKind.NO_PDB, self._subject, summary, fix)
+        elif (
+            field(budgets[0].object, "status.disruptionsAllowed") and not budgets[0].object["status"]["desiredHealthy"]
+        ):
+            fix = Fix(subject_name(budgets[0]), budget_field(budgets[0]), "Keep at least one Pod available.")
+            yield Risk(WarningKind.NO_PDB, self._subject, summary, fix)
+
+    def _governing_service(self) -> Iterator[Risk]:
+        """A missing governing Service matters only if the Pods use the DNS names that it would give them."""
+        name = self._object["spec"].get("serviceName")
+        if not name or self._cluster.get(SERVICES, f"{self._workload.namespace}/{name}") is not None:
+            return
+        if self._pod.mentions(f"{self._workload.name}-0.{name}"):
+            summary = f"The Pods of {self._subject} have no DNS names, because Service {name} is not in the manifests"
+            fix = Fix(self._subject, "spec.serviceName", "Use the name of a headless Service that selects these Pods.")
+            yield Risk(WarningKind.MISSING_TARGET, self._subject, summary, fix)
+
+    def _probe_ports(self, container: Object) -> Iterator[Risk]:
+        """The kubelet looks for a named port only in the probe's container, and skips the probe if it is missing."""
+        names = [port.get("name") for port in container.get("ports", ())]
+        numbers = [port.number for port in self._pod.declared] + [port["targetPort"] for port in self._ports]
+        probed = probed_ports(container)
+        for probe, port in probed.items():
+            if isinstance(port, str):
+                is_missing = port not in names
+            else:
+                is_missing = bool(names) and port not in numbers and not self._pod.mentions(port)
+            if is_missing:
+                summary = f"The {probe} of {self._subject} uses port {port}, which {container['name']} does not declare"
+                advice = "Use a port that the container declares. If the program listens on this one too, declare it."
+                yield self._risk(WarningKind.UNDECLARED_PORT, summary, f"containers[].{probe}", advice)
+                return
+
+    def _early_liveness_probe(self, container: Object) -> Iterator[Risk]:
+        """The delay of the readiness probe is the only statement about how long the program needs to start."""
+        probe = container.get("livenessProbe")
+        if probe is None or "startupProbe" in container:
+            return
+        limit = probe.get("initialDelaySeconds", 0) + probe["failureThreshold"] * probe["periodSeconds"]
+        if (expected := field(container, "readinessProbe.initialDelaySeconds") or 0) > limit:
+            summary = (
+                f"The livenessProbe of {self._subject} can restart {container['name']} after {limit} s, but its "
+                f"readinessProbe expects a start of {expected} s"
+            )
+            advice = "Add a startup probe that allows for the slowest start."
+            yield self._risk(WarningKind.EARLY_LIVENESS_PROBE, summary, "containers[].startupProbe", advice)
+
+    def _risk(self, kind: WarningKind, summary: str, name: str, advice: str) -> Risk:
+        return Risk(kind, self._subject, summary, Fix(self._subject, pod_field(self._workload, name), advice))
+
+
+def _sleep_seconds(hook: Object) -> int:
+    command = " ".join(field(hook, "exec.command") or ())
+    return int(field(hook, "sleep.seconds") or max(map(int, SLEEP.findall(command)), default=0))
+
+
+def unused_budget(budget: Stored, templates: Mapping[Workload, Object]) -> Iterator[Risk]:
+    """A PodDisruptionBudget that selects none of the Pod templates."""
+    if not any(budgets_of(template, owner.namespace, [budget]) for owner, template in templates.items()):
+        subject = subject_name(budget)
+        fix = Fix(subject, "spec.selector", "Use the labels of the Pod template.")
+        yield Risk(WarningKind.MISSING_TARGET, subject, f"{subject} selects no Pod, so it protects nothing", fix)
+
+
+def autoscaler_risks(
+    cluster: SimCluster, autoscaler: Stored, pods: Mapping[Workload, Sequence[Stored]], objects: Sequence[Object]
+) -> Iterator[Risk]:
+    """A HorizontalPodAutoscaler that cannot scale, or whose result each release overwrites."""
+    subject = subject_name(autoscaler)
+    spec = autoscaler.object["spec"]
+    target = Workload(spec["scaleTargetRef"]["kind"], autoscaler.namespace, spec["scaleTargetRef"]["name"])
+    if target.kind not in RESOURCES:
+        return
+    if cluster.get(target.resource, target.key) is None:
+        fix = Fix(subject, "spec.scaleTargetRef", "Use the kind and the name of the workload.")
+        summary = f"{subject} scales {target.subject}, which is not in the manifests"
+        yield Risk(WarningKind.MISSING_TARGET, subject, summary, fix)
+        return
+    for pod in pods.get(target, ())[:1]:  # A LimitRange adds requests to the Pod, not to its template.
+        for resource, name in _missing_requests(spec, pod.object):
+            summary = f"{subject} cannot scale on {resource}, because the container {name} does not request any"
+            advice = "Utilization is a percentage of the request, so every container needs one."
+            fix = Fix(target.subject, pod_field(target, "containers[].resources.requests"), advice)
+            yield Risk(WarningKind.AUTOSCALING, subject, summary, fix)
+    manifest = next((obj for obj in objects if subject_of(obj) == target.subject), {})
+    if (replicas := field(manifest, "spec.replicas")) and replicas < spec["maxReplicas"]:
+        summary = f"Applying {target.subject} resets its replicas to {replicas}, even if {subject} has raised them"
+        fix = Fix(target.subject, "spec.replicas", "Remove it, because the HorizontalPodAutoscaler sets it.")
+        yield Risk(WarningKind.AUTOSCALING, target.subject, summary, fix)
+
+
+def _missing_requests(autoscaler: Object, pod: Object) -> Iterator[tuple[str, str]]:
+    """The resource of each utilization metric that a container does not request, and that container."""
+    for metric in autoscaler.get("metrics", ()):
+        source = metric.get("resource") or metric.get("containerResource") or {}
+        if not field(source, "target.averageUtilization"):
+            continue
+        path = f"resources.requests.{source['name']}"
+        measured = (each for each in containers_of(pod) if source.get("container", each["name"]) == each["name"])
+        missing = [each["name"] for each in measured if field(each, path) is None]
+        if missing and field(pod["spec"], path) is None:
+            yield source["name"], missing[0]

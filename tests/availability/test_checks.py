@@ -1,0 +1,257 @@
+"""The findings and warnings that need no disruption, and the sound patterns that resemble them."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from kubesim.api.stored import Object
+from kubesim.availability.application import Application, find_workloads
+from kubesim.availability.environment import ClusterShape, Environment
+from kubesim.availability.findings import Finding, Report
+from kubesim.availability.monitor import OutageMonitor
+from kubesim.availability.search import Search, SearchOptions
+from kubesim.availability.trial import Trial
+from kubesim.cluster import SimCluster
+from kubesim.lessons.scenario import load_scenario, run_scenario
+from kubesim.sim import run
+
+LABELS = {"app": "shop"}
+HTTP = {"name": "http", "containerPort": 8080}
+PROBE = {"httpGet": {"port": 8080}}
+WEB = {
+    "name": "web",
+    "image": "example/web:1",
+    "ports": [HTTP],
+    "readinessProbe": PROBE,
+    "lifecycle": {"preStop": {"sleep": {"seconds": 5}}},
+}
+WORKER = {"name": "worker", "image": "example/worker:1"}
+SPREAD = {"topologyKey": "kubernetes.io/hostname", "maxSkew": 1, "whenUnsatisfiable": "ScheduleAnyway"}
+MISSING_KEY = {"env": [{"name": "MODE", "valueFrom": {"configMapKeyRef": {"name": "settings", "key": "mode"}}}]}
+
+
+def manifest(api_version: str, kind: str, name: str, **fields: object) -> Object:
+    return {"apiVersion": api_version, "kind": kind, "metadata": {"name": name, "namespace": "default"}, **fields}
+
+
+def deployment(*containers: Object, name: str = "web", replicas: int = 1, **spec: object) -> Object:
+    labels = LABELS | {"part": name}
+    template = {"metadata": {"labels": labels}, "spec": {"containers": list(containers or [WEB]), **spec}}
+    fields = {"replicas": replicas, "selector": {"matchLabels": labels}, "template": template}
+    return manifest("apps/v1", "Deployment", name, spec=fields)
+
+
+def service(*targets: int | str, names: str = "http grpc", **spec: object) -> Object:
+    ports = [
+        {"name": names.split()[index], "port": 80 + index, "targetPort": each} for index, each in enumerate(targets)
+    ]
+    return manifest("v1", "Service", "shop", spec={"selector": LABELS, "ports": ports, **spec})
+
+
+def job(container: Object = WORKER, **annotations: str) -> Object:
+    template = {"metadata": {"labels": LABELS}, "spec": {"restartPolicy": "Never", "containers": [container]}}
+    obj = manifest("batch/v1", "Job", "migrate", spec={"template": template})
+    return obj | {"metadata": obj["metadata"] | {"annotations": annotations}}
+
+
+def cron_job(container: Object = WORKER, **spec: object) -> Object:
+    fields = {"schedule": "0 3 * * *", "jobTemplate": {"spec": job(container)["spec"]}, **spec}
+    return manifest("batch/v1", "CronJob", "report", spec=fields)
+
+
+def budget(labels: Object = LABELS, **spec: object) -> Object:
+    fields = {"selector": {"matchLabels": labels}, **(spec or {"maxUnavailable": 1})}
+    return manifest("policy/v1", "PodDisruptionBudget", "shop", spec=fields)
+
+
+def autoscaler(target: str) -> Object:
+    reference = {"apiVersion": "apps/v1", "kind": "Deployment", "name": target}
+    return manifest(
+        "autoscaling/v2", "HorizontalPodAutoscaler", "web", spec={"scaleTargetRef": reference, "maxReplicas": 5}
+    )
+
+
+def ingress(target: str, **port: object) -> Object:
+    backend = {"service": {"name": target, "port": port}}
+    return manifest("networking.k8s.io/v1", "Ingress", "shop", spec={"defaultBackend": backend})
+
+
+def replicated(labels: Object = LABELS) -> Object:
+    return deployment(replicas=2, topologySpreadConstraints=[SPREAD | {"labelSelector": {"matchLabels": labels}}])
+
+
+def settings(**data: str) -> Object:
+    return manifest("v1", "ConfigMap", "settings", data=data)
+
+
+def quota(**hard: str) -> Object:
+    return manifest("v1", "ResourceQuota", "limits", spec={"hard": hard})
+
+
+def stateful_set(service_name: str) -> Object:
+    obj = deployment(WEB | {"args": [f"--peer=web-0.{service_name}"]})
+    return obj | {"kind": "StatefulSet", "spec": obj["spec"] | {"serviceName": service_name}}
+
+
+async def start(cluster: SimCluster, objects: list[Object]) -> Trial:
+    class Run:
+        def __init__(self) -> None:
+            self.cluster = cluster
+
+        @property
+        def now(self) -> float:
+            return cluster.sim.clock.now()
+
+    await cluster.apply(*objects)
+    await cluster.run_for(1)
+    trial = Trial(Run(), Application(find_workloads(cluster, objects)))
+    assert await trial.start() == []
+    return trial
+
+
+SIDECAR = {"name": "exporter", "image": "example/exporter:1", "ports": [{"containerPort": 9100}]}
+UNDECLARED = {name: value for name, value in WEB.items() if name not in ("ports", "readinessProbe")}
+FROM_SETTINGS = {"envFrom": [{"configMapRef": {"name": "settings"}}]}
+HEALTH_ONLY = WEB | {"ports": [HTTP | {"name": "health"}]}
+LONG_SLEEP = {"lifecycle": {"preStop": {"exec": {"command": ["sh", "-c", "sleep 30"]}}}}
+SLOW = {"readinessProbe": PROBE | {"initialDelaySeconds": 60}, "livenessProbe": PROBE}
+WORKERS = deployment(WORKER, name="worker")
+# Case → the manifests, and the kind and the last part of the field of each finding and warning.
+CASES: dict[str, tuple[list[Object], str]] = {
+    "workers behind a numeric port": ([deployment(), WORKERS, service(8080)], "partial-outage selector"),
+    "workers behind a named port": ([deployment(), WORKERS, service("http")], ""),
+    "workers behind a headless Service": ([deployment(), WORKERS, service(8080, clusterIP="None")], ""),
+    "workers without replicas": ([deployment(), deployment(WORKER, name="w", replicas=0), service(8080)], ""),
+    "a CronJob behind a numeric port": ([deployment(), cron_job(), service(8080)], "partial-outage selector"),
+    "a canary without declared ports": ([deployment(), deployment(UNDECLARED, name="canary"), service(8080)], ""),
+    "two programs with one port name": (
+        [deployment(), deployment(WEB | WORKER, name="admin"), service("http")],
+        "mixed-backends selector",
+    ),
+    "a second port with an unknown name": ([deployment(), service("http", "grpc")], "partial-outage targetPort"),
+    "a second port that is not declared": ([deployment(), service("http", 9090)], ""),
+    "a metrics port with an unknown name": ([deployment(), service("http", "x", names="http metrics")], ""),
+    "another port than the probed one": ([deployment(), service(3000)], "not-started targetPort"),
+    "a port from a ConfigMap": ([settings(PORT="3000"), deployment(WEB | FROM_SETTINGS), service(3000)], ""),
+    "only a health port is declared": ([deployment(HEALTH_ONLY), service(3000)], ""),
+    "a sidecar may have the port": ([deployment(WEB, WORKER), service(3000)], "undeclared-port targetPort"),
+    "only a sidecar declares a port": ([deployment(UNDECLARED, SIDECAR), service(3000)], ""),
+    "an Ingress to an unknown port": (
+        [deployment(), service(8080), ingress("shop", name="web")],
+        "partial-outage port",
+    ),
+    "an Ingress to an unknown Service": ([deployment(), ingress("other", number=80)], "missing-target name"),
+    "a sound Ingress": ([deployment(), service(8080), ingress("shop", number=80)], ""),
+    "a Job without its key": ([settings(), deployment(), job(WORKER | MISSING_KEY)], "not-started env"),
+    "a CronJob without room": ([quota(pods="1"), deployment(), cron_job()], "not-started hard"),
+    "a suspended CronJob": ([deployment(), cron_job(WORKER | MISSING_KEY, suspend=True), service(8080)], ""),
+    "no preStop hook": ([deployment(WEB | {"lifecycle": {}}), service(8080)], "no-prestop preStop"),
+    "a program that waits": ([deployment(WEB | {"lifecycle": {}, "args": ["--shutdown-delay=5s"]}), service(8080)], ""),
+    "a hook that is too long": (
+        [deployment(WEB | LONG_SLEEP), service(8080)],
+        "short-grace-period terminationGracePeriodSeconds",
+    ),
+    "protected replicas": ([replicated(), service(8080), budget()], ""),
+    "a constraint for other Pods": ([replicated({"app": "x"})], "not-spread topologySpreadConstraints"),
+    "a PDB for other Pods": (
+        [replicated(), service(8080), budget({"app": "x"})],
+        "no-pdb maxUnavailable, missing-target selector",
+    ),
+    "a PDB that allows everything": ([replicated(), service(8080), budget(minAvailable=0)], "no-pdb minAvailable"),
+    "a probe on another port": (
+        [deployment(WEB | {"livenessProbe": {"tcpSocket": {"port": 80}}})],
+        "undeclared-port livenessProbe",
+    ),
+    "a liveness probe before the start": ([deployment(WEB | SLOW)], "early-liveness-probe startupProbe"),
+    "an HPA without its target": ([deployment(), autoscaler("webb")], "missing-target scaleTargetRef"),
+    "an HPA without requests": ([deployment(), autoscaler("web")], "autoscaling requests, autoscaling replicas"),
+    "peers without DNS names": ([stateful_set("peers")], "missing-target serviceName"),
+}
+
+
+@pytest.mark.parametrize("case", CASES)
+async def test_a_started_application_has_exactly_these_findings_and_warnings(case: str) -> None:
+    objects, expected = CASES[case]
+    async with SimCluster(behavior="healthy") as cluster:
+        trial = await start(cluster, objects)
+        findings = await trial.inspect(objects, {}, has_operators=False)
+    found = [f"{each.kind} {each.fix.field.rpartition('.')[2]}" for each in (*findings, *trial.application.warnings)]
+    assert ", ".join(found) == expected
+
+
+@pytest.mark.parametrize(
+    ("change", "failed"),
+    [
+        (service("http", "rpc"), [((81,), False)]),
+        (service("http", "grpc", names="web api"), []),
+        (service("http"), []),
+        (service("http", "grpc", "admin", names="http grpc admin"), []),
+        (service(3000, "grpc"), [((80,), True)]),
+    ],
+    ids=["target renamed", "ports renamed", "port removed", "port added", "target renumbered"],
+)
+async def test_the_monitor_follows_each_port_of_a_changed_service(change: Object, failed: list[object]) -> None:
+    web = deployment(WEB | {"ports": [HTTP, {"name": "grpc", "containerPort": 9000}]})
+    async with SimCluster(behavior="healthy") as cluster:
+        await start(cluster, [web, service("http", "grpc")])
+        with OutageMonitor(cluster, ["default/shop"]) as monitor:
+            await cluster.apply(change)
+            await cluster.run_for(10)
+    assert [(each.ports, each.is_inferred) for each in monitor.outages] == failed
+
+
+def search(directory: Path, objects: list[Object], depth: int = 1, nodes: int = 3) -> Report:
+    """Every finding is also replayed."""
+    environment = Environment(objects, ClusterShape(nodes=nodes), directory)
+    report = Search(environment, objects, SearchOptions(depth, allows_single_replicas=True)).run()
+    for finding in {each.identity: each for each in report.findings}.values():
+        assert_replays(environment, finding, directory / "finding")
+    return report
+
+
+def assert_replays(environment: Environment, finding: Finding, directory: Path) -> None:
+    environment.save(finding, directory)
+    loaded = load_scenario(directory / "scenario.yaml")
+    replay = run(lambda: run_scenario(loaded, lambda _: None))
+    assert replay.judged
+    assert replay.ok
+
+
+def test_findings_without_a_disruption_are_replayed(tmp_path: Path) -> None:
+    jobs = [quota(**{"count/jobs.batch": "1"}), settings(), job(WORKER | MISSING_KEY), cron_job()]
+    report = search(tmp_path, [deployment(), service(8080, "grpc"), *jobs], depth=0)
+    assert [each.summary for each in report.findings] == [
+        "Service default/shop has no endpoint that answers on port 81",
+        "Service default/shop also sends requests to Job default/migrate, which has no port 8080",
+        "Service default/shop also sends requests to CronJob default/report, which has no port 8080",
+        "Job default/migrate cannot run",
+        "CronJob default/report cannot run",
+    ]
+
+
+def test_a_pdb_that_selects_a_cron_job_blocks_the_drain_of_the_other_nodes(tmp_path: Path) -> None:
+    (finding,) = search(tmp_path, [deployment(replicas=3), budget(), cron_job()]).findings
+    assert (finding.kind, finding.fix.object) == ("blocked-drain", "PodDisruptionBudget default/shop")
+    assert finding.fix.field == "spec.selector"
+    assert "PodDisruptionBudget shop also selects the Pods of CronJob default/report." in finding.cause
+
+
+def test_a_hook_that_helm_deletes_does_not_block_a_drain(tmp_path: Path) -> None:
+    hook = job(**{"helm.sh/hook": "pre-install", "helm.sh/hook-delete-policy": "before-hook-creation,hook-succeeded"})
+    assert search(tmp_path, [deployment(replicas=3), budget(), hook]).findings == []
+
+
+def test_the_only_node_is_not_drained(tmp_path: Path) -> None:
+    assert search(tmp_path, [deployment(), service(8080)], nodes=1).findings == []
+
+
+def test_a_port_with_a_single_replica_counts_although_the_other_ports_answer(tmp_path: Path) -> None:
+    api = deployment(WEB | {"ports": [HTTP | {"name": "grpc"}]}, name="api")
+    objects = [deployment(replicas=3), api, service("http", "grpc")]
+    environment = Environment(objects, ClusterShape(), tmp_path)
+    finding = max(Search(environment, objects, SearchOptions(1)).run().findings, key=lambda each: each.seconds or 0)
+    assert (finding.kind, finding.subject) == ("single-replica", "Deployment default/api")
+    assert "has no endpoint that answers on port 81" in finding.summary
+    assert_replays(environment, finding, tmp_path / "finding")
