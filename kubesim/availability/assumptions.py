@@ -1,35 +1,46 @@
 """Installs an application in a simulated cluster, and lists everything that is assumed for it to run.
 
-The programs are assumed to work through the cluster's container behaviour, so the workloads are applied unchanged.
+The programs are assumed to work through the cluster's container behaviour, so the containers are applied unchanged.
 `install` therefore needs a `SimCluster` with `behavior=BEHAVIOR`.
 
-A scenario gets the same state from `cluster: {behavior: BEHAVIOR, addons: installation.addons}` and a step that
-applies `installation.objects` in their order.
+A scenario gets the same state from `cluster: {behavior: BEHAVIOR, addons: installation.addons}` and steps that apply
+`installation.objects` in their order. The webhooks among them have to wait until their Services answer.
 """
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
+from contextlib import suppress
 from typing import Final
 
 import msgspec
 
 from kubesim.addons import Addons
 from kubesim.addons.network_disk import DRIVER
-from kubesim.api.resources import NAMESPACES, PRIORITY_CLASSES, RUNTIME_CLASSES, SECRETS, STORAGE_CLASSES
+from kubesim.api import resources
 from kubesim.api.stored import Object
+from kubesim.availability import webhooks
+from kubesim.availability.adaptations import adapt_workloads
+from kubesim.availability.demands import MALFORMED
 from kubesim.availability.findings import Untested
+from kubesim.availability.limits import WAIT_SECONDS_MAX, check_limits
+from kubesim.availability.monitor import backends_of
 from kubesim.availability.prerequisites import DISKS, foreign_storage_classes, supply_prerequisites
 from kubesim.availability.selection import listing, select_objects
-from kubesim.cluster import SimCluster
+from kubesim.availability.untested import untested_workloads
+from kubesim.cluster import NotReachedError, SimCluster
 from kubesim.containers.profile import BEHAVIOUR_ANNOTATION, HEALTHY_STARTUP_SECONDS
 from kubesim.interop.importing.world import key_of, pod_specs
 from kubesim.kubectl.errors import FAILURES
 from kubesim.kubectl.manifests import ManifestError
+from kubesim.scheduler.config.configuration import DEFAULT_SCHEDULER_NAME
 
 BEHAVIOR: Final = "healthy"
-SUPPLIED_RESOURCES = (NAMESPACES, PRIORITY_CLASSES, RUNTIME_CLASSES, SECRETS, STORAGE_CLASSES)
-# Admission reads the first kinds when a later object is created. Workloads and all other kinds come last.
+SUPPLIED_RESOURCES = (
+    resources.NAMESPACES, resources.PRIORITY_CLASSES, resources.RUNTIME_CLASSES, resources.SECRETS,
+    resources.STORAGE_CLASSES, resources.SERVICE_ACCOUNTS, resources.CONFIG_MAPS, resources.PERSISTENT_VOLUMES,
+)  # fmt: skip
+# Admission reads the first kinds when a later object is created. Workloads and other kinds follow, and then webhooks.
 INSTALL_ORDER = (
     "Namespace", "PriorityClass", "RuntimeClass", "CSIDriver", "StorageClass", "ResourceQuota", "LimitRange",
     "ServiceAccount", "Secret", "ConfigMap", "PersistentVolume", "PersistentVolumeClaim", "Service",
@@ -59,55 +70,94 @@ class Installation(msgspec.Struct, frozen=True):
 
 
 async def install(cluster: SimCluster, objects: Sequence[Object]) -> Installation:
-    """Applies an application and its prerequisites to a cluster with `BEHAVIOR`. It does not wait for the Pods.
+    """Applies an application and its prerequisites to a cluster with `BEHAVIOR`.
+
+    It waits only for the Pods that serve its webhooks. A webhook whose Service never gets an endpoint is left out.
 
     Raises:
-        ManifestError: An object is malformed. It is a `RejectedError` if the API server rejected the object.
+        ManifestError: An object is malformed or exceeds a limit. It is a `RejectedError` if the API server rejected it.
     """
     existing = [
         {**item.object, "kind": resource.kind}
         for resource in SUPPLIED_RESOURCES
         for item in (await cluster.client.list(resource)).items
     ]
-    installation = plan_installation(objects, existing)
+    schedulers = [each.scheduler_name for each in cluster.scheduler_configuration.profiles]
+    installation = plan_installation(objects, existing, schedulers)
     for addon in installation.addons:
         await Addons(cluster).enable(addon)
+    applied = []
     for obj in installation.objects:
+        if not await _is_served(cluster, webhooks.called_services(obj)):
+            continue
         try:
             await cluster.apply(obj)
         except FAILURES as error:
             raise RejectedError(f"{obj['kind']} {obj['metadata']['name']} cannot be installed: {error}") from None
-    return installation
+        applied.append(obj)
+    return msgspec.structs.replace(installation, objects=tuple(applied))
 
 
-def plan_installation(objects: Sequence[Object], existing: Sequence[Object] = ()) -> Installation:
-    """Decides what to install in a cluster that already has the `existing` objects."""
-    selected, left_out = select_objects(objects)
+async def _is_served(cluster: SimCluster, services: Sequence[str]) -> bool:
+    """Waits until the Services have endpoints."""
+
+    def have_endpoints() -> bool:
+        return all(backends_of(cluster, each) for each in services)
+
+    if not have_endpoints():
+        with suppress(NotReachedError):
+            await cluster.run_until(
+                have_endpoints,
+                timeout_seconds=WAIT_SECONDS_MAX,
+                stalled_seconds=WAIT_SECONDS_MAX + 1,
+                needs_heartbeats=False,
+            )
+    return have_endpoints()
+
+
+def plan_installation(
+    objects: Sequence[Object], existing: Sequence[Object] = (), schedulers: Collection[str] = (DEFAULT_SCHEDULER_NAME,)
+) -> Installation:
+    """Decides what to install in a cluster that already has the `existing` objects and runs these `schedulers`.
+
+    Raises ManifestError if the application exceeds a limit.
+    """
+    selection = select_objects(objects)
+    selected, adaptations = adapt_workloads(selection.installed, selection.custom, schedulers)
+    check_limits(selected)
     # A malformed object needs nothing: the API server will reject it with an exact message.
     well_formed = [obj for obj in selected if _is_well_formed(obj)]
-    supplied = supply_prerequisites(well_formed, existing)
-    everything = (*selected, *(obj for each in supplied for obj in each.objects))
-    ordered = sorted({key_of(obj): obj for obj in everything}.values(), key=_install_rank)
-    assumptions = [*PROGRAMS_WORK, *_undeclared_ports(well_formed), *_constant_load(ordered)]
-    assumptions += [*(each.assumption for each in supplied), *left_out]
+    prerequisites = supply_prerequisites(well_formed, existing, selection.custom)
+    own = {key_of(obj): obj for obj in selected}
+    added = {key_of(obj): obj for each in prerequisites for obj in each.objects}
+    ordered = sorted((own | added).values(), key=_install_rank)
+    assumptions = [*PROGRAMS_WORK, *_undeclared_ports(well_formed), *_constant_load(ordered), *adaptations]
+    assumptions += [*(each.assumption for each in prerequisites), *selection.assumptions]
     if foreign := foreign_storage_classes(well_formed, existing):
         assumptions.append(f"A simulated driver serves these StorageClasses: {listing(foreign)}. {DISKS}.")
     needs_disks = foreign or any(obj.get("provisioner") == DRIVER for obj in ordered)
-    addons = ("network-disk",) if needs_disks else ()
-    return Installation(tuple(ordered), tuple(assumptions), addons, supplied=everything[len(selected) :])
+    return Installation(
+        objects=tuple(ordered),
+        assumptions=tuple(assumptions),
+        addons=("network-disk",) if needs_disks else (),
+        untested=untested_workloads(selection.custom),
+        supplied=tuple(obj for key, obj in added.items() if key not in own),
+    )
 
 
 def _is_well_formed(obj: Object) -> bool:
     try:
-        supply_prerequisites([obj], ())
+        supply_prerequisites([obj], (), ())
         _undeclared_ports([obj])
-    except (AttributeError, KeyError, TypeError):
+    except MALFORMED:
         return False
     return True
 
 
 def _install_rank(obj: Object) -> int:
-    return INSTALL_ORDER.index(obj["kind"]) if obj["kind"] in INSTALL_ORDER else len(INSTALL_ORDER)
+    if obj["kind"] in INSTALL_ORDER:
+        return INSTALL_ORDER.index(obj["kind"])
+    return len(INSTALL_ORDER) + (obj["kind"] in webhooks.KINDS) + bool(webhooks.called_services(obj))
 
 
 def _undeclared_ports(objects: Sequence[Object]) -> list[str]:

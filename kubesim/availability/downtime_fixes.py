@@ -103,7 +103,7 @@ def _more_replicas(exposure: Exposure) -> Fix:
     if exposure.workload.kind == "DaemonSet":
         return exposure.fix("nodeSelector", "Run the DaemonSet on more nodes.")
     count = max(3, exposure.needed + 1) if exposure.needed > 1 else 2
-    advice = f"Run at least {count} replicas. If a HorizontalPodAutoscaler scales it, raise its minReplicas."
+    advice = f"Run at least {count} replicas. If a HorizontalPodAutoscaler or KEDA scales it, raise that minimum."
     return Fix(exposure.workload.subject, "spec.replicas", advice)
 
 

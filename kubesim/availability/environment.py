@@ -6,31 +6,34 @@ Every sequence of the search begins by running this scenario, and a finding is s
 
 from __future__ import annotations
 
+import math
 import shlex
 import shutil
 from collections.abc import AsyncIterator, Iterator, Sequence
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, suppress
 from itertools import pairwise
 from pathlib import Path
 
-import msgspec
-
-from kubesim.api import json_codec
 from kubesim.api.consent import is_inside
 from kubesim.api.manifest import without
-from kubesim.api.services import ZONE
+from kubesim.api.meta import field
 from kubesim.api.stored import Object
-from kubesim.availability.assumptions import BEHAVIOR, Installation, install
+from kubesim.availability.application import ApplicationError
+from kubesim.availability.assumptions import BEHAVIOR, Installation, install, plan_installation
 from kubesim.availability.findings import Finding, Replay, describe_sequence
+from kubesim.availability.nodes import ClusterShape, fit_nodes
 from kubesim.availability.prerequisites import PLACEHOLDER
+from kubesim.availability.webhooks import called_services
+from kubesim.availability.workloads import RESOURCES
 from kubesim.history.scenario_writer import files_of, scenario_named, write_files
-from kubesim.interop.importing.world import pod_specs
+from kubesim.kubectl.manifests import ManifestError
 from kubesim.lessons.scenario import Loaded, ScenarioError, load_scenario
 from kubesim.lessons.scenario.runner import ScenarioRun
 from kubesim.sim import run
 
 APPLICATION_FILE = "application.yaml"
-ZONES_IF_USED = 3
+WEBHOOKS_FILE = "webhooks.yaml"
+WEBHOOK_MARGIN_SECONDS = 30  # The probes of a scenario run at other times than those of the first installation.
 INSTALL_SECONDS = 0.5
 FILE_FLAGS = (
     "-f",
@@ -45,21 +48,13 @@ FILE_FLAGS = (
 )
 
 
-class ClusterShape(msgspec.Struct, frozen=True):
-    """A new cluster of equal nodes. Without `zones`, it has several zones only if a Pod template refers to zones."""
-
-    nodes: int = 3
-    zones: int | None = None
-    cpu: str = "4"
-    memory: str = "16Gi"
-
-
 class Environment:
     """A cluster with the application. `cluster` is a shape or a scenario; `directory` is for temporary files.
 
     A new cluster fits all `releases`, so that they can be compared on the same nodes. By default, it fits `objects`.
 
-    Raises ManifestError if an object is rejected, and ScenarioError or NotReachedError if the scenario fails.
+    Raises ManifestError if an object is rejected or exceeds a limit, ApplicationError if only custom resources have
+    Pods, and ScenarioError or NotReachedError if the scenario fails.
     """
 
     def __init__(
@@ -73,14 +68,20 @@ class Environment:
         self._source = cluster if isinstance(cluster, Loaded) else None
         self._directory = directory
         self._install_seconds = 0.0 if self._source is None else self._source.scenario.spec.until
-        fitted = [obj for release in releases or [objects] for obj in release]
-        self._spec = _spec_of_scenario(cluster) if isinstance(cluster, Loaded) else _spec_of_shape(cluster, fitted)
+        self._webhook_seconds = self._install_seconds
+        _check_testable(plan_installation(objects))
+        if isinstance(cluster, Loaded):
+            self._spec = _spec_of_scenario(cluster)
+            about_nodes = []
+        else:
+            nodes, about_nodes = fit_nodes(cluster, list(_installed(releases or [objects])))
+            self._spec = {"cluster": {"behavior": BEHAVIOR, "nodes": nodes}}
         if seed is not None:
             self._spec["seed"] = seed
         self.installation = Installation((), ())
         self._loaded = self._load()
         self.installation = run(lambda: self._install(objects))
-        self.assumptions = [*_describe_cluster(cluster), *self.installation.assumptions]
+        self.assumptions = [*about_nodes, *self.installation.assumptions]
         self._loaded = self._load()
 
     @asynccontextmanager
@@ -103,19 +104,28 @@ class Environment:
 
     async def _install(self, objects: Sequence[Object]) -> Installation:
         async with self.started() as scenario_run:
-            return await install(scenario_run.cluster, objects)
+            installation = await install(scenario_run.cluster, objects)
+            if any(map(called_services, installation.objects)):
+                self._webhook_seconds = math.ceil(scenario_run.now) + WEBHOOK_MARGIN_SECONDS
+            return installation
 
     def _load(self) -> Loaded:
-        replay = Replay((), self._install_seconds + INSTALL_SECONDS)
+        replay = Replay((), self._webhook_seconds + INSTALL_SECONDS)
         return load_scenario(self._write(self._directory / "installation", {"title": "Installation"}, replay))
 
     def _write(self, directory: Path, heading: Object, replay: Replay) -> Path:
-        manifests = {APPLICATION_FILE: list(map(without_secret_values, self.installation.objects))}
+        objects = list(map(without_secret_values, self.installation.objects))
+        manifests = {APPLICATION_FILE: [obj for obj in objects if not called_services(obj)]}
         first: Object = {"say": "The application is installed.", "kubectl": f"apply -f {APPLICATION_FILE}"}
-        if not self.installation.objects:
+        if not objects:
             manifests = {}
             first = {"say": "The cluster is ready."}
-        timed = [{"at": format_time(at), **step} for at, step in ((self._install_seconds, first), *replay.steps)]
+        steps = [(self._install_seconds, first)]
+        if configurations := list(filter(called_services, objects)):
+            manifests[WEBHOOKS_FILE] = configurations
+            step = {"say": "Its webhooks are registered.", "kubectl": f"apply -f {WEBHOOKS_FILE}"}
+            steps.append((self._webhook_seconds, step))
+        timed = [{"at": format_time(at), **step} for at, step in (*steps, *replay.steps)]
         spec = {**heading, **self._spec, "until": format_time(replay.until)}
         spec["steps"] = [*self._spec.get("steps", ()), *timed]
         if addons := [*spec["cluster"].get("addons", ()), *self.installation.addons]:
@@ -131,31 +141,26 @@ def format_time(seconds: float) -> str:
     return f"{seconds:.3f}".rstrip("0").removesuffix(".") + "s"
 
 
-def _spec_of_shape(shape: ClusterShape, objects: Sequence[Object]) -> Object:
-    uses_zones = any(ZONE.encode() in json_codec.dumps(spec, default=str) for obj in objects for spec in pod_specs(obj))
-    zones = shape.zones or (ZONES_IF_USED if uses_zones else 1)
-    nodes = [
-        {
-            "name": f"node-{index + 1}",
-            "cpu": shape.cpu,
-            "memory": shape.memory,
-            "labels": {ZONE: f"zone-{index % zones + 1}"},
-        }
-        for index in range(shape.nodes)
-    ]
-    return {"cluster": {"behavior": BEHAVIOR, "nodes": nodes}}
+def _check_testable(installation: Installation) -> None:
+    workloads = (obj for obj in installation.objects if obj["kind"] in RESOURCES)
+    if installation.untested and all(field(obj, "spec.replicas") == 0 for obj in workloads):
+        subjects = ", ".join(each.subject for each in installation.untested)
+        raise ApplicationError(
+            f"there is nothing to test: only custom resources have Pods, and their controllers do not run: {subjects}"
+        )
+
+
+def _installed(releases: Sequence[Sequence[Object]]) -> Iterator[Sequence[Object]]:
+    """The objects that each release installs. A release that exceeds a limit is never installed."""
+    for release in releases:
+        with suppress(ManifestError):
+            yield plan_installation(release).objects
 
 
 def _spec_of_scenario(source: Loaded) -> Object:
     spec = source.document.object["spec"]
     cluster = {**(spec.get("cluster") or {}), "behavior": BEHAVIOR}
     return {"seed": source.scenario.spec.seed, "cluster": cluster, "steps": spec["steps"]}
-
-
-def _describe_cluster(cluster: ClusterShape | Loaded) -> list[str]:
-    if isinstance(cluster, Loaded):
-        return []
-    return [f"Each node has {cluster.cpu} CPUs and {cluster.memory} of memory, and runs nothing else."]
 
 
 def without_secret_values(obj: Object) -> Object:

@@ -19,6 +19,7 @@ from kubesim.availability.monitor import Outage
 from kubesim.availability.placement import Placement
 from kubesim.availability.ports import PodPorts, client_ports
 from kubesim.availability.routing import Misrouting
+from kubesim.availability.webhooks import for_failed_webhook
 from kubesim.availability.workloads import (
     Workload,
     current,
@@ -104,6 +105,7 @@ class Inspector:
             names = COUNTS[3:] if workload.kind == "DaemonSet" else COUNTS[:3]
             check = {"where": {f"status.{name}": status.get(name, {"exists": False}) for name in names}}
         fix = fixes.for_blockers(workload, obj, reasons, is_rollout=kind is FindingKind.STUCK_ROLLOUT)
+        fix = for_failed_webhook(self._cluster, reasons) or fix
         summary = INCOMPLETE[kind].format(workload.subject)
         return self._finding(kind, workload.subject, summary, reasons, fix, _reference(workload) | check)
 
@@ -152,6 +154,7 @@ class Inspector:
             if (fix := fixes.for_budgets(budgets)) is None:  # The PDB only waits for a replacement.
                 reasons += self._reasons(workload.resource, workload.key)
                 fix = fixes.for_blockers(workload, self._objects[workload], reasons)
+                fix = for_failed_webhook(self._cluster, reasons) or fix
             elif len(budgets) == 1:
                 reasons += self._also_selected(budgets[0], workload)
                 reasons += self._reasons(POD_DISRUPTION_BUDGETS, budgets[0].key)[:1]

@@ -1,17 +1,18 @@
-"""Supplies what an application expects from its cluster: Namespaces, Secrets, storage and classes.
+"""Supplies what an application expects from its cluster: Namespaces, Secrets, ServiceAccounts, storage and classes.
 
-Only Secrets and cluster-scoped objects are supplied, because they are usually managed separately. A missing ConfigMap,
-ServiceAccount or PersistentVolumeClaim, or a wrong key of a Secret that the manifests fill, is a mistake to be found.
+These are usually managed separately. A missing ConfigMap or PersistentVolumeClaim, a misspelt ServiceAccount, or a
+wrong key of a Secret that the manifests fill, is a mistake to be found.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
+from difflib import ndiff
 from typing import NamedTuple
 
 from kubesim.addons.network_disk import DRIVER, is_foreign
 from kubesim.addons.provisioner import ZONAL
-from kubesim.api.meta import with_fields
+from kubesim.api.meta import field, with_fields
 from kubesim.api.stored import Object
 from kubesim.api.volume_match import annotations_of
 from kubesim.availability.selection import listing
@@ -22,6 +23,10 @@ LEGACY_CLASS = "volume.beta.kubernetes.io/storage-class"
 DEFAULT_CLASS_NAME = "zonal-disk"
 PLACEHOLDER = "placeholder"
 ASSUMED_PRIORITY = 1000
+TYPO_CHARACTERS_MAX = 2
+# Istio, Linkerd and OpenShift create these in the namespaces that need them.
+PUBLISHED_CONFIG_MAPS = ("istio-ca-root-cert", "linkerd-identity-trust-roots", "openshift-service-ca.crt")
+INJECTS_CERTIFICATES = ("service.beta.openshift.io/inject-cabundle", "config.openshift.io/inject-trusted-cabundle")
 DISKS = (
     "A ReadWriteOnce volume is a cloud disk: it attaches to one node at a time, and stays in the zone of its first Pod"
 )
@@ -34,13 +39,21 @@ class Supplied(NamedTuple):
     assumption: str
 
 
-def supply_prerequisites(objects: Sequence[Object], existing: Sequence[Object]) -> list[Supplied]:
-    """What `objects` need and neither they nor the cluster's `existing` objects provide."""
+def supply_prerequisites(
+    objects: Sequence[Object], existing: Sequence[Object], custom: Sequence[Object]
+) -> list[Supplied]:
+    """What `objects` need and neither they nor the cluster's `existing` objects provide.
+
+    `custom` are the application's custom resources, some of which create or fill Secrets and ConfigMaps.
+    """
     known = {key_of(obj): obj for obj in (*existing, *objects)}
     supplied = [
         _namespaces(objects, known),
         _missing_secrets(objects, known),
-        _empty_secrets(objects),
+        _filled_secrets(objects, custom),
+        _service_accounts(objects, known),
+        _config_maps(objects, known, custom),
+        _volumes(objects, known),
         _storage_classes(objects, known),
         _csi_drivers(objects, known),
         _priority_classes(objects, known),
@@ -77,15 +90,97 @@ def _missing_secrets(objects: Sequence[Object], known: dict[Key, Object]) -> Sup
     return Supplied(missing, f"These Secrets exist, with the keys that the Pods use: {_names(missing)}.")
 
 
-def _empty_secrets(objects: Sequence[Object]) -> Supplied:
+def _filled_secrets(objects: Sequence[Object], custom: Sequence[Object]) -> Supplied:
     used = secrets_of(list(objects))
+    targets = [
+        (obj["metadata"]["namespace"], field(obj, "spec.target.name") or obj["metadata"]["name"])
+        for obj in custom
+        if obj["kind"] == "ExternalSecret"
+    ]
     filled = [
-        with_fields(obj, {"stringData": dict.fromkeys(sorted(keys), PLACEHOLDER)})
+        _with_keys(obj, "stringData", keys)
         for obj in objects
-        if obj["kind"] == "Secret" and not (obj.get("data") or obj.get("stringData"))
+        if obj["kind"] == "Secret" and (key_of(obj)[1:] in targets or not (obj.get("data") or obj.get("stringData")))
         if (keys := used.get(key_of(obj)[1:]))
     ]
-    return Supplied(filled, f"A program fills these empty Secrets with the keys that the Pods use: {_names(filled)}.")
+    return Supplied(filled, f"A program fills these Secrets with the keys that the Pods use: {_names(filled)}.")
+
+
+def _with_keys(obj: Object, name: str, keys: Iterable[str]) -> Object:
+    return with_fields(obj, {name: dict.fromkeys(sorted(keys), PLACEHOLDER) | (obj.get(name) or {})})
+
+
+def _service_accounts(objects: Sequence[Object], known: dict[Key, Object]) -> Supplied:
+    used = dict.fromkeys(
+        (key_of(obj)[1], name)
+        for obj in objects
+        for spec in pod_specs(obj)
+        if (name := spec.get("serviceAccountName") or spec.get("serviceAccount") or "default") != "default"
+    )
+    defined = (key_of(obj)[1:] for obj in objects if obj["kind"] == "ServiceAccount")
+    unused = [name for namespace, name in defined if (namespace, name) not in used]
+    accounts = [
+        _namespaced_object("ServiceAccount", namespace, name)
+        for namespace, name in used
+        if not any(_is_similar(name, each) for each in unused)  # A typo, or the wrong namespace.
+    ]
+    missing = _unknown(accounts, known)
+    return Supplied(missing, f"These ServiceAccounts exist: {_names(missing)}.")
+
+
+def _is_similar(name: str, other: str) -> bool:
+    return sum(not line.startswith(" ") for line in ndiff(name, other)) <= TYPO_CHARACTERS_MAX
+
+
+def _config_maps(objects: Sequence[Object], known: dict[Key, Object], custom: Sequence[Object]) -> Supplied:
+    """The ConfigMaps with CA certificates that a program publishes, such as trust-manager for a Bundle."""
+    published = [*PUBLISHED_CONFIG_MAPS, *(obj["metadata"]["name"] for obj in custom if obj["kind"] == "Bundle")]
+    used: dict[Key, list[str]] = {}
+    for obj in objects:
+        for name, keys in (each for spec in pod_specs(obj) for each in _config_map_references(spec)):
+            used.setdefault(("ConfigMap", key_of(obj)[1], name), []).extend(keys)
+    filled = []
+    for key, keys in used.items():
+        metadata = known[key]["metadata"] if key in known else {}
+        marks = [*(metadata.get("labels") or ()), *(metadata.get("annotations") or ())]
+        if any(each in marks for each in INJECTS_CERTIFICATES) or (key not in known and key[2] in published):
+            filled.append(_with_keys(known.get(key) or _namespaced_object(*key), "data", keys))
+    return Supplied(filled, f"A program publishes CA certificates in these ConfigMaps: {_names(filled)}.")
+
+
+def _config_map_references(spec: Object) -> Iterator[tuple[str, list[str]]]:
+    for volume in spec.get("volumes") or ():
+        for source in (volume, *(field(volume, "projected.sources") or ())):
+            if reference := source.get("configMap"):
+                yield reference["name"], [item["key"] for item in reference.get("items") or ()]
+    for container in (*(spec.get("initContainers") or ()), *(spec.get("containers") or ())):
+        for variable in container.get("env") or ():
+            if reference := field(variable, "valueFrom.configMapKeyRef"):
+                yield reference["name"], [reference["key"]]
+
+
+def _volumes(objects: Sequence[Object], known: dict[Key, Object]) -> Supplied:
+    """The PersistentVolumes that PVCs name. If the manifests have other PersistentVolumes, a name is a mistake."""
+    volumes = []
+    if not any(obj["kind"] == "PersistentVolume" for obj in objects):
+        claims = (obj for obj in objects if obj["kind"] == "PersistentVolumeClaim")
+        volumes = [_volume_for(claim) for claim in claims if claim["spec"].get("volumeName")]
+    missing = _unknown(volumes, known)
+    return Supplied(missing, f"These PersistentVolumes exist, and every node can mount them: {_names(missing)}.")
+
+
+def _volume_for(claim: Object) -> Object:
+    requested = claim["spec"]
+    storage_class = _class_of(claim)
+    spec = {
+        "capacity": {"storage": requested["resources"]["requests"]["storage"]},
+        "accessModes": requested["accessModes"],
+        "volumeMode": requested.get("volumeMode") or "Filesystem",
+        "storageClassName": DEFAULT_CLASS_NAME if storage_class is None else storage_class,
+        "claimRef": {"namespace": key_of(claim)[1], "name": key_of(claim)[2]},
+        "nfs": {"server": "storage.example.com", "path": "/"},
+    }
+    return _cluster_object("v1", "PersistentVolume", requested["volumeName"], spec=spec)
 
 
 def _storage_classes(objects: Sequence[Object], known: dict[Key, Object]) -> Supplied:
@@ -161,8 +256,12 @@ def _cluster_object(api_version: str, kind: str, name: str, **fields: object) ->
     return {"apiVersion": api_version, "kind": kind, "metadata": {"name": name}, **fields}
 
 
-def _pod_field_values(objects: Sequence[Object], field: str) -> list[str]:
-    return list(dict.fromkeys(spec[field] for obj in objects for spec in pod_specs(obj) if spec.get(field)))
+def _namespaced_object(kind: str, namespace: str, name: str) -> Object:
+    return {"apiVersion": "v1", "kind": kind, "metadata": {"name": name, "namespace": namespace}}
+
+
+def _pod_field_values(objects: Sequence[Object], name: str) -> list[str]:
+    return list(dict.fromkeys(spec[name] for obj in objects for spec in pod_specs(obj) if spec.get(name)))
 
 
 def _unknown(objects: Sequence[Object], known: dict[Key, Object]) -> list[Object]:

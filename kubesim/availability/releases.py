@@ -10,8 +10,9 @@ import msgspec
 from kubesim.api.stored import Object
 from kubesim.availability.acceptance import Key, Known, is_known, known_mistakes
 from kubesim.availability.application import Application, ApplicationError
-from kubesim.availability.environment import ClusterShape, Environment
+from kubesim.availability.environment import Environment
 from kubesim.availability.findings import DisruptionKind, Finding, FindingKind, Report, Untested, describe_sequence
+from kubesim.availability.nodes import ClusterShape
 from kubesim.availability.search import Disruptions, Search, SearchOptions
 from kubesim.availability.upgrade import METHOD, Upgrade
 from kubesim.availability.upgrade_plan import plan_upgrade, removals

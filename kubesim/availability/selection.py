@@ -4,34 +4,46 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Sequence
+from typing import NamedTuple
 
 from kubesim.api.meta import with_fields
 from kubesim.api.resources import RESOURCES
 from kubesim.api.stored import Object
+from kubesim.availability import webhooks
 from kubesim.interop.importing.objects import resource_of
 
 HOOK = "helm.sh/hook"
 INSTALL_HOOKS = {"pre-install", "post-install"}
 BUILT_IN_GROUPS = {row.api_version.rpartition("/")[0] for row in RESOURCES} | {"extensions"}
-CALL_PROGRAMS = ("MutatingWebhookConfiguration", "ValidatingWebhookConfiguration", "APIService")
 # They affect only what programs may do and how traffic reaches a Service.
 ACCESS_KINDS = ("Role", "RoleBinding", "ClusterRole", "ClusterRoleBinding", "NetworkPolicy", "Ingress", "IngressClass")
 
 NOT_AT_INSTALL = "Helm tests and hooks that do not run during an installation are left out: {}."
 CUSTOM = "No operator runs, so custom resources and their definitions are left out, with any Pods they would cause: {}."
-WEBHOOKS = "Webhooks and aggregated APIs are assumed to accept every object unchanged, and are left out: {}."
+WEBHOOKS = "Webhooks that the application does not serve are assumed to accept every object, and are left out: {}."
+AGGREGATED = "Aggregated APIs are assumed to work, and are left out: {}."
 ACCESS = "Permissions, NetworkPolicies and Ingresses are assumed to be correct, and are left out: {}."
 REMOVED = "`helm template` does not know the cluster's APIs, so kinds that Kubernetes has removed are left out: {}."
 
 
-def select_objects(objects: Sequence[Object]) -> tuple[list[Object], list[str]]:
-    """The objects to install, each with a name and, if it needs one, a namespace; and the assumptions."""
+class Selection(NamedTuple):
+    """An application's objects, each with a name and, if it needs one, a namespace."""
+
+    installed: list[Object]
+    custom: list[Object]  # The custom resources. They are left out, and are all taken to have a namespace.
+    assumptions: list[str]
+
+
+def select_objects(objects: Sequence[Object]) -> Selection:
+    """Decides which objects are installed."""
     is_helm = any(map(_is_from_helm, objects))
     left_out: dict[str, list[str]] = {}
     kept = []
+    custom = []
     for obj in map(_with_name, objects):
         if reason := _reason_to_leave_out(obj, is_helm=is_helm):
             left_out.setdefault(reason, []).append(obj["kind"])
+            custom += [obj] if reason == CUSTOM else []
         else:
             kept.append(obj)
     assumptions = [reason.format(_counted(kinds)) for reason, kinds in left_out.items()]
@@ -44,11 +56,30 @@ def select_objects(objects: Sequence[Object]) -> tuple[list[Object], list[str]]:
                 f"ones: {listing(outdated)}. If the chart does not choose the version by `.Capabilities`, update it."
             )
         kept = list(map(_with_served_version, kept))
-        namespace = _release_namespace(kept)
+        namespace = _release_namespace([*kept, *custom])
     if namespace != "default" and any(map(_lacks_namespace, kept)):
         assumptions.append(f"Objects without a namespace belong to the Helm release's namespace, {namespace}.")
-    placed = [with_fields(obj, {"namespace": namespace}, "metadata") if _lacks_namespace(obj) else obj for obj in kept]
-    return placed, assumptions
+    placed = [_in_namespace(obj, namespace) if _lacks_namespace(obj) else obj for obj in kept]
+    installed, about_webhooks = _with_served_webhooks(placed)
+    return Selection(installed, [_in_namespace(obj, namespace) for obj in custom], [*assumptions, *about_webhooks])
+
+
+def _in_namespace(obj: Object, default: str) -> Object:
+    return with_fields(obj, {"namespace": obj["metadata"].get("namespace") or default}, "metadata")
+
+
+def _with_served_webhooks(objects: Sequence[Object]) -> tuple[list[Object], list[str]]:
+    installed = []
+    names: dict[str, list[str]] = {}
+    for obj in objects:
+        if obj["kind"] not in webhooks.KINDS:
+            installed.append(obj)
+        elif served := webhooks.served_configuration(obj, objects):
+            installed.append(served)
+            names.setdefault(webhooks.SERVED, []).append(obj["metadata"]["name"])
+        else:
+            names.setdefault(WEBHOOKS, []).append(f"{obj['kind']} {obj['metadata']['name']}")
+    return installed, [sentence.format(listing(found)) for sentence, found in names.items()]
 
 
 def listing(names: Iterable[str]) -> str:
@@ -75,8 +106,8 @@ def _reason_to_leave_out(obj: Object, *, is_helm: bool) -> str:
         return NOT_AT_INSTALL
     if is_custom(obj):
         return CUSTOM
-    if kind in CALL_PROGRAMS:
-        return WEBHOOKS
+    if kind == "APIService":
+        return AGGREGATED
     if kind in ACCESS_KINDS:
         return ACCESS
     return REMOVED if is_helm and kind == "PodSecurityPolicy" else ""

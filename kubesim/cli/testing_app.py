@@ -19,8 +19,8 @@ from kubesim.cli.service_options import Duration
 from kubesim.cli.visible import visible
 
 if TYPE_CHECKING:
-    from kubesim.availability.environment import ClusterShape
     from kubesim.availability.findings import Report
+    from kubesim.availability.nodes import ClusterShape
     from kubesim.availability.report import Saved
     from kubesim.lessons.scenario import Loaded
 
@@ -66,12 +66,21 @@ def check_quantity(_ctx: click.Context, _: click.Parameter, value: str | None) -
     help="Do not report the findings in this file, unless they are worse.",
 )
 @click.option("--update-baseline", is_flag=True, help="Write the current findings to the baseline, and accept them.")
-@click.option("--nodes", type=click.IntRange(1, NODES_MAX), help="The number of nodes [default: 3].")
+@click.option("--nodes", type=click.IntRange(1, NODES_MAX), help="The number of nodes [default: 3, or as needed].")
 @click.option(
-    "--zones", type=click.IntRange(1), help="The number of zones [default: 3 if Pods refer to zones, else 1]."
+    "--zones",
+    type=click.IntRange(1, NODES_MAX),
+    help="The number of zones [default: 3 if Pods refer to zones, else 1].",
 )
-@click.option("--cpu", metavar="QUANTITY", callback=check_quantity, help="The CPUs of each node [default: 4].")
-@click.option("--memory", metavar="QUANTITY", callback=check_quantity, help="The memory of each node [default: 16Gi].")
+@click.option(
+    "--cpu", metavar="QUANTITY", callback=check_quantity, help="The CPUs of each node [default: 4, or as needed]."
+)
+@click.option(
+    "--memory",
+    metavar="QUANTITY",
+    callback=check_quantity,
+    help="The memory of each node [default: 16Gi, or as needed].",
+)
 @click.option(
     "--on",
     metavar="CLUSTER",
@@ -165,7 +174,7 @@ def check_usage(files: Sequence[Path], on: str | None, options: dict[str, Any]) 
 
 def choose_cluster(on: str | None, options: dict[str, Any]) -> ClusterShape | Loaded:
     """The scenario of --on, or else the shape of a new cluster."""
-    from kubesim.availability.environment import ClusterShape
+    from kubesim.availability.nodes import ClusterShape
     from kubesim.cli.trust import load_with_consent
 
     given = {name: options[name] for name in ("nodes", "zones", "cpu", "memory") if options[name] is not None}
@@ -174,7 +183,7 @@ def choose_cluster(on: str | None, options: dict[str, Any]) -> ClusterShape | Lo
     if on is not None:
         return load_with_consent(on)
     shape = ClusterShape(**given)
-    if shape.zones is not None and shape.zones > shape.nodes:
+    if shape.zones is not None and shape.nodes is not None and shape.zones > shape.nodes:
         raise click.UsageError(f"{shape.zones} zones need at least as many nodes; pass --nodes {shape.zones}")
     return shape
 

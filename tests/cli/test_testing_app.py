@@ -129,7 +129,7 @@ def test_on_an_imported_cluster_only_the_given_manifests_are_judged() -> None:
     [
         ("", "", "specify the application's manifests"),
         ("missing.yaml", "", "missing.yaml"),
-        ("- --zones 4", SINGLE, "4 zones need at least as many nodes"),
+        ("- --zones 4 --nodes 3", SINGLE, "4 zones need at least as many nodes"),
         ("- --on drain --nodes 2", SINGLE, "omit --nodes"),
         ("- --on no-such-scenario", SINGLE, "no-such-scenario"),
         ("- --cpu many", SINGLE, "not a positive quantity"),

@@ -1,0 +1,110 @@
+"""Adapts workloads that depend on programs which do not run in the simulation, such as KEDA or a second scheduler."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Sequence
+from contextlib import suppress
+from fnmatch import fnmatchcase
+
+from kubesim.api.meta import field, with_fields
+from kubesim.api.stored import Object
+from kubesim.availability.demands import MALFORMED
+from kubesim.availability.selection import listing
+from kubesim.interop.importing.world import pod_specs
+from kubesim.kubelet.admission import SAFE_SYSCTLS
+
+READINESS_GATES = "These readiness gates are true as soon as the containers are ready: {}."
+SCHEDULING_GATES = "These scheduling gates are removed immediately: {}."
+SCHEDULERS = "These schedulers place Pods as the default scheduler does: {}."
+DEVICES = "Every node has enough devices for these resource claims: {}."
+SYSTEMS = "Pods for these operating systems behave like Linux Pods: {}."
+SYSCTLS = "The kubelets allow these sysctls: {}."
+APP_ARMOR = "Every node has these AppArmor profiles: {}."
+KEDA = "The load is low, so these ScaledObjects keep their minReplicaCount, or one replica if that is 0: {}."
+
+
+def adapt_workloads(
+    objects: Sequence[Object], custom: Sequence[Object], schedulers: Collection[str]
+) -> tuple[list[Object], list[str]]:
+    """The objects as they are applied, and the assumptions. The cluster runs these `schedulers`."""
+    adapted = []
+    assumed: dict[str, list[str]] = {}
+    for obj in objects:
+        names: list[tuple[str, str]] = []
+        result = obj
+        with suppress(*MALFORMED):
+            for spec in pod_specs(obj):
+                path = _path_of_pod_spec(obj)
+                changes = list(_changes(spec, schedulers))
+                for sentence, found, fields in changes:
+                    names += [(sentence, name) for name in found]
+                    result = with_fields(result, fields, *path)
+                result = _without_device_claims(result, path) if spec.get("resourceClaims") else result
+                result = _without_local_app_armor(result, path, names)
+            for scaler in _scaled_objects_of(obj, custom):
+                names.append((KEDA, scaler["metadata"]["name"]))
+                result = with_fields(result, {"replicas": max(1, scaler["spec"].get("minReplicaCount") or 0)}, "spec")
+        adapted.append(result)
+        for sentence, name in names:
+            assumed.setdefault(sentence, []).append(str(name))
+    return adapted, [sentence.format(listing(names)) for sentence, names in assumed.items()]
+
+
+def _path_of_pod_spec(obj: Object) -> list[str]:
+    paths = {"Pod": "spec", "CronJob": "spec.jobTemplate.spec.template.spec"}
+    return paths.get(obj["kind"], "spec.template.spec").split(".")
+
+
+def _changes(spec: Object, schedulers: Collection[str]) -> Iterator[tuple[str, list[str], Object]]:
+    """The assumptions for a Pod's spec, each with the names that it lists and the fields that it changes."""
+    for sentence, name, key in (
+        (READINESS_GATES, "readinessGates", "conditionType"),
+        (SCHEDULING_GATES, "schedulingGates", "name"),
+        (DEVICES, "resourceClaims", "name"),
+    ):
+        if spec.get(name):
+            yield sentence, [each[key] for each in spec[name]], {name: None}
+    if spec.get("schedulerName") and spec["schedulerName"] not in schedulers:
+        yield SCHEDULERS, [spec["schedulerName"]], {"schedulerName": None}
+    if field(spec, "os.name") == "windows":
+        yield SYSTEMS, [spec["os"]["name"]], {"os": None}
+    sysctls = field(spec, "securityContext.sysctls") or ()
+    if unsafe := [each["name"] for each in sysctls if not any(fnmatchcase(each["name"], one) for one in SAFE_SYSCTLS)]:
+        yield SYSCTLS, unsafe, {"securityContext": with_fields(spec["securityContext"], {"sysctls": None})}
+
+
+def _containers(spec: Object) -> Iterator[tuple[str, list[Object]]]:
+    return ((name, spec[name]) for name in ("initContainers", "containers") if spec.get(name))
+
+
+def _without_device_claims(obj: Object, path: Sequence[str]) -> Object:
+    spec = field(obj, ".".join(path))
+    changes = {
+        name: [with_fields(each, {"claims": None}, "resources") for each in containers]
+        for name, containers in _containers(spec)
+    }
+    return with_fields(obj, changes, *path)
+
+
+def _without_local_app_armor(obj: Object, path: Sequence[str], names: list[tuple[str, str]]) -> Object:
+    """Replaces the profiles with the runtime's default, which Pod Security Admission allows as well."""
+
+    def with_default_profile(owner: Object) -> Object:
+        profile = field(owner, "securityContext.appArmorProfile") or {}
+        if profile.get("type") != "Localhost":
+            return owner
+        names.append((APP_ARMOR, profile["localhostProfile"]))
+        return with_fields(owner, {"appArmorProfile": {"type": "RuntimeDefault"}}, "securityContext")
+
+    spec = with_default_profile(field(obj, ".".join(path)))
+    changes = {name: list(map(with_default_profile, containers)) for name, containers in _containers(spec)}
+    return with_fields(obj, {**spec, **changes}, *path)
+
+
+def _scaled_objects_of(obj: Object, custom: Sequence[Object]) -> Iterator[Object]:
+    metadata = obj["metadata"]
+    for scaler in (each for each in custom if each["kind"] == "ScaledObject"):
+        target = field(scaler, "spec.scaleTargetRef") or {}
+        found = (target.get("kind") or "Deployment", scaler["metadata"]["namespace"], target.get("name"))
+        if found == (obj["kind"], metadata.get("namespace"), metadata["name"]):
+            yield scaler
