@@ -31,6 +31,7 @@ INSTALLATION = "installation"
 # Downtime varies with the timing of probes and heartbeats. It is worse only if it exceeds the known value by both.
 WORSE_FACTOR = 1.25
 WORSE_SECONDS = 10
+PINNING_FIELDS = ("nodeName", "nodeSelector", "nodeAffinity", "podAffinity", "persistentVolumeClaim")
 
 Key = tuple[str, str]  # A kind and a subject.
 Extent = dict[str, float]  # For each kind of disruption that reveals a mistake, the longest downtime; 0 if it has none.
@@ -42,6 +43,21 @@ class Known(msgspec.Struct, frozen=True):
 
     after: Extent = {}
     reason: str = ""
+
+
+class PreviousRelease(msgspec.Struct, frozen=True):
+    """What a comparison needs to know about the previous release."""
+
+    mistakes: Mapping[Key, Known]
+    equally_protected: frozenset[str]  # See `changes`.
+
+    def has(self, problem: Finding | Risk) -> bool:
+        """Whether it has the same mistake, even if the search met it only in the new release."""
+        if is_known(problem, self.mistakes):
+            return True
+        if not isinstance(problem, Finding) or not _depends_on_placement(problem):
+            return False
+        return self.equally_protected >= {problem.subject, *problem.workloads}
 
 
 def read_annotations(objects: Sequence[Object]) -> dict[Key, str]:
@@ -98,7 +114,7 @@ class Review:
     """Filters the occurrences of a search. `previous` is None unless the upgrade from a release was tested."""
 
     def __init__(
-        self, annotations: Mapping[Key, str], baseline: Mapping[Key, Known], previous: Mapping[Key, Known] | None
+        self, annotations: Mapping[Key, str], baseline: Mapping[Key, Known], previous: PreviousRelease | None
     ) -> None:
         self._annotations = annotations
         self._baseline = baseline
@@ -130,13 +146,16 @@ class Review:
             return Accepted(kind, problem.subject, "annotation", self._annotations[key])
         if is_known(problem, self._baseline):
             return Accepted(kind, problem.subject, "baseline", self._baseline[kind, problem.subject].reason)
-        if is_known(problem, self._previous or {}):
+        if entry := self._baseline.get((WarningKind.NOT_SPREAD, _colocated_workload(problem))):
+            return Accepted(kind, problem.subject, "baseline", entry.reason)
+        if self._previous is not None and self._previous.has(problem):
             return Accepted(kind, problem.subject, "previous-release", "")
         return None
 
     def _marked(self, finding: Finding) -> Finding:
         """Says why a known mistake is reported nevertheless."""
-        for source, known in (("the baseline", self._baseline), ("the previous release", self._previous or {})):
+        previous = {} if self._previous is None else self._previous.mistakes
+        for source, known in (("the baseline", self._baseline), ("the previous release", previous)):
             if entry := known.get((finding.kind.value, finding.subject)):
                 return msgspec.structs.replace(finding, worse_than=f"{source}, {_describe(entry, finding)}")
         return finding
@@ -164,6 +183,18 @@ def shortest(findings: Sequence[Finding]) -> list[Finding]:
 def _rank(finding: Finding) -> tuple[int, float]:
     is_node_upgrade = any(each.kind is DisruptionKind.NODE_UPGRADE for each in finding.sequence)
     return 2 if is_node_upgrade else len(finding.sequence), -(finding.seconds or 0)
+
+
+def _depends_on_placement(finding: Finding) -> bool:
+    is_downtime = finding.kind in (FindingKind.OUTAGE, FindingKind.LOST_QUORUM) and bool(finding.workloads)
+    return is_downtime and bool(finding.sequence[-1].nodes)
+
+
+def _colocated_workload(problem: Finding | Risk) -> str:
+    """The workload whose replicas happened to share the one node that was lost; "" for any other problem."""
+    if not isinstance(problem, Finding) or not _depends_on_placement(problem) or len(problem.sequence[-1].nodes) > 1:
+        return ""
+    return "" if problem.fix.field.endswith(PINNING_FIELDS) else problem.workloads[0]
 
 
 def _occasion(finding: Finding) -> str:

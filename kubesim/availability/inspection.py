@@ -255,6 +255,7 @@ class Inspector:
             fix=fix,
             replay=Replay(tuple(steps), math.ceil(self._run.now), expect, self._traffic(longest, start)),
             seconds=round(_total_seconds(outages), 3),
+            workloads=tuple(each.subject for each in workloads),
         )
 
     def _duration(self, outages: Sequence[Outage]) -> str:

@@ -8,14 +8,15 @@ from pathlib import Path
 import msgspec
 
 from kubesim.api.stored import Object
-from kubesim.availability.acceptance import Key, Known, is_known, known_mistakes
+from kubesim.availability.acceptance import PreviousRelease, is_known, known_mistakes
 from kubesim.availability.application import Application, ApplicationError
+from kubesim.availability.changes import equally_protected
 from kubesim.availability.environment import Environment
 from kubesim.availability.findings import DisruptionKind, Finding, FindingKind, Report, Untested, describe_sequence
 from kubesim.availability.nodes import ClusterShape
 from kubesim.availability.search import Disruptions, Search, SearchOptions
 from kubesim.availability.upgrade import METHOD, Upgrade
-from kubesim.availability.upgrade_plan import plan_upgrade, removals
+from kubesim.availability.upgrade_plan import UpgradePlan, plan_upgrade, removals
 from kubesim.kubectl import ManifestError
 from kubesim.lessons.scenario import Loaded
 
@@ -42,7 +43,7 @@ class Release:
         )
         self.environment = self._create_environment(objects, "new")
         self._previous_environment = self.environment
-        self.previous_mistakes: dict[Key, Known] | None = None  # Set by `test` if the upgrade was tested.
+        self.previous: PreviousRelease | None = None  # Set by `test` if the upgrade was tested.
 
     def test(self, options: SearchOptions, on_progress: Callable[[str], None]) -> Report:
         """Returns every occurrence of a mistake. Raises ApplicationError if there is nothing to test."""
@@ -58,9 +59,11 @@ class Release:
         except (ApplicationError, ManifestError) as error:
             reason = f"the previous release cannot be tested ({error}), so no finding counts as known"
             return msgspec.structs.replace(report, untested=[*report.untested, Untested("The upgrade", reason)])
-        self.previous_mistakes = known_mistakes([*before.findings, *before.warnings])
+        plan = plan_upgrade(self._previous_environment.installation, self.environment.installation)
+        mistakes = known_mistakes([*before.findings, *before.warnings])
+        self.previous = PreviousRelease(mistakes, equally_protected(plan.old, plan.new))
         on_progress("upgrade")
-        return self._with_upgrade(report, application, options)
+        return self._with_upgrade(report, application, plan, options)
 
     def save(self, finding: Finding, directory: Path) -> None:
         """Writes a finding as a scenario."""
@@ -80,8 +83,9 @@ class Release:
             raise ApplicationError(report.findings[0].summary)
         return search.application, report
 
-    def _with_upgrade(self, report: Report, application: Application, options: SearchOptions) -> Report:
-        plan = plan_upgrade(self._previous_environment.installation, self.environment.installation)
+    def _with_upgrade(
+        self, report: Report, application: Application, plan: UpgradePlan, options: SearchOptions
+    ) -> Report:
         findings = Upgrade(self._previous_environment, application, plan, self._directory / "upgrade").run()
         tolerated = [each.seconds or 0 for each in findings if options.tolerates(each)]
         added = [each for each in findings if not options.tolerates(each) and not _is_explained(each, report.findings)]

@@ -29,6 +29,14 @@ REJECTED_FIELDS = {
     ("PersistentVolumeClaim", "spec"): "Keep the old value, or create a second PVC and copy the data.",
 }
 STATEFUL_SET_FIELDS = ("selector", "serviceName", "podManagementPolicy", "volumeClaimTemplates")
+CONFLICTS = (
+    "may not be specified",
+    "may not be used",
+    "may not specify",
+    "only allowed",
+    "cannot be both",
+    "Duplicate",
+)
 ONE_AT_A_TIME = "Change the Pods in one release, and the Service in the next."
 
 
@@ -42,7 +50,7 @@ def for_rejection(subject: str, plan: UpgradePlan, error: ApiError) -> tuple[str
         path = next((f"spec.{each}" for each in _changed(plan, subject, STATEFUL_SET_FIELDS)), path)
     rows = REJECTED_FIELDS.items()
     advice = next((text for (kind, start), text in rows if kind in ("", obj["kind"]) and path.startswith(start)), "")
-    if not advice and "immutable" not in reason and "not change" not in reason:
+    if not advice and any(each in reason for each in CONFLICTS):
         advice = "A new installation works, but the existing object keeps a field that conflicts. Set that to null."
     return f"The API server answers: {reason.rstrip('.')}.", Fix(subject, path, advice or RECREATE)
 
@@ -74,7 +82,8 @@ def _target_ports(service: Object) -> set[object]:
 
 
 def _without_long_value(message: str) -> str:
-    """`Invalid value: {…}: field is immutable` can quote a whole Pod template."""
-    problem, _, rest = message.partition(": ")
+    """`Invalid value: {…}: field is immutable` can quote a whole Pod template, and a diff can follow."""
+    problem, _, rest = message.partition("\n")[0].partition(": ")
     value, _, detail = rest.rpartition(": ")
-    return f"{problem}: {detail}" if len(value) > VALUE_LENGTH_MAX else message
+    is_long = problem == "Invalid value" and len(value) > VALUE_LENGTH_MAX
+    return f"{problem}: {detail if is_long else rest}"

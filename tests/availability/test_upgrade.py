@@ -118,6 +118,22 @@ def test_a_known_finding_is_reported_if_another_disruption_now_causes_it(tmp_pat
     assert finding["worse_than"] == "the previous release, in which no rollout has this effect"
 
 
+def test_an_outage_that_only_the_placement_reveals_is_new_only_if_the_workload_changed(tmp_path) -> None:
+    """The new workload fills one of two nodes, so both replicas of web share the other."""
+    web = WEB.replace("image: web:1", "image: web:1\n        resources: {requests: {cpu: 1}}")
+    large = (
+        "{apiVersion: apps/v1, kind: Deployment, metadata: {name: large}, spec: {selector: {matchLabels: {app: a}}, "
+        "template: {metadata: {labels: {app: a}}, spec: {nodeSelector: {kubernetes.io/hostname: node-1}, "
+        "containers: [{name: a, image: a, resources: {requests: {cpu: 3500m}}}]}}}}\n---"
+    )
+    options = ("--nodes=2", "--cpu=4")
+    unchanged = compare(tmp_path, web, large + web, *options)
+    assert {"kind": "outage", "subject": SERVICE, "by": "previous-release", "reason": ""} in unchanged["accepted"]
+    assert "outage" not in [each["kind"] for each in unchanged["findings"]]
+    scaled_down = compare(tmp_path, web.replace("replicas: 2", "replicas: 3"), large + web, *options)
+    assert "outage" in [each["kind"] for each in scaled_down["findings"]]
+
+
 @pytest.mark.parametrize("old", [WEB.replace("replicas: 2", "replicas: -1"), JOB], ids=["invalid", "no-workload"])
 def test_an_unusable_previous_release_does_not_block_its_repair(tmp_path, old) -> None:
     result = command(tmp_path, old, WEB)
