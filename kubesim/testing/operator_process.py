@@ -23,7 +23,7 @@ from kubesim.api.errors import (
     NotFoundError,
     TransportError,
 )
-from kubesim.api.resources import LEASES, Resource
+from kubesim.api.resources import CUSTOM_RESOURCE_DEFINITIONS, LEASES, NAMESPACES, Resource
 from kubesim.api.session import Session
 from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import Request, Response, Transport, WatchStream
@@ -37,6 +37,7 @@ from kubesim.testing.fault import Fault, InjectionPoints, Write
 from kubesim.testing.hot_loops import HotLoopDetector
 from kubesim.testing.leadership import Leadership, is_kopf_peering
 from kubesim.testing.others import OtherComponents, RecoveringCluster
+from kubesim.testing.programs import KopfHandlers, Program
 from kubesim.testing.steps import Steps, metadata_in, name_in
 from kubesim.testing.watch_faults import OperatorStream, WatchFaults, starts_before
 
@@ -51,6 +52,7 @@ CHANGED = "kubesim.dev/changed-meanwhile"
 VERSION_REQUIRED = "must be specified for an update"
 # An RBAC denial. Other 403 errors depend on the cluster's state: an exceeded quota, a terminating namespace.
 RBAC_DENIAL = re.compile("forbidden: user ", re.IGNORECASE)
+OPTIONAL_FOR_KOPF = (CUSTOM_RESOURCE_DEFINITIONS, NAMESPACES)  # kopf tries to watch them, and works without that.
 
 Place = tuple[Resource, str]
 
@@ -302,10 +304,17 @@ class OperatorProcess:
         try:
             yield
         except ForbiddenError as error:
-            if RBAC_DENIAL.search(error.message):
+            is_optional = request.resource in OPTIONAL_FOR_KOPF and request.verb in ("list", "watch")
+            uses_kopf = any(self.kopf_handlers(each).is_started for each in (self.name, self.replica) if each)
+            if RBAC_DENIAL.search(error.message) and not (is_optional and uses_kopf):
                 what = f"{request.verb} {request.resource.qualified}: {error.message}"
                 self._fail(BrokenInvariantError(f"{self.name} is not allowed to {what}"))
             raise
+
+    def kopf_handlers(self, replica: str = "") -> KopfHandlers:
+        """The record of the operator's kopf handlers, which is empty if it has none."""
+        running = self.cluster.running(replica or self.name)
+        return running.handlers if isinstance(running, Program) else KopfHandlers()
 
     def _planned_fault(self, verb: str, number: int, what: str = "") -> Fault | None:
         """Returns the fault that is planned at this point, and records it in the trace."""

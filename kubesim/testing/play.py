@@ -38,7 +38,7 @@ from kubesim.testing.leadership import is_kopf_peering
 from kubesim.testing.life_cycle import LIFE, default_life_cycle
 from kubesim.testing.operator_process import OperatorProcess, has_owner
 from kubesim.testing.others import RecoveringCluster
-from kubesim.testing.programs import KopfHandlers, Program
+from kubesim.testing.programs import Program
 from kubesim.testing.steps import stuck_deletion_error
 from kubesim.testing.story import Story
 from kubesim.testing.varying import FinalState, VaryingValues
@@ -256,12 +256,12 @@ class Runner:
         def is_unfinished() -> bool:
             self._ending = self._final_state(cluster, process)
             if self._baseline is None:
-                return bool(kopf_handlers(process).failing)
+                return bool(process.kopf_handlers().failing)
             self._difference = compare(self._baseline.run.ending, self._ending, self._baseline.drawn)
             return bool(self._difference)
 
         await wait_for_convergence(is_unfinished)
-        self._uses_kopf = kopf_handlers(process).has_run
+        self._uses_kopf = process.kopf_handlers().has_run
         if self._baseline is None:
             check_start(process)
         if self._draws:
@@ -385,15 +385,9 @@ def has_conflicting_writers(process: OperatorProcess) -> bool:
     return any(each is not None and each.object["metadata"].get("generation", 0) > GENERATIONS_MAX for each in found)
 
 
-def kopf_handlers(process: OperatorProcess) -> KopfHandlers:
-    """The record of the operator's kopf handlers, which is empty if it has none."""
-    running = process.cluster.running(process.name)
-    return running.handlers if isinstance(running, Program) else KopfHandlers()
-
-
 def check_start(process: OperatorProcess) -> None:
     """Raises an error if there is a known reason why the operator cannot work even without faults."""
-    for name, error in kopf_handlers(process).failing.items():
+    for name, error in process.kopf_handlers().failing.items():
         text = f"the handler {name} raises on every call: {type(error).__name__}: {error}"
         raise AssertionError(text) from error
     for what, message in process.rejected.items():

@@ -17,7 +17,7 @@ import re
 import runpy
 import sys
 import textwrap
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Coroutine, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
 from contextvars import ContextVar
 from functools import cache, partial
@@ -210,7 +210,7 @@ class Program:
             container.end(error)
 
         with isolated_imports(self._words, self._variables.get("PYTHONPATH", ""), may_use_kopf=self.may_use_kopf):
-            async with container.entered(OF_LIBRARIES | (OF_KOPF if "kopf" in sys.modules else {})):
+            async with container.entered(OF_LIBRARIES | kopf_patches()):
                 Thread(target=main, name="MainThread").start()
                 return await container.ended
 
@@ -287,6 +287,7 @@ class KopfHandlers:
 
     def __init__(self) -> None:
         self.failing: dict[str, Exception] = {}  # The last error of each handler that has never succeeded.
+        self.is_started = False  # Whether the program has started kopf.
         self._answered: set[str] = set()  # Only used for membership tests.
 
     @property
@@ -322,11 +323,35 @@ def register(container: Container, real: Call, registry: Any, metric: object) ->
     container.at_end.callback(lambda: metric in registry._collector_to_names and registry.unregister(metric))
 
 
+def start_kopf(_: Container, real: Call, **named: Any) -> Any:
+    """Records that the program is built on kopf."""
+    HANDLERS.get().is_started = True
+    return real(**named)
+
+
+def spawn(container: Container, real: Call, scheduler: object, coro: Coroutine[Any, Any, Any], **named: Any) -> Any:
+    """Closes a coroutine that is still in kopf's queue when the process is killed, so that it causes no warning."""
+    container.at_end.callback(lambda: inspect.getcoroutinestate(coro) == inspect.CORO_CREATED and coro.close())
+    return real(scheduler, coro, **named)
+
+
+def kopf_patches() -> dict[str, Call]:
+    """The patches for the internals of kopf that the imported version has."""
+    found = {}
+    for name, patch in OF_KOPF.items():
+        module, _, path = name.partition(":")
+        if hasattr(sys.modules.get(module), path.partition(".")[0]):
+            found[name] = patch
+    return found
+
+
 OF_LIBRARIES: dict[str, Call] = {
     "aiohttp:BaseConnector.__init__": connector,
     "prometheus_client:CollectorRegistry.register": register,
 }
 HANDLERS: ContextVar[KopfHandlers] = ContextVar("kubesim_kopf_handlers")
 OF_KOPF: dict[str, Call] = {
-    "kopf._core.actions.execution:invoke_handler": lambda _, real, **named: HANDLERS.get().invoke(real, **named)
+    "kopf._core.actions.execution:invoke_handler": lambda _, real, **named: HANDLERS.get().invoke(real, **named),
+    "kopf._core.reactor.running:spawn_tasks": start_kopf,
+    "kopf._cogs.aiokits.aiotasks:Scheduler.spawn": spawn,
 }
