@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import socket
 import sys
 from pathlib import Path
@@ -10,7 +11,7 @@ import pytest
 
 from kubesim.api.resources import CONFIG_MAPS
 from kubesim.cluster import SimCluster
-from kubesim.testing import executable, faults, simulate
+from kubesim.testing import crd, executable, faults, simulate
 from kubesim.testing.final_state import plain
 from tests.testing.operators import DEFINITION, site
 
@@ -40,6 +41,18 @@ call("POST", "/apis/coordination.k8s.io/v1/namespaces/default/leases", lease)
 call("POST", MAPS, {"metadata": {"name": "done"}})
 time.sleep(1e6)
 """
+HANDLERS = """
+import kopf
+
+@kopf.on.create("sites")
+def created(**_):
+    return "done"
+
+@kopf.timer("sites", interval=300)
+def check(**_):
+    pass
+"""
+PEERING = {"apiVersion": "kopf.dev/v1", "kind": "ClusterKopfPeering", "metadata": {"name": "default"}}
 UIDS = ("0a2b3c4d-0000-4000-8000-00000000000a", "0a2b3c4d-0000-4000-8000-00000000000b")
 
 
@@ -72,6 +85,61 @@ def test_maps_with_uids_as_keys_are_still_compared_by_size_and_values() -> None:
     assert plain({first: "ready", second: "failed"}) == plain({first: "failed", second: "ready"})
     assert plain({first: "ready", second: "ready"}) != plain({first: "ready"})
     assert plain({first: "ready"}) != plain({second: "failed"})
+
+
+def test_the_peering_record_of_kopf_is_no_difference_and_a_crash_leaves_no_warning(
+    capsys: pytest.CaptureFixture[str], recwarn: pytest.WarningsRecorder
+) -> None:
+    """Each process of kopf has a different identity. When it is killed, it queues coroutines to stop its timers."""
+    schema = {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}
+    spec = {
+        "group": "kopf.dev",
+        "scope": "Cluster",
+        "names": {"kind": "ClusterKopfPeering", "plural": "clusterkopfpeerings"},
+        "versions": [{"name": "v1", "served": True, "storage": True, "schema": schema}],
+    }
+    peerings = {**DEFINITION, "metadata": {"name": "clusterkopfpeerings.kopf.dev"}, "spec": spec}
+
+    async def test(cluster: SimCluster) -> None:
+        await cluster.apply(PEERING, site("blog"))
+        await cluster.run_until(lambda: any("status" in each.object for each in cluster.all(crd(peerings))))
+
+    Path("handlers.py").write_text(HANDLERS)
+    command = "kopf run -A --peering=default handlers.py"
+    crashes = faults.crash_after_each_write()
+    simulate(operator=command, kinds=[DEFINITION, peerings], explore=crashes, runs=3, rests=True)(test)()
+    assert "faults at 1 of " in capsys.readouterr().out
+    gc.collect()
+    assert not [each for each in recwarn if "never awaited" in str(each.message)]
+
+
+def test_kopf_needs_no_permission_for_crds_and_namespaces_but_for_its_watches() -> None:
+    Path("handlers.py").write_text(HANDLERS)
+
+    def search(*verbs: str) -> None:
+        rules = [{"apiGroups": ["*"], "resources": ["sites", "sites/status", "events"], "verbs": list(verbs)}]
+        simulate(operator="kopf run -n default handlers.py", kinds=[DEFINITION], rules=rules)(one_site)()
+
+    search("create", "list", "patch", "watch")
+    with pytest.raises(AssertionError, match="handlers is not allowed to watch sites"):
+        search("create", "list", "patch")
+
+
+def test_a_crash_clears_the_memory_of_an_installed_script(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+    Path("installed-1.dist-info").mkdir()
+    Path("installed-1.dist-info/METADATA").write_text("Name: installed\nVersion: 1")
+    Path("installed-1.dist-info/entry_points.txt").write_text("[console_scripts]\ninstalled = installed:main")
+    Path("installed.py").write_text(f"""{CLIENT}
+started = []
+
+def main():
+    started.append(True)
+    call("POST", MAPS, {{"metadata": {{"name": f"start-{{len(started)}}"}}}})
+    time.sleep(1e6)
+""")
+    monkeypatch.syspath_prepend(tmp_path)
+    simulate(operator="installed", kinds=[DEFINITION], explore=faults.crash_after_each_write(), runs=3)(one_site)()
+    assert "installed" not in sys.modules
 
 
 def test_a_program_finds_no_test_runner_unless_it_imports_one() -> None:
