@@ -13,7 +13,7 @@ from kubesim.api.selectors import label_selector
 from kubesim.api.stored import Object
 from kubesim.api.views import Container, NodeSelector, NodeSelectorRequirement, PodSpec
 from kubesim.api.views.base import read
-from kubesim.api.views.core_affinity import PodAffinityTerm
+from kubesim.api.views.core_affinity import PodAffinityTerm, TopologySpreadConstraint
 from kubesim.api.views.core_container import ResourceRequirements
 from kubesim.interop.importing.world import pod_specs
 from kubesim.kubelet.admission import host_ports, ports_conflict
@@ -36,6 +36,7 @@ class Demand(msgspec.Struct, frozen=True, eq=False):
     labels: dict[str, str] = {}
     spec: PodSpec = PodSpec()
     requests: Amounts = {}  # Of one Pod.
+    has_claim_templates: bool = False
 
     @property
     def is_long_running(self) -> bool:
@@ -52,6 +53,11 @@ class Demand(msgspec.Struct, frozen=True, eq=False):
             terms = (*rules.required_during_scheduling_ignored_during_execution, *preferred)
             keys += [term.topology_key for term in terms if term is not None]
         return keys
+
+    @property
+    def required_spread(self) -> list[TopologySpreadConstraint]:
+        """The topology spread constraints that can keep a Pod Pending."""
+        return [each for each in self.spec.topology_spread_constraints if each.when_unsatisfiable == "DoNotSchedule"]
 
     @property
     def anti_affinity(self) -> Sequence[PodAffinityTerm]:
@@ -130,6 +136,7 @@ def _of_workload(obj: Object, pod_spec: Object, objects: Sequence[Object]) -> De
         dict(field(template, "metadata.labels") or {}),
         spec,
         requests,
+        bool(obj["spec"].get("volumeClaimTemplates")),
     )
     for term in demand.anti_affinity:
         label_selector(term.label_selector)  # Raises if it is invalid.

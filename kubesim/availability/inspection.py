@@ -16,6 +16,7 @@ from kubesim.availability.disruptions import Drain
 from kubesim.availability.environment import format_time
 from kubesim.availability.findings import Disruption, DisruptionKind, Finding, FindingKind, Fix, Replay
 from kubesim.availability.monitor import Outage
+from kubesim.availability.node_pools import selects_only_zone
 from kubesim.availability.placement import Placement
 from kubesim.availability.ports import PodPorts, client_ports
 from kubesim.availability.routing import Misrouting
@@ -180,7 +181,10 @@ class Inspector:
                 continue
             pod = pending[0]
             reasons = self._reasons(PODS, pod.key)
-            if intent := fixes.intended_wait(reasons):
+            intent = fixes.intended_wait(reasons)
+            if selects_only_zone(pod.object, self._sequence[-1].zone):
+                intent = "it selects the zone that is lost"
+            if intent:
                 self.notes.append(f"A Pod of {workload.subject} is Pending while a node is unavailable: {intent}.")
                 continue
             fix = fixes.for_blockers(workload, self._objects[workload], reasons)

@@ -8,14 +8,15 @@ from __future__ import annotations
 
 import math
 from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from itertools import count
 
 from kubesim.api.scheduling import holds
 from kubesim.api.services import ZONE
+from kubesim.api.stored import Object
 from kubesim.api.views import NodeSelectorRequirement
-from kubesim.availability.demands import HOSTNAME, Demand, Term
+from kubesim.availability.demands import HOSTNAME, Demand, Term, demands_of
 
 DEFAULT_NODES = 3
 NODES_MAX = 100
@@ -66,6 +67,12 @@ class PlannedNode:
 def is_zone(key: str) -> bool:
     """Whether a node label holds the zone. Cloud providers have additional ones, such as topology.gke.io/zone."""
     return key in ZONES or (key.rpartition("/")[2] == "zone" and not key.startswith(RESERVED_PREFIXES))
+
+
+def selects_only_zone(pod: Object, zone: str) -> bool:
+    """Whether a Pod's node selector or node affinity names this zone and no other."""
+    terms = [term for demand in demands_of([pod]) for term in demand.terms]
+    return bool(terms) and all(_named(each for each in term if is_zone(each.key)) == [zone] for term in terms)
 
 
 def plan_nodes(releases: Sequence[Sequence[Demand]], nodes: int | None, zones: int | None) -> list[PlannedNode]:
@@ -133,8 +140,7 @@ def _is_supplied(key: str) -> bool:
 
 
 def _min_domains(demand: Demand, *, of_zones: bool) -> int:
-    constraints = demand.spec.topology_spread_constraints
-    domains = [each.min_domains or 0 for each in constraints if is_zone(each.topology_key) == of_zones]
+    domains = [each.min_domains or 0 for each in demand.required_spread if is_zone(each.topology_key) == of_zones]
     return min(demand.pods, max(domains, default=0))
 
 
@@ -159,7 +165,7 @@ def _nodes_of_pool(
             term = pool.members[demand]
             allowed = [zone for zone in zones if all(holds(each, zone) for each in term if is_zone(each.key))]
             hostnames = _named(each for each in term if each.key == HOSTNAME)
-            needed = len(hostnames) or min(_needed_nodes(demand, members, host_keys), NODES_MAX + 1)
+            needed = len(hostnames) or _needed_nodes(demand, members, len(allowed), host_keys)
             while allowed and sum(node.zone in allowed for node in nodes) < needed:
                 nodes.append(_next_node(pool, allowed, nodes))
             for name in (each for each in hostnames if allowed and all(node.name != each for node in nodes)):
@@ -169,7 +175,7 @@ def _nodes_of_pool(
     return nodes
 
 
-def _needed_nodes(demand: Demand, members: Sequence[Demand], host_keys: Sequence[str]) -> int:
+def _needed_nodes(demand: Demand, members: Sequence[Demand], zones: int, host_keys: Sequence[str]) -> int:
     """Pods that need more separate nodes than the default get a spare node. Those that fill the default get none."""
     if not demand.is_long_running:
         return 1
@@ -178,7 +184,20 @@ def _needed_nodes(demand: Demand, members: Sequence[Demand], host_keys: Sequence
     separate = sum(each.pods for each in rivals) + (demand not in rivals)
     spare = separate > DEFAULT_NODES
     for_pods = DEFAULT_NODES * math.ceil(sum(each.pods for each in running) / PODS_PER_THREE_NODES)
-    return max(separate + spare, for_pods, _min_domains(demand, of_zones=False))
+    for_drains = min(max(_nodes_for_drains(demand, zones, host_keys)), NODES_MAX)
+    return min(max(separate + spare, for_pods, for_drains), NODES_MAX + 1)
+
+
+def _nodes_for_drains(demand: Demand, zones: int, host_keys: Sequence[str]) -> Iterator[int]:
+    """A PDB blocks the drain of a node with several Pods that cannot run elsewhere, so such Pods need more nodes."""
+    yield _min_domains(demand, of_zones=False)
+    stays_in_zone = demand.has_claim_templates or any(is_zone(each.topology_key) for each in demand.required_spread)
+    if stays_in_zone and demand.pods > zones:
+        yield 2 * zones
+    for spread in demand.required_spread:
+        nodes = math.ceil(demand.pods / max(1, spread.max_skew))
+        if spread.topology_key in host_keys and spread.node_taints_policy != "Honor" and nodes > DEFAULT_NODES:
+            yield nodes + 1
 
 
 def _in(pool: Pool, nodes: Sequence[PlannedNode]) -> list[PlannedNode]:

@@ -61,7 +61,7 @@ def fit_nodes(shape: ClusterShape, releases: Sequence[Sequence[Object]]) -> Fitt
     if shape.nodes is None and len(planned) > DEFAULT_NODES:
         assumptions.append(
             f"The cluster has {len(planned)} nodes, because the workloads need more than {DEFAULT_NODES} for their "
-            "replicas, zones, node selectors, anti-affinity or host ports."
+            "replicas and scheduling constraints."
         )
     return FittedNodes(nodes, [*assumptions, *_describe_topology(planned)])
 

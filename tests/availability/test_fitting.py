@@ -98,6 +98,12 @@ def test_what_a_workload_expects_is_assumed_and_its_only_node_is_still_a_finding
     assert [name for name in names.split() if name not in text] == []
 
 
+def test_a_pod_that_selects_a_zone_waits_for_it_by_design(search):
+    report = search(WEB % "nodeSelector: {topology.kubernetes.io/zone: eu-west-1a}")
+    assert (report["findings"], report["nodes"], report["zones"]) == ([], 5, 3)
+    assert "it selects the zone that is lost" in " ".join(report["notes"])
+
+
 async def test_what_a_kubelet_has_to_allow_is_assumed():
     context = (
         "{sysctls: [{name: net.core.somaxconn, value: '9'}], appArmorProfile: {type: Localhost, localhostProfile: p}}"

@@ -25,6 +25,10 @@ def apart(key=HOSTNAME, app="web"):
     return {"podAntiAffinity": {REQUIRED: [{"topologyKey": key, "labelSelector": {"matchLabels": {"app": app}}}]}}
 
 
+def spread(key, **more):
+    return [{"topologyKey": key, "maxSkew": 1, "whenUnsatisfiable": "DoNotSchedule", **more}]
+
+
 def on_nodes(key, operator, *values):
     term = {"matchExpressions": [{"key": key, "operator": operator, "values": list(values)}]}
     return {"nodeAffinity": {REQUIRED: {"nodeSelectorTerms": [term]}}}
@@ -63,6 +67,10 @@ def test_compatible_selectors_share_three_nodes_and_conflicting_ones_get_a_pool_
         ([workload(replicas=4, hostNetwork=True, container={"ports": [{"containerPort": 80}]})], 5),
         ([workload(name, container={"ports": [{"containerPort": 80, "hostPort": 80}]}) for name in "ab"], 5),
         ([workload(replicas=201)], 6),
+        ([workload(replicas=3, topologySpreadConstraints=spread(ZONE))], 3),
+        ([workload(replicas=9, topologySpreadConstraints=spread(ZONE))], 6),
+        ([workload(replicas=6, topologySpreadConstraints=spread(HOSTNAME))], 7),
+        ([workload(replicas=6, topologySpreadConstraints=spread(HOSTNAME, nodeTaintsPolicy="Honor"))], 3),
     ],
 )
 def test_pods_that_need_more_than_three_nodes_get_them_and_a_spare(objects, count):
