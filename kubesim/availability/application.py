@@ -150,9 +150,8 @@ def _other_mistakes(
         yield from ingress_mistakes(cluster, ingress)
     for autoscaler in own(HORIZONTAL_POD_AUTOSCALERS):
         yield from autoscaler_risks(cluster, autoscaler, pods, objects)
-    templates = pod_templates(cluster)
     for budget in () if has_operators else own(POD_DISRUPTION_BUDGETS):
-        yield from unused_budget(budget, templates)
+        yield from unused_budget(cluster, budget, pods)
 
 
 def _can_have_pods(cluster: SimCluster, owner: Workload) -> bool:

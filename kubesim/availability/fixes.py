@@ -10,6 +10,7 @@ from kubesim.api.selectors import label_selector
 from kubesim.api.stored import Object, Stored
 from kubesim.availability.findings import Fix
 from kubesim.availability.workloads import Workload, labels_of, pod_template
+from kubesim.containers.start_errors import INIT_KILLED
 from kubesim.history.why.statement import Statement
 from kubesim.sim import DecisionRecord, subject_name
 
@@ -38,6 +39,10 @@ POD_FIELDS = {
         "Only one Pod on a node can use a host port. Remove it, and expose the Pods with a Service.",
     ),
     "scheduler.volume": ("volumes", "Use a volume that is available on more nodes, or one volume for each replica."),
+    "admission.quota-unspecified": (
+        "containers[].resources",
+        "Set what the ResourceQuota requires on each container, or add a LimitRange with defaults.",
+    ),
     "attach-detach.multi-attach": (
         "volumes[].persistentVolumeClaim",
         "Only one node can attach a ReadWriteOnce volume. Use a StatefulSet with volumeClaimTemplates, or set the "
@@ -62,7 +67,7 @@ INTENDED_WAITS = {
     "scheduler.volume": "its volume is not available on the others",
 }
 # These rules only say that an owner waits for its Pods, or that preemption does not help.
-SYMPTOMS = ("deployment.progress", "deployment.unavailable", "preemption.", "replicaset.", "workqueue.")
+SYMPTOMS = ("deployment.progress", "deployment.unavailable", "job.running", "preemption.", "replicaset.", "workqueue.")
 
 
 def for_blockers(workload: Workload, obj: Object, reasons: Sequence[Statement], *, is_rollout: bool = False) -> Fix:
@@ -74,6 +79,9 @@ def for_blockers(workload: Workload, obj: Object, reasons: Sequence[Statement], 
         return fix
     if _is_restricted_by_labels(blocking) and (fix := for_node_selection(workload, obj)):
         return fix
+    if any(INIT_KILLED in each.text for each in reasons):
+        advice = "Raise the limit, and check its unit: 512Mi is 512 mebibytes, but 512m is half a byte."
+        return Fix(workload.subject, pod_field(workload, "containers[].resources.limits.memory"), advice)
     for rule in (each for each in rules if each in POD_FIELDS):
         name, advice = POD_FIELDS[rule]
         return Fix(workload.subject, pod_field(workload, name), advice)

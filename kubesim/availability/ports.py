@@ -7,7 +7,7 @@ counts as closed only if other evidence points to a mistake, and its number occu
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
 from kubesim.api import json_codec
@@ -20,6 +20,7 @@ from kubesim.cluster import SimCluster
 PROBES = ("startupProbe", "readinessProbe", "livenessProbe")
 MONITORING = re.compile(r"metric|prom|monitor|telemetry|exporter|debug|pprof|jmx")  # Matches the names of ports.
 INTERNAL = re.compile(rf"{MONITORING.pattern}|health|probe|live|read[iy]|stat|admin|manage|mgmt|actuator|ping")
+URL = re.compile(r"://(?!localhost)[a-z][\w.-]*:\d+")
 
 
 class Port(NamedTuple):
@@ -60,6 +61,12 @@ class PodPorts:
         target = service_port["targetPort"]
         return not self.servers(service_port) and (isinstance(target, str) or not self.mentions(target))
 
+    def differs_from(self, server: PodPorts, service_port: Object) -> bool:
+        """Whether only `server` has a numeric target. Settings that they share and URLs of other hosts do not count."""
+        shared = set(server._configuration())  # Only used for membership tests.
+        own = (URL.sub("", text) for text in self._configuration() if text not in shared)
+        return not self.servers(service_port) and not _occurs(service_port["targetPort"], own)
+
     def is_closed(self, service_port: Object) -> bool:
         """Whether a numeric target is a mistake: all containers declare ports, and a probed one gets no traffic."""
         if self.servers(service_port) or not all(map(_declared, self.containers)):
@@ -92,9 +99,7 @@ class PodPorts:
 
     def mentions(self, word: int | str) -> bool:
         """Whether a number or a name occurs in the Pod's commands, variables, annotations or ConfigMaps."""
-        boundary = r"\d" if isinstance(word, int) else r"[\w-]"
-        pattern = re.compile(rf"(?<!{boundary}){re.escape(str(word))}(?!{boundary})")
-        return any(pattern.search(text) for text in self._configuration())
+        return _occurs(word, self._configuration())
 
     def _configuration(self) -> Iterator[str]:
         annotations = field(self._template, "metadata.annotations") or {}
@@ -127,6 +132,12 @@ def probed_ports(container: Object) -> dict[str, int | str]:
         for action in ("httpGet", "tcpSocket", "grpc")
         if (port := field(container, f"{name}.{action}.port")) and not field(container, f"{name}.{action}.host")
     }
+
+
+def _occurs(word: int | str, texts: Iterable[str]) -> bool:
+    boundary = r"\d" if isinstance(word, int) else r"[\w-]"
+    pattern = re.compile(rf"(?<!{boundary}){re.escape(str(word))}(?!{boundary})")
+    return any(map(pattern.search, texts))
 
 
 def _declared(container: Object) -> list[Port]:

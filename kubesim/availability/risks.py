@@ -6,11 +6,11 @@ The effect depends on what is not simulated, such as the load, the delay of prox
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from kubesim.api import json_codec
 from kubesim.api.meta import field
-from kubesim.api.resources import POD_DISRUPTION_BUDGETS, SERVICES
+from kubesim.api.resources import HORIZONTAL_POD_AUTOSCALERS, POD_DISRUPTION_BUDGETS, SERVICES
 from kubesim.api.selectors import label_selector
 from kubesim.api.stored import Object, Stored
 from kubesim.availability.findings import Fix, Risk, WarningKind, subject_of
@@ -24,10 +24,14 @@ from kubesim.availability.workloads import (
     desired_replicas,
     labels_of,
     pod_template,
+    pod_templates,
+    target_of,
 )
 from kubesim.cluster import SimCluster
+from kubesim.containers.profile import BEHAVIOUR_ANNOTATION, annotated_behaviours
 from kubesim.sim import subject_name
 
+DEFAULT_PORTS = (80, 8080)  # They are left over from templates and examples.
 SLEEP = re.compile(r"\bsleep (\d+)s?\b")
 # The options and variables with which a program keeps serving for a while after SIGTERM.
 SHUTDOWN_DELAY = re.compile(r"(shutdown|termination|drain)[-_.]?(delay|wait|grace)|AcceptGraceTimeout", re.IGNORECASE)
@@ -118,15 +122,18 @@ class WorkloadRisks:
             yield Risk(WarningKind.MISSING_TARGET, self._subject, summary, fix)
 
     def _probe_ports(self, container: Object) -> Iterator[Risk]:
-        """The kubelet looks for a named port only in the probe's container, and skips the probe if it is missing."""
+        """Many programs have an undeclared port for their probes, so a number counts only with a further sign."""
         names = [port.get("name") for port in container.get("ports", ())]
-        numbers = [port.number for port in self._pod.declared] + [port["targetPort"] for port in self._ports]
+        known = [*names, *(port.number for port in self._pod.declared), *(port["targetPort"] for port in self._ports)]
+        known += [port["port"] for port in self._ports]  # A probe of such a port is a finding.
         probed = probed_ports(container)
+        do_probes_differ = any(port in known for port in probed.values())
         for probe, port in probed.items():
-            if isinstance(port, str):
+            if isinstance(port, str):  # The kubelet looks only in this container, and skips the probe otherwise.
                 is_missing = port not in names
             else:
-                is_missing = bool(names) and port not in numbers and not self._pod.mentions(port)
+                is_suspect = bool(names) and port not in known and (port in DEFAULT_PORTS or do_probes_differ)
+                is_missing = is_suspect and not self._pod.mentions(port)
             if is_missing:
                 summary = f"The {probe} of {self._subject} uses port {port}, which {container['name']} does not declare"
                 advice = "Use a port that the container declares. If the program listens on this one too, declare it."
@@ -134,18 +141,25 @@ class WorkloadRisks:
                 return
 
     def _early_liveness_probe(self, container: Object) -> Iterator[Risk]:
-        """The delay of the readiness probe is the only statement about how long the program needs to start."""
+        """Only the delay of the readiness probe and the behavior annotation tell how long a start takes."""
         probe = container.get("livenessProbe")
         if probe is None or "startupProbe" in container:
             return
         limit = probe.get("initialDelaySeconds", 0) + probe["failureThreshold"] * probe["periodSeconds"]
-        if (expected := field(container, "readinessProbe.initialDelaySeconds") or 0) > limit:
+        delay = field(container, "readinessProbe.initialDelaySeconds") or 0
+        if (expected := max(delay, self._annotated_start_seconds(container))) > limit:
             summary = (
-                f"The livenessProbe of {self._subject} can restart {container['name']} after {limit} s, but its "
-                f"readinessProbe expects a start of {expected} s"
+                f"The livenessProbe of {self._subject} can restart {container['name']} after {limit} s, but it is "
+                f"not ready for {expected:g} s"
             )
             advice = "Add a startup probe that allows for the slowest start."
             yield self._risk(WarningKind.EARLY_LIVENESS_PROBE, summary, "containers[].startupProbe", advice)
+
+    def _annotated_start_seconds(self, container: Object) -> float:
+        annotation = (field(self._template, "metadata.annotations") or {}).get(BEHAVIOUR_ANNOTATION, "{}")
+        behaviours = annotated_behaviours(annotation or "{}")
+        behaviour = behaviours.get(container["name"]) or behaviours.get("")
+        return 0 if behaviour is None else behaviour.ready_after_seconds
 
     def _risk(self, kind: WarningKind, summary: str, name: str, advice: str) -> Risk:
         return Risk(kind, self._subject, summary, Fix(self._subject, pod_field(self._workload, name), advice))
@@ -156,9 +170,13 @@ def _sleep_seconds(hook: Object) -> int:
     return int(field(hook, "sleep.seconds") or max(map(int, SLEEP.findall(command)), default=0))
 
 
-def unused_budget(budget: Stored, templates: Mapping[Workload, Object]) -> Iterator[Risk]:
-    """A PodDisruptionBudget that selects none of the Pod templates."""
-    if not any(budgets_of(template, owner.namespace, [budget]) for owner, template in templates.items()):
+def unused_budget(cluster: SimCluster, budget: Stored, workloads: Iterable[Workload]) -> Iterator[Risk]:
+    """A PDB that selects no Pod template, next to a workload without a PDB. Charts leave PDBs of disabled parts."""
+    templates = pod_templates(cluster)
+    budgets = cluster.all(POD_DISRUPTION_BUDGETS)
+    near = (each for each in workloads if each.namespace == budget.namespace and each.kind != "DaemonSet")
+    is_used = any(budgets_of(template, owner.namespace, [budget]) for owner, template in templates.items())
+    if not is_used and not all(budgets_of(templates[each], each.namespace, budgets) for each in near):
         subject = subject_name(budget)
         fix = Fix(subject, "spec.selector", "Use the labels of the Pod template.")
         yield Risk(WarningKind.MISSING_TARGET, subject, f"{subject} selects no Pod, so it protects nothing", fix)
@@ -170,7 +188,7 @@ def autoscaler_risks(
     """A HorizontalPodAutoscaler that cannot scale, or whose result each release overwrites."""
     subject = subject_name(autoscaler)
     spec = autoscaler.object["spec"]
-    target = Workload(spec["scaleTargetRef"]["kind"], autoscaler.namespace, spec["scaleTargetRef"]["name"])
+    target = target_of(autoscaler)
     if target.kind not in RESOURCES:
         return
     if cluster.get(target.resource, target.key) is None:
@@ -184,11 +202,31 @@ def autoscaler_risks(
             advice = "Utilization is a percentage of the request, so every container needs one."
             fix = Fix(target.subject, pod_field(target, "containers[].resources.requests"), advice)
             yield Risk(WarningKind.AUTOSCALING, subject, summary, fix)
+    yield from _shared_pods(cluster, autoscaler, target)
     manifest = next((obj for obj in objects if subject_of(obj) == target.subject), {})
     if (replicas := field(manifest, "spec.replicas")) and replicas < spec["maxReplicas"]:
         summary = f"Applying {target.subject} resets its replicas to {replicas}, even if {subject} has raised them"
         fix = Fix(target.subject, "spec.replicas", "Remove it, because the HorizontalPodAutoscaler sets it.")
         yield Risk(WarningKind.AUTOSCALING, target.subject, summary, fix)
+
+
+def _shared_pods(cluster: SimCluster, autoscaler: Stored, target: Workload) -> Iterator[Risk]:
+    """An HPA finds Pods by its target's selector, not by their owner."""
+    subject = subject_name(autoscaler)
+    for other in cluster.all(HORIZONTAL_POD_AUTOSCALERS):
+        if other.key < autoscaler.key and target_of(other) == target:
+            summary = f"{subject} and {subject_name(other)} have the same target, so neither scales it"
+            fix = Fix(subject, "spec.scaleTargetRef", "Keep one HorizontalPodAutoscaler, with all the metrics.")
+            yield Risk(WarningKind.AUTOSCALING, subject, summary, fix)
+    if target.kind not in ("Deployment", "StatefulSet"):
+        return
+    selector = label_selector(current(cluster, target)["spec"]["selector"])
+    for owner, template in pod_templates(cluster).items():
+        is_other_workload = owner != target and owner.namespace == target.namespace and owner.kind in RESOURCES
+        if is_other_workload and selector.matches(labels_of(template)):
+            summary = f"{subject} also measures {owner.subject}, because the selector of its target matches those Pods"
+            fix = Fix(target.subject, "spec.selector", "Use labels that only its own Pods have.")
+            yield Risk(WarningKind.AUTOSCALING, subject, summary, fix)
 
 
 def _missing_requests(autoscaler: Object, pod: Object) -> Iterator[tuple[str, str]]:

@@ -6,6 +6,7 @@ A mistake that is certain is a `Misrouting`, which becomes a finding. One that i
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
+from itertools import combinations, islice
 
 import msgspec
 
@@ -14,7 +15,8 @@ from kubesim.api.meta import field
 from kubesim.api.resources import SERVICES
 from kubesim.api.stored import Object, Stored
 from kubesim.availability.findings import FindingKind, Fix, Risk, WarningKind
-from kubesim.availability.ports import PodPorts, client_ports
+from kubesim.availability.fixes import pod_field
+from kubesim.availability.ports import PodPorts, client_ports, probed_ports
 from kubesim.availability.workloads import BATCH_RESOURCES, Workload, labels_of
 from kubesim.cluster import SimCluster
 from kubesim.history.decision_text import format_list
@@ -22,7 +24,6 @@ from kubesim.history.decision_text import format_list
 TARGET_PORT = "spec.ports[].targetPort"
 USE_DECLARED_PORT = "Use a port that the containers declare. If the program listens on this one too, declare it."
 NARROW_SELECTOR = "Add a label that only the intended Pods have."
-TEMPLATE_PATHS = {"Pod": "", "CronJob": "spec.jobTemplate.spec.template."}
 
 
 class Misrouting(msgspec.Struct, frozen=True):
@@ -52,10 +53,11 @@ class ServiceRouting:
         self._workloads = {owner: pod for owner, pod in self._selected.items() if owner.kind not in BATCH_RESOURCES}
 
     def strangers(self) -> list[Workload]:
-        """The selected workloads that have none of the Service's ports, while others do."""
-        without = [owner for owner, pod in self._workloads.items() if all(map(pod.lacks, self._ports))]
+        """The selected workloads that answer on none of the ports that the others serve."""
         served = [port for port in self._ports if self._servers(port)]
-        return [owner for owner in without if served and not any(self._is_twin(owner, port) for port in served)]
+        return [
+            owner for owner in self._workloads if served and not any(self._may_answer(owner, port) for port in served)
+        ]
 
     def mistakes(self) -> Iterator[Misrouting]:
         """The ports without an endpoint that answers, and the selected Pods that refuse connections."""
@@ -63,24 +65,25 @@ class ServiceRouting:
         for port in dead:
             yield self._dead_port(port, is_only=len(dead) == len(self._ports))
         for owner in self._selected:
-            refused = (port for port in self._refused_ports(owner) if not self._is_twin(owner, port))
-            if port := next(refused, None):
+            refused = (port for port in self._ports if self._servers(port) and self._refuses(owner, port))
+            if port := next(refused, {}):
                 yield self._stranger(owner, port)
+        for owner in self._workloads:
+            yield from islice(self._probes_of_service_port(owner), 1)
 
     def warnings(self) -> Iterator[Risk]:
         """The likely mistakes."""
+        pods = self._workloads.values()
         for port in self._ports:
-            servers = self._servers(port)
-            pods = self._workloads.values()
             if pods and not self._is_dead(port) and all(pod.is_doubtful(port) for pod in pods):
                 summary = f"{self._subject} targets port {_target(port)}, but its Pods declare {self._declared()}"
                 fix = Fix(self._subject, TARGET_PORT, USE_DECLARED_PORT)
                 yield Risk(WarningKind.UNDECLARED_PORT, self._subject, summary, fix)
-            images = {repository_of(container["image"]) for container in servers.values()}
-            commands = {tuple(container.get("command", ())) for container in servers.values()}
-            names = {container["name"] for container in servers.values()}
-            if len(names) > 1 and max(len(images), len(commands)) > 1:
-                owners = format_list([each.subject for each in servers])
+            backends = self._servers(port)
+            if isinstance(port["targetPort"], int):
+                backends |= {owner: twin for owner in self._workloads if (twin := self._twin(owner, port))}
+            if any(_have_different_roles(*pair) for pair in combinations(backends.values(), 2)):
+                owners = format_list([each.subject for each in backends])
                 summary = f"{self._subject} balances port {port['port']} across different programs: {owners}"
                 fix = Fix(self._subject, "spec.selector", NARROW_SELECTOR)
                 yield Risk(WarningKind.MIXED_BACKENDS, self._subject, summary, fix)
@@ -95,21 +98,28 @@ class ServiceRouting:
             return bool(pods) and all(pod.lacks(port) for pod in pods)
         return all(pod.lacks(port) for pod in pods) and any(pod.is_closed(port) for pod in pods)
 
-    def _refused_ports(self, owner: Workload) -> list[Object]:
-        """A named port is never refused: a Pod without that name is no endpoint for it."""
-        pod = self._selected[owner]
-        if owner.kind in BATCH_RESOURCES and any("readinessProbe" in each for each in pod.containers):
-            return []  # Its Pods may never become Ready.
-        numeric = (port for port in self._ports if isinstance(port["targetPort"], int))
-        return [port for port in numeric if self._servers(port) and pod.lacks(port)]
+    def _may_answer(self, owner: Workload, port: Object) -> bool:
+        if isinstance(port["targetPort"], str):
+            return bool(self._selected[owner].servers(port))
+        return not self._refuses(owner, port)
 
-    def _is_twin(self, owner: Workload, port: Object) -> bool:
-        """Whether a workload runs the same program as one that has the port, as a canary does."""
-        if owner.kind in BATCH_RESOURCES:
-            return False
-        programs = [_program(container) for container in self._servers(port).values()]
+    def _refuses(self, owner: Workload, port: Object) -> bool:
+        """Whether the Pods are endpoints for a port that others serve, but do not listen on it."""
         pod = self._selected[owner]
-        return not pod.is_closed(port) and any(_program(container) in programs for container in pod.containers)
+        if isinstance(port["targetPort"], str) and not pod.servers(port):
+            return False  # A Pod without that name is no endpoint.
+        if owner.kind in BATCH_RESOURCES:  # A Job is no server, even if it has copied the ports.
+            return not any("readinessProbe" in each for each in pod.containers)
+        lacks_port = all(pod.differs_from(self._selected[server], port) for server in self._servers(port))
+        return lacks_port and not self._twin(owner, port)
+
+    def _twin(self, owner: Workload, port: Object) -> Object | None:
+        """The container that does not declare the port, but runs the same program as its server, as a canary does."""
+        pod = self._selected[owner]
+        if pod.servers(port) or pod.is_closed(port):
+            return None
+        programs = [_program(container) for container in self._servers(port).values()]
+        return next((container for container in pod.containers if _program(container) in programs), None)
 
     def _dead_port(self, port: Object, *, is_only: bool) -> Misrouting:
         owners = format_list([each.subject for each in self._workloads])
@@ -118,24 +128,48 @@ class ServiceRouting:
             self._subject,
             f"{self._subject} has no endpoint that answers on port {port['port']}",
             f"Its targetPort is {_target(port)}, but the Pods of {owners} declare {self._declared()}.",
-            Fix(self._subject, TARGET_PORT, f"For port {port['port']}: {USE_DECLARED_PORT}"),
-            self._check({"spec.ports": {"some": {"port": port["port"], "targetPort": port["targetPort"]}}}),
+            Fix(self._subject, TARGET_PORT, f"Correct it for port {port['port']}. {USE_DECLARED_PORT}"),
+            self._port_check(port),
         )
 
     def _stranger(self, owner: Workload, port: Object) -> Misrouting:
         servers = format_list([each.subject for each in self._servers(port)])
         when = "While they run, they" if owner.kind in BATCH_RESOURCES else "They"
-        path = TEMPLATE_PATHS.get(owner.kind, "spec.template.")
+        path = pod_field(owner, "").removesuffix("spec.")
         labels = {"get": f"{owner.kind.lower()}/{owner.name}", "field": f"{path}metadata.labels"}
         return Misrouting(
             FindingKind.PARTIAL_OUTAGE,
             self._subject,
-            f"{self._subject} also sends requests to {owner.subject}, which has no port {_target(port)}",
+            f"{self._subject} also sends requests to {owner.subject}, which does not serve port {_target(port)}",
             f"The selector matches these Pods as well as those of {servers}. {when} get their share of the "
             f"connections to port {port['port']}, and refuse them.",
             Fix(self._subject, "spec.selector", f"Add a label that the Pods of {owner.subject} do not have."),
             self._check({"spec.selector": {"partOf": labels}}),
         )
+
+    def _probes_of_service_port(self, owner: Workload) -> Iterator[Misrouting]:
+        """The kubelet connects to the Pod directly, so the port of the Service is wrong if it maps to another one."""
+        pod = self._workloads[owner]
+        targets = [port["targetPort"] for port in self._ports]
+        for port in self._ports:
+            number = port["port"]
+            if number in (*targets, *(each.number for each in pod.declared)):
+                continue
+            for container in pod.servers(port):
+                probe = next((name for name, probed in probed_ports(container).items() if probed == number), "")
+                if probe and not pod.mentions(number):
+                    yield Misrouting(
+                        FindingKind.NOT_STARTED,
+                        owner.subject,
+                        f"The {probe} of {owner.subject} uses port {number}, which its Pods do not have",
+                        f"{number} is the port of {self._subject}, and its targetPort is {_target(port)}. The kubelet "
+                        "sends probes to the Pod, not to the Service.",
+                        Fix(owner.subject, pod_field(owner, f"containers[].{probe}"), USE_DECLARED_PORT),
+                        self._port_check(port),
+                    )
+
+    def _port_check(self, port: Object) -> Object:
+        return self._check({"spec.ports": {"some": {"port": port["port"], "targetPort": port["targetPort"]}}})
 
     def _declared(self) -> str:
         ports = dict.fromkeys(port for pod in self._workloads.values() for port in pod.declared)
@@ -188,6 +222,15 @@ def _backends(spec: Object) -> Iterator[tuple[str, Object]]:
 
 def _program(container: Object) -> tuple[object, ...]:
     return repository_of(container["image"]), container.get("command"), container.get("args")
+
+
+def _have_different_roles(one: Object, other: Object) -> bool:
+    """Two versions of a program may differ in their images or in their settings, but are probed alike."""
+    differing = {name for name in ("name", "command", "args", "env") if one.get(name) != other.get(name)}
+    is_other_image = repository_of(one["image"]) != repository_of(other["image"])
+    if ("readinessProbe" in one) != ("readinessProbe" in other):
+        return is_other_image or bool(differing - {"name"})
+    return "name" in differing and (is_other_image or "command" in differing)
 
 
 def _target(port: Object) -> str:

@@ -25,6 +25,7 @@ from kubesim.availability.workloads import (
     is_complete,
     pod_template,
     pods_by_workload,
+    target_of,
     workload_of,
 )
 from kubesim.cluster import NotReachedError
@@ -110,9 +111,8 @@ class Trial:
 
     def _scale_down_commands(self) -> Iterator[str]:
         for autoscaler in self.cluster.all(HORIZONTAL_POD_AUTOSCALERS):
-            spec = autoscaler.object["spec"]
-            target = Workload(spec["scaleTargetRef"]["kind"], autoscaler.namespace, spec["scaleTargetRef"]["name"])
-            fewest = max(1, spec["minReplicas"])
+            target = target_of(autoscaler)
+            fewest = max(1, autoscaler.object["spec"]["minReplicas"])
             if target in self._objects and self._objects[target]["spec"].get("replicas", 0) > fewest:
                 yield f"scale {target.kind.lower()}/{target.name} -n {target.namespace} --replicas={fewest}"
 

@@ -96,6 +96,12 @@ def workload_of(cluster: SimCluster, stored: Stored) -> Workload:
     return workload if replica_set is None else workload_of(cluster, replica_set)
 
 
+def target_of(autoscaler: Stored) -> Workload:
+    """The workload that a HorizontalPodAutoscaler scales. It may not exist, or have a custom kind."""
+    reference = autoscaler.object["spec"]["scaleTargetRef"]
+    return Workload(reference["kind"], autoscaler.namespace, reference["name"])
+
+
 def current(cluster: SimCluster, workload: Workload) -> Object:
     """The latest state of a workload that exists."""
     stored = cluster.get(workload.resource, workload.key)

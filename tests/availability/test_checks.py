@@ -66,10 +66,10 @@ def budget(labels: Object = LABELS, **spec: object) -> Object:
     return manifest("policy/v1", "PodDisruptionBudget", "shop", spec=fields)
 
 
-def autoscaler(target: str) -> Object:
+def autoscaler(target: str, name: str = "web") -> Object:
     reference = {"apiVersion": "apps/v1", "kind": "Deployment", "name": target}
     return manifest(
-        "autoscaling/v2", "HorizontalPodAutoscaler", "web", spec={"scaleTargetRef": reference, "maxReplicas": 5}
+        "autoscaling/v2", "HorizontalPodAutoscaler", name, spec={"scaleTargetRef": reference, "maxReplicas": 5}
     )
 
 
@@ -80,6 +80,11 @@ def ingress(target: str, **port: object) -> Object:
 
 def replicated(labels: Object = LABELS) -> Object:
     return deployment(replicas=2, topologySpreadConstraints=[SPREAD | {"labelSelector": {"matchLabels": labels}}])
+
+
+def broad(obj: Object) -> Object:
+    """Selects all Pods of the application, and leaves the replicas to an HPA."""
+    return obj | {"spec": {"selector": {"matchLabels": LABELS}, "template": obj["spec"]["template"]}}
 
 
 def settings(**data: str) -> Object:
@@ -117,6 +122,7 @@ FROM_SETTINGS = {"envFrom": [{"configMapRef": {"name": "settings"}}]}
 HEALTH_ONLY = WEB | {"ports": [HTTP | {"name": "health"}]}
 LONG_SLEEP = {"lifecycle": {"preStop": {"exec": {"command": ["sh", "-c", "sleep 30"]}}}}
 SLOW = {"readinessProbe": PROBE | {"initialDelaySeconds": 60}, "livenessProbe": PROBE}
+REQUESTS = {"resources": {"requests": {"cpu": "100m"}}}
 WORKERS = deployment(WORKER, name="worker")
 # Case → the manifests, and the kind and the last part of the field of each finding and warning.
 CASES: dict[str, tuple[list[Object], str]] = {
@@ -125,6 +131,31 @@ CASES: dict[str, tuple[list[Object], str]] = {
     "workers behind a headless Service": ([deployment(), WORKERS, service(8080, clusterIP="None")], ""),
     "workers without replicas": ([deployment(), deployment(WORKER, name="w", replicas=0), service(8080)], ""),
     "a CronJob behind a numeric port": ([deployment(), cron_job(), service(8080)], "partial-outage selector"),
+    "workers with the same settings": (
+        [
+            settings(PORT="8080"),
+            deployment(WEB | FROM_SETTINGS),
+            deployment(WORKER | FROM_SETTINGS, name="w"),
+            service(8080),
+        ],
+        "partial-outage selector",
+    ),
+    "a second server with its port in the arguments": (
+        [deployment(), deployment(UNDECLARED | WORKER | {"args": ["--port=8080"]}, name="w"), service(8080)],
+        "",
+    ),
+    "the same image in another role": (
+        [
+            deployment(),
+            deployment(UNDECLARED | {"env": [{"name": "ROLE", "value": "worker"}]}, name="w"),
+            service(8080),
+        ],
+        "mixed-backends selector",
+    ),
+    "a Job that has copied the port": (
+        [deployment(), job(WORKER | {"ports": [HTTP]}), service("http")],
+        "partial-outage selector",
+    ),
     "a canary without declared ports": ([deployment(), deployment(UNDECLARED, name="canary"), service(8080)], ""),
     "two programs with one port name": (
         [deployment(), deployment(WEB | WORKER, name="admin"), service("http")],
@@ -164,9 +195,26 @@ CASES: dict[str, tuple[list[Object], str]] = {
         [deployment(WEB | {"livenessProbe": {"tcpSocket": {"port": 80}}})],
         "undeclared-port livenessProbe",
     ),
+    "an undeclared port for probes": ([deployment(WEB | {"readinessProbe": {"tcpSocket": {"port": 10254}}})], ""),
+    "a probe on the port of the Service": (
+        [deployment(WEB | {"readinessProbe": {"httpGet": {"port": 80}}}), service("http")],
+        "not-started readinessProbe",
+    ),
+    "a Job whose limit has the wrong unit": (
+        [deployment(), job(WORKER | {"resources": {"limits": {"memory": "512m"}}})],
+        "not-started memory",
+    ),
+    "a Job without the requests of a quota": (
+        [quota(cpu="1"), deployment(WEB | REQUESTS), job()],
+        "not-started resources",
+    ),
     "a liveness probe before the start": ([deployment(WEB | SLOW)], "early-liveness-probe startupProbe"),
     "an HPA without its target": ([deployment(), autoscaler("webb")], "missing-target scaleTargetRef"),
     "an HPA without requests": ([deployment(), autoscaler("web")], "autoscaling requests, autoscaling replicas"),
+    "two HPAs for a selector that matches workers": (
+        [broad(deployment(WEB | REQUESTS)), WORKERS, autoscaler("web"), autoscaler("web", "web-2")],
+        "autoscaling selector, autoscaling scaleTargetRef, autoscaling selector",
+    ),
     "peers without DNS names": ([stateful_set("peers")], "missing-target serviceName"),
 }
 
@@ -224,8 +272,8 @@ def test_findings_without_a_disruption_are_replayed(tmp_path: Path) -> None:
     report = search(tmp_path, [deployment(), service(8080, "grpc"), *jobs], depth=0)
     assert [each.summary for each in report.findings] == [
         "Service default/shop has no endpoint that answers on port 81",
-        "Service default/shop also sends requests to Job default/migrate, which has no port 8080",
-        "Service default/shop also sends requests to CronJob default/report, which has no port 8080",
+        "Service default/shop also sends requests to Job default/migrate, which does not serve port 8080",
+        "Service default/shop also sends requests to CronJob default/report, which does not serve port 8080",
         "Job default/migrate cannot run",
         "CronJob default/report cannot run",
     ]
