@@ -211,10 +211,8 @@ class Inspector:
 
     def _outage(self, group: ServiceGroup, outages: list[Outage]) -> Finding:
         longest = max(outages, key=lambda outage: outage.seconds)
-        workloads = self._behind_port(group, longest) or group.workloads
-        # The ports of one Pod fail within moments of each other.
-        is_partial = longest.ports and (longest.is_inferred or not longest.is_over or workloads != group.workloads)
-        where = f" on port {format_list(longest.ports)}" if is_partial else ""
+        workloads = (longest.is_partial and self._behind_port(group, longest)) or group.workloads
+        where = f" on port {format_list(longest.ports)}" if longest.is_partial else ""
         summary = f"{longest.subject} has no endpoint that answers{where} for {self._duration(outages)}"
         pods = self._placement.count(workloads, self._placement.nodes_of(workloads))
         if pods == len(workloads):  # Also for a Service across single replicas, such as a gossip ring.

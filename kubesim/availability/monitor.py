@@ -44,6 +44,7 @@ class Outage(msgspec.Struct, frozen=True):
     end_ns: int
     is_over: bool = True  # False: it still lasted at `end_ns`.
     ports: tuple[int, ...] = ()  # The ports of the Service that failed first, if its other ports still answered.
+    is_partial: bool = False  # Whether those other ports answered throughout.
     is_inferred: bool = False  # Its Pods lack the port. The simulated programs would accept requests on any port.
 
     @property
@@ -138,7 +139,9 @@ class OutageMonitor:
 
     def _note(self, subject: str, present: Outage | None, now_ns: int) -> None:
         if present is not None:
-            self._lasting[subject] = msgspec.structs.replace(self._lasting.get(subject, present), end_ns=now_ns)
+            first = self._lasting.get(subject, present)
+            is_partial = first.is_partial and present.is_partial
+            self._lasting[subject] = msgspec.structs.replace(first, end_ns=now_ns, is_partial=is_partial)
         elif (outage := self._lasting.pop(subject, None)) is not None and outage.start_ns < now_ns:
             self._ended.append(msgspec.structs.replace(outage, end_ns=now_ns, is_over=True))
 
@@ -158,8 +161,10 @@ class OutageMonitor:
         working = self._working_ports[key]
         working.update(port for port, name in ports.items() if name in names)
         failed = {port[0]: name for port, name in ports.items() if port in working and name not in names}
+        if not failed:
+            return None
         is_inferred = any(each.port_name in failed.values() for each in listening)
-        return msgspec.structs.replace(outage, ports=tuple(failed), is_inferred=is_inferred) if failed else None
+        return msgspec.structs.replace(outage, ports=tuple(failed), is_partial=True, is_inferred=is_inferred)
 
     def _follow_new_nodes(self) -> None:
         for node, runtime in self._cluster.runtimes.items():
