@@ -16,8 +16,8 @@ Upstream: k8s.io/apiserver/pkg/{authentication,authorization}, pkg/kubeapiserver
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from typing import Protocol
+from collections.abc import Awaitable, Callable, Mapping, Sequence
+from typing import NamedTuple, Protocol
 
 import msgspec
 
@@ -191,6 +191,14 @@ class WebhookResult(msgspec.Struct, frozen=True):
     result: Object
 
 
+class CustomVersions(NamedTuple):
+    """The version of a custom resource that a client has requested, all served versions, and their conversion."""
+
+    requested: Resource
+    served: Sequence[Resource]
+    convert: Callable[[Sequence[Object], str], Awaitable[list[Object]]]  # To an apiVersion.
+
+
 class RequestContext:
     """One request, its authenticated user, and the warnings collected so far."""
 
@@ -203,6 +211,7 @@ class RequestContext:
         "request",
         "sim",
         "user",
+        "versions",
         "warnings",
         "webhook_results",
     )
@@ -211,6 +220,7 @@ class RequestContext:
         self.sim = sim
         self.request = request
         self.user = user
+        self.versions: CustomVersions | None = None  # Set if the request is for a custom resource with several.
         self.warnings: list[str] = []
         self.empty_fields: tuple[EmptyField, ...] = ()  # Those that decoding has dropped from the body.
         self.webhook_results: list[WebhookResult] = []  # Kept across the retries of an update.

@@ -66,6 +66,7 @@ from kubesim.apiserver.boot import (
     sync_service_cidrs,
 )
 from kubesim.apiserver.crd.catalogue import Catalogue
+from kubesim.apiserver.crd.conversion import served_versions
 from kubesim.apiserver.crd.custom_object import custom_kind, custom_registries, version_of, with_defaults
 from kubesim.apiserver.crd.serving import CrdController
 from kubesim.apiserver.decoding import Decoder
@@ -435,6 +436,7 @@ async def _handle_custom_resource(
 ) -> Response:
     """Handles a request for a custom resource in the version that the request names."""
     served = version_of(custom, context.request)
+    context.versions = served_versions(custom, served.resource)
     if custom.converter is not None:
         return await custom.converter.handle(handler, registry, context)
     response = await handler(served, context)

@@ -1,7 +1,7 @@
 """Which requests a policy or webhook matches: by rules on groups, versions, resources and operations, and by selectors.
 
 With matchPolicy Equivalent, a rule also matches the other versions in which the same objects are served. Unlike
-upstream, the object is not converted to the rule's version.
+upstream, the object is converted to the rule's version only if it is a custom resource and goes to a webhook.
 
 Upstream: k8s.io/apiserver/pkg/admission/plugin/webhook/predicates, plugin/policy/matching.
 """
@@ -39,6 +39,19 @@ def matches_rules(attributes: Attributes, rules: Sequence[Rule], match_policy: s
     return any(
         _matches(attributes, rule, *other) for rule in rules for other in others if _is_equivalent(resource, other)
     )
+
+
+def webhook_resource(attributes: Attributes, hook: Object) -> Resource | None:
+    """The resource, in the version that a webhook receives; None if no rule of the webhook matches the request."""
+    rules = hook.get("rules") or ()
+    policy = hook.get("matchPolicy") or EQUIVALENT
+    versions = attributes.context.versions
+    if versions is None:
+        return attributes.context.request.resource if matches_rules(attributes, rules, policy) else None
+    for resource in (versions.requested, *(versions.served if policy == EQUIVALENT else ())):
+        if any(_matches(attributes, rule, resource.group, resource.version) for rule in rules):
+            return resource
+    return None
 
 
 def _is_equivalent(resource: Resource, other: tuple[str, str]) -> bool:

@@ -46,6 +46,28 @@ def admission_request(attributes: Attributes, uid: str = "") -> Object:
     return result
 
 
+async def webhook_request(attributes: Attributes, resource: Resource, uid: str) -> Object:
+    """Returns the complete AdmissionRequest for a webhook that receives this version of the resource."""
+    request = admission_request(attributes, uid)
+    for name, obj in (("object", attributes.new), ("oldObject", attributes.old)):
+        request[name] = request_view(attributes, obj and await in_version(attributes, obj, resource.api_version))
+    if (versions := attributes.context.versions) is not None:
+        request["resource"] = {**request["resource"], "version": resource.version}
+        request["requestResource"] = {**request["resource"], "version": versions.requested.version}
+        if attributes.context.request.subresource != "scale":
+            request["kind"] = {**request["kind"], "version": resource.version}
+            request["requestKind"] = {**request["kind"], "version": versions.requested.version}
+    return request
+
+
+async def in_version(attributes: Attributes, obj: Object, api_version: str) -> Object:
+    """Converts the object of a request for a custom resource. Any other object is returned as it is."""
+    versions = attributes.context.versions
+    if versions is None or obj.get("apiVersion") == api_version:
+        return obj
+    return (await versions.convert([obj], api_version))[0]
+
+
 def options_kind(resource: Resource, subresource: str) -> str:
     """The options kind of a connect subresource, such as PodExecOptions."""
     name = "PortForward" if subresource == "portforward" else subresource.title()

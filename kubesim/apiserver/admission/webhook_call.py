@@ -1,6 +1,6 @@
 """Calls one admission webhook: sends an AdmissionReview and parses the response.
 
-If the simulated network has an endpoint `webhook/HOST[:PORT]`, the call goes there, so that a scenario can have
+If the simulated network has an endpoint `webhook/HOST[:PORT][/PATH]`, the call goes there, so that a test can have
 webhooks in virtual time. Otherwise it goes to a Pod behind the referenced Service or, in a served cluster, to the real
 host of the URL, unless `Network.host_call_refusal` blocks that. A Service reference has the host `NAME.NAMESPACE.svc`.
 A Pod's certificate must be signed by a CA in the caBundle and be valid for that host. If the simulation does not know
@@ -73,6 +73,11 @@ async def send_review(sim: Simulation, lookup: Lookup, lookup_all: LookupAll, ho
         raise CallError(prefix + EXPIRED) from None
 
 
+def endpoint_name(hook: Object) -> str:
+    """The name of an endpoint of the simulated network that receives the calls to this webhook's host and path."""
+    return f"webhook/{_url(hook).partition('://')[2]}"
+
+
 def _url(hook: Object) -> str:
     config: Object = hook.get("clientConfig") or {}
     if config.get("url"):
@@ -88,14 +93,14 @@ async def _send(
     sim: Simulation, lookups: tuple[Lookup, LookupAll], hook: Object, url: str, review: Object, seconds: int
 ) -> Any:
     netloc = urlsplit(url).netloc
-    for name in (f"webhook/{netloc}", f"webhook/{netloc.rpartition(':')[0]}"):
+    for name in (endpoint_name(hook), f"webhook/{netloc}", f"webhook/{netloc.rpartition(':')[0]}"):
         if sim.network.is_attached(name):
             async with asyncio.timeout(seconds):
                 return await sim.network.request(API_SERVER, name, review)
     config: Object = hook.get("clientConfig") or {}
     if config.get("service"):
         async with asyncio.timeout(seconds):
-            return _decode_json(await _post_to_service(sim, *lookups, config, url, json_codec.dumps(review)))
+            return decode_json(await _post_to_service(sim, *lookups, config, url, json_codec.dumps(review)))
     no_such_host = f"dial tcp: lookup {urlsplit(url).hostname}: no such host"
     if not sim.loop.reaches_outside:
         raise CallError(no_such_host)
@@ -103,7 +108,7 @@ async def _send(
         raise CallError(f"{no_such_host} (kubesim blocks this call to the network of your machine: {reason})")
     from kubesim.apiserver.admission.webhook_https import post  # Virtual runs need not import TLS.
 
-    return _decode_json(
+    return decode_json(
         await post(sim.loop, f"{url}?timeout={seconds}s", json_codec.dumps(review), config.get("caBundle"), seconds)
     )
 
@@ -146,7 +151,8 @@ async def _post_to_service(
     return reply.body
 
 
-def _decode_json(body: bytes) -> Any:
+def decode_json(body: bytes) -> Any:
+    """Decodes the body of a webhook's response. Raises CallError if it is not JSON."""
     try:
         return json_codec.loads(body)
     except json_codec.JSONDecodeError:

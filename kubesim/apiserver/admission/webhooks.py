@@ -21,11 +21,11 @@ from kubesim.api.patch import apply_json_patch
 from kubesim.api.resources import MUTATING_WEBHOOKS, VALIDATING_WEBHOOKS, Resource
 from kubesim.api.schema import IGNORE, DecodeError, Schema
 from kubesim.api.stored import Object
-from kubesim.apiserver.admission.matching import EQUIVALENT, is_exempt, matches_rules, matches_selectors
+from kubesim.apiserver.admission.matching import is_exempt, matches_selectors, webhook_resource
 from kubesim.apiserver.admission.plugin import DELETE, AdmissionPlugin, Attributes, Target
 from kubesim.apiserver.admission.policy import conditions_hold
 from kubesim.apiserver.admission.policy_expressions import Compiler, bindings_of, evaluate
-from kubesim.apiserver.admission.review import admission_request, request_view
+from kubesim.apiserver.admission.review import in_version, webhook_request
 from kubesim.apiserver.admission.webhook_call import AdmissionResponse, call_webhook
 from kubesim.apiserver.admission.webhook_errors import CallError, InvalidResponseError
 from kubesim.apiserver.cel import COST_MAX, Budget, EvaluationError, Program
@@ -64,8 +64,7 @@ class _Webhooks(AdmissionPlugin):
         """The webhooks that match the request, ordered by the names of their configurations."""
         for configuration in sorted(self.lookup_all(self.configurations), key=lambda one: one.name):
             for index, hook in enumerate(configuration.object.get("webhooks") or ()):
-                policy = hook.get("matchPolicy") or EQUIVALENT
-                if not matches_rules(attributes, hook.get("rules") or (), policy):
+                if webhook_resource(attributes, hook) is None:
                     continue
                 if not matches_selectors(attributes, hook, self.lookup):
                     continue
@@ -95,9 +94,7 @@ class _Webhooks(AdmissionPlugin):
         context = attributes.context
         if context.request.options.dry_run and hook.get("sideEffects") not in DRY_RUN_SIDE_EFFECTS:
             raise BadRequestError(f'admission webhook "{name}" does not support dry run')
-        request = admission_request(attributes, context.sim.chance.uid())
-        request["object"] = request_view(attributes, attributes.new)
-        request["oldObject"] = request_view(attributes, attributes.old)
+        request = await webhook_request(attributes, _resource_for(attributes, hook), context.sim.chance.uid())
         try:
             response = await call_webhook(context.sim, self.lookup, self.lookup_all, hook, request)
         except CallError as error:
@@ -170,7 +167,8 @@ class MutatingWebhooks(_Webhooks):
                         f'admission webhook "{hook["name"]}" attempted to modify the object, which is not supported'
                     )
                     raise _internal_error(f"{message} for this operation")
-                if _apply_patch(attributes, response.patch, self.kind_of(attributes.context.request.resource)):
+                resource = _resource_for(attributes, hook)
+                if await _apply_patch(attributes, response.patch, resource, self.kind_of(resource)):
                     changed = True
                     paths = [operation["path"] for operation in response.patch[:PATHS_MAX]]
                     name = hook["name"]
@@ -189,17 +187,25 @@ def _compile_or_error(expression: str) -> Program | str:
         return str(error)
 
 
-def _apply_patch(attributes: Attributes, operations: list[Any], kind: Kind) -> bool:
-    gvk = attributes.obj.get("apiVersion", ""), attributes.obj.get("kind", "")
+def _resource_for(attributes: Attributes, hook: Object) -> Resource:
+    resource = webhook_resource(attributes, hook)
+    assert resource is not None, "only matching webhooks are called"
+    return resource
+
+
+async def _apply_patch(attributes: Attributes, operations: list[Any], resource: Resource, kind: Kind) -> bool:
+    """Applies a patch in the version of `resource`. Returns whether the object changed."""
+    seen = await in_version(attributes, attributes.obj, resource.api_version)
+    gvk = seen.get("apiVersion", ""), seen.get("kind", "")
     try:
-        patched = apply_json_patch(attributes.obj, operations)
+        patched = apply_json_patch(seen, operations)
         patched = Schema.load().decode(*gvk, patched, IGNORE).object
     except (ApiError, DecodeError) as error:
         raise _internal_error(str(error.__cause__ or error)) from None
     patched = kind.with_defaults({**patched, "metadata": dict(patched.get("metadata") or {})})
-    if patched == attributes.obj:
+    if patched == seen:
         return False
-    attributes.obj = patched
+    attributes.obj = await in_version(attributes, patched, attributes.obj.get("apiVersion", ""))
     return True
 
 

@@ -21,16 +21,17 @@ from kubesim.api.errors import (
     InternalError,
     NotFoundError,
 )
+from kubesim.api.resources import Resource
 from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import APPLY_PATCH, NO_OPTIONS, Request, Response, WatchEvent, WatchStream
-from kubesim.apiserver.access import RequestContext
+from kubesim.apiserver.access import CustomVersions, RequestContext
 from kubesim.apiserver.admission.webhook_call import send_review
 from kubesim.apiserver.admission.webhook_errors import CallError
 from kubesim.apiserver.host import ServerInterface
 from kubesim.apiserver.registry.delete import delete
 from kubesim.apiserver.registry.get import list_objects
 from kubesim.apiserver.registry.patch import apply_patch
-from kubesim.apiserver.registry.registry import Handler, Registry
+from kubesim.apiserver.registry.registry import CustomKind, Handler, Registry
 from kubesim.apiserver.registry.update import update, update_status
 from kubesim.apiserver.registry.watch import watch
 from kubesim.apiserver.selection import SelectionPredicate
@@ -48,6 +49,19 @@ def converter_of(server: ServerInterface, definition: Object) -> Converter | Non
     """Returns the converter of a CRD, or None if its versions differ only in apiVersion."""
     conversion = definition["spec"].get("conversion") or {}
     return Converter(server, definition) if conversion.get("strategy") == WEBHOOK else None
+
+
+def served_versions(custom: CustomKind, requested: Resource) -> CustomVersions | None:
+    """What admission webhooks need to see a request in another version; None if there is only one."""
+    if len(custom.versions) == 1 and custom.converter is None:
+        return None
+    served = [registry.resource for registry in custom.versions.values()]
+    return CustomVersions(requested, served, set_api_version if custom.converter is None else custom.converter.convert)
+
+
+async def set_api_version(objects: Sequence[Object], api_version: str) -> list[Object]:
+    """The conversion strategy None."""
+    return [{**obj, "apiVersion": api_version} for obj in objects]
 
 
 def conversion_hook(webhook: Object) -> Object:
@@ -69,6 +83,8 @@ class Converter:
         """Handles a request in any served version. `registry` is that of the storage version."""
         request = context.request
         api_version = context.request.resource.api_version
+        if request.subresource == "scale":  # A Scale is the same in every version.
+            return await handle(registry, self._stored_context(registry, context, request.body))
         if request.options.field_selector and request.verb in ("list", "deletecollection"):
             return await self._filter_event(registry, context)
         if request.verb == "patch" and request.patch_type != APPLY_PATCH:
@@ -95,6 +111,7 @@ class Converter:
         for each in items if request.verb == "deletecollection" else ():
             one = msgspec.structs.replace(request, verb="delete", name=each.name, options=NO_OPTIONS)
             one_context = RequestContext(context.sim, one, context.user)
+            one_context.versions = context.versions
             with suppress(NotFoundError):
                 await delete(registry, self._stored_context(registry, one_context, request.body))
         return msgspec.structs.replace(listed, items=items, remaining_item_count=None)
@@ -122,6 +139,7 @@ class Converter:
         request: Request = msgspec.structs.replace(context.request, resource=registry.resource, body=body)
         converted = RequestContext(context.sim, request, context.user)
         converted.progress = context.progress
+        converted.versions = context.versions
         return converted
 
     async def _convert_stored(self, stored: Sequence[Stored], api_version: str) -> list[Stored]:

@@ -7,7 +7,7 @@ Upstream: genericregistry.Store in k8s.io/apiserver/pkg/registry/generic/registr
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Collection
+from collections.abc import Awaitable, Callable, Collection, Sequence
 from typing import Protocol
 
 import msgspec
@@ -51,6 +51,10 @@ class Converter(Protocol):
 
     async def handle(self, handle: Handler, registry: Registry, context: RequestContext) -> Response:
         """Handles a request in the version that it names. `registry` is that of the storage version."""
+        ...
+
+    async def convert(self, objects: Sequence[Object], api_version: str) -> list[Object]:
+        """Converts objects to another version."""
         ...
 
     async def watch(self, registry: Registry, context: RequestContext, etcd: EtcdClient) -> WatchStream:

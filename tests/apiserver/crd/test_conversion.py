@@ -9,10 +9,11 @@ import msgspec
 import pytest
 
 from kubesim.api.errors import InternalError
-from kubesim.api.resources import CUSTOM_RESOURCE_DEFINITIONS
+from kubesim.api.resources import CUSTOM_RESOURCE_DEFINITIONS, MUTATING_WEBHOOKS
 from kubesim.api.stored import Object
 from kubesim.api.wire import MERGE_PATCH
 from kubesim.sim import Simulation
+from tests.apiserver.admission import test_webhooks as webhooks
 
 ANYTHING = {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}
 
@@ -95,3 +96,39 @@ async def test_fields_are_selected_by_their_names_in_the_version(sim: Simulation
         while len(heard) < 4:
             heard += [(event.type, event.stored.name) for event in await stream.next()]
         assert heard == [("ADDED", "a"), ("ADDED", "b"), ("DELETED", "a"), ("DELETED", "b")]
+
+
+@pytest.mark.parametrize(
+    ("requested", "policy", "port"),
+    [("v1", "Equivalent", "db:80"), ("v2", "Equivalent", "db:80"), ("v1", "Exact", "web:80"), ("v2", "Exact", "db:80")],
+)
+async def test_an_admission_webhook_gets_the_version_of_its_rule(
+    sim: Simulation, boot: Any, definitions: Any, requested: str, policy: str, port: str
+) -> None:
+    async with boot(sim) as api:
+        listen(sim)
+        v1 = await definitions.define(api, two_versions(definitions))
+        v1 = msgspec.structs.replace(v1, version="v1")
+        change = webhooks.patch({"op": "replace", "path": "/host", "value": "db"})
+        received = webhooks.listen(sim, "a.b.c", lambda _: change)
+        rule = {"apiGroups": ["example.com"], "apiVersions": ["v2"], "operations": ["*"], "resources": ["vases"]}
+        await webhooks.configure(api, MUTATING_WEBHOOKS, webhooks.hook("a.b.c", rules=[rule], matchPolicy=policy))
+        fields = {"v1": {"port": "web:80"}, "v2": {"host": "web", "port": "80"}}[requested]
+        await api.create(msgspec.structs.replace(v1, version=requested), {"metadata": {"name": "a"}, **fields})
+        assert (await api.get(v1, "a")).object["port"] == port
+        for request in received:
+            assert (request["kind"]["version"], request["requestKind"]["version"]) == ("v2", requested)
+            assert (request["object"]["apiVersion"], request["object"]["host"]) == ("example.com/v2", "web")
+
+
+async def test_a_scale_is_not_sent_to_the_conversion_webhook(sim: Simulation, boot: Any, definitions: Any) -> None:
+    async with boot(sim) as api:
+        made = two_versions(definitions)
+        for version in made["spec"]["versions"]:
+            version["subresources"] = {
+                "scale": {"specReplicasPath": ".spec.size", "statusReplicasPath": ".status.size"}
+            }
+        v1 = msgspec.structs.replace(await definitions.define(api, made), version="v1")
+        await api.create(v1, {"metadata": {"name": "a"}, "spec": {"size": 1}})
+        await api.patch(v1, "a", {"spec": {"replicas": 3}}, MERGE_PATCH, subresource="scale")
+        assert (await api.get(v1, "a")).object["spec"] == {"size": 3}
