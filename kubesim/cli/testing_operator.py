@@ -51,6 +51,8 @@ class ReplayableCommand(click.Command):
 @click.option("--crd", type=MANIFESTS, multiple=True, help="A file or directory with the operator's CRDs.")
 @click.option("--apply", type=MANIFESTS, multiple=True, help="Objects to apply. Repeat it for later changes.")
 @click.option("--rbac", type=MANIFESTS, multiple=True, help="The operator's roles. A forbidden request is a finding.")
+@click.option("--webhooks", type=MANIFESTS, multiple=True, help="The manifests of the webhooks that it serves.")
+@click.option("--webhook-port", type=click.IntRange(1, 65535), metavar="N", help="Their fixed port (default 9443).")
 @click.option(
     "--seconds",
     type=Number(0, min_open=True),
@@ -81,6 +83,9 @@ def operator(ctx: click.Context, /, output: str, **options: Any) -> None:
 
     A Python program runs in kubesim's interpreter, whichever one COMMAND names, so install both in one environment.
     With --speed it runs as a child process with its own interpreter, in paced time.
+
+    With --webhooks, the API server calls the operator's admission and conversion webhooks on loopback. In COMMAND,
+    {webhook-certs} is a directory with tls.crt and tls.key, and {webhook-port} is a free port.
 
     The exit code is 1 if there are findings, 2 if the test cannot run, and 3 for a bug in kubesim.
 

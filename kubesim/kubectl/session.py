@@ -26,6 +26,7 @@ from kubesim.api.resources import Resource
 from kubesim.api.stored import Object
 from kubesim.api.wire import Options, Request, Response, Transport, WatchStream
 from kubesim.client.client import Client
+from kubesim.client.gate import WRITES
 from kubesim.kubectl.command import BOOLEANS, Command
 from kubesim.kubectl.errors import KubectlError
 from kubesim.kubectl.login import context_of, login_of, open_error, read_config
@@ -250,7 +251,9 @@ class SessionTransport:
         """Selects the transport. A step avoids the `ApiConnection` if it can, to save a simple run its imports."""
         session = self._session
         resource = request.resource
-        is_plain = session.is_step and "watch" in resource.verbs and not resource.stored_as
+        # The API server accepts a custom resource in any version, and a test of an operator must see that write.
+        needs_conversion = resource.stored_as and not (resource.custom and request.verb in WRITES)
+        is_plain = session.is_step and "watch" in resource.verbs and not needs_conversion
         if (is_plain or session.program.make_connection is None) and session.login.user == OWN_USER:
             return session.program.client.transport
         if session.program.client.make_transport is not None:

@@ -1,10 +1,12 @@
-"""Connects an existing socket to a new one in the same process."""
+"""Connects an existing socket to a new one in the same process, and finds loopback ports for child processes."""
 
 from __future__ import annotations
 
 import os
 import socket
-from collections.abc import Callable
+import sys
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 
 from kubesim.system import IS_WINDOWS
 
@@ -34,3 +36,25 @@ def pair_over_loopback(client: socket.socket, connect: Callable[[socket.socket, 
     for end in (client, far):
         end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
     return far
+
+
+@contextmanager
+def reserved_port() -> Iterator[int]:
+    """A free port for a child process to listen on. On Linux, no other process is assigned that port meanwhile."""
+    with socket.socket() as holder:
+        holder.bind(("127.0.0.1", 0))
+        port = holder.getsockname()[1]
+        if sys.platform == "linux":  # There, a server with SO_REUSEADDR can share the port of an idle socket.
+            holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        else:
+            holder.close()
+        yield port
+
+
+def is_port_free(port: int) -> bool:
+    """Whether a server can listen on this loopback port."""
+    try:
+        socket.create_server(("127.0.0.1", port)).close()
+    except OSError:
+        return False
+    return True

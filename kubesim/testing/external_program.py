@@ -20,12 +20,15 @@ from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any, BinaryIO
+from urllib.parse import urlsplit
 
+from kubesim.api.stored import Object
 from kubesim.client.client import Client
 from kubesim.client.informer import Informers
 from kubesim.history.recording.moments import PROGRAM
 from kubesim.system.child_clock import ChildClock
 from kubesim.system.processes import detached, kill_group, tied_to_parent
+from kubesim.system.sockets import is_port_free, reserved_port
 from kubesim.testing.conditions import present
 from kubesim.testing.container import HOST, KUBECONFIG
 from kubesim.testing.errors import BrokenInvariantError, MistakeError
@@ -34,6 +37,9 @@ from kubesim.testing.program_output import LINE_LENGTH_MAX, LINES_MAX
 from kubesim.testing.programs import RESTART_SECONDS, SHORT_LIVES_MAX, SHORT_SECONDS
 from kubesim.testing.socket_pair_server import SocketPairServer
 from kubesim.testing.story import OUTPUT_LINES_MAX
+from kubesim.testing.webhook_manifests import CERTIFICATES, PORT, has_own_port
+from kubesim.testing.webhook_server import Exchange, WebhookServer
+from kubesim.testing.webhook_service import WebhookService
 
 CONNECT_SECONDS = 30.0
 PACED_POLL_SECONDS = 0.5  # Virtual seconds between two checks for output and for an exit.
@@ -52,7 +58,10 @@ HINTS = {
         "outside a Pod, controller-runtime needs the manager option LeaderElectionNamespace; set it, or turn off "
         "leader election"
     ),
-    "serving-certs": "the API server cannot call the operator's webhooks, so turn them off: ENABLE_WEBHOOKS=false",
+    "serving-certs": (
+        f"it finds no serving certificate. Give its webhook configurations with `webhooks`, which writes one to "
+        f"{CERTIFICATES}, or turn its webhooks off: ENABLE_WEBHOOKS=false"
+    ),
 }
 NO_CONNECTION = (
     "kubesim sets $KUBECONFIG; if the program needs a flag instead, add --kubeconfig={kubeconfig}. It does not inherit "
@@ -68,11 +77,14 @@ class ExternalProgram:
         self._loop = self._cluster.sim.loop
         self.informers = Informers(self._cluster.sim, client)  # None: it has its own.
         self.directory: Path | None = None  # Its working directory, if not that of this process.
+        self.webhooks: WebhookService | None = None  # If it serves any.
         self._client = client
         self._words = words
         self._variables = variables
         self._speed = speed
         self._has_connected = False
+        self._webhook_calls = 0  # Those that are under way in paced time.
+        self._cluster.sim.network.host_call_refusal = refuse_other_hosts
 
     async def run(self) -> None:
         """Raises an error if the program never connects, cannot run in a test, or is in a crash loop."""
@@ -117,7 +129,9 @@ class ExternalProgram:
             )
             stack.callback(output.read)
             stack.callback(self._loop.call_later(CONNECT_SECONDS, self._check_connected, output).cancel)
-            process, clock = self._start(write_kubeconfig(home, port), log)
+            values = {"{kubeconfig}": str(write_kubeconfig(home, port))}
+            values |= self._prepare_webhooks(stack, home, gate, output)
+            process, clock = self._start(home, values, log)
             stack.callback(process.wait)
             stack.callback(weakref.finalize(process, kill_group, process.pid))  # Also if a worker process exits.
             if clock is None:
@@ -147,18 +161,45 @@ class ExternalProgram:
         stack.callback(self._loop.remove_reader, listener)
         return int(listener.getsockname()[1])
 
-    def _start(self, kubeconfig: Path, log: BinaryIO) -> tuple[subprocess.Popen[bytes], ChildClock | None]:
-        home = str(kubeconfig.parent.parent)
+    def _prepare_webhooks(self, stack: AsyncExitStack, home: Path, gate: Gate, output: Output) -> dict[str, str]:
+        """Forwards webhook calls to the program until the stack is closed. Returns the values of the placeholders."""
+        if self.webhooks is None:
+            return {}
+        port = self.webhooks.port
+        if has_own_port(self._words, self._variables):
+            port = stack.enter_context(reserved_port())
+        elif self.webhooks.is_port_used(port) or not is_port_free(port):
+            raise MistakeError(f"webhook port {port}: address already in use; stop the other process, or use {PORT}")
+        server = WebhookServer(home, port, gate.call_webhook if self._speed is None else self._call_in_real_time)
+        stack.callback(gate.close)
+        stack.enter_context(self.webhooks.serving(self._client.name, server, output))
+        return {PORT: str(port), CERTIFICATES: str(server.directory)}
+
+    async def _call_in_real_time(self, exchange: Exchange) -> bytes:
+        """Slows the cluster down during a webhook call, so that its timeout is in the program's seconds."""
+        assert self._speed is not None, "it runs in paced time"
+        self._webhook_calls += 1
+        self._loop.pace(1.0, work_takes_time=False)
+        try:
+            return await exchange()
+        finally:
+            self._webhook_calls -= 1
+            if self._has_connected and not self._webhook_calls:
+                self._loop.pace(self._speed, work_takes_time=False)
+
+    def _start(
+        self, home: Path, values: Mapping[str, str], log: BinaryIO
+    ) -> tuple[subprocess.Popen[bytes], ChildClock | None]:
         variables = {
             **{name: os.environ[name] for name in INHERITED if name in os.environ},
             **(GO_RUNTIME if self._speed is None else {}),
-            **dict.fromkeys(("TMPDIR", "TEMP"), home),
+            **dict.fromkeys(("TMPDIR", "TEMP"), str(home)),
             "HOSTNAME": self._client.name,
-            **{name: value.replace("{kubeconfig}", str(kubeconfig)) for name, value in self._variables.items()},
-            **dict.fromkeys(("HOME", "USERPROFILE"), home),
-            "KUBECONFIG": str(kubeconfig),
+            **{name: filled_in(value, values) for name, value in self._variables.items()},
+            **dict.fromkeys(("HOME", "USERPROFILE"), str(home)),
+            "KUBECONFIG": values["{kubeconfig}"],
         }
-        command = [word.replace("{kubeconfig}", str(kubeconfig)) for word in self._words]
+        command = [filled_in(word, values) for word in self._words]
         options: dict[str, Any] = {"env": variables, "stdin": subprocess.DEVNULL, "stdout": log, "stderr": log}
         options["cwd"] = self.directory
         try:
@@ -210,6 +251,19 @@ class Output:
         """Appends the last lines to an error message."""
         lines = textwrap.indent("\n".join(self.last_lines), "  ")
         return f"{message}\nits last output:\n{lines}" if lines else message
+
+
+def filled_in(text: str, values: Mapping[str, str]) -> str:
+    """Replaces the placeholders in a word of the command."""
+    for placeholder, value in values.items():
+        text = text.replace(placeholder, value)
+    return text
+
+
+def refuse_other_hosts(hook: Object) -> str:
+    """Why the API server may not call a webhook's URL. In virtual time it calls none anyway."""
+    is_loopback = urlsplit(hook["clientConfig"]["url"]).hostname in (HOST, "localhost", "::1")
+    return "" if is_loopback else "a test calls webhooks only on loopback"
 
 
 def write_kubeconfig(home: Path, port: int) -> Path:

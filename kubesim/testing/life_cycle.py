@@ -5,11 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from kubesim.api.errors import InvalidError
+from kubesim.api.errors import ApiError, InvalidError
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
 from kubesim.testing.custom_kind import SIZES, CustomKind
 from kubesim.testing.errors import MistakeError
+from kubesim.testing.steps import is_from_webhook, is_rejection
 
 LIFE = "usual life"  # The key of `default_life_cycle`'s arguments in a run's arguments and in failure files.
 NAMES = ("blog", "shop")
@@ -24,7 +25,9 @@ async def default_life_cycle(
         for name in names:
             try:
                 await cluster.client.create(kind.row, kind.example(name))
-            except InvalidError as error:
+            except ApiError as error:
+                if not (isinstance(error, InvalidError) or is_from_webhook(error)):
+                    raise
                 raise MistakeError(f"the test must create a {kind.kind}; the default one is invalid: {error}") from None
     await cluster.run_for(STEP_SECONDS)
     for kind in kinds:
@@ -32,7 +35,11 @@ async def default_life_cycle(
         grown = {name: spec[name] + 1 for name in SIZES if isinstance(spec.get(name), int)}
         if grown and grows:
             namespace = "default" if kind.namespaced else ""
-            await cluster.client.merge_patch(kind.row, names[0], {"spec": grown}, namespace)
+            try:
+                await cluster.client.merge_patch(kind.row, names[0], {"spec": grown}, namespace)
+            except ApiError as error:
+                if not is_rejection(error):  # Otherwise the size is immutable.
+                    raise
             await cluster.run_for(STEP_SECONDS)
 
 

@@ -1,8 +1,8 @@
 """Runs a Go program in lockstep with the cluster: virtual time passes only while both are idle (ADR 39).
 
-The program's requests, their responses and its watch events wait at a gate. Whenever the program and the cluster are
-both idle, one of them passes, in a fixed order. So the result depends little on how the operating system schedules the
-two processes. When nothing waits, time advances to the next timer of either.
+The program's requests, their responses, its watch events and calls to its webhooks wait at a gate. Whenever the program
+and the cluster are both idle, one of them passes, in a fixed order. So the result depends little on how the operating
+system schedules the two processes. When nothing waits, time advances to the next timer of either.
 """
 
 from __future__ import annotations
@@ -41,7 +41,8 @@ class Message(IntEnum):
 
     EVENT = 0
     RESPONSE = 1
-    REQUEST = 2
+    WEBHOOK = 2
+    REQUEST = 3
 
 
 class Lockstep:
@@ -115,6 +116,7 @@ class Gate:
     def __init__(self, transport: Transport) -> None:
         self.has_arrived = asyncio.Event()
         self._transport = transport
+        self._is_closed = False
         self._held: dict[asyncio.Event, tuple[Message, *tuple[str, ...]]] = {}  # With its sort key.
 
     def release_next(self) -> bool:
@@ -151,11 +153,31 @@ class Gate:
         await self._hold(message, request)
         return result
 
+    async def call_webhook(self, exchange: Callable[[], Awaitable[Result]]) -> Result:
+        """Holds a call to the program's webhook server, and then its result."""
+        await self._wait((Message.WEBHOOK,))
+        result = await exchange()
+        await self._wait((Message.WEBHOOK,))
+        return result
+
+    def close(self) -> None:
+        """Lets webhook calls pass from now on, because the program has ended."""
+        self._is_closed = True
+        for released, (message, *_) in self._held.items():
+            if message is Message.WEBHOOK:
+                released.set()
+
     async def _hold(self, message: Message, request: Request) -> None:
-        released = asyncio.Event()
         name = request.name or name_in(request.body)
-        target = (request.resource.qualified, request.verb, request.namespace, name, request.subresource)
-        self._held[released] = (message, *target)
+        await self._wait(
+            (message, request.resource.qualified, request.verb, request.namespace, name, request.subresource)
+        )
+
+    async def _wait(self, key: tuple[Message, *tuple[str, ...]]) -> None:
+        if self._is_closed and key[0] is Message.WEBHOOK:
+            return
+        released = asyncio.Event()
+        self._held[released] = key
         self.has_arrived.set()
         try:
             await released.wait()

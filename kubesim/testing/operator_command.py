@@ -26,6 +26,7 @@ from kubesim.testing.life_cycle import STEP_SECONDS
 from kubesim.testing.play import Make, OperatorTest
 from kubesim.testing.programs import Program, program
 from kubesim.testing.simulated import CLUSTER_OPTIONS
+from kubesim.testing.webhook_manifests import webhooks_of
 
 # The advice in messages names the arguments of `simulate`. These are the command's options for the same purpose.
 OPTION_NAMES = {
@@ -36,6 +37,9 @@ OPTION_NAMES = {
     "add its kind to `keeps`": "name its kind with --keep",
     "with executable(COMMAND)": "with --speed 20",
     "in `kinds`": "with --crd",
+    "`webhooks`": "--webhooks",
+    "`speed`": "--speed",
+    "`webhook_port`": "--webhook-port",
     "`seconds` or `runs`": "--seconds or --runs",
     "`seconds`": "--seconds or --runs",
 }
@@ -54,6 +58,8 @@ class OperatorCommand(msgspec.Struct, frozen=True, kw_only=True):
     crd: Sequence[Path]
     apply: Sequence[Path]
     rbac: Sequence[Path]
+    webhooks: Sequence[Path]
+    webhook_port: int | None
     keep: Sequence[str]
     fail_on: Sequence[str]
     skip: Sequence[str]
@@ -70,14 +76,17 @@ class OperatorCommand(msgspec.Struct, frozen=True, kw_only=True):
         steps = [[with_name(each, chance) for each in objects_in(path)] for path in self.apply]
         without = ["leader-election", *(self.without or ())]
         keeps = [kind_named(name, kinds) for name in self.keep]
+        operator = self._operator()
+        webhooks, kinds = webhooks_of(operator, self.webhooks, kinds, self.webhook_port)
         return OperatorTest(
             test=partial(apply_in_turn, steps),
-            operator=self._operator(),
+            operator=operator,
             kinds=kinds,
             options={**CLUSTER_OPTIONS, "nodes": self.nodes, "without": without},
             rules=[rule for path in self.rbac for rule in rules_in(path)],
             keeps=keeps if keeps or "leftovers" in self.fail_on else None,
             rests=True if "changes" in self.fail_on else None,
+            webhooks=webhooks,
         )
 
     def exploration(self) -> faults.Exploration:

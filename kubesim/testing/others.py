@@ -10,6 +10,7 @@ from typing import Any
 
 from kubesim.api.resources import BY_PLURAL, PODS
 from kubesim.api.stored import Object
+from kubesim.apiserver.admission.webhook_call import endpoint_name
 from kubesim.cluster import SimCluster
 from kubesim.history.recording import Change
 from kubesim.sim.network import Link
@@ -106,8 +107,10 @@ class OtherComponents:
         self._cluster.sim.network.tidy()
 
     def _webhooks(self) -> list[Object]:
+        """The admission webhooks in Pods, which excludes those that the operator serves."""
         found = [stored for kind in CONFIGURATIONS for stored in self._cluster.all(kind)]
-        return [hook for stored in found for hook in stored.object.get("webhooks") or ()]
+        hooks = [hook for stored in found for hook in stored.object.get("webhooks") or ()]
+        return [hook for hook in hooks if not self._cluster.sim.network.is_attached(endpoint_name(hook))]
 
     def _see(self, change: Change) -> None:
         self.changed.add(change.resource.qualified)

@@ -12,9 +12,9 @@ import asyncio
 import inspect
 from collections import Counter
 from collections.abc import Awaitable, Callable, Mapping, Sequence
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
-from kubesim.api.errors import InvalidError, NotFoundError
+from kubesim.api.errors import InvalidError
 from kubesim.api.resources import DAEMON_SETS, DEPLOYMENTS, REPLICA_SETS, SERVICES, STATEFUL_SETS, Resource
 from kubesim.api.stored import Object
 from kubesim.api.wire import ClientCertificate
@@ -39,9 +39,13 @@ from kubesim.testing.life_cycle import LIFE, default_life_cycle
 from kubesim.testing.operator_process import OperatorProcess, has_owner
 from kubesim.testing.others import RecoveringCluster
 from kubesim.testing.programs import Program
-from kubesim.testing.steps import stuck_deletion_error
+from kubesim.testing.steps import is_from_webhook, stuck_deletion_error
 from kubesim.testing.story import Story
 from kubesim.testing.varying import FinalState, VaryingValues
+from kubesim.testing.webhook_manifests import OperatorWebhooks, has_own_port
+
+if TYPE_CHECKING:
+    from kubesim.testing.webhook_service import WebhookService
 
 QUIET_SECONDS = 30
 # The timeouts for settling; the second applies if even the fault-free run never settles.
@@ -50,6 +54,7 @@ RESTLESS_SECONDS = 60
 PATIENCE_SECONDS = 660
 LATER_SECONDS = 7  # The run with another seed starts this much later, so that its timestamps differ too.
 GENERATIONS_MAX = 20
+SETUP_ERRORS = (KubectlError, InvalidError, UnknownKindError, NameError)  # Until the operator has written something.
 SERVING = (DEPLOYMENTS, STATEFUL_SETS, DAEMON_SETS, REPLICA_SETS, SERVICES)  # They hold no data that is worth keeping.
 
 Make = Callable[..., Any]
@@ -65,6 +70,7 @@ class OperatorTest(NamedTuple):
     rules: Sequence[Object] = ()  # The operator's RBAC rules; by default it may do everything.
     keeps: Sequence[Resource] | None = None  # The kinds whose objects may outlive their owner; None if unspecified.
     rests: bool | None = None  # Whether the operator must become idle; None if unspecified.
+    webhooks: OperatorWebhooks | None = None  # Those that the operator serves itself.
     is_slow: bool = False  # It was seen to finish its work minutes after the cluster was quiet.
 
     @property
@@ -76,6 +82,12 @@ class OperatorTest(NamedTuple):
     def is_paced(self) -> bool:
         """Whether the operator keeps the real clock."""
         return self.executable is not None and self.executable.speed is not None
+
+    @property
+    def has_fixed_webhook_port(self) -> bool:
+        """Whether the operator serves webhooks on the same port at every start, so that only one copy can run."""
+        program = self.executable
+        return self.webhooks is not None and program is not None and not has_own_port(program.words, program.variables)
 
     @property
     def name(self) -> str:
@@ -139,6 +151,7 @@ class Runner:
         self._life: Mapping[str, Any] = arguments.get(LIFE) or {}
         self._story: Story | None = None
         self._process: OperatorProcess | None = None
+        self._webhooks: WebhookService | None = None
         self._ending: FinalState = {}
         self._has_usual_life = False
         self._changed: Sequence[str] = ()
@@ -195,6 +208,11 @@ class Runner:
             if self._subject.rules:
                 await allow(cluster, self._subject.name, self._subject.rules)
             await cluster.run_for(1 + LATER_SECONDS * self._draws)
+            if self._subject.webhooks is not None:
+                from kubesim.testing.webhook_service import WebhookService  # It needs cryptography.
+
+                self._webhooks = WebhookService(cluster, self._subject.webhooks)
+                await self._webhooks.install(self._subject.kinds)
             process = OperatorProcess(cluster, self._subject.name, self._planned, self._fail)
             self._story = story
             self._process = process
@@ -215,6 +233,8 @@ class Runner:
             order.life = lambda: installed.life if isinstance(installed, Process) else None
         self._is_program = self._subject.executable is not None or isinstance(cluster.running(process.name), Program)
         process.begin()
+        if self._webhooks is not None:
+            await self._webhooks.wait_until_ready()
         self._started_at = cluster.sim.clock.timestamp()
         conditions = ConditionScope()
         await self._run_body(cluster, process)
@@ -245,8 +265,9 @@ class Runner:
                 if self._subject.kinds and not process.steps.seen and not process.writes:
                     raise MistakeError(f"the test created nothing, so the operator has no work ({error})") from error
             raise
-        except (KubectlError, InvalidError, UnknownKindError, NameError, ImportError) as error:
-            if self._planned or (process.writes and not isinstance(error, ImportError)):
+        except Exception as error:
+            is_early = not process.writes and isinstance(error, SETUP_ERRORS)
+            if self._planned or not (is_early or isinstance(error, ImportError) or is_from_webhook(error)):
                 raise
             raise MistakeError(str(error)) from error
 
@@ -302,17 +323,18 @@ class Runner:
             cluster.faults.restart(name)
         else:
             user = ClientCertificate(self._subject.name) if self._subject.rules else ADMIN
-            cluster.add(name, lambda client: component(operator, cluster, Client(client.transport, name, user)))
+
+            def create(client: Client) -> Any:
+                made = component(operator, cluster, Client(client.transport, name, user))
+                if self._webhooks is not None:
+                    made.webhooks = self._webhooks
+                return made
+
+            cluster.add(name, create)
 
     async def _delete_and_check(self, cluster: SimCluster, process: OperatorProcess) -> None:
         """Deletes the test's objects, and checks that nothing is left behind."""
-        roots = process.steps.roots
-        for resource, key in roots:
-            namespace, _, name = key.rpartition("/")
-            try:
-                await cluster.client.delete(resource, name, namespace)
-            except NotFoundError:
-                continue
+        await process.steps.delete_roots(has_faults=bool(self._planned))
         await self._settle(cluster, process)
         await wait_for_convergence(lambda: self._check_leftovers(cluster, process) is not None or self._may_still_go())
         if (error := self._check_leftovers(cluster, process)) is not None:

@@ -46,7 +46,8 @@ OTHER_DRAWS = (Fault(DRAWS, 1),)
 PORT_IN_USE = re.compile("address already in use|only one usage of each socket address", re.IGNORECASE)
 REPLICA_SKIPPED = (
     "The fault family second_replica was skipped: a second replica cannot start, because its port is in use. To test "
-    "a failover, turn off the operator's listeners, for example with --health-probe-bind-address=0"
+    "a failover, turn off the operator's listeners, for example with --health-probe-bind-address=0, and pass its "
+    "webhook server {webhook-port}"
 )
 
 

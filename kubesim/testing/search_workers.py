@@ -21,6 +21,7 @@ from kubesim.testing.errors import MistakeError
 from kubesim.testing.findings import Arguments
 from kubesim.testing.play import OperatorTest
 from kubesim.testing.sweep_runs import SWEEP
+from kubesim.testing.webhook_manifests import PORT
 from kubesim.testing.worker_pool import Pickled, Reply, Worker, WorkerDiedError, WorkerPool, pickled
 from kubesim.testing.worker_runs import WORKERS, Passed, Task, UnsuitableTestError, WorkerRuns, state_of
 
@@ -56,6 +57,9 @@ class SearchWorkers:
         workers = requested_workers(workers)
         if workers is None and subject.executable is not None:
             workers = 1  # The ports and files of a child process could collide, and cannot be checked.
+        if workers is not None and workers > 1 and subject.has_fixed_webhook_port:
+            self.obstacle = f"the operator's webhook port is fixed; pass it {PORT}"
+            workers = 1
         self.is_automatic = workers is None
         self._processes_max = min(usable_cpus(), WORKERS_MAX) if workers is None else workers
         self._subject = subject

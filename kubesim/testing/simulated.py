@@ -33,6 +33,7 @@ from kubesim.testing.report import describe, report, report_findings
 from kubesim.testing.search import FINDINGS, Arguments, Failure, Search
 from kubesim.testing.story import as_text
 from kubesim.testing.sweep_runs import swept
+from kubesim.testing.webhook_manifests import webhooks_of
 
 SEED = 7
 SECONDS = 10.0
@@ -49,6 +50,8 @@ def simulate(
     explore: Exploration | Literal["all"] | None = None,
     kinds: Sequence[CustomKind | Object | str | Path] | str | Path = (),
     rules: Sequence[Object] | str | Path = (),
+    webhooks: Sequence[str | Path] | str | Path = (),
+    webhook_port: int | None = None,
     keeps: Sequence[Resource] | None = None,
     rests: bool | None = None,
     seconds: float = SECONDS,
@@ -66,6 +69,7 @@ def simulate(
     * `kinds`: the custom kinds, or files and directories with CustomResourceDefinitions; by default the kinds that
       `crd` loaded in the test's module.
     * `rules`: the operator's RBAC rules, or a file with its ClusterRole. A forbidden request fails the test.
+    * `webhooks`, `webhook_port`: the files with the webhook configurations that a binary serves, and its fixed port.
     * `keeps`: the only kinds whose objects may outlive the object for which they were created.
     * `rests`: whether the operator must stop changing objects once its work is done.
     * `seconds`, `runs`: the search limit, in CPU seconds or as a number of runs.
@@ -78,6 +82,7 @@ def simulate(
     exploration = exploration_of(explore)
     allowed = rules_in(Path(rules)) if isinstance(rules, str | Path) else tuple(rules)
     options = {**CLUSTER_OPTIONS, **cluster}
+    webhook_files = [Path(each) for each in ([webhooks] if isinstance(webhooks, str | Path) else webhooks)]
 
     def decorate(test: Test) -> Callable[..., None]:
         parameters = inspect.signature(test).parameters
@@ -89,9 +94,10 @@ def simulate(
             if "cluster" not in parameters and not any(each.kind is each.VAR_KEYWORD for each in parameters.values()):
                 raise MistakeError(f"the test has no `cluster` parameter: write `async def {test.__name__}(cluster)`")
             loaded = [each for each in test.__globals__.values() if isinstance(each, CustomKind)]
-            known = custom_kinds(kinds or loaded)
+            make = operator_of(operator)
+            served, known = webhooks_of(make, webhook_files, custom_kinds(kinds or loaded), webhook_port)
             body = Body(test, arguments, fixtures)
-            subject = OperatorTest(body, operator_of(operator), known, {**options, **swept()}, allowed, keeps, rests)
+            subject = OperatorTest(body, make, known, {**options, **swept()}, allowed, keeps, rests, served)
             search = Search(subject, exploration, seconds, runs, findings=findings, workers=workers)
             run_test(id_of(test), search, strategies, examples)
 

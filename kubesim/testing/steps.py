@@ -6,10 +6,11 @@ A transport between the test and the API server does this transparently.
 from __future__ import annotations
 
 import asyncio
+import re
 from collections.abc import Callable
 from contextlib import AbstractContextManager
 
-from kubesim.api.errors import InvalidError, NotFoundError
+from kubesim.api.errors import ApiError, InvalidError, NotFoundError
 from kubesim.api.resources import CUSTOM_RESOURCE_DEFINITIONS, NAMESPACES, Resource
 from kubesim.api.session import Session
 from kubesim.api.stored import Object, Stored
@@ -18,13 +19,16 @@ from kubesim.client.client import Client
 from kubesim.client.gate import WRITES
 from kubesim.cluster import ADMIN, SimCluster
 from kubesim.testing.custom_kind import SIZES
-from kubesim.testing.errors import BrokenInvariantError
+from kubesim.testing.errors import BrokenInvariantError, MistakeError
 from kubesim.testing.fault import AGAIN, GROWN, Fault, Step
 from kubesim.testing.leadership import is_kopf_peering
 
 SCAFFOLDING = (CUSTOM_RESOURCE_DEFINITIONS, NAMESPACES)
 DETOUR_SECONDS = 20.0  # After each part of a detour.
 GONE_SECONDS_MAX = 900
+DELETION_ROUNDS_MAX = 10
+DENIAL = re.compile(r'admission webhook "[^"]*" denied the request')
+WEBHOOK_FAILURE = re.compile("failed calling webhook|conversion webhook for ")
 
 Place = tuple[Resource, str]
 
@@ -106,12 +110,45 @@ class Steps:
         client = self._client()
         try:
             stored = await client.create(request.resource, small)
-        except InvalidError:  # The kind allows no smaller size.
-            return await self._transport.request(request)
+        except ApiError as error:
+            if not is_rejection(error):
+                raise
+            return await self._transport.request(request)  # The kind allows no smaller size.
         await asyncio.sleep(wait_seconds)
         sizes = {name: value for name, value in wanted["spec"].items() if small["spec"][name] != value}
-        grown = await client.merge_patch(request.resource, stored.name, {"spec": sizes}, stored.namespace)
+        try:
+            grown = await client.merge_patch(request.resource, stored.name, {"spec": sizes}, stored.namespace)
+        except ApiError as error:
+            if not is_rejection(error):
+                raise
+            await self.delete(request.resource, stored)  # The size is immutable.
+            return await self._transport.request(request)
         return Response(stored=grown)
+
+    async def delete_roots(self, *, has_faults: bool) -> None:
+        """Deletes the test's objects. A webhook may protect one until others are gone, so a denial is retried."""
+        remaining = list(self.roots)
+        for _ in range(DELETION_ROUNDS_MAX):
+            denied = {place: denial for place in remaining if (denial := await self._delete_root(*place))}
+            if not denied:
+                return
+            remaining = list(denied)
+            await asyncio.sleep(DETOUR_SECONDS)
+        resource, key = remaining[0]
+        message = f"the test cannot delete {resource.kind} {key} at its end: {denied[resource, key]}"
+        raise BrokenInvariantError(message) if has_faults else MistakeError(message)
+
+    async def _delete_root(self, resource: Resource, key: str) -> str:
+        """Returns the message of a webhook's denial, or "" without one."""
+        namespace, _, name = key.rpartition("/")
+        try:
+            await self._cluster.client.delete(resource, name, namespace)
+        except ApiError as error:
+            if DENIAL.search(error.message):
+                return error.message
+            if not isinstance(error, NotFoundError):
+                raise
+        return ""
 
     async def delete(self, resource: Resource, stored: Stored) -> None:
         """Deletes an object and waits until it is gone."""
@@ -158,6 +195,16 @@ def smaller(body: object) -> Object | None:
         return None
     sizes = {name: spec[name] - 1 for name in SIZES if isinstance(spec.get(name), int) and spec[name] > 1}
     return {**body, "spec": {**spec, **sizes}} if sizes else None  # type: ignore[dict-item]
+
+
+def is_from_webhook(error: Exception) -> bool:
+    """Whether a webhook has denied a request, or has failed."""
+    return any(pattern.search(str(error)) for pattern in (DENIAL, WEBHOOK_FAILURE))
+
+
+def is_rejection(error: ApiError) -> bool:
+    """Whether the schema or an admission webhook does not allow a write."""
+    return isinstance(error, InvalidError) or DENIAL.search(error.message) is not None
 
 
 def stuck_deletion_error(resource: Resource, stored: Stored) -> BrokenInvariantError:

@@ -4,26 +4,32 @@ from __future__ import annotations
 
 import json
 import os
+import socket
 import subprocess
 from pathlib import Path
 
 import pytest
 from click.testing import CliRunner, Result
 
+from kubesim.api.errors import ApiError
 from kubesim.api.resources import CONFIG_MAPS
 from kubesim.cli.main import kubesim
 from kubesim.cluster import SimCluster
 from kubesim.history.recording.moments import PROGRAM
 from kubesim.kubectl.manifests import read_manifests
 from kubesim.system import child_clock
-from kubesim.testing import executable, faults, lockstep, simulate
+from kubesim.system.sockets import reserved_port
+from kubesim.testing import crd, executable, faults, lockstep, simulate
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(3600)]
 
 EXAMPLES = Path(__file__).parents[2] / "examples" / "go-operators"
 UNUSUAL = Path(__file__).parent / "go_program"
+WEBHOOKS = Path(__file__).parent / "go_webhooks"
 WEBSITES = [EXAMPLES / "website.yaml", EXAMPLES / "website-changed.yaml"]
 OPTIONS = [f"--crd={EXAMPLES / 'crd.yaml'}", *(f"--apply={file}" for file in WEBSITES)]
+WITH_WEBHOOKS = ["test", "operator", f"--crd={WEBHOOKS / 'crd.yaml'}", f"--webhooks={WEBHOOKS / 'webhooks.yaml'}"]
+OWN_PORT = "--port={webhook-port}"
 # The operator, the fault family that shows its bug, and the finding.
 BUGS = [
     ("duplicate", faults.lost_answers(), "ConfigMap default/shop-…: there are 2 instead of 1"),
@@ -37,7 +43,7 @@ BUGS = [
 @pytest.fixture(scope="module")
 def binaries(tmp_path_factory: pytest.TempPathFactory) -> Path:
     directory = tmp_path_factory.mktemp("bin")
-    for source in (EXAMPLES, UNUSUAL):
+    for source in (EXAMPLES, UNUSUAL, WEBHOOKS):
         go(source, "go", "build", "-buildvcs=false", "-o", str(directory), ".")
     return directory
 
@@ -65,7 +71,7 @@ async def create_and_change(cluster: SimCluster) -> None:
 
 
 def test_the_go_sources_are_formatted_and_vetted() -> None:
-    assert go(EXAMPLES, "gofmt", "-l", ".", str(UNUSUAL)) == ""
+    assert go(EXAMPLES, "gofmt", "-l", ".", str(UNUSUAL), str(WEBHOOKS)) == ""
     go(EXAMPLES, "go", "vet", ".")
 
 
@@ -146,3 +152,99 @@ def test_a_go_binary_runs_in_paced_time_where_ptrace_is_refused(
 
     test()
     assert "paced time, because this system does not let kubesim control the clock" in capsys.readouterr().out
+
+
+def website(version: str, **spec: object) -> dict[str, object]:
+    return {"apiVersion": f"example.com/{version}", "kind": "Website", "metadata": {"name": "shop"}, "spec": spec}
+
+
+def title_in(cluster: SimCluster) -> str | None:
+    page = cluster.get(CONFIG_MAPS, "default/shop")
+    return page and page.object["data"]["title"]
+
+
+async def use_all_webhooks(cluster: SimCluster) -> None:
+    await cluster.apply(website("v2", replicas=2))
+    await cluster.run_until(lambda: title_in(cluster) == "shop in default")
+    await cluster.apply(website("v2", replicas=2, heading="Sale"))
+    await cluster.run_until(lambda: title_in(cluster) == "Sale")
+    with pytest.raises(ApiError, match="denied the request: replicas is immutable"):
+        await cluster.apply(website("v2", replicas=3, heading="Sale"))
+
+
+@pytest.mark.parametrize(
+    ("policy", "flag", "family"),
+    [
+        ("Fail", "--delay=5s", faults.away_during_each_step()),
+        ("Ignore", "--delay=5s", faults.away_during_each_step()),
+        ("Fail", "--leader-elect", faults.second_replica()),
+        ("Fail", "--certs={webhook-certs}", faults.detours()),
+    ],
+    ids=["restart", "restart with Ignore", "two replicas", "immutable size"],
+)
+def test_the_operators_webhooks_handle_every_write_of_the_test(
+    binaries: Path, tmp_path: Path, policy: str, flag: str, family: faults.Exploration
+) -> None:
+    manifests = tmp_path / "webhooks.yaml"
+    manifests.write_text((WEBHOOKS / "webhooks.yaml").read_text().replace("Policy: Fail", f"Policy: {policy}"))
+    command = [binaries / "webhooks", OWN_PORT, flag]
+    simulate(operator=command, kinds=WEBHOOKS / "crd.yaml", webhooks=manifests, explore=family, runs=4)(
+        use_all_webhooks
+    )()
+
+
+def test_webhooks_are_called_in_paced_time(binaries: Path) -> None:
+    async def test(cluster: SimCluster) -> None:
+        await cluster.apply(website("v2"))
+        assert (await cluster.client.get(kind.row, "shop", "default")).object["spec"] == {"title": "shop in default"}
+
+    kind = crd(WEBHOOKS / "crd.yaml")
+    operator = executable([binaries / "webhooks", OWN_PORT], speed=1000)
+    simulate(operator=operator, kinds=[kind], webhooks=WEBHOOKS / "webhooks.yaml")(test)()
+
+
+def test_a_fixed_webhook_port_allows_only_one_worker_and_one_replica(
+    binaries: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    with reserved_port() as port:
+        simulate(
+            operator=[binaries / "webhooks", f"--port={port}", "--leader-elect"],
+            kinds=WEBHOOKS / "crd.yaml",
+            webhooks=WEBHOOKS / "webhooks.yaml",
+            webhook_port=port,
+            explore=faults.second_replica() | faults.refused_writes(),
+            runs=4,
+            workers=2,
+        )(use_all_webhooks)()
+    summary = capsys.readouterr().out
+    assert "second_replica was skipped" in summary
+    assert "the operator's webhook port is fixed; pass it {webhook-port}" in summary
+
+
+def test_a_webhook_port_of_another_process_is_not_called(binaries: Path) -> None:
+    with socket.create_server(("127.0.0.1", 0)) as other:
+        port = other.getsockname()[1]
+        result = invoke(*WITH_WEBHOOKS, f"--webhook-port={port}", "--", binaries / "webhooks", f"--port={port}")
+        other.setblocking(False)
+        with pytest.raises(BlockingIOError):
+            other.accept()
+    assert f"Error: webhook port {port}: address already in use" in result.stderr
+
+
+def test_a_mistake_in_the_webhook_setup_is_no_finding(binaries: Path, tmp_path: Path) -> None:
+    operator = [binaries / "webhooks", OWN_PORT]
+    for size in (1, 2):
+        (tmp_path / f"{size}.json").write_text(json.dumps(website("v1", replicas=size)))
+    (tmp_path / "typo.yaml").write_text((WEBHOOKS / "webhooks.yaml").read_text().replace("/validate", "/typo"))
+    (tmp_path / "protects.yaml").write_text((WEBHOOKS / "webhooks.yaml").read_text().replace("UPDATE", "DELETE"))
+    for arguments, message in [
+        ([*WITH_WEBHOOKS[:3], "--webhooks=protects.yaml", "--apply=1.json", "--", *operator], "cannot delete Website"),
+        ([*WITH_WEBHOOKS, "--", *operator, "--delay=1h"], "connection refused. It must serve HTTPS"),
+        ([*WITH_WEBHOOKS, "--apply=1.json", "--apply=2.json", "--", *operator], "replicas is immutable"),
+        ([*WITH_WEBHOOKS[:3], "--webhooks=typo.yaml", "--", *operator], "could not find the requested resource"),
+        ([*WITH_WEBHOOKS[:3], "--", binaries / "webhooks", "--port=0"], "webhook configurations with --webhooks"),
+        ([*WITH_WEBHOOKS[:3], "--", *operator], "--port={webhook-port} needs --webhooks"),
+        ([*WITH_WEBHOOKS, "--webhooks=1.json", "--", *operator], "1.json has no webhook configuration"),
+    ]:
+        result = invoke(*arguments)
+        assert message in result.stderr.partition("Error: ")[2], result.output

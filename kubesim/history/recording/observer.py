@@ -205,22 +205,30 @@ def is_heartbeat(change: Change) -> bool:
 
 
 def follow_custom_kinds(observer: Observer, informers: Informers) -> None:
-    """Watches each custom resource in its preferred version, until its CustomResourceDefinition is deleted.
+    """Watches each custom resource in one version, until its CustomResourceDefinition is deleted.
 
     `informers` watch the definitions. They are separate from the observer's informers, which share one random stream,
     so that the timing of a cluster without custom resources is not affected.
     """
 
     def see(definition: Stored) -> None:
-        for row in rows_of(definition.object)[:1]:
+        for row in observed_versions(definition.object)[:1]:
             if not observer.follows(row):
                 observer.follow(row)
 
     def forget(definition: Stored) -> None:
-        for row in rows_of(definition.object)[:1]:
+        for row in observed_versions(definition.object)[:1]:
             if observer.follows(row):
                 observer.unfollow(row)
 
     informers.of(CUSTOM_RESOURCE_DEFINITIONS).add_handler(
         on_add=see, on_update=lambda _, new: see(new), on_delete=forget
     )
+
+
+def observed_versions(definition: Object) -> list[Resource]:
+    """The served versions, best first. The storage version is readable even while a conversion webhook is down."""
+    rows = list(rows_of(definition))
+    if (definition["spec"].get("conversion") or {}).get("strategy") == "Webhook":
+        rows.sort(key=lambda row: row.api_version != row.stored_as)
+    return rows

@@ -1,0 +1,90 @@
+"""Reads the manifests of the admission and conversion webhooks that an operator serves itself."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from typing import NamedTuple
+
+from kubesim.api.resources import CUSTOM_RESOURCE_DEFINITIONS, MUTATING_WEBHOOKS, VALIDATING_WEBHOOKS
+from kubesim.api.stored import Object
+from kubesim.kubectl.manifests import read_manifests
+from kubesim.testing.custom_kind import CustomKind, from_definition
+from kubesim.testing.errors import MistakeError
+from kubesim.testing.executables import Executable
+
+DEFAULT_PORT = 9443  # Of controller-runtime.
+PORT = "{webhook-port}"
+CERTIFICATES = "{webhook-certs}"
+SUFFIXES = (".yaml", ".yml", ".json")
+KUSTOMIZE_FILES = ("kustomization", "kustomizeconfig")
+
+
+class OperatorWebhooks(NamedTuple):
+    """The webhook configurations of an operator, and the port that it listens on unless its command has `PORT`."""
+
+    configurations: Sequence[Object]
+    port: int = DEFAULT_PORT
+
+
+def webhooks_of(
+    operator: object, paths: Sequence[Path], kinds: Sequence[CustomKind], port: int | None
+) -> tuple[OperatorWebhooks | None, list[CustomKind]]:
+    """Returns the webhooks in these files or directories, and `kinds` with the conversion webhooks among them.
+
+    A conversion webhook may be in a complete CRD, or in a patch such as those in Kubebuilder's config/crd/patches.
+    """
+    check_command(operator, port, has_webhooks=bool(paths))
+    if not paths:
+        return None, list(kinds)
+    configurations: list[Object] = []
+    by_name = {kind.qualified: kind for kind in kinds}
+    for path in paths:
+        objects = objects_in(path)
+        found = [each for each in objects if each["kind"] in (MUTATING_WEBHOOKS.kind, VALIDATING_WEBHOOKS.kind)]
+        patches = [each for each in objects if each["kind"] == CUSTOM_RESOURCE_DEFINITIONS.kind and conversion_of(each)]
+        if not found and not patches:
+            raise MistakeError(f"{path} has no webhook configuration and no CRD with a conversion webhook")
+        configurations += found
+        for patch in patches:
+            name = (patch.get("metadata") or {}).get("name")
+            if name not in by_name:
+                raise MistakeError(f"{path} has a conversion webhook for {name}: name that CRD in `kinds`")
+            definition = by_name[name].definition
+            spec = {**definition["spec"], "conversion": patch["spec"]["conversion"]}
+            by_name[name] = from_definition({**definition, "spec": spec})
+    return OperatorWebhooks(configurations, port or DEFAULT_PORT), list(by_name.values())
+
+
+def check_command(operator: object, port: int | None, *, has_webhooks: bool) -> None:
+    """Rejects options that would have no effect."""
+    if not isinstance(operator, Executable):
+        if has_webhooks:
+            raise MistakeError("`webhooks` needs a child process: give a Python program `speed`, such as 20")
+    elif not has_webhooks:
+        for word in (*operator.words, *operator.variables.values()):
+            if PORT in word or CERTIFICATES in word:
+                raise MistakeError(f"{word} needs `webhooks`, which names the operator's webhook configurations")
+    elif port is not None and has_own_port(operator.words, operator.variables):
+        raise MistakeError(f"the command takes its port from {PORT}, so omit `webhook_port`")
+    if port is not None and not has_webhooks:
+        raise MistakeError("`webhook_port` needs `webhooks`, which names the operator's webhook configurations")
+
+
+def has_own_port(words: Sequence[str], variables: Mapping[str, str]) -> bool:
+    """Whether a command takes its webhook port from kubesim, so that several copies of it can run at once."""
+    return any(PORT in word for word in (*words, *variables.values()))
+
+
+def objects_in(path: Path) -> list[Object]:
+    """The objects in a file or a directory."""
+    files = [file for file in sorted(path.glob("*")) if file.suffix in SUFFIXES and file.stem not in KUSTOMIZE_FILES]
+    return [each.object for file in files or [path] for each in read_manifests(file)]
+
+
+def conversion_of(definition: Object) -> Object | None:
+    """The conversion webhook of a CRD, if it has one."""
+    spec = definition.get("spec")
+    conversion = spec.get("conversion") if isinstance(spec, dict) else None
+    webhook = conversion.get("webhook") if isinstance(conversion, dict) else None
+    return webhook if isinstance(webhook, dict) else None
