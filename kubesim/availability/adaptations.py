@@ -27,6 +27,7 @@ def adapt_workloads(
     objects: Sequence[Object], custom: Sequence[Object], schedulers: Collection[str]
 ) -> tuple[list[Object], list[str]]:
     """The objects as they are applied, and the assumptions. The cluster runs these `schedulers`."""
+    scalers = [each for each in custom if each["kind"] == "ScaledObject"]
     adapted = []
     assumed: dict[str, list[str]] = {}
     for obj in objects:
@@ -35,13 +36,12 @@ def adapt_workloads(
         with suppress(*MALFORMED):
             for spec in pod_specs(obj):
                 path = _path_of_pod_spec(obj)
-                changes = list(_changes(spec, schedulers))
-                for sentence, found, fields in changes:
+                for sentence, found, fields in _changes(spec, schedulers):
                     names += [(sentence, name) for name in found]
                     result = with_fields(result, fields, *path)
                 result = _without_device_claims(result, path) if spec.get("resourceClaims") else result
                 result = _without_local_app_armor(result, path, names)
-            for scaler in _scaled_objects_of(obj, custom):
+            for scaler in _scaled_objects_of(obj, scalers):
                 names.append((KEDA, scaler["metadata"]["name"]))
                 result = with_fields(result, {"replicas": max(1, scaler["spec"].get("minReplicaCount") or 0)}, "spec")
         adapted.append(result)
@@ -101,9 +101,9 @@ def _without_local_app_armor(obj: Object, path: Sequence[str], names: list[tuple
     return with_fields(obj, {**spec, **changes}, *path)
 
 
-def _scaled_objects_of(obj: Object, custom: Sequence[Object]) -> Iterator[Object]:
+def _scaled_objects_of(obj: Object, scalers: Sequence[Object]) -> Iterator[Object]:
     metadata = obj["metadata"]
-    for scaler in (each for each in custom if each["kind"] == "ScaledObject"):
+    for scaler in scalers:
         target = field(scaler, "spec.scaleTargetRef") or {}
         found = (target.get("kind") or "Deployment", scaler["metadata"]["namespace"], target.get("name"))
         if found == (obj["kind"], metadata.get("namespace"), metadata["name"]):

@@ -21,7 +21,7 @@ from kubesim.kubelet.admission import host_ports, ports_conflict
 HOSTNAME = "kubernetes.io/hostname"
 JOB_KINDS = ("Job", "CronJob")
 # What reading an invalid object raises. The API server rejects that object later, with an exact message.
-MALFORMED = (AttributeError, KeyError, TypeError, ValueError, msgspec.ValidationError)
+MALFORMED = (ArithmeticError, AttributeError, KeyError, TypeError, ValueError, msgspec.ValidationError)
 
 Term = tuple[NodeSelectorRequirement, ...]  # A node has to meet all of them.
 
@@ -107,7 +107,7 @@ def autoscaled_pods(obj: Object, objects: Sequence[Object]) -> int | None:
 
 
 def _count(number: object) -> int:
-    return max(0, number) if isinstance(number, int) else 1
+    return max(0, int(number)) if isinstance(number, int | float) else 1
 
 
 def _in_namespace(kind: str, obj: Object, objects: Sequence[Object]) -> Iterator[Object]:

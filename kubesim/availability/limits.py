@@ -11,9 +11,10 @@ from kubesim.availability.demands import JOB_KINDS, MALFORMED, autoscaled_pods, 
 from kubesim.containers.profile import BEHAVIOUR_ANNOTATION, annotated_behaviours
 from kubesim.interop.importing.world import pod_specs
 from kubesim.kubectl.manifests import ManifestError
+from kubesim.kubelet.hooks import SLEEP
 
 OBJECTS_MAX = 2000
-PODS_MAX = 500
+PODS_MAX = 300
 WAIT_SECONDS_MAX = 3600
 GRACE_SECONDS_MAX = 86_400
 PROBES = ("startupProbe", "readinessProbe")
@@ -59,10 +60,13 @@ def _check_durations(subject: str, obj: Object, spec: Object) -> None:
 
 def _durations(obj: Object, spec: Object) -> Iterator[tuple[str, object, int]]:
     """The settings that make the search wait, each with its seconds and its limit."""
-    yield "terminationGracePeriodSeconds", spec.get("terminationGracePeriodSeconds"), GRACE_SECONDS_MAX
+    grace = spec.get("terminationGracePeriodSeconds")
+    yield "terminationGracePeriodSeconds", grace, GRACE_SECONDS_MAX
     yield "minReadySeconds", obj["spec"].get("minReadySeconds"), WAIT_SECONDS_MAX
     for container in (*(spec.get("initContainers") or ()), *spec["containers"]):
-        yield "the sleep of preStop", field(container, "lifecycle.preStop.sleep.seconds"), WAIT_SECONDS_MAX
+        command = " ".join(field(container, "lifecycle.preStop.exec.command") or ())
+        sleep = field(container, "lifecycle.preStop.sleep.seconds") or sum(map(float, SLEEP.findall(command)))
+        yield "the sleep of preStop", min(sleep, grace or 0), WAIT_SECONDS_MAX
         for name in (each for each in PROBES if container.get(each)):
             probe = container[name]
             periods = (probe.get("periodSeconds") or 0) * (probe.get("successThreshold") or 1)

@@ -101,7 +101,7 @@ def _filled_secrets(objects: Sequence[Object], custom: Sequence[Object]) -> Supp
         _with_keys(obj, "stringData", keys)
         for obj in objects
         if obj["kind"] == "Secret" and (key_of(obj)[1:] in targets or not (obj.get("data") or obj.get("stringData")))
-        if (keys := used.get(key_of(obj)[1:]))
+        if (keys := used.get(key_of(obj)[1:])) and isinstance(obj.get("stringData") or {}, dict)
     ]
     return Supplied(filled, f"A program fills these Secrets with the keys that the Pods use: {_names(filled)}.")
 
@@ -139,12 +139,13 @@ def _config_maps(objects: Sequence[Object], known: dict[Key, Object], custom: Se
     for obj in objects:
         for name, keys in (each for spec in pod_specs(obj) for each in _config_map_references(spec)):
             used.setdefault(("ConfigMap", key_of(obj)[1], name), []).extend(keys)
+    own = {key_of(obj): obj for obj in objects}
     filled = []
     for key, keys in used.items():
-        metadata = known[key]["metadata"] if key in known else {}
+        metadata = own[key]["metadata"] if key in own and isinstance(own[key].get("data") or {}, dict) else {}
         marks = [*(metadata.get("labels") or ()), *(metadata.get("annotations") or ())]
         if any(each in marks for each in INJECTS_CERTIFICATES) or (key not in known and key[2] in published):
-            filled.append(_with_keys(known.get(key) or _namespaced_object(*key), "data", keys))
+            filled.append(_with_keys(own.get(key) or _namespaced_object(*key), "data", keys))
     return Supplied(filled, f"A program publishes CA certificates in these ConfigMaps: {_names(filled)}.")
 
 

@@ -142,6 +142,7 @@ def test_the_minimum_of_an_autoscaler_or_of_keda_is_the_number_of_replicas():
     [
         ([workload(replicas=100_000)], "100,000 Pods.* lower replicas"),
         ([{**workload(kind="Job"), "spec": {**workload()["spec"], "parallelism": 9999}}], "9,999 of them in Job web"),
+        ([workload(replicas=1e5)], "100,000 Pods"),
         ([workload(replicas=150, affinity=apart())], "more than 100 nodes"),
         ([workload(f"web-{index}", 0) for index in range(2001)], "2,001 objects"),
         ([workload(terminationGracePeriodSeconds=10**9)], "terminationGracePeriodSeconds is 1,000,000,000 s"),
