@@ -33,7 +33,7 @@ from kubesim.containers.profile import BEHAVIOUR_ANNOTATION, HEALTHY_STARTUP_SEC
 from kubesim.interop.importing.world import key_of, pod_specs
 from kubesim.kubectl.errors import FAILURES
 from kubesim.kubectl.manifests import ManifestError
-from kubesim.scheduler.config.configuration import DEFAULT_SCHEDULER_NAME
+from kubesim.scheduler.pod_info import DEFAULT_SCHEDULER_NAME
 
 BEHAVIOR: Final = "healthy"
 SUPPLIED_RESOURCES = (

@@ -13,7 +13,7 @@ from kubesim.api.selectors import label_selector
 from kubesim.api.stored import Object
 from kubesim.api.views import Container, NodeSelector, NodeSelectorRequirement, PodSpec
 from kubesim.api.views.base import read
-from kubesim.api.views.core_affinity import PodAffinityTerm, TopologySpreadConstraint
+from kubesim.api.views.core_affinity import Affinity, PodAffinityTerm, TopologySpreadConstraint
 from kubesim.api.views.core_container import ResourceRequirements
 from kubesim.interop.importing.world import pod_specs
 from kubesim.kubelet.admission import host_ports, ports_conflict
@@ -47,8 +47,10 @@ class Demand(msgspec.Struct, frozen=True, eq=False):
     def topology_keys(self) -> list[str]:
         """The node labels by which its Pods are spread, kept apart or kept together."""
         keys = [each.topology_key for each in self.spec.topology_spread_constraints]
-        affinity = self.spec.affinity
-        for rules in filter(None, (affinity.pod_affinity, affinity.pod_anti_affinity) if affinity else ()):
+        affinity = self.spec.affinity or Affinity()
+        for rules in (affinity.pod_affinity, affinity.pod_anti_affinity):
+            if rules is None:
+                continue
             preferred = (each.pod_affinity_term for each in rules.preferred_during_scheduling_ignored_during_execution)
             terms = (*rules.required_during_scheduling_ignored_during_execution, *preferred)
             keys += [term.topology_key for term in terms if term is not None]

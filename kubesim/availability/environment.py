@@ -70,9 +70,9 @@ class Environment:
         self._install_seconds = 0.0 if self._source is None else self._source.scenario.spec.until
         self._webhook_seconds = self._install_seconds
         _check_testable(plan_installation(objects))
+        about_nodes: list[str] = []
         if isinstance(cluster, Loaded):
             self._spec = _spec_of_scenario(cluster)
-            about_nodes = []
         else:
             nodes, about_nodes = fit_nodes(cluster, list(_installed(releases or [objects])))
             self._spec = {"cluster": {"behavior": BEHAVIOR, "nodes": nodes}}

@@ -52,7 +52,7 @@ def fit_nodes(shape: ClusterShape, releases: Sequence[Sequence[Object]]) -> Fitt
         )
     stated = {name: size for name, size in ((CPU, shape.cpu), (MEMORY, shape.memory)) if size is not None}
     nodes = []
-    assumptions = []
+    assumptions: list[str] = []
     for pool in dict.fromkeys(node.pool for node in planned):
         own = [node for node in planned if node.pool is pool]
         size = {CPU: DEFAULT_SIZE[CPU], MEMORY: DEFAULT_SIZE[MEMORY], **_larger_size(own, demands), **stated}
