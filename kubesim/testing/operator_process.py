@@ -48,6 +48,7 @@ REACTION_SECONDS = 30.0  # The time after a fault for the operator to restart or
 RECONNECTED_SECONDS = 120.0  # A connection times out after 45 s, and an informer backs off for at most 60 s.
 
 LASTING = (verbs.LATE, verbs.LATE_ONE, verbs.ORDER, verbs.PRIORITIES, verbs.DELAY, verbs.REPEAT, verbs.UNEVEN)
+UNCOUNTED = frozenset({"events", "leases"})
 CHANGED = "kubesim.dev/changed-meanwhile"
 VERSION_REQUIRED = "must be specified for an update"
 # An RBAC denial. Other 403 errors depend on the cluster's state: an exceeded quota, a terminating namespace.
@@ -350,7 +351,7 @@ class OperatorProcess:
 
 def is_counted(resource: Resource) -> bool:
     """Whether a write to a resource is part of the operator's work."""
-    return resource.plural not in ("events", "leases") and not is_kopf_peering(resource)
+    return resource.plural not in UNCOUNTED and not is_kopf_peering(resource)
 
 
 def name_of(request: Request) -> str:
