@@ -188,9 +188,6 @@ class Inspector:
                 self.notes.append(f"A Pod of {workload.subject} is Pending while a node is unavailable: {intent}.")
                 continue
             fix = fixes.for_blockers(workload, self._objects[workload], reasons)
-            if fix.advice == fixes.NO_NODE_LEFT[1] and not self._placement.has_spare_node(self._sequence[-1]):
-                self.notes.append(f"The cluster has no other node for {workload.subject} while one is unavailable.")
-                continue
             summary = f"A Pod of {workload.subject} cannot be scheduled on the remaining nodes"
             where = {"status.conditions[PodScheduled].status": "False"}
             check = {"get": f"pod/{pod.name}", "namespace": pod.namespace, "where": where}

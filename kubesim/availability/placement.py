@@ -35,7 +35,6 @@ class PlacedNode(msgspec.Struct, frozen=True):
     labels: dict[str, str]
     configuration: str  # What the scheduler can tell it apart by.
     workloads: tuple[Workload, ...]  # Sorted.
-    is_schedulable: bool = True  # For a Pod without tolerations.
 
     @property
     def zone(self) -> str:
@@ -72,12 +71,6 @@ class Placement(msgspec.Struct, frozen=True):
         """The nodes that run a Pod of these workloads."""
         wanted = set(workloads)
         return tuple(node.name for node in self.nodes if wanted.intersection(node.workloads))
-
-    def has_spare_node(self, disruption: Disruption) -> bool:
-        """Whether a disruption leaves a node that is neither tainted nor cordoned."""
-        lost = 1 if disruption.kind is DisruptionKind.NODE_UPGRADE else len(disruption.nodes)
-        affected = sum(node.is_schedulable for node in self.nodes if node.name in disruption.nodes)
-        return sum(node.is_schedulable for node in self.nodes) > min(lost, affected)
 
     def disruptions(self, application: Application) -> list[Disruption]:
         """The disruptions that affect the application, without symmetric ones. Cheaper ones come first."""
@@ -161,8 +154,5 @@ def _placed(node: Stored, workloads: list[Workload], constraints: str, finished:
     spec = node.object["spec"]
     configuration = [relevant, spec.get("taints"), spec.get("unschedulable"), node.object["status"].get("allocatable")]
     configuration.append(sorted({budget for name, budget in finished if name == node.name}))
-    is_tainted = any(taint["effect"] != "PreferNoSchedule" for taint in spec.get("taints") or ())
     encoded = json_codec.dumps(configuration, sort_keys=True).decode()
-    return PlacedNode(
-        node.name, labels, encoded, tuple(sorted(workloads)), not (is_tainted or spec.get("unschedulable"))
-    )
+    return PlacedNode(node.name, labels, encoded, tuple(sorted(workloads)))
