@@ -127,7 +127,7 @@ class Review:
         problems: list[Finding | Risk] = [*report.findings, *report.warnings]
         findings = [self._marked(each) for each in shortest(self._reported(report.findings))]
         warnings = self._reported(report.warnings)
-        reported = {(each.kind.value, each.subject) for each in (*findings, *warnings)}
+        reported = known_mistakes([*findings, *warnings])
         accepted = {(each.kind.value, each.subject): found for each in problems if (found := self._acceptance(each))}
         return msgspec.structs.replace(
             report,

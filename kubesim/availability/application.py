@@ -178,6 +178,8 @@ def is_tested(kind: str, key: str, objects: Sequence[Object]) -> bool:
 
 def _may_select_other_pods(cluster: SimCluster, service: Stored) -> bool:
     """Whether the selector fits a Job, a workload without Pods, or Pods that could add a label such as a role."""
+    if backends_of(cluster, service.key):  # In a test, an operator can own the Pods.
+        return True
     selector: dict[str, str] = service.object["spec"]["selector"]
     for owner, template in pod_templates(cluster).items():
         if owner.namespace != service.namespace:

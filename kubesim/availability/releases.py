@@ -101,7 +101,8 @@ class Release:
 
 def _is_explained(finding: Finding, others: Sequence[Finding]) -> bool:
     """Whether the new release has a finding of its upgrade in any rollout, or already after its installation."""
-    is_broken = any(each.kind is FindingKind.NOT_STARTED and each.subject == finding.subject for each in others)
+    kinds = (FindingKind.NOT_STARTED, FindingKind.PARTIAL_OUTAGE)
+    is_broken = any(each.kind in kinds and each.subject == finding.subject for each in others)
     return is_known(finding, known_mistakes(others)) or (is_broken and finding.kind is FindingKind.OUTAGE)
 
 

@@ -18,6 +18,7 @@ from kubesim.availability.findings import Disruption, DisruptionKind, Finding, F
 from kubesim.availability.placement import Placement, Signature, placement_of
 from kubesim.availability.selection import is_custom
 from kubesim.availability.trial import REPAIRS, Trial
+from kubesim.availability.untested import may_cause_pods
 from kubesim.sim import run
 
 Disruptions = tuple[Disruption, ...]
@@ -51,7 +52,7 @@ class Search:
         on_sequence: Callable[[Disruptions], None] = lambda _: None,
     ) -> None:
         self._environment = environment
-        self._has_operators = any(map(is_custom, objects))
+        self._has_operators = any(is_custom(obj) and may_cause_pods(obj) for obj in objects)
         self._options = options
         self._on_sequence = on_sequence
         self.application = Application(())

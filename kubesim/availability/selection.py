@@ -16,13 +16,13 @@ HOOK = "helm.sh/hook"
 INSTALL_HOOKS = {"pre-install", "post-install"}
 BUILT_IN_GROUPS = {row.api_version.rpartition("/")[0] for row in RESOURCES} | {"extensions"}
 # They affect only what programs may do and how traffic reaches a Service.
-ACCESS_KINDS = ("Role", "RoleBinding", "ClusterRole", "ClusterRoleBinding", "NetworkPolicy", "Ingress", "IngressClass")
+ACCESS_KINDS = ("Role", "RoleBinding", "ClusterRole", "ClusterRoleBinding", "NetworkPolicy", "IngressClass")
 
 NOT_AT_INSTALL = "Helm tests and hooks that do not run during an installation are left out: {}."
 CUSTOM = "No operator runs, so custom resources and their definitions are left out, with any Pods they would cause: {}."
 WEBHOOKS = "Webhooks that the application does not serve are assumed to accept every object, and are left out: {}."
 AGGREGATED = "Aggregated APIs are assumed to work, and are left out: {}."
-ACCESS = "Permissions, NetworkPolicies and Ingresses are assumed to be correct, and are left out: {}."
+ACCESS = "Permissions, NetworkPolicies and IngressClasses are assumed to be correct, and are left out: {}."
 REMOVED = "`helm template` does not know the cluster's APIs, so kinds that Kubernetes has removed are left out: {}."
 
 
@@ -110,7 +110,8 @@ def _reason_to_leave_out(obj: Object, *, is_helm: bool) -> str:
         return AGGREGATED
     if kind in ACCESS_KINDS:
         return ACCESS
-    return REMOVED if is_helm and kind == "PodSecurityPolicy" else ""
+    is_old_ingress = kind == "Ingress" and "beta" in obj["apiVersion"]  # Unlike other kinds, it had other fields.
+    return REMOVED if is_helm and (kind == "PodSecurityPolicy" or is_old_ingress) else ""
 
 
 def _is_from_helm(obj: Object) -> bool:

@@ -20,6 +20,12 @@ OTHER_KINDS = (
     "ObjectStore", "Volume", "Autoscaler", "ScaledObject", "Composition", "Assign",
 )  # fmt: skip
 OTHER_GROUPS = ("karpenter.sh", "cluster.x-k8s.io", "gatekeeper.sh", "fluxcd.io")  # For nodes, policies and charts.
+MONITORS = ("ServiceMonitor", "PodMonitor", "PrometheusRule", "Probe", "PodMonitoring", "VMServiceScrape")
+CONFIGURATION_GROUPS = (
+    "cert-manager.io", "external-secrets.io", "bitnami.com", "secrets-store.csi.x-k8s.io", "networking.istio.io",
+    "security.istio.io", "gateway.networking.k8s.io", "traefik.io", "route.openshift.io", "cilium.io", "keda.sh",
+    "autoscaling.k8s.io", "cloud.google.com", "networking.gke.io", "k8s.aws",
+)  # fmt: skip
 COUNTS = ("replicas", "instances", "numberOfInstances", "members", "clusterSize")
 TEMPLATE_DEPTH_MAX = 8
 
@@ -27,6 +33,11 @@ TEMPLATE_DEPTH_MAX = 8
 def untested_workloads(custom: Sequence[Object]) -> tuple[Untested, ...]:
     """The workloads among custom resources, each of which names its namespace."""
     return tuple(Untested(_subject(obj), REASON) for obj in custom if _is_workload(obj))
+
+
+def may_cause_pods(custom: Object) -> bool:
+    """Whether a custom resource could make an operator create Pods. One that only configures something cannot."""
+    return _is_workload(custom) or not (custom["kind"] in MONITORS or _group(custom).endswith(CONFIGURATION_GROUPS))
 
 
 def _subject(obj: Object) -> str:

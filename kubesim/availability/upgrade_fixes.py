@@ -43,7 +43,7 @@ ONE_AT_A_TIME = "Change the Pods in one release, and the Service in the next."
 def for_rejection(subject: str, plan: UpgradePlan, error: ApiError) -> tuple[str, Fix]:
     """The API server's reason for rejecting an object, without the dump of its value; and the fix."""
     obj = plan.new[subject]
-    cause = next(iter((error.details or {}).get("causes") or ()), {})
+    cause: Object = next(iter((error.details or {}).get("causes") or ()), {})
     path = cause.get("field") or "spec"
     reason = f"{path}: {_without_long_value(cause['message'])}" if cause.get("message") else error.message
     if (obj["kind"], path) == ("StatefulSet", "spec") and subject in plan.old:

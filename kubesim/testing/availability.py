@@ -16,7 +16,6 @@ from pathlib import Path
 
 import msgspec
 
-from kubesim.api.resources import CUSTOM_RESOURCE_DEFINITIONS
 from kubesim.api.stored import Object
 from kubesim.availability.application import Application, find_workloads
 from kubesim.availability.assumptions import BEHAVIOR, install
@@ -66,7 +65,7 @@ def stays_available(service: str, *more: str, max_downtime: float = 0) -> Abstra
 async def survives(
     *disruptions: Disruption, max_downtime: float = 0, quorums: Mapping[str, int | None] | None = None
 ) -> None:
-    """Waits until all workloads run, then runs and repairs each disruption.
+    """Waits until all workloads run, runs each CronJob once, and then runs and repairs each disruption.
 
     Any finding fails the test, including a Service that has no endpoint before the first disruption.
 
@@ -79,9 +78,8 @@ async def survives(
     await cluster.run_for(1)  # The observer has to see the objects that the test has just created.
     trial = Trial(_RunningTest(cluster), Application(find_workloads(cluster, ())))
     _fail_on(await trial.start())
-    # Without custom resources, no operator can create the Pods for a Service that selects none.
-    has_operators = bool(cluster.all(CUSTOM_RESOURCE_DEFINITIONS))
-    _fail_on(await trial.inspect((), quorums or {}, has_operators=has_operators))
+    # An operator of a test has already created its Pods, so it is no excuse for a Service without endpoints.
+    _fail_on(await trial.inspect((), quorums or {}, has_operators=False))
     for disruption in [_with_nodes(cluster, each) for each in disruptions]:
         findings = await trial.disrupt(disruption)
         _fail_on([each for each in findings if each.seconds is None or each.seconds > max_downtime])
