@@ -161,3 +161,12 @@ def test_a_service_across_single_replicas_is_a_single_replica_finding() -> None:
         objects.append({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": name}, "spec": spec})
     findings = report_of("-", stdin=yaml.safe_dump_all(objects))["findings"]
     assert [(each["kind"], each["fix"]["field"]) for each in findings] == [("single-replica", "spec.replicas")]
+
+
+@pytest.mark.parametrize(("kind", "is_reported"), [("ServiceMonitor", True), ("Prometheus", False)])
+def test_only_a_custom_resource_with_pods_explains_a_service_without_any(kind: str, is_reported: bool) -> None:
+    custom = f"---\n{{apiVersion: monitoring.coreos.com/v1, kind: {kind}, metadata: {{name: a}}}}\n"
+    service = "---\n{apiVersion: v1, kind: Service, metadata: {name: a}, spec: {selector: {a: b}, ports: [{port: 1}]}}"
+    result = invoke("test", "app", "-", "--depth=1", "--allow-single-replica", stdin=SINGLE + custom + service)
+    assert ("✘ Service default/a has no endpoint" in result.stdout) is is_reported
+    assert result.stdout.splitlines()[-1][0] == ("✘" if is_reported else "?")
