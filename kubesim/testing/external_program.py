@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import json
 import os
+import re
 import socket
 import subprocess
 import textwrap
@@ -45,6 +46,8 @@ CONNECT_SECONDS = 30.0
 PACED_POLL_SECONDS = 0.5  # Virtual seconds between two checks for output and for an exit.
 LAST_LINES = 15
 PANICS = ("panic: ", "fatal error: ")
+# One frame of the stack trace that zap logs after an error. The frames of a panic have arguments in parentheses.
+LOGGED_FRAME = re.compile(r"^\S*[^\s)]\n\t\S+\.(?:go|s):\d+$", re.MULTILINE)
 INHERITED = ("PATH", "LD_LIBRARY_PATH", "LANG", "SYSTEMROOT", "PATHEXT")
 # With one processor and no garbage collection below the limit, goroutines run in nearly the same order every time.
 GO_RUNTIME = {"GOMAXPROCS": "1", "GOGC": "off", "GOMEMLIMIT": "1GiB"}
@@ -236,10 +239,10 @@ class Output:
         self._lines_left = LINES_MAX
 
     def read(self) -> None:
-        """Reads the new lines. A long stack trace is cut, so that a report still shows the panic's message."""
+        """Reads the new lines. Stack traces are cut, so that a report still shows the message of an error."""
         text = self._file.read().decode(errors="replace")
         self._on_text(text)
-        lines = [line[:LINE_LENGTH_MAX].rstrip() for line in text.split("\n") if line.strip()]
+        lines = [line[:LINE_LENGTH_MAX].rstrip() for line in LOGGED_FRAME.sub("", text).split("\n") if line.strip()]
         panic = next((number for number, line in enumerate(lines) if line.startswith(PANICS)), len(lines))
         del lines[panic + OUTPUT_LINES_MAX :]
         self.last_lines += lines
