@@ -71,6 +71,7 @@ class Profile(msgspec.Struct, frozen=True):
     # By image or repository, as written in the manifest.
     behaviours: Mapping[str, Behaviour | type[Workload]] = MappingProxyType({})
     emits_events: bool = True  # False is an alias for `is_hollow=True`.
+    completes_init_containers: bool = False  # Only for hollow nodes, where they otherwise run forever, as in kubemark.
 
     def behaviour(
         self, image: str, command: tuple[str, ...], arguments: tuple[str, ...], context: StartContext = EMPTY_CONTEXT

@@ -164,7 +164,7 @@ class ContainerStarter:
                 attempt,
                 annotations,
                 environment,
-                ends=runs_to_completion(pod, container),
+                ends=runs_to_completion(pod, container, is_hollow=self._runtime.is_hollow),
                 places=places,
                 mounted=mounted,
                 plugins=plugins_of(volumes),
@@ -217,10 +217,12 @@ def runtime_error(reason: str, container: ContainerSpec, error: CriError) -> Sta
     return StartError(reason, error.description, decision)
 
 
-def runs_to_completion(pod: PodState, container: ContainerSpec) -> bool:
-    """Whether a container is expected to exit: an init container, or a container of a Job or a Helm hook."""
+def runs_to_completion(pod: PodState, container: ContainerSpec, *, is_hollow: bool = False) -> bool:
+    """Whether a container is expected to exit: an init container or, except on a hollow node, one of a Job or hook."""
     if any(each.name == container.name for each in pod.spec.init_containers):
         return container.restart_policy != "Always"
+    if is_hollow:
+        return False
     metadata = pod.stored.object["metadata"]
     if "helm.sh/hook" in (metadata.get("annotations") or {}):
         return True

@@ -15,6 +15,7 @@ import asyncio
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from types import MappingProxyType
 
+import msgspec
 from msgspec import structs
 
 from kubesim.api.traffic import program_of
@@ -36,7 +37,7 @@ from kubesim.containers.profile import (
     healthy_behaviour,
     is_live,
 )
-from kubesim.containers.program import ENDS, SERVES, Control, Exit, ResourceUse, Signal
+from kubesim.containers.program import ENDS, MOMENT_SECONDS, SERVES, Control, Exit, ResourceUse, Signal
 from kubesim.containers.running_container import ExecError, RunningContainer
 from kubesim.containers.start_errors import RUNC_BYTES, app_armor_profiles, missing_profile
 from kubesim.runtime.catch_up import CatchUp
@@ -256,6 +257,8 @@ class RuntimeService(ImageService):
         main = main_process(known, spec.command, spec.args)
         security = spec.security_context or {}
         if configured is not None and not profile.interprets_commands:
+            if profile.completes_init_containers and context.how == ENDS and configured is profile.default:
+                configured = msgspec.structs.replace(configured, run_seconds=MOMENT_SECONDS)
             return main, configured, False
         if not main.is_own:
             message = [path] if (path := spec.termination_message_path) not in ("", TERMINATION_LOG) else []

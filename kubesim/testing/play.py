@@ -14,6 +14,8 @@ from collections import Counter
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+import msgspec
+
 from kubesim.api.errors import InvalidError
 from kubesim.api.resources import DAEMON_SETS, DEPLOYMENTS, REPLICA_SETS, SERVICES, STATEFUL_SETS, Resource
 from kubesim.api.stored import Object
@@ -23,6 +25,7 @@ from kubesim.client.informer import Informers
 from kubesim.cluster import ADMIN, NotReachedError, SimCluster
 from kubesim.cluster.reader import UnknownKindError
 from kubesim.kubectl import KubectlError
+from kubesim.runtime import HOLLOW
 from kubesim.sim import Chance, DeadlockError, LivelockError, Process, run
 from kubesim.sim.orders import DelayedOrder, PriorityOrder
 from kubesim.testing import fault as verbs
@@ -199,6 +202,8 @@ class Runner:
     async def _run_cluster(self, order: DelayedOrder | PriorityOrder) -> None:
         options = dict(self._subject.options)
         options["seed"] = options.get("seed", 0) + self._draws
+        if options.get("behavior") == HOLLOW.name:  # An operator's Pods must become Ready.
+            options["behavior"] = msgspec.structs.replace(HOLLOW, completes_init_containers=True)
         cluster = RecoveringCluster(**options)
         PRESENT.set(cluster)
         story = Story(cluster)

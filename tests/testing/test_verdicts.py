@@ -262,3 +262,18 @@ def test_kinds_come_from_a_file_with_several_definitions(kinds):
     simulate(operator=does_nothing, kinds=kinds, nodes=0)(uses_both)()
     with pytest.raises(ValueError, match="found 2; select one with kind=: Site, Shop"):
         crd("crds/all.yaml")
+
+
+def test_init_containers_complete_but_sidecars_and_jobs_keep_running():
+    @simulate(nodes=1)
+    async def test(cluster):
+        init = [{"name": "setup", "image": "setup"}, {"name": "proxy", "image": "proxy", "restartPolicy": "Always"}]
+        spec = {"initContainers": init, "containers": [{"name": "main", "image": "main"}], "restartPolicy": "Never"}
+        job = {"apiVersion": "batch/v1", "kind": "Job", "metadata": {"name": "a"}, "spec": {"template": {"spec": spec}}}
+        await cluster.apply(job)
+        await cluster.run_for(30)
+        status = cluster.pods("a")[0].object["status"]
+        states = [next(iter(each["state"])) for each in status["initContainerStatuses"] + status["containerStatuses"]]
+        assert states == ["terminated", "running", "running"]
+
+    test()
