@@ -109,6 +109,9 @@ class ExternalProgram:
                 raise MistakeError(output.after(f"{exits}: {hint}"))
         if not self._has_connected:
             raise MistakeError(output.after(f"{exits} before its first request: {NO_CONNECTION}"))
+        if is_crash_loop and self.webhooks is not None and not self.webhooks.was_ready:
+            advice = "if it generates its own certificate, turn that off"
+            raise MistakeError(output.after(f"{exits} before its webhook server answers; {advice}"))
         if is_crash_loop:
             raise BrokenInvariantError(output.after(f"crash loop: {exits} right after each start"))
 

@@ -58,8 +58,8 @@ class OperatorCommand(msgspec.Struct, frozen=True, kw_only=True):
     crd: Sequence[Path]
     apply: Sequence[Path]
     rbac: Sequence[Path]
-    webhooks: Sequence[Path]
-    webhook_port: int | None
+    webhooks: Sequence[Path] = ()
+    webhook_port: int | None = None
     keep: Sequence[str]
     fail_on: Sequence[str]
     skip: Sequence[str]

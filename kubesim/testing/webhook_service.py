@@ -44,7 +44,7 @@ class WebhookService:
         self._configurations = webhooks.configurations
         self._replicas: dict[str, WebhookServer] = {}  # Those that are running, by process name.
         self._last: tuple[WebhookServer, Output] | None = None  # The one that started last.
-        self._was_ready = False
+        self.was_ready = False  # Whether a replica has ever answered.
 
     async def install(self, kinds: Sequence[CustomKind]) -> None:
         """Creates the configurations, and makes the test's clients wait for the webhooks from now on."""
@@ -75,13 +75,13 @@ class WebhookService:
 
     async def wait_until_ready(self) -> None:
         """Waits until a replica answers. Raises an error if none does."""
-        seconds_left = WAIT_SECONDS_MAX if self._was_ready else START_SECONDS_MAX
+        seconds_left = WAIT_SECONDS_MAX if self.was_ready else START_SECONDS_MAX
         while True:
             for server in self._reachable():
                 if not server.has_answered:
                     await server.probe()
                 if server.has_answered:
-                    self._was_ready = True
+                    self.was_ready = True
                     return
             if seconds_left <= 0:
                 raise self._not_ready_error()
@@ -102,7 +102,7 @@ class WebhookService:
         assert self._last is not None, "the operator has been started"
         server, output = self._last
         output.read()
-        if self._was_ready:
+        if self.was_ready:
             return BrokenInvariantError(output.after(f"{UNAVAILABLE} for {WAIT_SECONDS_MAX:g} s: {server.problem}"))
         advice = (
             f"It must serve HTTPS on 127.0.0.1 with tls.crt and tls.key from {CERTIFICATES}. Pass it {PORT}, or give "

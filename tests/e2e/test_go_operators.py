@@ -238,6 +238,7 @@ def test_a_mistake_in_the_webhook_setup_is_no_finding(binaries: Path, tmp_path: 
     (tmp_path / "typo.yaml").write_text((WEBHOOKS / "webhooks.yaml").read_text().replace("/validate", "/typo"))
     (tmp_path / "protects.yaml").write_text((WEBHOOKS / "webhooks.yaml").read_text().replace("UPDATE", "DELETE"))
     for arguments, message in [
+        ([*WITH_WEBHOOKS, "--", binaries / "program", "panic", OWN_PORT], "before its webhook server answers"),
         ([*WITH_WEBHOOKS[:3], "--webhooks=protects.yaml", "--apply=1.json", "--", *operator], "cannot delete Website"),
         ([*WITH_WEBHOOKS, "--", *operator, "--delay=1h"], "connection refused. It must serve HTTPS"),
         ([*WITH_WEBHOOKS, "--apply=1.json", "--apply=2.json", "--", *operator], "replicas is immutable"),
