@@ -101,12 +101,18 @@ def simulate(
             search = Search(subject, exploration, seconds, runs, findings=findings, workers=workers)
             run_test(id_of(test), search, strategies, examples)
 
-        del play.__wrapped__
-        fixtures = [each for name, each in parameters.items() if name != "cluster" and name not in strategies]
-        vars(play).update(__signature__=inspect.Signature(fixtures), is_simulated=True, undecorated=test)
-        return play
+        return with_fixtures(play, test, strategies)
 
     return decorate
+
+
+def with_fixtures(play: Callable[..., None], test: Test, strategies: dict[str, Any]) -> Callable[..., None]:
+    """Gives the wrapper of a test a signature with only the parameters that the test framework has to supply."""
+    parameters = inspect.signature(test).parameters
+    fixtures = [each for name, each in parameters.items() if name != "cluster" and name not in strategies]
+    del vars(play)["__wrapped__"]
+    vars(play).update(__signature__=inspect.Signature(fixtures), is_simulated=True, undecorated=test)
+    return play
 
 
 @dataclass(frozen=True)
