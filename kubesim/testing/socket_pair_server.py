@@ -110,7 +110,7 @@ class ServerProxy:
     def check_access(self, request: Request) -> User | None:
         """Authorizes the requests that bypass the transport. For all others, the transport has to see a denial."""
         if is_review(request.resource) or is_component_status(request.resource):
-            return self._cluster.apiserver.check_access(request)
+            return cast("ApiServer", self._cluster.apiserver).check_access(request)
         return None
 
     async def handle(self, request: Request) -> Response:
