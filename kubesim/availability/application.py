@@ -9,10 +9,10 @@ import msgspec
 from kubesim.api.resources import HORIZONTAL_POD_AUTOSCALERS, INGRESSES, POD_DISRUPTION_BUDGETS, SERVICES, Resource
 from kubesim.api.selectors import equality_selector
 from kubesim.api.stored import Object, Stored
-from kubesim.availability.findings import Risk
+from kubesim.availability.findings import Mistake, Risk
 from kubesim.availability.monitor import Quorum, answering_pods, backends_of
 from kubesim.availability.risks import WorkloadRisks, autoscaler_risks, unused_budget
-from kubesim.availability.routing import Misrouting, ServiceRouting, ingress_mistakes
+from kubesim.availability.routing import ServiceRouting, ingress_mistakes
 from kubesim.availability.workloads import (
     SYSTEM_NAMESPACES,
     Workload,
@@ -47,7 +47,7 @@ class Application(msgspec.Struct, frozen=True):
     broken_services: tuple[str, ...] = ()  # They have no endpoint although all Pods are Ready.
     notes: tuple[str, ...] = ()
     warnings: tuple[Risk, ...] = ()
-    misroutings: tuple[Misrouting, ...] = ()
+    mistakes: tuple[Mistake, ...] = ()
 
 
 def find_workloads(cluster: SimCluster, objects: Sequence[Object]) -> tuple[Workload, ...]:
@@ -89,7 +89,7 @@ def inspect_application(
         tuple(services.broken),
         tuple(notes),
         tuple(dict.fromkeys(each for each in mistakes if isinstance(each, Risk))),
-        tuple(each for each in mistakes if isinstance(each, Misrouting)),
+        tuple(each for each in mistakes if isinstance(each, Mistake)),
     )
 
 
@@ -102,7 +102,7 @@ class _Services:
         self.groups: dict[tuple[Workload, ...], list[str]] = {}
         self.skipped: dict[str, list[str]] = {}  # By what they select.
         self.broken: list[str] = []
-        self.mistakes: list[Misrouting | Risk] = []
+        self.mistakes: list[Mistake | Risk] = []
         self._cluster = cluster
         self._pods = pods
         self._templates = templates
@@ -137,7 +137,7 @@ def _other_mistakes(
     groups: Sequence[ServiceGroup],
     *,
     has_operators: bool,
-) -> Iterator[Misrouting | Risk]:
+) -> Iterator[Mistake | Risk]:
     """With `has_operators`, a PodDisruptionBudget may select Pods that an operator creates."""
 
     def own(resource: Resource) -> list[Stored]:

@@ -9,7 +9,7 @@ A scenario gets the same state from `cluster: {behavior: BEHAVIOR, addons: insta
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
 from typing import Final
 
@@ -22,9 +22,11 @@ from kubesim.api.stored import Object
 from kubesim.availability import webhooks
 from kubesim.availability.adaptations import adapt_workloads
 from kubesim.availability.demands import MALFORMED
-from kubesim.availability.findings import Untested
+from kubesim.availability.findings import Mistake, Untested
+from kubesim.availability.hook_order import early_hooks
 from kubesim.availability.limits import WAIT_SECONDS_MAX, check_limits
 from kubesim.availability.monitor import backends_of
+from kubesim.availability.policy_ports import blocked_ports
 from kubesim.availability.prerequisites import DISKS, foreign_storage_classes, supply_prerequisites
 from kubesim.availability.selection import listing, select_objects
 from kubesim.availability.untested import untested_workloads
@@ -67,6 +69,7 @@ class Installation(msgspec.Struct, frozen=True):
     addons: tuple[str, ...] = ()  # They are enabled before the objects are applied.
     untested: tuple[Untested, ...] = ()
     supplied: tuple[Object, ...] = ()  # Those of `objects` that stand for the cluster, not for the application.
+    mistakes: tuple[Mistake, ...] = ()  # Those that the installed objects cannot show.
 
 
 async def install(cluster: SimCluster, objects: Sequence[Object]) -> Installation:
@@ -142,7 +145,15 @@ def plan_installation(
         addons=("network-disk",) if needs_disks else (),
         untested=untested_workloads(selection.custom),
         supplied=tuple(obj for key, obj in added.items() if key not in own),
+        mistakes=tuple(_unsimulated_mistakes(well_formed, selection.policies)),
     )
+
+
+def _unsimulated_mistakes(objects: Sequence[Object], policies: Sequence[Object]) -> Iterator[Mistake]:
+    with suppress(*MALFORMED):
+        yield from early_hooks(objects)
+    with suppress(*MALFORMED):
+        yield from blocked_ports(objects, policies)
 
 
 def _is_well_formed(obj: Object) -> bool:

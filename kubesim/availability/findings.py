@@ -101,6 +101,17 @@ class Finding(msgspec.Struct, frozen=True, kw_only=True):
         return self.kind, self.subject, self.fix
 
 
+class Mistake(msgspec.Struct, frozen=True):
+    """A mistake that the manifests show. `check` is the scenario's check that confirms it, if one can."""
+
+    kind: FindingKind
+    subject: str
+    summary: str
+    cause: str
+    fix: Fix
+    check: Object | None = None
+
+
 class WarningKind(StrEnum):
     """A risk that the search cannot turn into an outage."""
 
@@ -114,6 +125,7 @@ class WarningKind(StrEnum):
     EARLY_LIVENESS_PROBE = "early-liveness-probe"
     MISSING_TARGET = "missing-target"
     AUTOSCALING = "autoscaling"
+    VERSIONED_SELECTOR = "versioned-selector"
 
 
 class Risk(msgspec.Struct, frozen=True):

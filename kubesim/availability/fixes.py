@@ -99,11 +99,12 @@ def _for_rollout(workload: Workload, rules: Sequence[str]) -> Fix | None:
     if workload.kind == "Deployment" and any(rule in VOLUME_RULES for rule in rules):
         advice = (
             "The old Pod holds a ReadWriteOnce volume. Set the type to Recreate, use a StatefulSet, or set the PVC's "
-            "accessModes to ReadWriteMany."
+            "accessModes to ReadWriteMany. If server-side apply rejects Recreate, set maxSurge: 0 instead."
         )
         return Fix(workload.subject, "spec.strategy.type", advice)
     for rule in (each for each in rules if each in HELD_BY_OLD_POD and workload.kind != "StatefulSet"):
         advice = f"Set maxUnavailable: 1 and maxSurge: 0, so that an old Pod first releases {HELD_BY_OLD_POD[rule]}."
+        advice += " With one replica, each rollout then causes a short outage."
         return Fix(workload.subject, max_unavailable_field(workload), advice)
     return None
 

@@ -14,12 +14,11 @@ from kubesim.availability import downtime_fixes, fixes
 from kubesim.availability.application import Application, ServiceGroup
 from kubesim.availability.disruptions import Drain
 from kubesim.availability.environment import format_time
-from kubesim.availability.findings import Disruption, DisruptionKind, Finding, FindingKind, Fix, Replay
+from kubesim.availability.findings import Disruption, DisruptionKind, Finding, FindingKind, Fix, Mistake, Replay
 from kubesim.availability.monitor import Outage
 from kubesim.availability.node_pools import selects_only_zone
 from kubesim.availability.placement import Placement
 from kubesim.availability.ports import PodPorts, client_ports
-from kubesim.availability.routing import Misrouting
 from kubesim.availability.webhooks import for_failed_webhook
 from kubesim.availability.workloads import (
     Workload,
@@ -119,8 +118,8 @@ class Inspector:
         fix = fixes.for_service(subject, reasons)
         return self._finding(FindingKind.NOT_STARTED, subject, f"{subject} has no endpoint", reasons, fix, check)
 
-    def misrouted(self, mistake: Misrouting) -> Finding:
-        """A Service or an Ingress that sends requests to a port that does not exist."""
+    def of_mistake(self, mistake: Mistake) -> Finding:
+        """A mistake that the manifests show, such as a Service that sends requests to a port that does not exist."""
         cause = [Statement(mistake.cause)]
         return self._finding(mistake.kind, mistake.subject, mistake.summary, cause, mistake.fix, mistake.check)
 
@@ -289,10 +288,11 @@ class Inspector:
         return (load,)
 
     def _finding(
-        self, kind: FindingKind, subject: str, summary: str, reasons: list[Statement], fix: Fix, check: Object
+        self, kind: FindingKind, subject: str, summary: str, reasons: list[Statement], fix: Fix, check: Object | None
     ) -> Finding:
         """A finding about the present state, which `check` confirms at the end of the replay."""
-        replay = Replay(tuple(self._steps), self._run.now + 0.001, expect=({"inTheEnd": check, "say": summary},))
+        expect = () if check is None else ({"inTheEnd": check, "say": summary},)
+        replay = Replay(tuple(self._steps), self._run.now + 0.001, expect)
         cause = tuple(_texts(reasons)[:CAUSES_MAX])
         return Finding(
             kind=kind, subject=subject, summary=summary, sequence=self._sequence, cause=cause, fix=fix, replay=replay

@@ -32,6 +32,8 @@ from kubesim.containers.profile import BEHAVIOUR_ANNOTATION, annotated_behaviour
 from kubesim.sim import subject_name
 
 DEFAULT_PORTS = (80, 8080)  # They are left over from templates and examples.
+VERSION_LABELS = ("helm.sh/chart", "chart", "app.kubernetes.io/version")
+VERSION = re.compile(r"\d+\.\d+")
 SLEEP = re.compile(r"\bsleep (\d+)s?\b")
 # The options and variables with which a program keeps serving for a while after SIGTERM.
 SHUTDOWN_DELAY = re.compile(r"(shutdown|termination|drain)[-_.]?(delay|wait|grace)|AcceptGraceTimeout", re.IGNORECASE)
@@ -57,6 +59,7 @@ class WorkloadRisks:
         yield from self._spreading()
         yield from self._evictions()
         yield from self._governing_service()
+        yield from self._versioned_selector()
         for container in self._pod.containers:
             yield from self._probe_ports(container)
             yield from self._early_liveness_probe(container)
@@ -72,7 +75,8 @@ class WorkloadRisks:
         if not hooks and not SHUTDOWN_DELAY.search(json_codec.dumps(settings).decode()):
             summary = f"{self._subject} has no preStop hook, so requests can fail in each rollout"
             advice = (
-                "Proxies still send requests just after SIGTERM. Add sleep: {seconds: 5}, unless the program waits."
+                "Proxies still send requests just after SIGTERM. Unless the program waits, add sleep: {seconds: 5}, or "
+                "as long as a cloud load balancer needs to remove a target."
             )
             yield self._risk(WarningKind.NO_PRESTOP, summary, "containers[].lifecycle.preStop", advice)
         elif (seconds := max(map(_sleep_seconds, hooks), default=0)) >= max(grace_seconds, 1):
@@ -120,6 +124,13 @@ class WorkloadRisks:
             summary = f"The Pods of {self._subject} have no DNS names, because Service {name} is not in the manifests"
             fix = Fix(self._subject, "spec.serviceName", "Use the name of a headless Service that selects these Pods.")
             yield Risk(WarningKind.MISSING_TARGET, self._subject, summary, fix)
+
+    def _versioned_selector(self) -> Iterator[Risk]:
+        labels = field(self._object, "spec.selector.matchLabels") or {}
+        if keys := [key for key in VERSION_LABELS if VERSION.search(labels.get(key, ""))]:
+            summary = f"The selector of {self._subject} contains {keys[0]}, so the next upgrade will be rejected"
+            fix = Fix(self._subject, "spec.selector", "It is immutable. Keep versions only in the template's labels.")
+            yield Risk(WarningKind.VERSIONED_SELECTOR, self._subject, summary, fix)
 
     def _probe_ports(self, container: Object) -> Iterator[Risk]:
         """Many programs have an undeclared port for their probes, so a number counts only with a further sign."""

@@ -1,6 +1,6 @@
 """Finds requests that go to the wrong place although all Pods are Ready: the ports of Services, and Ingress backends.
 
-A mistake that is certain is a `Misrouting`, which becomes a finding. One that is only likely is a warning.
+A mistake that is certain is a `Mistake`, which becomes a finding. One that is only likely is a warning.
 """
 
 from __future__ import annotations
@@ -8,13 +8,11 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from itertools import combinations, islice
 
-import msgspec
-
 from kubesim.api.image_names import repository_of
 from kubesim.api.meta import field
 from kubesim.api.resources import SERVICES
 from kubesim.api.stored import Object, Stored
-from kubesim.availability.findings import FindingKind, Fix, Risk, WarningKind
+from kubesim.availability.findings import FindingKind, Fix, Mistake, Risk, WarningKind
 from kubesim.availability.fixes import pod_field
 from kubesim.availability.ports import PodPorts, client_ports, probed_ports
 from kubesim.availability.workloads import BATCH_RESOURCES, Workload, labels_of
@@ -24,17 +22,6 @@ from kubesim.history.decision_text import format_list
 TARGET_PORT = "spec.ports[].targetPort"
 USE_DECLARED_PORT = "Use a port that the containers declare. If the program listens on this one too, declare it."
 NARROW_SELECTOR = "Add a label that only the intended Pods have."
-
-
-class Misrouting(msgspec.Struct, frozen=True):
-    """A mistake of a Service or an Ingress. `check` is the scenario's check that confirms it."""
-
-    kind: FindingKind
-    subject: str
-    summary: str
-    cause: str
-    fix: Fix
-    check: Object
 
 
 class ServiceRouting:
@@ -59,7 +46,7 @@ class ServiceRouting:
             owner for owner in self._workloads if served and not any(self._may_answer(owner, port) for port in served)
         ]
 
-    def mistakes(self) -> Iterator[Misrouting]:
+    def mistakes(self) -> Iterator[Mistake]:
         """The ports without an endpoint that answers, and the selected Pods that refuse connections."""
         dead = [port for port in self._ports if self._is_dead(port)]
         for port in dead:
@@ -121,9 +108,9 @@ class ServiceRouting:
         programs = [_program(container) for container in self._servers(port).values()]
         return next((container for container in pod.containers if _program(container) in programs), None)
 
-    def _dead_port(self, port: Object, *, is_only: bool) -> Misrouting:
+    def _dead_port(self, port: Object, *, is_only: bool) -> Mistake:
         owners = format_list([each.subject for each in self._workloads])
-        return Misrouting(
+        return Mistake(
             FindingKind.NOT_STARTED if is_only else FindingKind.PARTIAL_OUTAGE,
             self._subject,
             f"{self._subject} has no endpoint that answers on port {port['port']}",
@@ -132,12 +119,12 @@ class ServiceRouting:
             self._port_check(port),
         )
 
-    def _stranger(self, owner: Workload, port: Object) -> Misrouting:
+    def _stranger(self, owner: Workload, port: Object) -> Mistake:
         servers = format_list([each.subject for each in self._servers(port)])
         when = "While they run, they" if owner.kind in BATCH_RESOURCES else "They"
         path = pod_field(owner, "").removesuffix("spec.")
         labels = {"get": f"{owner.kind.lower()}/{owner.name}", "field": f"{path}metadata.labels"}
-        return Misrouting(
+        return Mistake(
             FindingKind.PARTIAL_OUTAGE,
             self._subject,
             f"{self._subject} also sends requests to {owner.subject}, which does not serve port {_target(port)}",
@@ -147,7 +134,7 @@ class ServiceRouting:
             self._check({"spec.selector": {"partOf": labels}}),
         )
 
-    def _probes_of_service_port(self, owner: Workload) -> Iterator[Misrouting]:
+    def _probes_of_service_port(self, owner: Workload) -> Iterator[Mistake]:
         """The kubelet connects to the Pod directly, so the port of the Service is wrong if it maps to another one."""
         pod = self._workloads[owner]
         targets = [port["targetPort"] for port in self._ports]
@@ -158,7 +145,7 @@ class ServiceRouting:
             for container in pod.servers(port):
                 probe = next((name for name, probed in probed_ports(container).items() if probed == number), "")
                 if probe and not pod.mentions(number):
-                    yield Misrouting(
+                    yield Mistake(
                         FindingKind.NOT_STARTED,
                         owner.subject,
                         f"The {probe} of {owner.subject} uses port {number}, which its Pods do not have",
@@ -180,7 +167,7 @@ class ServiceRouting:
         return {"get": f"service/{self._service.name}", "namespace": self._service.namespace, "where": where}
 
 
-def ingress_mistakes(cluster: SimCluster, ingress: Stored) -> Iterator[Misrouting | Risk]:
+def ingress_mistakes(cluster: SimCluster, ingress: Stored) -> Iterator[Mistake | Risk]:
     """The backends that do not exist. A missing Service is only a warning, because another release may have it."""
     subject = f"Ingress {ingress.key}"
     for path, backend in _backends(ingress.object["spec"]):
@@ -201,7 +188,7 @@ def ingress_mistakes(cluster: SimCluster, ingress: Stored) -> Iterator[Misroutin
         if ports and port not in known and spec["type"] != "ExternalName":
             key = "port" if isinstance(port, int) else "name"
             where = {"spec.ports": {"every": {key: {"not": port}}}}
-            yield Misrouting(
+            yield Mistake(
                 FindingKind.PARTIAL_OUTAGE,
                 subject,
                 f"{subject} routes to port {port} of Service {service.key}, which does not exist",

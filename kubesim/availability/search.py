@@ -94,6 +94,7 @@ class Search:
             trial = Trial(scenario_run, self.application)
             findings = await trial.start()
             findings += await trial.inspect(objects, self._options.quorums, has_operators=self._has_operators)
+            findings += map(trial.inspector.of_mistake, self._environment.installation.mistakes)
             self.application = trial.application
             for finding in findings:
                 self._add(finding)

@@ -32,6 +32,7 @@ class Selection(NamedTuple):
     installed: list[Object]
     custom: list[Object]  # The custom resources. They are left out, and are all taken to have a namespace.
     assumptions: list[str]
+    policies: list[Object]  # The NetworkPolicies. They are left out too.
 
 
 def select_objects(objects: Sequence[Object]) -> Selection:
@@ -40,10 +41,12 @@ def select_objects(objects: Sequence[Object]) -> Selection:
     left_out: dict[str, list[str]] = {}
     kept = []
     custom = []
+    policies = []
     for obj in map(_with_name, objects):
         if reason := _reason_to_leave_out(obj, is_helm=is_helm):
             left_out.setdefault(reason, []).append(obj["kind"])
             custom += [obj] if reason == CUSTOM else []
+            policies += [obj] if (reason, obj["kind"]) == (ACCESS, "NetworkPolicy") else []
         else:
             kept.append(obj)
     assumptions = [reason.format(_counted(kinds)) for reason, kinds in left_out.items()]
@@ -61,7 +64,12 @@ def select_objects(objects: Sequence[Object]) -> Selection:
         assumptions.append(f"Objects without a namespace belong to the Helm release's namespace, {namespace}.")
     placed = [_in_namespace(obj, namespace) if _lacks_namespace(obj) else obj for obj in kept]
     installed, about_webhooks = _with_served_webhooks(placed)
-    return Selection(installed, [_in_namespace(obj, namespace) for obj in custom], [*assumptions, *about_webhooks])
+    return Selection(
+        installed,
+        [_in_namespace(obj, namespace) for obj in custom],
+        [*assumptions, *about_webhooks],
+        [_in_namespace(obj, namespace) for obj in policies],
+    )
 
 
 def _in_namespace(obj: Object, default: str) -> Object:

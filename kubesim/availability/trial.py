@@ -92,7 +92,7 @@ class Trial:
             return []
         self.application = inspect_application(self.cluster, objects, quorums, has_operators=has_operators)
         findings = [self.inspector.without_endpoints(each) for each in self.application.broken_services]
-        findings += map(self.inspector.misrouted, self.application.misroutings)
+        findings += map(self.inspector.of_mistake, self.application.mistakes)
         stuck = {owner: self.inspector.stuck_job(owner, job) for owner, job in jobs.stuck_jobs(self.cluster).items()}
         failed = stuck | self._rejected_jobs
         return [*findings, *(each for owner, each in failed.items() if is_tested(owner.kind, owner.key, objects))]

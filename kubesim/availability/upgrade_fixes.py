@@ -25,7 +25,10 @@ REJECTED_FIELDS = {
     ("StatefulSet", "spec"): (
         "Keep the old value, or delete the StatefulSet with `kubectl delete --cascade=orphan` before the upgrade."
     ),
-    ("", "spec.selector"): "Keep the old selector. Labels that change, such as a version, belong only in the template.",
+    ("", "spec.selector"): (
+        "Keep the old selector, or delete the workload before the upgrade. Labels that change, such as a version, "
+        "belong only in the template."
+    ),
     ("PersistentVolumeClaim", "spec"): "Keep the old value, or create a second PVC and copy the data.",
 }
 STATEFUL_SET_FIELDS = ("selector", "serviceName", "podManagementPolicy", "volumeClaimTemplates")

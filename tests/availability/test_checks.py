@@ -8,6 +8,7 @@ import pytest
 
 from kubesim.api.stored import Object
 from kubesim.availability.application import Application, find_workloads
+from kubesim.availability.assumptions import plan_installation
 from kubesim.availability.environment import ClusterShape, Environment
 from kubesim.availability.findings import Finding, Report
 from kubesim.availability.monitor import OutageMonitor
@@ -85,6 +86,22 @@ def replicated(labels: Object = LABELS) -> Object:
 def broad(obj: Object) -> Object:
     """Selects all Pods of the application, and leaves the replicas to an HPA."""
     return obj | {"spec": {"selector": {"matchLabels": LABELS}, "template": obj["spec"]["template"]}}
+
+
+def versioned(key: str, value: str) -> Object:
+    obj = deployment()
+    obj["spec"]["selector"]["matchLabels"][key] = value  # The template shares this dictionary.
+    return obj
+
+
+def policy(*ports: Object) -> Object:
+    spec = {"podSelector": {}, "ingress": [{"ports": list(ports)}]}
+    return manifest("networking.k8s.io/v1", "NetworkPolicy", "shop", spec=spec)
+
+
+def hook(obj: Object, weight: str = "0", phase: str = "pre-install") -> Object:
+    annotations = {"helm.sh/hook": phase, "helm.sh/hook-weight": weight}
+    return obj | {"metadata": obj["metadata"] | {"annotations": annotations}}
 
 
 def settings(**data: str) -> Object:
@@ -215,6 +232,8 @@ CASES: dict[str, tuple[list[Object], str]] = {
         [broad(deployment(WEB | REQUESTS)), WORKERS, autoscaler("web"), autoscaler("web", "web-2")],
         "autoscaling selector, autoscaling scaleTargetRef, autoscaling selector",
     ),
+    "a version in the selector": ([versioned("app.kubernetes.io/version", "1.2")], "versioned-selector selector"),
+    "a track in the selector": ([versioned("version", "v1")], ""),
     "peers without DNS names": ([stateful_set("peers")], "missing-target serviceName"),
 }
 
@@ -248,6 +267,29 @@ async def test_the_monitor_follows_each_port_of_a_changed_service(change: Object
             await cluster.apply(change)
             await cluster.run_for(10)
     assert [(each.ports, each.is_inferred) for each in monitor.outages] == failed
+
+
+MIGRATION = job(WORKER | FROM_SETTINGS)
+
+
+@pytest.mark.parametrize(
+    ("objects", "expected"),
+    [
+        ([hook(MIGRATION), settings()], ["Job default/migrate"]),
+        ([hook(MIGRATION), hook(settings(), "1")], ["Job default/migrate"]),
+        ([hook(MIGRATION), hook(settings(), "-1")], []),
+        ([hook(MIGRATION, phase="post-install"), settings()], []),
+        ([hook(job(WORKER | {"envFrom": [{"secretRef": {"name": "external"}}]}))], []),
+        ([policy({"port": 80})], ["NetworkPolicy default/shop"]),
+        ([policy({"port": 80}, {"port": "http"})], []),
+        ([policy({"port": 80, "endPort": 9000})], []),
+        ([policy({"port": 9090})], []),
+        ([policy()], []),
+    ],
+)
+def test_hook_order_and_policy_ports_are_read_from_the_manifests(objects: list[Object], expected: list[str]) -> None:
+    installation = plan_installation([deployment(), service("http"), *objects])
+    assert [each.fix.object for each in installation.mistakes] == expected
 
 
 def search(directory: Path, objects: list[Object], depth: int = 1, nodes: int = 3) -> Report:
@@ -287,8 +329,10 @@ def test_a_pdb_that_selects_a_cron_job_blocks_the_drain_of_the_other_nodes(tmp_p
 
 
 def test_a_hook_that_helm_deletes_does_not_block_a_drain(tmp_path: Path) -> None:
-    hook = job(**{"helm.sh/hook": "pre-install", "helm.sh/hook-delete-policy": "before-hook-creation,hook-succeeded"})
-    assert search(tmp_path, [deployment(replicas=3), budget(), hook]).findings == []
+    deleted = job(
+        **{"helm.sh/hook": "pre-install", "helm.sh/hook-delete-policy": "before-hook-creation,hook-succeeded"}
+    )
+    assert search(tmp_path, [deployment(replicas=3), budget(), deleted]).findings == []
 
 
 def test_the_only_node_is_not_drained(tmp_path: Path) -> None:

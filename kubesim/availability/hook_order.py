@@ -1,0 +1,79 @@
+"""Finds hooks that run before an object that they need is created.
+
+The search installs all objects at once, so this is read from the manifests.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from kubesim.api.stored import Object
+from kubesim.availability.findings import FindingKind, Fix, Mistake, subject_of
+from kubesim.availability.selection import HOOK
+from kubesim.interop.importing.world import pod_specs
+
+# The annotation of Helm and of Argo CD → the phase before the release's objects, and the annotation that orders it.
+EARLY_PHASES = {
+    HOOK: ("pre-install", "helm.sh/hook-weight"),
+    "argocd.argoproj.io/hook": ("PreSync", "argocd.argoproj.io/sync-wave"),
+}
+# A field of a volume, `env` or `envFrom` → the kind that it refers to, and the field with the name.
+REFERENCES = {
+    "configMap": ("ConfigMap", "name"),
+    "configMapRef": ("ConfigMap", "name"),
+    "configMapKeyRef": ("ConfigMap", "name"),
+    "secret": ("Secret", "secretName"),
+    "secretRef": ("Secret", "name"),
+    "secretKeyRef": ("Secret", "name"),
+    "persistentVolumeClaim": ("PersistentVolumeClaim", "claimName"),
+}
+
+
+def early_hooks(objects: Sequence[Object]) -> Iterator[Mistake]:
+    """One mistake for each Job or Pod that blocks the first installation. `objects` are the application's own."""
+    by_subject = {subject_of(obj): obj for obj in objects}
+    for subject, hook in by_subject.items():
+        rank = _rank(hook)
+        if rank is None or hook["kind"] not in ("Job", "Pod"):
+            continue
+        needed = (f"{kind} {hook['metadata']['namespace']}/{name}" for kind, name in _dependencies(hook))
+        late = [each for each in needed if each in by_subject and _is_later(by_subject[each], rank)]
+        if late:
+            advice = f"Give the hook a separate {late[0].partition(' ')[0]} that is an earlier hook, or run it later."
+            yield Mistake(
+                FindingKind.NOT_STARTED,
+                subject,
+                f"{subject} blocks the first installation",
+                f"It is a hook that has to finish before {late[0]} is created, but its Pod needs that object.",
+                Fix(subject, "metadata.annotations", advice),
+            )
+
+
+def _rank(obj: Object) -> int | None:
+    """The position among the hooks that run before the installation; None for any other object."""
+    annotations = obj["metadata"].get("annotations") or {}
+    for name, (phase, weight) in EARLY_PHASES.items():
+        if phase in str(annotations.get(name)):
+            text = str(annotations.get(weight, 0)).strip()
+            return int(text) if text.removeprefix("-").isdecimal() else 0
+    return None
+
+
+def _is_later(obj: Object, rank: int) -> bool:
+    own = _rank(obj)
+    return own is None or own > rank
+
+
+def _dependencies(hook: Object) -> Iterator[tuple[str, str]]:
+    """The kind and the name of each object without which the Pod cannot start."""
+    for spec in pod_specs(hook):
+        if (account := spec.get("serviceAccountName") or "default") != "default":
+            yield "ServiceAccount", account
+        sources = list(spec.get("volumes") or ())
+        for container in (*(spec.get("initContainers") or ()), *spec["containers"]):
+            sources += container.get("envFrom") or ()
+            sources += [variable.get("valueFrom") or {} for variable in container.get("env") or ()]
+        for source in sources:
+            for key, (kind, name) in REFERENCES.items():
+                if source.get(key) and not source[key].get("optional"):
+                    yield kind, source[key][name]
