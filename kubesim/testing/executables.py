@@ -17,7 +17,9 @@ from typing import TYPE_CHECKING
 from kubesim.client.client import Client
 from kubesim.sim import Simulation
 from kubesim.system.processes import split_command
+from kubesim.testing.custom_kind import CustomKind
 from kubesim.testing.errors import MistakeError
+from kubesim.testing.webhook_manifests import CERTIFICATES, PORT, OperatorWebhooks, has_own_port, read_webhooks
 
 if TYPE_CHECKING:
     from kubesim.testing.external_program import ExternalProgram
@@ -118,6 +120,29 @@ def check_cluster_access(words: Sequence[str], variables: Mapping[str, str]) -> 
                 f"{name}={value} could connect the operator to a real cluster: remove it, because kubesim sets "
                 f"$KUBECONFIG, or write {KUBECONFIG} where the program needs the path of a kubeconfig"
             )
+
+
+def webhooks_of(
+    operator: object, paths: Sequence[Path], kinds: Sequence[CustomKind], port: int | None
+) -> tuple[OperatorWebhooks | None, list[CustomKind]]:
+    """The webhooks that an operator serves, if any, and `kinds` with their conversion webhooks."""
+    check_webhook_options(operator, port, has_webhooks=bool(paths))
+    return read_webhooks(paths, kinds, port) if paths else (None, list(kinds))
+
+
+def check_webhook_options(operator: object, port: int | None, *, has_webhooks: bool) -> None:
+    """Rejects options that would have no effect."""
+    if not isinstance(operator, Executable):
+        if has_webhooks:
+            raise MistakeError("`webhooks` needs a child process: give a Python program `speed`, such as 20")
+    elif not has_webhooks:
+        for word in (*operator.words, *operator.variables.values()):
+            if PORT in word or CERTIFICATES in word:
+                raise MistakeError(f"{word} needs `webhooks`, which names the operator's webhook configurations")
+    elif port is not None and has_own_port(operator.words, operator.variables):
+        raise MistakeError(f"the command takes its port from {PORT}, so omit `webhook_port`")
+    if port is not None and not has_webhooks:
+        raise MistakeError("`webhook_port` needs `webhooks`, which names the operator's webhook configurations")
 
 
 def find_executable(name: str) -> Path:

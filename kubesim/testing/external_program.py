@@ -9,13 +9,10 @@ from __future__ import annotations
 import asyncio
 import json
 import os
-import re
 import socket
 import subprocess
-import textwrap
 import weakref
-from collections import deque
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import AsyncExitStack, suppress
 from functools import partial
 from pathlib import Path
@@ -30,24 +27,19 @@ from kubesim.history.recording.moments import PROGRAM
 from kubesim.system.child_clock import ChildClock
 from kubesim.system.processes import detached, kill_group, tied_to_parent
 from kubesim.system.sockets import is_port_free, reserved_port
+from kubesim.testing.child_output import Output
 from kubesim.testing.conditions import present
 from kubesim.testing.container import HOST, KUBECONFIG
 from kubesim.testing.errors import BrokenInvariantError, MistakeError
 from kubesim.testing.lockstep import Gate, Lockstep
-from kubesim.testing.program_output import LINE_LENGTH_MAX, LINES_MAX
 from kubesim.testing.programs import RESTART_SECONDS, SHORT_LIVES_MAX, SHORT_SECONDS
 from kubesim.testing.socket_pair_server import SocketPairServer
-from kubesim.testing.story import OUTPUT_LINES_MAX
 from kubesim.testing.webhook_manifests import CERTIFICATES, PORT, has_own_port
 from kubesim.testing.webhook_server import Exchange, WebhookServer
 from kubesim.testing.webhook_service import WebhookService
 
 CONNECT_SECONDS = 30.0
 PACED_POLL_SECONDS = 0.5  # Virtual seconds between two checks for output and for an exit.
-LAST_LINES = 15
-PANICS = ("panic: ", "fatal error: ")
-# One frame of the stack trace that zap logs after an error. The frames of a panic have arguments in parentheses.
-LOGGED_FRAME = re.compile(r"^\S*[^\s)]\n\t\S+\.(?:go|s):\d+$", re.MULTILINE)
 INHERITED = ("PATH", "LD_LIBRARY_PATH", "LANG", "SYSTEMROOT", "PATHEXT")
 # With one processor and no garbage collection below the limit, goroutines run in nearly the same order every time.
 GO_RUNTIME = {"GOMAXPROCS": "1", "GOGC": "off", "GOMEMLIMIT": "1GiB"}
@@ -229,34 +221,6 @@ class ExternalProgram:
 
     def _record(self, text: str, style: str) -> None:
         self._cluster.sim.trace.emit(PROGRAM, name=self._client.name, text=text, style=style)
-
-
-class Output:
-    """Follows the file with a program's output, and passes its lines to `on_line` and all text to `on_text`."""
-
-    def __init__(self, file: BinaryIO, on_line: Callable[[str], None], on_text: Callable[[str], None]) -> None:
-        self.last_lines: deque[str] = deque(maxlen=LAST_LINES)
-        self._file = file
-        self._on_line = on_line
-        self._on_text = on_text
-        self._lines_left = LINES_MAX
-
-    def read(self) -> None:
-        """Reads the new lines. Stack traces are cut, so that a report still shows the message of an error."""
-        text = self._file.read().decode(errors="replace")
-        self._on_text(text)
-        lines = [line[:LINE_LENGTH_MAX].rstrip() for line in LOGGED_FRAME.sub("", text).split("\n") if line.strip()]
-        panic = next((number for number, line in enumerate(lines) if line.startswith(PANICS)), len(lines))
-        del lines[panic + OUTPUT_LINES_MAX :]
-        self.last_lines += lines
-        for line in lines[: self._lines_left]:
-            self._lines_left -= 1
-            self._on_line(line)
-
-    def after(self, message: str) -> str:
-        """Appends the last lines to an error message."""
-        lines = textwrap.indent("\n".join(self.last_lines), "  ")
-        return f"{message}\nits last output:\n{lines}" if lines else message
 
 
 def filled_in(text: str, values: Mapping[str, str]) -> str:

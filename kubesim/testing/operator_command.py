@@ -21,12 +21,18 @@ from kubesim.testing import faults
 from kubesim.testing.container import account_folder
 from kubesim.testing.custom_kind import CustomKind, custom_kinds, install_crd
 from kubesim.testing.errors import MistakeError
-from kubesim.testing.executables import KUBECONFIG, check_cluster_access, executable, is_python, parse_command
+from kubesim.testing.executables import (
+    KUBECONFIG,
+    check_cluster_access,
+    executable,
+    is_python,
+    parse_command,
+    webhooks_of,
+)
 from kubesim.testing.life_cycle import STEP_SECONDS
 from kubesim.testing.play import Make, OperatorTest
 from kubesim.testing.programs import Program, program
 from kubesim.testing.simulated import CLUSTER_OPTIONS
-from kubesim.testing.webhook_manifests import webhooks_of
 
 # The advice in messages names the arguments of `simulate`. These are the command's options for the same purpose.
 OPTION_NAMES = {

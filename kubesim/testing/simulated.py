@@ -24,7 +24,7 @@ from kubesim.sim import collecting_rarely
 from kubesim.testing.coverage import COVERED
 from kubesim.testing.custom_kind import CustomKind, custom_kinds
 from kubesim.testing.errors import BrokenInvariantError, MistakeError
-from kubesim.testing.executables import executable, is_python
+from kubesim.testing.executables import executable, is_python, webhooks_of
 from kubesim.testing.failure_file import FailureFile, not_reproduced, requested_replay, requested_until
 from kubesim.testing.faults import Exploration, everything
 from kubesim.testing.play import OperatorTest
@@ -33,7 +33,6 @@ from kubesim.testing.report import describe, report, report_findings
 from kubesim.testing.search import FINDINGS, Arguments, Failure, Search
 from kubesim.testing.story import as_text
 from kubesim.testing.sweep_runs import swept
-from kubesim.testing.webhook_manifests import webhooks_of
 
 SEED = 7
 SECONDS = 10.0

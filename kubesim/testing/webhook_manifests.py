@@ -11,7 +11,6 @@ from kubesim.api.stored import Object
 from kubesim.kubectl.manifests import read_manifests
 from kubesim.testing.custom_kind import CustomKind, from_definition
 from kubesim.testing.errors import MistakeError
-from kubesim.testing.executables import Executable
 
 DEFAULT_PORT = 9443  # Of controller-runtime.
 PORT = "{webhook-port}"
@@ -27,16 +26,13 @@ class OperatorWebhooks(NamedTuple):
     port: int = DEFAULT_PORT
 
 
-def webhooks_of(
-    operator: object, paths: Sequence[Path], kinds: Sequence[CustomKind], port: int | None
-) -> tuple[OperatorWebhooks | None, list[CustomKind]]:
+def read_webhooks(
+    paths: Sequence[Path], kinds: Sequence[CustomKind], port: int | None
+) -> tuple[OperatorWebhooks, list[CustomKind]]:
     """Returns the webhooks in these files or directories, and `kinds` with the conversion webhooks among them.
 
     A conversion webhook may be in a complete CRD, or in a patch such as those in Kubebuilder's config/crd/patches.
     """
-    check_command(operator, port, has_webhooks=bool(paths))
-    if not paths:
-        return None, list(kinds)
     configurations: list[Object] = []
     by_name = {kind.qualified: kind for kind in kinds}
     for path in paths:
@@ -54,21 +50,6 @@ def webhooks_of(
             spec = {**definition["spec"], "conversion": patch["spec"]["conversion"]}
             by_name[name] = from_definition({**definition, "spec": spec})
     return OperatorWebhooks(configurations, port or DEFAULT_PORT), list(by_name.values())
-
-
-def check_command(operator: object, port: int | None, *, has_webhooks: bool) -> None:
-    """Rejects options that would have no effect."""
-    if not isinstance(operator, Executable):
-        if has_webhooks:
-            raise MistakeError("`webhooks` needs a child process: give a Python program `speed`, such as 20")
-    elif not has_webhooks:
-        for word in (*operator.words, *operator.variables.values()):
-            if PORT in word or CERTIFICATES in word:
-                raise MistakeError(f"{word} needs `webhooks`, which names the operator's webhook configurations")
-    elif port is not None and has_own_port(operator.words, operator.variables):
-        raise MistakeError(f"the command takes its port from {PORT}, so omit `webhook_port`")
-    if port is not None and not has_webhooks:
-        raise MistakeError("`webhook_port` needs `webhooks`, which names the operator's webhook configurations")
 
 
 def has_own_port(words: Sequence[str], variables: Mapping[str, str]) -> bool:

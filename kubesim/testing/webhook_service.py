@@ -10,7 +10,7 @@ import asyncio
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import Any
 from urllib.parse import urlsplit
 
 from kubesim.api import json_codec
@@ -20,13 +20,11 @@ from kubesim.api.stored import Object
 from kubesim.api.wire import Request, Response, Transport, WatchStream
 from kubesim.apiserver.admission.webhook_call import API_SERVER, decode_json, endpoint_name
 from kubesim.cluster import ADMIN, SimCluster
+from kubesim.testing.child_output import Output
 from kubesim.testing.custom_kind import CustomKind
 from kubesim.testing.errors import BrokenInvariantError, MistakeError
 from kubesim.testing.webhook_manifests import CERTIFICATES, PORT, OperatorWebhooks, conversion_of
 from kubesim.testing.webhook_server import UnreachableError, WebhookServer
-
-if TYPE_CHECKING:
-    from kubesim.testing.external_program import Output
 
 HOST = "operator-webhooks"  # In the simulated network.
 UNAVAILABLE = "the operator's webhook server is unavailable"
