@@ -79,7 +79,9 @@ class ExternalProgram:
         self._speed = speed
         self._has_connected = False
         self._webhook_calls = 0  # Those that are under way in paced time.
-        self._cluster.sim.network.host_call_refusal = refuse_other_hosts
+        network = self._cluster.sim.network
+        refusal = network.host_call_refusal
+        network.host_call_refusal = lambda hook: refuse_other_hosts(hook) or refusal(hook)
 
     async def run(self) -> None:
         """Raises an error if the program never connects, cannot run in a test, or is in a crash loop."""
