@@ -24,10 +24,11 @@ from kubesim.kubectl.manifests import ManifestError
 
 ANNOTATION = "kubesim.dev/accept-"
 KINDS = tuple(each.value for each in (*FindingKind, *WarningKind))
-UPGRADE_KINDS = (FindingKind.UPGRADE_REJECTED, WarningKind.REMOVED)
+UPGRADE_KINDS = (FindingKind.UPGRADE_REJECTED, WarningKind.REMOVED, WarningKind.NEW_NODES)
 # Which of these similar disruptions reveals a mistake depends on the placement, so they count as one.
 SAME_AS = {DisruptionKind.UPGRADE: DisruptionKind.ROLLOUT, DisruptionKind.NODE_UPGRADE: DisruptionKind.DRAIN}
 INSTALLATION = "installation"
+OCCASIONS = (INSTALLATION, *(each.value for each in DisruptionKind if each not in SAME_AS))
 # Downtime varies with the timing of probes and heartbeats. It is worse only if it exceeds the known value by both.
 WORSE_FACTOR = 1.25
 WORSE_SECONDS = 10

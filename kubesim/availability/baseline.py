@@ -10,7 +10,7 @@ from typing import Annotated, Literal
 import msgspec
 
 from kubesim.api import yaml_writer
-from kubesim.availability.acceptance import KINDS, Key, Known
+from kubesim.availability.acceptance import KINDS, OCCASIONS, Key, Known
 from kubesim.kubectl.manifests import ManifestError, compose, read_text
 from kubesim.system.files import replace_file
 
@@ -51,6 +51,10 @@ def read_baseline(path: Path, *, may_be_missing: bool = False) -> dict[Key, Know
         raise ManifestError(f"{path} is not a baseline: {error}") from None
     if unknown := [each.kind for each in entries if each.kind not in KINDS]:
         raise ManifestError(f'{path}: the kind "{unknown[0]}" must be one of {", ".join(KINDS)}')
+    if unknown := [name for each in entries for name in each.after if name not in OCCASIONS]:
+        raise ManifestError(f'{path}: "{unknown[0]}" in `after` must be one of {", ".join(OCCASIONS)}')
+    if unknown := [each.subject for each in entries if " " not in each.subject]:
+        raise ManifestError(f'{path}: the subject "{unknown[0]}" needs its kind, as in "Deployment default/web"')
     return {(each.kind, each.subject): Known(each.after, each.reason or "") for each in entries}
 
 

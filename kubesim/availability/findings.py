@@ -116,6 +116,7 @@ class WarningKind(StrEnum):
     """A risk that the search cannot turn into an outage."""
 
     REMOVED = "removed"
+    NEW_NODES = "new-nodes"
     NO_PRESTOP = "no-prestop"
     SHORT_GRACE_PERIOD = "short-grace-period"
     NOT_SPREAD = "not-spread"

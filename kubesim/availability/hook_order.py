@@ -36,7 +36,7 @@ def early_hooks(objects: Sequence[Object]) -> Iterator[Mistake]:
         rank = _rank(hook)
         if rank is None or hook["kind"] not in ("Job", "Pod"):
             continue
-        needed = (f"{kind} {hook['metadata']['namespace']}/{name}" for kind, name in _dependencies(hook))
+        needed = (f"{kind} {hook['metadata']['namespace']}/{name}" for kind, name in dependencies(hook))
         late = [each for each in needed if each in by_subject and _is_later(by_subject[each], rank)]
         if late:
             advice = f"Give the hook a separate {late[0].partition(' ')[0]} that is an earlier hook, or run it later."
@@ -64,9 +64,9 @@ def _is_later(obj: Object, rank: int) -> bool:
     return own is None or own > rank
 
 
-def _dependencies(hook: Object) -> Iterator[tuple[str, str]]:
-    """The kind and the name of each object without which the Pod cannot start."""
-    for spec in pod_specs(hook):
+def dependencies(obj: Object) -> Iterator[tuple[str, str]]:
+    """The kind and the name of each object without which the Pods of `obj` cannot start."""
+    for spec in pod_specs(obj):
         if (account := spec.get("serviceAccountName") or "default") != "default":
             yield "ServiceAccount", account
         sources = list(spec.get("volumes") or ())

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from xml.etree import ElementTree
 
 from kubesim.availability.findings import Report
-from kubesim.availability.report import Saved, describe_acceptance, details, remarks
+from kubesim.availability.report import Saved, describe_acceptance, details, name_of, remarks
 
 # XML 1.0 cannot contain these characters, not even as references.
 NOT_IN_XML = re.compile("[\x00-\x08\x0b\x0c\x0e-\x1f\ud800-\udfff\ufffe\uffff]")
@@ -21,7 +21,9 @@ def as_junit(report: Report, saved: Sequence[Saved]) -> str:
         case = ElementTree.SubElement(suite, "testcase", classname=finding.subject, name=path.name)
         failure = ElementTree.SubElement(case, "failure", type=finding.kind.value, message=finding.summary)
         failure.text = "\n".join(details(finding, path))
-    skipped = [(each.subject, each.kind, describe_acceptance(each)) for each in report.accepted_findings]
+    skipped = [
+        (each.subject, name_of(each.kind, each.subject), describe_acceptance(each)) for each in report.accepted_findings
+    ]
     skipped += [(each.subject, "available", f"Not tested: {each.reason}.") for each in report.untested]
     mentioned = {name for finding, _ in saved for name in (finding.subject, finding.fix.object)}
     mentioned |= {subject for subject, _, _ in skipped}

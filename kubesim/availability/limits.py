@@ -36,7 +36,7 @@ def check_limits(objects: Sequence[Object]) -> None:
     if (total := sum(pods.values())) > PODS_MAX:
         largest = max(pods, key=pods.__getitem__)
         raise ManifestError(
-            f"the application has {total:,} Pods, {pods[largest]:,} of them in {largest}, and the limit is {PODS_MAX}; "
+            f"the application has {total:,} Pods, and the limit is {PODS_MAX} ({largest} has {pods[largest]:,}); "
             "lower replicas, minReplicas, parallelism or completions for the test, or test its parts separately"
         )
 

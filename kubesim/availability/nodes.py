@@ -21,6 +21,8 @@ from kubesim.kubectl.manifests import ManifestError
 
 DISK = "ephemeral-storage"
 DEFAULT_SIZE = {CPU: "4", MEMORY: "16Gi", DISK: "61255492Ki"}
+# A larger request is taken for a wrong unit, such as `cpu: 250` for `250m`, so no node is made to fit it.
+REQUESTS_MAX = tuple(amounts({CPU: "96", MEMORY: "1000Gi"}).items())
 ALLOCATABLE_SHARE = {MEMORY: 0.99, DISK: 0.89}  # The kubelet keeps the rest for its eviction thresholds.
 SCENARIO_FIELDS = {CPU: "cpu", MEMORY: "memory", DISK: "disk"}
 
@@ -39,6 +41,15 @@ class FittedNodes(NamedTuple):
 
     nodes: list[Object]
     assumptions: list[str]
+
+    @property
+    def properties(self) -> list[str]:
+        """What distinguishes them from other nodes, such as `the label pool=gpu` and `cpu: 8`."""
+        found = [f"the label {key}={value}" for node in self.nodes for key, value in node["labels"].items()]
+        for node in self.nodes:
+            sizes = {name: node[name] for name in SCENARIO_FIELDS.values() if name in node} | node.get("resources", {})
+            found += [f"{name}: {amount} on a node" for name, amount in sizes.items()]
+        return [*dict.fromkeys(found), f"{len(self.nodes)} nodes"]
 
 
 def fit_nodes(shape: ClusterShape, releases: Sequence[Sequence[Object]]) -> FittedNodes:
@@ -71,6 +82,7 @@ def _larger_size(nodes: Sequence[PlannedNode], releases: Sequence[Sequence[Deman
     needed: Amounts = {}
     for release in releases:
         demands = [each for each in release if each.pods and any(node.accepts(each) for node in nodes)]
+        demands = [each for each in demands if all(each.requests.get(name, 0) <= most for name, most in REQUESTS_MAX)]
         for name in dict.fromkeys(name for each in demands for name in each.requests):
             if name in DEFAULT_SIZE or is_extended(name) or name.startswith(HUGE_PAGES):
                 needed[name] = max(needed.get(name, 0), _needed_amount(name, nodes, demands))

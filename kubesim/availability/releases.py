@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 
 import msgspec
@@ -12,11 +12,23 @@ from kubesim.availability.acceptance import PreviousRelease, is_known, known_mis
 from kubesim.availability.application import Application, ApplicationError
 from kubesim.availability.changes import equally_protected
 from kubesim.availability.environment import Environment
-from kubesim.availability.findings import DisruptionKind, Finding, FindingKind, Report, Untested, describe_sequence
-from kubesim.availability.nodes import ClusterShape
+from kubesim.availability.findings import (
+    DisruptionKind,
+    Finding,
+    FindingKind,
+    Fix,
+    Report,
+    Risk,
+    Untested,
+    WarningKind,
+    describe_sequence,
+)
+from kubesim.availability.nodes import ClusterShape, fit_nodes
 from kubesim.availability.search import Disruptions, Search, SearchOptions
+from kubesim.availability.selection import is_custom
 from kubesim.availability.upgrade import METHOD, Upgrade
 from kubesim.availability.upgrade_plan import UpgradePlan, plan_upgrade, removals
+from kubesim.history.decision_text import format_list
 from kubesim.kubectl import ManifestError
 from kubesim.lessons.scenario import Loaded
 
@@ -37,6 +49,7 @@ class Release:
     ) -> None:
         self._objects = objects
         self._previous_objects = previous
+        self._cluster = cluster
         self._directory = directory
         self._create_environment: Callable[[Sequence[Object], str], Environment] = lambda release, name: Environment(
             release, cluster, directory / name, seed, [previous, objects]
@@ -59,7 +72,8 @@ class Release:
         except (ApplicationError, ManifestError) as error:
             reason = f"the previous release cannot be tested ({error}), so no finding counts as known"
             return msgspec.structs.replace(report, untested=[*report.untested, Untested("The upgrade", reason)])
-        plan = plan_upgrade(self._previous_environment.installation, self.environment.installation)
+        custom = list(filter(is_custom, self._objects))
+        plan = plan_upgrade(self._previous_environment.installation, self.environment.installation, custom)
         mistakes = known_mistakes([*before.findings, *before.warnings])
         self.previous = PreviousRelease(mistakes, equally_protected(plan.old, plan.new))
         on_progress("upgrade")
@@ -92,11 +106,23 @@ class Release:
         return msgspec.structs.replace(
             report,
             findings=[*added, *report.findings],
-            warnings=[*removals(plan), *report.warnings],
+            warnings=[*removals(plan), *self._new_nodes(), *report.warnings],
             tolerated_seconds=max(report.tolerated_seconds, *tolerated, 0),
             assumptions=[*report.assumptions, METHOD],
             has_upgrade=True,
         )
+
+    def _new_nodes(self) -> Iterator[Risk]:
+        """The nodes grow to fit the new release, but the real cluster does not."""
+        if not isinstance(self._cluster, ClusterShape):
+            return
+        old = self._previous_environment.installation.objects
+        before = fit_nodes(self._cluster, [old]).properties
+        after = fit_nodes(self._cluster, [old, self.environment.installation.objects]).properties
+        if added := [each for each in after if each not in before]:
+            summary = f"Unlike the previous release, the new one is tested with {format_list(added)}"
+            advice = "Check its requests and node selectors. To test your real nodes, pass --cpu, --memory or --on."
+            yield Risk(WarningKind.NEW_NODES, "The cluster", summary, Fix("the workloads", "spec.template", advice))
 
 
 def _is_explained(finding: Finding, others: Sequence[Finding]) -> bool:

@@ -42,8 +42,7 @@ def save_findings(report: Report, save: Callable[[Finding, Path], None], directo
     """Calls `save` with a subdirectory for each finding."""
     saved: dict[str, Saved] = {}
     for finding in report.findings:
-        stem = re.sub(r"[^a-z0-9]+", "-", f"{finding.kind}-{finding.subject.rpartition('/')[2]}".lower())
-        stem = stem[:NAME_LENGTH_MAX].rstrip("-")
+        stem = name_of(finding.kind, finding.subject)
         name = stem
         number = 1
         while name in saved:
@@ -52,6 +51,12 @@ def save_findings(report: Report, save: Callable[[Finding, Path], None], directo
         save(finding, directory / name)
         saved[name] = finding, directory / name
     return list(saved.values())
+
+
+def name_of(kind: str, subject: str) -> str:
+    """`outage-web`: the name of a finding's directory and of its test case."""
+    name = re.sub(r"[^a-z0-9]+", "-", f"{kind}-{subject.rpartition('/')[2]}".lower())
+    return name[:NAME_LENGTH_MAX].rstrip("-")
 
 
 def as_text(report: Report, saved: Sequence[Saved], *, is_verbose: bool) -> Iterator[str]:
@@ -72,7 +77,7 @@ def details(finding: Finding, path: Path) -> Iterator[str]:
     """The lines below a finding's summary."""
     yield _wrap(describe_sequence(finding.sequence), "  Sequence:")
     if finding.worse_than:
-        yield _wrap(f"than in {finding.worse_than}", "  Worse:")
+        yield _wrap(f"This is worse than in {finding.worse_than}.", "  Known:")
     for index, sentence in enumerate(finding.cause):
         yield _wrap(sentence, "" if index else "  Cause:")
     yield _wrap(f"{finding.fix.field} of {finding.fix.object}", "  Change:")

@@ -21,7 +21,7 @@ from kubesim.availability.findings import Disruption, DisruptionKind, Finding, F
 from kubesim.availability.monitor import Outage, OutageMonitor
 from kubesim.availability.placement import placement_of
 from kubesim.availability.trial import Trial
-from kubesim.availability.upgrade_plan import UpgradePlan
+from kubesim.availability.upgrade_plan import UpgradePlan, lost_prerequisites
 from kubesim.history.scenario_writer import write_files
 from kubesim.kubectl import Kubectl
 from kubesim.kubectl.errors import FAILURES
@@ -78,7 +78,9 @@ class Upgrade:
                 stuck = await after.recover(FindingKind.STUCK_ROLLOUT)
             outages = monitor.outages
             downtime = [self._explained(each, outages) for each in before.inspector.downtime(outages)]
-            return [*self._rejections(before, errors), *stuck, *downtime]
+            lost = [before.inspector.of_mistake(each) for each in lost_prerequisites(plan)]
+            stuck = [each for each in stuck if all(each.subject != other.subject for other in lost)]
+            return [*self._rejections(before, errors), *lost, *stuck, *downtime]
 
     async def _with_server_side_apply(self) -> list[Finding]:
         async with self._previous.started() as scenario_run:

@@ -60,6 +60,9 @@ def for_rejection(subject: str, plan: UpgradePlan, error: ApiError) -> tuple[str
 
 def for_outage(service: str, plan: UpgradePlan, workloads: Sequence[Workload]) -> tuple[str, Fix] | None:
     """The change that took the endpoints from a Service of the old `workloads`; None if the rollout alone did."""
+    for subject in (each.subject for each in workloads):
+        if field(plan.new.get(subject, {}), "spec.replicas") == 0:
+            return f"The upgrade scales {subject} to 0.", Fix(subject, "spec.replicas", "Keep at least one replica.")
     if _changed(plan, service, ["selector"]):
         advice = f"Select only labels that the Pods of both releases have. {ONE_AT_A_TIME}"
         return "The new selector does not match the running Pods.", Fix(service, "spec.selector", advice)

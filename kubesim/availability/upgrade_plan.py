@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 
 import msgspec
 
+from kubesim.api import json_codec
 from kubesim.api.meta import field
 from kubesim.api.stored import Object
 from kubesim.availability.assumptions import Installation
-from kubesim.availability.findings import Fix, Risk, WarningKind, subject_of
+from kubesim.availability.findings import FindingKind, Fix, Mistake, Risk, WarningKind, subject_of
+from kubesim.availability.hook_order import dependencies
 from kubesim.availability.selection import HOOK
 
 # Annotation → a part of the value with which Helm, Argo CD or Flux delete an object before they create it again.
@@ -49,15 +51,36 @@ class UpgradePlan(msgspec.Struct, frozen=True):
         return [each for each in self.applied if each in self.old and each not in self.recreated]
 
 
-def plan_upgrade(previous: Installation, release: Installation) -> UpgradePlan:
-    """Compares two releases. What kubesim supplies stands for the cluster, so it is created but never changed."""
+def plan_upgrade(previous: Installation, release: Installation, custom: Sequence[Object]) -> UpgradePlan:
+    """Compares two releases. `custom` are the custom resources of the new one.
+
+    What kubesim supplies stands for the cluster, so it is created but never changed. It does not replace an object that
+    the upgrade deletes, unless a custom resource such as an ExternalSecret names that object.
+    """
     old = {subject_of(obj): obj for obj in previous.objects}
     new = {subject_of(obj): obj for obj in release.objects}
     supplied = {subject_of(obj) for obj in (*previous.supplied, *release.supplied)}
     applied = [name for name in new if name not in old or (new[name] != old[name] and name not in supplied)]
     recreated = [name for name in applied if name in old and _is_recreated(old[name], new[name])]
-    deleted = [name for name in old if name not in new and name not in supplied and not _is_kept(old[name])]
+    own = [name for name in old if old[name] not in previous.supplied and not _is_kept(old[name])]
+    lost = [name for name in own if new.get(name) in release.supplied and not _is_named_by(old[name], custom)]
+    deleted = [name for name in own if name not in new or name in lost]
     return UpgradePlan(old, new, tuple(applied), tuple(recreated), tuple(reversed(deleted)))
+
+
+def lost_prerequisites(plan: UpgradePlan) -> Iterator[Mistake]:
+    """The workloads whose next Pods cannot start, because the upgrade deletes an object that they still need."""
+    for subject, obj in plan.new.items():
+        needed = (f"{kind} {obj['metadata']['namespace']}/{name}" for kind, name in dependencies(obj))
+        if lost := [each for each in needed if each in plan.deleted]:
+            advice = f"Keep {lost[0]} in the release, or refer to its replacement."
+            yield Mistake(
+                FindingKind.NOT_STARTED,
+                subject,
+                f"New Pods of {subject} cannot start after the upgrade",
+                f"They need {lost[0]}, which only the previous release has, so the upgrade deletes it.",
+                Fix(subject, "spec", advice),
+            )
 
 
 def removals(plan: UpgradePlan) -> Iterator[Risk]:
@@ -85,6 +108,10 @@ def _port_references(service: Object) -> list[str]:
 def _is_recreated(old: Object, new: Object) -> bool:
     has_expired = old["kind"] == "Job" and field(old, "spec.ttlSecondsAfterFinished") is not None
     return has_expired or _has_annotation(new, RECREATED)
+
+
+def _is_named_by(obj: Object, custom: Sequence[Object]) -> bool:
+    return json_codec.dumps(obj["metadata"]["name"]) in json_codec.dumps(custom, default=str)
 
 
 def _is_kept(obj: Object) -> bool:

@@ -156,7 +156,7 @@ def app(files: tuple[Path, ...], on: str | None, seed: int | None, save_to: Path
         if options["update_baseline"] and report.sequences:
             write_baseline(path, unannotated_mistakes(report, annotations), baseline)
             baseline = read_baseline(path)
-            click.echo(visible(f"Wrote the baseline {path}. Add a reason to each new entry."), err=True)
+            click.echo(visible(f"Wrote the baseline {path}. Each entry has a field for your reason."), err=True)
         report = Review(annotations, baseline, release.previous).apply(report)
         print_report(report, save_findings(report, release.save, save_to), options)
     return FAILED if report.findings else 0

@@ -44,7 +44,7 @@ def test_a_baseline_accepts_a_finding_until_it_is_worse_or_gone() -> None:
 
     worse = check(SINGLE.replace("{port: http}", "{port: http}, initialDelaySeconds: 90"), *BASELINE)
     assert worse.return_value == 1
-    assert "  Worse:    than in the baseline, in which it lasts " in worse.stdout
+    assert "  Known:    This is worse than in the baseline, in which it lasts " in worse.stdout
 
     repaired = check(WEB, *BASELINE)
     assert repaired.return_value == 0
@@ -78,6 +78,8 @@ def test_an_application_that_does_not_start_is_never_accepted_and_keeps_its_base
         (WEB, WEB, (*BASELINE, "--update-baseline"), "is not a baseline"),
         (WEB, "{version: 1, accepted: [{kind: outage}]}", BASELINE, "missing required field `subject`"),
         (WEB, "{version: 1, accepted: [{kind: down, subject: x}]}", BASELINE, 'the kind "down" must be'),
+        (WEB, "{version: 1, accepted: [{kind: outage, subject: x}]}", BASELINE, "needs its kind"),
+        (WEB, "{version: 1, accepted: [{kind: outage, subject: a b, after: {crashes: 1}}]}", BASELINE, "in `after`"),
     ],
     ids=lambda value: value if isinstance(value, str) and "\n" not in value else "",
 )

@@ -133,7 +133,7 @@ def test_the_minimum_of_an_autoscaler_or_of_keda_is_the_number_of_replicas():
         (manifest,) = parse_manifests(f"{scaler}, metadata: {{name: web}}}}")
         assert len(nodes_for([workload(replicas=9, affinity=apart()), manifest.object])) == 5
         manifest.object["spec"] |= {"minReplicas": 100_000, "minReplicaCount": 100_000}
-        with pytest.raises(ManifestError, match="100,000 of them in Deployment web"):
+        with pytest.raises(ManifestError, match="Deployment web has 100,000"):
             nodes_for([workload(), manifest.object])
 
 
@@ -141,7 +141,7 @@ def test_the_minimum_of_an_autoscaler_or_of_keda_is_the_number_of_replicas():
     ("objects", "message"),
     [
         ([workload(replicas=100_000)], "100,000 Pods.* lower replicas"),
-        ([{**workload(kind="Job"), "spec": {**workload()["spec"], "parallelism": 9999}}], "9,999 of them in Job web"),
+        ([{**workload(kind="Job"), "spec": {**workload()["spec"], "parallelism": 9999}}], "Job web has 9,999"),
         ([workload(replicas=1e5)], "100,000 Pods"),
         ([workload(replicas=150, affinity=apart())], "more than 100 nodes"),
         ([workload(f"web-{index}", 0) for index in range(2001)], "2,001 objects"),

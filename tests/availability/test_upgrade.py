@@ -42,6 +42,9 @@ spec: {template: {spec: {restartPolicy: Never, containers: [{name: migrate, imag
 HOOK = JOB.replace("{name: migrate}", "{name: migrate, annotations: {helm.sh/hook: 'pre-install,pre-upgrade'}}")
 SINGLE = WEB.replace("replicas: 2", "replicas: 1")
 RECREATE = "strategy: {type: Recreate}\n  replicas"
+WITH_SECRET = WEB.replace("image: web:1", "image: web:1\n        envFrom: [{secretRef: {name: db}}]")
+SECRET = "---\n{apiVersion: v1, kind: Secret, metadata: {name: db}, stringData: {password: x}}"
+EXTERNAL_SECRET = "---\n{apiVersion: external-secrets.io/v1, kind: ExternalSecret, metadata: {name: db}}"
 SERVICE = "Service default/shop"
 DEPLOYMENT = "Deployment default/web"
 
@@ -70,6 +73,8 @@ def changes(report):
         (WEB + JOB, WEB + JOB, [("upgrade-rejected", "Job default/migrate", "spec.template")]),
         (WEB, WEB.replace("http", "api"), [("outage", SERVICE, "spec.ports[].targetPort")]),
         (WEB, WEB.replace("8080", "9090"), []),
+        (WITH_SECRET + SECRET, WITH_SECRET, [("not-started", DEPLOYMENT, "spec")]),
+        (WITH_SECRET + SECRET, WITH_SECRET + EXTERNAL_SECRET, []),
         (
             WEB.replace("targetPort: http", "targetPort: 8080"),
             WEB.replace("targetPort: http", "targetPort: 8080").replace("8080", "9090"),
@@ -85,7 +90,7 @@ def changes(report):
             ],
         ),
     ],
-    ids=["hook", "job", "renamed-port", "named-port", "moved-port", "renamed-deployment", "strategy"],
+    ids=["hook", "job", "renamed-port", "named-port", "secret", "external", "moved-port", "renamed", "strategy"],
 )
 def test_the_upgrade_is_judged_and_its_findings_replay(tmp_path, old, new, expected) -> None:
     report = compare(tmp_path, old, new)
@@ -132,6 +137,16 @@ def test_an_outage_that_only_the_placement_reveals_is_new_only_if_the_workload_c
     assert "outage" not in [each["kind"] for each in unchanged["findings"]]
     scaled_down = compare(tmp_path, web.replace("replicas: 2", "replicas: 3"), large + web, *options)
     assert "outage" in [each["kind"] for each in scaled_down["findings"]]
+
+
+def test_other_nodes_are_a_warning_and_a_request_in_the_wrong_unit_is_a_finding(tmp_path) -> None:
+    def requesting(cpu: str) -> str:
+        return SINGLE.replace("image: web:1", f"image: web:1\n        resources: {{requests: {{cpu: {cpu}}}}}")
+
+    (warning,) = compare(tmp_path, requesting("250m"), requesting("25"))["warnings"]
+    assert (warning["kind"], "cpu: 64" in warning["summary"]) == ("new-nodes", True)
+    (finding,) = compare(tmp_path, requesting("250m"), requesting("250"))["findings"]
+    assert finding["fix"]["field"].endswith("resources.requests")
 
 
 @pytest.mark.parametrize("old", [WEB.replace("replicas: 2", "replicas: -1"), JOB], ids=["invalid", "no-workload"])
