@@ -54,6 +54,8 @@ class PreviousRelease(msgspec.Struct, frozen=True):
 
     def has(self, problem: Finding | Risk) -> bool:
         """Whether it has the same mistake, even if the search met it only in the new release."""
+        if isinstance(problem, Finding) and problem.is_stuck_upgrade:
+            return False  # However old the mistake is, this deployment would fail.
         if is_known(problem, self.mistakes):
             return True
         if not isinstance(problem, Finding) or not _depends_on_placement(problem):
@@ -157,7 +159,7 @@ class Review:
         """Says why a known mistake is reported nevertheless."""
         previous = {} if self._previous is None else self._previous.mistakes
         for source, known in (("the baseline", self._baseline), ("the previous release", previous)):
-            if entry := known.get((finding.kind.value, finding.subject)):
+            if (entry := known.get((finding.kind.value, finding.subject))) and not is_known(finding, known):
                 return msgspec.structs.replace(finding, worse_than=f"{source}, {_describe(entry, finding)}")
         return finding
 

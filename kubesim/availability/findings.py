@@ -96,6 +96,16 @@ class Finding(msgspec.Struct, frozen=True, kw_only=True):
     worse_than: str = ""  # Where a milder form of it is known: `the baseline, in which it lasts 7 s`.
 
     @property
+    def is_upgrade(self) -> bool:
+        """Whether the upgrade from the previous release reveals it."""
+        return any(each.kind is DisruptionKind.UPGRADE for each in self.sequence)
+
+    @property
+    def is_stuck_upgrade(self) -> bool:
+        """Whether the upgrade from the previous release never completes."""
+        return self.is_upgrade and self.kind is FindingKind.STUCK_ROLLOUT
+
+    @property
     def identity(self) -> tuple[object, ...]:
         """Findings with the same identity are the same mistake."""
         return self.kind, self.subject, self.fix
@@ -126,7 +136,7 @@ class WarningKind(StrEnum):
     EARLY_LIVENESS_PROBE = "early-liveness-probe"
     MISSING_TARGET = "missing-target"
     AUTOSCALING = "autoscaling"
-    VERSIONED_SELECTOR = "versioned-selector"
+    IMMUTABLE_VERSION = "immutable-version"
 
 
 class Risk(msgspec.Struct, frozen=True):

@@ -159,7 +159,7 @@ def budgets_of(template: Object, namespace: str, budgets: Sequence[Stored]) -> l
 def for_budgets(budgets: Sequence[Stored]) -> Fix | None:
     """The fix for the PDBs of a Pod, given their state while all Pods were Ready; None if they allow an eviction."""
     if len(budgets) > 1:
-        advice = "A Pod cannot be evicted if several PodDisruptionBudgets select it. Keep only one."
+        advice = "A Pod cannot be evicted if several PodDisruptionBudgets select it. Make sure that only one does."
         return Fix(subject_name(min(reversed(budgets), key=_requirements)), "spec.selector", advice)
     if not budgets or field(budgets[0].object, "status.disruptionsAllowed"):
         return None
@@ -168,6 +168,9 @@ def for_budgets(budgets: Sequence[Stored]) -> Fix | None:
             "Select only the Pods of one Deployment or StatefulSet. With maxUnavailable or a percentage, a Pod of a "
             "Job or DaemonSet blocks all evictions, even after it has finished."
         )
+        return Fix(subject_name(budgets[0]), "spec.selector", advice)
+    if budgets[0].object["spec"].get("maxUnavailable") not in (None, 0, "0%"):
+        advice = "It already allows a disruption, but counts other Pods too. Select only the Pods of one workload."
         return Fix(subject_name(budgets[0]), "spec.selector", advice)
     advice = "Allow at least one disruption: use maxUnavailable: 1, or run more replicas than minAvailable."
     return Fix(subject_name(budgets[0]), budget_field(budgets[0]), advice)

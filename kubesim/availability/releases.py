@@ -13,7 +13,6 @@ from kubesim.availability.application import Application, ApplicationError
 from kubesim.availability.changes import equally_protected
 from kubesim.availability.environment import Environment
 from kubesim.availability.findings import (
-    DisruptionKind,
     Finding,
     FindingKind,
     Fix,
@@ -81,8 +80,7 @@ class Release:
 
     def save(self, finding: Finding, directory: Path) -> None:
         """Writes a finding as a scenario."""
-        is_upgrade = any(each.kind is DisruptionKind.UPGRADE for each in finding.sequence)
-        environment = self._previous_environment if is_upgrade else self.environment
+        environment = self._previous_environment if finding.is_upgrade else self.environment
         environment.save(finding, directory)
 
     def _test_previous(self, options: SearchOptions, on_progress: Callable[[str], None]) -> tuple[Application, Report]:
@@ -127,9 +125,11 @@ class Release:
 
 def _is_explained(finding: Finding, others: Sequence[Finding]) -> bool:
     """Whether the new release has a finding of its upgrade in any rollout, or already after its installation."""
+    if finding.is_stuck_upgrade:
+        return False
     kinds = (FindingKind.NOT_STARTED, FindingKind.PARTIAL_OUTAGE)
     is_broken = any(each.kind in kinds and each.subject == finding.subject for each in others)
-    return is_known(finding, known_mistakes(others)) or (is_broken and finding.kind is FindingKind.OUTAGE)
+    return is_known(finding, known_mistakes(others)) or (is_broken and finding.kind in (*kinds, FindingKind.OUTAGE))
 
 
 def _for_objects(options: SearchOptions, objects: Sequence[Object]) -> SearchOptions:

@@ -13,7 +13,6 @@ import msgspec
 from kubesim.api.stored import Object
 from kubesim.availability.findings import (
     Accepted,
-    DisruptionKind,
     Finding,
     FindingKind,
     Report,
@@ -114,8 +113,7 @@ def describe_acceptance(accepted: Accepted) -> str:
 
 
 def _is_plain_single_replica(finding: Finding) -> bool:
-    is_upgrade = any(each.kind is DisruptionKind.UPGRADE for each in finding.sequence)
-    return finding.kind is FindingKind.SINGLE_REPLICA and not finding.worse_than and not is_upgrade
+    return finding.kind is FindingKind.SINGLE_REPLICA and not finding.worse_than and not finding.is_upgrade
 
 
 def _single_replicas(singles: Sequence[Saved]) -> Iterator[str]:
@@ -136,9 +134,11 @@ def _warnings(warnings: Sequence[Risk]) -> Iterator[str]:
         groups.setdefault((each.kind, each.fix.field, each.fix.advice), []).append(each)
     for first, *others in groups.values():
         yield _wrap(f"Warning ({first.kind}): {first.summary}", "! ")
-        if others:
-            yield _wrap(", ".join(each.subject for each in others), "  Also:")
-        yield _wrap(f"{first.fix.field} of {'each' if others else first.fix.object}", "  Change:")
+        objects = ", ".join(dict.fromkeys(each.fix.object for each in (first, *others)))
+        if subjects := ", ".join(dict.fromkeys(each.subject for each in others if each.subject != first.subject)):
+            yield _wrap(subjects, "  Also:")
+        is_listed = subjects and all(each.fix.object == each.subject for each in others)
+        yield _wrap(f"{first.fix.field} of {'each' if is_listed else objects}", "  Change:")
         yield _wrap(first.fix.advice, "")
         yield ""
 

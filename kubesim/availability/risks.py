@@ -59,7 +59,7 @@ class WorkloadRisks:
         yield from self._spreading()
         yield from self._evictions()
         yield from self._governing_service()
-        yield from self._versioned_selector()
+        yield from self._immutable_versions()
         for container in self._pod.containers:
             yield from self._probe_ports(container)
             yield from self._early_liveness_probe(container)
@@ -125,12 +125,15 @@ class WorkloadRisks:
             fix = Fix(self._subject, "spec.serviceName", "Use the name of a headless Service that selects these Pods.")
             yield Risk(WarningKind.MISSING_TARGET, self._subject, summary, fix)
 
-    def _versioned_selector(self) -> Iterator[Risk]:
-        labels = field(self._object, "spec.selector.matchLabels") or {}
-        if keys := [key for key in VERSION_LABELS if VERSION.search(labels.get(key, ""))]:
-            summary = f"The selector of {self._subject} contains {keys[0]}, so the next upgrade will be rejected"
-            fix = Fix(self._subject, "spec.selector", "It is immutable. Keep versions only in the template's labels.")
-            yield Risk(WarningKind.VERSIONED_SELECTOR, self._subject, summary, fix)
+    def _immutable_versions(self) -> Iterator[Risk]:
+        immutable = {"selector": field(self._object, "spec.selector.matchLabels") or {}}
+        for claim in self._object["spec"].get("volumeClaimTemplates", ()):
+            immutable["volumeClaimTemplates"] = immutable.get("volumeClaimTemplates", {}) | labels_of(claim)
+        for name, labels in immutable.items():
+            if keys := [key for key in VERSION_LABELS if VERSION.search(labels.get(key, ""))]:
+                summary = f"{self._subject} has the label {keys[0]} in its {name}, so the next upgrade will be rejected"
+                fix = Fix(self._subject, f"spec.{name}", "It is immutable. Keep versions only in the Pod template.")
+                yield Risk(WarningKind.IMMUTABLE_VERSION, self._subject, summary, fix)
 
     def _probe_ports(self, container: Object) -> Iterator[Risk]:
         """Many programs have an undeclared port for their probes, so a number counts only with a further sign."""

@@ -21,7 +21,7 @@ from kubesim.availability.findings import Disruption, DisruptionKind, Finding, F
 from kubesim.availability.monitor import Outage, OutageMonitor
 from kubesim.availability.placement import placement_of
 from kubesim.availability.trial import Trial
-from kubesim.availability.upgrade_plan import UpgradePlan, lost_prerequisites
+from kubesim.availability.upgrade_plan import UpgradePlan, missing_prerequisites
 from kubesim.history.scenario_writer import write_files
 from kubesim.kubectl import Kubectl
 from kubesim.kubectl.errors import FAILURES
@@ -78,7 +78,7 @@ class Upgrade:
                 stuck = await after.recover(FindingKind.STUCK_ROLLOUT)
             outages = monitor.outages
             downtime = [self._explained(each, outages) for each in before.inspector.downtime(outages)]
-            lost = [before.inspector.of_mistake(each) for each in lost_prerequisites(plan)]
+            lost = [before.inspector.of_mistake(each) for each in missing_prerequisites(plan)]
             stuck = [each for each in stuck if all(each.subject != other.subject for other in lost)]
             return [*self._rejections(before, errors), *lost, *stuck, *downtime]
 

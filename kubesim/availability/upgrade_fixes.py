@@ -23,7 +23,8 @@ REJECTED_FIELDS = {
     ),
     ("StatefulSet", "spec.updateStrategy"): "The defaulted rollingUpdate stays. Set rollingUpdate: null.",
     ("StatefulSet", "spec"): (
-        "Keep the old value, or delete the StatefulSet with `kubectl delete --cascade=orphan` before the upgrade."
+        "Keep the old value, or delete the StatefulSet with `kubectl delete --cascade=orphan` before the upgrade. Keep "
+        "versions out of the labels of volumeClaimTemplates."
     ),
     ("", "spec.selector"): (
         "Keep the old selector, or delete the workload before the upgrade. Labels that change, such as a version, "
@@ -70,7 +71,10 @@ def for_outage(service: str, plan: UpgradePlan, workloads: Sequence[Workload]) -
         advice = f"Use a port name that the Pods of both releases declare. {ONE_AT_A_TIME}"
         return "The running Pods do not have the new targetPort.", Fix(service, "spec.ports[].targetPort", advice)
     for subject in (each.subject for each in workloads):
-        if subject in plan.deleted or subject in plan.recreated:
+        if subject in plan.recreated:
+            cause = f"{subject} is a hook or is forced to be replaced, so each upgrade deletes it first."
+            return cause, Fix(subject, "metadata.annotations", "Remove helm.sh/hook, or the annotation that forces it.")
+        if subject in plan.deleted:
             advice = "Keep the old workload in this release, and remove it in the next."
             return f"{subject} is deleted before its replacement is Ready.", Fix(subject, "metadata.name", advice)
     return None

@@ -11,7 +11,7 @@ from kubesim.api.meta import field
 from kubesim.api.stored import Object
 from kubesim.availability.assumptions import Installation
 from kubesim.availability.findings import FindingKind, Fix, Mistake, Risk, WarningKind, subject_of
-from kubesim.availability.hook_order import dependencies
+from kubesim.availability.hook_order import dependencies, early_hooks
 from kubesim.availability.selection import HOOK
 
 # Annotation → a part of the value with which Helm, Argo CD or Flux delete an object before they create it again.
@@ -44,6 +44,7 @@ class UpgradePlan(msgspec.Struct, frozen=True):
     applied: tuple[str, ...]  # New or changed, in the order of installation.
     recreated: tuple[str, ...]  # Those of `applied` that are deleted first.
     deleted: tuple[str, ...]
+    supplied: frozenset[str]  # Those that stand for the cluster.
 
     @property
     def updated(self) -> list[str]:
@@ -65,11 +66,13 @@ def plan_upgrade(previous: Installation, release: Installation, custom: Sequence
     own = [name for name in old if old[name] not in previous.supplied and not _is_kept(old[name])]
     lost = [name for name in own if new.get(name) in release.supplied and not _is_named_by(old[name], custom)]
     deleted = [name for name in own if name not in new or name in lost]
-    return UpgradePlan(old, new, tuple(applied), tuple(recreated), tuple(reversed(deleted)))
+    return UpgradePlan(old, new, tuple(applied), tuple(recreated), tuple(reversed(deleted)), frozenset(supplied))
 
 
-def lost_prerequisites(plan: UpgradePlan) -> Iterator[Mistake]:
-    """The workloads whose next Pods cannot start, because the upgrade deletes an object that they still need."""
+def missing_prerequisites(plan: UpgradePlan) -> Iterator[Mistake]:
+    """The Pods that cannot start, because the upgrade deletes an object that they need, or creates it too late."""
+    absent = [obj for name, obj in plan.new.items() if name not in (*plan.old, *plan.supplied) or obj["kind"] == "Job"]
+    yield from early_hooks(absent, is_upgrade=True)
     for subject, obj in plan.new.items():
         needed = (f"{kind} {obj['metadata']['namespace']}/{name}" for kind, name in dependencies(obj))
         if lost := [each for each in needed if each in plan.deleted]:

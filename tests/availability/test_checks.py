@@ -232,7 +232,7 @@ CASES: dict[str, tuple[list[Object], str]] = {
         [broad(deployment(WEB | REQUESTS)), WORKERS, autoscaler("web"), autoscaler("web", "web-2")],
         "autoscaling selector, autoscaling scaleTargetRef, autoscaling selector",
     ),
-    "a version in the selector": ([versioned("app.kubernetes.io/version", "1.2")], "versioned-selector selector"),
+    "a version in the selector": ([versioned("app.kubernetes.io/version", "1.2")], "immutable-version selector"),
     "a track in the selector": ([versioned("version", "v1")], ""),
     "peers without DNS names": ([stateful_set("peers")], "missing-target serviceName"),
 }

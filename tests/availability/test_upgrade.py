@@ -139,6 +139,20 @@ def test_an_outage_that_only_the_placement_reveals_is_new_only_if_the_workload_c
     assert "outage" in [each["kind"] for each in scaled_down["findings"]]
 
 
+def test_an_upgrade_that_gets_stuck_is_reported_although_the_mistake_is_old(tmp_path) -> None:
+    blocked = SINGLE.replace("containerPort: 8080", "containerPort: 8080, hostPort: 80")
+    (finding,) = compare(tmp_path, blocked, blocked, "--nodes=1", "--allow-single-replica")["findings"]
+    assert (finding["kind"], finding["sequence"][0]["kind"], finding["worse_than"]) == ("stuck-rollout", "upgrade", "")
+
+
+def test_a_hook_cannot_use_an_object_that_the_upgrade_creates_after_it(tmp_path) -> None:
+    metadata = "{name: a, annotations: {helm.sh/hook: pre-install}}"
+    account = f"---\n{{apiVersion: v1, kind: ServiceAccount, metadata: {metadata}}}"
+    hook = HOOK.replace("restartPolicy", "serviceAccountName: a, restartPolicy")
+    (finding,) = compare(tmp_path, WEB + HOOK, f"{WEB}{hook}{account}")["findings"]
+    assert finding["summary"] == "Job default/migrate blocks the upgrade"
+
+
 def test_other_nodes_are_a_warning_and_a_request_in_the_wrong_unit_is_a_finding(tmp_path) -> None:
     def requesting(cpu: str) -> str:
         return SINGLE.replace("image: web:1", f"image: web:1\n        resources: {{requests: {{cpu: {cpu}}}}}")
